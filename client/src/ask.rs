@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gossamer_proto::v1::{Code, Failure, Outcome, Queue, Task, outcome, task};
+use gossamer_world::network::BoxFuture;
 use prost::Message;
 
 use crate::Client;
@@ -25,34 +26,36 @@ impl Client {
 
     /// Sends a task until it gets an outcome that is not retryable, or until the retry budget runs out. A
     /// change carries the id of its operation, so the cluster applies it once however often it is sent.
-    pub(crate) async fn ask(
-        &self,
+    pub(crate) fn ask<'a>(
+        &'a self,
         queue: Queue,
         kind: task::Kind,
-        budget: &mut RetryBudget<'_>,
-    ) -> Result<Answered, AskError> {
-        let mut task: Bytes = Task { kind: Some(kind) }.encode_to_vec().into();
-        // Callers name an operation right before.
-        let (named, mut is_renamed) = (self.0.operations.now(), false);
-        loop {
-            let time_left = Door::turn(budget.left());
-            let why = match self.ask_once(queue, &task, time_left, budget, &[]).await {
-                Ok(answered) => return Ok(answered),
-                Err(failure) if failure.is_retryable() => failure,
-                // The operation was named long ago, or by the index of a node that was behind. It was not carried out, and this client made
-                // no earlier attempt that may have been.
-                Err(failure) if failure.code() == Code::Expired && !budget.uncertain && !is_renamed => {
-                    is_renamed = true;
-                    budget.moved();
-                    let renamed = Box::pin(self.named_anew(&task, named, budget)).await?;
-                    let Some(renamed) = renamed else { return Err(budget.failed(failure)) };
-                    task = renamed;
-                    failure
-                }
-                Err(failure) => return Err(budget.failed(failure)),
-            };
-            budget.wait(&why).await?;
-        }
+        budget: &'a mut RetryBudget<'_>,
+    ) -> BoxFuture<'a, Result<Answered, AskError>> {
+        Box::pin(async move {
+            let mut task: Bytes = Task { kind: Some(kind) }.encode_to_vec().into();
+            // Callers name an operation right before.
+            let (named, mut is_renamed) = (self.0.operations.now(), false);
+            loop {
+                let time_left = Door::turn(budget.left());
+                let why = match self.ask_once(queue, &task, time_left, budget, &[]).await {
+                    Ok(answered) => return Ok(answered),
+                    Err(failure) if failure.is_retryable() => failure,
+                    // The operation was named long ago, or by the index of a node that was behind. It was not carried out, and this client made
+                    // no earlier attempt that may have been.
+                    Err(failure) if failure.code() == Code::Expired && !budget.uncertain && !is_renamed => {
+                        is_renamed = true;
+                        budget.moved();
+                        let renamed = Box::pin(self.named_anew(&task, named, budget)).await?;
+                        let Some(renamed) = renamed else { return Err(budget.failed(failure)) };
+                        task = renamed;
+                        failure
+                    }
+                    Err(failure) => return Err(budget.failed(failure)),
+                };
+                budget.wait(&why).await?;
+            }
+        })
     }
 
     /// Makes one attempt, which takes at most `time_left`. Nodes in `exclude` should not get the task.
@@ -87,35 +90,37 @@ impl Client {
 
     /// Sends the task once. Sets `uncertain` if the attempt failed and the task may have been carried out all
     /// the same.
-    pub(crate) async fn attempt(
-        &self,
+    pub(crate) fn attempt<'a>(
+        &'a self,
         queue: Queue,
-        task: &Bytes,
+        task: &'a Bytes,
         time_left: Duration,
-        uncertain: &mut bool,
-        exclude: &[u64],
-    ) -> Result<Answered, Failure> {
-        let answer = match self.0.door.submit(queue, task.clone(), time_left, exclude).await {
-            Ok(answer) => answer,
-            Err(Unanswered::NotSent(failure)) => return Err(failure),
-            Err(Unanswered::Broken(failure)) => {
-                *uncertain |= queue == Queue::LeaderQueue;
-                return Err(failure);
-            }
-        };
-        *uncertain |= answer.in_doubt;
-        let failure = if let Some(failure) = answer.failure {
-            failure
-        } else {
-            match self.outcome(answer.outcome) {
-                Ok(answered) => return Ok(answered),
-                Err(failure) => failure,
-            }
-        };
-        // A read changes nothing, so only a task of the leader queue can leave doubt.
-        let unanswered = matches!(failure.code(), Code::Unknown | Code::Parked);
-        *uncertain |= queue == Queue::LeaderQueue && unanswered;
-        Err(failure)
+        uncertain: &'a mut bool,
+        exclude: &'a [u64],
+    ) -> BoxFuture<'a, Result<Answered, Failure>> {
+        Box::pin(async move {
+            let answer = match self.0.door.submit(queue, task.clone(), time_left, exclude).await {
+                Ok(answer) => answer,
+                Err(Unanswered::NotSent(failure)) => return Err(failure),
+                Err(Unanswered::Broken(failure)) => {
+                    *uncertain |= queue == Queue::LeaderQueue;
+                    return Err(failure);
+                }
+            };
+            *uncertain |= answer.in_doubt;
+            let failure = if let Some(failure) = answer.failure {
+                failure
+            } else {
+                match self.outcome(answer.outcome) {
+                    Ok(answered) => return Ok(answered),
+                    Err(failure) => failure,
+                }
+            };
+            // A read changes nothing, so only a task of the leader queue can leave doubt.
+            let unanswered = matches!(failure.code(), Code::Unknown | Code::Parked);
+            *uncertain |= queue == Queue::LeaderQueue && unanswered;
+            Err(failure)
+        })
     }
 
     fn outcome(&self, encoded: Bytes) -> Result<Answered, Failure> {

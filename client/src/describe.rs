@@ -10,6 +10,7 @@ use gossamer_proto::channel::within_rpc;
 use gossamer_proto::outage::{self, Outage, best_informed};
 use gossamer_proto::v1::door_client::DoorClient;
 use gossamer_proto::v1::{Code, DescribeRequest, Description, Failure, NodeReport, NodeState};
+use gossamer_world::network::BoxFuture;
 use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -159,16 +160,18 @@ pub(crate) struct LastCause(Mutex<Option<(Instant, Option<Cause>)>>);
 impl Client {
     /// Why the cluster does not answer, as far as can be known; `None` means that there is a leader, so it should answer. Concurrent
     /// requests share the result: on a slow link, the questions of a hundred requests would delay the very answers that they wait for.
-    pub(crate) async fn cause(&self) -> Option<Cause> {
-        let mut last = self.0.last_cause.0.lock().await;
-        if let Some((at, cause)) = &*last
-            && at.elapsed() < LOOK_EVERY
-        {
-            return cause.clone();
-        }
-        let cause = self.look_for_cause().await;
-        *last = Some((Instant::now(), cause.clone()));
-        cause
+    pub(crate) fn cause(&self) -> BoxFuture<'_, Option<Cause>> {
+        Box::pin(async move {
+            let mut last = self.0.last_cause.0.lock().await;
+            if let Some((at, cause)) = &*last
+                && at.elapsed() < LOOK_EVERY
+            {
+                return cause.clone();
+            }
+            let cause = self.look_for_cause().await;
+            *last = Some((Instant::now(), cause.clone()));
+            cause
+        })
     }
 
     async fn look_for_cause(&self) -> Option<Cause> {
@@ -209,31 +212,34 @@ impl Client {
 /// Asks the queue servers one after the other, until one answers that knows a node. With `is_whole`, also asks the others about members
 /// that this one does not hear, and then waits for those that are gone. After a recovery two clusters may answer: the one that this client
 /// used last is preferred.
-pub(crate) async fn describe_once(door: &Door, is_whole: bool) -> Result<Description, Failure> {
-    let mut without_nodes = None;
-    let mut refusals = Vec::new();
-    for (addr, mut client) in door.clients() {
-        match within_rpc(client.describe(DescribeRequest { at_once: !is_whole })).await {
-            Ok(answer) if !answer.get_ref().nodes.is_empty() => {
-                let mut description = answer.into_inner();
-                let last = *door.epoch().borrow();
-                if let Some(last) = last.filter(|last| *last != description.epoch) {
-                    let others = all(door.clients(), OTHERS_WITHIN).await.into_iter();
-                    let same = others.filter(|other| other.epoch == last && outage::leader(other).is_some());
-                    description = same.last().unwrap_or(description);
+pub(crate) fn describe_once(door: &Door, is_whole: bool) -> BoxFuture<'_, Result<Description, Failure>> {
+    Box::pin(async move {
+        let mut without_nodes = None;
+        let mut refusals = Vec::new();
+        for (addr, mut client) in door.clients() {
+            match within_rpc(client.describe(DescribeRequest { at_once: !is_whole })).await {
+                Ok(answer) if !answer.get_ref().nodes.is_empty() => {
+                    let mut description = answer.into_inner();
+                    let last = *door.epoch().borrow();
+                    if let Some(last) = last.filter(|last| *last != description.epoch) {
+                        let others = all(door.clients(), OTHERS_WITHIN).await.into_iter();
+                        let same =
+                            others.filter(|other| other.epoch == last && outage::leader(other).is_some());
+                        description = same.last().unwrap_or(description);
+                    }
+                    door.learn(&queue_servers(&description));
+                    if is_whole {
+                        complete(&mut description, door, &addr).await;
+                    }
+                    return Ok(description);
                 }
-                door.learn(&queue_servers(&description));
-                if is_whole {
-                    complete(&mut description, door, &addr).await;
-                }
-                return Ok(description);
+                Ok(answer) => without_nodes = Some(answer.into_inner()),
+                Err(_) if !door.is_given(&addr) => {}
+                Err(failure) => refusals.push(door.unanswered(&addr, &failure.message)),
             }
-            Ok(answer) => without_nodes = Some(answer.into_inner()),
-            Err(_) if !door.is_given(&addr) => {}
-            Err(failure) => refusals.push(door.unanswered(&addr, &failure.message)),
         }
-    }
-    without_nodes.ok_or_else(|| door.nobody(&refusals))
+        without_nodes.ok_or_else(|| door.nobody(&refusals))
+    })
 }
 
 /// The answers of all these queue servers that answer in time.

@@ -90,9 +90,7 @@ impl Client {
             if let Some(index) = operations.fresh() {
                 return Ok(index);
             }
-            // Boxed, because few writes have to ask: the others need no room for this future.
-            let described = Box::pin(describe_once(&self.0.door, false));
-            let why = match budget.explaining(described).await {
+            let why = match budget.explaining(describe_once(&self.0.door, false)).await {
                 Ok(description) if description.known_index > 0 => {
                     operations.heard(description.known_index);
                     // The index may be below the highest known one and is then not noted, but the queue server

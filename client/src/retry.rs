@@ -180,8 +180,7 @@ impl<'a> RetryBudget<'a> {
             tokio::select! {
                 biased;
                 answer = &mut answer => return answer,
-                // Boxed, because few requests take so long: the others need no room for this future.
-                cause = Box::pin(self.client.cause()) => self.found(cause, self.working),
+                cause = self.client.cause() => self.found(cause, self.working),
             }
         }
     }
@@ -215,7 +214,7 @@ impl<'a> RetryBudget<'a> {
     pub(crate) async fn wait(&mut self, why: &Failure) -> Result<(), AskError> {
         self.runs();
         if self.until_look().is_zero() {
-            let cause = Box::pin(self.client.cause()).await;
+            let cause = self.client.cause().await;
             self.found(cause, Some(&why.message));
         }
         let left = self.limit.saturating_sub(self.since.elapsed());

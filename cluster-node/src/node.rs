@@ -50,27 +50,29 @@ pub use judge::Lacks;
 
 /// Runs a node in `folder` on two bound ports until shutdown or failure. A node that is barred, or becomes barred, releases the ports and
 /// only reports why. If it may take part again, it binds them again.
-pub async fn run(
+pub fn run(
     config: Config,
     mut folder: Folder,
     control: Bound,
     data: Bound,
     shutdown: CancellationToken,
-) -> Result<(), RunError> {
-    let ports = [&control, &data].map(|bound| (bound.addr(), bound.trust().clone()));
-    let (mut control, mut data) = (control, data);
-    while let Ended::Back =
-        Box::pin(live(config.clone(), &mut folder, control, data, shutdown.clone())).await?
-    {
-        let [first, second] = &ports;
-        control = Bound::bind(&config.world, first.0, &first.1).await?;
-        data = Bound::bind(&config.world, second.0, &second.1).await?;
-    }
-    // A node that takes no part leaves its folder as it is.
-    if folder.barred().is_none() {
-        folder.close()?;
-    }
-    Ok(())
+) -> BoxFuture<'static, Result<(), RunError>> {
+    Box::pin(async move {
+        let ports = [&control, &data].map(|bound| (bound.addr(), bound.trust().clone()));
+        let (mut control, mut data) = (control, data);
+        while let Ended::Back =
+            Box::pin(live(config.clone(), &mut folder, control, data, shutdown.clone())).await?
+        {
+            let [first, second] = &ports;
+            control = Bound::bind(&config.world, first.0, &first.1).await?;
+            data = Bound::bind(&config.world, second.0, &second.1).await?;
+        }
+        // A node that takes no part leaves its folder as it is.
+        if folder.barred().is_none() {
+            folder.close()?;
+        }
+        Ok(())
+    })
 }
 
 /// One node's life.

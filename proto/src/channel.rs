@@ -25,6 +25,7 @@ use crate::proof::{ProofError, Protocol};
 use crate::token::Token;
 use crate::trust::Trust;
 use crate::v1::{Code, Failure};
+use gossamer_world::network::BoxFuture;
 use gossamer_world::{Stream, World};
 
 pub use target::{CLUSTER_HEADER, EPOCH_HEADER, Expect, TARGET_HEADER, Target};
@@ -256,26 +257,28 @@ impl Channels {
 
     /// Sends one HTTP/1.1 request to a data port, over an idle connection or a new one, and returns the head of the answer. Fails
     /// when nothing moves for [`STALL`]; the caller limits the time for the whole answer.
-    pub async fn send(
-        &self,
-        addr: &str,
+    pub fn send<'a>(
+        &'a self,
+        addr: &'a str,
         request: Request<Body>,
-    ) -> Result<Response<hyper::body::Incoming>, ConnectError> {
-        let state = |connection: &mut SendRequest<Body>| match connection.is_closed() {
-            true => State::Closed,
-            false if connection.is_ready() => State::Ready,
-            false => State::Busy,
-        };
-        let mut connection = match self.idle.take(addr, state) {
-            Some(connection) => connection,
-            None => self.http(addr).await?,
-        };
-        let response = connection
-            .send_request(request)
-            .await
-            .map_err(|error| ConnectError::Http(addr.to_owned(), error))?;
-        self.idle.put(addr, connection);
-        Ok(response)
+    ) -> BoxFuture<'a, Result<Response<hyper::body::Incoming>, ConnectError>> {
+        Box::pin(async move {
+            let state = |connection: &mut SendRequest<Body>| match connection.is_closed() {
+                true => State::Closed,
+                false if connection.is_ready() => State::Ready,
+                false => State::Busy,
+            };
+            let mut connection = match self.idle.take(addr, state) {
+                Some(connection) => connection,
+                None => self.http(addr).await?,
+            };
+            let response = connection
+                .send_request(request)
+                .await
+                .map_err(|error| ConnectError::Http(addr.to_owned(), error))?;
+            self.idle.put(addr, connection);
+            Ok(response)
+        })
     }
 
     /// A new connection that will use `protocol`.

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use gossamer_world::network::BoxFuture;
 use gossamer_world::{Network, Random, Stream, World};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -91,35 +92,40 @@ impl Dial {
     }
 
     /// A connection whose other side has proven what it has to. Takes at most [`CONNECT`].
-    pub(crate) async fn connect(&self, addr: &str, protocol: Protocol) -> Result<Stream, ConnectError> {
-        if protocol == Protocol::Http
-            && let Some(stream) = self.credentials.as_ref().and_then(|own| own.ahead().take(addr))
-        {
-            return Ok(stream);
-        }
-        self.trust.check(addr)?;
-        // A TLS handshake is large, and would make the futures of all callers as large.
-        let connected = match timeout(CONNECT, Box::pin(self.greet(addr, protocol))).await {
-            Ok(connected) => connected,
-            Err(_) => Err(ConnectError::Late(addr.to_owned())),
-        };
-        let mut refusals = self.refusals();
-        match &connected {
-            Err(error) if error.is_refusal() => {
-                let expels = matches!(error, ConnectError::Unknown { .. });
-                refusals.insert(addr.to_owned(), Refusal { why: error.to_string(), expels })
+    pub(crate) fn connect<'a>(
+        &'a self,
+        addr: &'a str,
+        protocol: Protocol,
+    ) -> BoxFuture<'a, Result<Stream, ConnectError>> {
+        Box::pin(async move {
+            if protocol == Protocol::Http
+                && let Some(stream) = self.credentials.as_ref().and_then(|own| own.ahead().take(addr))
+            {
+                return Ok(stream);
             }
-            _ => refusals.remove(addr),
-        };
-        drop(refusals);
-        let (now, mut hindered) = (Instant::now(), self.hindered());
-        if matches!(connected, Err(ConnectError::Unencrypted(_))) {
-            hindered.entry(addr.to_owned()).or_insert((now, now)).1 = now;
-        } else {
-            hindered.remove(addr);
-        }
-        drop(hindered);
-        connected
+            self.trust.check(addr)?;
+            let connected = match timeout(CONNECT, self.greet(addr, protocol)).await {
+                Ok(connected) => connected,
+                Err(_) => Err(ConnectError::Late(addr.to_owned())),
+            };
+            let mut refusals = self.refusals();
+            match &connected {
+                Err(error) if error.is_refusal() => {
+                    let expels = matches!(error, ConnectError::Unknown { .. });
+                    refusals.insert(addr.to_owned(), Refusal { why: error.to_string(), expels })
+                }
+                _ => refusals.remove(addr),
+            };
+            drop(refusals);
+            let (now, mut hindered) = (Instant::now(), self.hindered());
+            if matches!(connected, Err(ConnectError::Unencrypted(_))) {
+                hindered.entry(addr.to_owned()).or_insert((now, now)).1 = now;
+            } else {
+                hindered.remove(addr);
+            }
+            drop(hindered);
+            connected
+        })
     }
 
     async fn greet(&self, addr: &str, protocol: Protocol) -> Result<Stream, ConnectError> {

@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use gossamer_world::network::BoxFuture;
 use gossamer_world::{Listener, Random, Stream, World};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -92,30 +93,32 @@ impl Bound {
 
     /// The next connection that has proven what it has to. This never fails: neither a lack of file descriptors nor a client that is gone
     /// before it is accepted is a reason to stop listening.
-    pub async fn accept(&self) -> Accepted {
-        let mut proving = self.proving.lock().await;
-        loop {
-            let next = async {
-                self.places.room().await;
-                self.accept_plain().await
-            };
-            tokio::select! {
-                // Connections that have ended are removed first, so they cannot pile up.
-                biased;
-                Some(proven) = proving.join_next() => {
-                    if let Ok(Some(accepted)) = proven {
-                        return accepted;
+    pub fn accept(&self) -> BoxFuture<'_, Accepted> {
+        Box::pin(async move {
+            let mut proving = self.proving.lock().await;
+            loop {
+                let next = async {
+                    self.places.room().await;
+                    self.accept_plain().await
+                };
+                tokio::select! {
+                    // Connections that have ended are removed first, so they cannot pile up.
+                    biased;
+                    Some(proven) = proving.join_next() => {
+                        if let Ok(Some(accepted)) = proven {
+                            return accepted;
+                        }
+                    }
+                    accepted = next => {
+                        let taken = self.places.take(accepted.from().ip(), Instant::now());
+                        let Some(mut place) = taken else { continue };
+                        let (random, trust) = (self.world.random.clone(), self.trust.clone());
+                        let proven = prove(random, trust, self.guests.clone(), self.plain.clone(), accepted);
+                        proving.spawn(async move { place.hold(proven).await.flatten() });
                     }
                 }
-                accepted = next => {
-                    let taken = self.places.take(accepted.from().ip(), Instant::now());
-                    let Some(mut place) = taken else { continue };
-                    let (random, trust) = (self.world.random.clone(), self.trust.clone());
-                    let proven = prove(random, trust, self.guests.clone(), self.plain.clone(), accepted);
-                    proving.spawn(async move { place.hold(proven).await.flatten() });
-                }
             }
-        }
+        })
     }
 
     /// The next connection, without any proof. For what people and their monitoring may see.

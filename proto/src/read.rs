@@ -16,6 +16,7 @@ use std::ops::Range;
 use bytes::{BufMut, Bytes, BytesMut};
 use futures_util::FutureExt;
 use gossamer_world::Stream;
+use gossamer_world::network::BoxFuture;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 
 use crate::channel::{Channels, ConnectError, within_stall};
@@ -174,26 +175,32 @@ fn with(length: usize, lengths: &[u32]) -> usize {
 
 impl Channels {
     /// Sends a request to the data port at `addr`, over an idle connection or a new one. Every step has a deadline.
-    pub async fn read(&self, addr: &str, question: &Question) -> Result<ChunkStream, ReadError> {
-        let said = question.encode();
-        let mut answered = Err(io::ErrorKind::NotConnected.into());
-        // No request is open, so anything that arrives can only be the end of the connection.
-        let state = |stream: &mut Stream| match stream.read_u8().now_or_never() {
-            None => State::Ready,
-            Some(_) => State::Closed,
-        };
-        if let Some(stream) = self.idle_reads().take(addr, state) {
-            answered = self.ask(addr, stream, &said).await;
-        }
-        // The other side may have closed the idle connection just now, and asking twice does no harm. A node that was silent for
-        // the whole time limit is not asked again.
-        if answered.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::TimedOut) {
-            let stream = self.connect(addr, Protocol::Read).await.map_err(not_connected)?;
-            answered = self.ask(addr, stream, &said).await;
-        }
-        answered.map_err(|error| broken(addr, &error))?.map_err(|refusal| {
-            let text = format!("{addr} answered: {}", refusal.text);
-            if refusal.is_gone { ReadError::Gone(text) } else { ReadError::Broken(text) }
+    pub fn read<'a>(
+        &'a self,
+        addr: &'a str,
+        question: &'a Question,
+    ) -> BoxFuture<'a, Result<ChunkStream, ReadError>> {
+        Box::pin(async move {
+            let said = question.encode();
+            let mut answered = Err(io::ErrorKind::NotConnected.into());
+            // No request is open, so anything that arrives can only be the end of the connection.
+            let state = |stream: &mut Stream| match stream.read_u8().now_or_never() {
+                None => State::Ready,
+                Some(_) => State::Closed,
+            };
+            if let Some(stream) = self.idle_reads().take(addr, state) {
+                answered = self.ask(addr, stream, &said).await;
+            }
+            // The other side may have closed the idle connection just now, and asking twice does no harm. A node that was silent for
+            // the whole time limit is not asked again.
+            if answered.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::TimedOut) {
+                let stream = self.connect(addr, Protocol::Read).await.map_err(not_connected)?;
+                answered = self.ask(addr, stream, &said).await;
+            }
+            answered.map_err(|error| broken(addr, &error))?.map_err(|refusal| {
+                let text = format!("{addr} answered: {}", refusal.text);
+                if refusal.is_gone { ReadError::Gone(text) } else { ReadError::Broken(text) }
+            })
         })
     }
 

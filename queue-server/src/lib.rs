@@ -51,6 +51,7 @@ pub use folder::FolderError;
 use gossamer_proto::limits::STANDING_KEEP_ALIVE;
 use gossamer_proto::listener::{Bound, server as grpc_server};
 use gossamer_proto::trust::Guests;
+use gossamer_world::network::BoxFuture;
 pub use http::{Pages, Peer, SAMPLE_EVERY, Sample};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
@@ -85,7 +86,16 @@ pub enum RunError {
 }
 
 /// Runs a queue server on bound addresses until `shutdown`.
-pub async fn run(
+pub fn run(
+    config: Config,
+    grpc: Bound,
+    http: Option<Bound>,
+    shutdown: CancellationToken,
+) -> BoxFuture<'static, Result<(), RunError>> {
+    Box::pin(open_and_serve(config, grpc, http, shutdown))
+}
+
+async fn open_and_serve(
     config: Config,
     grpc: Bound,
     http: Option<Bound>,

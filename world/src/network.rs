@@ -16,7 +16,8 @@ use tokio::time::timeout;
 
 use crate::{Blocking, File};
 
-/// A boxed future, which object-safe traits need.
+/// A boxed future, which object-safe traits need. Large functions that other crates call return one, too: the code of an `async fn` is
+/// compiled again in every crate that awaits it, with all that it awaits, and is optimized only as much as that crate.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// A connection.

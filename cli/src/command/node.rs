@@ -130,7 +130,7 @@ pub(super) async fn serve(
     shutdown: CancellationToken,
 ) -> Result<(), Failure> {
     let dir = folder.dir().display().to_string();
-    match Box::pin(node::run(config, folder, control, data, shutdown)).await {
+    match node::run(config, folder, control, data, shutdown).await {
         Ok(()) | Err(RunError::Enter(EnterError::Stopped)) => Ok(()),
         Err(error @ RunError::Enter(EnterError::Refused(_))) => {
             Err(Failure::new(REFUSED, format!("node in {dir}: {error}")))

@@ -143,7 +143,7 @@ impl<'a> Read<'a> {
                         }
                     };
                     let part = self.part(&group[run.clone()], start + (run.start * CHUNK_BYTES) as u64);
-                    running.push(Box::pin(part.run(self.serving.take(), out)));
+                    running.push(part.run(self.serving.take(), out));
                 }
             }
             offset += (list.len() * CHUNK_BYTES) as u64;

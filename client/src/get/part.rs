@@ -9,6 +9,7 @@ use gossamer_proto::limits::{CHUNK_BYTES, RPC};
 use gossamer_proto::name::internal;
 use gossamer_proto::read::ReadError;
 use gossamer_proto::v1::{Code, Failure, Queue, Serve, Serving, Task, outcome, task};
+use gossamer_world::network::BoxFuture;
 use prost::Message;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
@@ -58,57 +59,59 @@ impl<'a> Part<'a> {
     }
 
     /// Sends the chunks to `out` in order. `serving` is a ticket that came with an earlier answer; it is used if it fits.
-    pub(super) async fn run(
+    pub(super) fn run(
         mut self,
         serving: Option<Serving>,
         out: mpsc::Sender<Piece>,
-    ) -> Result<(), Ended> {
-        let list = Hash::join(&self.hashes);
-        let mut serving =
-            serving.filter(|serving| serving.hashes == list && !self.exclude.contains(&serving.node));
-        loop {
-            let current = match serving.take() {
-                Some(serving) => Ok(serving),
-                None => self.serve(&list, None).await?,
-            };
-            let (why, pause) = match current {
-                Ok(serving) => match self.fetch(serving, &list, &out).await {
-                    Ok(()) => return Ok(()),
-                    Err((node, error)) => {
-                        // On a slow link, a chunk may take any time.
-                        self.budget.worked();
-                        if matches!(error, FetchError::Read(ReadError::Gone(_))) {
+    ) -> BoxFuture<'a, Result<(), Ended>> {
+        Box::pin(async move {
+            let list = Hash::join(&self.hashes);
+            let mut serving =
+                serving.filter(|serving| serving.hashes == list && !self.exclude.contains(&serving.node));
+            loop {
+                let current = match serving.take() {
+                    Some(serving) => Ok(serving),
+                    None => self.serve(&list, None).await?,
+                };
+                let (why, pause) = match current {
+                    Ok(serving) => match self.fetch(serving, &list, &out).await {
+                        Ok(()) => return Ok(()),
+                        Err((node, error)) => {
+                            // On a slow link, a chunk may take any time.
+                            self.budget.worked();
+                            if matches!(error, FetchError::Read(ReadError::Gone(_))) {
+                                self.still_there().await?;
+                            }
+                            if !self.forgiven {
+                                // The chunk may have been slow and not stuck, so the next attempt gets the full retry budget instead of what is
+                                // left.
+                                self.budget.moved();
+                                self.forgiven = true;
+                            }
+                            // Another node may answer at once. Only a node that failed before is worth a pause.
+                            let pause = self.exclude.contains(&node);
+                            self.exclude.push(node);
+                            (Failure::new(Code::Unavailable, error.to_string()), pause)
+                        }
+                    },
+                    Err(failure) => {
+                        if !self.is_fair && self.exclude.is_empty() {
+                            // All nodes were asked, and none has the chunks.
                             self.still_there().await?;
                         }
-                        if !self.forgiven {
-                            // The chunk may have been slow and not stuck, so the next attempt gets the full retry budget instead of what is
-                            // left.
-                            self.budget.moved();
-                            self.forgiven = true;
-                        }
-                        // Another node may answer at once. Only a node that failed before is worth a pause.
-                        let pause = self.exclude.contains(&node);
-                        self.exclude.push(node);
-                        (Failure::new(Code::Unavailable, error.to_string()), pause)
+                        // No other node is available, and those that failed may have recovered.
+                        self.exclude.clear();
+                        self.is_fair = false;
+                        (failure, true)
                     }
-                },
-                Err(failure) => {
-                    if !self.is_fair && self.exclude.is_empty() {
-                        // All nodes were asked, and none has the chunks.
-                        self.still_there().await?;
-                    }
-                    // No other node is available, and those that failed may have recovered.
-                    self.exclude.clear();
-                    self.is_fair = false;
-                    (failure, true)
+                };
+                if pause {
+                    self.budget.wait(&why).await.map_err(Ended::Ask)?;
+                } else {
+                    self.budget.progress().waiting(&why.message);
                 }
-            };
-            if pause {
-                self.budget.wait(&why).await.map_err(Ended::Ask)?;
-            } else {
-                self.budget.progress().waiting(&why.message);
             }
-        }
+        })
     }
 
     /// Asks for a node other than `not` that will serve this part. The inner error is retryable.

@@ -112,7 +112,7 @@ impl Reading<'_> {
                     }
                 }
             };
-            let (ended, ()) = tokio::join!(Box::pin(part.run(serving.take(), sender)), pass_on);
+            let (ended, ()) = tokio::join!(part.run(serving.take(), sender), pass_on);
             ended.map_err(|ended| self.failed(ended))?;
             at += count as u64;
         }
@@ -135,7 +135,7 @@ impl Reading<'_> {
         let (sender, mut come) = mpsc::channel(1);
         let info = &self.object.info;
         let part = Part::new(self.client, info, vec![holds], 0, length, &Silent, &self.nodes);
-        Box::pin(part.run(None::<Serving>, sender)).await.map_err(|ended| self.failed(ended))?;
+        part.run(None::<Serving>, sender).await.map_err(|ended| self.failed(ended))?;
         let (_, list) = come.recv().await.ok_or_else(nonsense)?;
         Ok(Hashes { first, list: Hash::list(&list).map_err(|_| nonsense())? })
     }

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::name;
 use gossamer_proto::v1::{Code, Failure, Found};
+use gossamer_world::network::BoxFuture;
 
 use super::GetError;
 use super::assemble::{Ended, Read};
@@ -33,7 +34,7 @@ impl Client {
         progress: &dyn Progress,
     ) -> Result<Got, GetError> {
         let name = name::complete(name)?;
-        Box::pin(self.read(&name, sink, progress)).await
+        self.read(&name, sink, progress).await
     }
 
     /// Reads a file of at most `limit` bytes into memory.
@@ -43,46 +44,54 @@ impl Client {
         Ok((got.info, sink.into_bytes()))
     }
 
-    async fn read(&self, name: &str, sink: &mut dyn Sink, progress: &dyn Progress) -> Result<Got, GetError> {
-        let mut ended = GetError::Replaced(name.to_owned());
-        for _ in 0..STARTS {
-            let mut budget = self.budget(progress, format!("get {name}"));
-            let (found, _) =
-                self.find(name, false, &mut budget).await.map_err(|error| match error.code() {
-                    Some(Code::NotFound) => GetError::NotFound(name.to_owned()),
-                    _ => GetError::Ask(error),
-                })?;
-            let Found { record: Some(record), data, serving } = found else {
-                return Err(budget.nonsense("no record in the answer to a read").into());
-            };
-            let info = Info::of_record(name, &record)
-                .ok_or_else(|| budget.nonsense("a hash of the wrong length"))?;
-            progress.total(Some(info.size));
-            let sink_failed = |error| GetError::Sink { name: name.to_owned(), error };
-            if data.len() as u64 == info.size {
-                if Hash::of(&data) != info.blake3 {
-                    // The file is small enough to ask for again, and the next node may have the right bytes.
-                    progress.waiting("the bytes did not match their hash; asking again");
-                    let why = "the nodes' bytes do not match their hash; `gossamer verify` names the node";
-                    ended = budget.failed(Failure::new(Code::Corrupt, why)).into();
-                    continue;
+    fn read<'a>(
+        &'a self,
+        name: &'a str,
+        sink: &'a mut dyn Sink,
+        progress: &'a dyn Progress,
+    ) -> BoxFuture<'a, Result<Got, GetError>> {
+        Box::pin(async move {
+            let mut ended = GetError::Replaced(name.to_owned());
+            for _ in 0..STARTS {
+                let mut budget = self.budget(progress, format!("get {name}"));
+                let (found, _) =
+                    self.find(name, false, &mut budget).await.map_err(|error| match error.code() {
+                        Some(Code::NotFound) => GetError::NotFound(name.to_owned()),
+                        _ => GetError::Ask(error),
+                    })?;
+                let Found { record: Some(record), data, serving } = found else {
+                    return Err(budget.nonsense("no record in the answer to a read").into());
+                };
+                let info = Info::of_record(name, &record)
+                    .ok_or_else(|| budget.nonsense("a hash of the wrong length"))?;
+                progress.total(Some(info.size));
+                let sink_failed = |error| GetError::Sink { name: name.to_owned(), error };
+                if data.len() as u64 == info.size {
+                    if Hash::of(&data) != info.blake3 {
+                        // The file is small enough to ask for again, and the next node may have the right bytes.
+                        progress.waiting("the bytes did not match their hash; asking again");
+                        let why =
+                            "the nodes' bytes do not match their hash; `gossamer verify` names the node";
+                        ended = budget.failed(Failure::new(Code::Corrupt, why)).into();
+                        continue;
+                    }
+                    sink.whole(&info, data).await.map_err(sink_failed)?;
+                    progress.moved(info.size);
+                    return Ok(Got { info, resumed_bytes: 0 });
                 }
-                sink.whole(&info, data).await.map_err(sink_failed)?;
-                progress.moved(info.size);
-                return Ok(Got { info, resumed_bytes: 0 });
+                sink.begin(info.size).await.map_err(sink_failed)?;
+                let read = Read::new(self, &info, &record, serving, progress)?;
+                let resumed_bytes = match read.run(sink).await {
+                    Ok(bytes) => bytes,
+                    Err(Ended::Replaced { written }) if !written || sink.is_positioned() => continue,
+                    Err(Ended::Replaced { .. }) => return Err(GetError::Replaced(name.to_owned())),
+                    Err(Ended::Sink(error)) => return Err(sink_failed(error)),
+                    Err(Ended::Ask(error)) => return Err(error.into()),
+                };
+                sink.finish(&info).await.map_err(sink_failed)?;
+                return Ok(Got { info, resumed_bytes });
             }
-            sink.begin(info.size).await.map_err(sink_failed)?;
-            let read = Read::new(self, &info, &record, serving, progress)?;
-            let resumed_bytes = match read.run(sink).await {
-                Ok(bytes) => bytes,
-                Err(Ended::Replaced { written }) if !written || sink.is_positioned() => continue,
-                Err(Ended::Replaced { .. }) => return Err(GetError::Replaced(name.to_owned())),
-                Err(Ended::Sink(error)) => return Err(sink_failed(error)),
-                Err(Ended::Ask(error)) => return Err(error.into()),
-            };
-            sink.finish(&info).await.map_err(sink_failed)?;
-            return Ok(Got { info, resumed_bytes });
-        }
-        Err(ended)
+            Err(ended)
+        })
     }
 }

@@ -3,10 +3,11 @@
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::HASHES_INLINE;
 use gossamer_proto::name;
+use gossamer_world::network::BoxFuture;
 
 use super::upload::Upload;
 use super::window::{Content, Window};
-use super::{ObjectOptions, PutError, Stored};
+use super::{ObjectOptions, Put, PutError, Stored};
 use crate::Client;
 use crate::source::Source;
 
@@ -32,20 +33,24 @@ impl Client {
         options: ObjectOptions,
     ) -> Result<Stored, PutError> {
         name::check_record(name)?;
-        let put = self.object_at(name, options);
+        self.object_at(name, options).joined(joined, &mut source).await
+    }
+}
+
+impl<'a> Put<'a> {
+    fn joined(self, joined: Joined, source: &'a mut dyn Source) -> BoxFuture<'a, Result<Stored, PutError>> {
         let Joined { size, blake3, chunks: hashes } = joined;
         let content = Content { size, blake3, hashes };
-        // Without a length, because nothing takes new space.
-        let mut upload = Upload::new(&put, None);
-        let written = Box::pin(async {
+        Box::pin(async move {
+            // Without a length, because nothing takes new space.
+            let mut upload = Upload::new(&self, None);
             upload.deliver(&mut Window::default()).await?;
             let (chunks, lists) = match content.hashes.len() > HASHES_INLINE {
                 true => upload.deliver_lists(&content.hashes).await?,
                 false => (content.hashes.clone(), Vec::new()),
             };
-            upload.commit(&content, &chunks, &lists, &mut source).await
-        });
-        let written = written.await?;
-        Ok(Stored { sent_bytes: 0, resumed_bytes: size, ..put.stored(&written, size, blake3) })
+            let written = upload.commit(&content, &chunks, &lists, source).await?;
+            Ok(Stored { sent_bytes: 0, resumed_bytes: size, ..self.stored(&written, size, blake3) })
+        })
     }
 }

@@ -16,6 +16,7 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{FILE_BYTES, INLINE_BYTES};
 use gossamer_proto::name;
 use gossamer_proto::v1::{Operation, Written};
+use gossamer_world::network::BoxFuture;
 
 pub use error::PutError;
 pub use joined::Joined;
@@ -89,14 +90,13 @@ impl Client {
         progress: &dyn Progress,
     ) -> Result<Stored, PutError> {
         let put = self.named(name::complete(name)?, options, progress);
-        Box::pin(put.run(&mut source)).await
+        put.run(&mut source).await
     }
 
     /// Stores a folder, whose `name` ends with a slash. This keeps its attributes, and keeps the folder even if it is empty.
     pub async fn put_folder(&self, name: &str, options: PutOptions) -> Result<Stored, PutError> {
         name::check_entry(name)?;
-        Box::pin(self.named(name.to_owned(), options, &*self.0.progress).inline(Bytes::new(), Bytes::new()))
-            .await
+        self.named(name.to_owned(), options, &*self.0.progress).inline(Bytes::new(), Bytes::new()).await
     }
 
     fn named<'a>(&'a self, name: String, options: PutOptions, progress: &'a dyn Progress) -> Put<'a> {
@@ -112,7 +112,7 @@ impl Client {
         options: ObjectOptions,
     ) -> Result<Stored, PutError> {
         name::check_record(name)?;
-        Box::pin(self.object_at(name, options).run(&mut source)).await
+        self.object_at(name, options).run(&mut source).await
     }
 
     fn object_at<'a>(&'a self, name: &str, options: ObjectOptions) -> Put<'a> {
@@ -128,19 +128,22 @@ impl Client {
 }
 
 impl<'a> Put<'a> {
-    async fn run(self, source: &mut dyn Source) -> Result<Stored, PutError> {
-        let length = source.length();
-        self.progress.total(length);
-        if length.is_some_and(|length| length > FILE_BYTES) {
-            return Err(self.too_large());
-        }
-        let first = source.next().await.map_err(|error| self.unreadable(error))?;
-        if first.len() <= INLINE_BYTES {
-            source.check().await.map_err(|error| self.unreadable(error))?;
-            self.inline(first, source.object()).await
-        } else {
-            self.upload(source, first).await
-        }
+    fn run(self, source: &'a mut dyn Source) -> BoxFuture<'a, Result<Stored, PutError>> {
+        Box::pin(async move {
+            let length = source.length();
+            self.progress.total(length);
+            if length.is_some_and(|length| length > FILE_BYTES) {
+                return Err(self.too_large());
+            }
+            let first = source.next().await.map_err(|error| self.unreadable(error))?;
+            if first.len() <= INLINE_BYTES {
+                source.check().await.map_err(|error| self.unreadable(error))?;
+                self.inline(first, source.object()).await
+            } else {
+                // Boxed, so that small files need no room for this future.
+                Box::pin(self.upload(source, first)).await
+            }
+        })
     }
 
     /// The name as errors show it: that of the object for what belongs to its upload.

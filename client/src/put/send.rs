@@ -73,7 +73,7 @@ impl UploadTicket {
         let length = chunks.iter().map(|chunk| 4 + Hash::BYTES + chunk.bytes.len()).sum();
         let gone = Arc::new(AtomicU64::new(0));
         let request = self.post("/upload", length, frames(chunks, gone.clone()))?;
-        let mut response = std::pin::pin!(self.channels.send(&self.addr, request));
+        let mut response = self.channels.send(&self.addr, request);
         let mut reported = 0;
         loop {
             let result = tokio::time::timeout(REPORT, &mut response).await;

@@ -169,7 +169,7 @@ async fn stream(
         .header(TICKET_HEADER, hex(&invited.ticket))
         .body(StreamBody::new(ReceiverStream::new(body)).boxed_unsync())
         .map_err(|error| error.to_string())?;
-    let mut answer = std::pin::pin!(to.channels.send(&invited.data_addr, request));
+    let mut answer = to.channels.send(&invited.data_addr, request);
     let sent = tokio::select! {
         sent = pump(first, chunks, pieces) => sent,
         // An answer before the end of the request is a refusal.
