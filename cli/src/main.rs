@@ -14,7 +14,7 @@
 //! - [`credentials`]: the token; [`text_file`]: reads text files, whichever program saved them
 //! - [`whereabouts`], [`lan`], [`remembered`]: where the cluster is
 //! - [`notify`]: tells systemd when a server is ready; [`unit`]: the service of this machine
-//! - [`lookup`]: how names of machines are looked up
+//! - [`lookup`]: how names of machines are looked up; [`runtime`]: the threads
 //!
 //! # Invariants
 //! - Standard output is for data, standard error for everything else.
@@ -40,6 +40,7 @@ mod pattern;
 mod place;
 mod question;
 mod remembered;
+mod runtime;
 mod show;
 mod text_file;
 mod tree;
@@ -47,11 +48,9 @@ mod unit;
 mod whereabouts;
 
 use std::process::ExitCode;
-use std::time::Duration;
 
 use clap::error::ErrorKind;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use tokio::runtime::Builder;
 
 use args::Arguments;
 use show::tell;
@@ -68,10 +67,6 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 #[unsafe(export_name = "_rjem_malloc_conf")]
 pub static ALLOCATOR_OPTIONS: &[u8] =
     b"narenas:2,dirty_decay_ms:500,muzzy_decay_ms:0,tcache_max:8192,lg_tcache_nslots_mul:-1,thp:never\0";
-
-/// How long a thread for blocking calls waits for the next one. These threads take turns, so a call each second would keep as many of them
-/// as this has seconds, each with a stack and a cache of the allocator.
-const IDLE_THREAD: Duration = Duration::from_secs(2);
 
 fn main() -> ExitCode {
     lookup::without_modules();
@@ -100,22 +95,14 @@ fn main() -> ExitCode {
     allow_files();
     let is_brief = command::is_brief(&arguments.command);
     arguments.common.is_brief = is_brief;
-    let mut builder = if is_brief { Builder::new_current_thread() } else { with_workers() };
-    let runtime = match builder.thread_keep_alive(IDLE_THREAD).enable_all().build() {
-        Ok(runtime) => runtime,
+    let command = command::run(arguments);
+    let ended = match if is_brief { runtime::run_brief(command) } else { runtime::run(command) } {
+        Ok(ended) => ended,
         Err(error) => {
             tell!("gossamer: cannot start: {error}");
             return ExitCode::FAILURE;
         }
     };
-    let ended = runtime.block_on(command::run(arguments));
-    if is_brief {
-        // An orderly shutdown would only take time: the kernel closes the connection and frees the memory.
-        std::mem::forget(runtime);
-    } else {
-        // A task that is still blocked, such as a read from a terminal, must not delay the exit.
-        runtime.shutdown_timeout(Duration::from_millis(100));
-    }
     match ended {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
@@ -123,14 +110,6 @@ fn main() -> ExitCode {
             ExitCode::from(failure.code)
         }
     }
-}
-
-fn with_workers() -> Builder {
-    // One core is left to the threads that block: syncs, hashes and the catalogue's store.
-    let workers = std::thread::available_parallelism().map_or(1, |cores| (cores.get() - 1).max(1));
-    let mut builder = Builder::new_multi_thread();
-    builder.worker_threads(workers);
-    builder
 }
 
 /// Raises the limit of open files to the highest that the system allows; by default it is often 1024. A node has a file

@@ -63,7 +63,7 @@ use gossamer_client::{Client, Config};
 use gossamer_proto::name::{self, NameError};
 use gossamer_proto::trust::Trust;
 use gossamer_world::World;
-use tokio::runtime::{Builder, Handle, RuntimeFlavor};
+use tokio::runtime::Builder;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
@@ -100,7 +100,7 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
         Command::Relay(relay) => Box::pin(relay::serve(&common, relay)).await,
         command => {
             let interrupted = interrupted(&command);
-            let terminated = terminated()?;
+            let terminated = terminated(common.is_brief)?;
             tokio::select! {
                 () = terminated.cancelled() => Err(Failure::new(TERMINATED, interrupted)),
                 ended = Box::pin(run_client(common, command)) => ended,
@@ -123,12 +123,12 @@ fn is_server(command: &Command) -> bool {
 
 /// A token that SIGTERM cancels. A command that is blocked by a full output pipe does not notice, so the process exits
 /// after [`STOP_WITHIN`] in any case.
-fn terminated() -> Result<CancellationToken, Failure> {
+fn terminated(is_brief: bool) -> Result<CancellationToken, Failure> {
     let listen = || signal(SignalKind::terminate());
     let terminate = listen().map_err(|error| Failure::new(FAILED, format!("signals: {error}")))?;
     let terminated = CancellationToken::new();
     tokio::spawn(end_after(terminate, terminated.clone()));
-    if Handle::current().runtime_flavor() == RuntimeFlavor::CurrentThread {
+    if is_brief {
         // With a single thread, a blocked command also blocks that task. So another thread watches too, but only if the command is not
         // brief after all.
         let heard = terminated.clone();
