@@ -34,6 +34,9 @@ pub struct Config {
     pub near: Arc<AtomicU64>,
     /// Receives the progress of operations that are called without a [`Progress`] of their own.
     pub progress: Arc<dyn Progress>,
+    /// Whether chunks are received, decrypted and checked on threads of this library, one for each core. That makes large reads faster.
+    /// The threads are started for the first chunk, and stay. Only for the real [`World`].
+    pub own_threads: bool,
     /// Sends every change twice, like a network that duplicates messages. For the simulation.
     #[doc(hidden)]
     pub duplicates: bool,
@@ -54,6 +57,7 @@ impl Config {
             patience: CLIENT_PATIENCE,
             near: Arc::default(),
             progress: Arc::new(Silent),
+            own_threads: false,
             duplicates: false,
         }
     }

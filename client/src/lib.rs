@@ -113,6 +113,7 @@ struct Inner {
     progress: Arc<dyn Progress>,
     duplicates: bool,
     pace: get::Pace,
+    threads: get::Threads,
     last_cause: describe::LastCause,
 }
 
@@ -120,8 +121,18 @@ impl Client {
     /// Makes a client, which connects when it is first used. Must be called within a tokio runtime. Fails only for addresses that
     /// are invalid or not allowed.
     pub fn new(config: Config) -> Result<Client, ConnectError> {
-        let Config { world, mut queues, trust, cluster, session, patience, near, progress, duplicates } =
-            config;
+        let Config {
+            world,
+            mut queues,
+            trust,
+            cluster,
+            session,
+            patience,
+            near,
+            progress,
+            own_threads,
+            duplicates,
+        } = config;
         if queues.is_empty() {
             queues.push(Config::DEFAULT_QUEUE.to_owned());
         }
@@ -131,6 +142,7 @@ impl Client {
         let door = Arc::new(door::Door::new(&channels, &queues, &cluster, near)?);
         let operations = operation::Operations::new(session, || world.random.id(), world.clock.clone());
         let pace = get::Pace::default();
+        let threads = if own_threads { get::Threads::Own } else { get::Threads::Callers(world.blocking) };
         Ok(Client(Arc::new(Inner {
             world,
             channels,
@@ -140,6 +152,7 @@ impl Client {
             progress,
             duplicates,
             pace,
+            threads,
             last_cause: describe::LastCause::default(),
         })))
     }

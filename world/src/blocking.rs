@@ -7,7 +7,7 @@ use std::any::Any;
 pub enum Blocking {
     /// On tokio's blocking threads.
     Threads,
-    /// In place: a simulation has one thread, and its files never block.
+    /// In place: a simulation has one thread, and its files never block. Also for threads that are meant to compute.
     Inline,
 }
 

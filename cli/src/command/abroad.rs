@@ -161,7 +161,8 @@ pub(super) fn in_cluster(
         Some(cluster) => {
             let progress = Arc::new(Waiting::new(common.quiet));
             let like = gossamer_client::Config::new(World::real(), Vec::new());
-            let like = gossamer_client::Config { patience: common.timeout, progress, ..like };
+            let like =
+                gossamer_client::Config { patience: common.timeout, progress, own_threads: true, ..like };
             cluster.client(like).map_err(|error| Failure::new(NOT_FOUND, format!("cluster {name}: {error}")))
         }
         None => Err(Failure::new(NOT_FOUND, unknown(known, name))),

@@ -253,7 +253,8 @@ async fn own_client(common: &Common) -> Result<Client, Failure> {
 /// A client for these queue servers.
 fn client_of(common: &Common, queues: Vec<String>, trust: Trust) -> Result<Client, Failure> {
     let progress = Arc::new(Waiting::new(common.quiet));
-    let config = Config { trust, patience: common.timeout, progress, ..Config::new(World::real(), queues) };
+    let config = Config { trust, own_threads: true, ..Config::new(World::real(), queues) };
+    let config = Config { patience: common.timeout, progress, ..config };
     Client::new(config).map_err(|error| whereabouts::refused(common, &error))
 }
 

@@ -1,5 +1,8 @@
 //! Reads one answer of a node's data port: chunk after chunk, each checked against its hash.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
 use bytes::Bytes;
 use gossamer_proto::channel::full;
 use gossamer_proto::hash::Hash;
@@ -20,45 +23,46 @@ pub(super) enum FetchError {
     Corrupt { addr: String, hash: Hash },
 }
 
-/// An answer that is being read.
-pub(super) struct Fetch<'a> {
-    client: &'a Client,
+/// A question to a node, and its answer as far as it was read.
+pub(super) struct Fetch {
+    client: Client,
     addr: String,
-    ticket: Bytes,
-    answer: ChunkStream,
+    question: Question,
+    /// None until the first chunk is read, so that the connection belongs to the threads that read from it.
+    answer: Option<ChunkStream>,
 }
 
-impl<'a> Fetch<'a> {
-    /// Requests the chunks of `list` from position `from` on.
-    pub(super) async fn begin(
-        client: &'a Client,
-        serving: &Serving,
-        list: &Bytes,
-        from: usize,
-    ) -> Result<Self, FetchError> {
+impl Fetch {
+    /// Prepares to ask for the chunks of `list` from position `from` on.
+    pub(super) fn new(client: &Client, serving: &Serving, list: &Bytes, from: usize) -> Self {
         let (addr, ticket) = (serving.data_addr.clone(), serving.ticket.clone());
-        let question =
-            Question { ticket: ticket.clone(), list: list.clone(), wanted: from..list.len() / Hash::BYTES };
-        let answer = client.0.channels.read(&addr, &question).await?;
-        Ok(Fetch { client, addr, ticket, answer })
+        let question = Question { ticket, list: list.clone(), wanted: from..list.len() / Hash::BYTES };
+        Fetch { client: client.clone(), addr, question, answer: None }
     }
 
-    /// Reads the next chunk, which must have `length` bytes. `come` is called with the number of bytes that
-    /// have arrived.
+    /// Reads the next chunk, which must have `length` bytes. `come` is set to the number of bytes that have arrived.
     pub(super) async fn chunk(
-        &mut self,
+        mut self,
         hash: Hash,
         length: usize,
-        come: impl Fn(usize),
-    ) -> Result<Bytes, FetchError> {
-        let chunk = self.answer.next(come).await?;
-        let content = chunk.clone();
-        let is_right = move || content.len() == length && Hash::of(&content) == hash;
-        if self.client.0.world.blocking.run(is_right).await {
-            return Ok(chunk);
-        }
-        suspect(self.client, &self.addr, &self.ticket, hash).await;
-        Err(FetchError::Corrupt { addr: self.addr.clone(), hash })
+        come: Arc<AtomicUsize>,
+    ) -> Result<(Self, Bytes), FetchError> {
+        let threads = self.client.0.threads;
+        let receive = async move {
+            let answer = match &mut self.answer {
+                Some(answer) => answer,
+                none => none.insert(self.client.0.channels.read(&self.addr, &self.question).await?),
+            };
+            let chunk = answer.next(|bytes| come.store(bytes, Ordering::Relaxed)).await?;
+            let content = chunk.clone();
+            let is_right = move || content.len() == length && Hash::of(&content) == hash;
+            if threads.hashing().run(is_right).await {
+                return Ok((self, chunk));
+            }
+            suspect(&self.client, &self.addr, &self.question.ticket, hash).await;
+            Err(FetchError::Corrupt { addr: self.addr, hash })
+        };
+        threads.run(receive).await
     }
 }
 

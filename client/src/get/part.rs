@@ -1,6 +1,7 @@
 //! Fetches one part of a file from any node that offers it, and from another if that one fails or is slow.
 
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
@@ -150,7 +151,7 @@ impl<'a> Part<'a> {
         while self.done < self.hashes.len() {
             let at = self.done * CHUNK_BYTES;
             let length = (self.length - at).min(CHUNK_BYTES);
-            let (number, hash, come) = (self.done, self.hashes[self.done], AtomicUsize::new(0));
+            let (number, hash, come) = (self.done, self.hashes[self.done], Arc::default());
             let next = Next { client: self.client, list, number, hash, length, come };
             let (bytes, passed) = {
                 let first = pin!(next.from(fetch.take(), &serving));
@@ -178,7 +179,7 @@ impl<'a> Part<'a> {
     }
 
     /// Asks another node for a chunk as soon as it is late. `None` if that did not help: there is no other node, or it is late as well.
-    async fn pass(&mut self, next: &Next<'a, '_>, slow: u64) -> Option<(Serving, (Fetch<'a>, Bytes))> {
+    async fn pass(&mut self, next: &Next<'a, '_>, slow: u64) -> Option<(Serving, (Fetch, Bytes))> {
         let half = self.client.0.pace.half(self.hashes.len())?;
         sleep(half).await;
         if next.come.load(Ordering::Relaxed) >= next.length / 2 {
@@ -214,23 +215,15 @@ struct Next<'a, 'b> {
     hash: Hash,
     length: usize,
     /// Bytes of the chunk that have arrived.
-    come: AtomicUsize,
+    come: Arc<AtomicUsize>,
 }
 
-impl<'a> Next<'a, '_> {
+impl Next<'_, '_> {
     /// Takes the chunk from an open answer that has reached it, or asks the node for this chunk and the following ones.
-    async fn from(
-        &self,
-        fetch: Option<Fetch<'a>>,
-        serving: &Serving,
-    ) -> Result<(Fetch<'a>, Bytes), FetchError> {
+    async fn from(&self, fetch: Option<Fetch>, serving: &Serving) -> Result<(Fetch, Bytes), FetchError> {
         let began = Instant::now();
-        let mut fetch = match fetch {
-            Some(fetch) => fetch,
-            None => Fetch::begin(self.client, serving, self.list, self.number).await?,
-        };
-        let bytes =
-            fetch.chunk(self.hash, self.length, |come| self.come.store(come, Ordering::Relaxed)).await?;
+        let fetch = fetch.unwrap_or_else(|| Fetch::new(self.client, serving, self.list, self.number));
+        let (fetch, bytes) = fetch.chunk(self.hash, self.length, self.come.clone()).await?;
         self.client.0.pace.note(began.elapsed());
         Ok((fetch, bytes))
     }
