@@ -17,6 +17,15 @@ const S3: &[System] = &[System::Garage, System::Seaweedfs];
 const ETCD: &[System] = &[System::Etcd];
 const ITSELF: &[System] = &[System::Other, System::Plain];
 
+/// In memory, these take the place of the same comparisons below: no disk hides how much work a store makes.
+const IN_MEMORY: [Goal; 5] = [
+    Goal { work: Work::Large, figure: Figure::Put, beside: LIMIT, times: Some(0.7) },
+    Goal { work: Work::Large, figure: Figure::Get, beside: LIMIT, times: Some(0.9) },
+    Goal { work: Work::Medium, figure: Figure::Put, beside: LIMIT, times: Some(0.6) },
+    Goal { work: Work::Medium, figure: Figure::Get, beside: LIMIT, times: Some(0.9) },
+    Goal { work: Work::Small, figure: Figure::Put, beside: ETCD, times: Some(3.0) },
+];
+
 const GOALS: [Goal; 22] = [
     Goal { work: Work::Large, figure: Figure::Put, beside: LIMIT, times: Some(0.55) },
     Goal { work: Work::Large, figure: Figure::Get, beside: LIMIT, times: Some(0.35) },
@@ -63,7 +72,7 @@ pub(crate) struct Spread {
 }
 
 /// The results of all comparisons for which something was measured. Gossamer is compared with itself in everything.
-pub(crate) fn reached(quick: bool, rounds: &[Round]) -> Vec<Reached> {
+pub(crate) fn reached(quick: bool, memory: bool, rounds: &[Round]) -> Vec<Reached> {
     let builds = Work::ALL.into_iter().flat_map(|work| {
         work.figures().iter().map(move |&figure| Goal { work, figure, beside: ITSELF, times: None })
     });
@@ -76,10 +85,18 @@ pub(crate) fn reached(quick: bool, rounds: &[Round]) -> Vec<Reached> {
             times: Spread::of(rounds.iter().filter_map(|round| goal.times_in(round)).collect())?,
         })
     };
-    GOALS.into_iter().chain(builds).filter_map(reached).collect()
+    let is_replaced =
+        |goal: &Goal| memory && IN_MEMORY.iter().any(|other| other.compares() == goal.compares());
+    let goals =
+        IN_MEMORY.into_iter().filter(|_| memory).chain(GOALS.into_iter().filter(|goal| !is_replaced(goal)));
+    goals.chain(builds).filter_map(reached).collect()
 }
 
 impl Goal {
+    fn compares(&self) -> (Work, Figure, &'static [System]) {
+        (self.work, self.figure, self.beside)
+    }
+
     /// The systems of this goal that took part.
     fn measured(&self, rounds: &[Round]) -> impl Iterator<Item = System> {
         let did = |round: &Round, system| round.contains_key(&(self.work, self.figure, system));
@@ -130,10 +147,19 @@ mod tests {
             figures.map(|(system, figure)| ((Work::Medium, Figure::Put, system), figure)).into()
         };
         let rounds = [round(400.0, 100.0, 50.0), round(100.0, 10.0, 20.0), round(300.0, 50.0, 50.0)];
-        let reached = reached(false, &rounds);
+        let reached = reached(false, false, &rounds);
         assert_eq!(reached.len(), 1);
         assert_eq!(reached[0].times, Spread { lowest: 4.0, median: 5.0, highest: 6.0 });
         assert_eq!(reached[0].beside, "Garage or SeaweedFS");
+    }
+
+    /// A comparison that has another goal in memory is shown once, with that goal.
+    #[test]
+    fn goals_in_memory() {
+        let figures = [(System::Gossamer, 1.0), (System::Limit, 2.0)];
+        let rounds = [figures.map(|(system, figure)| ((Work::Large, Figure::Put, system), figure)).into()];
+        let goals = |memory| reached(false, memory, &rounds).iter().map(|row| row.goal).collect::<Vec<_>>();
+        assert_eq!([goals(false), goals(true)], [[Some(0.55)], [Some(0.7)]]);
     }
 
     /// For durations and processor time, less is better.
@@ -142,7 +168,7 @@ mod tests {
         for (work, of) in [(Work::Alone, Figure::Put), (Work::Large, Figure::Processors)] {
             let figures = [(System::Gossamer, 1.0), (System::Other, 2.0)];
             let round = figures.map(|(system, figure)| ((work, of, system), figure)).into();
-            assert_eq!(reached(false, &[round])[0].times.median, 2.0);
+            assert_eq!(reached(false, false, &[round])[0].times.median, 2.0);
         }
     }
 }

@@ -136,7 +136,7 @@ fn run(arguments: &Arguments) -> Result<()> {
     println!("{results}");
     if !arguments.print && !arguments.is_beside_itself() {
         let part = if arguments.memory { &page::IN_MEMORY } else { &page::ON_DISK };
-        part.write(&results, &chart::svg(&goals::reached(arguments.quick, &rounds)))?;
+        part.write(&results, &chart::svg(&goals::reached(arguments.quick, arguments.memory, &rounds)))?;
     }
     Ok(())
 }

@@ -55,7 +55,7 @@ pub(crate) fn results(arguments: &Arguments, rounds: &[Round]) -> Result<String>
     let (machine, versions) = (machine::machine(&arguments.scratch)?, machine::versions(arguments)?);
     let mut page = format!("Rounds: {}. {machine}.\n{versions}.\n\n", rounds.len());
     page += "| | compared with | times as fast | lowest to highest | goal |\n|---|---|--:|--:|--:|\n";
-    for Reached { title, beside, goal, times } in reached(arguments.quick, rounds) {
+    for Reached { title, beside, goal, times } in reached(arguments.quick, arguments.memory, rounds) {
         let Spread { lowest, median, highest } = times;
         let missed = if goal.is_some_and(|goal| median < goal) { ", missed" } else { "" };
         let goal = goal.map(|goal| goal.to_string()).unwrap_or_default();
