@@ -264,7 +264,7 @@ mod tests {
     use gossamer_world::memory::Memory;
 
     use super::*;
-    use crate::log::{Config, recover};
+    use crate::log::{Config, OpenError, recover};
 
     fn fresh() -> Tail {
         let world = World { files: Arc::new(Memory::new()), ..World::real() };
@@ -275,6 +275,21 @@ mod tests {
     fn write(tail: &mut Tail, bytes: usize) {
         let payload = Bytes::from(vec![1; bytes]);
         tail.write(&[&Record { kind: Kind::Entry, index: tail.past.next, payload }]).unwrap();
+    }
+
+    /// A log with a gap between two entries is refused, even if all records are intact and the gap follows a truncation of all entries.
+    #[test]
+    fn a_gap_is_damage() {
+        let world = World { files: Arc::new(Memory::new()), ..World::real() };
+        let open =
+            || recover::open(&world, Path::new("/log"), &Config { segment_bytes: 4096, cache_bytes: 0 });
+        let mut tail = open().unwrap().1;
+        let mut write =
+            |kind, index| drop(tail.write(&[&Record { kind, index, payload: Bytes::new() }]).unwrap());
+        write(Kind::Entry, 7);
+        write(Kind::Truncate, 7);
+        write(Kind::Entry, 8);
+        assert!(matches!(open(), Err(OpenError::Corrupt { what: "an entry is out of order", .. })));
     }
 
     /// Every record leaves room for a mark. If a segment has none all the same, the mark is not written beyond its end.

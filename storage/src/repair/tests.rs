@@ -130,6 +130,24 @@ async fn nobody_has_it() {
     task.await.unwrap();
 }
 
+/// Nothing is requested while the disk has no room for it, and requests begin once there is room again.
+#[tokio::test(start_paused = true)]
+async fn not_onto_a_full_disk() {
+    let bench = Bench::new();
+    bench.faults.free.store(1, Ordering::Relaxed);
+    let chunks = bench.open();
+    bench.reference(&chunks, 1, &[chunk(1, 700).0], 0);
+    let (source, shutdown) = (Arc::new(Empty::default()), CancellationToken::new());
+    let task = tokio::spawn(run(bench.world.clone(), chunks, source.clone(), shutdown.clone()));
+    tokio::time::sleep(2 * BACK_OFF.1).await;
+    assert_eq!(source.0.load(Ordering::Relaxed), 0);
+    bench.faults.free.store(1 << 40, Ordering::Relaxed);
+    tokio::time::sleep(2 * BACK_OFF.1).await;
+    assert!(source.0.load(Ordering::Relaxed) > 0);
+    shutdown.cancel();
+    task.await.unwrap();
+}
+
 /// Large chunks that other nodes are forwarding are requested only once nothing arrives any more, however many are missing.
 #[tokio::test(start_paused = true)]
 async fn what_is_on_its_way() {

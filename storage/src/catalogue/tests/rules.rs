@@ -136,6 +136,7 @@ fn children_that_nodes_take() {
     let members = catalogue.tree_members().unwrap();
     let members: Vec<(u64, u32)> = members.into_iter().map(|member| (member.id, member.capacity)).collect();
     assert_eq!(members, [(2, 8), (3, 1)]);
+    assert_eq!([3, 4].map(|node| catalogue.has_removed(node)), [false, true]);
     assert_eq!(catalogue.capacity(99).unwrap(), TREE_CHILDREN);
 }
 

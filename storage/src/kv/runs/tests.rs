@@ -1,4 +1,5 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{OnceLock, Weak};
 
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
@@ -141,6 +142,45 @@ fn killed() {
             assert!(found == all(&model));
         }
     }
+}
+
+/// A store that notes, for each write, how many bytes it has and what the runs above it say about their progress.
+#[derive(Default)]
+struct Watching {
+    rows: Memory,
+    above: OnceLock<Weak<Runs>>,
+    writes: Mutex<Vec<(usize, Option<u64>)>>,
+}
+
+impl Backend for Watching {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
+        self.rows.get(key)
+    }
+    fn write(&self, batch: Batch) -> Result<(), BackendError> {
+        let progress = self.above.get().and_then(Weak::upgrade).unwrap().under_way();
+        self.writes.lock().unwrap().push((batch.iter().map(packed::length).sum(), progress));
+        self.rows.write(batch)
+    }
+    fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Rows, BackendError> {
+        self.rows.scan(from, to, limit)
+    }
+    fn flush(&self) -> Result<(), BackendError> {
+        Ok(())
+    }
+}
+
+/// A large run reaches the store in small batches, for which readers do not wait long. The watchdog sees progress from each to the next.
+#[test]
+fn a_long_write() {
+    let below = Arc::<Watching>::default();
+    let runs = Arc::new(Runs::open(below.clone()).unwrap());
+    below.above.set(Arc::downgrade(&runs)).unwrap();
+    let row = |key: u16| (Bytes::copy_from_slice(&key.to_be_bytes()), Some(Bytes::from(vec![0; 1000])));
+    runs.write((0..2000).map(row).collect()).unwrap();
+    let writes = below.writes.lock().unwrap();
+    assert!(writes.iter().all(|(bytes, progress)| *bytes < 300 << 10 && progress.is_some()), "{writes:?}");
+    assert!(writes.is_sorted_by(|one, next| one.1 < next.1), "{writes:?}");
+    assert_eq!(runs.under_way(), None);
 }
 
 /// A store that has lost blocks, or whose blocks are damaged, is not opened.

@@ -301,6 +301,20 @@ fn no_gaps_after_the_first_entry() {
     });
 }
 
+/// A purge that removes nothing new changes nothing.
+#[test]
+fn purged_twice() {
+    let memory = Memory::new();
+    process(async {
+        let log = open(&memory).await.unwrap();
+        append(&log, (0..4).map(|index| entry(index, 10)).collect()).await.unwrap();
+        for (upto, id) in [(2, "first"), (2, "same"), (1, "earlier")] {
+            log.purge(upto, Bytes::from(id)).await.unwrap();
+            assert_eq!((log.indexes(), log.purged()), (3..4, Some(Bytes::from("first"))));
+        }
+    });
+}
+
 /// A record that is too large is refused, and the log goes on. The largest one gets a segment of its own.
 #[test]
 fn too_large_for_the_log() {
