@@ -1,5 +1,5 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{OnceLock, Weak};
+use std::sync::{Weak, mpsc};
 
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
@@ -96,19 +96,18 @@ fn full_disk() {
     assert_eq!((runs.runs().len(), all(&runs).len()), (1, 101));
 }
 
-/// A store that fails after `left` more writes.
-struct Dying {
+/// A store that shows each batch to `before`, and writes it unless that fails.
+struct Spied<F> {
     rows: Arc<Memory>,
-    left: AtomicUsize,
+    before: F,
 }
 
-impl Backend for Dying {
+impl<F: Fn(&Batch) -> Result<(), BackendError> + Send + Sync> Backend for Spied<F> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
         self.rows.get(key)
     }
     fn write(&self, batch: Batch) -> Result<(), BackendError> {
-        let left = self.left.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1));
-        left.map_err(|_| BackendError::Store("killed".to_owned()))?;
+        (self.before)(&batch)?;
         self.rows.write(batch)
     }
     fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Rows, BackendError> {
@@ -126,7 +125,11 @@ fn killed() {
     let (below, model) = (Arc::<Memory>::default(), Memory::default());
     for _ in 0..400 {
         let left = AtomicUsize::new(random.random_range(0..30));
-        let runs = open(Arc::new(Dying { rows: below.clone(), left }));
+        let before = move |_: &Batch| {
+            let left = left.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1));
+            left.map(drop).map_err(|_| BackendError::Store("killed".to_owned()))
+        };
+        let runs = open(Arc::new(Spied { rows: below.clone(), before }));
         let last = loop {
             let written = batch(random);
             match runs.write(written.clone()) {
@@ -144,40 +147,23 @@ fn killed() {
     }
 }
 
-/// A store that notes, for each write, how many bytes it has and what the runs above it say about their progress.
-#[derive(Default)]
-struct Watching {
-    rows: Memory,
-    above: OnceLock<Weak<Runs>>,
-    writes: Mutex<Vec<(usize, Option<u64>)>>,
-}
-
-impl Backend for Watching {
-    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
-        self.rows.get(key)
-    }
-    fn write(&self, batch: Batch) -> Result<(), BackendError> {
-        let progress = self.above.get().and_then(Weak::upgrade).unwrap().under_way();
-        self.writes.lock().unwrap().push((batch.iter().map(packed::length).sum(), progress));
-        self.rows.write(batch)
-    }
-    fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Rows, BackendError> {
-        self.rows.scan(from, to, limit)
-    }
-    fn flush(&self) -> Result<(), BackendError> {
-        Ok(())
-    }
-}
-
 /// A large run reaches the store in small batches, for which readers do not wait long. The watchdog sees progress from each to the next.
 #[test]
 fn a_long_write() {
-    let below = Arc::<Watching>::default();
-    let runs = Arc::new(Runs::open(below.clone()).unwrap());
-    below.above.set(Arc::downgrade(&runs)).unwrap();
+    let (noted, writes) = mpsc::sync_channel(100);
+    let runs = Arc::new_cyclic(|runs: &Weak<Runs>| {
+        let runs = runs.clone();
+        let before = move |batch: &Batch| {
+            let bytes: usize = batch.iter().map(packed::length).sum();
+            noted.try_send((bytes, runs.upgrade().unwrap().under_way())).unwrap();
+            Ok(())
+        };
+        Runs::open(Arc::new(Spied { rows: Arc::default(), before })).unwrap()
+    });
     let row = |key: u16| (Bytes::copy_from_slice(&key.to_be_bytes()), Some(Bytes::from(vec![0; 1000])));
     runs.write((0..2000).map(row).collect()).unwrap();
-    let writes = below.writes.lock().unwrap();
+    let writes: Vec<_> = writes.try_iter().collect();
+    assert!(writes.len() > 1);
     assert!(writes.iter().all(|(bytes, progress)| *bytes < 300 << 10 && progress.is_some()), "{writes:?}");
     assert!(writes.is_sorted_by(|one, next| one.1 < next.1), "{writes:?}");
     assert_eq!(runs.under_way(), None);
