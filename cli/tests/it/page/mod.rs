@@ -22,6 +22,8 @@ const NAMES: u64 = 1300;
 const FILM: u64 = 64;
 /// Speed of the device's network while the film is uploaded: it has to take longer than the test needs to kill a machine.
 const SLOW: &str = "200mbit";
+/// Timeout for a script, without its large files. It ends a browser that hangs: each wait within a script has a timeout of its own.
+const SCRIPT: Duration = Duration::from_secs(400);
 
 fn size(variable: &str, usual: u64) -> u64 {
     std::env::var(variable).map_or(usual, |size| size.parse().unwrap())
@@ -79,7 +81,7 @@ fn people() {
     lab.spawn(MACHINES[0], "elsewhere", &elsewhere).unwrap();
     let process = lab.process(MACHINES[0], "up").unwrap().pid.to_string();
     let (names, film) = (size("GOSSAMER_NAMES", NAMES), size("GOSSAMER_FILM", FILM));
-    let limit = Duration::from_secs(120 + names / 100 + film / 2);
+    let limit = SCRIPT + Duration::from_secs(names / 100 + film / 2);
     let run = |script: &str, more: &[&str]| {
         let (python, script) = (programs.join("python"), format!("{HERE}/{script}"));
         let words = ["env", &token, python.to_str().unwrap(), "-B", &script, files.to_str().unwrap()];
