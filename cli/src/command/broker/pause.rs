@@ -1,0 +1,126 @@
+//! Makes the broker pause while files need the processors.
+//!
+//! A message costs a wake-up and several system calls for each subscriber, and a low priority does not prevent that: a thread that sleeps
+//! most of the time runs soon after it is woken. Messages that gather during a pause share these costs.
+//!
+//! # Invariants
+//! - The broker pauses only if the rest of its process is busy, and cores are short. Topics alone, or files on a machine with idle cores,
+//!   delay no message.
+//! - It pauses only when it has nothing left to do, and for at most [`LONGEST`].
+//!
+//! # What it does not guarantee
+//! - Anything on a system without the `/proc` of Linux: the broker never pauses there.
+
+use std::fs;
+use std::time::{Duration, Instant};
+
+/// Longest pause, and so the longest delay of a message at each broker.
+const LONGEST: Duration = Duration::from_millis(10);
+/// A pause is so many times as long as the broker works between two of them, which leaves it 3 % of a core.
+const TIMES_THE_WORK: u32 = 30;
+/// Shortest time over which the load is measured.
+const PERIOD: Duration = Duration::from_millis(100);
+/// The load is measured after at least so many rounds of work, so that an idle broker seldom does it.
+const ROUNDS: u32 = 8;
+/// Unit of the times in `/proc/self/stat`.
+const TICK: Duration = Duration::from_millis(10);
+
+/// Decides about the pauses of one thread.
+#[derive(Default)]
+pub(super) struct Pauses {
+    /// The beginning of the current period; `None` until the first one, or if the system does not tell the times.
+    before: Option<Times>,
+    /// Rounds of work in that period.
+    rounds: u32,
+    pause: Duration,
+}
+
+impl Pauses {
+    /// Called on the broker's thread whenever it has done all of its work. Returns how long it should sleep before it looks for more.
+    pub(super) fn next(&mut self) -> Duration {
+        self.rounds = self.rounds.saturating_add(1);
+        if self.rounds >= ROUNDS && self.before.is_none_or(|before| before.at.elapsed() >= PERIOD) {
+            let now = Times::now();
+            let both = self.before.zip(now);
+            self.pause = both.map_or(Duration::ZERO, |(before, now)| pause(before, now, self.rounds));
+            (self.before, self.rounds) = (now, 0);
+        }
+        self.pause
+    }
+}
+
+/// How the processors were used until a moment.
+#[derive(Clone, Copy, Debug)]
+struct Times {
+    at: Instant,
+    /// Processor time of this thread.
+    ran: Duration,
+    /// How long this thread has waited for a core.
+    waited: Duration,
+    /// Processor time of all threads of the process. It is up to two [`TICK`]s too low.
+    process: Duration,
+}
+
+impl Times {
+    fn now() -> Option<Self> {
+        let thread = fs::read_to_string("/proc/thread-self/schedstat").ok()?;
+        Self::parse(Instant::now(), &thread, &fs::read_to_string("/proc/self/stat").ok()?)
+    }
+
+    fn parse(at: Instant, thread: &str, process: &str) -> Option<Self> {
+        let mut thread = thread.split(' ').map(|nanoseconds| nanoseconds.parse().map(Duration::from_nanos));
+        let (ran, waited) = (thread.next()?.ok()?, thread.next()?.ok()?);
+        // The name of the program may contain anything. The times in the program and in the kernel are the 12th and 13th field after it.
+        let mut ticks = process.rsplit_once(") ")?.1.split(' ').skip(11).map(str::parse::<u64>);
+        let ticks = ticks.next()?.ok()?.checked_add(ticks.next()?.ok()?)?;
+        let process = Duration::from_millis(ticks.checked_mul(TICK.as_millis() as u64)?);
+        Some(Times { at, ran, waited, process })
+    }
+}
+
+/// The pause after each round of work, if the next period is like the one between these times, which had so many rounds.
+fn pause(before: Times, now: Times, rounds: u32) -> Duration {
+    let (ran, waited) = (now.ran.saturating_sub(before.ran), now.waited.saturating_sub(before.waited));
+    let others = now.process.saturating_sub(before.process).saturating_sub(ran);
+    let (is_busy, cores_are_short) = (others > (now.at - before.at) / 5, waited > ran);
+    if is_busy && cores_are_short { (ran * TIMES_THE_WORK / rounds).min(LONGEST) } else { Duration::ZERO }
+}
+
+// The error of the ticks alone must not make a process look busy.
+const _: () = assert!(2 * TICK.as_millis() <= PERIOD.as_millis() / 5);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The pause in ms after a second with a thousand rounds, in which the broker ran, the broker waited, and the other threads ran for so
+    /// many ms.
+    fn pause_after(ran: u64, waited: u64, others: u64) -> u128 {
+        let (zero, ms) = (Duration::ZERO, Duration::from_millis);
+        let before = Times { at: Instant::now(), ran: zero, waited: zero, process: zero };
+        let now =
+            Times { at: before.at + ms(1000), ran: ms(ran), waited: ms(waited), process: ms(ran + others) };
+        pause(before, now, 1000).as_millis()
+    }
+
+    #[test]
+    fn only_for_files_that_lack_a_core() {
+        assert_eq!(pause_after(100, 200, 500), 3);
+        assert_eq!(pause_after(500, 600, 500), LONGEST.as_millis());
+        assert_eq!(pause_after(100, 10, 4000), 0, "cores are idle");
+        assert_eq!(pause_after(500, 600, 20), 0, "other programs take the cores");
+    }
+
+    #[test]
+    fn reads_the_times() {
+        let process = "77 (a) b) S 1 77 77 0 -1 4194304 900 0 3 0 120 35 7 7 20 0 9 0 5000\n";
+        let times = Times::parse(Instant::now(), "2000000 500 12\n", process).unwrap();
+        assert_eq!([times.ran, times.waited], [2_000_000, 500].map(Duration::from_nanos));
+        assert_eq!(times.process, Duration::from_millis(1550));
+        for cut in 0..process.find(" 35").unwrap() {
+            assert!(Times::parse(Instant::now(), "1 2 3\n", &process[..cut]).is_none(), "{cut}");
+        }
+        assert!(Times::parse(Instant::now(), "", process).is_none());
+        assert_eq!(Times::now().is_some(), fs::exists("/proc/thread-self/schedstat").unwrap());
+    }
+}
