@@ -7,7 +7,7 @@ use gossamer_proto::v1::{self, Code, Failure};
 
 use super::Shared;
 use super::answer::chunks_failed;
-use super::pin::{PinError, pin};
+use super::pin::{PinError, pin_durably};
 
 /// Answers within the time limit of the request.
 pub(super) async fn confirm(shared: &Shared, request: v1::SealRequest) -> v1::SealAnswer {
@@ -23,10 +23,8 @@ async fn attempt(shared: &Shared, request: v1::SealRequest) -> Result<v1::SealAn
     let hashes =
         Hash::list(&request.chunks).map_err(|error| Failure::new(Code::Invalid, error.to_string()))?;
     loop {
-        let held = pin(shared, hashes.clone(), request.depth).await.map_err(pin_failed)?;
+        let held = pin_durably(shared, hashes.clone(), request.depth).await.map_err(pin_failed)?;
         if held.missing.is_empty() {
-            // Every chunk found by the look-up had already been written, so this sync makes all of them durable.
-            shared.chunks(|chunks| chunks.sync()).await.map_err(|error| chunks_failed(&error))?;
             let collect_number = held.collect_number;
             return Ok(v1::SealAnswer { sealed: true, collect_number, ..Default::default() });
         }

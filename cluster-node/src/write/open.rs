@@ -1,6 +1,5 @@
 //! `OpenWrite`: issues a ticket to upload the chunks of a file to this node, and returns which chunks need not be sent.
 
-use bytes::Bytes;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, FILE_BYTES, HAVE_HASHES};
 use gossamer_proto::v1::{self, Code, Failure, condition, outcome::Kind};
@@ -10,6 +9,7 @@ use super::answer::{self, Stop};
 use super::bring;
 use crate::data;
 use crate::data::ticket::Grant;
+use crate::storage::extents::Chunks;
 
 /// Checks the task and issues a ticket. Proposes nothing.
 pub(super) async fn open(shared: &Shared, task: v1::OpenWrite, by: u64, term: u64) -> Result<Kind, Stop> {
@@ -29,10 +29,13 @@ pub(super) async fn open(shared: &Shared, task: v1::OpenWrite, by: u64, term: u6
     }
     let (tickets, has_to_bring) = (shared.config.tickets.clone(), bring::is_asked(shared, by));
     let may_know = move |hash: &Hash| !has_to_bring || tickets.has_come(by, upload_id, hash);
-    let held: Bytes = shared.chunks(move |chunks| data::held(chunks, &known, may_know)).await?;
+    let (files, dir) = (shared.config.world.files.clone(), shared.config.dir.clone());
+    let look = move |chunks: &Chunks| Ok((data::held(chunks, &known, may_know)?, files.space(&dir)));
+    let (held, space) = shared.chunks(look).await?;
+    let space = space.map_err(|error| answer::failed(Failure::new(Code::Internal, error.to_string())))?;
     let here = held.iter().map(|held| u64::from(*held)).sum::<u64>() * CHUNK_BYTES as u64;
     let to_come = task.length.unwrap_or(CHUNK_BYTES as u64).saturating_sub(here);
-    has_space(shared, to_come).await?;
+    has_space(shared, space.free, to_come)?;
     let grant = if has_to_bring { Grant::Bring { upload_id, key: by } } else { Grant::Upload { upload_id } };
     Ok(Kind::Opened(v1::Opened {
         ticket: shared.config.tickets.issue(&grant),
@@ -67,11 +70,8 @@ async fn version(shared: &Shared, name: &str) -> Result<Option<u64>, Stop> {
 }
 
 /// Refuses an upload early that would fill the disk. The final check is made when chunks are stored.
-async fn has_space(shared: &Shared, to_come: u64) -> Result<(), Stop> {
-    let (files, dir) = (shared.config.world.files.clone(), shared.config.dir.clone());
-    let space = shared.config.world.blocking.run(move || files.space(&dir)).await;
-    let space = space.map_err(|error| answer::failed(Failure::new(Code::Internal, error.to_string())))?;
-    let (free, reserve) = (space.free, shared.config.reserve_bytes);
+fn has_space(shared: &Shared, free: u64, to_come: u64) -> Result<(), Stop> {
+    let reserve = shared.config.reserve_bytes;
     if free.saturating_sub(reserve) >= to_come {
         return Ok(());
     }

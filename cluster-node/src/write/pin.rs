@@ -36,6 +36,20 @@ pub(super) async fn pin(shared: &Shared, hashes: Vec<Hash>, depth: u32) -> Resul
     shared.config.world.blocking.run(call).await
 }
 
+/// Does the same as [`pin`], and makes the chunks durable if all of them are held. One call saves a change to another thread and back.
+pub(super) async fn pin_durably(shared: &Shared, hashes: Vec<Hash>, depth: u32) -> Result<Pinned, PinError> {
+    let (catalogue, chunks) = (shared.config.catalogue.clone(), shared.config.chunks.clone());
+    let call = move || {
+        let held = look(&chunks, catalogue.collect_number(), &hashes, depth)?;
+        if held.missing.is_empty() {
+            // Every chunk found by the look-up had already been written, so this sync makes all of them durable.
+            chunks.sync()?;
+        }
+        Ok(held)
+    };
+    shared.config.world.blocking.run(call).await
+}
+
 fn look(chunks: &Chunks, collect_number: u64, hashes: &[Hash], depth: u32) -> Result<Pinned, PinError> {
     let mut missing: BTreeSet<Hash> = chunks.pin(hashes)?.into_iter().collect();
     let mut content = hashes.len() as u64;
