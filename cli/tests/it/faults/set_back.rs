@@ -77,7 +77,11 @@ fn acknowledged_files_are_kept() {
     }
     cluster.leader();
     let today = ["files/1", "files/2", "files/3"];
-    today.iter().for_each(|name| put(&cluster, name));
+    let [.., last] = today.map(|name| put_at(&cluster, name));
+    // A follower learns later than the client that an entry is committed. Until then, the file is only in its log.
+    cluster.wait("the node to apply them", || {
+        (cluster.heard(0)?["applied_index"].as_u64()? >= last).then_some(())
+    });
 
     for who in [knows, set_back, Who::Queue(0)] {
         cluster.terminate(who);
