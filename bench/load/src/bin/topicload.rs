@@ -8,7 +8,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread::{self, sleep};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use anyhow::{Result, bail, ensure};
 use clap::Parser;
@@ -47,6 +47,9 @@ struct Load {
     /// For how many seconds messages are published
     #[arg(long, value_name = "N", default_value_t = 3)]
     seconds: u64,
+    /// Publish only in the even seconds of the wall clock, and so take twice as long
+    #[arg(long, requires = "rate")]
+    turns: bool,
 }
 
 /// A subscriber, as the publisher sees it.
@@ -183,9 +186,14 @@ impl Run {
     }
 
     fn steadily(&self, rate: u64, messages: u64, mut publisher: TcpStream) -> Result<()> {
-        let (begins, mut bytes) = (Instant::now(), Vec::new());
+        let (mut begins, mut bytes) = (Instant::now(), Vec::new());
+        if self.load.turns {
+            let now = UNIX_EPOCH.elapsed()?;
+            begins += Duration::from_secs((now.as_secs() + 1).next_multiple_of(2)) - now;
+        }
         for number in 1..=messages {
-            let due = begins + Duration::from_secs(number) / u32::try_from(rate)?;
+            let quiet = Duration::from_secs(if self.load.turns { (number - 1) / rate } else { 0 });
+            let due = begins + quiet + Duration::from_secs(number) / u32::try_from(rate)?;
             sleep(due.saturating_duration_since(Instant::now()));
             bytes.clear();
             self.load.put(number, self.began.elapsed(), &mut bytes);
@@ -323,7 +331,8 @@ mod tests {
     #[test]
     fn own_messages() {
         for rate in [None, Some(1)] {
-            let load = Load { brokers: Vec::new(), nats: false, subscribers: 1, rate, seconds: 1 };
+            let load =
+                Load { brokers: Vec::new(), nats: false, subscribers: 1, rate, seconds: 1, turns: false };
             let mut bytes = Vec::new();
             load.put(7, Duration::ZERO, &mut bytes);
             let Ok(Some((length, Piece::Message(id, content)))) = load.piece(&bytes) else {
