@@ -48,6 +48,22 @@ pub trait Connection: AsyncRead + AsyncWrite + Send + Unpin + 'static {
     /// Moves the connection to the caller's runtime. Otherwise, the runtime in which it was made would wait for the kernel, and wake the
     /// caller's each time.
     fn change_runtime(&mut self) {}
+
+    /// Asks the kernel to encrypt everything that is written from now on, as records of TLS 1.3. Returns whether it will.
+    fn encrypt_in_kernel(&mut self, key: &SendingKey) -> bool {
+        let _ = key;
+        false
+    }
+}
+
+/// The state of one direction of a TLS 1.3 session with AES-128-GCM.
+pub struct SendingKey {
+    /// The traffic key.
+    pub key: [u8; 16],
+    /// What the nonces are made of.
+    pub iv: [u8; 12],
+    /// The number of the next record.
+    pub sequence: u64,
 }
 
 /// Bytes of a file that are in memory at a time, if a connection cannot take them from the kernel.
@@ -92,6 +108,11 @@ impl Connection for TcpStream {
     #[cfg(target_os = "linux")]
     fn unconfirmed(&self) -> usize {
         crate::unconfirmed::unconfirmed(self)
+    }
+
+    #[cfg(target_os = "linux")]
+    fn encrypt_in_kernel(&mut self, key: &SendingKey) -> bool {
+        crate::kernel_tls::encrypt(self, key)
     }
 }
 
