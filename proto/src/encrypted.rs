@@ -1,19 +1,31 @@
 //! An encrypted connection. For everything above it is a connection like any other.
 //!
+//! rustls makes the handshake (`tls`). The records that follow it are encrypted and decrypted here, where their bytes already are (ADR 39).
+//!
+//! - `records`: a connection with the keys of a session
+//! - `incoming`, `outgoing`: its two directions
+//! - `cipher`: the format of a record, and the keys of one direction
+//! - `buffer`: memory for records, which a connection has only while bytes wait in it
+//! - `direct_writer`: a server whose answers go straight to the kernel, which encrypts them or sends them plain
 //! - `plain_answers`: a connection of which only what the client sends is encrypted
-//! - `wire`: what is below the encryption, with the buffers between the kernel and rustls
 //!
 //! # Invariants
-//! - Bytes are encrypted only once the kernel has taken everything before them. So a connection whose other side reads nothing holds at
-//!   most [`HELD_BYTES`], and a piece of a file.
+//! - Bytes are encrypted only once the kernel has taken everything before them. So a connection holds at most one buffer for each
+//!   direction.
 //! - It fails as soon as its machine is no longer known ([`Admission`]).
 //!
 //! # What it does not guarantee
 //! - That written bytes are on their way before they are flushed. A connection that is dropped before that loses the last ones.
+//! - That the other side hears why a connection ends: a bad record is not answered with an alert.
 //! - That the end of the connection was meant: a machine on the way can end it. So every protocol says how long its messages are.
 
+mod buffer;
+pub(crate) mod cipher;
+mod direct_writer;
+mod incoming;
+mod outgoing;
 mod plain_answers;
-mod wire;
+mod records;
 
 use std::io;
 use std::pin::Pin;
@@ -23,32 +35,24 @@ use std::task::{Context, Poll, ready};
 use gossamer_world::network::BoxFuture;
 use gossamer_world::{Blocking, Connection, File};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
-use tokio_rustls::TlsStream;
 
-pub(crate) use self::plain_answers::{PlainReader, PlainWriter};
-pub(crate) use self::wire::Wire;
+pub(crate) use self::direct_writer::DirectWriter;
+pub(crate) use self::incoming::Greeting;
+pub(crate) use self::plain_answers::PlainReader;
+pub(crate) use self::records::Records;
 use crate::admission::Admission;
-use crate::limits::{FRAME_BYTES, STALL, carried};
-
-/// Bytes that are encrypted at a time, and then sent with one system call: an HTTP/2 frame with its head fits.
-pub(crate) const HELD_BYTES: usize = 128 << 10;
-/// Bytes of a file that are read at a time: more than are written at a time, because each piece costs a change to another thread and back.
-const PIECE_BYTES: usize = 256 << 10;
-
-const _: () = assert!(HELD_BYTES > FRAME_BYTES as usize);
-const _: () = assert!(carried(PIECE_BYTES).as_millis() < STALL.as_millis());
 
 /// A connection that encrypts what is written and decrypts what is read.
 pub(crate) struct Encrypted {
-    tls: TlsStream<Wire>,
+    records: Records,
     admission: Admission,
 }
 
 impl Encrypted {
     /// A connection to a machine that has proven what it has to.
-    pub(crate) fn new(mut tls: TlsStream<Wire>, admission: Admission) -> Self {
-        tls.get_mut().0.admit();
-        Encrypted { tls, admission }
+    pub(crate) fn new(mut records: Records, admission: Admission) -> Self {
+        records.admit();
+        Encrypted { records, admission }
     }
 }
 
@@ -63,25 +67,24 @@ impl Connection for Encrypted {
         Box::pin(async move {
             // A piece is read only when the one before it is on its way.
             self.flush().await?;
-            let (file, length) = (file.clone(), length.min(PIECE_BYTES));
-            let piece = blocking.run(move || file.read_new(length, offset)).await?;
-            self.write_all(&piece).await?;
-            Ok(length)
+            let (file, piece) = (file.clone(), outgoing::Piece::new(length));
+            let piece = blocking.run(move || piece.read(&*file, offset)).await?;
+            self.records.put(piece)
         })
     }
 
-    /// Counts encrypted bytes, which are 22 more for each record of up to 8 KiB. These no longer count once they are acknowledged, so
+    /// Counts encrypted bytes, which are 22 more for each record of up to 16 KiB. These no longer count once they are acknowledged, so
     /// they do not add up.
     fn unconfirmed(&self) -> usize {
-        self.tls.get_ref().0.unconfirmed()
+        self.records.unconfirmed()
     }
 
     fn arrived(&self) -> u64 {
-        self.tls.get_ref().0.arrived()
+        self.records.arrived()
     }
 
     fn change_runtime(&mut self) {
-        self.tls.get_mut().0.below().change_runtime();
+        self.records.below().change_runtime();
     }
 }
 
@@ -92,18 +95,13 @@ impl AsyncRead for Encrypted {
         into: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         self.admission.check_reader(cx)?;
-        match Pin::new(&mut self.tls).poll_read(cx, into) {
-            // The other side has closed the connection without announcing it by TLS.
-            Poll::Ready(Err(error)) if error.kind() == io::ErrorKind::UnexpectedEof => Poll::Ready(Ok(())),
-            read => read,
-        }
+        Pin::new(&mut self.records).poll_read(cx, into)
     }
 }
 
 impl AsyncWrite for Encrypted {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, from: &[u8]) -> Poll<io::Result<usize>> {
-        ready!(self.as_mut().poll_flush(cx))?;
-        Pin::new(&mut self.tls).poll_write(cx, from)
+    fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, from: &[u8]) -> Poll<io::Result<usize>> {
+        self.poll_write_vectored(cx, &[io::IoSlice::new(from)])
     }
 
     fn poll_write_vectored(
@@ -112,7 +110,7 @@ impl AsyncWrite for Encrypted {
         from: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         ready!(self.as_mut().poll_flush(cx))?;
-        Pin::new(&mut self.tls).poll_write_vectored(cx, from)
+        Pin::new(&mut self.records).poll_write_vectored(cx, from)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -121,12 +119,12 @@ impl AsyncWrite for Encrypted {
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.admission.check_writer(cx)?;
-        Pin::new(&mut self.tls).poll_flush(cx)
+        Pin::new(&mut self.records).poll_flush(cx)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.admission.check_writer(cx)?;
-        Pin::new(&mut self.tls).poll_shutdown(cx)
+        Pin::new(&mut self.records).poll_shutdown(cx)
     }
 }
 

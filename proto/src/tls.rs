@@ -4,8 +4,12 @@
 //! is decided afterwards, within the session, by `proof::bound`. A client that has only the token shows no key: nobody could know it by
 //! one, and a command would have to wait for its signature.
 //!
+//! - `handshake`: runs the handshake of rustls, and passes its keys on to [`Records`]
+//!
 //! # Invariants
 //! - No session is resumed, and no tickets are sent: a ticket would outlive the removal of its machine.
+
+mod handshake;
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
@@ -24,18 +28,15 @@ use rustls::server::{ClientHello, NoServerSessionStorage, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use rustls::version::TLS13;
 use rustls::{
-    CertificateError, ClientConfig, ConnectionCommon, DigitallySignedStruct, DistinguishedName,
-    PeerIncompatible, ServerConfig, SignatureScheme,
+    CertificateError, ClientConfig, ClientConnection, Connection, DigitallySignedStruct, DistinguishedName,
+    PeerIncompatible, ServerConfig, ServerConnection, SignatureScheme,
 };
-use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
+use self::handshake::{Handshake, Secrets};
 use crate::certificate::algorithms;
-use crate::encrypted::{HELD_BYTES, Wire};
+use crate::encrypted::Records;
 use crate::machine_key::{MachineKey, PublicKey};
 
-/// Maximum length of a record, with its header of 5 bytes and without what the cipher adds. rustls allocates memory for each record on both
-/// sides, and the allocator keeps only pieces of up to 8 KiB at hand for each thread.
-const RECORD_BYTES: usize = 8000;
 /// Length of a session's binding.
 pub(crate) const BINDING_BYTES: usize = 32;
 /// Says what a binding is for. Labels that begin like this need no registration (RFC 5705).
@@ -56,7 +57,7 @@ pub(crate) enum TlsError {
 
 /// A session whose handshake is complete.
 pub(crate) struct Session {
-    pub(crate) stream: TlsStream<Wire>,
+    pub(crate) stream: Records,
     /// The key of the other machine. A client may have shown none.
     pub(crate) peer: Option<PublicKey>,
     /// A secret that only the two ends of this session know, and that is different for every session and pair of keys.
@@ -66,9 +67,9 @@ pub(crate) struct Session {
 /// TLS with the key of this machine, as client and as server.
 pub(crate) struct Tls {
     own: Arc<Own>,
-    connector: TlsConnector,
+    client: ClientConfig,
     /// Made for the first connection that arrives. A command gets none.
-    acceptor: OnceLock<TlsAcceptor>,
+    server: OnceLock<ServerConfig>,
 }
 
 impl Tls {
@@ -84,12 +85,11 @@ impl Tls {
             .with_custom_certificate_verifier(any_key)
             .with_client_cert_resolver(own.clone());
         client.resumption = Resumption::disabled();
-        client.max_fragment_size = Some(RECORD_BYTES);
-        Tls { own, connector: TlsConnector::from(Arc::new(client)), acceptor: OnceLock::new() }
+        Tls { own, client, server: OnceLock::new() }
     }
 
-    fn acceptor(&self) -> &TlsAcceptor {
-        self.acceptor.get_or_init(|| {
+    fn server(&self) -> &ServerConfig {
+        self.server.get_or_init(|| {
             let provider = provider();
             let any_key = Arc::new(AnyKey(provider.signature_verification_algorithms));
             let mut server = ServerConfig::builder_with_provider(provider)
@@ -97,12 +97,11 @@ impl Tls {
                 .expect("the ciphers are those of TLS 1.3")
                 .with_client_cert_verifier(any_key)
                 .with_cert_resolver(self.own.clone());
-            server.max_fragment_size = Some(RECORD_BYTES);
             server.send_tls13_tickets = 0;
             server.session_storage = Arc::new(NoServerSessionStorage {});
             // A client without AES instructions gets the cipher that it prefers, and so does such a server.
             server.ignore_client_order = !has_aes();
-            TlsAcceptor::from(Arc::new(server))
+            server
         })
     }
 
@@ -110,44 +109,43 @@ impl Tls {
     pub(crate) async fn connect(&self, stream: Stream) -> Result<Session, TlsError> {
         // TLS wants the name of a server. An address is neither sent nor checked.
         let name = ServerName::from(IpAddr::V4(Ipv4Addr::LOCALHOST));
-        let wire = Wire::new(stream, &[]);
-        let connecting =
-            self.connector.connect_with(name, wire, |session| session.set_buffer_limit(Some(HELD_BYTES)));
+        let (mut config, secrets) = (self.client.clone(), Arc::new(Secrets::default()));
+        config.key_log = secrets.clone();
+        let session = ClientConnection::new(Arc::new(config), name).map_err(io::Error::other)?;
+        let mut handshake = Handshake::new(session.into(), stream, &[]);
         // The handshake needs the key only after the other side's answer, so it is made meanwhile.
         let making = async { drop(self.own.of_client()) };
-        let stream = match join(connecting.into_fallible(), making).await.0 {
-            Ok(stream) => stream,
-            Err((_, wire)) if !wire.has_heard() => return Err(TlsError::Unanswered),
-            Err((error, _)) => return Err(error.into()),
-        };
-        let session = stream.get_ref().1;
-        let peer = peer(session).ok_or_else(|| io::Error::from(io::ErrorKind::InvalidData))?;
+        match join(handshake.run(), making).await.0 {
+            Err(_) if !handshake.has_heard() => return Err(TlsError::Unanswered),
+            ended => ended?,
+        }
+        let peer = peer(handshake.session()).ok_or_else(|| io::Error::from(io::ErrorKind::InvalidData))?;
         let own = self.own.is_known.then(|| self.own.key.public());
-        let binding = binding(session, own, peer)?;
-        Ok(Session { stream: stream.into(), peer: Some(peer), binding })
+        let binding = binding(handshake.session(), own, peer)?;
+        Ok(Session { stream: handshake.into_records(&secrets)?, peer: Some(peer), binding })
     }
 
     /// Begins a session as the server. `first` is what was already read from the connection.
     pub(crate) async fn accept(&self, stream: Stream, first: &[u8]) -> Result<Session, TlsError> {
-        let wire = Wire::new(stream, first);
-        let accepting =
-            self.acceptor().accept_with(wire, |session| session.set_buffer_limit(Some(HELD_BYTES)));
-        let stream = accepting.await?;
-        let session = stream.get_ref().1;
-        let peer = peer(session);
-        let binding = binding(session, peer, self.own.key.public())?;
-        Ok(Session { stream: stream.into(), peer, binding })
+        let (mut config, secrets) = (self.server().clone(), Arc::new(Secrets::default()));
+        config.key_log = secrets.clone();
+        let session = ServerConnection::new(Arc::new(config)).map_err(io::Error::other)?;
+        let mut handshake = Handshake::new(session.into(), stream, first);
+        handshake.run().await?;
+        let peer = peer(handshake.session());
+        let binding = binding(handshake.session(), peer, self.own.key.public())?;
+        Ok(Session { stream: handshake.into_records(&secrets)?, peer, binding })
     }
 }
 
 /// The key that the other side has proven.
-fn peer<Data>(session: &ConnectionCommon<Data>) -> Option<PublicKey> {
+fn peer(session: &Connection) -> Option<PublicKey> {
     session.peer_certificates().and_then(|keys| keys.first()).and_then(read_key)
 }
 
 /// Derives the binding. By itself TLS would leave the client's key out of it.
-fn binding<Data>(
-    session: &ConnectionCommon<Data>,
+fn binding(
+    session: &Connection,
     client: Option<PublicKey>,
     server: PublicKey,
 ) -> io::Result<[u8; BINDING_BYTES]> {
@@ -169,17 +167,17 @@ fn provider() -> Arc<CryptoProvider> {
 }
 
 #[cfg(target_arch = "x86_64")]
-fn has_aes() -> bool {
+pub(crate) fn has_aes() -> bool {
     std::arch::is_x86_feature_detected!("aes") && std::arch::is_x86_feature_detected!("pclmulqdq")
 }
 
 #[cfg(target_arch = "aarch64")]
-fn has_aes() -> bool {
+pub(crate) fn has_aes() -> bool {
     std::arch::is_aarch64_feature_detected!("aes")
 }
 
 #[cfg(not(any(target_arch = "x86_64", target_arch = "aarch64")))]
-fn has_aes() -> bool {
+pub(crate) fn has_aes() -> bool {
     false
 }
 
@@ -339,3 +337,6 @@ impl ClientCertVerifier for AnyKey {
         true
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,36 +1,30 @@
 //! A connection that is encrypted only from the client to the server. The server's answers are sent in plain, so that the kernel can send
-//! them straight from a file.
+//! them straight from a file. This is the client's end; the server's is a [`DirectWriter`](super::DirectWriter).
 //!
 //! # Invariants
 //! - Nobody else can ask: each question is still part of the session in which the client has proven itself.
 //! - No byte of an answer gets into the buffers of the encryption. The server sends nothing between the greeting and the first question,
 //!   and from then on the client reads past them.
-//! - Once the user no longer trusts the network, no question is answered.
 //!
 //! # What it does not guarantee
 //! - That an answer is right or secret. A machine between the two can read and replace it.
 
-use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use gossamer_world::network::BoxFuture;
-use gossamer_world::{Blocking, Connection, File, Stream};
+use gossamer_world::Connection;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::Encrypted;
-use crate::trust::PlainChunks;
 
-/// The client's end: encrypts what is written, and reads what is not encrypted.
+/// Encrypts what is written, and reads what is not encrypted.
 pub(crate) struct PlainReader(Encrypted);
 
 impl PlainReader {
     /// Fails if the server has sent something after the greeting.
     pub(crate) fn new(connection: Encrypted) -> io::Result<Self> {
-        let (wire, session) = connection.tls.get_ref();
-        let is_all_read = session.wants_read() && !wire.is_ahead();
+        let is_all_read = connection.records.is_all_read();
         if is_all_read { Ok(PlainReader(connection)) } else { Err(io::ErrorKind::InvalidData.into()) }
     }
 }
@@ -44,7 +38,7 @@ impl AsyncRead for PlainReader {
         into: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         self.0.admission.check_reader(cx)?;
-        Pin::new(self.0.below()).poll_read(cx, into)
+        Pin::new(self.0.records.below()).poll_read(cx, into)
     }
 }
 
@@ -59,74 +53,5 @@ impl AsyncWrite for PlainReader {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.0).poll_shutdown(cx)
-    }
-}
-
-/// The server's end: decrypts what is read, and writes without encryption.
-pub(crate) struct PlainWriter {
-    connection: Encrypted,
-    plain: PlainChunks,
-}
-
-impl PlainWriter {
-    /// The greeting has to be flushed.
-    pub(crate) fn new(connection: Encrypted, plain: PlainChunks) -> Self {
-        debug_assert!(!connection.tls.get_ref().1.wants_write());
-        PlainWriter { connection, plain }
-    }
-}
-
-impl Connection for PlainWriter {
-    fn send_file<'a>(
-        &'a mut self,
-        file: &'a Arc<dyn File>,
-        offset: u64,
-        length: usize,
-        blocking: Blocking,
-    ) -> BoxFuture<'a, io::Result<usize>> {
-        let Encrypted { tls, admission } = &mut self.connection;
-        let (wire, _) = tls.get_mut();
-        let mut sending = wire.below().send_file(file, offset, length, blocking);
-        Box::pin(poll_fn(move |cx| {
-            admission.check_writer(cx)?;
-            sending.as_mut().poll(cx)
-        }))
-    }
-}
-
-impl AsyncRead for PlainWriter {
-    /// Ends the connection if the setting has changed. The client then repeats its question on a new one, which is encrypted.
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        into: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        if !self.plain.are_allowed() {
-            return Poll::Ready(Ok(()));
-        }
-        Pin::new(&mut self.connection).poll_read(cx, into)
-    }
-}
-
-impl AsyncWrite for PlainWriter {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, from: &[u8]) -> Poll<io::Result<usize>> {
-        self.connection.admission.check_writer(cx)?;
-        Pin::new(self.connection.below()).poll_write(cx, from)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(self.connection.below()).poll_flush(cx)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(self.connection.below()).poll_shutdown(cx)
-    }
-}
-
-impl Encrypted {
-    /// The connection below the encryption.
-    fn below(&mut self) -> &mut Stream {
-        let (wire, _) = self.tls.get_mut();
-        wire.below()
     }
 }

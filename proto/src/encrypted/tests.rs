@@ -7,9 +7,11 @@ use futures_util::FutureExt;
 use gossamer_world::files::Mode;
 use gossamer_world::memory::Memory;
 use gossamer_world::random::Kernel;
-use gossamer_world::{Files, Stream};
+use gossamer_world::{Files, Stream, World};
 use tokio::io::{AsyncReadExt, DuplexStream, copy_bidirectional, duplex, split};
+use tokio::net::{TcpListener, TcpStream};
 
+use super::outgoing::HELD_BYTES;
 use super::*;
 use crate::credentials::{Client, Credentials};
 use crate::machine_key::MachineKey;
@@ -25,7 +27,7 @@ async fn connection(room: usize) -> (Stream, Stream) {
 
 /// Has a client and a server greet each other over a link.
 async fn greet(
-    (here, there): (DuplexStream, DuplexStream),
+    (here, there): (impl Connection, impl Connection),
     client: &Trust,
     server: &Trust,
     plain: &PlainChunks,
@@ -83,6 +85,57 @@ async fn all_arrives() {
         assert!(arrived == content().repeat(3), "{room}");
         sending.await.unwrap();
     }
+}
+
+/// A file on a disk arrives whole over TCP, between other answers and at a slow reader, and its end is reported. Where the kernel has
+/// TLS, it is the one that encrypts (`testbed/kernel-tls`).
+#[tokio::test]
+async fn files_arrive_over_tcp() {
+    let sessions_of_kernel = || {
+        let statistics = std::fs::read_to_string("/proc/net/tls_stat").ok()?;
+        let sessions = statistics.lines().filter(|line| line.starts_with("TlsTx"));
+        Some(
+            sessions.map(|line| line.split_whitespace().last().unwrap().parse::<u64>().unwrap()).sum::<u64>(),
+        )
+    };
+    let before = sessions_of_kernel();
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let here = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+    let there = listener.accept().await.unwrap().0;
+    let trust = Trust::Cluster(Token::draw("lab", &Kernel).unwrap().into());
+    let (mut here, mut there) = greet((here, there), &trust, &trust, &PlainChunks::default()).await;
+    if before.is_some() && crate::tls::has_aes() {
+        assert!(sessions_of_kernel() > before);
+        println!("the kernel encrypts");
+    }
+
+    let (dir, content) = (tempfile::tempdir().unwrap(), content().repeat(4));
+    let file = World::real().files.open(&dir.path().join("file"), Mode::Create).unwrap();
+    file.write_all_at(&content, 0).unwrap();
+    let length = content.len();
+    let answering = tokio::spawn(async move {
+        while let Ok(mut at) = there.read_u64().await {
+            there.write_u64(at).await.unwrap();
+            while at < length as u64 {
+                at +=
+                    there.send_file(&file, at, length - at as usize, Blocking::Threads).await.unwrap() as u64;
+            }
+            there.flush().await.unwrap();
+        }
+        there.send_file(&file, length as u64, 1, Blocking::Threads).await.unwrap_err().kind()
+    });
+    for at in [0, length - 1, 12_345] {
+        here.write_u64(at as u64).await.unwrap();
+        here.flush().await.unwrap();
+        assert_eq!(here.read_u64().await.unwrap(), at as u64);
+        // The buffers of the kernel fill up meanwhile.
+        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+        let mut arrived = vec![0; length - at];
+        here.read_exact(&mut arrived).await.unwrap();
+        assert!(arrived == content[at..], "{at}");
+    }
+    here.shutdown().await.unwrap();
+    assert_eq!(answering.await.unwrap(), io::ErrorKind::UnexpectedEof);
 }
 
 /// What waits for the other side counts as not confirmed, and is little. What has arrived counts before a whole record can be read.

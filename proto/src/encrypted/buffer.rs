@@ -1,0 +1,73 @@
+//! Memory for records. A connection has a large buffer only while more than a record waits in it. Otherwise the thread keeps it for the next connection, so
+//! that idle connections cost nothing and busy ones allocate nothing.
+
+use std::cell::RefCell;
+use std::mem;
+use std::ops::{Deref, DerefMut};
+
+use super::cipher::RECORD_BYTES;
+
+/// Full records that a buffer has room for.
+pub(super) const RECORDS: usize = 16;
+const BYTES: usize = RECORDS * RECORD_BYTES;
+/// Buffers that a thread keeps: one for each direction.
+const SPARE_BUFFERS: usize = 2;
+
+thread_local! {
+    static SPARE: RefCell<Vec<Box<[u8]>>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Bytes with arbitrary content. The default has none.
+#[derive(Default)]
+pub(super) struct Buffer(Box<[u8]>);
+
+impl Buffer {
+    /// Has room for [`RECORDS`] records, and may still contain those of another connection.
+    pub(super) fn large() -> Self {
+        Buffer(SPARE.with_borrow_mut(Vec::pop).unwrap_or_else(|| vec![0; BYTES].into()))
+    }
+
+    /// Has exactly this length.
+    pub(super) fn small(length: usize) -> Self {
+        Buffer(vec![0; length].into())
+    }
+
+    pub(super) fn is_large(&self) -> bool {
+        self.len() == BYTES
+    }
+}
+
+impl From<&[u8]> for Buffer {
+    fn from(bytes: &[u8]) -> Self {
+        Buffer(bytes.into())
+    }
+}
+
+impl Deref for Buffer {
+    type Target = [u8];
+
+    fn deref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl DerefMut for Buffer {
+    fn deref_mut(&mut self) -> &mut [u8] {
+        &mut self.0
+    }
+}
+
+impl Drop for Buffer {
+    fn drop(&mut self) {
+        if !self.is_large() {
+            return;
+        }
+        // A thread that is ending keeps nothing.
+        let _ = SPARE.try_with(|spare| {
+            let mut spare = spare.borrow_mut();
+            if spare.len() < SPARE_BUFFERS {
+                spare.push(mem::take(&mut self.0));
+            }
+        });
+    }
+}
