@@ -2,6 +2,7 @@
 //!
 //! # Layout
 //! - [`datagram`], [`proof`], [`token`], [`ticket`]: who is admitted; [`message`], [`request`], [`frames`], [`question`]: what is sent
+//! - [`encrypted`]: the records of an encrypted connection
 //! - [`address`]: network addresses; [`name`]: names of files; [`apply`]: committed commands
 //! - [`record`]: what other clusters publish about themselves; [`drip`]: calls to a member of a registry without a server
 //! - [`log`], [`snapshot`], [`extent`], [`runs`]: what a disk returns; [`disk`]: the disk, whose bytes are changed at will
@@ -29,6 +30,7 @@ pub mod datagram;
 pub mod disk;
 pub mod document;
 pub mod drip;
+pub mod encrypted;
 pub mod extent;
 pub mod frames;
 pub mod fstab;
@@ -51,13 +53,14 @@ pub mod token;
 pub type Target = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [Target; 23] = [
+pub const TARGETS: [Target; 24] = [
     ("address", address::run),
     ("apply", apply::run),
     ("body", body::run),
     ("datagram", datagram::run),
     ("document", document::run),
     ("drip", drip::run),
+    ("encrypted", encrypted::run),
     ("extent", extent::run),
     ("frames", frames::run),
     ("fstab", fstab::run),

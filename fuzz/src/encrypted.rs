@@ -1,0 +1,37 @@
+//! The records of an encrypted connection: only the data that the other side has encrypted is read, whatever else it or anybody sends.
+
+use gossamer_proto::fuzz::decrypted;
+
+use crate::wait;
+
+/// The type of a record with data.
+const DATA: u8 = 23;
+/// Maximum number of records in a row that have no data.
+const EMPTY_RECORDS: usize = 32;
+
+/// The input is the insides of records, each after its length, which are encrypted with the right key. What follows an empty one is sent
+/// as it is.
+pub fn run(mut bytes: &[u8]) {
+    let mut insides = Vec::new();
+    while let [length @ 1..=u8::MAX, rest @ ..] = bytes
+        && let Some((inside, rest)) = rest.split_at_checked(usize::from(*length))
+    {
+        insides.push(inside);
+        bytes = rest;
+    }
+    let (mut expected, mut empty) = (Vec::new(), 0);
+    for inside in &insides {
+        // The type is the last byte that is not padding. No other type than data is followed by data with the same key.
+        match inside.iter().rposition(|byte| *byte != 0) {
+            Some(0) if inside[0] == DATA && empty < EMPTY_RECORDS => empty += 1,
+            Some(end @ 1..) if inside[end] == DATA => {
+                expected.extend_from_slice(&inside[..end]);
+                empty = 0;
+            }
+            _ => break,
+        }
+    }
+    for room in [7, 1 << 16] {
+        assert_eq!(wait(decrypted(&insides, bytes.get(1..).unwrap_or_default(), room)), expected);
+    }
+}
