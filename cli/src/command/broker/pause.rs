@@ -15,9 +15,9 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 /// Longest pause, and so the longest delay of a message at each broker.
-const LONGEST: Duration = Duration::from_millis(10);
-/// A pause is so many times as long as the broker works between two of them, which leaves it 3 % of a core.
-const TIMES_THE_WORK: u32 = 30;
+const LONGEST: Duration = Duration::from_millis(30);
+/// A pause is so many times as long as the broker works between two of them, which leaves it 1 % of a core.
+const TIMES_THE_WORK: u32 = 100;
 /// Shortest time over which the load is measured.
 const PERIOD: Duration = Duration::from_millis(100);
 /// The load is measured after at least so many rounds of work, so that an idle broker seldom does it.
@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn only_for_files_that_lack_a_core() {
-        assert_eq!(pause_after(100, 200, 500), 3);
+        assert_eq!(pause_after(100, 200, 500), 10);
         assert_eq!(pause_after(500, 600, 500), LONGEST.as_millis());
         assert_eq!(pause_after(100, 10, 4000), 0, "cores are idle");
         assert_eq!(pause_after(500, 600, 20), 0, "other programs take the cores");
