@@ -1,10 +1,13 @@
 //! The body of an upload: however it is split into pieces, the same frames are read, and no chunk is longer than it may be.
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use gossamer_cluster_node::data::fuzz::frames;
 use gossamer_proto::limits::CHUNK_BYTES;
 
 use crate::wait;
+
+/// In the length of a frame: the nodes to which its chunk is forwarded follow the hash.
+const ONWARD: u32 = 1 << 31;
 
 /// The input is the length of the pieces, and the body.
 pub fn run(bytes: &[u8]) {
@@ -14,12 +17,16 @@ pub fn run(bytes: &[u8]) {
     let (whole, parts) = wait(async { (frames(vec![body.clone()]).await, frames(pieces).await) });
     assert_eq!(whole, parts);
     assert!(whole.iter().all(|(_, chunk)| (1..=CHUNK_BYTES).contains(&chunk.len())));
-    // The frames that were read, written again, are the beginning of the body.
-    let mut again = Vec::new();
+    // The frames that were read are the beginning of the body.
+    let mut rest = &body[..];
     for (hash, chunk) in &whole {
-        again.extend_from_slice(&(chunk.len() as u32).to_le_bytes());
-        again.extend_from_slice(hash.as_bytes());
-        again.extend_from_slice(chunk);
+        let marked = rest.get_u32_le();
+        assert_eq!((marked & !ONWARD) as usize, chunk.len());
+        rest = rest.strip_prefix(hash.as_bytes()).unwrap();
+        if marked & ONWARD != 0 {
+            let nodes = rest.get_u8();
+            rest.advance(8 * usize::from(nodes));
+        }
+        rest = rest.strip_prefix(&chunk[..]).unwrap();
     }
-    assert!(body.starts_with(&again));
 }
