@@ -1,6 +1,7 @@
 //! Measures one system at one kind of work.
 
 use std::fs;
+use std::io::Write;
 use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -18,13 +19,19 @@ use crate::{Arguments, folder};
 
 /// Time between two looks at the processor time of all processes. Each look takes about a millisecond.
 const PAUSE: Duration = Duration::from_millis(50);
+/// Copies that each store keeps of a file.
+const COPIES: u64 = 3;
+/// Memory that the processes of a store take besides, roughly.
+const PROCESS_BYTES: u64 = 512 << 20;
 
 /// Starts an empty system, measures it at the work, and stops it. Nothing else runs meanwhile.
 pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Result<Vec<(Figure, f64)>> {
     // Writes that other systems have left to the disk must not count for this one.
     output(&mut Command::new("sync"))?;
     let (load, scratch) = (work.load(arguments.quick), &arguments.scratch);
+    let prepare = || if arguments.memory { touch(scratch, load) } else { Ok(()) };
     if system == System::Limit {
+        prepare()?;
         let count = (load.size * load.count / PIECE).to_string();
         return figures(work, Command::new("limit").args(["--count", &count]).current_dir(scratch));
     }
@@ -33,6 +40,7 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
     let mut up = Command::new("bench/peers");
     let kind = if work.is_by_s3() { build.map(|_| "s3") } else { arguments.chunks_of(system) };
     let reach = output(up.args(["up", system.id()]).args(kind).envs(program))?;
+    prepare()?;
     let measured = match (work, build) {
         (Work::Folder, _) => folder::measure(build, &reach, scratch, load.count)?,
         (Work::Process, Some(build)) => processes(build, &reach, scratch, load)?,
@@ -41,6 +49,17 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
     };
     peers(&["down"])?;
     Ok(measured)
+}
+
+/// Uses and frees as much memory as the load will need. A virtual machine gives free memory back to its host, and the next use of it then
+/// costs several times as much. Without this, a store would be as fast as the one before it happens to have left memory behind.
+fn touch(scratch: &Path, load: Load) -> Result<()> {
+    let (path, piece) = (scratch.join("touched"), vec![1; PIECE as usize]);
+    let mut file = fs::File::create(&path)?;
+    for _ in 0..(COPIES * load.size * load.count + PROCESS_BYTES) / PIECE {
+        file.write_all(&piece)?;
+    }
+    Ok(fs::remove_file(path)?)
 }
 
 /// The program that puts the load on a system: that of `build`, or else one for its protocol. All of them print the same format.
