@@ -1,5 +1,6 @@
 //! Measures what Gossamer's processes and the disk do for each file, compared with the least possible. `bench/costs` runs it.
 
+use std::ffi::OsString;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -99,7 +100,7 @@ fn disk_of(folder: &Path) -> Result<String> {
 fn measure(load: &Load, scratch: &str, disk: &str) -> Result<()> {
     output(&mut Command::new("sync"))?;
     let reach = output(Command::new("bench/peers").args(["up", "gossamer"]))?;
-    let nodes = output(Command::new("gossamer").args(["nodes", "--json"]).env("GOSSAMER_QUEUE", &reach))?;
+    let nodes = output(Command::new(program()).args(["nodes", "--json"]).env("GOSSAMER_QUEUE", &reach))?;
     let nodes = nodes.lines().map(serde_json::from_str).collect::<Result<Vec<Node>, _>>()?;
     let role = |leads: bool| nodes.iter().filter(move |node| (node.role == "leader") == leads);
     // The queue server is the first process that is started.
@@ -107,7 +108,7 @@ fn measure(load: &Load, scratch: &str, disk: &str) -> Result<()> {
     let queue = started.lines().next().context("nothing was started")?.parse()?;
     let [leader, others] = [true, false].map(|leads| role(leads).map(|node| node.pid).collect::<Vec<_>>());
 
-    let mut client = Command::new("gossamer");
+    let mut client = Command::new(program());
     client.args(["bench", "--json", "-q"]).env("GOSSAMER_QUEUE", &reach);
     let Load { size, count, concurrency, .. } = load;
     client.args([format!("--size={size}"), format!("--count={count}")]);
@@ -154,4 +155,9 @@ impl Sample {
             flushes: field(18),
         })
     }
+}
+
+/// The program that is measured, which `bench/peers` also starts.
+fn program() -> OsString {
+    std::env::var_os("GOSSAMER").unwrap_or_else(|| "gossamer".into())
 }
