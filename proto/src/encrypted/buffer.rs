@@ -1,5 +1,5 @@
-//! Memory for records. A connection has a large buffer only while more than a record waits in it. Otherwise the thread keeps it for the next connection, so
-//! that idle connections cost nothing and busy ones allocate nothing.
+//! Memory for records. A connection whose other side is silent keeps a large buffer only if more than a record waits in it. Otherwise the
+//! thread keeps that buffer for the next connection, so that idle connections cost nothing and busy ones seldom allocate a large one.
 
 use std::cell::RefCell;
 use std::mem;
