@@ -56,6 +56,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use gossamer_client::folders::is_bucket;
 use gossamer_client::json::File;
 use gossamer_client::topics::{Brokers, Topics};
@@ -100,10 +101,16 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
         Command::Relay(relay) => Box::pin(relay::serve(&common, relay)).await,
         command => {
             let interrupted = interrupted(&command);
-            let terminated = terminated(common.is_brief)?;
+            let is_brief = common.is_brief;
+            let mut client = Box::pin(run_client(common, command));
+            // A brief command begins by reading its file on this thread. If that hangs, a signal that is not yet caught ends the process.
+            if is_brief && let Some(ended) = client.as_mut().now_or_never() {
+                return ended;
+            }
+            let terminated = terminated(is_brief)?;
             tokio::select! {
                 () = terminated.cancelled() => Err(Failure::new(TERMINATED, interrupted)),
-                ended = Box::pin(run_client(common, command)) => ended,
+                ended = client => ended,
                 pressed = tokio::signal::ctrl_c() => Err(match pressed {
                     Ok(()) => Failure::new(INTERRUPTED, interrupted),
                     Err(error) => Failure::new(FAILED, format!("Ctrl-C cannot be watched: {error}")),

@@ -17,7 +17,7 @@ use gossamer_client::{Client, Condition, FileSource, PutOptions};
 use gossamer_proto::limits::INLINE_BYTES;
 use gossamer_proto::name::DEFAULT_BUCKET;
 use gossamer_proto::typed::for_shell;
-use gossamer_world::World;
+use gossamer_world::{Blocking, World};
 use serde::Serialize;
 
 use self::running::Running;
@@ -161,9 +161,11 @@ async fn one(common: &Common, path: &Path, name: &str, put: &Put) -> Result<(), 
         ));
     }
     let failed = |error| Failure::new(FAILED, format!("put {}: {error}", path.display()));
+    // To start a thread takes far longer than to read a small file.
+    let blocking = if common.is_brief { Blocking::Inline } else { Blocking::Threads };
     let source = match is_stream(path) {
         true => None,
-        false => Some(FileSource::open(&World::real(), path).await.map_err(failed)?),
+        false => Some(FileSource::open(&World { blocking, ..World::real() }, path).await.map_err(failed)?),
     };
     let Some(client) = place_for(common, name, put).await? else { return Ok(()) };
     let Some(source) = source else {
