@@ -37,7 +37,7 @@ pub(super) fn add(
 ) -> Result<(), Failure> {
     let Terms { advertise, certificate, plain } = terms;
     let page = Page::new(gossamer_web::Config {
-        client: Config { trust, ..Config::new(World::real(), vec![queue]) },
+        client: Config { trust, own_threads: true, ..Config::new(World::real(), vec![queue]) },
         words: Arc::new(CommandLine),
         names: advertise.into_iter().collect(),
         is_plain_allowed: plain,

@@ -69,6 +69,7 @@ impl Gateway {
         shutdown: CancellationToken,
     ) -> Result<(), Failure> {
         let config = Config { trust, near, patience: PATIENCE, ..Config::new(world, vec![queue]) };
+        let config = Config { own_threads: true, ..config };
         let served = gossamer_s3::serve(config, self.bound, self.certificate, day(), shutdown).await;
         served.map_err(|error| Failure::new(FAILED, error))
     }
