@@ -183,7 +183,7 @@ fn silent(description: &Description, state: &State<'_>) -> Vec<Concern> {
         };
         let kind = if votes { "votes" } else { "is a replica" };
         let next = format!("it {kind}, {start}{}", if_gone(*id, votes, state));
-        concern(About::Node, votes, format!("node {id} is silent"), next)
+        concern(About::Node, votes, format!("node {id} does not respond"), next)
     };
     state.silent.iter().map(concern).collect()
 }
@@ -267,7 +267,7 @@ fn bad(live: &[&NodeReport]) -> Vec<Concern> {
                 "{healed} of them healed, since it started: see `dmesg` and `smartctl` there; if it goes on, replace the disk",
             );
             let places = if found == 1 { "1 place".to_owned() } else { format!("{found} places") };
-            concern(About::Disk, false, format!("disk of node {id} went bad in {places}"), next)
+            concern(About::Disk, false, format!("node {id}'s disk returned damaged data in {places}"), next)
         })
         .collect()
 }
@@ -310,7 +310,7 @@ fn disks(live: &[&NodeReport]) -> Vec<Concern> {
             size::bytes(total),
             size::bytes(reserve(report)),
         );
-        concern(About::Disk, false, format!("disk of node {id} fills, {percent} % free"), next)
+        concern(About::Disk, false, format!("node {id}'s disk has only {percent} % free"), next)
     };
     fullest.into_iter().map(filling).collect()
 }

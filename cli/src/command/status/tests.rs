@@ -64,7 +64,8 @@ fn on_the_page() {
     let mut lab = cluster(3);
     assert_eq!(of(&lab), "good: Files are safe; the cluster can lose 1 more machine. ");
     lab.nodes[2].connected = false;
-    let dead = "bad: Node 3 is silent. Files are safe; the cluster can lose no further machine. It votes, ";
+    let dead =
+        "bad: Node 3 does not respond. Files are safe; the cluster can lose no further machine. It votes, ";
     assert!(of(&lab).starts_with(dead), "{}", of(&lab));
     lab.nodes[1].connected = false;
     report(&mut lab, 1).leading = false;
@@ -80,11 +81,11 @@ fn first_lines() {
     let mut lab = cluster(9);
     first(&lab, "lab: fine; can lose 2 more machines");
     report(&mut lab, 6).disk_free_bytes = 70 * GIB;
-    first(&lab, "lab: fine; can lose 2 more machines; check: disk of node 6 fills, 7 % free");
+    first(&lab, "lab: fine; can lose 2 more machines; check: node 6's disk has only 7 % free");
     lab.nodes[6].connected = false;
-    first(&lab, "lab: fine; can lose 2 more machines; check: node 7 is silent and 1 more");
+    first(&lab, "lab: fine; can lose 2 more machines; check: node 7 does not respond and 1 more");
     lab.nodes[2].connected = false;
-    first(&lab, "lab: DEGRADED, node 3 is silent and 2 more; can lose 1 more machine");
+    first(&lab, "lab: DEGRADED, node 3 does not respond and 2 more; can lose 1 more machine");
     lab.nodes[1].connected = false;
     lab.nodes[0].connected = false;
     first(&lab, "lab: NO LEADER: 3 of 5 voting machines do not answer");
@@ -228,7 +229,7 @@ fn concerns() {
     report(&mut lab, 4).unix_ms += 1500;
     report(&mut lab, 4).disk_free_bytes = GIB / 2;
     let expected = [
-        "disk of node 4 fills, 0 % free",
+        "node 4's disk has only 0 % free",
         "node 3 is behind",
         "INSECURE",
         "clocks are apart",
@@ -330,7 +331,7 @@ fn healing() {
     let expected = [
         "12 chunks have too few copies",
         "healing makes no progress",
-        "disk of node 2 went bad in 3 places",
+        "node 2's disk returned damaged data in 3 places",
         "node 3 did not re-read everything in time",
     ];
     assert_eq!(whats(&lab), expected);

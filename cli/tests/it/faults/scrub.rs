@@ -45,7 +45,7 @@ fn heals_by_itself() {
     cluster.wait_even();
     let shown = cluster.run(&["status"]).text();
     assert!(shown.contains("1 bad, 1 healed"), "{shown}");
-    assert!(shown.contains(&format!("disk of node {id} went bad in 1 place")), "{shown}");
+    assert!(shown.contains(&format!("node {id}'s disk returned damaged data in 1 place")), "{shown}");
     cluster.verify();
 }
 

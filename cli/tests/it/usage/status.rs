@@ -21,7 +21,7 @@ fn while_nodes_go() {
     let gone = cluster.follower();
     let id = cluster.id(gone);
     cluster.kill(Who::Node(gone));
-    let degraded = format!("test: DEGRADED, node {id} is silent");
+    let degraded = format!("test: DEGRADED, node {id} does not respond");
     cluster.wait("a degraded status", || {
         let first = first(&cluster);
         (first.starts_with(&degraded) && first.ends_with("can lose 0 more machines")).then_some(())
