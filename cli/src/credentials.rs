@@ -123,7 +123,7 @@ pub(crate) fn kept(dir: &Path) -> Result<Option<Kept>, Failure> {
     Ok(Some(Kept { token, founder, is_new: false, is_kept: true }))
 }
 
-/// The same where a token was given, which replaces a damaged one.
+/// Reads the folder's token. A damaged one counts as missing, because a given token replaces it.
 fn legible(dir: &Path) -> Result<Option<Kept>, Failure> {
     match kept(dir) {
         Err(failure) if failure.code == USAGE => Ok(None),

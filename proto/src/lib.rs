@@ -4,21 +4,20 @@
 //! - [`v1`]: messages and services, which protox generates from `wire/*.proto`
 //! - [`limits`], [`name`], [`hash`], [`chunk_list`], [`hex()`], [`unhex`], [`setting`], [`rights`], [`subscription`], [`level`]: from
 //!   the crate `records`, which needs no network
-//! - [`address`]: network addresses as people type them; [`networks`]: several of them together; [`typed`]: blanks and quotes without
-//!   meaning in typed text, and those that a shell needs; plain numbers
-//! - [`token`]: what makes a machine part of a cluster; [`machine_key`]: by what it is known afterwards; [`credentials`]: both, as
-//!   a member holds them
-//! - [`operation`]: under which name a change is applied once
+//! - [`address`]: network addresses as people type them; [`networks`]: several of them together; [`typed`]: strips stray blanks and quotes
+//!   from input, quotes text for a shell, parses numbers
+//! - [`token`]: what makes a machine part of a cluster; [`machine_key`]: the key that identifies a machine after it has joined;
+//!   [`credentials`]: both, as a member holds them
+//! - [`operation`]: the id that makes a repeated change apply once
 //! - `access`: keys and tokens of a cluster's members, as the log has them
 //! - [`trust`]: which machines are admitted; `proof`: how a connection begins; `admission`: how it ends when its machine is removed
 //! - [`epoch`]: which members belong together after a recovery
-//! - [`outage`]: whether a cluster can read and write, and what it lacks if not; [`standing`]: what a server lacks that has
-//!   just started
+//! - [`outage`]: whether a cluster can read and write, and what it lacks if not; [`standing`]: what a starting server still waits for
 //! - [`known_voters`]: what is remembered of voters, so that a folder that was set back is noticed; `hashed`: messages in files
 //! - [`status`]: converts failures to and from `tonic::Status`
 //! - `codec`: how messages are encoded, and how many are sent at a time
-//! - [`channel`], [`listener`]: the only places that make and accept connections; `dial`: makes a single one; `ahead`: keeps one for its
-//!   first use; `idle`: keeps them for the next one; `alive`: finds out whether they are alive
+//! - [`channel`], [`listener`]: the only places that make and accept connections; `dial`: makes a single one; `ahead`: opens a connection
+//!   in advance; `idle`: pools idle connections; `alive`: finds out whether they are alive
 //! - `tls`, `encrypted`: sessions between the keys of two machines, and connections that are encrypted by them
 //! - [`source`]: where a connection or a request comes from, so that limited places are shared fairly
 //! - [`read`]: the protocol for reading chunks; [`changes`]: that for following the changes of files; `topics`: connections to MQTT brokers

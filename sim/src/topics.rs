@@ -39,7 +39,7 @@ const SLOWEST: Duration = Duration::from_millis(10);
 const LONGEST: Duration = Duration::from_secs(900);
 /// Faults begin this long after each other.
 const PAUSE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(4));
-/// How long a fault lasts. A broker that is away for 15 s has lost its sessions to those that have copies.
+/// How long a fault lasts. After 15 s, the brokers with copies take over an absent broker's sessions.
 const FAULT: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(20));
 /// Name of the machine on which all clients run.
 const CLIENTS: &str = "clients";
@@ -83,7 +83,7 @@ struct Heard {
 }
 
 impl Heard {
-    /// Takes a message. It may come again, but never late.
+    /// Takes a message. Duplicates are allowed; a new message out of order is an error.
     fn take(&mut self, publish: &Publish) -> Result<()> {
         let text = str::from_utf8(&publish.payload)?;
         let (publisher, count) = text.split_once(' ').context("nobody has published this")?;
@@ -175,7 +175,7 @@ fn clients(sim: &mut Sim<'_>, brokers: u64, wires: &Wires, random: &mut SmallRng
     board
 }
 
-/// Lets faults happen, and then time pass until all clients have ended. Returns the number of faults.
+/// Injects faults, then runs until all clients have ended. Returns the number of faults.
 fn drive(
     sim: &mut Sim<'_>,
     machines: &[Machine],

@@ -22,7 +22,7 @@ use crate::refusal::Refusal;
 
 /// Largest request in JSON, in bytes. It is small because anybody can send one on each connection.
 const JSON_BYTES: usize = 64 << 10;
-/// The same for lists of names, and for messages, every letter of which may be escaped.
+/// Largest JSON request with a list of names or a message, in bytes. Every character may be escaped.
 const LONG_JSON_BYTES: usize = 8 << 20;
 
 /// Reads a request in JSON.

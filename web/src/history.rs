@@ -18,7 +18,7 @@ use crate::page::Page;
 
 /// Time between two points, in seconds.
 const STEP_S: u64 = SAMPLE_EVERY.as_secs();
-/// The same in milliseconds.
+/// Time between two points, in milliseconds.
 const STEP_MS: u64 = STEP_S * 1000;
 /// Points in an hour.
 const POINTS: usize = 360;

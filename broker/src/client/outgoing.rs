@@ -55,10 +55,10 @@ pub(super) async fn run(
             return End::Broken;
         }
         if outgoing.has_more {
-            // Now it is the turn of others. So no queue stands still while another one is emptied.
+            // Yields, so that one long queue does not stall other clients.
             yield_now().await;
         } else {
-            // Clients that wait take no memory for it.
+            // Frees the send buffer while the client is idle.
             *leaving = Leaving::default();
             client.signal.woken().await;
         }

@@ -28,7 +28,7 @@ pub(crate) use serve::serve;
 
 /// Pause between two checks of which other nodes there are, after the start and after an unknown broker has called.
 const LOOK: Duration = Duration::from_millis(250);
-/// The same at other times. A broker that comes takes messages from this one, and is noticed by that.
+/// Usual pause between two checks for other nodes. A new broker is noticed sooner, when it asks this one for messages.
 const LOOK_SELDOM: Duration = Duration::from_secs(1);
 /// Pause between two checks of whether the others know of a change that somebody waits for.
 const HEARD: Duration = Duration::from_millis(1);

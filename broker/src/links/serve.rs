@@ -42,7 +42,7 @@ pub(crate) async fn serve(shared: Arc<Shared>, mut accepted: Accepted, expect: E
 /// What other brokers ask of this one.
 struct Service {
     shared: Arc<Shared>,
-    /// The node that this machine was when the other broker connected.
+    /// This machine's node id when the other broker connected.
     node: u64,
 }
 
@@ -100,7 +100,7 @@ async fn attend(shared: Arc<Shared>, here: u64, first: v1::Want, mut wants: Stre
     shared.state().close_outlet(node, stream, Instant::now());
 }
 
-/// Resolves when this machine has become another node than this one.
+/// Resolves when this machine's node id is no longer `node`.
 async fn replaced(shared: &Shared, node: u64) {
     let mut joined = shared.cluster.subscribe();
     let _ = joined.wait_for(|now| now.as_ref().is_some_and(|cluster| cluster.node() != node)).await;
@@ -116,7 +116,7 @@ async fn hear(shared: &Shared, node: u64, wants: &mut Streaming<v1::Want>) {
 /// Sends messages to another broker until that one has a later connection, or until this broker stops and has sent the remaining ones.
 async fn give(shared: &Shared, node: u64, stream: u64, wake: &Notify, to: To) {
     loop {
-        // Taken only when it can be sent, so that as much as possible goes together.
+        // Waits for room in the channel first, so that each batch is as large as possible.
         let Ok(place) = to.reserve().await else { return };
         let next = shared.state().parcels(node, stream, Instant::now());
         match next {

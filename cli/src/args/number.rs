@@ -141,7 +141,7 @@ mod tests {
         assert_eq!((mebibytes("100KiB"), mebibytes("0")), (Ok(1), Ok(0)));
     }
 
-    /// The same of times.
+    /// Durations are accepted in the forms that people type.
     #[test]
     fn durations() {
         for text in

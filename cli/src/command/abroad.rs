@@ -87,8 +87,8 @@ fn taken(paths: &mut Vec<PathBuf>) -> Option<String> {
     Some(name)
 }
 
-/// Whether the colons in these names can only be part of names in this cluster. They cannot if a slash follows: a name
-/// with a slash begins with its bucket, and no bucket's name contains a colon. `beta:` alone is always a cluster.
+/// Whether the colons in these names are ordinary characters, not cluster prefixes. A slash after the colon marks a prefix: a name with a
+/// slash begins with its bucket, and no bucket's name contains a colon. `beta:` alone is always a cluster.
 pub(super) async fn are_here(common: &Common, names: impl Iterator<Item = &str>) -> Result<bool, Failure> {
     let clusters: Vec<(&str, &str)> = names.filter_map(split).collect();
     if clusters.is_empty() || clusters.iter().any(|(_, name)| name.is_empty() || name.contains('/')) {

@@ -1,8 +1,7 @@
 //! How output looks.
 //!
 //! # Invariants
-//! - Names and messages reach a terminal without anything that it would obey, see [`escape`]. Programs get them
-//!   unchanged.
+//! - Names and messages reach a terminal without control sequences, see [`escape`]. Programs get them unchanged.
 
 pub(crate) mod colour;
 pub(crate) mod escape;
@@ -35,7 +34,7 @@ pub(crate) fn line(text: &str) -> Result<(), Failure> {
     safe_line(&escape::for_output(text))
 }
 
-/// Writes a line to standard output that contains colours at most, and nothing else that a terminal obeys.
+/// Writes to standard output a line whose only control sequences are colours.
 pub(crate) fn safe_line(text: &str) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     written(out.write_all(text.as_bytes()).and_then(|()| out.write_all(b"\n")))

@@ -1,4 +1,4 @@
-//! Compares two sides, and so finds out what makes the target like the source.
+//! Compares source and target, and plans what to copy and delete.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -14,7 +14,7 @@ pub(crate) struct Plan {
     pub(crate) files: Vec<Entry>,
     /// Files and folders that are in the way of others, and are deleted before those are copied.
     pub(crate) clear: Vec<Entry>,
-    /// Files and folders that something in `clear` is in the way of.
+    /// Files and folders that can be copied only after `clear` is deleted.
     pub(crate) blocked: Vec<Entry>,
     /// Folders to create, or to give the modification time of the source's.
     pub(crate) folders: Vec<Entry>,
@@ -26,7 +26,7 @@ pub(crate) struct Plan {
     pub(crate) parts: Vec<PathBuf>,
     /// How many files are equal.
     pub(crate) unchanged: u64,
-    /// Whether nothing may be deleted, because the source may have more than is known.
+    /// Whether nothing may be deleted, because the listing of the source may be incomplete.
     pub(crate) keeps_all: bool,
     /// Why the deletions may not be intended.
     pub(crate) doubt: Option<Doubt>,

@@ -172,7 +172,7 @@ async fn shows_files_there(client: &Client, pair: &Pair, exclude: &Exclude) -> R
     Ok(false)
 }
 
-/// The same for the local folder.
+/// Whether the local folder still has files that people see.
 async fn shows_files_here(root: &Path, exclude: Exclude) -> bool {
     let root = root.to_owned();
     World::real().blocking.run(move || has_seen(&root, "", &exclude)).await

@@ -158,7 +158,7 @@ fn a_day() {
     mesh.run(1, "put", &["x", "6"]).ok();
     // A vote that waited for the dead node would take longer.
     assert!(began.elapsed() < Duration::from_millis(VOTE_MS), "it took {:?}", began.elapsed());
-    // Whether it was written before the node died is open.
+    // The write may or may not have finished before the node died.
     finish(writer);
 
     mesh.run(1, "rm", &["a"]).ok();
@@ -178,12 +178,12 @@ fn a_day() {
     assert_eq!(listed, "x\ny\n");
 }
 
-/// A file beside this test: `ca.pem` has signed `node.pem`, and `renewed.pem` itself.
+/// A file beside this test. `node.pem` is signed by `ca.pem`; `renewed.pem` is self-signed.
 fn file(name: &str) -> String {
     format!("{}/tests/it/drip/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
-/// With certificates, nodes and clients speak TLS only, and believe nobody whose certificate is signed by somebody else.
+/// With certificates, nodes and clients speak TLS only, and reject certificates of other authorities.
 #[test]
 fn certificates() {
     let authority = ["--ca".to_owned(), file("ca.pem")];
@@ -235,7 +235,7 @@ fn renewed() {
     });
 }
 
-/// Without a key a node listens on loopback only, and what is given wrongly is said before anything starts or is asked.
+/// Without a key a node listens on loopback only, and invalid options are reported before anything starts or connects.
 #[test]
 fn wrong_options() {
     let dir = tempfile::tempdir().unwrap();

@@ -1,4 +1,4 @@
-//! The places of the data port's connections, and who gets them when they run short.
+//! Shares the data port's limited places for connections among source addresses.
 //!
 //! A source may take all places. If another source connects then, the one with the most connections gives way, until both have equally
 //! many:
@@ -13,7 +13,7 @@
 //! - No place is free while a connection waits.
 //!
 //! # What it does not guarantee
-//! - That a place is free soon while four sources or more share the places, and all of them have only long requests.
+//! - A short wait. A connection may wait long if four or more sources hold all places with long requests.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -27,11 +27,11 @@ use tokio_util::sync::CancellationToken;
 /// Maximum number of connections that wait for a place. If another one comes, the source with the most waiting connections loses its last
 /// one.
 const WAITING: usize = DATA_CONNECTIONS;
-/// A source with more places than this must hurry when others wait.
+/// A source with more places than this has its longest request aborted after [`STOP`] when others wait.
 const GREEDY: usize = DATA_CONNECTIONS / 4;
-/// Bytes of chunks that may be arriving from one source: three quarters of what all may take, so that a source with a slow link leaves room
-/// for others. A client sends a dozen chunks at a time. Those of two clients fit, because a client that has to wait for [`STALL`] breaks
-/// its connection.
+/// Bytes of chunks that may be arriving from one source: three quarters of the half of [`RECEIVE_BYTES`] that is for receiving, so that a
+/// source with a slow link leaves room for others. A client sends a dozen chunks at a time. Those of two clients fit, because a client that
+/// has to wait for [`STALL`] breaks its connection.
 const ARRIVING_BYTES: usize = RECEIVE_BYTES / 8 * 3;
 
 /// The places. Cheap to clone.
@@ -48,7 +48,7 @@ struct State {
     shares: BTreeMap<Source, Share>,
     /// Number of connections that have a place.
     taken: usize,
-    /// Counts what happens, to know what was first.
+    /// Sequence number that orders events.
     events: u64,
 }
 

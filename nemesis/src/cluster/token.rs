@@ -1,4 +1,4 @@
-//! The cluster's token, which changes when a node is removed. The machines follow by themselves, and the clients as people would.
+//! The cluster's token, which changes when a node is removed. Machines learn the new token themselves; the test gives it to clients.
 
 use std::fs;
 

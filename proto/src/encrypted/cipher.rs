@@ -37,7 +37,7 @@ pub(crate) const DATA: u8 = 23;
 pub(crate) const CLOSE_NOTIFY: [u8; 2] = [1, 0];
 /// The handshake message that says: what follows has the next key.
 pub(crate) const KEY_UPDATE: [u8; 5] = [24, 0, 0, 1, 0];
-/// The same, and the other side has to change its key too.
+/// The handshake message that announces the next key, and asks the other side to change its key too.
 pub(crate) const KEY_UPDATE_REQUESTED: [u8; 5] = [24, 0, 0, 1, 1];
 
 /// Why nothing more is read of a session.

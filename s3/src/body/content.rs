@@ -21,7 +21,7 @@ const LINE_BYTES: usize = 4096;
 const FIELDS_BYTES: usize = 60 << 10;
 /// Maximum number of fields of a form.
 const FIELDS: usize = 64;
-/// Longest boundary between fields, in bytes. The standard allows 70. With a long one, each piece that arrives would take long.
+/// Longest boundary between fields, in bytes. The standard allows 70. A much longer one would slow the search in each piece.
 const BOUNDARY_BYTES: usize = 256;
 /// Maximum number of trailers.
 const TRAILERS: usize = 16;
@@ -323,7 +323,7 @@ fn malformed() -> S3Error {
 mod tests {
     use super::*;
 
-    /// The name of a file comes whole, whatever it has in it.
+    /// A file name may contain semicolons and quotes.
     #[test]
     fn parameters() {
         let line = r#"Content-Disposition: form-data; name="file"; filename="a; name=b \"c\".txt"; size=3 ;"#;

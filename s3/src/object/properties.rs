@@ -35,7 +35,7 @@ const MTIME: &str = "x-amz-meta-mtime";
 const METADATA_BYTES: usize = 2 << 10;
 /// Maximum number of tags of an object in S3.
 pub(crate) const TAGS: usize = 10;
-/// The same for a bucket.
+/// Maximum number of tags of a bucket.
 pub(crate) const BUCKET_TAGS: usize = 50;
 /// Maximum number of characters in the name and value of a tag.
 const TAG_LETTERS: (usize, usize) = (128, 256);

@@ -9,13 +9,13 @@ use super::nemesis::{Current, Nemesis};
 use crate::host::End;
 
 /// Time in which nothing else breaks after the node has started with the copy. It listens to the others for a second before it takes part,
-/// and is sure to notice the copy only if it hears one that knows better.
+/// and is sure to detect the old copy only if a node with newer state answers.
 const LISTENS: Duration = Duration::from_millis(1500);
 /// Time in which the node comes back as a new one, unless nothing had happened since the copy was made.
 const COMES_BACK: Duration = Duration::from_secs(10);
 
 impl Nemesis {
-    /// Returns whether a node was just set back and is still to hear of that.
+    /// Returns whether a node was just set back and may not have detected it yet.
     pub(super) fn is_judged(&self, at: Duration) -> bool {
         let mut started = self.under_way().filter(|now| now.copy.is_some()).filter_map(|now| now.started);
         started.any(|started| at < started + LISTENS)

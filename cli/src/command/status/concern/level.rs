@@ -23,7 +23,7 @@ pub(super) fn waits(description: &Description, state: &State<'_>) -> Vec<Concern
     waits.into_iter().flatten().collect()
 }
 
-/// Members that a person has told to keep the cluster from a level that others know.
+/// Reports members that are set to `hold` although a newer level is available.
 fn held(holding: &[u64], state: &State<'_>) -> Option<Concern> {
     let next = state.live.iter().map(|report| report.knows).max()?;
     if holding.is_empty() || next <= cluster_level(&state.live) {
@@ -33,7 +33,7 @@ fn held(holding: &[u64], state: &State<'_>) -> Option<Concern> {
     Some(concern(About::Version, false, what, "`gossamer config set level auto` ends that"))
 }
 
-/// Those of these members that have not agreed to a level to which others agree.
+/// Reports members that have not yet agreed to the next level, although others have.
 fn not_agreed(members: &[u64], reports: &BTreeMap<u64, &NodeReport>, state: &State<'_>) -> Option<Concern> {
     let next = state.live.iter().map(|report| report.agrees).max()?;
     if next <= cluster_level(&state.live) {

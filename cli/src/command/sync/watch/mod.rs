@@ -33,7 +33,7 @@ use crate::tree::{Entry, Options, touched};
 
 /// How often everything is compared although nothing calls for it.
 const ROUTINE: Duration = Duration::from_secs(600);
-/// The same if neither the system nor the store reports what changes.
+/// How often everything is compared if neither the system nor the store reports changes.
 const UNTOLD: Duration = Duration::from_secs(10);
 /// First pause before everything is compared again because something failed or was not clear. It doubles each time.
 const SOON: Duration = Duration::from_secs(1);
