@@ -1,6 +1,6 @@
 //! Remembers where queue servers were, as hints, one a line. They save a command the broadcast, which is answered only
 //! once a second for each asker. They also lead a machine back to the others if broadcasts are blocked and the queue
-//! server that it was given is gone.
+//! server that it was given is gone. Files beside the hints have the cluster's epoch, and say that all its servers encrypt.
 
 use std::fs;
 use std::io::{self, Write};
@@ -8,6 +8,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use gossamer_proto::credentials::Credentials;
 use gossamer_proto::hex;
 use gossamer_proto::token::Token;
 
@@ -69,30 +70,38 @@ impl Remembered {
 
     /// The epoch of the cluster that was used last: after a recovery there may be two.
     pub(crate) fn epoch(&self) -> Option<u64> {
-        fs::read_to_string(self.epoch_path()?).ok()?.trim().parse().ok()
+        fs::read_to_string(self.beside("epoch")?).ok()?.trim().parse().ok()
     }
 
     /// Remembers the epoch.
     pub(crate) fn write_epoch(&self, epoch: u64) {
-        let Some(path) = self.epoch_path() else { return };
-        let written = path.parent().map_or(Ok(()), fs::create_dir_all);
-        if let Err(error) = written.and_then(|()| replace(&path, &epoch.to_string())) {
-            tracing::debug!(%error, path = %path.display(), "the epoch is not remembered");
-        }
+        write(self.beside("epoch"), &epoch.to_string());
     }
 
-    fn epoch_path(&self) -> Option<PathBuf> {
-        self.0.as_ref().map(|path| path.with_extension("epoch"))
+    /// Lets these credentials insist on encryption if those of an earlier command did. Otherwise remembers when they begin to.
+    pub(crate) fn keep_insisting(&self, credentials: &Credentials) {
+        match self.beside("encrypted") {
+            Some(path) if path.exists() => credentials.insist_on_encryption(),
+            path => credentials.on_insisting(move || write(path.clone(), "")),
+        }
     }
 
     /// Writes the hints. If that fails, nothing is lost but time.
     pub(crate) fn write(&self, queues: &[String]) {
-        let Some(path) = &self.0 else { return };
-        let written = path.parent().map_or(Ok(()), fs::create_dir_all);
-        let replaced = written.and_then(|()| replace(path, &queues.join("\n")));
-        if let Err(error) = replaced {
-            tracing::debug!(%error, path = %path.display(), "what was found is not remembered");
-        }
+        write(self.0.clone(), &queues.join("\n"));
+    }
+
+    fn beside(&self, extension: &str) -> Option<PathBuf> {
+        self.0.as_ref().map(|path| path.with_extension(extension))
+    }
+}
+
+/// Writes a file if there is a place for it. No command fails because of that.
+fn write(path: Option<PathBuf>, text: &str) {
+    let Some(path) = path else { return };
+    let written = path.parent().map_or(Ok(()), fs::create_dir_all);
+    if let Err(error) = written.and_then(|()| replace(&path, text)) {
+        tracing::debug!(%error, path = %path.display(), "what was found is not remembered");
     }
 }
 

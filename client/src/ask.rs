@@ -127,6 +127,7 @@ impl Client {
         let unreadable = || Failure::new(Code::Internal, "the answer cannot be read: another version?");
         let outcome = Outcome::decode(encoded).map_err(|_| unreadable())?;
         self.0.operations.heard(outcome.applied_index);
+        self.0.channels.heard_level(outcome.level);
         match outcome.kind {
             Some(outcome::Kind::Failure(failure)) => Err(failure),
             Some(kind) => Ok(Answered { kind, node: outcome.node }),

@@ -130,6 +130,7 @@ impl Client {
             let why = match budget.explaining(describe_once(&self.0.door, is_whole)).await {
                 Ok(description) => {
                     self.0.operations.heard(description.known_index);
+                    there(&description).for_each(|report| self.0.channels.heard_level(report.level));
                     return Ok(description);
                 }
                 Err(failure) => failure,

@@ -20,6 +20,7 @@ use tonic::{Status, transport};
 use crate::alive::{self, Alive};
 use crate::dial::Dial;
 use crate::idle::{Idle, State};
+use crate::level::MACHINE_KEYS;
 use crate::limits::{CONNECT, FRAME_BYTES, KEEP_ALIVE, RPC, STALL, STANDING_KEEP_ALIVE};
 use crate::proof::{ProofError, Protocol};
 use crate::token::Token;
@@ -106,10 +107,11 @@ pub enum ConnectError {
         /// The name that the cluster gives itself.
         name: String,
     },
-    /// Both sides can encrypt, but only unencrypted connections get through.
+    /// Both sides should encrypt, but only unencrypted connections get through.
     #[error(
         "something on the way to {0} stops encrypted connections, so nothing was sent. It may be a firewall that \
-         inspects traffic, or an attacker; let TCP to this port pass unchanged"
+         inspects traffic, an attacker, or an older gossamer at that address; let TCP to this port pass unchanged, \
+         and upgrade the program there"
     )]
     Unencrypted(String),
     /// The other side has no token.
@@ -192,6 +194,13 @@ impl Channels {
     /// The id of the cluster that the token belongs to; empty without one.
     pub fn cluster(&self) -> Bytes {
         self.dial.trust().token().map(|token| Bytes::copy_from_slice(token.cluster())).unwrap_or_default()
+    }
+
+    /// Notes a level that the cluster has reached. From [`MACHINE_KEYS`] on, no connection to it is made without encryption.
+    pub fn heard_level(&self, level: u32) {
+        if let Some(credentials) = self.dial.credentials().filter(|_| level >= MACHINE_KEYS) {
+            credentials.insist_on_encryption();
+        }
     }
 
     /// Why the last attempt to connect to `addr` was refused; `None` if it was not refused, or there was none.

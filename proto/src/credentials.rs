@@ -3,10 +3,12 @@
 //!
 //! # Invariants
 //! - No connection is admitted by a key that is no longer known, and none that is open outlives that change.
+//! - Once these credentials insist on encryption, they always do.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use crate::admission::{Admission, Admissions};
 use crate::ahead::Ahead;
@@ -27,6 +29,9 @@ struct Shared {
     turn: Mutex<()>,
     admissions: Admissions,
     ahead: Ahead,
+    /// See [`Credentials::insist_on_encryption`].
+    insists: AtomicBool,
+    on_insisting: OnceLock<Box<dyn Fn() + Send + Sync>>,
 }
 
 struct Current {
@@ -59,7 +64,8 @@ impl Credentials {
         let key = of_client.unwrap_or(key);
         let (tls, admissions, ahead) = (Tls::new(&key, is_known), Admissions::default(), Ahead::default());
         let current = Mutex::new(Current { token, machines: BTreeSet::new(), clients: Arc::default() });
-        Credentials(Arc::new(Shared { key, tls, current, turn: Mutex::default(), admissions, ahead }))
+        let (turn, insists, on_insisting) = Default::default();
+        Credentials(Arc::new(Shared { key, tls, current, turn, admissions, ahead, insists, on_insisting }))
     }
 
     /// The current token.
@@ -70,6 +76,28 @@ impl Credentials {
     /// Proves another token from now on, and expects it of others. Open connections stay.
     pub fn replace_token(&self, token: Token) {
         self.current().token = token;
+    }
+
+    /// Makes no further connection without encryption. At the level of machine keys, every server of a cluster can encrypt. One that
+    /// says otherwise is a stray older program, to which somebody on the way may lead the connection in order to read it.
+    pub fn insist_on_encryption(&self) {
+        if !self.insists_on_encryption()
+            && !self.0.insists.swap(true, Ordering::Relaxed)
+            && let Some(remember) = self.0.on_insisting.get()
+        {
+            remember();
+        }
+    }
+
+    /// Has `remember` called when these credentials begin to insist on encryption, so that later processes can insist from their start.
+    /// Only the first such function counts.
+    pub fn on_insisting(&self, remember: impl Fn() + Send + Sync + 'static) {
+        self.0.on_insisting.get_or_init(|| Box::new(remember));
+    }
+
+    /// Whether connections without encryption are refused.
+    pub fn insists_on_encryption(&self) -> bool {
+        self.0.insists.load(Ordering::Relaxed)
     }
 
     /// The key of this machine.
@@ -84,6 +112,10 @@ impl Credentials {
 
     /// Replaces the set of machines that need no token. Those that are no longer in it lose their open connections at once.
     pub fn know(&self, machines: BTreeSet<PublicKey>) {
+        // Machines have keys only at the level at which all of them encrypt.
+        if !machines.is_empty() {
+            self.insist_on_encryption();
+        }
         let mut current = self.current();
         let gone: Vec<PublicKey> = current.machines.difference(&machines).copied().collect();
         current.machines = machines;

@@ -2,7 +2,8 @@
 //!
 //! Programs that cannot encrypt close a connection that begins with TLS. They get a second one, with the plain greeting. If such a
 //! server then says that it can encrypt, it has just been started, or closes connections because they are too many, or something on the
-//! way keeps the two from encrypting. The client tries again, and never proves or sends anything on such a connection.
+//! way keeps the two from encrypting. The client tries again, and never proves or sends anything on such a connection. A client that
+//! [insists on encryption](Credentials::insist_on_encryption) treats every server like that.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -15,6 +16,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::channel::ConnectError;
 use crate::credentials::Credentials;
 use crate::limits::CONNECT;
+use crate::proof::plain::Encryption;
 use crate::proof::{ProofError, Protocol, bound, plain};
 use crate::trust::Trust;
 
@@ -66,12 +68,17 @@ impl Dial {
         &self.trust
     }
 
+    /// What this side proves; `None` if there is no token.
+    pub(crate) fn credentials(&self) -> Option<&Credentials> {
+        self.credentials.as_ref()
+    }
+
     /// Why the last attempt to connect to `addr` was refused.
     pub(crate) fn refusal(&self, addr: &str) -> Option<String> {
         self.refusals().get(addr).map(|refusal| refusal.why.clone())
     }
 
-    /// The same if a member of the cluster does not know this machine.
+    /// Why `addr` refused the last connection, if the reason is that it does not know this machine.
     pub(crate) fn expulsion(&self, addr: &str) -> Option<String> {
         self.refusals().get(addr).filter(|refusal| refusal.expels).map(|refusal| refusal.why.clone())
     }
@@ -156,8 +163,12 @@ impl Dial {
 
     async fn greet_plain(&self, addr: &str, protocol: Protocol) -> Result<Stream, ConnectError> {
         let mut stream = self.reach(addr).await?;
-        let encrypts = self.credentials.is_some();
-        let greeted = plain::connect(&mut stream, &self.trust, encrypts, protocol, &*self.random).await;
+        let encryption = match &self.credentials {
+            None => Encryption::Impossible,
+            Some(credentials) if credentials.insists_on_encryption() => Encryption::Required,
+            Some(_) => Encryption::Preferred,
+        };
+        let greeted = plain::connect(&mut stream, &self.trust, encryption, protocol, &*self.random).await;
         greeted.map_err(|error| ConnectError::of(addr, error, &self.trust))?;
         Ok(stream)
     }

@@ -21,7 +21,7 @@ pub async fn is_let_in(stream: Stream, trust: &Trust, random: &dyn Random) -> bo
 
 /// Whether a client would accept the other end as part of its cluster, without encryption.
 pub async fn is_believed(mut stream: Stream, trust: &Trust, random: &dyn Random) -> bool {
-    plain::connect(&mut stream, trust, true, Protocol::Http, random).await.is_ok()
+    plain::connect(&mut stream, trust, plain::Encryption::Preferred, Protocol::Http, random).await.is_ok()
 }
 
 /// Whether a client would accept the other end as part of its cluster, on an encrypted connection.

@@ -55,8 +55,8 @@ pub(crate) enum ProofError {
     /// The other side closed the connection when it saw TLS. Programs that cannot encrypt do so.
     #[error("it does not answer to TLS")]
     NoTls,
-    /// The other side can encrypt, but got the plain greeting.
-    #[error("it can encrypt, but the connection is not encrypted")]
+    /// The other side can encrypt, or has to, but got the plain greeting.
+    #[error("it should encrypt, but the connection is not encrypted")]
     Unencrypted,
     /// The connection broke.
     #[error(transparent)]

@@ -8,6 +8,7 @@ use gossamer_world::random::Kernel;
 use tokio::io::{AsyncReadExt, duplex};
 
 use super::*;
+use crate::machine_key::MachineKey;
 use crate::proof;
 use crate::token::Token;
 use crate::trust::PlainChunks;
@@ -102,6 +103,19 @@ async fn servers_that_cannot_encrypt() {
         dial.connect("lab:1", Protocol::Http).await.unwrap();
         assert_eq!(servers.made(), connections);
     }
+}
+
+/// A client that knows the keys of machines proves nothing to a server that cannot encrypt, although it has used that server before.
+#[tokio::test(start_paused = true)]
+async fn no_way_back() {
+    let (servers, dial) = Servers::new(Server::CannotEncrypt);
+    dial.connect("lab:1", Protocol::Http).await.unwrap();
+    dial.credentials().unwrap().know([MachineKey::draw().public()].into());
+    let error = dial.connect("lab:1", Protocol::Http).await.err().unwrap();
+    assert!(matches!(error, ConnectError::Unencrypted(_)));
+    assert_eq!(servers.admitted.load(Ordering::SeqCst), 1);
+    servers.become_one_that(Server::Encrypts);
+    dial.connect("lab:1", Protocol::Http).await.unwrap();
 }
 
 /// A connection that was made ahead serves the next call to its address: one call, and only if it follows at once.

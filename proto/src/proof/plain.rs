@@ -28,16 +28,27 @@ pub(crate) const CLIENT_HELLO_BYTES: usize = HEAD_BYTES + NONCE_BYTES;
 const SERVER_HELLO_BYTES: usize = SERVER_BYTES + NONCE_BYTES;
 const KEY: &str = "gossamer 2026-11 proof at the beginning of a connection";
 
-/// The client's part. `encrypts` says whether this side can encrypt; a server that can, too, is then refused before anything is
-/// proven to it. The caller limits the time.
+/// Whether a client can encrypt, and so which servers it refuses on a plain connection.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Encryption {
+    /// It cannot encrypt, and refuses none.
+    Impossible,
+    /// It refuses servers that can encrypt, too.
+    Preferred,
+    /// It refuses all that have a token, because it knows that every server of its cluster can encrypt.
+    Required,
+}
+
+/// The client's part. Nothing is proven to a server that `encryption` refuses. The caller limits the time.
 pub(crate) async fn connect<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     trust: &Trust,
-    encrypts: bool,
+    encryption: Encryption,
     protocol: Protocol,
     random: &dyn Random,
 ) -> Result<(), ProofError> {
     let mut said = BytesMut::with_capacity(CLIENT_HELLO_BYTES + SERVER_HELLO_BYTES + MAC_BYTES);
+    let encrypts = encryption != Encryption::Impossible;
     said.put_slice(&head::client(Mode::of(trust), encrypts, protocol));
     put_nonce(&mut said, random);
     stream.write_all(&said).await?;
@@ -49,7 +60,9 @@ pub(crate) async fn connect<S: AsyncRead + AsyncWrite + Unpin>(
         (None, false) => Ok(()),
         (None, true) => Err(ProofError::Wanted(server.name)),
         (Some(_), false) => Err(ProofError::Open),
-        (Some(_), true) if encrypts && server.encrypts => Err(ProofError::Unencrypted),
+        (Some(_), true) if encryption == Encryption::Required || (encrypts && server.encrypts) => {
+            Err(ProofError::Unencrypted)
+        }
         (Some(token), true) => {
             said.extend_from_slice(hello);
             if server.cluster != *token.cluster() || proof(&token, KEY, Side::Server, &said) != *mac {

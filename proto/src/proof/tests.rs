@@ -26,7 +26,7 @@ async fn connect(mut stream: Stream, trust: &Trust, greeting: Greeting) -> Resul
     if greeting == Greeting::Bound && trust.token().is_some() {
         return bound::connect(stream, trust, &credentials, Protocol::Read).await;
     }
-    plain::connect(&mut stream, trust, false, Protocol::Read, &Kernel).await?;
+    plain::connect(&mut stream, trust, plain::Encryption::Impossible, Protocol::Read, &Kernel).await?;
     Ok(stream)
 }
 
