@@ -1,12 +1,14 @@
-//! The open encrypted connections by their machines, so that a machine that is no longer known loses them at once.
+//! The open encrypted connections by their machines, so that a machine that is no longer known loses them at once. Those that have
+//! proven only a token end some time after it was replaced.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::task::Context;
 
 use futures_util::task::AtomicWaker;
+use tokio::time::Instant;
 
 use crate::machine_key::PublicKey;
 
@@ -22,18 +24,31 @@ struct Open {
     connections: BTreeMap<(Option<PublicKey>, u64), Arc<Revocation>>,
 }
 
+/// What a connection was admitted for.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Ground {
+    /// The cluster's token, or the key of a machine.
+    #[default]
+    Member,
+    /// The key of a person or program, or the token of guests.
+    Other,
+}
+
 /// Tells the tasks that read and write on a connection that it has ended.
 #[derive(Default)]
 struct Revocation {
+    ground: Ground,
     is_revoked: AtomicBool,
+    /// Set once the token that was proven has been replaced. No timer is needed: the connection fails when it is next used.
+    expires: OnceLock<Instant>,
     reader: AtomicWaker,
     writer: AtomicWaker,
 }
 
 impl Admissions {
     /// Admits a connection to the machine with this key.
-    pub(crate) fn admit(&self, key: Option<PublicKey>) -> Admission {
-        let revocation = Arc::new(Revocation::default());
+    pub(crate) fn admit(&self, key: Option<PublicKey>, ground: Ground) -> Admission {
+        let revocation = Arc::new(Revocation { ground, ..Revocation::default() });
         let mut open = self.open();
         let place = (key, open.next);
         open.next += 1;
@@ -49,6 +64,15 @@ impl Admissions {
             revocation.is_revoked.store(true, Ordering::Release);
             revocation.reader.wake();
             revocation.writer.wake();
+        }
+    }
+
+    /// Lets the connections of members end at this time, unless they end sooner or lead to one of these `machines`.
+    pub(crate) fn expire(&self, at: Instant, machines: &BTreeSet<PublicKey>) {
+        for ((key, _), revocation) in &self.open().connections {
+            if revocation.ground == Ground::Member && key.is_none_or(|key| !machines.contains(&key)) {
+                revocation.expires.get_or_init(|| at);
+            }
         }
     }
 
@@ -80,6 +104,10 @@ impl Admission {
         task.register(cx.waker());
         if self.revocation.is_revoked.load(Ordering::Acquire) {
             let why = "the key at the other end is no longer known in the cluster";
+            return Err(io::Error::new(io::ErrorKind::ConnectionAborted, why));
+        }
+        if self.revocation.expires.get().is_some_and(|at| Instant::now() >= *at) {
+            let why = "the token of this connection was replaced";
             return Err(io::Error::new(io::ErrorKind::ConnectionAborted, why));
         }
         Ok(())

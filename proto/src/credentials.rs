@@ -10,8 +10,11 @@ use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
-use crate::admission::{Admission, Admissions};
+use tokio::time::Instant;
+
+use crate::admission::{Admission, Admissions, Ground};
 use crate::ahead::Ahead;
+use crate::limits::FORMER_TOKEN;
 use crate::machine_key::{MachineKey, PublicKey};
 use crate::tls::Tls;
 use crate::token::{SECRET_BYTES, Token};
@@ -73,9 +76,14 @@ impl Credentials {
         self.current().token.clone()
     }
 
-    /// Proves another token from now on, and expects it of others. Open connections stay.
+    /// Proves another token from now on, and expects it of others. Open connections with known keys stay. Those that have proven only
+    /// the former token end after [`FORMER_TOKEN`].
     pub fn replace_token(&self, token: Token) {
-        self.current().token = token;
+        let mut current = self.current();
+        if current.token != token {
+            self.0.admissions.expire(Instant::now() + FORMER_TOKEN, &current.machines);
+            current.token = token;
+        }
     }
 
     /// Makes no further connection without encryption. At the level of machine keys, every server of a cluster can encrypt. One that
@@ -154,12 +162,12 @@ impl Credentials {
         let current = self.current();
         let has_token = proven == Some(&current.token);
         let is_known = key.is_some_and(|key| current.machines.contains(&key));
-        (has_token || is_known).then(|| self.0.admissions.admit(key))
+        (has_token || is_known).then(|| self.0.admissions.admit(key, Ground::Member))
     }
 
     /// Admits a connection to a guest, who has proven another token.
     pub(crate) fn admit_guest(&self, key: Option<PublicKey>) -> Admission {
-        self.0.admissions.admit(key)
+        self.0.admissions.admit(key, Ground::Other)
     }
 
     /// The person or program with this key.
@@ -170,7 +178,8 @@ impl Credentials {
     /// Admits a connection to a person or program, unless its key has just ended, even if it was added again.
     pub(crate) fn admit_client(&self, key: PublicKey, client: Client) -> Option<Admission> {
         let current = self.current();
-        (current.clients.get(&key) == Some(&client)).then(|| self.0.admissions.admit(Some(key)))
+        (current.clients.get(&key) == Some(&client))
+            .then(|| self.0.admissions.admit(Some(key), Ground::Other))
     }
 
     fn current(&self) -> MutexGuard<'_, Current> {

@@ -89,6 +89,9 @@ pub const SAMPLE_QUICK: Duration = Duration::from_millis(10);
 pub const SAMPLE: Duration = Duration::from_millis(400);
 /// Deadline for making a connection.
 pub const CONNECT: Duration = Duration::from_secs(1);
+/// How long a connection that has proven only the token lasts after the token was replaced. Most running commands can finish, and somebody
+/// with a leaked token cannot stay for ever.
+pub const FORMER_TOKEN: Duration = Duration::from_secs(600);
 /// Connections of one listener that are proving themselves at the same time. More connections wait in the kernel's backlog. Each takes at
 /// most [`CONNECT`] and some KiB.
 pub const PROOFS: usize = 1024;

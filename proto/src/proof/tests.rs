@@ -216,7 +216,7 @@ async fn only_a_token() {
     assert!(connected.is_ok() && accepted.unwrap().key.is_none());
 }
 
-/// A token that is replaced counts for the next connection, and open connections stay. One whose proof has just begun is not let in.
+/// A token that is replaced counts for the next connection. One whose proof has just begun is not let in.
 #[tokio::test]
 async fn a_replaced_token_counts_at_once() {
     let lab = Token::draw("lab", &Kernel).unwrap();
@@ -229,6 +229,38 @@ async fn a_replaced_token_counts_at_once() {
     assert!(meet(Greeting::Bound, &client, &server).await.1.is_err());
     let client = Trust::Cluster(next.into());
     assert!(matches!(meet(Greeting::Bound, &client, &server).await, (Ok(8), Ok(7))));
+}
+
+/// After the token was replaced, a connection that has proven only the former one works for a limited time, which further replacements do
+/// not extend. That of a known machine stays.
+#[tokio::test(start_paused = true)]
+async fn connections_of_a_former_token() {
+    let lab = Token::draw("lab", &Kernel).unwrap();
+    let (there, machine) = (Credentials::from(lab.clone()), MachineKey::draw());
+    there.know([machine.public()].into());
+    let server = Trust::Cluster(there.clone());
+    let mut open = Vec::new();
+    for client in [
+        lab.clone().into(),
+        Credentials::new(lab.clone(), MachineKey::draw()),
+        Credentials::new(lab.clone(), machine),
+    ] {
+        let ((near, far), client) = (duplex(1024), Trust::Cluster(client));
+        let (connected, accepted) = tokio::join!(
+            connect(Box::new(near), &client, Greeting::Bound),
+            accept(Box::new(far), &server, None),
+        );
+        open.push((connected.unwrap(), accepted.unwrap().stream));
+    }
+    for (secret, expected) in [(7, [true; 3]), (8, [false, false, true])] {
+        there.replace_token(lab.with_secret([secret; 16]));
+        tokio::time::advance(crate::limits::FORMER_TOKEN / 2).await;
+        for ((near, far), works) in open.iter_mut().zip(expected) {
+            near.write_u8(1).await.unwrap();
+            near.flush().await.unwrap();
+            assert_eq!(far.read_u8().await.is_ok(), works);
+        }
+    }
 }
 
 /// A person or program is let in by its key, and known by its number, where clients may connect. It is no machine of the cluster, and not
