@@ -103,6 +103,15 @@ impl Client {
         leaders.into_values().collect()
     }
 
+    /// IP addresses of the clients that have lately used any of the cluster's queue servers without encryption.
+    pub async fn unencrypted_clients(&self, description: &Description) -> Vec<String> {
+        let others = all(self.0.door.clients(), OTHERS_WITHIN).await;
+        let same = others.iter().filter(|other| other.cluster_id == description.cluster_id);
+        let clients: BTreeSet<_> =
+            same.chain([description]).flat_map(|one| &one.unencrypted_clients).collect();
+        clients.into_iter().cloned().collect()
+    }
+
     /// Addresses of the cluster's queue servers, as reported by its connected nodes.
     pub async fn queue_servers(&self) -> Result<Vec<String>, DescribeError> {
         let described = self.described(&*self.0.progress, false).await.map_err(DescribeError)?;

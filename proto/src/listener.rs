@@ -126,7 +126,7 @@ impl Bound {
         loop {
             match self.listener.accept().await {
                 Ok((stream, addr)) => {
-                    let from = Origin { addr, by: MEMBER, key: None };
+                    let from = Origin { addr, by: MEMBER, key: None, lacks_encryption: false };
                     return Accepted { stream, from, protocol: Protocol::Http };
                 }
                 Err(error) => {
@@ -184,8 +184,8 @@ async fn prove(
     let addr = accepted.from.addr;
     let proven = proof::accept(accepted.stream, &trust, guests.as_ref(), &plain, &*random);
     match tokio::time::timeout(CONNECT, proven).await {
-        Ok(Ok(Proven { stream, by, protocol, key })) => {
-            let from = Origin { addr, by, key };
+        Ok(Ok(Proven { stream, by, protocol, key, lacks_encryption })) => {
+            let from = Origin { addr, by, key, lacks_encryption };
             Some(Accepted { stream, from, protocol })
         }
         Ok(Err(error)) => {
@@ -223,6 +223,8 @@ pub struct Origin {
     pub by: u64,
     /// The key that the other end has proven; `None` if it has only the token, or the connection is not encrypted.
     pub key: Option<PublicKey>,
+    /// The other end has proven a token, but its program is too old to encrypt.
+    pub lacks_encryption: bool,
 }
 
 impl Accepted {

@@ -122,6 +122,8 @@ pub(crate) struct Proven {
     pub(crate) protocol: Protocol,
     /// The key that the client has shown, if any.
     pub(crate) key: Option<PublicKey>,
+    /// The client has proven a token, but without encryption.
+    pub(crate) lacks_encryption: bool,
 }
 
 /// The server's part of either greeting. Without `guests`, only members are let in. The caller limits the time.
@@ -143,7 +145,7 @@ pub(crate) async fn accept(
     let encrypts = matches!(trust, Trust::Cluster(_));
     let (mode, protocol) = plain::accept(&mut stream, &first, trust, encrypts, guests, random).await?;
     let by = if mode == Mode::Guest { GUESTS } else { MEMBER };
-    Ok(Proven { stream, by, protocol, key: None })
+    Ok(Proven { stream, by, protocol, key: None, lacks_encryption: encrypts })
 }
 
 /// The token that a client of this mode has to prove, and that is proven to it. If no guests are admitted, a guest gets a proof that

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use gossamer_proto::channel::EPOCH_HEADER;
 use gossamer_proto::limits::{BEAT, MESSAGE_BYTES, QUEUE_BYTES};
+use gossamer_proto::listener::Origin;
 use gossamer_proto::rights::GUESTS;
 use gossamer_proto::source::Source;
 use gossamer_proto::v1::door_server::{Door, DoorServer};
@@ -58,10 +59,15 @@ impl Door for ClientDoor {
         self.0.check_target(request.metadata())?;
         let (ended, by) = (self.0.shutdown.child_token(), guest::by(&request));
         let source = Source::of(&request);
+        let unencrypted = request.extensions().get::<Origin>().filter(|origin| origin.lacks_encryption);
+        let unencrypted = unencrypted.map(|origin| origin.addr.ip().to_canonical());
         let (client, answers) = self.0.desk.client(ended.clone());
         let (server, mut requests) = (self.0.clone(), request.into_inner());
         tokio::spawn(async move {
             while let Some(Ok(Some(request))) = ended.run_until_cancelled(requests.message()).await {
+                if let Some(addr) = unencrypted {
+                    server.unencrypted.saw(addr.to_string(), Instant::now());
+                }
                 if by == GUESTS
                     && !request.cancel
                     && let Err(failure) = guest::check(&request.task)

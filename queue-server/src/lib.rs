@@ -5,7 +5,7 @@
 //! - `door`: the face for clients; `work`: the face for nodes; `outbox`: what waits to be sent down a stream
 //! - `nodes`: what nodes said of themselves; `clock`: what their clocks show; `voters`: what is remembered of voters
 //! - `found`: which cluster this is, and who may found it; `recoveries`: whether the queue server follows a recovery; `apart`: the queue
-//!   servers of members that were refused because of a recovery
+//!   servers of members that were refused because of a recovery; `recent`: addresses that descriptions name for some time
 //! - `guest`: what clients of other clusters may do; `token`: takes over a token that was replaced
 //! - `folder`: what is kept on disk; `server`: what the faces share
 //! - `http`: the face for monitors, and for the page of this machine, which others provide; `ready`: whether reads and writes work;
@@ -36,6 +36,7 @@ mod nodes;
 mod outbox;
 pub mod queue;
 mod ready;
+mod recent;
 mod recoveries;
 mod server;
 mod supervisor;
@@ -61,6 +62,7 @@ use crate::desk::Desk;
 use crate::door::ClientDoor;
 use crate::folder::Folder;
 use crate::found::Founding;
+use crate::recent::Recent;
 use crate::recoveries::Recoveries;
 use crate::server::Server;
 use crate::voters::Voters;
@@ -69,7 +71,9 @@ use crate::work::NodeDoor;
 /// How often deadlines, leases and silences are looked at while there is work: well under [`gossamer_proto::limits::SILENCE`].
 const TICK: Duration = Duration::from_millis(20);
 /// How long connections get to end when the queue server stops.
-const FAREWELL: Duration = Duration::from_secs(1);
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
+/// How long a client is named after its last request without encryption. The warning should end soon after the client was upgraded.
+const UNENCRYPTED_NAMED: Duration = Duration::from_secs(3600);
 
 /// Why a queue server stopped.
 #[derive(Debug, thiserror::Error)]
@@ -134,7 +138,8 @@ async fn open_and_serve(
         )?,
         voters,
         recoveries,
-        apart: Apart::default(),
+        apart: Apart::new(),
+        unencrypted: Recent::new(UNENCRYPTED_NAMED),
         insecure: config.insecure,
         metrics: config.metrics,
         pages: config.pages,
@@ -168,11 +173,11 @@ async fn open_and_serve(
         () = token::follow(&trust, told) => Ok(()),
         () = ready::wait(&server, &config.standing) => Ok(()),
         () = Box::pin(http::show(&server)) => Ok(()),
-        () = farewell(&shutdown) => Ok(()),
+        () = after_grace(&shutdown) => Ok(()),
     };
     // The time is limited, so that a hanging disk does not delay the stop. Facts that are not written are lost, but no node is suspected
     // because of that.
-    let _ = tokio::time::timeout(FAREWELL, server.voters.write()).await;
+    let _ = tokio::time::timeout(SHUTDOWN_GRACE, server.voters.write()).await;
     ended
 }
 
@@ -188,7 +193,7 @@ async fn tick(server: &Server) {
 }
 
 /// Ends a bounded time after the shutdown began, however slow the connections are to end.
-async fn farewell(shutdown: &CancellationToken) {
+async fn after_grace(shutdown: &CancellationToken) {
     shutdown.cancelled().await;
-    tokio::time::sleep(FAREWELL).await;
+    tokio::time::sleep(SHUTDOWN_GRACE).await;
 }

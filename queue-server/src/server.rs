@@ -17,6 +17,7 @@ use crate::desk::Desk;
 use crate::found::Founding;
 use crate::http::Pages;
 use crate::queue::Queue;
+use crate::recent::Recent;
 use crate::recoveries::Recoveries;
 use crate::voters::Voters;
 
@@ -27,6 +28,8 @@ pub(crate) struct Server {
     pub(crate) voters: Voters,
     pub(crate) recoveries: Recoveries,
     pub(crate) apart: Apart,
+    /// Clients that have a token, but do not encrypt.
+    pub(crate) unencrypted: Recent,
     /// Strangers are let in.
     pub(crate) insecure: bool,
     /// More lines for `/metrics`.
@@ -73,6 +76,7 @@ impl Server {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             judges_recoveries: true,
             apart: self.apart.queue_servers(Instant::now()),
+            unencrypted_clients: self.unencrypted.addresses(Instant::now()),
         }
     }
 

@@ -130,5 +130,5 @@ pub(super) async fn accept(
         Admits::Encrypted if protocol == Protocol::Read => DirectWriter::if_kernel_encrypts(encrypted),
         Admits::Encrypted | Admits::Not => Box::new(encrypted),
     };
-    Ok(Proven { stream, by, protocol, key: peer })
+    Ok(Proven { stream, by, protocol, key: peer, lacks_encryption: false })
 }

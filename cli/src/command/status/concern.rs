@@ -102,6 +102,7 @@ pub(super) fn all(description: &Description, best: Option<&NodeReport>, insecure
     concerns.extend(clocks_apart(description));
     concerns.extend(versions(&state.live));
     concerns.extend(level::waits(description, &state));
+    concerns.extend(trust::unencrypted(&description.unencrypted_clients));
     concerns.extend(spare(&state));
     concerns
 }

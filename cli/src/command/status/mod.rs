@@ -212,8 +212,10 @@ pub(super) async fn run(common: &Common, args: args::Status) -> Result<(), Failu
 
 async fn look(common: &Common, client: &Client) -> Result<Status, Failure> {
     let description = client.describe().await.map_err(|error| Failure::client(error.kind(), &error))?;
-    let mut status = Status::of(&description, is_insecure(common));
-    for leader in client.leaders_beside(&description).await {
+    let (beside, unencrypted_clients) =
+        tokio::join!(client.leaders_beside(&description), client.unencrypted_clients(&description));
+    let mut status = Status::of(&Description { unencrypted_clients, ..description }, is_insecure(common));
+    for leader in beside {
         status.concerns.insert(0, concern::beside(&leader));
     }
     Ok(status)

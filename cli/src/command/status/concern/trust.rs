@@ -1,4 +1,4 @@
-//! Strangers that may read and write.
+//! Strangers that may read and write, and clients whose connections they can read.
 
 use super::{About, Concern, State, concern};
 
@@ -13,4 +13,18 @@ pub(super) fn broken(state: &State<'_>, insecure: bool) -> Option<Concern> {
     // Without a leader nothing can be replaced.
     let is_exposed = state.has_leader && state.best.token_exposed;
     is_exposed.then(|| concern(About::Trust, false, "a removed machine knows the token", next))
+}
+
+/// Names the clients that connect without encryption.
+pub(super) fn unencrypted(clients: &[String]) -> Option<Concern> {
+    let what = match clients.len() {
+        0 => return None,
+        1 => "1 client does not encrypt".to_owned(),
+        count => format!("{count} clients do not encrypt"),
+    };
+    let next = format!(
+        "upgrade gossamer at {}; until then, the network can read and change its requests",
+        clients.join(", ")
+    );
+    Some(concern(About::Trust, false, what, next))
 }
