@@ -8,6 +8,7 @@ mod cold_start;
 mod copied_folder;
 mod cut_off;
 mod doctor;
+mod downgrade;
 mod flood;
 mod hidden;
 mod hostile;
@@ -34,6 +35,7 @@ mod sniffed;
 mod tokens;
 mod two_clusters;
 mod unmounted;
+mod wrong_clock;
 mod wrong_token;
 
 use gossamer_testbed::say;

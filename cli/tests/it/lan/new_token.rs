@@ -53,7 +53,9 @@ fn removed() {
     assert!(!log.contains("ended 0"), "a removed machine has read all of a file");
     let up = |token: &[&str]| lab.run("h2", &[&["gossamer", "up", "--dir", folder], token].concat()).exit(6);
     assert!(up(&[]).stderr.contains("was removed"));
-    lab.run("h2", &[&own[..], &["ls"]].concat()).exit(6);
+    for command in [&["ls"][..], &["cat", "removed/large"]] {
+        lab.run("h2", &[&own[..], command].concat()).exit(6);
+    }
 
     clients.put("h5", "removed/after", 2, 100_000);
     let status = clients.wait_voters("h5", 3);

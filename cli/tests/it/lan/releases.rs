@@ -21,7 +21,7 @@ const CLIENT: &str = "h5";
 const MEMBERS: usize = 3;
 
 /// All files and settings are there. Then each machine in turn goes back to the released program and forward again, while clients of
-/// both versions write files and read those of the others.
+/// both versions write files and read those of the others. `status` names the client that does not encrypt.
 #[test]
 fn opened_whole_and_side_by_side() {
     for release in Release::all() {
@@ -115,6 +115,12 @@ fn open(lab: &Lab, left: &Path, released: &str) {
     assert!(
         texts(&lines(&left.join("files.jsonl"))).is_subset(&listed),
         "a file is gone, or not what it was"
+    );
+    lab.run(CLIENT, &[released, "--token", &clients.token, "ls"]).ok();
+    let status = clients.run(CLIENT, &["status"]).ok().text();
+    assert!(
+        status.contains("1 client does not encrypt") && status.contains("upgrade gossamer at 10.1.0.5;"),
+        "{status}"
     );
 }
 

@@ -56,6 +56,7 @@ fn after_the_last_machine() {
         say(&format!("{} and {} files were written meanwhile", written[0].len(), written[1].len()));
         refuses(&clients, &lab, &released);
         clients.verify(CLIENT, NODES.len());
+        insists(&clients, &lab, &released);
         for node in NODES {
             let format = fs::read_to_string(lab.path(node).join("data/format")).unwrap();
             assert_eq!(format, format!("gossamer node {HIGHEST}\n"));
@@ -113,6 +114,22 @@ fn refuses(clients: &Clients<'_>, lab: &Lab, released: &str) {
     fs::remove_dir_all(&data).unwrap();
     fs::rename(&aside, &data).unwrap();
     lab.up(node, &[]);
+}
+
+/// A user whose commands have seen the new level sends nothing to a queue server of the released program, although that has the token.
+fn insists(clients: &Clients<'_>, lab: &Lab, released: &str) {
+    let (dir, stray) = (lab.path(CLIENT).join("stray"), "10.1.0.4:4068");
+    let queue = [released, "queue", "--listen", stray, "--dir", dir.to_str().unwrap()];
+    lab.spawn(CLIENT, "stray", &queue, &[("GOSSAMER_TOKEN", &clients.token)]);
+    let listens = || lab.run(CLIENT, &["bash", "-c", ": </dev/tcp/10.1.0.4/4068"]).code == 0;
+    wait("the stray queue server", || listens().then_some(()));
+    // The user has remembered only the level, so that the command has no other queue server to go on with.
+    let cache = fs::read_dir(lab.path(CLIENT).join("home/.cache/gossamer")).unwrap();
+    let hints = cache.map(|entry| entry.unwrap().path()).filter(|path| path.extension().is_none());
+    hints.for_each(|path| fs::remove_file(path).unwrap());
+    let refused = clients.run(CLIENT, &["stat", "rise/new/0", "--queue", stray]).exit(6);
+    assert!(refused.stderr.contains("an older gossamer at that address"), "{}", refused.stderr);
+    lab.call(&["kill", CLIENT]);
 }
 
 /// Runs `up` with a program that ends by itself.

@@ -23,6 +23,8 @@ const EVERY: Duration = Duration::from_micros(1600);
 const KEPT: usize = 600;
 /// Length of each file: so much does not travel through the queue, but takes a connection to the data port.
 const LENGTH: usize = 100_000;
+/// Number of puts before the flood, whose times are printed for comparison.
+const QUIET_PUTS: u64 = 20;
 
 /// Two machines make 2,500 connections a second to a third one, at the two ports that a put needs, and keep them open in silence. Meanwhile
 /// every put from a fourth one succeeds, and the memory of the third one does not grow.
@@ -35,9 +37,11 @@ fn connections() {
     let put = |number: u64| {
         content::write(&path, number, LENGTH);
         let name = format!("silent/{number}");
+        let began = Instant::now();
         clients.run("h4", &["put", path.to_str().unwrap(), &name, "--quiet", "--timeout", "5s"]).ok();
+        began.elapsed()
     };
-    put(0);
+    let (quiet, mut flooded): (Vec<_>, _) = ((0..QUIET_PUTS).map(put).collect(), Vec::new());
     let before = resident(&lab, "h1");
 
     let program = std::env::current_exe().unwrap();
@@ -45,20 +49,26 @@ fn connections() {
     let targets = [4068, 4169].map(|port| format!("10.1.0.1:{port}")).join(",");
     let machines = ["h2", "h3"];
     machines.iter().for_each(|host| lab.spawn(host, "silent", &words, &[(TARGETS, &targets)]));
-    let mut puts = 1;
+    let mut puts = QUIET_PUTS;
     let made = loop {
         if let [Some(one), Some(other)] = machines.map(|host| made(&lab, host)) {
             break one + other;
         }
-        put(puts);
+        flooded.push(put(puts));
         puts += 1;
     };
     let after = resident(&lab, "h1");
     say(&format!("silent: {made} connections, {puts} puts, {before} KiB before and {after} KiB after"));
     assert!(made > 3 * CONNECTIONS, "most of them were refused: {made}");
-    assert!(puts > 1, "it was over before anything could be put");
+    assert!(puts > QUIET_PUTS, "it was over before anything could be put");
+    say(&format!("silent: puts took {} before, and {} meanwhile", spread(quiet), spread(flooded)));
     assert!(after < before + GROWTH_KIB, "h1 grew from {before} to {after} KiB");
     (0..puts).for_each(|number| clients.check("h4", &format!("silent/{number}"), number, LENGTH));
+}
+
+fn spread(mut times: Vec<Duration>) -> String {
+    times.sort();
+    format!("{:.0?} (99th percentile {:.0?})", times[times.len() / 2], times[times.len() * 99 / 100])
 }
 
 /// How many connections a machine has made, once it has ended.
