@@ -327,6 +327,18 @@ mod tests {
         }
     }
 
+    /// All connections of a source share its memory for arriving chunks, and another source has its own.
+    #[tokio::test]
+    async fn arriving_by_source() {
+        let places = Places::new(&CancellationToken::new());
+        let slow = places.enter(source(1)).await.unwrap();
+        let _all = slow.arriving().try_acquire_many(ARRIVING_BYTES as u32).unwrap();
+        for (from, has_room) in [(1, false), (2, true)] {
+            let place = places.enter(source(from)).await.unwrap();
+            assert_eq!(place.arriving().try_acquire().is_ok(), has_room);
+        }
+    }
+
     /// If all connections are busy, as many of them as others wait are closed when they end their requests. The longest request of a greedy
     /// source has to hurry, but not for another client of the same source.
     #[tokio::test]
