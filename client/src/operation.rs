@@ -98,6 +98,7 @@ impl Client {
                     return Ok(description.known_index);
                 }
                 Ok(_) => Failure::new(Code::Unavailable, "the queue server knows no node of a cluster yet"),
+                Err(failure) if failure.code() == Code::Refused => return Err(budget.failed(failure)),
                 Err(failure) => failure,
             };
             budget.wait(&why).await?;

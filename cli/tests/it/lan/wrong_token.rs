@@ -17,7 +17,9 @@ fn refused() {
     let up = ["gossamer", "up", "--dir", data.to_str().unwrap()];
     let foreign = ["--token", &other, "--queue", "10.1.0.1:4068"];
     lab.run("h2", &[&up[..], &foreign].concat()).exit(6);
-    lab.run("h2", &[&["gossamer"], &foreign[..], &["ls", "--timeout", "10s"]].concat()).exit(6);
+    for command in [&["ls"][..], &["put", "/etc/services", "wrong/file"], &["rm", "wrong/file"]] {
+        lab.run("h2", &[&["gossamer", "--timeout", "10s"], &foreign[..], command].concat()).exit(6);
+    }
     let after = clients.wait_voters("h2", 1);
     for field in ["cluster_id", "voter_ids", "replica_ids"] {
         assert_eq!(before[field], after[field], "{field}");
