@@ -11,7 +11,7 @@ use gossamer_proto::level::{self, HIGHEST};
 use super::clients::Clients;
 use super::lab::{Lab, RESERVE_MIB};
 use super::releases::Release;
-use super::say;
+use super::{say, sniffed};
 use crate::cluster::wait;
 use crate::content::{self, MIB};
 use crate::program::Ran;
@@ -28,7 +28,8 @@ fn refusal() -> String {
 }
 
 /// No request of old and new clients fails, and all nodes have the same files after each step. As long as one machine has the released
-/// program, or had it when it was last heard, the level stays. Afterwards that program is refused, and says what to do.
+/// program, or had it when it was last heard, the level stays. Afterwards that program is refused, and says what to do, and
+/// everything is encrypted.
 #[test]
 fn after_the_last_machine() {
     for release in Release::all() {
@@ -57,6 +58,7 @@ fn after_the_last_machine() {
         refuses(&clients, &lab, &released);
         clients.verify(CLIENT, NODES.len());
         insists(&clients, &lab, &released);
+        sniffed::reveals_nothing(&lab, &clients, NODES.len());
         for node in NODES {
             let format = fs::read_to_string(lab.path(node).join("data/format")).unwrap();
             assert_eq!(format, format!("gossamer node {HIGHEST}\n"));

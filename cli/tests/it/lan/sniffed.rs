@@ -6,6 +6,7 @@ use gossamer_proto::token::Token;
 use gossamer_testbed::lab::is_installed;
 use gossamer_testbed::skip;
 
+use super::clients::Clients;
 use super::lab::Lab;
 use crate::cluster::wait;
 use crate::content::MIB;
@@ -65,6 +66,21 @@ fn what_can_be_read() {
     clients.up(&[CLIENT]);
     clients.verify(CLIENT, 2);
     assert_eq!(seen(), ([false; 4], false), "encrypted again");
+}
+
+/// Checks that the packets of a cluster of so many `nodes`, which another test has built, reveal neither name nor content of a file.
+pub(super) fn reveals_nothing(lab: &Lab, clients: &Clients<'_>, nodes: usize) {
+    let mut packets = Packets::record(lab);
+    let (path, name) = (lab.path(CLIENT).join("letter"), format!("{FOLDER}first"));
+    for length in [SMALL, LARGE] {
+        fs::write(&path, READ.repeat(length / READ.len())).unwrap();
+        clients.run(CLIENT, &["put", path.to_str().unwrap(), &name, "--quiet"]).ok();
+        clients.run(CLIENT, &["cat", &name]).ok();
+    }
+    clients.verify(CLIENT, nodes);
+    let passed = packets.look();
+    assert!(passed.len() > LARGE, "the files have not passed this machine");
+    assert!(!has(&passed, READ.as_bytes()) && !has(&passed, FOLDER.as_bytes()));
 }
 
 fn has(packets: &[u8], text: &[u8]) -> bool {
