@@ -5,6 +5,8 @@
 //! way keeps the two from encrypting. The client tries again, and never proves or sends anything on such a connection. A client that
 //! [insists on encryption](Credentials::insist_on_encryption) treats every server like that.
 
+mod downgrades;
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -19,13 +21,12 @@ use crate::limits::CONNECT;
 use crate::proof::plain::Encryption;
 use crate::proof::{ProofError, Protocol, bound, plain};
 use crate::trust::Trust;
+use downgrades::Downgrades;
 
 /// How often TLS is tried for one connection if it breaks although the server can encrypt.
 const TLS_ATTEMPTS: u32 = 3;
-/// Pause before TLS is tried again. It grows with each attempt, and all pauses fit into [`CONNECT`].
+/// Pause before TLS is tried again. It grows with each attempt. On a slow link, [`CONNECT`] runs out before the last attempt.
 const PAUSE: Duration = Duration::from_millis(100);
-/// How long TLS has to break, in one connection after the other, before something on the way is to blame: longer than a restart.
-const HINDERED: Duration = Duration::from_secs(5);
 /// Pause before TLS is tried again with a server that cannot encrypt. Each attempt costs a connection.
 const PLAIN: Duration = Duration::from_secs(60);
 
@@ -40,8 +41,7 @@ pub(crate) struct Dial {
     refusals: Mutex<BTreeMap<String, Refusal>>,
     /// Addresses of servers that cannot encrypt, and until when this is assumed.
     plain: Mutex<BTreeMap<String, Instant>>,
-    /// Addresses where only the plain greeting gets through to a server that can encrypt: when this was first and last seen.
-    hindered: Mutex<BTreeMap<String, (Instant, Instant)>>,
+    downgrades: Downgrades,
 }
 
 /// Why an address refused a connection.
@@ -59,8 +59,8 @@ impl Dial {
             Trust::Loopback | Trust::Insecure => None,
         };
         let (network, random) = (world.network.clone(), world.random.clone());
-        let (refusals, plain, hindered) = (Mutex::default(), Mutex::default(), Mutex::default());
-        Dial { network, random, trust, credentials, refusals, plain, hindered }
+        let (refusals, plain, downgrades) = (Mutex::default(), Mutex::default(), Downgrades::default());
+        Dial { network, random, trust, credentials, refusals, plain, downgrades }
     }
 
     /// Which servers are connected to.
@@ -83,10 +83,9 @@ impl Dial {
         self.refusals().get(addr).filter(|refusal| refusal.expels).map(|refusal| refusal.why.clone())
     }
 
-    /// Returns an error text if something on the way to `addr` has stopped every encrypted connection for [`HINDERED`].
+    /// Returns an error text if something on the way to `addr` has stopped every encrypted connection for some seconds.
     pub(crate) fn hindrance(&self, addr: &str) -> Option<String> {
-        let (first, last) = *self.hindered().get(addr)?;
-        (last - first >= HINDERED).then(|| ConnectError::Unencrypted(addr.to_owned()).to_string())
+        self.downgrades.is_lasting(addr).then(|| ConnectError::Unencrypted(addr.to_owned()).to_string())
     }
 
     /// Makes a connection that the next [`Dial::connect`] to this address gets, if it follows at once.
@@ -124,13 +123,10 @@ impl Dial {
                 _ => refusals.remove(addr),
             };
             drop(refusals);
-            let (now, mut hindered) = (Instant::now(), self.hindered());
-            if matches!(connected, Err(ConnectError::Unencrypted(_))) {
-                hindered.entry(addr.to_owned()).or_insert((now, now)).1 = now;
-            } else {
-                hindered.remove(addr);
+            // A timeout does not say whether TLS would have got through.
+            if !matches!(connected, Err(ConnectError::Unencrypted(_) | ConnectError::Late(_))) {
+                self.downgrades.clear(addr);
             }
-            drop(hindered);
             connected
         })
     }
@@ -146,7 +142,12 @@ impl Dial {
                     greeted => return greeted.map_err(|error| ConnectError::of(addr, error, &self.trust)),
                 }
             }
-            match self.greet_plain(addr, protocol).await {
+            let greeted = self.greet_plain(addr, protocol).await;
+            // Noted at once, because the deadline may end this function before its last attempt.
+            if broken > 0 && matches!(greeted, Err(ConnectError::Unencrypted(_))) {
+                self.downgrades.note(addr);
+            }
+            match greeted {
                 Err(ConnectError::Unencrypted(_)) if broken < TLS_ATTEMPTS => {
                     self.plain().remove(addr);
                     sleep(PAUSE * broken).await;
@@ -189,10 +190,6 @@ impl Dial {
 
     fn plain(&self) -> MutexGuard<'_, BTreeMap<String, Instant>> {
         self.plain.lock().expect("nothing panics while holding it")
-    }
-
-    fn hindered(&self) -> MutexGuard<'_, BTreeMap<String, (Instant, Instant)>> {
-        self.hindered.lock().expect("nothing panics while holding it")
     }
 
     fn refusals(&self) -> MutexGuard<'_, BTreeMap<String, Refusal>> {

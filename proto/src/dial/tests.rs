@@ -7,6 +7,7 @@ use gossamer_world::network::BoxFuture;
 use gossamer_world::random::Kernel;
 use tokio::io::{AsyncReadExt, duplex};
 
+use super::downgrades::{BLAME_AFTER, FORGET_AFTER};
 use super::*;
 use crate::machine_key::MachineKey;
 use crate::proof;
@@ -28,6 +29,8 @@ enum Server {
 struct Servers {
     trust: Trust,
     server: Mutex<Server>,
+    /// How long it takes to make a connection.
+    delay: Mutex<Duration>,
     /// Number of connections that were made.
     made: AtomicUsize,
     /// Number of clients that have proven something to a server.
@@ -38,7 +41,8 @@ impl Servers {
     fn new(server: Server) -> (Arc<Self>, Dial) {
         let trust = Trust::Cluster(Token::draw("lab", &Kernel).unwrap().into());
         let (made, admitted) = (AtomicUsize::new(0), Arc::default());
-        let servers = Arc::new(Servers { trust: trust.clone(), server: Mutex::new(server), made, admitted });
+        let (server, delay) = (Mutex::new(server), Mutex::default());
+        let servers = Arc::new(Servers { trust: trust.clone(), server, delay, made, admitted });
         let world = World { network: servers.clone(), ..World::real() };
         (servers, Dial::new(&world, trust))
     }
@@ -74,7 +78,11 @@ impl Network for Servers {
                 admitted.fetch_add(1, Ordering::SeqCst);
             }
         });
-        Box::pin(async move { Ok(Box::new(here) as Stream) })
+        let delay = *self.delay.lock().unwrap();
+        Box::pin(async move {
+            sleep(delay).await;
+            Ok(Box::new(here) as Stream)
+        })
     }
 
     fn bind(&self, _: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Listener>>> {
@@ -143,10 +151,26 @@ async fn nobody_can_keep_two_sides_from_encrypting() {
         assert!(matches!(error, ConnectError::Unencrypted(_)) && !error.is_refusal());
         assert_eq!(dial.hindrance("lab:1"), is_blamed.then(|| error.to_string()));
         assert_eq!(servers.made(), 2 * TLS_ATTEMPTS as usize);
-        tokio::time::sleep(HINDERED).await;
+        tokio::time::sleep(BLAME_AFTER).await;
     }
     assert_eq!(servers.admitted.load(Ordering::SeqCst), 0);
     servers.become_one_that(Server::Encrypts);
     dial.connect("lab:1", Protocol::Http).await.unwrap();
+    assert_eq!(dial.hindrance("lab:1"), None);
+}
+
+/// On a slow link the deadline ends each call before its last attempt, and some calls before their first. The client finds the cause all
+/// the same. It forgets the cause when the address has been silent for long.
+#[tokio::test(start_paused = true)]
+async fn a_slow_relay_is_found() {
+    let (servers, dial) = Servers::new(Server::Relayed);
+    for delay in [CONNECT * 2 / 5, CONNECT * 2].repeat(6) {
+        *servers.delay.lock().unwrap() = delay;
+        let error = dial.connect("lab:1", Protocol::Http).await.err().unwrap();
+        assert!(matches!(error, ConnectError::Late(_)));
+    }
+    assert!(dial.hindrance("lab:1").is_some());
+    assert_eq!(servers.admitted.load(Ordering::SeqCst), 0);
+    sleep(FORGET_AFTER).await;
     assert_eq!(dial.hindrance("lab:1"), None);
 }
