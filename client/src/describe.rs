@@ -42,6 +42,15 @@ impl DescribeError {
     }
 }
 
+/// What the queue servers of a cluster know together, beyond the description that one of them gives.
+#[derive(Debug)]
+pub struct Survey {
+    /// The leaders of other clusters with the same token. There are such clusters if one was recovered without the other.
+    pub leaders_beside: Vec<NodeReport>,
+    /// IP addresses of the clients that have lately used a queue server without encryption.
+    pub unencrypted_clients: Vec<String>,
+}
+
 /// The nodes that are alive: those that the queue server hears, and those that the leader hears.
 pub fn heard(description: &Description) -> BTreeSet<u64> {
     // A former leader may not know yet that it has lost the leadership.
@@ -88,28 +97,19 @@ impl Client {
         Ok(self.description(&*self.0.progress).await?)
     }
 
-    /// The leaders of other clusters with the same token. There are such clusters if one was recovered without the other.
-    pub async fn leaders_beside(&self, description: &Description) -> Vec<NodeReport> {
-        let mut leaders = BTreeMap::new();
-        let queue_servers = self.0.door.clients_also_at(&description.apart);
-        for other in all(queue_servers, BESIDE_WITHIN).await {
-            if other.cluster_id == description.cluster_id
-                && other.epoch != description.epoch
-                && let Some(leader) = outage::leader(&other)
-            {
-                leaders.insert(other.epoch, leader.clone());
-            }
-        }
-        leaders.into_values().collect()
-    }
-
-    /// IP addresses of the clients that have lately used any of the cluster's queue servers without encryption.
-    pub async fn unencrypted_clients(&self, description: &Description) -> Vec<String> {
-        let others = all(self.0.door.clients(), OTHERS_WITHIN).await;
-        let same = others.iter().filter(|other| other.cluster_id == description.cluster_id);
+    /// Asks all queue servers for what the one that gave `description` cannot know.
+    pub async fn survey(&self, description: &Description) -> Survey {
+        let mut others = all(self.0.door.clients_also_at(&description.apart), BESIDE_WITHIN).await;
+        others.retain(|other| other.cluster_id == description.cluster_id);
+        let apart = others.iter().filter(|other| other.epoch != description.epoch);
+        let leaders: BTreeMap<_, _> =
+            apart.filter_map(|other| Some((other.epoch, outage::leader(other)?))).collect();
         let clients: BTreeSet<_> =
-            same.chain([description]).flat_map(|one| &one.unencrypted_clients).collect();
-        clients.into_iter().cloned().collect()
+            others.iter().chain([description]).flat_map(|one| &one.unencrypted_clients).collect();
+        Survey {
+            leaders_beside: leaders.into_values().cloned().collect(),
+            unencrypted_clients: clients.into_iter().cloned().collect(),
+        }
     }
 
     /// Addresses of the cluster's queue servers, as reported by its connected nodes.

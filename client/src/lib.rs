@@ -75,7 +75,7 @@ pub use attributes::{Attributes, Modified};
 pub use config::Config;
 pub use copy::CopyError;
 pub use delete::DeleteError;
-pub use describe::{DescribeError, heard, is_incomplete};
+pub use describe::{DescribeError, Survey, heard, is_incomplete};
 pub use get::{GetError, Got};
 pub use gossamer_proto::channel::ConnectError;
 pub use gossamer_proto::outage::best_informed;

@@ -8,7 +8,7 @@ mod page;
 mod tests;
 mod wait;
 
-use gossamer_client::{Client, best_informed, heard, is_incomplete};
+use gossamer_client::{Client, Survey, best_informed, heard, is_incomplete};
 use gossamer_proto::hex;
 use gossamer_proto::outage::{Outage, no_room, replicas};
 use gossamer_proto::v1::{Description, NodeReport};
@@ -212,10 +212,9 @@ pub(super) async fn run(common: &Common, args: args::Status) -> Result<(), Failu
 
 async fn look(common: &Common, client: &Client) -> Result<Status, Failure> {
     let description = client.describe().await.map_err(|error| Failure::client(error.kind(), &error))?;
-    let (beside, unencrypted_clients) =
-        tokio::join!(client.leaders_beside(&description), client.unencrypted_clients(&description));
+    let Survey { leaders_beside, unencrypted_clients } = client.survey(&description).await;
     let mut status = Status::of(&Description { unencrypted_clients, ..description }, is_insecure(common));
-    for leader in beside {
+    for leader in leaders_beside {
         status.concerns.insert(0, concern::beside(&leader));
     }
     Ok(status)
