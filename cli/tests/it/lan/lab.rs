@@ -11,6 +11,8 @@ use crate::program::{PROGRAM, Ran};
 
 /// Disk space that nodes here keep free, MiB: less than on a real machine, because test clusters are small.
 pub(super) const RESERVE_MIB: &str = "16";
+/// The beginning of the name of the temporary folder that holds all files of a lab.
+pub(super) const FOLDER_PREFIX: &str = "gossamer-lab-";
 
 /// Hosts h1, h2, … on a LAN of their own.
 pub(super) struct Lab {
@@ -37,7 +39,7 @@ impl Lab {
             return None;
         }
         let turn = turn();
-        let dir = tempfile::Builder::new().prefix("gossamer-lab-").tempdir().unwrap();
+        let dir = tempfile::Builder::new().prefix(FOLDER_PREFIX).tempdir().unwrap();
         let lab = lab::Lab::start(&lab::free_name(), net, hosts, dir.path(), Path::new(PROGRAM)).unwrap();
         Some(Lab { lab, _dir: dir, _turn: turn })
     }

@@ -1,6 +1,9 @@
 //! How `gossamer up` treats tokens and used folders.
 
-use super::lab::Lab;
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
+use super::lab::{FOLDER_PREFIX, Lab};
 use crate::cluster::wait;
 
 /// A machine never founds a cluster if it was given a token, however long no other machine answers, nor if its folder
@@ -35,12 +38,36 @@ fn who_founds() {
     up(&["--insecure"]).exit(2);
     let other = gossamer_proto::token::Token::draw("lab", &gossamer_world::random::Kernel).unwrap();
     assert!(up(&["--token", &other.to_string()]).exit(6).stderr.contains("belongs to cluster lab"));
-    std::fs::remove_file(folder.join("token")).unwrap();
+    fs::remove_file(folder.join("token")).unwrap();
     assert!(up(&[]).exit(2).stderr.contains("gossamer token"));
     // A token that is given again is stored again.
     clients.up(&["h2"]);
     clients.id("h1", "h2");
     assert!(folder.join("token").exists());
+}
+
+/// Another user of a machine that was started with `--token` finds the token neither in the process list nor in the data folder.
+#[test]
+fn hidden_from_other_users() {
+    let Some(lab) = Lab::start(2) else { return };
+    let clients = lab.found("h1", "lab");
+    clients.up(&["h2"]);
+    clients.id("h1", "h2");
+    // Only the data folder's own mode is to keep the other user out.
+    let data = lab.path("h2").join("data");
+    for above in data.ancestors().skip(1).take_while(|above| above.to_string_lossy().contains(FOLDER_PREFIX))
+    {
+        fs::set_permissions(above, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    let as_nobody = |words: &[&str]| {
+        lab.run("h2", &[&["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"], words].concat())
+    };
+    let process = format!("/proc/{}", lab.pid("h2"));
+    let command_line = as_nobody(&["cat", &format!("{process}/cmdline")]).ok().text();
+    assert!(command_line.contains("--token") && !command_line.contains(&clients.token), "{command_line}");
+    for secret in [format!("{process}/environ"), data.join("token").display().to_string()] {
+        assert!(as_nobody(&["env", "LC_ALL=C", "cat", &secret]).exit(1).stderr.contains("Permission denied"));
+    }
 }
 
 /// `discover --explain` shows what was sent on which interface, which servers answered, and why an answer was ignored.
