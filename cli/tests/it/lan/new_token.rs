@@ -1,11 +1,13 @@
 //! The cluster replaces its token: when a machine is removed, and when a person asks for it.
 
 use std::fs;
+use std::time::Instant;
 
 use gossamer_proto::v1::Access;
 
 use super::clients::Clients;
 use super::lab::Lab;
+use super::say;
 use crate::cluster::wait;
 use crate::content::MIB;
 
@@ -45,8 +47,13 @@ fn removed() {
     wait("the first bytes", || lab.log("h2", "reader").contains("begun\n").then_some(()));
 
     former.run("h1", &["node", "remove", &id.to_string(), "--yes"]).ok();
-    let clients = former.renewed("h1");
+    let removed = Instant::now();
     wait("the removed machine to stop", || lab.log("h2", "up").contains("was removed").then_some(()));
+    let clients = former.renewed("h1");
+    say(&format!(
+        "removed: {:.0?} after the command, the machine has stopped and the token is new",
+        removed.elapsed()
+    ));
     fs::write(&go_on, "").unwrap();
     let log =
         wait("the reader to end", || Some(lab.log("h2", "reader")).filter(|log| log.contains("ended ")));
