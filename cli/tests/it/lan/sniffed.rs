@@ -70,14 +70,22 @@ fn what_can_be_read() {
 
 /// Checks that the packets of a cluster of so many `nodes`, which another test has built, reveal neither name nor content of a file.
 pub(super) fn reveals_nothing(lab: &Lab, clients: &Clients<'_>, nodes: usize) {
+    transfer_reveals_nothing(lab, |path, name| {
+        clients.run(CLIENT, &["put", path, name, "--quiet"]).ok();
+        clients.run(CLIENT, &["cat", name]).ok();
+        clients.verify(CLIENT, nodes);
+    });
+}
+
+/// Calls `transfer` with the path and the name of a small file, and then of a large one. Checks that the files pass through [`MACHINE`], and
+/// that its packets reveal neither name nor content.
+pub(super) fn transfer_reveals_nothing(lab: &Lab, transfer: impl Fn(&str, &str)) {
     let mut packets = Packets::record(lab);
-    let (path, name) = (lab.path(CLIENT).join("letter"), format!("{FOLDER}first"));
+    let path = lab.path(CLIENT).join("letter");
     for length in [SMALL, LARGE] {
         fs::write(&path, READ.repeat(length / READ.len())).unwrap();
-        clients.run(CLIENT, &["put", path.to_str().unwrap(), &name, "--quiet"]).ok();
-        clients.run(CLIENT, &["cat", &name]).ok();
+        transfer(path.to_str().unwrap(), &format!("{FOLDER}of-{length}-bytes"));
     }
-    clients.verify(CLIENT, nodes);
     let passed = packets.look();
     assert!(passed.len() > LARGE, "the files have not passed this machine");
     assert!(!has(&passed, READ.as_bytes()) && !has(&passed, FOLDER.as_bytes()));

@@ -2,15 +2,28 @@
 
 use std::fs;
 
+use gossamer_testbed::lab::is_installed;
+use gossamer_testbed::skip;
+
 use super::super::lab::Lab;
+use super::super::sniffed::transfer_reveals_nothing;
 use super::World;
 use crate::cluster::wait;
 use crate::content::{self, MIB};
 
 /// Bytes that a host has sent since it was created.
 fn sent(world: &World<'_>, host: &str) -> u64 {
-    let counter = "/sys/class/net/eth0/statistics/tx_bytes";
-    world.lab.run(host, &["cat", counter]).ok().text().trim().parse().unwrap()
+    counter(world, host, "tx_bytes")
+}
+
+/// Bytes that these hosts together have received since they were created.
+fn received(world: &World<'_>, hosts: &[&str]) -> u64 {
+    hosts.iter().map(|host| counter(world, host, "rx_bytes")).sum()
+}
+
+fn counter(world: &World<'_>, host: &str, name: &str) -> u64 {
+    let path = format!("/sys/class/net/eth0/statistics/{name}");
+    world.lab.run(host, &["cat", &path]).ok().text().trim().parse().unwrap()
 }
 
 /// There are three clusters of three machines each. Clients of one cluster can list, find, get and put files of another. A copy
@@ -47,13 +60,17 @@ fn three_clusters(scheme: &str) {
     let hosts = ["h1", "h2", "h3", "h4", "h5", "h6"];
     let leaders = [(alpha, &hosts[..3]), (beta, &hosts[3..])]
         .map(|(at, hosts)| world.clusters[at].leader(&world.client, hosts));
-    // Slow enough for the leaders to be killed in the middle of the copy.
-    lab.call(&["slow", leaders[0], "300mbit"]);
+    // At this rate the copy would take more than five seconds, so the leaders are killed in the middle of it.
+    let (senders, receivers) = hosts.split_at(3);
+    senders.iter().for_each(|host| drop(lab.call(&["slow", host, "100mbit"])));
+    let arrived = received(&world, receivers);
     std::thread::scope(|scope| {
         let copying =
             scope.spawn(|| world.run(alpha, &["cp", "large/one", "beta:large/two", "--timeout", "60s"]));
-        std::thread::sleep(std::time::Duration::from_secs(2));
+        wait("the copy to begin", || (received(&world, receivers) > arrived + 10 * MIB as u64).then_some(()));
+        assert!(!copying.is_finished(), "the copy ended before the leaders were killed");
         lab.power_cycle(&leaders);
+        senders.iter().for_each(|host| drop(lab.call(&["fast", host])));
         copying.join().unwrap().ok();
     });
     let through_client = sent(&world, &world.client) - before;
@@ -89,6 +106,24 @@ fn over_redis() {
 #[test]
 fn over_drip() {
     three_clusters("drip");
+}
+
+/// The packets between two clusters reveal neither name nor content of the files that are copied, in either direction.
+#[test]
+fn links_are_encrypted() {
+    let Some(lab) = Lab::start(3) else { return };
+    if !is_installed("tcpdump") {
+        return skip("needs tcpdump: apt-get install tcpdump");
+    }
+    let world = World::start(&lab, "redis", &["alpha", "beta"], 1);
+    let (alpha, beta) = (0, 1);
+    // The packets are those of alpha's machine. The file reaches it only from beta's.
+    transfer_reveals_nothing(&lab, |path, name| {
+        world.run(beta, &["put", path, name, "--quiet"]).ok();
+        world.run(beta, &["cp", name, &format!("alpha:{name}")]).ok();
+        world.run(beta, &["rm", name]).ok();
+        world.run(alpha, &["cp", name, &format!("beta:{name}-back")]).ok();
+    });
 }
 
 /// Once somebody has decided about guests, they do only what was granted. The cluster's own clients go on.
