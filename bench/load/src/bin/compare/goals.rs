@@ -15,7 +15,7 @@ struct Goal {
 const LIMIT: &[System] = &[System::Limit];
 const S3: &[System] = &[System::Garage, System::Seaweedfs];
 const ETCD: &[System] = &[System::Etcd];
-const ITSELF: &[System] = &[System::Other, System::Plain];
+const ITSELF: [&[System]; 2] = [&[System::Other], &[System::Plain]];
 
 /// In memory, these take the place of the same comparisons below: no disk hides how much work a store makes.
 const IN_MEMORY: [Goal; 5] = [
@@ -74,7 +74,9 @@ pub(crate) struct Spread {
 /// The results of all comparisons for which something was measured. Gossamer is compared with itself in everything.
 pub(crate) fn reached(quick: bool, memory: bool, rounds: &[Round]) -> Vec<Reached> {
     let builds = Work::ALL.into_iter().flat_map(|work| {
-        work.figures().iter().map(move |&figure| Goal { work, figure, beside: ITSELF, times: None })
+        work.figures()
+            .iter()
+            .flat_map(move |&figure| ITSELF.map(|beside| Goal { work, figure, beside, times: None }))
     });
     let reached = |goal: Goal| {
         let beside: Vec<&str> = goal.measured(rounds).map(System::name).collect();

@@ -27,14 +27,15 @@ pub(crate) fn machine(scratch: &Path) -> Result<String> {
 
 /// The name and version of everything that ran.
 pub(crate) fn versions(arguments: &Arguments) -> Result<String> {
-    if let Some(other) = &arguments.other {
-        return Ok(format!("{}, the other build: {}", arguments.program.display(), other.display()));
-    }
-    if arguments.encrypted {
-        return Ok(format!("{} with a token, chunks {}", arguments.program.display(), arguments.chunks));
-    }
-    let commit = output(Command::new("git").args(["describe", "--always", "--dirty"]))?;
-    let mut versions = vec![format!("Gossamer {commit}")];
+    let program = arguments.program.display();
+    let mut versions = vec![if arguments.encrypted {
+        format!("{program} with a token, chunks {}", arguments.chunks)
+    } else if arguments.other.is_some() {
+        program.to_string()
+    } else {
+        format!("Gossamer {}", output(Command::new("git").args(["describe", "--always", "--dirty"]))?)
+    }];
+    versions.extend(arguments.other.iter().map(|other| format!("the other build: {}", other.display())));
     for peer in System::PEERS.into_iter().filter(|peer| arguments.measures(*peer)) {
         versions.push(format!("{} {}", peer.name(), peers(&["version", peer.id()])?));
     }

@@ -37,18 +37,18 @@ struct Arguments {
     /// Begin no further round after this time
     #[arg(long, value_name = "N")]
     minutes: Option<u64>,
-    /// Which peers to compare with
-    #[arg(long, value_enum, value_delimiter = ',', default_values_t = System::PEERS)]
+    /// Which peers to compare with; without this option all, but none where Gossamer is compared with itself
+    #[arg(long, value_enum, value_delimiter = ',')]
     peers: Vec<System>,
     /// Which kinds of work to measure; without this option all, but a million files only in memory, and processes only where
     /// Gossamer is compared with itself
     #[arg(long, value_enum, value_delimiter = ',')]
     loads: Vec<Work>,
-    /// Compare with nothing but another build of the program, and print the results
-    #[arg(long, value_name = "PROGRAM", conflicts_with = "peers")]
+    /// Compare with another build of the program, which has no token, and print the results
+    #[arg(long, value_name = "PROGRAM")]
     other: Option<PathBuf>,
-    /// Compare a cluster with a token with nothing but one without, and print the results
-    #[arg(long, conflicts_with_all = ["peers", "other"])]
+    /// Give the cluster a token, compare it with one without, and print the results
+    #[arg(long)]
     encrypted: bool,
     /// The setting `chunks` of the cluster with a token
     #[arg(long, requires = "encrypted", value_parser = ["encrypted", "plain"], default_value = "encrypted")]
@@ -86,7 +86,7 @@ impl Arguments {
         Work::ALL.into_iter().filter(is_usual).collect()
     }
 
-    /// Whether Gossamer is compared with nothing but itself.
+    /// Whether Gossamer is compared with itself. Peers and the limit then take part only if peers are named.
     fn is_beside_itself(&self) -> bool {
         self.other.is_some() || self.encrypted
     }
@@ -97,8 +97,9 @@ impl Arguments {
             System::Gossamer => true,
             System::Other => self.other.is_some(),
             System::Plain => self.encrypted,
-            System::Limit => !self.is_beside_itself(),
-            peer => !self.is_beside_itself() && self.peers.contains(&peer),
+            _ if self.peers.is_empty() => !self.is_beside_itself(),
+            System::Limit => true,
+            peer => self.peers.contains(&peer),
         }
     }
 

@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     fn arguments(more: &str) -> Arguments {
-        Arguments::parse_from(["compare", "--program=this", "--scratch=.", more])
+        Arguments::parse_from(["compare", "--program=this", "--scratch=."].into_iter().chain(more.split(' ')))
     }
 
     #[test]
@@ -62,6 +62,15 @@ mod tests {
         assert_eq!(order(0), [System::Limit, System::Gossamer, System::Seaweedfs]);
         assert_eq!(order(1), [System::Gossamer, System::Seaweedfs, System::Limit]);
         assert_eq!(order(3), order(0));
+    }
+
+    /// A cluster with a token is compared with all that are named, in the same round.
+    #[test]
+    fn with_a_token_beside_all() {
+        let arguments = arguments("--encrypted --other=that --peers=etcd");
+        let order = |work| in_turn(&arguments, work, 0);
+        assert_eq!(order(Work::Small), [System::Gossamer, System::Other, System::Plain, System::Etcd]);
+        assert_eq!(order(Work::Large), [System::Limit, System::Gossamer, System::Other, System::Plain]);
     }
 
     /// Gossamer is compared with itself in every kind of work, and no store is installed or started besides.
