@@ -151,7 +151,7 @@ fn command(script: &[u8], index: u64, membership: u64) -> v1::Command {
             machine_key: vec![script[2] >> 6; 32].into(),
         }),
         9 => Kind::Collect(v1::Collect { number: number(1) % 8 }),
-        10 if script[0] & 64 != 0 => of_key(script),
+        10 if script[0] & 64 != 0 => key_command(script),
         10 => Kind::Expire(v1::Expire { generation: number(1) % 8 }),
         11 if script[0] & 64 != 0 => {
             let secret = |at: usize| Bytes::from(vec![script[at] % 4; 16]);
@@ -169,7 +169,7 @@ fn command(script: &[u8], index: u64, membership: u64) -> v1::Command {
 }
 
 /// Makes a command about the key of a person or program.
-fn of_key(script: &[u8]) -> Kind {
+fn key_command(script: &[u8]) -> Kind {
     let scope = ["", "bbb/", "bbb/1"][usize::from(script[1] % 3)].to_owned();
     let name =
         if script[2].is_multiple_of(8) { "@guests".to_owned() } else { format!("key{}", script[2] % 4) };

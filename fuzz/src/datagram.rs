@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use crate::disk::Counter;
 
-const KEEP: Duration = Duration::from_secs(60);
+const SERVER_EXPIRY: Duration = Duration::from_secs(60);
 
 /// The input is a list of datagrams, each with a byte before it that is twice its length. If that byte is odd, the datagram is
 /// sealed with the token first, as if a machine of the cluster sent arbitrary content.
@@ -22,7 +22,8 @@ pub fn run(bytes: &[u8]) {
     let token = Token::draw("lab", &Counter::new(1)).unwrap();
     let key = Key::new(&token);
     let random = Arc::new(Counter::new(100));
-    let mut exchange = Exchange::new(random, Arc::new(Counters::default()), Some(token), Some(4068), KEEP);
+    let mut exchange =
+        Exchange::new(random, Arc::new(Counters::default()), Some(token), Some(4068), SERVER_EXPIRY);
     let interface =
         Interface { name: "eth0".to_owned(), index: 2, address: [10, 0, 0, 1].into(), prefix: 24 };
     let mut now = Instant::now();
@@ -42,7 +43,7 @@ pub fn run(bytes: &[u8]) {
         // The same datagram again is a replay.
         hear(&mut exchange, &interface, from, datagram, now, sealed.is_some());
     }
-    exchange.forget(&[], now + KEEP * 2);
+    exchange.forget(&[], now + SERVER_EXPIRY * 2);
 }
 
 fn hear(

@@ -86,10 +86,10 @@ pub fn changes(bytes: &[u8]) -> Vec<Change> {
 /// The damage that was done to an image.
 #[derive(Debug, Default)]
 pub struct Damage {
-    /// Single bytes that were changed, as file and offset. Unless `wild` is set, there is no other damage.
+    /// Single bytes that were changed, as file and offset. Unless `has_range_damage` is set, there is no other damage.
     pub flips: Vec<(usize, usize)>,
     /// Whether more than single bytes was changed.
-    pub wild: bool,
+    pub has_range_damage: bool,
 }
 
 /// Damages an image: changes bytes, fills ranges with zeros, cuts files, and copies parts from elsewhere.
@@ -120,7 +120,7 @@ pub fn damage(image: &mut Image, changes: &[Change]) -> Damage {
                 file[at..at + length].copy_from_slice(&elsewhere[from..from + length]);
             }
         }
-        done.wild = true;
+        done.has_range_damage = true;
     }
     done
 }

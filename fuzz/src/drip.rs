@@ -12,8 +12,8 @@ use gossamer_drip::sign::{self, Call, Gate, Receiver, Signer, Unproven};
 use gossamer_drip::wire::{Delete, Put, Route, Said, json, parsed};
 use gossamer_drip::{call, path};
 
-const FROM: NodeId = NodeId(0xab);
-const HERE: NodeId = NodeId(0xcd);
+const SENDER: NodeId = NodeId(0xab);
+const RECEIVER: NodeId = NodeId(0xcd);
 
 /// The input is a call: method and path, a header a line, an empty line, and the body. The header `authorization` is header and claims
 /// of a token, to which the right proof is added.
@@ -29,13 +29,13 @@ pub fn run(bytes: &[u8]) {
             headers.append(name, value);
         }
     }
-    tokens(&Call { method, path, headers: &headers, body });
+    check_tokens(&Call { method, path, headers: &headers, body });
     let Ok(method) = method.parse::<Method>() else { return };
     match Route::of(&method, path.split('?').next().unwrap_or_default()) {
         Some(Route::Peer(route)) => {
-            let Ok(said) = Said::decode(route, &headers, body, FROM) else { return };
-            passed_on(&said);
-            heard(said);
+            let Ok(said) = Said::decode(route, &headers, body, SENDER) else { return };
+            check_forwarding(&said);
+            check_handling(said);
         }
         Some(Route::Key(key)) => {
             if let Ok(key) = path::decoded(key) {
@@ -53,7 +53,7 @@ pub fn run(bytes: &[u8]) {
 }
 
 /// The call is admitted once if it is signed, and never with claims that somebody has made up.
-fn tokens(call: &Call<'_>) {
+fn check_tokens(call: &Call<'_>) {
     let (key, age) = (sign::Key::new(&[7; 32]), Duration::from_secs(1));
     let mut gate = Gate::new(key.clone(), Run(1));
     if let Some(said) = call.headers.get("authorization") {
@@ -62,26 +62,26 @@ fn tokens(call: &Call<'_>) {
         // The proof is right, but the sum of the call cannot be guessed either.
         assert!(gate.admit(Some(made_up.as_bytes()), call, age).is_err());
     }
-    let token = Signer::new(key, FROM, 1).sign(Receiver { run: Run(1), age }, call, 0);
-    assert_eq!(gate.admit(Some(token.as_bytes()), call, age), Ok(FROM));
+    let token = Signer::new(key, SENDER, 1).sign(Receiver { run: Run(1), age }, call, 0);
+    assert_eq!(gate.admit(Some(token.as_bytes()), call, age), Ok(SENDER));
     assert_eq!(gate.admit(Some(token.as_bytes()), call, age), Err(Unproven::Replay));
 }
 
-fn passed_on(said: &Said) {
-    let sent = said.encode(FROM);
+fn check_forwarding(said: &Said) {
+    let sent = said.encode(SENDER);
     let Some(Route::Peer(route)) = Route::of(&sent.method, &sent.path) else { panic!("{}", sent.path) };
-    assert_eq!(Said::decode(route, &sent.headers, &sent.body, FROM).as_ref(), Ok(said));
+    assert_eq!(Said::decode(route, &sent.headers, &sent.body, SENDER).as_ref(), Ok(said));
 }
 
 /// A node survives what a peer says, and still answers.
-fn heard(said: Said) {
+fn check_handling(said: Said) {
     let Said::Message(message) = said else { return };
     let now = Now { ms: 1, unix_ms: 1 };
-    let mut member = Member::new(HERE, Run(1), 1, Vec::new(), now);
-    let status = Status { state: State::Active, node: FROM, run: Run(2), digest: Digest(0) };
+    let mut member = Member::new(RECEIVER, Run(1), 1, Vec::new(), now);
+    let status = Status { state: State::Active, node: SENDER, run: Run(2), digest: Digest(0) };
     member.on(now, Event::Heard(status));
-    member.on(now, Event::Received { from: FROM, message });
+    member.on(now, Event::Received { from: SENDER, message });
     member.on(now, Event::Beat);
-    assert_eq!(member.status().node, HERE);
+    assert_eq!(member.status().node, RECEIVER);
     assert!(member.list(now, "").all(|entry| Key::new(entry.key.as_str()).is_ok()));
 }

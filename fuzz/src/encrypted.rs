@@ -5,9 +5,9 @@ use gossamer_proto::fuzz::decrypted;
 use crate::wait;
 
 /// The type of a record with data.
-const DATA: u8 = 23;
+const DATA_RECORD_TYPE: u8 = 23;
 /// Maximum number of records in a row that have no data.
-const EMPTY_RECORDS: usize = 32;
+const MAX_EMPTY_RECORDS: usize = 32;
 
 /// The input is the insides of records, each after its length, which are encrypted with the right key. What follows an empty one is sent
 /// as it is.
@@ -23,8 +23,8 @@ pub fn run(mut bytes: &[u8]) {
     for inside in &insides {
         // The type is the last byte that is not padding. No other type than data is followed by data with the same key.
         match inside.iter().rposition(|byte| *byte != 0) {
-            Some(0) if inside[0] == DATA && empty < EMPTY_RECORDS => empty += 1,
-            Some(end @ 1..) if inside[end] == DATA => {
+            Some(0) if inside[0] == DATA_RECORD_TYPE && empty < MAX_EMPTY_RECORDS => empty += 1,
+            Some(end @ 1..) if inside[end] == DATA_RECORD_TYPE => {
                 expected.extend_from_slice(&inside[..end]);
                 empty = 0;
             }

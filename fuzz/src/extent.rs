@@ -15,7 +15,7 @@ use crate::disk::{Image, changes, damage, disk, image, world};
 
 const DIR: &str = "/extents";
 /// Bytes in both copies of an extent's header.
-const HEADERS: usize = 128;
+const BOTH_HEADERS_BYTES: usize = 128;
 
 fn open(disk: &Memory, backend: &Arc<dyn Backend>) -> Result<Arc<Chunks>, ChunkError> {
     let config = Config { extent_bytes: 2048, reserve_bytes: 0, after_crash: false };
@@ -26,9 +26,9 @@ fn backend() -> Arc<dyn Backend> {
     Arc::new(memory::Memory::default())
 }
 
-fn written() -> &'static (Image, Vec<(Hash, Bytes)>) {
-    static WRITTEN: OnceLock<(Image, Vec<(Hash, Bytes)>)> = OnceLock::new();
-    WRITTEN.get_or_init(|| {
+fn original() -> &'static (Image, Vec<(Hash, Bytes)>) {
+    static ORIGINAL: OnceLock<(Image, Vec<(Hash, Bytes)>)> = OnceLock::new();
+    ORIGINAL.get_or_init(|| {
         let disk = Memory::new();
         let chunks = open(&disk, &backend()).unwrap();
         let content = |number: u8| Bytes::from(vec![number; usize::from(number) * 29 % 700 + 1]);
@@ -43,8 +43,8 @@ fn written() -> &'static (Image, Vec<(Hash, Bytes)>) {
 
 /// The input is a list of changes or, after a byte 255, the first extent itself.
 pub fn run(bytes: &[u8]) {
-    let (written, contents) = written();
-    let mut files = written.clone();
+    let (original, contents) = original();
+    let mut files = original.clone();
     let done = match bytes.split_first() {
         Some((255, extent)) => {
             files[0].1 = extent.to_vec();
@@ -70,9 +70,9 @@ pub fn run(bytes: &[u8]) {
             Err(error) => panic!("{error}"),
         }
     }
-    if let Some(done) = done.filter(|done| !done.wild) {
+    if let Some(done) = done.filter(|done| !done.has_range_damage) {
         let mut in_header: Vec<usize> =
-            done.flips.iter().filter(|(_, at)| *at < HEADERS).map(|(file, _)| *file).collect();
+            done.flips.iter().filter(|(_, at)| *at < BOTH_HEADERS_BYTES).map(|(file, _)| *file).collect();
         let count = in_header.len();
         in_header.sort_unstable();
         in_header.dedup();

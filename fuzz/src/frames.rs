@@ -7,7 +7,7 @@ use gossamer_proto::limits::CHUNK_BYTES;
 use crate::wait;
 
 /// In the length of a frame: the nodes to which its chunk is forwarded follow the hash.
-const ONWARD: u32 = 1 << 31;
+const FORWARD_FLAG: u32 = 1 << 31;
 
 /// The input is the length of the pieces, and the body.
 pub fn run(bytes: &[u8]) {
@@ -21,9 +21,9 @@ pub fn run(bytes: &[u8]) {
     let mut rest = &body[..];
     for (hash, chunk) in &whole {
         let marked = rest.get_u32_le();
-        assert_eq!((marked & !ONWARD) as usize, chunk.len());
+        assert_eq!((marked & !FORWARD_FLAG) as usize, chunk.len());
         rest = rest.strip_prefix(hash.as_bytes()).unwrap();
-        if marked & ONWARD != 0 {
+        if marked & FORWARD_FLAG != 0 {
             let nodes = rest.get_u8();
             rest.advance(8 * usize::from(nodes));
         }

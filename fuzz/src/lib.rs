@@ -50,10 +50,10 @@ pub mod ticket;
 pub mod token;
 
 /// Name and function of a target.
-pub type Target = (&'static str, fn(&[u8]));
+pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [Target; 24] = [
+pub const TARGETS: [FuzzTarget; 24] = [
     ("address", address::run),
     ("apply", apply::run),
     ("body", body::run),

@@ -14,7 +14,7 @@ use crate::wait;
 
 const DIR: &str = "/log";
 /// With these sizes, a few records fill a segment.
-const SMALL: Config = Config { segment_bytes: 1024, cache_bytes: 256 };
+const SMALL_CONFIG: Config = Config { segment_bytes: 1024, cache_bytes: 256 };
 /// Bytes of the mark at the very end, which nothing after it confirms.
 const MARK_BYTES: usize = 40;
 
@@ -33,7 +33,7 @@ async fn contents(log: &Log) -> Contents {
     Contents { vote: log.vote(), purged: log.purged(), start: range.start, entries }
 }
 
-struct Written {
+struct OriginalLog {
     image: Image,
     contents: Contents,
     /// Everything that was ever written at each index.
@@ -47,9 +47,9 @@ async fn append(log: &Log, entries: Vec<(u64, Bytes)>) {
     durable.await.unwrap().unwrap();
 }
 
-fn written() -> &'static Written {
-    static WRITTEN: OnceLock<Written> = OnceLock::new();
-    WRITTEN.get_or_init(|| {
+fn original() -> &'static OriginalLog {
+    static ORIGINAL: OnceLock<OriginalLog> = OnceLock::new();
+    ORIGINAL.get_or_init(|| {
         let memory = Memory::new();
         let mut ever: BTreeMap<u64, BTreeSet<Bytes>> = BTreeMap::new();
         let mut entries = |range: std::ops::Range<u64>, length: usize| {
@@ -62,7 +62,7 @@ fn written() -> &'static Written {
         };
         let votes = [&b"vote of term 1"[..], b"vote of term 2"].map(Bytes::from_static);
         let contents = wait(async {
-            let log = Log::open(&world(&memory), Path::new(DIR), SMALL).await.unwrap();
+            let log = Log::open(&world(&memory), Path::new(DIR), SMALL_CONFIG).await.unwrap();
             append(&log, entries(0..20, 40)).await;
             log.save_vote(votes[0].clone()).await.unwrap();
             append(&log, entries(20..30, 60)).await;
@@ -75,40 +75,40 @@ fn written() -> &'static Written {
             contents(&log).await
         });
         memory.kill();
-        Written { image: image(&memory, Path::new(DIR)), contents, ever, votes: votes.into() }
+        OriginalLog { image: image(&memory, Path::new(DIR)), contents, ever, votes: votes.into() }
     })
 }
 
 /// The input is a list of changes or, after a byte 255, the first segment itself.
 pub fn run(bytes: &[u8]) {
     match bytes.split_first() {
-        Some((255, segment)) => nonsense(segment),
-        _ => changed(bytes),
+        Some((255, segment)) => open_arbitrary(segment),
+        _ => open_damaged(bytes),
     }
 }
 
-fn changed(bytes: &[u8]) {
-    let written = written();
-    let mut image = written.image.clone();
+fn open_damaged(bytes: &[u8]) {
+    let original = original();
+    let mut image = original.image.clone();
     let done = damage(&mut image, &changes(bytes));
     // The newest segment is the last one before the spare. Its last mark is at the end of its data.
     let newest = image.len() - 2;
-    let end = written.image[newest].1.iter().rposition(|byte| *byte != 0).unwrap() + 1;
+    let end = original.image[newest].1.iter().rposition(|byte| *byte != 0).unwrap() + 1;
     let tail = end.next_multiple_of(8) - MARK_BYTES;
-    let vouched = !done.wild && done.flips.iter().all(|(file, at)| *file != newest || *at < tail);
+    let vouched = !done.has_range_damage && done.flips.iter().all(|(file, at)| *file != newest || *at < tail);
     let memory = disk(Path::new(DIR), &image);
     wait(async {
-        match Log::open(&world(&memory), Path::new(DIR), SMALL).await {
+        match Log::open(&world(&memory), Path::new(DIR), SMALL_CONFIG).await {
             Ok(log) => {
                 let found = contents(&log).await;
                 if vouched {
-                    assert_eq!(found, written.contents, "something acknowledged is lost");
+                    assert_eq!(found, original.contents, "something acknowledged is lost");
                 }
                 for (index, entry) in &found.entries {
-                    assert!(written.ever[index].contains(entry), "entry {index} was never written");
+                    assert!(original.ever[index].contains(entry), "entry {index} was never written");
                 }
-                assert!(found.vote.iter().all(|vote| written.votes.contains(vote)));
-                goes_on(&log).await;
+                assert!(found.vote.iter().all(|vote| original.votes.contains(vote)));
+                check_writable(&log).await;
             }
             Err(OpenError::Corrupt { .. } | OpenError::Io(_)) => {}
             Err(OpenError::Newer { .. }) => panic!("damage passed for a newer format"),
@@ -117,18 +117,18 @@ fn changed(bytes: &[u8]) {
 }
 
 /// Opens a log with arbitrary bytes as its only segment.
-fn nonsense(segment: &[u8]) {
+fn open_arbitrary(segment: &[u8]) {
     let image = vec![(Path::new(DIR).join("0000000000000001.log"), segment.to_vec())];
     let memory = disk(Path::new(DIR), &image);
     wait(async {
-        if let Ok(log) = Log::open(&world(&memory), Path::new(DIR), SMALL).await {
+        if let Ok(log) = Log::open(&world(&memory), Path::new(DIR), SMALL_CONFIG).await {
             contents(&log).await;
         }
     });
 }
 
 /// Checks that an opened log can be written.
-async fn goes_on(log: &Log) {
+async fn check_writable(log: &Log) {
     let next = log.indexes().end;
     append(log, vec![(next, Bytes::from_static(b"more"))]).await;
     assert_eq!(log.read(next..next + 1, 100).await.unwrap(), [(next, Bytes::from_static(b"more"))]);

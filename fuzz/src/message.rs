@@ -12,7 +12,7 @@ use prost::Message;
 /// One function for each message.
 macro_rules! readers {
     ($($name:ident),* $(,)?) => {
-        const READERS: &[fn(&Bytes)] = &[$(there_and_back::<v1::$name>),*];
+        const READERS: &[fn(&Bytes)] = &[$(round_trip::<v1::$name>),*];
     };
 }
 
@@ -46,7 +46,7 @@ pub fn run(bytes: &[u8]) {
     setting(&rest);
 }
 
-fn there_and_back<M: Message + Default + PartialEq + Debug>(bytes: &Bytes) {
+fn round_trip<M: Message + Default + PartialEq + Debug>(bytes: &Bytes) {
     let Ok(read) = M::decode(bytes.clone()) else { return };
     let written = Bytes::from(read.encode_to_vec());
     let again = M::decode(written.clone()).unwrap();

@@ -6,19 +6,19 @@ use gossamer_broker::codec::{decode, encode};
 use gossamer_broker::topic::{covers, is_filter, is_topic};
 
 /// Longest packet that is read, in bytes.
-const MOST: usize = 1024;
+const MAX_PACKET_BYTES: usize = 1024;
 
 /// The input is what a client sends.
 pub fn run(bytes: &[u8]) {
     for version in [Version::V3, Version::V5] {
         let mut arrived = BytesMut::from(bytes);
-        while let Ok(Some(packet)) = decode(&mut arrived, version, MOST) {
+        while let Ok(Some(packet)) = decode(&mut arrived, version, MAX_PACKET_BYTES) {
             // The first packet of a client says its own version.
             let version = if let Packet::Connect(connect) = &packet { connect.version } else { version };
             let mut written = BytesMut::new();
             encode(&packet, version, &mut written);
             // The packet may be longer than before, because parts that the client has left out are now written.
-            let again = decode(&mut written, version, 2 * MOST).unwrap().unwrap();
+            let again = decode(&mut written, version, 2 * MAX_PACKET_BYTES).unwrap().unwrap();
             assert!(written.is_empty());
             assert_eq!(again, packet);
             if let Packet::Subscribe(subscribe) = packet {

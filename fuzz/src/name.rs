@@ -13,14 +13,14 @@ pub fn run(bytes: &[u8]) {
     if let Ok(full) = complete(&text) {
         assert_eq!(check(&full), Ok(()));
         assert_eq!(complete(&full).as_ref(), Ok(&full), "what is complete stays as it is");
-        is_sound(&full);
+        assert_safe(&full);
     }
     if check(&text).is_ok() {
-        is_sound(&text);
+        assert_safe(&text);
     }
     if let Ok(entry) = complete_entry(&text) {
         assert_eq!(check_entry(&entry), Ok(()));
-        is_sound(entry.strip_suffix('/').unwrap_or(&entry));
+        assert_safe(entry.strip_suffix('/').unwrap_or(&entry));
         assert!(check_copy(&entry, &entry).is_err());
     }
     if is_folder(&text) && check_entry(&text).is_ok() {
@@ -28,7 +28,7 @@ pub fn run(bytes: &[u8]) {
     }
 }
 
-fn is_sound(name: &str) {
+fn assert_safe(name: &str) {
     assert!(name.len() <= NAME_BYTES && !name.chars().any(char::is_control));
     let normal = |component| matches!(component, Component::Normal(_));
     assert!(Path::new(name).components().all(normal) && !name.ends_with('/'), "{name:?} leads elsewhere");

@@ -71,11 +71,11 @@ pub fn run(bytes: &[u8]) {
         0 => {
             damage(&mut files, &changes(rest));
         }
-        1 => files[0].1 = sealed(rest),
+        1 => files[0].1 = with_checksums(rest),
         _ => files[0].1 = rest.to_vec(),
     }
     let content = files[0].1.clone();
-    received(&content, kind);
+    check_receiving(&content, kind);
     let disk = disk(Path::new(DIR), &files);
     let Some(node) = node(&disk) else { return };
     if node.snapshots.restore(&node.catalogue, false).is_ok() {
@@ -86,7 +86,7 @@ pub fn run(bytes: &[u8]) {
 }
 
 /// Receives the same bytes from another node, in parts.
-fn received(content: &[u8], kind: u8) {
+fn check_receiving(content: &[u8], kind: u8) {
     let disk = Memory::new();
     let node = node(&disk).unwrap();
     let mut receiving = node.snapshots.receive().unwrap();
@@ -97,12 +97,12 @@ fn received(content: &[u8], kind: u8) {
 }
 
 /// Makes a file whose checksums are right, whatever its content.
-fn sealed(bytes: &[u8]) -> Vec<u8> {
+fn with_checksums(bytes: &[u8]) -> Vec<u8> {
     let (meta, mut rest) = part(bytes);
     let mut file = b"GOSSNAP\n\x01\0\0\0".to_vec();
     file.extend_from_slice(&(meta.len() as u32).to_le_bytes());
     file.extend_from_slice(meta);
-    close(&mut file, 0);
+    append_crc(&mut file, 0);
     let mut rows = 0u64;
     while !rest.is_empty() {
         let (block, behind) = part(rest);
@@ -110,7 +110,7 @@ fn sealed(bytes: &[u8]) -> Vec<u8> {
         let start = file.len();
         file.extend_from_slice(&(block.len() as u32).to_le_bytes());
         file.extend_from_slice(block);
-        close(&mut file, start);
+        append_crc(&mut file, start);
         rows += 1;
     }
     let start = file.len();
@@ -118,11 +118,11 @@ fn sealed(bytes: &[u8]) -> Vec<u8> {
     file.extend_from_slice(&rows.to_le_bytes());
     let hash = blake3::hash(&file);
     file.extend_from_slice(hash.as_bytes());
-    close(&mut file, start);
+    append_crc(&mut file, start);
     file
 }
 
-fn close(file: &mut Vec<u8>, start: usize) {
+fn append_crc(file: &mut Vec<u8>, start: usize) {
     let crc = crc32fast::hash(&file[start..]);
     file.extend_from_slice(&crc.to_le_bytes());
 }

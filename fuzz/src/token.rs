@@ -12,7 +12,7 @@ pub fn run(bytes: &[u8]) {
         assert_eq!(shown, text.trim().to_ascii_lowercase());
         assert_eq!(shown.parse(), Ok(token));
     }
-    changed(text);
+    check_mistyped(text);
     if check_name(text).is_ok() {
         let token = Token::draw(text, &Counter::new(5)).unwrap();
         assert_eq!(token.to_string().parse(), Ok(token));
@@ -20,7 +20,7 @@ pub fn run(bytes: &[u8]) {
 }
 
 /// Replaces a character of a good token with the input.
-fn changed(text: &str) {
+fn check_mistyped(text: &str) {
     let Some((at, with)) = text.split_at_checked(1) else { return };
     let token = Token::draw("lab", &Counter::new(1)).unwrap();
     let good = token.to_string();

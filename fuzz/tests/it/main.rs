@@ -6,14 +6,14 @@ use std::fs;
 use std::path::Path;
 
 use gossamer_cluster_node::storage::catalogue::Applied;
-use gossamer_fuzz::{TARGETS, Target, apply};
+use gossamer_fuzz::{FuzzTarget, TARGETS, apply};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
 /// Number of changed inputs for each target.
-const CHANGED: usize = 400;
+const MUTATIONS_PER_TARGET: usize = 400;
 /// Longest changed input, in bytes.
-const LONGEST: usize = 2048;
+const MAX_INPUT_BYTES: usize = 2048;
 
 fn corpus(target: &str) -> Vec<Vec<u8>> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(target);
@@ -23,7 +23,7 @@ fn corpus(target: &str) -> Vec<Vec<u8>> {
 }
 
 /// Makes one to four changes: to a bit or a byte, or a few bytes inserted or left out, or the rest of another input.
-fn change(random: &mut SmallRng, corpus: &[Vec<u8>]) -> Vec<u8> {
+fn mutate(random: &mut SmallRng, corpus: &[Vec<u8>]) -> Vec<u8> {
     let mut input = corpus[random.random_range(0..corpus.len())].clone();
     for _ in 0..random.random_range(1..5) {
         let at = random.random_range(0..=input.len());
@@ -40,17 +40,17 @@ fn change(random: &mut SmallRng, corpus: &[Vec<u8>]) -> Vec<u8> {
             }
         }
     }
-    input.truncate(LONGEST);
+    input.truncate(MAX_INPUT_BYTES);
     input
 }
 
-fn replay((name, run): Target, seed: u64) {
+fn replay((name, run): FuzzTarget, seed: u64) {
     let corpus = corpus(name);
     assert!(!corpus.is_empty(), "{name} has a corpus");
     corpus.iter().for_each(|input| run(input));
     let mut random = SmallRng::seed_from_u64(seed);
-    for number in 0..CHANGED {
-        let input = change(&mut random, &corpus);
+    for number in 0..MUTATIONS_PER_TARGET {
+        let input = mutate(&mut random, &corpus);
         // The test shows this if it panics.
         println!("{name}: changed input {number} of seed {seed}: {input:02x?}");
         run(&input);
