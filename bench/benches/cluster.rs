@@ -14,11 +14,11 @@ use gossamer_bench::content::Contents;
 use gossamer_client::{Client, GetError, PutError, PutOptions};
 use tokio::runtime::Runtime;
 
-const LARGE: usize = 64 << 20;
-const MIDDLE: usize = 1 << 20;
-const SMALL: usize = 4 << 10;
+const LARGE_BYTES: usize = 64 << 20;
+const MEDIUM_BYTES: usize = 1 << 20;
+const SMALL_BYTES: usize = 4 << 10;
 /// Number of small files at a time. One put after the other would wait for an fdatasync each; many at a time share it.
-const AT_ONCE: usize = 32;
+const CONCURRENT_FILES: usize = 32;
 
 async fn put(client: &Client, name: &str, content: Bytes) -> Result<(), PutError> {
     client.put_bytes(name, content, PutOptions::default()).await.map(drop)
@@ -38,16 +38,16 @@ fn cluster(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("cluster");
     group.sampling_mode(SamplingMode::Flat).sample_size(10);
     group.warm_up_time(Duration::from_secs(1)).measurement_time(Duration::from_secs(5));
-    for (label, length) in [("64 MiB", LARGE), ("1 MiB", MIDDLE)] {
-        one(&mut group, &runtime, &client, &mut contents, label, length);
+    for (label, length) in [("64 MiB", LARGE_BYTES), ("1 MiB", MEDIUM_BYTES)] {
+        single_files(&mut group, &runtime, &client, &mut contents, label, length);
     }
-    many(&mut group, &runtime, &client, &mut contents);
+    concurrent_files(&mut group, &runtime, &client, &mut contents);
     group.finish();
     runtime.block_on(cluster.stop());
 }
 
 /// Measures one file at a time.
-fn one(
+fn single_files(
     group: &mut BenchmarkGroup<'_, WallTime>,
     runtime: &Runtime,
     client: &Client,
@@ -68,26 +68,26 @@ fn one(
 }
 
 /// Measures many small files side by side.
-fn many(
+fn concurrent_files(
     group: &mut BenchmarkGroup<'_, WallTime>,
     runtime: &Runtime,
     client: &Client,
     contents: &mut Contents,
 ) {
-    let names: Vec<String> = (0..AT_ONCE).map(|number| format!("small/{number}")).collect();
+    let names: Vec<String> = (0..CONCURRENT_FILES).map(|number| format!("small/{number}")).collect();
     let put_all = |all: Vec<Bytes>| {
         let puts = names.iter().zip(all).map(|(name, content)| put(client, name, content));
         runtime.block_on(try_join_all(puts)).expect("puts");
     };
-    let mut all = || (0..AT_ONCE).map(|_| contents.next(SMALL)).collect::<Vec<_>>();
-    group.throughput(Throughput::Elements(AT_ONCE as u64));
-    group.bench_function(format!("put/4 KiB x {AT_ONCE}"), |bench| {
+    let mut all = || (0..CONCURRENT_FILES).map(|_| contents.next(SMALL_BYTES)).collect::<Vec<_>>();
+    group.throughput(Throughput::Elements(CONCURRENT_FILES as u64));
+    group.bench_function(format!("put/4 KiB x {CONCURRENT_FILES}"), |bench| {
         bench.iter_batched(&mut all, put_all, BatchSize::PerIteration);
     });
     put_all(all());
-    group.bench_function(format!("get/4 KiB x {AT_ONCE}"), |bench| {
+    group.bench_function(format!("get/4 KiB x {CONCURRENT_FILES}"), |bench| {
         bench.iter(|| {
-            let gets = names.iter().map(|name| get(client, name, SMALL));
+            let gets = names.iter().map(|name| get(client, name, SMALL_BYTES));
             runtime.block_on(try_join_all(gets)).expect("gets");
         });
     });

@@ -23,9 +23,9 @@ use tempfile::TempDir;
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 
-const SMALL: usize = 4 << 10;
+const SMALL_BYTES: usize = 4 << 10;
 /// Number of entries or files at a time. Those that wait together become durable together.
-const AT_ONCE: usize = 64;
+const GROUP_SIZE: usize = 64;
 
 fn storage(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("storage");
@@ -44,12 +44,14 @@ fn append(group: &mut BenchmarkGroup<'_, WallTime>) {
     let log = runtime.block_on(Log::open(&World::real(), &dir.path().join("log"), config)).expect("a log");
     let mut contents = Contents::new(2);
     let mut next = 0;
-    group.throughput(Throughput::Elements(AT_ONCE as u64));
-    group.bench_function(format!("log append 4 KiB x {AT_ONCE}, durable"), |bench| {
+    group.throughput(Throughput::Elements(GROUP_SIZE as u64));
+    group.bench_function(format!("log append 4 KiB x {GROUP_SIZE}, durable"), |bench| {
         let entries = || {
-            let entries =
-                (next..).take(AT_ONCE).map(|index| (index, contents.next(SMALL))).collect::<Vec<_>>();
-            next += AT_ONCE as u64;
+            let entries = (next..)
+                .take(GROUP_SIZE)
+                .map(|index| (index, contents.next(SMALL_BYTES)))
+                .collect::<Vec<_>>();
+            next += GROUP_SIZE as u64;
             entries
         };
         let all = |entries| runtime.block_on(append_all(&log, entries));
@@ -98,18 +100,18 @@ fn apply(group: &mut BenchmarkGroup<'_, WallTime>) {
     let (_, catalogue) = open(&dir);
     let mut contents = Contents::new(4);
     let mut index = 0;
-    group.throughput(Throughput::Elements(AT_ONCE as u64));
-    group.bench_function(format!("catalogue apply 4 KiB x {AT_ONCE}"), |bench| {
+    group.throughput(Throughput::Elements(GROUP_SIZE as u64));
+    group.bench_function(format!("catalogue apply 4 KiB x {GROUP_SIZE}"), |bench| {
         let entry = || {
             index += 1;
             let put = |number| {
-                let data = contents.next(SMALL);
+                let data = contents.next(SMALL_BYTES);
                 let blake3 = Bytes::copy_from_slice(Hash::of(&data).as_bytes());
                 let name = format!("files/{index}/{number}");
                 let put = PutSmall { name, data, blake3, ..PutSmall::default() };
                 Command { operation: None, kind: Some(command::Kind::Put(put)) }
             };
-            let batch = Batch { commands: (0..AT_ONCE).map(put).collect(), now_ms: index };
+            let batch = Batch { commands: (0..GROUP_SIZE).map(put).collect(), now_ms: index };
             vec![Entry { at: Position { term: 1, node: 1, index }, payload: Payload::Batch(batch) }]
         };
         let apply = |entries| drop(catalogue.apply(entries).expect("an apply"));

@@ -20,7 +20,7 @@ use tokio_util::task::TaskTracker;
 /// Number of nodes, all of them voters.
 const NODES: usize = 3;
 /// Time within which the cluster must have formed.
-const FORMED: Duration = Duration::from_secs(30);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Disk space to keep free. Benches may fill a disk further than a server should.
 const RESERVE_BYTES: u64 = 64 << 20;
 
@@ -41,13 +41,15 @@ impl Cluster {
         let queue = Bound::bind(&world, any_port(), &Trust::Loopback).await?;
         let queues = vec![queue.addr().to_string()];
         let config = queue_server::Config::new(world.clone(), dir.path().join("queue"), "bench");
-        work.spawn(say(queue_server::run(config, queue, None, shutdown.clone())));
+        work.spawn(report_failure(queue_server::run(config, queue, None, shutdown.clone())));
         for number in 1..=NODES {
             let dir = dir.path().join(format!("node-{number}"));
             node(&world, &dir, &queues, &work, &shutdown).await?;
         }
         let client = Client::new(ClientConfig::new(world, queues))?;
-        tokio::time::timeout(FORMED, formed(&client)).await.context("the cluster did not form")?;
+        tokio::time::timeout(STARTUP_TIMEOUT, wait_formed(&client))
+            .await
+            .context("the cluster did not form")?;
         Ok(Cluster { client, shutdown, work, _dir: dir })
     }
 
@@ -75,18 +77,18 @@ async fn node(
     let data = Bound::bind(world, any_port(), &Trust::Loopback).await?;
     let mut config = Config::new(world.clone(), queues.to_vec(), Ipv4Addr::LOCALHOST.to_string());
     config.reserve_bytes = RESERVE_BYTES;
-    work.spawn(say(node::run(config, folder, control, data, shutdown.clone())));
+    work.spawn(report_failure(node::run(config, folder, control, data, shutdown.clone())));
     Ok(())
 }
 
 /// Prints why a server has failed. The bench itself would only show a client that waits.
-async fn say<E: std::fmt::Display>(server: impl Future<Output = Result<(), E>>) {
+async fn report_failure<E: std::fmt::Display>(server: impl Future<Output = Result<(), E>>) {
     if let Err(error) = server.await {
         eprintln!("a server ended: {error}");
     }
 }
 
-async fn formed(client: &Client) {
+async fn wait_formed(client: &Client) {
     loop {
         if let Ok(description) = client.describe().await {
             let mut reports = description.nodes.iter().filter_map(|node| node.report.as_ref());

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 /// Bytes in a piece.
-pub const PIECE: u64 = 1 << 20;
+pub const PIECE_BYTES: u64 = 1 << 20;
 
 /// Noise that is different in every run, so that nothing can be compressed and no store has it already.
 pub struct Noise(Vec<u8>);
@@ -11,15 +11,15 @@ pub struct Noise(Vec<u8>);
 impl Noise {
     /// Draws new noise.
     pub fn new() -> Self {
-        let mut bytes = vec![0; PIECE as usize];
+        let mut bytes = vec![0; PIECE_BYTES as usize];
         rand::fill(&mut bytes[..]);
         Noise(bytes)
     }
 
     /// The pieces of a file. The beginning of each is overwritten with its position, so that no two are equal.
     pub fn file(&self, number: u64, size: u64) -> Vec<Bytes> {
-        let offsets = (0..size).step_by(PIECE as usize);
-        offsets.map(|offset| self.piece(number, offset, (size - offset).min(PIECE))).collect()
+        let offsets = (0..size).step_by(PIECE_BYTES as usize);
+        offsets.map(|offset| self.piece(number, offset, (size - offset).min(PIECE_BYTES))).collect()
     }
 
     fn piece(&self, number: u64, offset: u64, length: u64) -> Bytes {
@@ -44,7 +44,7 @@ mod tests {
     #[test]
     fn no_two_pieces_are_equal() {
         let noise = Noise::new();
-        let [first, second] = [0, 1].map(|number| noise.file(number, 2 * PIECE + 5));
+        let [first, second] = [0, 1].map(|number| noise.file(number, 2 * PIECE_BYTES + 5));
         assert_eq!(first.iter().map(Bytes::len).collect::<Vec<_>>(), [1 << 20, 1 << 20, 5]);
         assert_ne!(first[0], first[1]);
         assert_ne!(first[0], second[0]);

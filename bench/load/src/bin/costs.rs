@@ -13,7 +13,7 @@ use gossamer_load::processors;
 use serde::Deserialize;
 
 /// Files of one size, `concurrency` of them at a time.
-struct Load {
+struct Workload {
     title: &'static str,
     size: u64,
     count: u64,
@@ -27,8 +27,8 @@ struct Load {
     best: [(f64, f64); 2],
 }
 
-const LOADS: [Load; 3] = [
-    Load {
+const WORKLOADS: [Workload; 3] = [
+    Workload {
         title: "64 MiB",
         size: 64 << 20,
         count: 32,
@@ -37,7 +37,7 @@ const LOADS: [Load; 3] = [
         files: 16.0,
         best: [(3.2, 1.0), (0.59, 0.0)],
     },
-    Load {
+    Workload {
         title: "1 MiB",
         size: 1 << 20,
         count: 800,
@@ -46,7 +46,7 @@ const LOADS: [Load; 3] = [
         files: 1024.0,
         best: [(3.2, 1.0), (0.59, 0.0)],
     },
-    Load {
+    Workload {
         title: "4 KiB",
         size: 4 << 10,
         count: 20_000,
@@ -60,7 +60,7 @@ const LOADS: [Load; 3] = [
 /// Number of nodes, and so of copies.
 const NODES: f64 = 3.0;
 /// Time between two samples.
-const PAUSE: Duration = Duration::from_millis(10);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A line of `gossamer nodes --json`.
 #[derive(Deserialize)]
@@ -85,7 +85,7 @@ fn main() -> Result<()> {
         "| | counted by | queue server | leader | each other node | client | all | at best | fdatasyncs a file | written for a byte of each copy | at best |"
     );
     println!("|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|");
-    for load in &LOADS {
+    for load in &WORKLOADS {
         measure(load, &scratch, &disk)?;
     }
     Ok(())
@@ -97,10 +97,10 @@ fn disk_of(folder: &Path) -> Result<String> {
     Ok(found.rsplit('/').next().unwrap_or_default().to_owned())
 }
 
-fn measure(load: &Load, scratch: &str, disk: &str) -> Result<()> {
+fn measure(load: &Workload, scratch: &str, disk: &str) -> Result<()> {
     output(&mut Command::new("sync"))?;
-    let reach = output(Command::new("bench/peers").args(["up", "gossamer"]))?;
-    let nodes = output(Command::new(program()).args(["nodes", "--json"]).env("GOSSAMER_QUEUE", &reach))?;
+    let access = output(Command::new("bench/peers").args(["up", "gossamer"]))?;
+    let nodes = output(Command::new(program()).args(["nodes", "--json"]).env("GOSSAMER_QUEUE", &access))?;
     let nodes = nodes.lines().map(serde_json::from_str).collect::<Result<Vec<Node>, _>>()?;
     let role = |leads: bool| nodes.iter().filter(move |node| (node.role == "leader") == leads);
     // The queue server is the first process that is started.
@@ -109,17 +109,17 @@ fn measure(load: &Load, scratch: &str, disk: &str) -> Result<()> {
     let [leader, others] = [true, false].map(|leads| role(leads).map(|node| node.pid).collect::<Vec<_>>());
 
     let mut client = Command::new(program());
-    client.args(["bench", "--json", "-q"]).env("GOSSAMER_QUEUE", &reach);
-    let Load { size, count, concurrency, .. } = load;
+    client.args(["bench", "--json", "-q"]).env("GOSSAMER_QUEUE", &access);
+    let Workload { size, count, concurrency, .. } = load;
     client.args([format!("--size={size}"), format!("--count={count}")]);
     client.arg(format!("--concurrency={concurrency}"));
     let sample = |client: u32| Sample::take([&[queue], &leader, &others, &[client]], disk);
-    let (said, samples) = sampled(&mut client, PAUSE, sample)?;
+    let (said, samples) = sampled(&mut client, SAMPLE_INTERVAL, sample)?;
     output(Command::new("bench/peers").arg("down"))?;
     show(load, &serde_json::from_str(&said)?, &samples)
 }
 
-fn show(load: &Load, report: &Report, samples: &[(Duration, Sample)]) -> Result<()> {
+fn show(load: &Workload, report: &Report, samples: &[(Duration, Sample)]) -> Result<()> {
     let mut from = &samples.first().context("it was over too soon")?.1;
     let took = [report.put, report.get].map(|figures| load.count as f64 / figures.ops_per_s);
     let until = [took[0], took[0] + took[1]].map(Duration::from_secs_f64);

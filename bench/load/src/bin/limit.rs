@@ -12,15 +12,15 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
-use gossamer_load::content::{Noise, PIECE};
+use gossamer_load::content::{Noise, PIECE_BYTES};
 use gossamer_load::figures::{Figures, Report};
 
 /// Number of MiB after which a process of the chain makes its file durable.
-const SYNC_EVERY: u64 = 16;
+const SYNC_EVERY_MIB: u64 = 16;
 /// Reading moves this many times as much, because it is so fast that it would be over too soon.
-const READ_TIMES: u64 = 4;
+const READ_FACTOR: u64 = 4;
 /// MiB in the file that is read again and again.
-const CACHED: u64 = 256;
+const CACHED_MIB: u64 = 256;
 
 /// Measures how fast this machine can write several copies, and read, at best
 #[derive(Parser)]
@@ -41,8 +41,8 @@ fn main() -> Result<()> {
     if let Some(port) = pass_on {
         return node(port, count);
     }
-    let (put, get) = (write(nodes, count)?, read(READ_TIMES * count)?);
-    println!("{}", serde_json::to_string(&Report { size: PIECE, count, concurrency: 1, put, get })?);
+    let (put, get) = (write(nodes, count)?, read(READ_FACTOR * count)?);
+    println!("{}", serde_json::to_string(&Report { size: PIECE_BYTES, count, concurrency: 1, put, get })?);
     Ok(())
 }
 
@@ -59,7 +59,7 @@ fn write(nodes: usize, count: u64) -> Result<Figures> {
         chain.push(node);
     }
     let mut first = connect(port)?;
-    let mut piece = Noise::new().file(0, PIECE).concat();
+    let mut piece = Noise::new().file(0, PIECE_BYTES).concat();
     let (mut took, began) = (Vec::new(), Instant::now());
     for number in 0..count {
         let began = Instant::now();
@@ -68,12 +68,12 @@ fn write(nodes: usize, count: u64) -> Result<Figures> {
         first.write_all(&piece)?;
         took.push(began.elapsed());
     }
-    durable(&mut first)?;
+    wait_durable(&mut first)?;
     let elapsed = began.elapsed();
     for mut node in chain {
         ensure!(node.wait()?.success(), "a process of the chain failed");
     }
-    Ok(Figures::of(took, PIECE, elapsed))
+    Ok(Figures::of(took, PIECE_BYTES, elapsed))
 }
 
 /// One process of the chain. It prints the port on which it listens.
@@ -84,29 +84,29 @@ fn node(pass_on: u16, count: u64) -> Result<()> {
     let mut next = if pass_on == 0 { None } else { Some(connect(pass_on)?) };
     let path = format!("limit-{port}");
     let (mut before, mut file) = (listener.accept()?.0, File::create(&path)?);
-    let mut piece = vec![0; PIECE as usize];
+    let mut piece = vec![0; PIECE_BYTES as usize];
     for number in 1..=count {
         before.read_exact(&mut piece)?;
         next.iter_mut().try_for_each(|next| next.write_all(&piece))?;
         file.write_all(&piece)?;
-        if number % SYNC_EVERY == 0 || number == count {
+        if number % SYNC_EVERY_MIB == 0 || number == count {
             file.sync_data()?;
         }
     }
-    next.as_mut().map_or(Ok(()), durable)?;
+    next.as_mut().map_or(Ok(()), wait_durable)?;
     before.write_all(&[1])?;
     Ok(fs::remove_file(&path)?)
 }
 
 /// Waits until the rest of the chain has made everything durable.
-fn durable(stream: &mut TcpStream) -> Result<()> {
+fn wait_durable(stream: &mut TcpStream) -> Result<()> {
     stream.read_exact(&mut [0]).context("the chain broke")
 }
 
 /// Receives a file from the page cache, again and again, until `count` MiB have arrived.
 fn read(count: u64) -> Result<Figures> {
     let path = format!("limit-read-{}", std::process::id());
-    fs::write(&path, vec![7; (CACHED * PIECE) as usize])?;
+    fs::write(&path, vec![7; (CACHED_MIB * PIECE_BYTES) as usize])?;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let port = listener.local_addr()?.port();
     let mut file = File::open(&path)?;
@@ -116,13 +116,13 @@ fn read(count: u64) -> Result<Figures> {
     fs::remove_file(&path)?;
     sent?;
     let (took, elapsed) = received?;
-    Ok(Figures::of(took, PIECE, elapsed))
+    Ok(Figures::of(took, PIECE_BYTES, elapsed))
 }
 
 fn send(listener: &TcpListener, file: &mut File, count: u64) -> Result<()> {
-    let (mut stream, mut piece) = (listener.accept()?.0, vec![0; PIECE as usize]);
+    let (mut stream, mut piece) = (listener.accept()?.0, vec![0; PIECE_BYTES as usize]);
     for number in 0..count {
-        if number % CACHED == 0 {
+        if number % CACHED_MIB == 0 {
             file.rewind()?;
         }
         file.read_exact(&mut piece)?;
@@ -132,7 +132,7 @@ fn send(listener: &TcpListener, file: &mut File, count: u64) -> Result<()> {
 }
 
 fn receive(mut stream: TcpStream, count: u64) -> Result<(Vec<Duration>, Duration)> {
-    let (mut took, mut piece, began) = (Vec::new(), vec![0; PIECE as usize], Instant::now());
+    let (mut took, mut piece, began) = (Vec::new(), vec![0; PIECE_BYTES as usize], Instant::now());
     for _ in 0..count {
         let began = Instant::now();
         stream.read_exact(&mut piece)?;

@@ -14,19 +14,19 @@ use anyhow::{Result, bail, ensure};
 use clap::Parser;
 
 /// Bytes of a message: its number, the time at which it was sent, and dots.
-const SIZE: usize = 256;
+const MESSAGE_BYTES: usize = 256;
 /// Number of messages in one write at full speed.
-const BATCH: u64 = 64;
+const BATCH_MESSAGES: u64 = 64;
 /// How many messages the publisher may be ahead of the slowest subscriber. Gossamer queues twice as many for a client.
-const AHEAD: u64 = 4096;
+const MAX_MESSAGES_AHEAD: u64 = 4096;
 /// If nothing arrives for this long, messages are lost, and the publisher goes on.
-const STUCK: Duration = Duration::from_millis(100);
+const STALL_TIMEOUT: Duration = Duration::from_millis(100);
 /// Time until all brokers know of a subscription, and until everything runs at full speed.
 const WARM_UP: Duration = Duration::from_secs(1);
 /// How long to wait for subscriptions, and for the last messages.
-const PATIENCE: Duration = Duration::from_secs(10);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause between two checks of what has arrived.
-const POLL: Duration = Duration::from_micros(100);
+const POLL_INTERVAL: Duration = Duration::from_micros(100);
 
 /// Prints how many messages a second reach subscribers, all counted. With --rate, prints how long they take to the last subscriber instead:
 /// median, 99th percentile and maximum in milliseconds, and how many did not reach all
@@ -84,15 +84,15 @@ fn main() -> Result<()> {
         thread::spawn(move || run.follow(at));
     }
     while !run.subscribers.iter().all(|subscriber| subscriber.has_subscribed.load(Ordering::Relaxed)) {
-        ensure!(run.began.elapsed() < PATIENCE, "the brokers do not let all subscribers in");
-        sleep(POLL);
+        ensure!(run.began.elapsed() < WAIT_TIMEOUT, "the brokers do not let all subscribers in");
+        sleep(POLL_INTERVAL);
     }
     sleep(WARM_UP);
     let publisher = run.load.connect(run.load.brokers[0], "load-publisher")?;
     let mut answers = publisher.try_clone()?;
     thread::spawn(move || io::copy(&mut answers, &mut io::sink()));
     match run.load.rate {
-        Some(rate) => run.steadily(rate, messages, publisher),
+        Some(rate) => run.at_fixed_rate(rate, messages, publisher),
         None => run.at_full_speed(publisher),
     }
 }
@@ -104,7 +104,7 @@ impl Run {
         for broker in brokers {
             let Err(why) = self.subscribe(at, *broker);
             eprintln!("subscriber {at} at {broker}: {why}");
-            sleep(STUCK);
+            sleep(STALL_TIMEOUT);
         }
     }
 
@@ -123,9 +123,9 @@ impl Run {
             ensure!(count > 0, "the connection has ended");
             filled += count;
             let (mut done, mut arrived, mut last) = (0, 0, 0);
-            while let Some((length, piece)) = load.piece(&buffer[done..filled])? {
-                match piece {
-                    Piece::Message(id, content) => {
+            while let Some((length, incoming)) = load.parse_incoming(&buffer[done..filled])? {
+                match incoming {
+                    Incoming::Message(id, content) => {
                         if let Some(id) = id {
                             answers.extend([0x40, 2, id[0], id[1]]);
                         }
@@ -133,8 +133,8 @@ impl Run {
                             (arrived, last) = (arrived + 1, number.max(last));
                         }
                     }
-                    Piece::Subscribed => subscriber.has_subscribed.store(true, Ordering::Relaxed),
-                    Piece::Other => {}
+                    Incoming::Subscribed => subscriber.has_subscribed.store(true, Ordering::Relaxed),
+                    Incoming::Other => {}
                 }
                 done += length;
             }
@@ -158,14 +158,16 @@ impl Run {
         let (mut number, mut bytes, mut warm) = (0, Vec::new(), None);
         loop {
             bytes.clear();
-            for _ in 0..BATCH {
+            for _ in 0..BATCH_MESSAGES {
                 number += 1;
                 self.load.put(number, Duration::ZERO, &mut bytes);
             }
             publisher.write_all(&bytes)?;
             let written = Instant::now();
-            while slowest().is_some_and(|last| last + AHEAD < number) && written.elapsed() < STUCK {
-                sleep(POLL);
+            while slowest().is_some_and(|last| last + MAX_MESSAGES_AHEAD < number)
+                && written.elapsed() < STALL_TIMEOUT
+            {
+                sleep(POLL_INTERVAL);
             }
             let now = Instant::now();
             if now < begins {
@@ -185,7 +187,7 @@ impl Run {
         }
     }
 
-    fn steadily(&self, rate: u64, messages: u64, mut publisher: TcpStream) -> Result<()> {
+    fn at_fixed_rate(&self, rate: u64, messages: u64, mut publisher: TcpStream) -> Result<()> {
         let (mut begins, mut bytes) = (Instant::now(), Vec::new());
         if self.load.turns {
             let now = UNIX_EPOCH.elapsed()?;
@@ -208,10 +210,10 @@ impl Run {
         let ended = Instant::now();
         let mut took: Vec<u64> = loop {
             let took: Vec<u64> = (0..messages as usize).filter_map(slowest).collect();
-            if took.len() as u64 == messages || ended.elapsed() > PATIENCE {
+            if took.len() as u64 == messages || ended.elapsed() > WAIT_TIMEOUT {
                 break took;
             }
-            sleep(STUCK);
+            sleep(STALL_TIMEOUT);
         };
         took.sort_unstable();
         ensure!(!took.is_empty(), "no message has reached all subscribers");
@@ -238,7 +240,7 @@ impl Subscriber {
 }
 
 /// What a broker says.
-enum Piece<'a> {
+enum Incoming<'a> {
     /// With the packet's number, if the message is to be acknowledged.
     Message(Option<[u8; 2]>, &'a [u8]),
     Subscribed,
@@ -274,7 +276,7 @@ impl Load {
                 into.extend(((number % 65_535) as u16 + 1).to_be_bytes());
             }
         }
-        let ends = into.len() + SIZE;
+        let ends = into.len() + MESSAGE_BYTES;
         into.extend(number.to_be_bytes());
         into.extend((sent.as_nanos() as u64).to_be_bytes());
         into.resize(ends, b'.');
@@ -284,25 +286,26 @@ impl Load {
     }
 
     /// The first thing that a broker has said, and its length; `None` if more has to arrive.
-    fn piece<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, Piece<'a>)>> {
+    fn parse_incoming<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, Incoming<'a>)>> {
         if self.nats { nats(bytes) } else { mqtt(bytes) }
     }
 }
 
-fn nats(bytes: &[u8]) -> Result<Option<(usize, Piece<'_>)>> {
+fn nats(bytes: &[u8]) -> Result<Option<(usize, Incoming<'_>)>> {
     let Some(end) = bytes.windows(2).position(|two| two == b"\r\n") else { return Ok(None) };
     let (line, next) = (&bytes[..end], end + 2);
     if line.starts_with(b"-ERR") {
         bail!("{}", String::from_utf8_lossy(line));
     }
     if line.starts_with(b"MSG ") {
-        let content = bytes.get(next..next + SIZE + 2);
-        return Ok(content.map(|content| (next + SIZE + 2, Piece::Message(None, &content[..SIZE]))));
+        let content = bytes.get(next..next + MESSAGE_BYTES + 2);
+        return Ok(content
+            .map(|content| (next + MESSAGE_BYTES + 2, Incoming::Message(None, &content[..MESSAGE_BYTES]))));
     }
-    Ok(Some((next, if line == b"PONG" { Piece::Subscribed } else { Piece::Other })))
+    Ok(Some((next, if line == b"PONG" { Incoming::Subscribed } else { Incoming::Other })))
 }
 
-fn mqtt(bytes: &[u8]) -> Result<Option<(usize, Piece<'_>)>> {
+fn mqtt(bytes: &[u8]) -> Result<Option<(usize, Incoming<'_>)>> {
     // No packet is so long that its length takes more than two bytes.
     let (kind, length, begins) = match bytes {
         [kind, length @ 0..=0x7f, ..] => (*kind, usize::from(*length), 2),
@@ -310,17 +313,17 @@ fn mqtt(bytes: &[u8]) -> Result<Option<(usize, Piece<'_>)>> {
         _ => return Ok(None),
     };
     let Some(body) = bytes.get(begins..begins + length) else { return Ok(None) };
-    let piece = match (kind >> 4, body) {
+    let incoming = match (kind >> 4, body) {
         (2, [_, reason @ 1..=0xff]) => bail!("the broker refuses this client, code {reason}"),
         (9, [.., 0x80]) => bail!("the broker refuses the subscription"),
-        (9, _) => Piece::Subscribed,
+        (9, _) => Incoming::Subscribed,
         (3, [0, 1, b't', high, low, content @ ..]) if kind & 6 != 0 => {
-            Piece::Message(Some([*high, *low]), content)
+            Incoming::Message(Some([*high, *low]), content)
         }
-        (3, [0, 1, b't', content @ ..]) => Piece::Message(None, content),
-        _ => Piece::Other,
+        (3, [0, 1, b't', content @ ..]) => Incoming::Message(None, content),
+        _ => Incoming::Other,
     };
-    Ok(Some((begins + length, piece)))
+    Ok(Some((begins + length, incoming)))
 }
 
 #[cfg(test)]
@@ -335,11 +338,11 @@ mod tests {
                 Load { brokers: Vec::new(), nats: false, subscribers: 1, rate, seconds: 1, turns: false };
             let mut bytes = Vec::new();
             load.put(7, Duration::ZERO, &mut bytes);
-            let Ok(Some((length, Piece::Message(id, content)))) = load.piece(&bytes) else {
+            let Ok(Some((length, Incoming::Message(id, content)))) = load.parse_incoming(&bytes) else {
                 panic!("{bytes:?}")
             };
-            assert_eq!((length, id, content.len()), (bytes.len(), rate.map(|_| [0, 8]), SIZE));
-            assert!(matches!(load.piece(&bytes[..length - 1]), Ok(None)));
+            assert_eq!((length, id, content.len()), (bytes.len(), rate.map(|_| [0, 8]), MESSAGE_BYTES));
+            assert!(matches!(load.parse_incoming(&bytes[..length - 1]), Ok(None)));
         }
     }
 }

@@ -15,7 +15,7 @@ use crate::work::Figure;
 /// Number of files in each subfolder.
 const FILES_PER_FOLDER: u64 = 100;
 /// Options that let rclone do as much at once as `gossamer put -r`. They also spare it requests that only check something again.
-const RCLONE: [&str; 8] = [
+const RCLONE_OPTIONS: [&str; 8] = [
     "copy",
     "--transfers=32",
     "--checkers=32",
@@ -27,19 +27,19 @@ const RCLONE: [&str; 8] = [
 ];
 
 /// The variables that tell rclone how to reach a store. `bench/peers` prints their values in this order.
-const REACH: [&str; 4] =
+const RCLONE_VARIABLES: [&str; 4] =
     ["RCLONE_S3_ENDPOINT", "RCLONE_S3_ACCESS_KEY_ID", "RCLONE_S3_SECRET_ACCESS_KEY", "RCLONE_S3_REGION"];
 
 /// Measures files per second, into a store and out of it: with this build of Gossamer, or with rclone. The fetched files must
 /// equal the stored ones.
 pub(crate) fn measure(
     build: Option<&Path>,
-    reach: &str,
+    access: &str,
     scratch: &Path,
     count: u64,
 ) -> Result<Vec<(Figure, f64)>> {
-    let (folder, fetched) = (made(scratch, count)?, scratch.join("fetched"));
-    let [put, get] = commands(build, reach, &folder, &fetched);
+    let (folder, fetched) = (create_folder(scratch, count)?, scratch.join("fetched"));
+    let [put, get] = commands(build, access, &folder, &fetched);
     let speeds = vec![(Figure::Put, timed(put, count)?), (Figure::Get, timed(get, count)?)];
     output(Command::new("diff").args(["--recursive", "--brief"]).args([&folder, &fetched]))?;
     fs::remove_dir_all(&fetched)?;
@@ -47,7 +47,7 @@ pub(crate) fn measure(
 }
 
 /// Creates the folder, unless it exists already.
-fn made(scratch: &Path, count: u64) -> Result<PathBuf> {
+fn create_folder(scratch: &Path, count: u64) -> Result<PathBuf> {
     let folder = scratch.join("folder");
     if !folder.is_dir() {
         let noise = Noise::new();
@@ -62,16 +62,16 @@ fn made(scratch: &Path, count: u64) -> Result<PathBuf> {
 }
 
 /// The commands that store the folder and fetch it.
-fn commands(build: Option<&Path>, reach: &str, folder: &Path, fetched: &Path) -> [Command; 2] {
+fn commands(build: Option<&Path>, access: &str, folder: &Path, fetched: &Path) -> [Command; 2] {
     if let Some(build) = build {
-        let [mut put, mut get] = [(); 2].map(|()| gossamer(build, reach));
+        let [mut put, mut get] = [(); 2].map(|()| gossamer(build, access));
         put.args(["put", "-r", "-q"]).arg(folder.join("")).arg("bench/folder/");
         get.args(["get", "-r", "-q", "bench/folder/"]).arg(fetched);
         return [put, get];
     }
     let [mut put, mut get] = [(); 2].map(|()| {
         let mut rclone = Command::new("rclone");
-        rclone.args(RCLONE).envs(REACH.into_iter().zip(reach.split(' ')));
+        rclone.args(RCLONE_OPTIONS).envs(RCLONE_VARIABLES.into_iter().zip(access.split(' ')));
         rclone
     });
     put.arg(folder).arg(":s3:bench/folder");

@@ -8,8 +8,8 @@ use crate::work::{Figure, Work};
 struct Goal {
     work: Work,
     figure: Figure,
-    beside: &'static [System],
-    times: Option<f64>,
+    baseline: &'static [System],
+    speedup: Option<f64>,
 }
 
 const LIMIT: &[System] = &[System::Limit];
@@ -19,48 +19,48 @@ const ITSELF: [&[System]; 2] = [&[System::Other], &[System::Plain]];
 
 /// In memory, these take the place of the same comparisons below: no disk hides how much work a store makes.
 const IN_MEMORY: [Goal; 5] = [
-    Goal { work: Work::Large, figure: Figure::Put, beside: LIMIT, times: Some(0.7) },
-    Goal { work: Work::Large, figure: Figure::Get, beside: LIMIT, times: Some(0.9) },
-    Goal { work: Work::Medium, figure: Figure::Put, beside: LIMIT, times: Some(0.6) },
-    Goal { work: Work::Medium, figure: Figure::Get, beside: LIMIT, times: Some(0.9) },
-    Goal { work: Work::Small, figure: Figure::Put, beside: ETCD, times: Some(3.0) },
+    Goal { work: Work::Large, figure: Figure::Put, baseline: LIMIT, speedup: Some(0.7) },
+    Goal { work: Work::Large, figure: Figure::Get, baseline: LIMIT, speedup: Some(0.9) },
+    Goal { work: Work::Medium, figure: Figure::Put, baseline: LIMIT, speedup: Some(0.6) },
+    Goal { work: Work::Medium, figure: Figure::Get, baseline: LIMIT, speedup: Some(0.9) },
+    Goal { work: Work::Small, figure: Figure::Put, baseline: ETCD, speedup: Some(3.0) },
 ];
 
 const GOALS: [Goal; 22] = [
-    Goal { work: Work::Large, figure: Figure::Put, beside: LIMIT, times: Some(0.55) },
-    Goal { work: Work::Large, figure: Figure::Get, beside: LIMIT, times: Some(0.35) },
-    Goal { work: Work::Large, figure: Figure::Put, beside: S3, times: Some(4.0) },
-    Goal { work: Work::Large, figure: Figure::Get, beside: S3, times: Some(1.3) },
-    Goal { work: Work::Medium, figure: Figure::Put, beside: S3, times: Some(4.0) },
-    Goal { work: Work::Medium, figure: Figure::Get, beside: S3, times: Some(1.3) },
-    Goal { work: Work::Small, figure: Figure::Put, beside: ETCD, times: Some(2.0) },
-    Goal { work: Work::Small, figure: Figure::Get, beside: ETCD, times: Some(1.5) },
-    Goal { work: Work::Alone, figure: Figure::Put, beside: ETCD, times: Some(1.0) },
-    Goal { work: Work::Alone, figure: Figure::Get, beside: ETCD, times: Some(1.0) },
-    Goal { work: Work::Folder, figure: Figure::Put, beside: S3, times: Some(5.0) },
-    Goal { work: Work::Folder, figure: Figure::Get, beside: S3, times: Some(5.0) },
-    Goal { work: Work::S3Large, figure: Figure::Put, beside: S3, times: Some(1.0) },
-    Goal { work: Work::S3Large, figure: Figure::Get, beside: S3, times: Some(1.0) },
-    Goal { work: Work::S3Medium, figure: Figure::Put, beside: S3, times: Some(1.0) },
-    Goal { work: Work::S3Medium, figure: Figure::Get, beside: S3, times: Some(1.0) },
-    Goal { work: Work::S3Small, figure: Figure::Put, beside: S3, times: Some(2.0) },
-    Goal { work: Work::S3Small, figure: Figure::Get, beside: S3, times: Some(2.0) },
-    Goal { work: Work::Million, figure: Figure::Put, beside: ETCD, times: None },
-    Goal { work: Work::Million, figure: Figure::Get, beside: ETCD, times: None },
-    Goal { work: Work::Large, figure: Figure::Processors, beside: LIMIT, times: None },
-    Goal { work: Work::Large, figure: Figure::Processors, beside: S3, times: None },
+    Goal { work: Work::Large, figure: Figure::Put, baseline: LIMIT, speedup: Some(0.55) },
+    Goal { work: Work::Large, figure: Figure::Get, baseline: LIMIT, speedup: Some(0.35) },
+    Goal { work: Work::Large, figure: Figure::Put, baseline: S3, speedup: Some(4.0) },
+    Goal { work: Work::Large, figure: Figure::Get, baseline: S3, speedup: Some(1.3) },
+    Goal { work: Work::Medium, figure: Figure::Put, baseline: S3, speedup: Some(4.0) },
+    Goal { work: Work::Medium, figure: Figure::Get, baseline: S3, speedup: Some(1.3) },
+    Goal { work: Work::Small, figure: Figure::Put, baseline: ETCD, speedup: Some(2.0) },
+    Goal { work: Work::Small, figure: Figure::Get, baseline: ETCD, speedup: Some(1.5) },
+    Goal { work: Work::Alone, figure: Figure::Put, baseline: ETCD, speedup: Some(1.0) },
+    Goal { work: Work::Alone, figure: Figure::Get, baseline: ETCD, speedup: Some(1.0) },
+    Goal { work: Work::Folder, figure: Figure::Put, baseline: S3, speedup: Some(5.0) },
+    Goal { work: Work::Folder, figure: Figure::Get, baseline: S3, speedup: Some(5.0) },
+    Goal { work: Work::S3Large, figure: Figure::Put, baseline: S3, speedup: Some(1.0) },
+    Goal { work: Work::S3Large, figure: Figure::Get, baseline: S3, speedup: Some(1.0) },
+    Goal { work: Work::S3Medium, figure: Figure::Put, baseline: S3, speedup: Some(1.0) },
+    Goal { work: Work::S3Medium, figure: Figure::Get, baseline: S3, speedup: Some(1.0) },
+    Goal { work: Work::S3Small, figure: Figure::Put, baseline: S3, speedup: Some(2.0) },
+    Goal { work: Work::S3Small, figure: Figure::Get, baseline: S3, speedup: Some(2.0) },
+    Goal { work: Work::Million, figure: Figure::Put, baseline: ETCD, speedup: None },
+    Goal { work: Work::Million, figure: Figure::Get, baseline: ETCD, speedup: None },
+    Goal { work: Work::Large, figure: Figure::Processors, baseline: LIMIT, speedup: None },
+    Goal { work: Work::Large, figure: Figure::Processors, baseline: S3, speedup: None },
 ];
 
 /// The result for one goal.
-pub(crate) struct Reached {
+pub(crate) struct Comparison {
     /// The work that was done.
     pub(crate) title: String,
     /// The systems that Gossamer is compared with.
-    pub(crate) beside: String,
+    pub(crate) baseline: String,
     /// How many times as fast Gossamer should be, if there is a goal.
     pub(crate) goal: Option<f64>,
     /// How many times as fast it was, in each round.
-    pub(crate) times: Spread,
+    pub(crate) speedup: Spread,
 }
 
 /// Figures of several rounds.
@@ -72,44 +72,44 @@ pub(crate) struct Spread {
 }
 
 /// The results of all comparisons for which something was measured. Gossamer is compared with itself in everything.
-pub(crate) fn reached(quick: bool, memory: bool, rounds: &[Round]) -> Vec<Reached> {
+pub(crate) fn comparisons(quick: bool, memory: bool, rounds: &[Round]) -> Vec<Comparison> {
     let builds = Work::ALL.into_iter().flat_map(|work| {
         work.figures()
             .iter()
-            .flat_map(move |&figure| ITSELF.map(|beside| Goal { work, figure, beside, times: None }))
+            .flat_map(move |&figure| ITSELF.map(|baseline| Goal { work, figure, baseline, speedup: None }))
     });
-    let reached = |goal: Goal| {
-        let beside: Vec<&str> = goal.measured(rounds).map(System::name).collect();
-        Some(Reached {
+    let compare = |goal: Goal| {
+        let baseline: Vec<&str> = goal.measured(rounds).map(System::name).collect();
+        Some(Comparison {
             title: goal.work.title(goal.figure, quick),
-            beside: beside.join(" or "),
-            goal: goal.times,
-            times: Spread::of(rounds.iter().filter_map(|round| goal.times_in(round)).collect())?,
+            baseline: baseline.join(" or "),
+            goal: goal.speedup,
+            speedup: Spread::of(rounds.iter().filter_map(|round| goal.speedup_in(round)).collect())?,
         })
     };
     let is_replaced =
         |goal: &Goal| memory && IN_MEMORY.iter().any(|other| other.compares() == goal.compares());
     let goals =
         IN_MEMORY.into_iter().filter(|_| memory).chain(GOALS.into_iter().filter(|goal| !is_replaced(goal)));
-    goals.chain(builds).filter_map(reached).collect()
+    goals.chain(builds).filter_map(compare).collect()
 }
 
 impl Goal {
     fn compares(&self) -> (Work, Figure, &'static [System]) {
-        (self.work, self.figure, self.beside)
+        (self.work, self.figure, self.baseline)
     }
 
     /// The systems of this goal that took part.
     fn measured(&self, rounds: &[Round]) -> impl Iterator<Item = System> {
         let did = |round: &Round, system| round.contains_key(&(self.work, self.figure, system));
-        self.beside.iter().copied().filter(move |&system| rounds.iter().any(|round| did(round, system)))
+        self.baseline.iter().copied().filter(move |&system| rounds.iter().any(|round| did(round, system)))
     }
 
     /// How many times as fast Gossamer was in a round. The ratio to the fastest system is the lowest of all.
-    fn times_in(&self, round: &Round) -> Option<f64> {
+    fn speedup_in(&self, round: &Round) -> Option<f64> {
         let figure = |system| round.get(&(self.work, self.figure, system)).copied();
         let ours = figure(System::Gossamer)?;
-        let others = self.beside.iter().filter_map(|&system| figure(system));
+        let others = self.baseline.iter().filter_map(|&system| figure(system));
         others.map(|other| self.work.ratio(self.figure, ours, other)).min_by(f64::total_cmp)
     }
 }
@@ -149,10 +149,10 @@ mod tests {
             figures.map(|(system, figure)| ((Work::Medium, Figure::Put, system), figure)).into()
         };
         let rounds = [round(400.0, 100.0, 50.0), round(100.0, 10.0, 20.0), round(300.0, 50.0, 50.0)];
-        let reached = reached(false, false, &rounds);
-        assert_eq!(reached.len(), 1);
-        assert_eq!(reached[0].times, Spread { lowest: 4.0, median: 5.0, highest: 6.0 });
-        assert_eq!(reached[0].beside, "Garage or SeaweedFS");
+        let comparisons = comparisons(false, false, &rounds);
+        assert_eq!(comparisons.len(), 1);
+        assert_eq!(comparisons[0].speedup, Spread { lowest: 4.0, median: 5.0, highest: 6.0 });
+        assert_eq!(comparisons[0].baseline, "Garage or SeaweedFS");
     }
 
     /// A comparison that has another goal in memory is shown once, with that goal.
@@ -160,7 +160,8 @@ mod tests {
     fn goals_in_memory() {
         let figures = [(System::Gossamer, 1.0), (System::Limit, 2.0)];
         let rounds = [figures.map(|(system, figure)| ((Work::Large, Figure::Put, system), figure)).into()];
-        let goals = |memory| reached(false, memory, &rounds).iter().map(|row| row.goal).collect::<Vec<_>>();
+        let goals =
+            |memory| comparisons(false, memory, &rounds).iter().map(|row| row.goal).collect::<Vec<_>>();
         assert_eq!([goals(false), goals(true)], [[Some(0.55)], [Some(0.7)]]);
     }
 
@@ -170,7 +171,7 @@ mod tests {
         for (work, of) in [(Work::Alone, Figure::Put), (Work::Large, Figure::Processors)] {
             let figures = [(System::Gossamer, 1.0), (System::Other, 2.0)];
             let round = figures.map(|(system, figure)| ((work, of, system), figure)).into();
-            assert_eq!(reached(false, false, &[round])[0].times.median, 2.0);
+            assert_eq!(comparisons(false, false, &[round])[0].speedup.median, 2.0);
         }
     }
 }

@@ -78,16 +78,16 @@ impl Arguments {
         }
         let is_usual = |work: &Work| match work {
             Work::Million => self.memory,
-            Work::Process => self.is_beside_itself(),
+            Work::Process => self.is_self_comparison(),
             // The S3 client is not built for a comparison of Gossamer with itself.
-            work if work.is_by_s3() => !self.is_beside_itself(),
+            work if work.is_by_s3() => !self.is_self_comparison(),
             _ => true,
         };
         Work::ALL.into_iter().filter(is_usual).collect()
     }
 
     /// Whether Gossamer is compared with itself. Peers and the limit then take part only if peers are named.
-    fn is_beside_itself(&self) -> bool {
+    fn is_self_comparison(&self) -> bool {
         self.other.is_some() || self.encrypted
     }
 
@@ -97,7 +97,7 @@ impl Arguments {
             System::Gossamer => true,
             System::Other => self.other.is_some(),
             System::Plain => self.encrypted,
-            _ if self.peers.is_empty() => !self.is_beside_itself(),
+            _ if self.peers.is_empty() => !self.is_self_comparison(),
             System::Limit => true,
             peer => self.peers.contains(&peer),
         }
@@ -135,9 +135,9 @@ fn run(arguments: &Arguments) -> Result<()> {
     let rounds = rounds::run(arguments)?;
     let results = page::results(arguments, &rounds)?;
     println!("{results}");
-    if !arguments.print && !arguments.is_beside_itself() {
+    if !arguments.print && !arguments.is_self_comparison() {
         let part = if arguments.memory { &page::IN_MEMORY } else { &page::ON_DISK };
-        part.write(&results, &chart::svg(&goals::reached(arguments.quick, arguments.memory, &rounds)))?;
+        part.write(&results, &chart::svg(&goals::comparisons(arguments.quick, arguments.memory, &rounds)))?;
     }
     Ok(())
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use gossamer_load::command::{output, sampled};
-use gossamer_load::content::{Noise, PIECE};
+use gossamer_load::content::{Noise, PIECE_BYTES};
 use gossamer_load::figures::{Figures, Report};
 use gossamer_load::load::Load;
 use gossamer_load::processors;
@@ -18,7 +18,7 @@ use crate::work::{Figure, Work};
 use crate::{Arguments, folder};
 
 /// Time between two looks at the processor time of all processes. Each look takes about a millisecond.
-const PAUSE: Duration = Duration::from_millis(50);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 /// Copies that each store keeps of a file.
 const COPIES: u64 = 3;
 /// Memory that the processes of a store take besides, roughly.
@@ -32,20 +32,20 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
     let prepare = || if arguments.memory { touch(scratch, load) } else { Ok(()) };
     if system == System::Limit {
         prepare()?;
-        let count = (load.size * load.count / PIECE).to_string();
+        let count = (load.size * load.count / PIECE_BYTES).to_string();
         return figures(work, Command::new("limit").args(["--count", &count]).current_dir(scratch));
     }
     let build = arguments.build(system);
     let program = build.map(|build| ("GOSSAMER", build));
     let mut up = Command::new("bench/peers");
     let kind = if work.is_by_s3() { build.map(|_| "s3") } else { arguments.chunks_of(system) };
-    let reach = output(up.args(["up", system.id()]).args(kind).envs(program))?;
+    let access = output(up.args(["up", system.id()]).args(kind).envs(program))?;
     prepare()?;
     let measured = match (work, build) {
-        (Work::Folder, _) => folder::measure(build, &reach, scratch, load.count)?,
-        (Work::Process, Some(build)) => processes(build, &reach, scratch, load)?,
-        _ if work.is_by_s3() => figures(work, &mut client(system, None, &reach, load))?,
-        _ => figures(work, &mut client(system, build, &reach, load))?,
+        (Work::Folder, _) => folder::measure(build, &access, scratch, load.count)?,
+        (Work::Process, Some(build)) => processes(build, &access, scratch, load)?,
+        _ if work.is_by_s3() => figures(work, &mut client(system, None, &access, load))?,
+        _ => figures(work, &mut client(system, build, &access, load))?,
     };
     peers(&["down"])?;
     Ok(measured)
@@ -54,25 +54,25 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
 /// Uses and frees as much memory as the load will need. A virtual machine gives free memory back to its host, and the next use of it then
 /// costs several times as much. Without this, a store would be as fast as the one before it happens to have left memory behind.
 fn touch(scratch: &Path, load: Load) -> Result<()> {
-    let (path, piece) = (scratch.join("touched"), vec![1; PIECE as usize]);
+    let (path, piece) = (scratch.join("touched"), vec![1; PIECE_BYTES as usize]);
     let mut file = fs::File::create(&path)?;
-    for _ in 0..(COPIES * load.size * load.count + PROCESS_BYTES) / PIECE {
+    for _ in 0..(COPIES * load.size * load.count + PROCESS_BYTES) / PIECE_BYTES {
         file.write_all(&piece)?;
     }
     Ok(fs::remove_file(path)?)
 }
 
 /// The program that puts the load on a system: that of `build`, or else one for its protocol. All of them print the same format.
-fn client(system: System, build: Option<&Path>, reach: &str, load: Load) -> Command {
+fn client(system: System, build: Option<&Path>, access: &str, load: Load) -> Command {
     let mut client = match build {
-        Some(build) => gossamer(build, reach),
+        Some(build) => gossamer(build, access),
         None if system == System::Etcd => Command::new("etcdload"),
         None => Command::new("s3load"),
     };
     if build.is_some() {
         client.args(["bench", "--json", "-q"]);
     } else {
-        client.args(reach.split(' '));
+        client.args(access.split(' '));
     }
     let Load { size, count, concurrency } = load;
     let options = [("--size", size), ("--count", count), ("--concurrency", concurrency)];
@@ -81,12 +81,12 @@ fn client(system: System, build: Option<&Path>, reach: &str, load: Load) -> Comm
 }
 
 /// Stores each file with a process of its own, one after the other, and returns the median time.
-fn processes(build: &Path, reach: &str, scratch: &Path, load: Load) -> Result<Vec<(Figure, f64)>> {
+fn processes(build: &Path, access: &str, scratch: &Path, load: Load) -> Result<Vec<(Figure, f64)>> {
     let (noise, file) = (Noise::new(), scratch.join("file"));
     let (mut took, began) = (Vec::new(), Instant::now());
     for number in 0..load.count {
         fs::write(&file, noise.file(number, load.size).concat())?;
-        let mut put = gossamer(build, reach);
+        let mut put = gossamer(build, access);
         put.args(["put", "-q"]).arg(&file).arg(format!("bench/processes/{number}"));
         let began = Instant::now();
         output(&mut put)?;
@@ -97,7 +97,7 @@ fn processes(build: &Path, reach: &str, scratch: &Path, load: Load) -> Result<Ve
 }
 
 fn figures(work: Work, command: &mut Command) -> Result<Vec<(Figure, f64)>> {
-    let (said, samples) = sampled(command, PAUSE, |_| processors::of_group())?;
+    let (said, samples) = sampled(command, SAMPLE_INTERVAL, |_| processors::of_group())?;
     let report: Report = serde_json::from_str(&said).with_context(|| format!("{command:?}: {said}"))?;
     let (_, before) = samples.first().context("it was over too soon")?;
     // All files are stored before the first one is fetched.

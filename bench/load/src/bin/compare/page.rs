@@ -5,7 +5,7 @@ use std::fs;
 
 use anyhow::{Context, Result};
 
-use crate::goals::{Reached, Spread, reached};
+use crate::goals::{Comparison, Spread, comparisons};
 use crate::rounds::Round;
 use crate::system::System;
 use crate::{Arguments, machine};
@@ -55,11 +55,13 @@ pub(crate) fn results(arguments: &Arguments, rounds: &[Round]) -> Result<String>
     let (machine, versions) = (machine::machine(&arguments.scratch)?, machine::versions(arguments)?);
     let mut page = format!("Rounds: {}. {machine}.\n{versions}.\n\n", rounds.len());
     page += "| | compared with | times as fast | lowest to highest | goal |\n|---|---|--:|--:|--:|\n";
-    for Reached { title, beside, goal, times } in reached(arguments.quick, arguments.memory, rounds) {
-        let Spread { lowest, median, highest } = times;
+    for Comparison { title, baseline, goal, speedup } in
+        comparisons(arguments.quick, arguments.memory, rounds)
+    {
+        let Spread { lowest, median, highest } = speedup;
         let missed = if goal.is_some_and(|goal| median < goal) { ", missed" } else { "" };
         let goal = goal.map(|goal| goal.to_string()).unwrap_or_default();
-        write!(page, "| {title} | {beside} | **{median:.2}** | {lowest:.2} to {highest:.2} ")?;
+        write!(page, "| {title} | {baseline} | **{median:.2}** | {lowest:.2} to {highest:.2} ")?;
         writeln!(page, "| {goal}{missed} |")?;
     }
     page += "\nMedians of all rounds:\n\n";

@@ -62,10 +62,10 @@ impl System {
     }
 }
 
-/// Begins a command of Gossamer. `reach` is what `bench/peers` printed: the address, and the token if there is one.
-pub(crate) fn gossamer(build: &Path, reach: &str) -> Command {
+/// Begins a command of Gossamer. `access` is what `bench/peers` printed: the address, and the token if there is one.
+pub(crate) fn gossamer(build: &Path, access: &str) -> Command {
     let mut command = Command::new(build);
-    command.envs(["GOSSAMER_QUEUE", "GOSSAMER_TOKEN"].into_iter().zip(reach.split(' ')));
+    command.envs(["GOSSAMER_QUEUE", "GOSSAMER_TOKEN"].into_iter().zip(access.split(' ')));
     command
 }
 

@@ -43,7 +43,7 @@ pub(crate) enum Figure {
 }
 
 /// Number of files in the folder.
-const IN_FOLDER: u64 = 20_000;
+const FOLDER_FILES: u64 = 20_000;
 /// In how many rounds a million files are stored: each is long enough to even out what happens meanwhile.
 const MILLION_ROUNDS: usize = 3;
 
@@ -87,7 +87,7 @@ impl Work {
             Work::Small | Work::S3Small => (4 << 10, 5000, 32),
             Work::Alone => (4 << 10, 500, 1),
             Work::Process => (4 << 10, 100, 1),
-            Work::Folder => (0, IN_FOLDER, 1),
+            Work::Folder => (0, FOLDER_FILES, 1),
             // Three copies of as many files of 4 KiB, and what etcd adds to them, would need more than 16 GiB.
             Work::Million => (1 << 10, 1_000_000, 32),
         };
