@@ -8,7 +8,7 @@ use std::sync::{Mutex, PoisonError};
 /// restarts.
 const PORTS: Range<u16> = 12_000..32_000;
 /// Ports that a process takes at a time.
-const BLOCK: usize = 500;
+const PORTS_PER_BLOCK: usize = 500;
 
 /// Ports that no other test process uses. The first one of each block stays bound, which tells the others that the block is taken.
 struct Ports {
@@ -22,7 +22,7 @@ pub fn address() -> String {
     let mut taken = TAKEN.lock().unwrap_or_else(PoisonError::into_inner);
     loop {
         let Some(port) = taken.left.next() else {
-            taken.more();
+            taken.take_block();
             continue;
         };
         if TcpListener::bind(("127.0.0.1", port)).is_ok() {
@@ -32,10 +32,10 @@ pub fn address() -> String {
 }
 
 impl Ports {
-    fn more(&mut self) {
+    fn take_block(&mut self) {
         let free = |first: u16| Some((first, TcpListener::bind(("127.0.0.1", first)).ok()?));
-        let (first, bound) = PORTS.step_by(BLOCK).find_map(free).expect("a free block of ports");
+        let (first, bound) = PORTS.step_by(PORTS_PER_BLOCK).find_map(free).expect("a free block of ports");
         self.bound.push(bound);
-        self.left = first + 1..first + BLOCK as u16;
+        self.left = first + 1..first + PORTS_PER_BLOCK as u16;
     }
 }

@@ -179,11 +179,11 @@ impl<M: Machine> Cluster<M> {
 
     /// What the queue servers know of this node; None if its present process is not connected.
     pub fn node(&self, position: usize) -> Option<Value> {
-        self.heard(position).filter(|node| node["connected"] == true)
+        self.last_report(position).filter(|node| node["connected"] == true)
     }
 
     /// What the queue servers know of this node, connected or not; None if its present process has not reported yet.
-    pub fn heard(&self, position: usize) -> Option<Value> {
+    pub fn last_report(&self, position: usize) -> Option<Value> {
         let pid = self.nodes[position].server().pid()?;
         self.nodes().into_iter().find(|node| node["pid"] == pid)
     }

@@ -17,7 +17,7 @@ pub fn skip(wanting: &str) {
 }
 
 /// Prints the end of a log.
-pub(crate) fn print_end(name: &str, log: &str) {
+pub(crate) fn print_tail(name: &str, log: &str) {
     let lines: Vec<&str> = log.lines().collect();
     eprintln!("--- the last lines of {name}:");
     lines[lines.len().saturating_sub(25)..].iter().for_each(|line| eprintln!("{line}"));

@@ -7,7 +7,7 @@ use std::process::{Child, ExitStatus, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::output::print_end;
+use crate::output::print_tail;
 use crate::program::command;
 use crate::wait::{PATIENCE, wait};
 
@@ -162,7 +162,7 @@ impl Drop for Server {
             let _ = child.wait();
         }
         if std::thread::panicking() {
-            print_end(&self.name, &self.log());
+            print_tail(&self.name, &self.log());
         }
     }
 }

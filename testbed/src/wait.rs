@@ -20,10 +20,10 @@ pub fn wait<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
 }
 
 /// Tests of one process that may run many processes at the same time. With more, they would slow each other down.
-const TURNS: usize = 2;
+const MAX_TURNS: usize = 2;
 
-static TAKEN: Mutex<usize> = Mutex::new(0);
-static GIVEN_BACK: Condvar = Condvar::new();
+static TURNS_TAKEN: Mutex<usize> = Mutex::new(0);
+static TURN_RETURNED: Condvar = Condvar::new();
 
 /// The right to start many processes, until it is dropped.
 #[derive(Debug)]
@@ -31,16 +31,16 @@ pub struct Turn(());
 
 /// Waits for a [`Turn`].
 pub fn turn() -> Turn {
-    let taken = TAKEN.lock().unwrap_or_else(PoisonError::into_inner);
+    let taken = TURNS_TAKEN.lock().unwrap_or_else(PoisonError::into_inner);
     let mut taken =
-        GIVEN_BACK.wait_while(taken, |taken| *taken == TURNS).unwrap_or_else(PoisonError::into_inner);
+        TURN_RETURNED.wait_while(taken, |taken| *taken == MAX_TURNS).unwrap_or_else(PoisonError::into_inner);
     *taken += 1;
     Turn(())
 }
 
 impl Drop for Turn {
     fn drop(&mut self) {
-        *TAKEN.lock().unwrap_or_else(PoisonError::into_inner) -= 1;
-        GIVEN_BACK.notify_one();
+        *TURNS_TAKEN.lock().unwrap_or_else(PoisonError::into_inner) -= 1;
+        TURN_RETURNED.notify_one();
     }
 }

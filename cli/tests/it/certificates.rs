@@ -24,7 +24,7 @@ const UNTRUSTED: &str = "certificate verify failed";
 const SERVED: &str = "served";
 
 /// A machine with a cluster of its own, and anna, who has a key.
-struct Office {
+struct Setup {
     lab: Lab,
     /// Has the certificates and keys of two authorities, `ours` and `theirs`, and those of the machine.
     dir: TempDir,
@@ -37,10 +37,10 @@ struct Office {
     _turn: Turn,
 }
 
-impl Office {
+impl Setup {
     /// Starts the machine, with a certificate that `ours` has signed or without one. Where that is not possible, says so and returns None.
     #[track_caller]
-    fn start(is_certified: bool) -> Option<Office> {
+    fn start(is_certified: bool) -> Option<Setup> {
         let has_tools = || ["openssl", "mosquitto_sub"].into_iter().all(is_installed);
         let no_tools = || (!has_tools()).then_some("needs tools: apt-get install openssl mosquitto-clients");
         if let Some(wanting) = Lab::wanting().or_else(no_tools) {
@@ -52,13 +52,13 @@ impl Office {
         let dir = tempfile::Builder::new().prefix("gossamer-certificates-").tempdir().unwrap();
         let lab = Lab::start(&free_name(), "10.1.0.0/24", 2, dir.path(), Path::new(PROGRAM)).unwrap();
         let (token, anna) = Default::default();
-        let mut office = Office { lab, dir, python, token, anna, _turn: turn };
-        ["ours", "theirs"].into_iter().for_each(|authority| office.certify(authority));
-        office.renew("ours");
-        let (cert, key) = (office.file("machine.pem"), office.file("machine.key"));
+        let mut setup = Setup { lab, dir, python, token, anna, _turn: turn };
+        ["ours", "theirs"].into_iter().for_each(|authority| setup.certify(authority));
+        setup.renew("ours");
+        let (cert, key) = (setup.file("machine.pem"), setup.file("machine.key"));
         let certified = ["--cert", &cert, "--key", &key];
-        office.up(if is_certified { &certified } else { &[] });
-        Some(office)
+        setup.up(if is_certified { &certified } else { &[] });
+        Some(setup)
     }
 
     fn file(&self, name: &str) -> String {
@@ -163,41 +163,41 @@ impl Office {
 /// registry's key are answered, and people are told how to sign in.
 #[test]
 fn renewed() {
-    let Some(office) = Office::start(true) else { return };
-    wait("all to be served", || (office.ask("ours") == [SERVED; 4]).then_some(()));
-    assert_eq!(office.ask("theirs"), [UNTRUSTED; 4]);
+    let Some(setup) = Setup::start(true) else { return };
+    wait("all to be served", || (setup.ask("ours") == [SERVED; 4]).then_some(()));
+    assert_eq!(setup.ask("theirs"), [UNTRUSTED; 4]);
     let plain = format!("http://{ADDRESS}:4069");
-    wait("the monitors", || (office.python(DEVICE, "monitors", &plain, "ours").code == 0).then_some(()));
-    office.gossamer(&["drip", "ls", "--key", &office.file("registry.key"), "--at", ADDRESS]).ok();
-    let refused = office.python(DEVICE, "page", &plain, "ours").exit(1);
+    wait("the monitors", || (setup.python(DEVICE, "monitors", &plain, "ours").code == 0).then_some(()));
+    setup.gossamer(&["drip", "ls", "--key", &setup.file("registry.key"), "--at", ADDRESS]).ok();
+    let refused = setup.python(DEVICE, "page", &plain, "ours").exit(1);
     assert!(refused.stderr.contains("not encrypted") && refused.stderr.contains("https://"), "{refused:?}");
 
-    let root = office.file("ours-root.pem");
+    let root = setup.file("ours-root.pem");
     let subscribe = ["-h", ADDRESS, "-p", "8883", "--cafile", &root, "-F", "got %p"];
-    let subscribe = [&["stdbuf", "-oL"], &office.mosquitto("mosquitto_sub", &subscribe)[..]].concat();
-    office.lab.spawn(DEVICE, "sub", &subscribe).unwrap();
-    let heard = |text: &str| office.lab.log(DEVICE, "sub").contains(text).then_some(());
+    let subscribe = [&["stdbuf", "-oL"], &setup.mosquitto("mosquitto_sub", &subscribe)[..]].concat();
+    setup.lab.spawn(DEVICE, "sub", &subscribe).unwrap();
+    let heard = |text: &str| setup.lab.log(DEVICE, "sub").contains(text).then_some(());
     wait("a subscription", || heard("Subscribed"));
 
-    office.renew("theirs");
-    wait("the new certificate", || (office.ask("theirs") == [SERVED; 4]).then_some(()));
-    assert_eq!(office.ask("ours"), [UNTRUSTED; 4]);
+    setup.renew("theirs");
+    wait("the new certificate", || (setup.ask("theirs") == [SERVED; 4]).then_some(()));
+    assert_eq!(setup.ask("ours"), [UNTRUSTED; 4]);
     // The subscriber trusts only the former certificate, so it could not have connected again.
     wait("a message on the old connection", || heard("got theirs"));
 
-    let [ours, theirs] = ["ours.pem", "theirs.pem"].map(|name| fs::read(office.file(name)).unwrap());
+    let [ours, theirs] = ["ours.pem", "theirs.pem"].map(|name| fs::read(setup.file(name)).unwrap());
     let half = &theirs[..theirs.len() / 2];
     for (broken, why) in [(half, "no certificate in PEM"), (&ours[..], "and key cannot be used")] {
-        fs::write(office.file("machine.pem"), broken).unwrap();
+        fs::write(setup.file("machine.pem"), broken).unwrap();
         wait(why, || {
-            assert_eq!(office.ask("theirs"), [SERVED; 4], "{why}");
-            office.lab.log(MACHINE, "up").contains(why).then_some(())
+            assert_eq!(setup.ask("theirs"), [SERVED; 4], "{why}");
+            setup.lab.log(MACHINE, "up").contains(why).then_some(())
         });
     }
-    office.renew("ours");
-    wait("the next certificate", || (office.ask("ours") == [SERVED; 4]).then_some(()));
+    setup.renew("ours");
+    wait("the next certificate", || (setup.ask("ours") == [SERVED; 4]).then_some(()));
     // Each is reported once, however many clients have connected meanwhile.
-    let log = office.lab.log(MACHINE, "up");
+    let log = setup.lab.log(MACHINE, "up");
     for once in ["no certificate in PEM", "and key cannot be used", "and key can be used again"] {
         assert_eq!(log.matches(once).count(), 1, "{once}: {log}");
     }
@@ -207,16 +207,16 @@ fn renewed() {
 /// others.
 #[test]
 fn missing() {
-    let Some(office) = Office::start(false) else { return };
-    let page = |host: Host, at: &str| office.python(host, "page", &format!("http://{at}:4069"), "ours");
+    let Some(setup) = Setup::start(false) else { return };
+    let page = |host: Host, at: &str| setup.python(host, "page", &format!("http://{at}:4069"), "ours");
     page(MACHINE, "127.0.0.1").ok();
     let refused = page(DEVICE, ADDRESS).exit(1);
     assert!(refused.stderr.contains("--cert and --key"), "{refused:?}");
 
-    office.python(MACHINE, "s3", "http://127.0.0.1:4070", "ours").ok();
-    let refused = office.python(DEVICE, "s3", &format!("http://{ADDRESS}:4070"), "ours").exit(1);
+    setup.python(MACHINE, "s3", "http://127.0.0.1:4070", "ours").ok();
+    let refused = setup.python(DEVICE, "s3", &format!("http://{ADDRESS}:4070"), "ours").exit(1);
     assert!(refused.stderr.contains("Could not connect"), "{refused:?}");
-    let log = office.lab.log(MACHINE, "up");
+    let log = setup.lab.log(MACHINE, "up");
     assert!(
         log.contains("S3 is at http://127.0.0.1:4070")
             && log.contains("Other machines can sign in to none of these"),
@@ -224,13 +224,13 @@ fn missing() {
     );
 
     let publish = |host: Host, at: &str| {
-        office.lab.run(host, &office.mosquitto("mosquitto_pub", &["-h", at, "-q", "1", "-m", "a"])).unwrap()
+        setup.lab.run(host, &setup.mosquitto("mosquitto_pub", &["-h", at, "-q", "1", "-m", "a"])).unwrap()
     };
     wait("topics", || (publish(MACHINE, "127.0.0.1").code == 0).then_some(()));
     assert_ne!(publish(DEVICE, ADDRESS).code, 0);
 
     for option in ["--mqtt", "--s3"] {
-        let up = office.gossamer(&["up", "--dir", &office.file(option), option, "0.0.0.0"]).exit(6);
+        let up = setup.gossamer(&["up", "--dir", &setup.file(option), option, "0.0.0.0"]).exit(6);
         assert!(up.stderr.contains(option) && up.stderr.contains("--cert and --key"), "{up:?}");
     }
 }

@@ -13,6 +13,6 @@ pub(crate) fn gossamer() -> Command {
 }
 
 /// The lines on standard error. Those that say for what a command waits, as it may on a busy machine, are left out.
-pub(crate) fn told(ran: &Ran) -> Vec<&str> {
+pub(crate) fn stderr_lines(ran: &Ran) -> Vec<&str> {
     ran.stderr.lines().filter(|line| !line.starts_with("gossamer: waiting:")).collect()
 }

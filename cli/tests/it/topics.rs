@@ -13,7 +13,7 @@ use crate::cluster::{Cluster, PATIENCE, Who, wait};
 use crate::usage::User;
 
 /// Messages that are published between two deaths.
-const EACH: usize = 100;
+const MESSAGES_PER_KILL: usize = 100;
 
 /// The messages that a subscriber prints, until it is killed.
 fn messages(cluster: &Cluster, filter: &str) -> (std::process::Child, Receiver<String>) {
@@ -112,7 +112,7 @@ fn all_brokers_die() {
     let mut publisher = cluster.command(&["pub", "numbers", "-"]).stdin(Stdio::piped()).spawn().unwrap();
     let mut numbers = publisher.stdin.take().unwrap();
     for node in 0..3 {
-        for number in node * EACH..(node + 1) * EACH {
+        for number in node * MESSAGES_PER_KILL..(node + 1) * MESSAGES_PER_KILL {
             writeln!(numbers, "{number}").unwrap();
         }
         cluster.kill(Who::Node(node));
@@ -126,7 +126,7 @@ fn all_brokers_die() {
     let mut got: Vec<String> = std::iter::repeat_with(next).take_while(|message| message != "end").collect();
     got.retain(|message| message != "begin");
     got.dedup();
-    let expected: Vec<String> = (0..3 * EACH).map(|number| number.to_string()).collect();
+    let expected: Vec<String> = (0..3 * MESSAGES_PER_KILL).map(|number| number.to_string()).collect();
     assert_eq!(got, expected);
     subscriber.kill().unwrap();
     subscriber.wait().unwrap();

@@ -14,7 +14,7 @@ use anyhow::{Context, ensure};
 
 pub use process::Process;
 
-use crate::output::{print_end, say};
+use crate::output::{print_tail, say};
 use crate::program::{Ran, command, finish};
 use crate::wait::PATIENCE;
 
@@ -22,9 +22,9 @@ use crate::wait::PATIENCE;
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/lan-lab/lab");
 
 /// Timeout for a command on a host: twice the longest timeout that a test passes to a command.
-const RUNS: Duration = Duration::from_secs(120);
+const RUN_TIMEOUT: Duration = Duration::from_secs(120);
 /// The exit code of `timeout` if it had to kill the command.
-const KILLED: i32 = 137;
+const KILLED_EXIT_CODE: i32 = 137;
 
 /// A host of a lab, by its number: `h1` is the first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -84,7 +84,7 @@ impl Lab {
 
     /// Runs a command on a host and waits for its end, whatever its exit code is. The word `gossamer` stands for the program under test.
     pub fn run(&self, host: impl Display, words: &[&str]) -> anyhow::Result<Ran> {
-        self.run_within(RUNS, host, words)
+        self.run_within(RUN_TIMEOUT, host, words)
     }
 
     /// Runs a command like [`Lab::run`], but with this timeout, in whole seconds.
@@ -93,7 +93,7 @@ impl Lab {
         let mut timeout = self.command("timeout");
         timeout.args(["-s", "KILL", &seconds, SCRIPT, "--lab", &self.name, "run", &host]).args(words);
         let ran = run(&mut timeout)?;
-        let has_ended = ran.code != KILLED && ran.code != -1;
+        let has_ended = ran.code != KILLED_EXIT_CODE && ran.code != -1;
         ensure!(has_ended, "{words:?} did not end on {host} within {seconds} s: {}", ran.output());
         Ok(ran)
     }
@@ -166,7 +166,7 @@ impl Lab {
     }
 
     /// Prints what runs on each host, and the ends of all logs.
-    fn print_ends(&self) {
+    fn print_log_tails(&self) {
         match self.call(&["list"]) {
             Ok(hosts) => eprintln!("{hosts}"),
             Err(error) => eprintln!("{error:#}"),
@@ -177,7 +177,7 @@ impl Lab {
             hosts.flat_map(|host| entries(&host.path().join("log"))).map(|log| log.path()).collect();
         logs.sort();
         for log in logs {
-            print_end(&log.display().to_string(), &fs::read_to_string(&log).unwrap_or_default());
+            print_tail(&log.display().to_string(), &fs::read_to_string(&log).unwrap_or_default());
         }
     }
 }
@@ -189,7 +189,7 @@ impl Drop for Lab {
             return;
         }
         if std::thread::panicking() {
-            self.print_ends();
+            self.print_log_tails();
         }
         if let Err(error) = self.stop() {
             eprintln!("{error:#}");

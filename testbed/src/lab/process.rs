@@ -12,8 +12,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::Instant;
 
 /// Timeout for the kernel to act on a signal.
-const WITHIN: Duration = Duration::from_secs(10);
-const LOOK_EVERY: Duration = Duration::from_micros(200);
+const SIGNAL_TIMEOUT: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_micros(200);
 
 /// A process that is not a child of this one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,8 +117,12 @@ impl Process {
     fn wait(&self, what: &str, is_so: impl Fn(Option<char>) -> bool) -> anyhow::Result<()> {
         let begun = Instant::now();
         while !is_so(self.state()) {
-            ensure!(begun.elapsed() < WITHIN, "waited {WITHIN:?} for process {} {what}", self.pid);
-            sleep(LOOK_EVERY);
+            ensure!(
+                begun.elapsed() < SIGNAL_TIMEOUT,
+                "waited {SIGNAL_TIMEOUT:?} for process {} {what}",
+                self.pid
+            );
+            sleep(POLL_INTERVAL);
         }
         Ok(())
     }

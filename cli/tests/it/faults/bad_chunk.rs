@@ -5,12 +5,12 @@ use super::large;
 use crate::cluster::{Cluster, Who};
 use crate::content::{self, MIB};
 
-const LARGE: usize = 40 * MIB;
-const SMALL: usize = 5000;
+const LARGE_BYTES: usize = 40 * MIB;
+const SMALL_BYTES: usize = 5000;
 
 fn prepare() -> Cluster {
     let cluster = Cluster::start(3);
-    for (name, seed, length) in [("bad/large", 5, LARGE), ("bad/small", 6, SMALL)] {
+    for (name, seed, length) in [("bad/large", 5, LARGE_BYTES), ("bad/small", 6, SMALL_BYTES)] {
         let path = cluster.dir().join("file");
         content::write(&path, seed, length);
         cluster.run(&["put", path.to_str().unwrap(), name]).ok();
@@ -23,11 +23,11 @@ fn prepare() -> Cluster {
 /// both chunks.
 fn flip_both(cluster: &Cluster, node: usize) -> [String; 2] {
     let extents = cluster.folder(Who::Node(node)).join("extents");
-    let (large, small) = (content::bytes(5, LARGE), content::bytes(6, SMALL));
+    let (large, small) = (content::bytes(5, LARGE_BYTES), content::bytes(6, SMALL_BYTES));
     [&large[3 * MIB..4 * MIB], &small[..]].map(|chunk| {
-        let place = flip::find(&extents, &chunk[..64]);
+        let position = flip::find(&extents, &chunk[..64]);
         // The first bytes stay as they are, because they are what `find` looks for.
-        flip::BytePosition { offset: place.offset + 1234, ..place }.flip();
+        flip::BytePosition { offset: position.offset + 1234, ..position }.flip();
         blake3::hash(chunk).to_string()
     })
 }
@@ -63,7 +63,7 @@ fn verify_names_it() {
     }
     cluster.wait("the bad chunks to be healed", || (cluster.run(&["verify"]).code == 0).then_some(()));
     cluster.verify();
-    for (name, seed, length) in [("bad/large", 5, LARGE), ("bad/small", 6, SMALL)] {
+    for (name, seed, length) in [("bad/large", 5, LARGE_BYTES), ("bad/small", 6, SMALL_BYTES)] {
         large::check(&cluster, name, seed, length);
     }
 }
@@ -77,7 +77,7 @@ fn reads_are_right() {
     for follower in (0..3).filter(|node| *node != leader) {
         flip_both(&cluster, follower);
     }
-    for (name, seed, length) in [("bad/large", 5, LARGE), ("bad/small", 6, SMALL)] {
+    for (name, seed, length) in [("bad/large", 5, LARGE_BYTES), ("bad/small", 6, SMALL_BYTES)] {
         (0..4).for_each(|_| large::check(&cluster, name, seed, length));
     }
     cluster.wait("the bad chunks to be healed", || (cluster.run(&["verify"]).code == 0).then_some(()));

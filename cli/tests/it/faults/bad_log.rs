@@ -2,7 +2,7 @@
 
 use super::flip::{self, BytePosition};
 use super::large;
-use super::load::Load;
+use super::load::WriteLoad;
 use crate::cluster::{Cluster, Who};
 use crate::content::{self, MIB};
 
@@ -14,15 +14,15 @@ fn never_a_silent_loss() {
     let path = cluster.dir().join("file");
     content::write(&path, 7, 8 * MIB);
     cluster.run(&["put", path.to_str().unwrap(), "log/large"]).ok();
-    let load = Load::start(&cluster, 3);
+    let load = WriteLoad::start(&cluster, 3);
     let mut ids: Vec<u64> = (0..3).map(|node| cluster.id(node)).collect();
-    for place in [0.0, 0.001, 0.4, 0.8, 1.0] {
-        load.goes_on();
+    for fraction in [0.0, 0.001, 0.4, 0.8, 1.0] {
+        load.wait_for_progress();
         let node = cluster.follower();
         let before = cluster.id(node);
         cluster.kill(Who::Node(node));
         let (file, written) = flip::newest_segment(&cluster.folder(Who::Node(node)).join("log"));
-        let offset = ((written - 1) as f64 * place) as u64;
+        let offset = ((written - 1) as f64 * fraction) as u64;
         BytePosition { file, offset }.flip();
         cluster.start_again(Who::Node(node));
         cluster.wait_voters(3);
@@ -31,14 +31,14 @@ fn never_a_silent_loss() {
             assert!(!ids.contains(&after), "id {after} is used twice");
             ids.push(after);
         } else {
-            assert!(place == 1.0, "damage at {offset} of {written} went unnoticed");
+            assert!(fraction == 1.0, "damage at {offset} of {written} went unnoticed");
         }
     }
-    let book = load.stop();
+    let acked = load.stop();
     cluster.wait_voters(3);
     cluster.wait_even();
     cluster.verify();
-    book.check(&cluster);
+    acked.check(&cluster);
     large::check(&cluster, "log/large", 7, 8 * MIB);
 }
 
@@ -46,20 +46,20 @@ fn never_a_silent_loss() {
 #[test]
 fn founder_without_log() {
     let mut cluster = Cluster::start(3);
-    let load = Load::start(&cluster, 3);
+    let load = WriteLoad::start(&cluster, 3);
     let founder = (0..3).find(|node| cluster.id(*node) == 1).unwrap();
     assert_eq!(cluster.terminate(Who::Node(founder)).code(), Some(0));
     std::fs::remove_dir_all(cluster.folder(Who::Node(founder)).join("log")).unwrap();
-    load.goes_on();
+    load.wait_for_progress();
     cluster.start_again(Who::Node(founder));
     cluster.wait_voters(3);
     assert_ne!(cluster.id(founder), 1);
-    let book = load.stop();
+    let acked = load.stop();
     cluster.wait_even();
     let status = cluster.status();
     assert!(!status["voter_ids"].as_array().unwrap().contains(&1.into()), "node 1 is replaced: {status}");
     cluster.verify();
-    book.check(&cluster);
+    acked.check(&cluster);
 }
 
 /// The only node of a cluster refuses to start with a damaged log; it names the file and changes nothing. Once the
@@ -67,21 +67,21 @@ fn founder_without_log() {
 #[test]
 fn only_copy() {
     let mut cluster = Cluster::start(1);
-    let load = Load::start(&cluster, 3);
-    load.goes_on();
-    let book = load.stop();
+    let load = WriteLoad::start(&cluster, 3);
+    load.wait_for_progress();
+    let acked = load.stop();
     cluster.kill(Who::Node(0));
     let (file, written) = flip::newest_segment(&cluster.folder(Who::Node(0)).join("log"));
-    let place = BytePosition { file, offset: written / 2 };
-    place.flip();
+    let position = BytePosition { file, offset: written / 2 };
+    position.flip();
     cluster.start_again(Who::Node(0));
     assert_eq!(cluster.ended(Who::Node(0)).code(), Some(1));
     let said = cluster.log(Who::Node(0));
-    let name = place.file.file_name().unwrap().to_str().unwrap();
+    let name = position.file.file_name().unwrap().to_str().unwrap();
     assert!(said.contains(name) && said.contains("only voter"), "{said}");
-    place.flip();
+    position.flip();
     cluster.start_again(Who::Node(0));
     cluster.wait_voters(1);
-    book.check(&cluster);
+    acked.check(&cluster);
     cluster.verify();
 }

@@ -1,7 +1,7 @@
 //! Clean stops by SIGTERM.
 
 use super::large;
-use super::load::Load;
+use super::load::WriteLoad;
 use crate::cluster::{Cluster, Who};
 use crate::content::{self, MIB};
 
@@ -10,17 +10,17 @@ use crate::content::{self, MIB};
 #[test]
 fn of_the_leader() {
     let mut cluster = Cluster::start(3);
-    let load = Load::start(&cluster, 3);
+    let load = WriteLoad::start(&cluster, 3);
     for _ in 0..3 {
         let leader = Who::Node(cluster.leader());
         assert_eq!(cluster.terminate(leader).code(), Some(0));
-        load.goes_on();
+        load.wait_for_progress();
         cluster.start_again(leader);
         cluster.wait_voters(3);
     }
-    let book = load.stop();
+    let acked = load.stop();
     cluster.wait_even();
-    book.check(&cluster);
+    acked.check(&cluster);
     cluster.verify();
 }
 
@@ -31,9 +31,9 @@ fn of_all() {
     let path = cluster.dir().join("file");
     content::write(&path, 12, 40 * MIB);
     cluster.run(&["put", path.to_str().unwrap(), "stop/large"]).ok();
-    let load = Load::start(&cluster, 3);
-    load.goes_on();
-    let book = load.stop();
+    let load = WriteLoad::start(&cluster, 3);
+    load.wait_for_progress();
+    let acked = load.stop();
     let all = [Who::Node(0), Who::Node(1), Who::Node(2), Who::Queue(0)];
     for who in all {
         assert_eq!(cluster.terminate(who).code(), Some(0), "{who:?}");
@@ -41,7 +41,7 @@ fn of_all() {
     all.into_iter().for_each(|who| cluster.start_again(who));
     cluster.wait_voters(3);
     cluster.wait_even();
-    book.check(&cluster);
+    acked.check(&cluster);
     large::check(&cluster, "stop/large", 12, 40 * MIB);
     cluster.verify();
 }

@@ -10,14 +10,14 @@ use crate::cluster::Cluster;
 use crate::content::{self, MIB};
 use crate::program::{Ran, finish};
 
-const MIBS: usize = 96;
+const FILE_MIB: usize = 96;
 
 /// An upload is interrupted twice: by `kill -9` after a third, and by Ctrl-C (exit code 130) after two thirds. The
 /// same command then sends what is missing, and at most a tenth of the file twice.
 #[test]
 fn goes_on_where_it_stopped() {
     let cluster = Cluster::start(3);
-    let content = content::bytes(3, MIBS * MIB);
+    let content = content::bytes(3, FILE_MIB * MIB);
     let killed = cut(&cluster, &content, 32, Signal::KILL);
     assert_eq!(killed.code, -1);
     let interrupted = cut(&cluster, &content, 64, Signal::INT).exit(130);

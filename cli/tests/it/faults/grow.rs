@@ -1,7 +1,7 @@
 //! New nodes that catch up by log or by snapshot.
 
 use super::large;
-use super::load::Load;
+use super::load::WriteLoad;
 use crate::cluster::{Cluster, Who};
 use crate::content::{self, MIB};
 
@@ -13,22 +13,22 @@ fn by_snapshot() {
     let path = cluster.dir().join("file");
     content::write(&path, 8, 40 * MIB);
     cluster.run(&["put", path.to_str().unwrap(), "grow/large"]).ok();
-    let load = Load::start(&cluster, 4);
+    let load = WriteLoad::start(&cluster, 4);
     cluster.wait("entries to be purged", || {
         let applied = cluster.nodes().iter().filter_map(|node| node["applied_index"].as_u64()).max();
         (applied? > 500).then_some(())
     });
     let newcomers = [cluster.add_node(), cluster.add_node()];
     cluster.wait_voters(5);
-    load.goes_on();
-    let book = load.stop();
+    load.wait_for_progress();
+    let acked = load.stop();
     cluster.wait_even();
     for node in newcomers {
         let said = cluster.log(Who::Node(node));
         assert!(said.contains("snapshot installed"), "node {node} began with a snapshot: {said}");
     }
     cluster.verify();
-    book.check(&cluster);
+    acked.check(&cluster);
     large::check(&cluster, "grow/large", 8, 40 * MIB);
 }
 
@@ -39,7 +39,7 @@ fn one_three_five() {
     let path = cluster.dir().join("file");
     content::write(&path, 9, 8 * MIB);
     cluster.run(&["put", path.to_str().unwrap(), "grow/large"]).ok();
-    let load = Load::start(&cluster, 2);
+    let load = WriteLoad::start(&cluster, 2);
     for nodes in 2..=5 {
         cluster.add_node();
         if nodes % 2 == 1 {
@@ -52,11 +52,11 @@ fn one_three_five() {
             assert_eq!(status["voter_ids"].as_array().unwrap().len(), nodes - 1, "{status}");
         }
     }
-    let book = load.stop();
+    let acked = load.stop();
     cluster.wait_even();
     let status = cluster.status();
     assert_eq!((&status["voters"], &status["tolerates"]), (&5.into(), &2.into()), "{status}");
     cluster.verify();
-    book.check(&cluster);
+    acked.check(&cluster);
     large::check(&cluster, "grow/large", 9, 8 * MIB);
 }

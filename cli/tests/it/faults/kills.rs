@@ -1,7 +1,7 @@
 //! Processes that are killed (`kill -9`).
 
 use super::large::{self, LargePut};
-use super::load::Load;
+use super::load::WriteLoad;
 use crate::cluster::{Cluster, Who};
 use crate::content::MIB;
 
@@ -15,32 +15,32 @@ const KILLS: u64 = 3;
 #[test]
 fn each_process_in_turn() {
     let mut cluster = Cluster::start(3);
-    let load = Load::start(&cluster, 3);
+    let load = WriteLoad::start(&cluster, 3);
     let upload = LargePut::start(&cluster, "large/one", 1, LARGE_MIB);
     // The client sends in windows of 32 MiB. A kill can interrupt only what has been read and not sent yet.
     upload.pass(40, 32);
     let leader = Who::Node(cluster.leader());
     cluster.kill(leader);
-    load.goes_on();
+    load.wait_for_progress();
     upload.pass(32, 64);
     cluster.start_again(leader);
     cluster.wait_voters(3);
     let follower = Who::Node(cluster.follower());
     cluster.kill(follower);
-    load.goes_on();
+    load.wait_for_progress();
     cluster.start_again(follower);
     cluster.wait_voters(3);
     cluster.kill(Who::Queue(0));
     upload.pass(20, 64);
     cluster.start_again(Who::Queue(0));
-    load.goes_on();
+    load.wait_for_progress();
     let stored = upload.finish();
     let again = stored.sent_bytes.saturating_sub(stored.size);
     // Each kill may lose data in flight: a leader holds up to 8 MiB that it has not forwarded yet.
     assert!(again <= KILLS * stored.size / 10, "{again} bytes of {} were sent again", stored.size);
-    let book = load.stop();
+    let acked = load.stop();
     cluster.wait_even();
-    book.check(&cluster);
+    acked.check(&cluster);
     large::check(&cluster, "large/one", 1, LARGE_MIB * MIB);
     cluster.verify();
     no_disk_is_blamed(&cluster);
@@ -50,17 +50,17 @@ fn each_process_in_turn() {
 #[test]
 fn all_nodes_at_once() {
     let mut cluster = Cluster::start(3);
-    let load = Load::start(&cluster, 3);
+    let load = WriteLoad::start(&cluster, 3);
     let upload = LargePut::start(&cluster, "large/two", 2, 40);
     upload.pass(40, 32);
     upload.finish();
     (0..3).for_each(|node| cluster.kill(Who::Node(node)));
     (0..3).for_each(|node| cluster.start_again(Who::Node(node)));
-    load.goes_on();
-    let book = load.stop();
+    load.wait_for_progress();
+    let acked = load.stop();
     cluster.wait_voters(3);
     cluster.wait_even();
-    book.check(&cluster);
+    acked.check(&cluster);
     large::check(&cluster, "large/two", 2, 40 * MIB);
     cluster.verify();
     no_disk_is_blamed(&cluster);

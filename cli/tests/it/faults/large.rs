@@ -20,13 +20,13 @@ pub(crate) struct LargePut {
 }
 
 /// Content in memory. Each MiB can be read only when the gate allows it.
-struct Gated {
+struct GatedSource {
     content: Bytes,
     offset: usize,
     gate: Arc<Semaphore>,
 }
 
-struct Moved(Arc<AtomicU64>);
+struct ProgressCounter(Arc<AtomicU64>);
 
 impl LargePut {
     /// Starts to put `mib` MiB; nothing can be read yet.
@@ -37,8 +37,9 @@ impl LargePut {
             let _entered = runtime.enter();
             cluster.client()
         };
-        let source = Gated { content: content::bytes(seed, mib * MIB).into(), offset: 0, gate: gate.clone() };
-        let progress = Moved(moved.clone());
+        let source =
+            GatedSource { content: content::bytes(seed, mib * MIB).into(), offset: 0, gate: gate.clone() };
+        let progress = ProgressCounter(moved.clone());
         let putting = std::thread::spawn(move || {
             let put = client.put(name, source, PutOptions::default(), &progress);
             runtime.block_on(put).unwrap_or_else(|error| panic!("put {name}: {error}"))
@@ -64,7 +65,7 @@ impl LargePut {
     }
 }
 
-impl Source for Gated {
+impl Source for GatedSource {
     fn length(&self) -> Option<u64> {
         Some(self.content.len() as u64)
     }
@@ -92,7 +93,7 @@ impl Source for Gated {
     }
 }
 
-impl Progress for Moved {
+impl Progress for ProgressCounter {
     fn total(&self, _: Option<u64>) {}
 
     fn waiting(&self, _: &str) {}

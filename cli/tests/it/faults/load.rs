@@ -12,21 +12,21 @@ use crate::cluster::{Cluster, wait};
 use crate::content;
 
 /// Number of names that each writer overwrites in turn.
-const NAMES: u64 = 40;
+const NAMES_PER_WRITER: u64 = 40;
 /// Writers that compete for the same names with if-absent.
 const RACERS: u64 = 2;
 
 /// The running load.
-pub(crate) struct Load {
+pub(crate) struct WriteLoad {
     stop: Arc<AtomicBool>,
     acknowledged: Arc<AtomicU64>,
-    writing: Option<JoinHandle<Vec<Book>>>,
+    writing: Option<JoinHandle<Vec<AckedPuts>>>,
 }
 
 /// What was acknowledged: the latest version of each name, with the seed of its content.
 #[derive(Default)]
-pub(crate) struct Book {
-    files: BTreeMap<String, Written>,
+pub(crate) struct AckedPuts {
+    files: BTreeMap<String, AckedFile>,
     /// Names that this writer put with if-absent and won.
     won: Vec<String>,
     /// Names that this writer put with if-absent, but that another writer had won.
@@ -34,15 +34,15 @@ pub(crate) struct Book {
 }
 
 #[derive(Clone, Copy)]
-struct Written {
+struct AckedFile {
     version: u64,
     seed: u64,
 }
 
-impl Load {
+impl WriteLoad {
     /// Starts `writers` that each overwrite names of their own as fast as they are answered, and two more that
     /// compete for names with if-absent.
-    pub(crate) fn start(cluster: &Cluster, writers: u64) -> Load {
+    pub(crate) fn start(cluster: &Cluster, writers: u64) -> WriteLoad {
         let (stop, acknowledged) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
         let runtime = tokio::runtime::Runtime::new().unwrap();
         let clients: Vec<Client> = {
@@ -51,7 +51,7 @@ impl Load {
         };
         let (stopped, counted) = (stop.clone(), acknowledged.clone());
         let writing = std::thread::spawn(move || {
-            let books = clients.into_iter().zip(0..).map(|(client, writer)| {
+            let results = clients.into_iter().zip(0..).map(|(client, writer)| {
                 let (stop, count) = (stopped.clone(), counted.clone());
                 runtime.spawn(async move {
                     if writer < writers {
@@ -61,19 +61,19 @@ impl Load {
                     }
                 })
             });
-            let books: Vec<_> = books.collect();
+            let results: Vec<_> = results.collect();
             runtime.block_on(async {
-                stream::iter(books).then(|book| async { book.await.unwrap() }).collect().await
+                stream::iter(results).then(|acked| async { acked.await.unwrap() }).collect().await
             })
         });
-        let load = Load { stop, acknowledged, writing: Some(writing) };
-        load.goes_on();
+        let load = WriteLoad { stop, acknowledged, writing: Some(writing) };
+        load.wait_for_progress();
         load
     }
 
     /// Waits until more puts have been acknowledged. Fails if the load is stuck or has failed.
     #[track_caller]
-    pub(crate) fn goes_on(&self) {
+    pub(crate) fn wait_for_progress(&self) {
         let before = self.acknowledged.load(Ordering::Relaxed);
         wait("small puts to be acknowledged", || {
             assert!(!self.writing.as_ref().unwrap().is_finished(), "a writer has failed");
@@ -84,14 +84,14 @@ impl Load {
     /// Stops the load and merges the writers' records. Fails unless every put succeeded and every name had exactly
     /// one winner.
     #[track_caller]
-    pub(crate) fn stop(mut self) -> Book {
+    pub(crate) fn stop(mut self) -> AckedPuts {
         self.stop.store(true, Ordering::Relaxed);
-        let books = self.writing.take().unwrap().join().expect("every put succeeds");
-        let mut all = Book::default();
-        for book in books {
-            all.files.extend(book.files);
-            all.won.extend(book.won);
-            all.lost.extend(book.lost);
+        let results = self.writing.take().unwrap().join().expect("every put succeeds");
+        let mut all = AckedPuts::default();
+        for acked in results {
+            all.files.extend(acked.files);
+            all.won.extend(acked.won);
+            all.lost.extend(acked.lost);
         }
         let wins = all.won.len();
         all.won.sort();
@@ -103,34 +103,34 @@ impl Load {
     }
 }
 
-impl Drop for Load {
+impl Drop for WriteLoad {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::Relaxed);
     }
 }
 
 /// Overwrites names that only this writer uses, so their versions must strictly grow.
-async fn overwrite(client: Client, writer: u64, stop: &AtomicBool, count: &AtomicU64) -> Book {
-    let mut book = Book::default();
+async fn overwrite(client: Client, writer: u64, stop: &AtomicBool, count: &AtomicU64) -> AckedPuts {
+    let mut acked = AckedPuts::default();
     for number in 0.. {
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        let name = format!("load/{writer}/{}", number % NAMES);
+        let name = format!("load/{writer}/{}", number % NAMES_PER_WRITER);
         let seed = writer << 32 | number;
         let stored = client.put_bytes(&name, small(seed), PutOptions::default()).await;
         let version = stored.unwrap_or_else(|error| panic!("put {name}: {error}")).version;
-        let before = book.files.insert(name.clone(), Written { version, seed });
+        let before = acked.files.insert(name.clone(), AckedFile { version, seed });
         assert!(before.is_none_or(|before| before.version < version), "{name}: versions grow");
         count.fetch_add(1, Ordering::Relaxed);
     }
-    book
+    acked
 }
 
 /// Puts names with if-absent that the other racers put, too. For each name one put succeeds, and the others are told
 /// that the file exists.
-async fn race(client: Client, writer: u64, stop: &AtomicBool, count: &AtomicU64) -> Book {
-    let mut book = Book::default();
+async fn race(client: Client, writer: u64, stop: &AtomicBool, count: &AtomicU64) -> AckedPuts {
+    let mut acked = AckedPuts::default();
     for number in 0.. {
         if stop.load(Ordering::Relaxed) {
             break;
@@ -140,17 +140,17 @@ async fn race(client: Client, writer: u64, stop: &AtomicBool, count: &AtomicU64)
         let options = PutOptions { condition: Some(Condition::IfAbsent), ..PutOptions::default() };
         match client.put_bytes(&name, small(seed), options).await {
             Ok(stored) => {
-                book.files.insert(name.clone(), Written { version: stored.version, seed });
-                book.won.push(name);
+                acked.files.insert(name.clone(), AckedFile { version: stored.version, seed });
+                acked.won.push(name);
             }
             Err(error) => {
                 assert_eq!(error.kind(), Kind::Condition, "put {name}: {error}");
-                book.lost.push(name);
+                acked.lost.push(name);
             }
         }
         count.fetch_add(1, Ordering::Relaxed);
     }
-    book
+    acked
 }
 
 /// Between 1 and 4 KiB; the length varies with the seed.
@@ -158,7 +158,7 @@ fn small(seed: u64) -> bytes::Bytes {
     content::bytes(seed, 1024 + (seed as usize * 7919) % 3072).into()
 }
 
-impl Book {
+impl AckedPuts {
     /// Asserts that every acknowledged file is there with the acknowledged version and bytes.
     #[track_caller]
     pub(crate) fn check(&self, cluster: &Cluster) {

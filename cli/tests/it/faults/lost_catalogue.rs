@@ -2,7 +2,7 @@
 //! not.
 
 use super::large;
-use super::load::Load;
+use super::load::WriteLoad;
 use crate::cluster::{Cluster, Who};
 use crate::content::{self, MIB};
 
@@ -14,23 +14,23 @@ fn comes_back_equal() {
     let path = cluster.dir().join("file");
     content::write(&path, 4, 40 * MIB);
     cluster.run(&["put", path.to_str().unwrap(), "lost/large"]).ok();
-    let load = Load::start(&cluster, 3);
-    load.goes_on();
+    let load = WriteLoad::start(&cluster, 3);
+    load.wait_for_progress();
     let stopped = Who::Node(cluster.follower());
     assert_eq!(cluster.terminate(stopped).code(), Some(0));
     std::fs::remove_dir_all(cluster.folder(stopped).join("catalogue")).unwrap();
-    load.goes_on();
+    load.wait_for_progress();
     cluster.start_again(stopped);
     cluster.wait_voters(3);
     let killed = Who::Node(cluster.leader());
     cluster.kill(killed);
     std::fs::remove_dir_all(cluster.folder(killed).join("catalogue")).unwrap();
-    load.goes_on();
+    load.wait_for_progress();
     cluster.start_again(killed);
     cluster.wait_voters(3);
-    let book = load.stop();
+    let acked = load.stop();
     cluster.wait_even();
     cluster.verify();
-    book.check(&cluster);
+    acked.check(&cluster);
     large::check(&cluster, "lost/large", 4, 40 * MIB);
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::large;
-use super::load::Load;
+use super::load::WriteLoad;
 use crate::cluster::{Cluster, Who};
 use crate::content::{self, MIB};
 
@@ -16,21 +16,21 @@ fn wiped_and_started_again() {
     let path = cluster.dir().join("file");
     content::write(&path, 14, 40 * MIB);
     cluster.run(&["put", path.to_str().unwrap(), "wiped/large"]).ok();
-    let load = Load::start(&cluster, 3);
+    let load = WriteLoad::start(&cluster, 3);
     let mut ids: BTreeSet<u64> = (0..3).map(|node| cluster.id(node)).collect();
     for round in 0..2 {
         let node = cluster.follower();
         cluster.kill(Who::Node(node));
         std::fs::remove_dir_all(cluster.folder(Who::Node(node))).unwrap();
-        load.goes_on();
+        load.wait_for_progress();
         cluster.start_again(Who::Node(node));
         assert!(ids.insert(cluster.id(node)), "round {round}: an id was used twice");
         cluster.wait_voters(3);
     }
-    let book = load.stop();
+    let acked = load.stop();
     cluster.wait_even();
     cluster.verify();
-    book.check(&cluster);
+    acked.check(&cluster);
     large::check(&cluster, "wiped/large", 14, 40 * MIB);
 }
 
@@ -40,12 +40,12 @@ fn wiped_and_started_again() {
 fn two_gone_for_good() {
     let mut cluster = Cluster::start(5);
     cluster.run(&["config", "set", "replace-after", "2s"]).ok();
-    let load = Load::start(&cluster, 3);
+    let load = WriteLoad::start(&cluster, 3);
     for _ in 0..2 {
         let node = cluster.follower();
         cluster.kill(Who::Node(node));
     }
-    load.goes_on();
+    load.wait_for_progress();
     let newcomers = [cluster.add_node(), cluster.add_node()];
     cluster.wait_voters(5);
     let status = cluster.status();
@@ -55,8 +55,8 @@ fn two_gone_for_good() {
     for _ in 0..2 {
         let node = cluster.leader();
         cluster.kill(Who::Node(node));
-        load.goes_on();
+        load.wait_for_progress();
     }
-    let book = load.stop();
-    book.check(&cluster);
+    let acked = load.stop();
+    acked.check(&cluster);
 }

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::large;
-use super::load::Load;
+use super::load::WriteLoad;
 use crate::cluster::{Cluster, Who};
 use crate::content::{self, MIB};
 
 /// Of more than 200 reads, so many may be late at a follower and go to the leader, too.
-const LATE_READS: u64 = 10;
+const MAX_LATE_READS: u64 = 10;
 
 /// The number of reads that each node has served, by position.
 fn reads(cluster: &Cluster) -> BTreeMap<usize, u64> {
@@ -51,7 +51,7 @@ fn follower() {
     });
     for node in 0..3 {
         let served = after[&node] - before[&node];
-        let is_right = if node == leader { served <= LATE_READS } else { served > LATE_READS };
+        let is_right = if node == leader { served <= MAX_LATE_READS } else { served > MAX_LATE_READS };
         assert!(is_right, "node {node} served {served}, node {leader} leads");
     }
 
@@ -60,21 +60,22 @@ fn follower() {
     cluster.wait_even();
     let before = reads(&cluster)[&paused];
     cluster.pause(Who::Node(paused));
-    cluster
-        .wait("the pause to be noticed", || (cluster.heard(paused)?["age_ms"].as_u64()? > 500).then_some(()));
-    let load = Load::start(&cluster, 3);
+    cluster.wait("the pause to be noticed", || {
+        (cluster.last_report(paused)?["age_ms"].as_u64()? > 500).then_some(())
+    });
+    let load = WriteLoad::start(&cluster, 3);
     read_small(&cluster, 200);
     large::check(&cluster, "pause/large", 10, 40 * MIB);
-    load.goes_on();
+    load.wait_for_progress();
     cluster.resume(Who::Node(paused));
-    let book = load.stop();
+    let acked = load.stop();
     cluster.wait_even();
     assert_eq!(reads(&cluster)[&paused], before, "it got no work while it was silent");
     cluster.wait("it to work again", || {
         read_small(&cluster, 20);
         (reads(&cluster)[&paused] > before).then_some(())
     });
-    book.check(&cluster);
+    acked.check(&cluster);
     cluster.verify();
 }
 
@@ -82,17 +83,17 @@ fn follower() {
 #[test]
 fn leader() {
     let cluster = Cluster::start(3);
-    let load = Load::start(&cluster, 3);
+    let load = WriteLoad::start(&cluster, 3);
     for _ in 0..3 {
         let leader = Who::Node(cluster.leader());
         cluster.pause(leader);
-        load.goes_on();
+        load.wait_for_progress();
         cluster.resume(leader);
-        load.goes_on();
+        load.wait_for_progress();
     }
-    let book = load.stop();
+    let acked = load.stop();
     cluster.wait_voters(3);
     cluster.wait_even();
-    book.check(&cluster);
+    acked.check(&cluster);
     cluster.verify();
 }

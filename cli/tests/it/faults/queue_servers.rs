@@ -1,6 +1,6 @@
 //! Queue servers can be lost at any time, because they hold no state that matters.
 
-use super::load::Load;
+use super::load::WriteLoad;
 use crate::cluster::{Cluster, Who};
 
 /// The queue server is killed and restarted, with its folder and without. Clients notice no more than a retry, and
@@ -8,7 +8,7 @@ use crate::cluster::{Cluster, Who};
 #[test]
 fn killed_and_forgetful() {
     let mut cluster = Cluster::start(3);
-    let load = Load::start(&cluster, 3);
+    let load = WriteLoad::start(&cluster, 3);
     let id = |cluster: &Cluster| cluster.status()["cluster_id"].clone();
     let before = id(&cluster);
     for forget in [false, true, true] {
@@ -17,12 +17,12 @@ fn killed_and_forgetful() {
             std::fs::remove_dir_all(cluster.folder(Who::Queue(0))).unwrap();
         }
         cluster.start_again(Who::Queue(0));
-        load.goes_on();
+        load.wait_for_progress();
     }
-    let book = load.stop();
+    let acked = load.stop();
     cluster.wait_voters(3);
     assert_eq!(id(&cluster), before);
-    book.check(&cluster);
+    acked.check(&cluster);
     cluster.verify();
 }
 
@@ -30,17 +30,17 @@ fn killed_and_forgetful() {
 #[test]
 fn two_at_once() {
     let mut cluster = Cluster::tuned(2, 3, &[]);
-    let load = Load::start(&cluster, 3);
+    let load = WriteLoad::start(&cluster, 3);
     for queue in [0, 1, 0] {
         cluster.kill(Who::Queue(queue));
-        load.goes_on();
+        load.wait_for_progress();
         cluster.wait_voters(3);
         cluster.start_again(Who::Queue(queue));
-        load.goes_on();
+        load.wait_for_progress();
     }
-    let book = load.stop();
+    let acked = load.stop();
     cluster.wait_voters(3);
     cluster.wait_even();
-    book.check(&cluster);
+    acked.check(&cluster);
     cluster.verify();
 }

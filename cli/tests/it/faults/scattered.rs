@@ -26,14 +26,14 @@ fn leader_gathers_them() {
     let hashes: Vec<Hash> = chunks.iter().map(|chunk| Hash::of(chunk)).collect();
     let runtime = tokio::runtime::Runtime::new().unwrap();
     runtime.block_on(async {
-        let wire = Wire::open(&cluster).await;
-        let followers: Vec<_> = wire.nodes.iter().filter(|node| !node.leading).collect();
-        wire.bring(followers[0], &chunks[0]).await;
-        wire.bring(followers[1], &chunks[1]).await;
-        let commit = |sequence| wire.commit(sequence, &content, &hashes);
+        let raw = RawClient::open(&cluster).await;
+        let followers: Vec<_> = raw.nodes.iter().filter(|node| !node.leading).collect();
+        raw.send_chunk(followers[0], &chunks[0]).await;
+        raw.send_chunk(followers[1], &chunks[1]).await;
+        let commit = |sequence| raw.commit(sequence, &content, &hashes);
         let missing = v1::Missing { hashes: Hash::join(&hashes[2..]) };
         assert_eq!(commit(1).await, outcome::Kind::Missing(missing));
-        wire.bring(followers[1], &chunks[2]).await;
+        raw.send_chunk(followers[1], &chunks[2]).await;
         assert!(matches!(commit(2).await, outcome::Kind::Written(_)));
     });
     large::check(&cluster, "scattered/file", 8, content.len());
@@ -42,7 +42,7 @@ fn leader_gathers_them() {
 }
 
 /// Sends the messages of clients and leaders by hand.
-struct Wire {
+struct RawClient {
     channels: Channels,
     door: DoorClient<tonic::transport::Channel>,
     cluster: Bytes,
@@ -50,17 +50,23 @@ struct Wire {
     nodes: Vec<v1::NodeReport>,
 }
 
-impl Wire {
+impl RawClient {
     async fn open(cluster: &Cluster) -> Self {
         let channels = Channels::new(&World::real(), Trust::Loopback);
         let mut door = DoorClient::new(channels.grpc(&cluster.queue_addrs()).unwrap());
         let description = door.describe(v1::DescribeRequest::default()).await.unwrap().into_inner();
         let nodes = description.nodes.into_iter().filter_map(|node| node.report).collect();
-        Wire { channels, door, cluster: description.cluster_id, known_index: description.known_index, nodes }
+        RawClient {
+            channels,
+            door,
+            cluster: description.cluster_id,
+            known_index: description.known_index,
+            nodes,
+        }
     }
 
     /// Sends a chunk to this node only, like a leader that dies before it has sent it to the others.
-    async fn bring(&self, node: &v1::NodeReport, chunk: &Bytes) {
+    async fn send_chunk(&self, node: &v1::NodeReport, chunk: &Bytes) {
         let target = Target { cluster: self.cluster.clone(), epoch: Some(0), node: node.id };
         let mut peer = PeerClient::with_interceptor(self.channels.grpc(&node.control_addr).unwrap(), target);
         let receive = v1::ReceiveRequest { upload_id: vec![7; 16].into() };

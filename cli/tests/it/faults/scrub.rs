@@ -9,10 +9,10 @@ use super::flip;
 use crate::cluster::{Cluster, Who};
 use crate::content::{self, MIB};
 
-const LARGE: usize = 20 * MIB;
+const LARGE_BYTES: usize = 20 * MIB;
 
 /// One field of a node's entry in `status --json`.
-fn number(cluster: &Cluster, id: u64, what: &str) -> u64 {
+fn status_field(cluster: &Cluster, id: u64, what: &str) -> u64 {
     cluster.wait("a node to be in the status", || {
         // The exit code does not matter: there may be no leader at this moment.
         let status = cluster.run(&["status", "--json"]).json().pop()?;
@@ -25,23 +25,24 @@ fn number(cluster: &Cluster, id: u64, what: &str) -> u64 {
 fn heals_by_itself() {
     let cluster = Cluster::start(3);
     let path = cluster.dir().join("file");
-    content::write(&path, 41, LARGE);
+    content::write(&path, 41, LARGE_BYTES);
     cluster.run(&["put", path.to_str().unwrap(), "bad/large"]).ok();
     cluster.wait_even();
     cluster.run(&["config", "set", "scrub-every", "1s"]).ok();
     let node = cluster.follower();
     let id = cluster.id(node);
-    let passes = number(&cluster, id, "scrub_finished_ms");
-    cluster.wait("a pass", || (number(&cluster, id, "scrub_finished_ms") > passes).then_some(()));
-    assert_eq!(number(&cluster, id, "bad_found"), 0);
-    let fetched = number(&cluster, id, "fetched_bytes");
+    let passes = status_field(&cluster, id, "scrub_finished_ms");
+    cluster.wait("a pass", || (status_field(&cluster, id, "scrub_finished_ms") > passes).then_some(()));
+    assert_eq!(status_field(&cluster, id, "bad_found"), 0);
+    let fetched = status_field(&cluster, id, "fetched_bytes");
 
-    let content = content::bytes(41, LARGE);
-    let place = flip::find(&cluster.folder(Who::Node(node)).join("extents"), &content[9 * MIB..9 * MIB + 64]);
-    flip::BytePosition { offset: place.offset + 1234, ..place }.flip();
-    cluster.wait("the chunk to heal", || (number(&cluster, id, "bad_healed") == 1).then_some(()));
-    assert_eq!(number(&cluster, id, "bad_found"), 1);
-    assert_eq!(number(&cluster, id, "fetched_bytes"), fetched + MIB as u64);
+    let content = content::bytes(41, LARGE_BYTES);
+    let position =
+        flip::find(&cluster.folder(Who::Node(node)).join("extents"), &content[9 * MIB..9 * MIB + 64]);
+    flip::BytePosition { offset: position.offset + 1234, ..position }.flip();
+    cluster.wait("the chunk to heal", || (status_field(&cluster, id, "bad_healed") == 1).then_some(()));
+    assert_eq!(status_field(&cluster, id, "bad_found"), 1);
+    assert_eq!(status_field(&cluster, id, "fetched_bytes"), fetched + MIB as u64);
     cluster.wait_even();
     let shown = cluster.run(&["status"]).text();
     assert!(shown.contains("1 bad, 1 healed"), "{shown}");

@@ -48,7 +48,8 @@ pub(super) fn format(folder: &Path) -> u32 {
 
 /// How many of the three processes say that they are suspended. Queue servers also remember what those before them said.
 fn suspended(cluster: &Cluster) -> usize {
-    let is_suspended = |position| cluster.heard(position).is_some_and(|node| node["role"] == "suspended");
+    let is_suspended =
+        |position| cluster.last_report(position).is_some_and(|node| node["role"] == "suspended");
     (0..3).filter(|position| is_suspended(*position)).count()
 }
 
@@ -80,7 +81,7 @@ fn acknowledged_files_are_kept() {
     let [.., last] = today.map(|name| put_at(&cluster, name));
     // A follower learns later than the client that an entry is committed. Until then, the file is only in its log.
     cluster.wait("the node to apply them", || {
-        (cluster.heard(0)?["applied_index"].as_u64()? >= last).then_some(())
+        (cluster.last_report(0)?["applied_index"].as_u64()? >= last).then_some(())
     });
 
     for who in [knows, set_back, Who::Queue(0)] {
@@ -99,7 +100,7 @@ fn acknowledged_files_are_kept() {
         cluster.start_again(knows);
         // This process: the queue server also remembers the one before.
         cluster.wait("the node to say that it has diverged", || {
-            (cluster.heard(0)?["role"] == "diverged").then_some(())
+            (cluster.last_report(0)?["role"] == "diverged").then_some(())
         });
         assert!(cluster.log(knows).contains("diverged"));
         cluster.wait("people to be told", || {
@@ -266,7 +267,7 @@ fn older_copy_with_more_is_kept() {
     cluster.run(&["put", "Cargo.toml", "files/after"]).ok();
     cluster.start_again(third);
     cluster.wait("the node to say that it has diverged", || {
-        (cluster.heard(2)?["role"] == "diverged").then_some(())
+        (cluster.last_report(2)?["role"] == "diverged").then_some(())
     });
     assert!(cluster.log(third).contains("suspended"), "{}", cluster.log(third));
     for who in majority {

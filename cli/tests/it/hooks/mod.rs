@@ -29,12 +29,12 @@ fn start(nodes: usize) -> Cluster {
 
 /// What a receiver knows that leaves out what it had before, as docs/hooks.md says.
 #[derive(Default)]
-struct Copy {
+struct LocalCopy {
     files: BTreeMap<String, u64>,
     index: u64,
 }
 
-impl Copy {
+impl LocalCopy {
     fn take(&mut self, post: &Post) {
         let (known, changes) = (self.index, post.json());
         for change in changes {
@@ -113,13 +113,13 @@ fn down_while_leaders_die() {
     }
 
     for post in receiver.posts() {
-        assert_eq!(post.asked, "POST /changes?key=hidden");
+        assert_eq!(post.request_line, "POST /changes?key=hidden");
         let header = |name: &str| post.headers[name].as_str();
         let unix_s = header("webhook-timestamp").parse().unwrap();
         let signature = webhook::sign(&secret, header("webhook-id"), unix_s, &post.body);
         assert_eq!(header("webhook-signature"), signature);
     }
-    let mut copy = Copy::default();
+    let mut copy = LocalCopy::default();
     wait("the copy to be equal", || {
         // What it had before is left out.
         receiver.posts().iter().for_each(|post| copy.take(post));
@@ -144,7 +144,7 @@ fn lists_and_ends() {
     let put = |cluster: &Cluster, name: &str| drop(cluster.run(&["put", "/etc/hostname", name]).ok());
     // The names in the last list, and those that have changed since.
     let listed = |path: &str| {
-        let posts = receiver.posts().into_iter().filter(|post| post.asked.ends_with(path));
+        let posts = receiver.posts().into_iter().filter(|post| post.request_line.ends_with(path));
         let all: Vec<Value> = posts.flat_map(|post| post.json()).collect();
         let begin = all.iter().rposition(|change| change["change"] == "listing")?;
         let name = |change: &Value| change["name"].as_str().unwrap().to_owned();

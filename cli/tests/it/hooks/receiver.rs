@@ -13,7 +13,7 @@ use crate::cluster::address;
 #[derive(Clone, Debug)]
 pub(super) struct Post {
     /// Method and path.
-    pub(super) asked: String,
+    pub(super) request_line: String,
     /// Names are in lower case.
     pub(super) headers: HashMap<String, String>,
     pub(super) body: Vec<u8>,
@@ -62,7 +62,7 @@ impl Receiver {
             lines.read_line(&mut text).ok().filter(|bytes| *bytes > 0)?;
             Some(text.trim_end().to_owned())
         };
-        let asked = line()?.trim_end_matches(" HTTP/1.1").to_owned();
+        let request_line = line()?.trim_end_matches(" HTTP/1.1").to_owned();
         let mut headers = HashMap::new();
         while let Some((name, value)) = line()?.split_once(": ") {
             headers.insert(name.to_lowercase(), value.to_owned());
@@ -71,7 +71,7 @@ impl Receiver {
         lines.read_exact(&mut body).ok()?;
         let answer = self.answers.lock().unwrap().pop_front();
         if answer.is_none() {
-            self.posts.lock().unwrap().push(Post { asked, headers, body });
+            self.posts.lock().unwrap().push(Post { request_line, headers, body });
         }
         let answer = answer.unwrap_or("200 OK\r\n");
         write!(stream, "HTTP/1.1 {answer}Content-Length: 0\r\n\r\n").ok()

@@ -9,18 +9,18 @@ use serde_json::json;
 use crate::random::SplitMix;
 
 /// The test name to pass with `--exact`.
-pub(super) const NAME: &str = "lan::flood::flooder";
+pub(super) const TEST_NAME: &str = "lan::flood::flooder";
 /// The environment variable with the target addresses, separated by commas. Without it nothing is sent.
-pub(super) const TARGETS: &str = "GOSSAMER_TEST_FLOOD";
+pub(super) const TARGETS_VARIABLE: &str = "GOSSAMER_TEST_FLOOD";
 /// Number of datagrams to send.
 pub(super) const DATAGRAMS: u64 = 100_000;
 /// Datagrams per [`TICK`], which makes 10,000 a second.
-const BURST: u64 = 100;
+const DATAGRAMS_PER_TICK: u64 = 100;
 const TICK: Duration = Duration::from_millis(10);
 /// The discovery port.
 const PORT: u16 = 8888;
 /// Number of real requests to capture before sending begins.
-const CAPTURED: usize = 4;
+const REQUESTS_TO_CAPTURE: usize = 4;
 
 /// Bytes sent to each address, and bytes received from it.
 #[derive(Default)]
@@ -35,9 +35,9 @@ struct Traffic {
 #[test]
 #[ignore = "the test of lan::hostile runs it, inside a host of the lab"]
 fn flooder() {
-    let Ok(targets) = std::env::var(TARGETS) else { return };
+    let Ok(targets) = std::env::var(TARGETS_VARIABLE) else { return };
     let targets: Vec<Ipv4Addr> = targets.split(',').map(|address| address.parse().unwrap()).collect();
-    let captured = overhear();
+    let captured = capture_requests();
     println!("sending");
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).unwrap();
     socket.set_broadcast(true).unwrap();
@@ -46,9 +46,9 @@ fn flooder() {
     let mut random = SplitMix::new(8888);
     let began = Instant::now();
     for number in 0..DATAGRAMS {
-        if number % BURST == 0 {
+        if number % DATAGRAMS_PER_TICK == 0 {
             traffic.receive(&socket);
-            let due = TICK * (number / BURST) as u32;
+            let due = TICK * (number / DATAGRAMS_PER_TICK) as u32;
             std::thread::sleep(due.saturating_sub(began.elapsed()));
         }
         let datagram = datagram(&captured, &mut random);
@@ -73,13 +73,13 @@ fn flooder() {
 }
 
 /// Listens until it has captured some requests that others broadcast.
-fn overhear() -> Vec<Vec<u8>> {
+fn capture_requests() -> Vec<Vec<u8>> {
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, PORT)).unwrap();
     // Begins on a new line, because the test harness may have printed part of one.
     println!("\nlistening");
     let mut buffer = [0; 2048];
     let mut receive = || socket.recv(&mut buffer).map(|length| buffer[..length].to_vec()).unwrap();
-    (0..CAPTURED).map(|_| receive()).collect()
+    (0..REQUESTS_TO_CAPTURE).map(|_| receive()).collect()
 }
 
 /// A third of the datagrams are random, a third are captured requests, and a third are modified ones.

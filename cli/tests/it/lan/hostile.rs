@@ -27,11 +27,11 @@ fn flood() {
     let memory = memory(&lab);
 
     let program = std::env::current_exe().unwrap();
-    let words = [program.to_str().unwrap(), "--ignored", "--exact", "--nocapture", flood::NAME];
+    let words = [program.to_str().unwrap(), "--ignored", "--exact", "--nocapture", flood::TEST_NAME];
     let addresses = HOSTS.map(|host| host.replace('h', "10.1.0.")).join(",");
-    lab.spawn("h6", "flood", &words, &[(flood::TARGETS, &addresses)]);
+    lab.spawn("h6", "flood", &words, &[(flood::TARGETS_VARIABLE, &addresses)]);
     // The requests to capture are those of clients and nodes.
-    said(&lab, "listening");
+    wait_for_line(&lab, "listening");
     wait("requests to be overheard", || {
         clients.status("h7");
         lab.log("h6", "flood").contains("sending").then_some(())
@@ -73,7 +73,7 @@ fn check(clients: &Clients, puts: u64) {
 
 /// Waits for a line in the sender's log.
 #[track_caller]
-fn said(lab: &Lab, line: &str) {
+fn wait_for_line(lab: &Lab, line: &str) {
     wait(line, || lab.log("h6", "flood").lines().any(|said| said == line).then_some(()));
 }
 

@@ -20,13 +20,13 @@ use crate::cluster::wait;
 use crate::content::{self, MIB};
 
 /// The name of [`by_hash`], to pass with `--exact`.
-const NAME: &str = "lan::keys::by_hash";
+const TEST_NAME: &str = "lan::keys::by_hash";
 /// The environment variable with the key to use, and the hash of a chunk that it may not read. Without it, nothing is asked.
-const ASKED: &str = "GOSSAMER_TEST_BY_HASH";
+const BY_HASH_VARIABLE: &str = "GOSSAMER_TEST_BY_HASH";
 
 /// A cluster of h1 and these hosts, once it has keys.
 #[track_caller]
-fn founded<'lab>(lab: &'lab Lab, others: &[&str]) -> Clients<'lab> {
+fn start_cluster<'lab>(lab: &'lab Lab, others: &[&str]) -> Clients<'lab> {
     let clients = lab.found("h1", "lab");
     clients.up(others);
     wait("all machines", || (clients.nodes("h1").len() == others.len() + 1).then_some(()));
@@ -46,7 +46,7 @@ fn add<'lab>(lab: &'lab Lab, clients: &Clients<'_>, args: &[&str]) -> Clients<'l
 #[test]
 fn one_folder() {
     let Some(lab) = Lab::start(3) else { return };
-    let clients = founded(&lab, &["h2"]);
+    let clients = start_cluster(&lab, &["h2"]);
     for (name, seed, length) in [
         ("trips/2026/film", 1, 9 * MIB),
         ("trips/note", 2, 100),
@@ -128,8 +128,8 @@ fn one_folder() {
     let program = std::env::current_exe().unwrap();
     let secret = Hash::of(&content::bytes(3, MIB)).to_string();
     let ben = add(&lab, &clients, &["ben", "--own", "trips/"]);
-    let asked = format!("{ASKED}={} {secret}", ben.token);
-    let words = ["env", &asked, program.to_str().unwrap(), "--ignored", "--exact", "--nocapture", NAME];
+    let asked = format!("{BY_HASH_VARIABLE}={} {secret}", ben.token);
+    let words = ["env", &asked, program.to_str().unwrap(), "--ignored", "--exact", "--nocapture", TEST_NAME];
     let ran = lab.run("h3", &words).ok();
     assert!(ran.text().contains("nothing was given away"), "{ran:?}");
     assert_eq!(names(&clients), before);
@@ -139,7 +139,7 @@ fn one_folder() {
 #[test]
 #[ignore = "lan::keys::one_folder runs it, inside a host of the lab"]
 fn by_hash() {
-    let Ok(asked) = std::env::var(ASKED) else { return };
+    let Ok(asked) = std::env::var(BY_HASH_VARIABLE) else { return };
     let (key, secret) = asked.split_once(' ').unwrap();
     let secret = Hash::from_hex(secret).unwrap();
     let runtime = tokio::runtime::Runtime::new().unwrap();
@@ -203,7 +203,7 @@ fn by_hash() {
 #[test]
 fn ended() {
     let Some(lab) = Lab::start(4) else { return };
-    let clients = founded(&lab, &["h2", "h3"]);
+    let clients = start_cluster(&lab, &["h2", "h3"]);
     clients.wait_voters("h1", 3);
     let anna = add(&lab, &clients, &["anna", "--own", "trips/", "--topics", "s/#"]);
     anna.put("h4", "trips/film", 1, 3 * MIB);
@@ -274,7 +274,7 @@ fn ended() {
 #[test]
 fn until() {
     let Some(lab) = Lab::start(2) else { return };
-    let clients = founded(&lab, &[]);
+    let clients = start_cluster(&lab, &[]);
     clients.put("h2", "trips/note", 1, 100);
     let soon = humantime::format_rfc3339_seconds(SystemTime::now() + Duration::from_secs(15)).to_string();
     let anna = add(&lab, &clients, &["anna", "--read", "/", "--until", &soon]);

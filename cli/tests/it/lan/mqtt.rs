@@ -14,11 +14,11 @@ use crate::program::Ran;
 /// The machines of the cluster.
 const MACHINES: [&str; 3] = ["h1", "h2", "h3"];
 /// Largest message in bytes.
-const LARGEST: usize = 4 << 20;
+const MAX_MESSAGE_BYTES: usize = 4 << 20;
 
 /// A cluster whose machines all let in MQTT clients without encryption.
 #[track_caller]
-fn founded(lab: &Lab) -> Clients<'_> {
+fn start_cluster(lab: &Lab) -> Clients<'_> {
     let clients = lab.found_with("h1", &["--cluster", "lab", "--plain"]);
     MACHINES[1..].iter().for_each(|host| lab.up(host, &["--token", &clients.token, "--plain"]));
     clients.wait_voters("h1", 3);
@@ -115,7 +115,7 @@ impl<'lab> Mqtt<'lab> {
 #[test]
 fn devices() {
     let Some(lab) = lab(5) else { return };
-    let clients = founded(&lab);
+    let clients = start_cluster(&lab);
     let mqtt = Mqtt::new(&lab, &clients, "thermo", &["--topics", "s/#"]);
     mqtt.wait_ready();
     mqtt.listen("h5", "any", "h1", &["-t", "s/+/t"]);
@@ -125,7 +125,7 @@ fn devices() {
     let file = lab.path("h4").join("message");
     let path = file.to_str().unwrap();
     for version in ["31", "311", "5"] {
-        for (quality, length) in [("0", 1), ("1", 70_000), ("2", LARGEST)] {
+        for (quality, length) in [("0", 1), ("1", 70_000), ("2", MAX_MESSAGE_BYTES)] {
             content::write(&file, length as u64, length);
             let topic = format!("s/sizes/{version}/{quality}");
             let how = ["-V", version, "-q", quality, "-t", &topic];
@@ -134,7 +134,7 @@ fn devices() {
             assert!(got == content::bytes(length as u64, length), "{how:?}: {} bytes", got.len());
         }
     }
-    content::write(&file, 1, LARGEST + 1);
+    content::write(&file, 1, MAX_MESSAGE_BYTES + 1);
     let words = mqtt.words("mosquitto_pub", "h1", &["-V", "5", "-q", "1", "-t", "s/large", "-f", path]);
     assert_ne!(lab.run("h4", &[&["timeout", "10"], &words[..]].concat()).code, 0, "one byte too many");
     mqtt.publish("h2", &["-t", "s/2/t", "-m", "22"]).ok();
@@ -184,7 +184,7 @@ fn devices() {
 #[test]
 fn a_machine_dies() {
     let Some(lab) = lab(6) else { return };
-    let clients = founded(&lab);
+    let clients = start_cluster(&lab);
     let mqtt = Mqtt::new(&lab, &clients, "thermo", &["--topics", "s/#"]);
     mqtt.wait_ready();
 

@@ -8,9 +8,9 @@ use crate::random::SplitMix;
 
 const ROUNDS: u64 = 10;
 /// Rounds in which one machine comes back with an empty disk.
-const WIPED: [u64; 2] = [2, 5];
+const WIPE_ROUNDS: [u64; 2] = [2, 5];
 /// From this round on, the machine that founded the cluster is gone for good.
-const WITHOUT_FOUNDER: u64 = 8;
+const FIRST_ROUND_WITHOUT_FOUNDER: u64 = 8;
 
 /// Five machines lose power at the same moment, ten times, and come back in random order. It always remains the same
 /// cluster, every file is there, and new ones can be put. In two rounds a machine comes back with an empty disk, and in
@@ -30,10 +30,10 @@ fn ten_times() {
     let mut lengths = vec![put(&clients, "h2", 0, &mut random)];
     for round in 0..ROUNDS {
         lab.power_cycle(&hosts);
-        if round == WITHOUT_FOUNDER {
+        if round == FIRST_ROUND_WITHOUT_FOUNDER {
             hosts.retain(|host| *host != "h1");
         }
-        let wiped = WIPED.contains(&round).then(|| random.pick(&hosts));
+        let wiped = WIPE_ROUNDS.contains(&round).then(|| random.pick(&hosts));
         random.shuffle(&mut hosts);
         say(&format!("power cycles: round {round}: {hosts:?} start, {wiped:?} is wiped"));
         for host in &hosts {
@@ -44,7 +44,7 @@ fn ten_times() {
                 lab.up(host, &[]);
             }
         }
-        let voters = if round < WITHOUT_FOUNDER { 5 } else { 3 };
+        let voters = if round < FIRST_ROUND_WITHOUT_FOUNDER { 5 } else { 3 };
         for host in &hosts {
             assert_eq!(clients.wait_voters(host, voters)["cluster_id"], cluster, "seen from {host}");
         }

@@ -21,7 +21,7 @@ const NODES: [&str; 3] = ["h1", "h2", "h3"];
 /// A machine without a node, for the clients.
 const CLIENT: &str = "h4";
 /// The program under test, as the lab's machines find it.
-const OURS: &str = "gossamer";
+const CURRENT_PROGRAM: &str = "gossamer";
 /// What the released program is told after the rise.
 fn refusal() -> String {
     format!("this cluster is at level {HIGHEST}: install {} or later", level::program(HIGHEST))
@@ -44,10 +44,10 @@ fn after_the_last_machine() {
         let ended = AtomicBool::new(false);
         let written = thread::scope(|scope| {
             // Also ends the clients if the test fails.
-            let _end = End(&ended);
-            let users = [("old", released.as_str()), ("new", OURS)]
+            let _end = StopOnDrop(&ended);
+            let users = [("old", released.as_str()), ("new", CURRENT_PROGRAM)]
                 .map(|(who, program)| scope.spawn(|| write_and_read(&clients, &lab, program, who, &ended)));
-            for program in [OURS, &released, OURS] {
+            for program in [CURRENT_PROGRAM, &released, CURRENT_PROGRAM] {
                 NODES.iter().for_each(|node| replace(&clients, &lab, program, node));
             }
             rise(&clients, &lab, &released);
@@ -55,9 +55,9 @@ fn after_the_last_machine() {
             users.map(|user| user.join().unwrap())
         });
         say(&format!("{} and {} files were written meanwhile", written[0].len(), written[1].len()));
-        refuses(&clients, &lab, &released);
+        assert_release_refused(&clients, &lab, &released);
         clients.verify(CLIENT, NODES.len());
-        insists(&clients, &lab, &released);
+        assert_no_downgrade(&clients, &lab, &released);
         sniffed::reveals_nothing(&lab, &clients, NODES.len());
         for node in NODES {
             let format = fs::read_to_string(lab.path(node).join("data/format")).unwrap();
@@ -75,7 +75,7 @@ fn after_the_last_machine() {
 /// Has a node go on with another program.
 fn replace(clients: &Clients<'_>, lab: &Lab, program: &str, node: &str) {
     lab.end(node);
-    if program == OURS && node == NODES[2] {
+    if program == CURRENT_PROGRAM && node == NODES[2] {
         // The others agree, but this one had the released program when it was last heard.
         clients.run(CLIENT, &["config", "set", "level", "now"]).ok();
         // Longer than the leader takes to look.
@@ -99,7 +99,7 @@ fn rise(clients: &Clients<'_>, lab: &Lab, released: &str) {
 }
 
 /// The released program can neither open a folder of the new level nor join with an empty one.
-fn refuses(clients: &Clients<'_>, lab: &Lab, released: &str) {
+fn assert_release_refused(clients: &Clients<'_>, lab: &Lab, released: &str) {
     let node = NODES[2];
     lab.end(node);
     let refused = up(lab, released, node);
@@ -119,7 +119,7 @@ fn refuses(clients: &Clients<'_>, lab: &Lab, released: &str) {
 }
 
 /// A user whose commands have seen the new level sends nothing to a queue server of the released program, although that has the token.
-fn insists(clients: &Clients<'_>, lab: &Lab, released: &str) {
+fn assert_no_downgrade(clients: &Clients<'_>, lab: &Lab, released: &str) {
     let (dir, stray) = (lab.path(CLIENT).join("stray"), "10.1.0.4:4068");
     let queue = [released, "queue", "--listen", stray, "--dir", dir.to_str().unwrap()];
     lab.spawn(CLIENT, "stray", &queue, &[("GOSSAMER_TOKEN", &clients.token)]);
@@ -178,9 +178,9 @@ fn write_and_read(
 }
 
 /// Ends the clients when it is dropped.
-struct End<'a>(&'a AtomicBool);
+struct StopOnDrop<'a>(&'a AtomicBool);
 
-impl Drop for End<'_> {
+impl Drop for StopOnDrop<'_> {
     fn drop(&mut self) {
         self.0.store(true, Relaxed);
     }

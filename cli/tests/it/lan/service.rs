@@ -4,7 +4,7 @@ use std::os::unix::net::UnixDatagram;
 
 use super::lab::{Lab, RESERVE_MIB};
 use crate::cluster::PATIENCE;
-use crate::usage::service::until;
+use crate::usage::service::receive_until;
 
 /// `up` is ready once the cluster works, whether it founds it or comes back as a member, and says when it stops.
 #[test]
@@ -17,9 +17,9 @@ fn ready_and_stopping() {
     let up = ["gossamer", "up", "--dir", data.to_str().unwrap(), "--reserve", RESERVE_MIB];
     for _ in 0..2 {
         lab.spawn("h1", "up", &up, &[("NOTIFY_SOCKET", socket.to_str().unwrap())]);
-        let heard = until(&supervisor, "READY=1");
+        let heard = receive_until(&supervisor, "READY=1");
         assert!(heard.iter().any(|message| message == "STATUS=running"), "{heard:?}");
         lab.end("h1");
-        until(&supervisor, "STOPPING=1");
+        receive_until(&supervisor, "STOPPING=1");
     }
 }

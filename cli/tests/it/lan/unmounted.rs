@@ -8,39 +8,39 @@ use super::clients::Clients;
 use super::lab::{Lab, RESERVE_MIB};
 use crate::cluster::wait;
 
-const ASKED: &str = "is its disk mounted?";
+const MOUNT_QUESTION: &str = "is its disk mounted?";
 
 /// A disk in memory that keeps its files while it is not mounted.
 struct Disk {
     files: PathBuf,
-    place: PathBuf,
+    mount_point: PathBuf,
 }
 
 impl Disk {
     /// Creates a disk and its mount point, and mounts it there.
-    fn plug(lab: &Lab, host: &str, name: &str, place: PathBuf) -> Disk {
+    fn plug(lab: &Lab, host: &str, name: &str, mount_point: PathBuf) -> Disk {
         let files = lab.path(host).join(name);
         fs::create_dir(&files).unwrap();
-        fs::create_dir_all(&place).unwrap();
-        let disk = Disk { files, place };
+        fs::create_dir_all(&mount_point).unwrap();
+        let disk = Disk { files, mount_point };
         run("mount", &["-t", "tmpfs", "tmpfs"], &[&disk.files]);
         disk.mount();
         disk
     }
 
     fn mount(&self) {
-        run("mount", &["--bind"], &[&self.files, &self.place]);
+        run("mount", &["--bind"], &[&self.files, &self.mount_point]);
     }
 
     fn unmount(&self) {
-        run("umount", &[], &[&self.place]);
+        run("umount", &[], &[&self.mount_point]);
     }
 }
 
 impl Drop for Disk {
     fn drop(&mut self) {
         // Unmounts lazily, because a process may still run there after a failure. Errors are ignored: the disk may not be mounted.
-        for at in [&self.place, &self.files] {
+        for at in [&self.mount_point, &self.files] {
             let _ = Command::new("umount").arg("-l").arg(at).output();
         }
     }
@@ -60,7 +60,7 @@ fn names(folder: &Path) -> Option<Vec<String>> {
 
 /// Asserts that a server refuses to start: it exits with code 6 and this message, and leaves its folder as it was.
 #[track_caller]
-fn refused(lab: &Lab, host: &str, command: &[&str], dir: &Path, part: &str) {
+fn assert_refused(lab: &Lab, host: &str, command: &[&str], dir: &Path, part: &str) {
     let before = names(dir);
     let words = [&["gossamer"], command, &["--dir", dir.to_str().unwrap()]].concat();
     let ran = lab.run(host, &words).exit(6);
@@ -84,7 +84,7 @@ fn up_in(lab: &Lab, host: &str, dir: &Path, more: &[&str]) {
 
 /// The id of a host's node; waits until its present process has joined, and its folder is on the list of known ones. That list is synced to
 /// a real disk, which may take longer than joining.
-fn joined(lab: &Lab, clients: &Clients, host: &str) -> u64 {
+fn wait_joined(lab: &Lab, clients: &Clients, host: &str) -> u64 {
     let (id, path) = (clients.id("h1", host), lab.path(host));
     let command = fs::read_to_string(path.join("run/up.command")).unwrap();
     let dir = command.split('\0').skip_while(|word| *word != "--dir").nth(1).unwrap();
@@ -106,7 +106,7 @@ fn after_a_restart() {
     let data = lab.path("h2").join("data");
     let disk = Disk::plug(&lab, "h2", "disk", data.clone());
     clients.up(&["h2"]);
-    let id = joined(&lab, &clients, "h2");
+    let id = wait_joined(&lab, &clients, "h2");
     clients.put("h3", "unmounted/before", 1, 100_000);
     for power_fails in [false, true] {
         if power_fails {
@@ -115,41 +115,43 @@ fn after_a_restart() {
             _ = lab.call(&["kill", "h2"])
         }
         disk.unmount();
-        let said =
-            format!("{} is empty and was node {id} of lab: {ASKED} If it is gone: --new", data.display());
+        let said = format!(
+            "{} is empty and was node {id} of lab: {MOUNT_QUESTION} If it is gone: --new",
+            data.display()
+        );
         lab.up("h2", &[]);
         wait("the question", || lab.log("h2", "up").contains(&said).then_some(()));
         for more in [&["--cluster", "other"][..], &["--token", &clients.token], &["--queue", "10.1.0.1"]] {
-            refused(&lab, "h2", &[&["up"], more].concat(), &data, &said);
+            assert_refused(&lab, "h2", &[&["up"], more].concat(), &data, &said);
         }
-        refused(&lab, "h2", &["node", "--token", &clients.token], &data, ASKED);
+        assert_refused(&lab, "h2", &["node", "--token", &clients.token], &data, MOUNT_QUESTION);
         assert_eq!(names(&data).unwrap(), [""; 0], "nothing was made on the disk below");
         let status = lab.run("h2", &["gossamer", "status", "--token", &clients.token]).ok().text();
         assert_eq!(status.lines().next(), Some(&said[..]), "{status}");
         let doctor = lab.run("h2", &["gossamer", "doctor", "--dir", data.to_str().unwrap()]).exit(1);
         assert!(
-            doctor.text().split_whitespace().collect::<Vec<_>>().join(" ").contains(ASKED),
+            doctor.text().split_whitespace().collect::<Vec<_>>().join(" ").contains(MOUNT_QUESTION),
             "{}",
             doctor.text()
         );
         disk.mount();
         lab.up("h2", &[]);
-        assert_eq!(joined(&lab, &clients, "h2"), id, "the same node as before");
+        assert_eq!(wait_joined(&lab, &clients, "h2"), id, "the same node as before");
     }
     lab.call(&["kill", "h2"]);
     disk.unmount();
     lab.up("h2", &["--new", "--token", &clients.token]);
-    let new = joined(&lab, &clients, "h2");
+    let new = wait_joined(&lab, &clients, "h2");
     assert_ne!(new, id);
     // The old disk is mounted again, over what was written meanwhile. It contains a node, which may go on.
     lab.call(&["kill", "h2"]);
     disk.mount();
     lab.up("h2", &[]);
-    assert_eq!(joined(&lab, &clients, "h2"), id);
+    assert_eq!(wait_joined(&lab, &clients, "h2"), id);
     lab.call(&["kill", "h2"]);
     disk.unmount();
     lab.up("h2", &[]);
-    assert_eq!(joined(&lab, &clients, "h2"), new, "of the same cluster: nothing goes astray");
+    assert_eq!(wait_joined(&lab, &clients, "h2"), new, "of the same cluster: nothing goes astray");
     clients.check("h3", "unmounted/before", 1, 100_000);
 }
 
@@ -162,19 +164,19 @@ fn any_folder() {
     let clients = found(&lab);
     let top = lab.path("h2");
     let disk = Disk::plug(&lab, "h2", "disk", top.join("my disk"));
-    let (folder, link) = (disk.place.join("deep/gossamer"), top.join("link"));
+    let (folder, link) = (disk.mount_point.join("deep/gossamer"), top.join("link"));
     std::os::unix::fs::symlink(&folder, &link).unwrap();
     fs::create_dir_all(&folder).unwrap();
     let token = ["--token", &clients.token[..]];
     up_in(&lab, "h2", &link, &token);
-    let id = joined(&lab, &clients, "h2");
+    let id = wait_joined(&lab, &clients, "h2");
     lab.call(&["kill", "h2"]);
     disk.unmount();
     for dir in [&folder, &link] {
-        refused(&lab, "h2", &["up"], dir, "is not there and was node");
-        refused(&lab, "h2", &[&["up"], &token[..]].concat(), dir, ASKED);
+        assert_refused(&lab, "h2", &["up"], dir, "is not there and was node");
+        assert_refused(&lab, "h2", &[&["up"], &token[..]].concat(), dir, MOUNT_QUESTION);
     }
-    assert_eq!(names(&disk.place).unwrap(), [""; 0]);
+    assert_eq!(names(&disk.mount_point).unwrap(), [""; 0]);
 
     // A cluster is founded in the mount point on purpose. The next time that the disk is missing, that cluster must not start in place of
     // the real one.
@@ -183,40 +185,40 @@ fn any_folder() {
     lab.call(&["kill", "h2"]);
     disk.mount();
     up_in(&lab, "h2", &folder, &[]);
-    assert_eq!(joined(&lab, &clients, "h2"), id);
+    assert_eq!(wait_joined(&lab, &clients, "h2"), id);
     lab.call(&["kill", "h2"]);
     disk.unmount();
-    refused(&lab, "h2", &["up"], &folder, "is node 1 of second and was node");
-    fs::remove_dir_all(disk.place.join("deep")).unwrap();
+    assert_refused(&lab, "h2", &["up"], &folder, "is node 1 of second and was node");
+    fs::remove_dir_all(disk.mount_point.join("deep")).unwrap();
 
-    let other = Disk::plug(&lab, "h2", "other", disk.place.clone());
-    refused(&lab, "h2", &[&["up"], &token[..]].concat(), &folder, ASKED);
+    let other = Disk::plug(&lab, "h2", "other", disk.mount_point.clone());
+    assert_refused(&lab, "h2", &[&["up"], &token[..]].concat(), &folder, MOUNT_QUESTION);
     drop(other);
     disk.mount();
 
     let moved = top.join("moved");
     run("cp", &["-a"], &[&folder, &moved]);
     up_in(&lab, "h2", &moved, &[]);
-    assert_eq!(joined(&lab, &clients, "h2"), id, "copied to another disk");
+    assert_eq!(wait_joined(&lab, &clients, "h2"), id, "copied to another disk");
     lab.call(&["kill", "h2"]);
     let again = top.join("again");
     fs::rename(&moved, &again).unwrap();
     up_in(&lab, "h2", &again, &[]);
-    assert_eq!(joined(&lab, &clients, "h2"), id, "renamed");
+    assert_eq!(wait_joined(&lab, &clients, "h2"), id, "renamed");
     lab.call(&["kill", "h2"]);
-    refused(&lab, "h2", &["up"], &moved, "To join again, give the token");
+    assert_refused(&lab, "h2", &["up"], &moved, "To join again, give the token");
 
     let over = Disk::plug(&lab, "h2", "over", again.clone());
-    refused(&lab, "h2", &[&["up"], &token[..]].concat(), &again, "mounted there");
+    assert_refused(&lab, "h2", &[&["up"], &token[..]].concat(), &again, "mounted there");
     over.unmount();
     fs::remove_dir_all(&again).unwrap();
-    refused(&lab, "h2", &["up", "--cluster", "other"], &again, "To join again, give the token");
+    assert_refused(&lab, "h2", &["up", "--cluster", "other"], &again, "To join again, give the token");
     up_in(&lab, "h2", &again, &token);
-    assert_ne!(joined(&lab, &clients, "h2"), id, "emptied, it is a new node");
+    assert_ne!(wait_joined(&lab, &clients, "h2"), id, "emptied, it is a new node");
     lab.call(&["kill", "h2"]);
     fs::rename(&again, &moved).unwrap();
     fs::create_dir(&again).unwrap();
-    refused(&lab, "h2", &[&["up"], &token[..]].concat(), &again, ASKED);
+    assert_refused(&lab, "h2", &[&["up"], &token[..]].concat(), &again, MOUNT_QUESTION);
 }
 
 /// Before the first start only /etc/fstab tells that a disk belongs there. Every kind of server notices that it is missing, in whatever way
@@ -226,10 +228,10 @@ fn by_the_fstab() {
     let Some(lab) = Lab::start(2) else { return };
     let clients = found(&lab);
     let top = lab.path("h2");
-    let (place, link, fstab) = (top.join("my disk"), top.join("link"), top.join("fstab"));
-    fs::create_dir(&place).unwrap();
-    std::os::unix::fs::symlink(&place, &link).unwrap();
-    let word = place.to_str().unwrap().replace(' ', "\\040");
+    let (mount_point, link, fstab) = (top.join("my disk"), top.join("link"), top.join("fstab"));
+    fs::create_dir(&mount_point).unwrap();
+    std::os::unix::fs::symlink(&mount_point, &link).unwrap();
+    let word = mount_point.to_str().unwrap().replace(' ', "\\040");
     let with_fstab = |words: &[&str]| {
         let script = "mount --bind \"$1\" /etc/fstab; shift; exec \"$@\"";
         lab.run("h2", &[&["sh", "-c", script, "sh", fstab.to_str().unwrap()], words].concat())
@@ -239,26 +241,26 @@ fn by_the_fstab() {
         format!("LABEL=data {} ext4", link.display()),
     ] {
         fs::write(&fstab, format!("# disks\n/dev/vda / ext4 defaults 0 1\n{line}\n")).unwrap();
-        for dir in [place.clone(), place.join("gossamer"), link.join("gossamer")] {
+        for dir in [mount_point.clone(), mount_point.join("gossamer"), link.join("gossamer")] {
             for server in [&["up"][..], &["up", "--token", &clients.token], &["node"], &["queue"], &["dev"]] {
                 let ran =
                     with_fstab(&[&["gossamer"], server, &["--dir", dir.to_str().unwrap()]].concat()).exit(6);
                 assert!(
-                    ran.stderr.contains(ASKED) && ran.stderr.contains("fstab"),
+                    ran.stderr.contains(MOUNT_QUESTION) && ran.stderr.contains("fstab"),
                     "{server:?}: {}",
                     ran.stderr
                 );
             }
         }
-        assert_eq!(names(&place).unwrap(), [""; 0]);
+        assert_eq!(names(&mount_point).unwrap(), [""; 0]);
     }
     // With the disk mounted, the missing-disk check passes, and `up` is refused for its token alone.
-    let _disk = Disk::plug(&lab, "h2", "disk", place.clone());
-    let dir = place.join("gossamer");
+    let _disk = Disk::plug(&lab, "h2", "disk", mount_point.clone());
+    let dir = mount_point.join("gossamer");
     let other =
         gossamer_proto::token::Token::draw("lab", &gossamer_world::random::Kernel).unwrap().to_string();
     let up = ["gossamer", "up", "--dir", dir.to_str().unwrap(), "--token", &other, "--queue", "10.1.0.1"];
-    assert!(!with_fstab(&up).exit(6).stderr.contains(ASKED), "refused for its token alone");
+    assert!(!with_fstab(&up).exit(6).stderr.contains(MOUNT_QUESTION), "refused for its token alone");
 }
 
 /// Without a token a cluster is founded only if there is no other cluster that the user could have meant. The file that lists known folders
@@ -268,8 +270,8 @@ fn founding() {
     let Some(lab) = Lab::start(3) else { return };
     let clients = found(&lab);
     let data = lab.path("h2").join("data");
-    refused(&lab, "h2", &["up"], &data, "cluster lab at 10.1.0.1:4068");
-    refused(&lab, "h2", &["up", "--cluster", "lab"], &data, "cluster lab at 10.1.0.1:4068");
+    assert_refused(&lab, "h2", &["up"], &data, "cluster lab at 10.1.0.1:4068");
+    assert_refused(&lab, "h2", &["up", "--cluster", "lab"], &data, "cluster lab at 10.1.0.1:4068");
     lab.found("h2", "other").wait_voters("h2", 1);
 
     let data = lab.path("h3").join("data");
@@ -290,11 +292,11 @@ fn founding() {
         ["/dev/null/x", "/dev/full", "/proc/x/y", damaged.to_str().unwrap(), inside.to_str().unwrap(), "."]
     {
         lab.spawn("h3", "up", &up, &[]);
-        joined(&lab, &clients, "h3");
+        wait_joined(&lab, &clients, "h3");
         lab.call(&["kill", "h3"]);
         let known = format!("GOSSAMER_KNOWN={known}");
         lab.spawn("h3", "up", &[&["env", &known], &up[..]].concat(), &[]);
-        joined(&lab, &clients, "h3");
+        wait_joined(&lab, &clients, "h3");
         if known.ends_with("/damaged") {
             let is_whole = || fs::read_to_string(&damaged).is_ok_and(|known| known.contains(" node="));
             wait("the damaged file to be replaced", || is_whole().then_some(()));

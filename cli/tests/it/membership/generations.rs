@@ -3,7 +3,7 @@
 use crate::cluster::{Cluster, Who};
 use crate::content::{self, MIB};
 use crate::faults::large;
-use crate::faults::load::Load;
+use crate::faults::load::WriteLoad;
 
 /// A killed voter is replaced by a replica after it has been silent for as long as the setting says; a replica that is
 /// down itself never takes its place.
@@ -44,11 +44,11 @@ fn none_of_the_first_is_left() {
     let path = cluster.dir().join("file");
     content::write(&path, 21, 24 * MIB);
     cluster.run(&["put", path.to_str().unwrap(), "old/large"]).ok();
-    let load = Load::start(&cluster, 2);
+    let load = WriteLoad::start(&cluster, 2);
     for lost in 0..3 {
         let id = cluster.id(lost);
         cluster.kill(Who::Node(lost));
-        load.goes_on();
+        load.wait_for_progress();
         let newcomer = cluster.add_node();
         let new = cluster.id(newcomer);
         cluster.wait("the newcomer to vote in place of the lost one", || {
@@ -58,13 +58,13 @@ fn none_of_the_first_is_left() {
         });
         let gone = cluster.run(&["node", "remove", &id.to_string(), "--timeout", "60s"]).ok();
         assert!(gone.text().contains("is removed"), "{}", gone.text());
-        load.goes_on();
+        load.wait_for_progress();
     }
-    let book = load.stop();
+    let acked = load.stop();
     cluster.wait_even();
     let ids: Vec<u64> = (3..6).map(|position| cluster.id(position)).collect();
     assert_eq!(cluster.members().iter().filter(|id| !ids.contains(id)).count(), 0);
     cluster.verify();
-    book.check(&cluster);
+    acked.check(&cluster);
     large::check(&cluster, "old/large", 21, 24 * MIB);
 }

@@ -14,29 +14,29 @@ use crate::program::PROGRAM;
 const MACHINES: [Host; 3] = [Host(1), Host(2), Host(3)];
 /// Where the browser is.
 const DEVICE: Host = Host(4);
-const UP: [&str; 4] = ["--cluster=lab", "--plain", "--reserve", "16"];
-const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/page");
+const UP_OPTIONS: [&str; 4] = ["--cluster=lab", "--plain", "--reserve", "16"];
+const TEST_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/page");
 /// Number of files in the largest folder, unless `GOSSAMER_NAMES` says otherwise: two pages of names, and some more.
-const NAMES: u64 = 1300;
+const FOLDER_FILES: u64 = 1300;
 /// Size of the film whose upload outlives a machine, in MB, unless `GOSSAMER_FILM` says otherwise.
-const FILM: u64 = 64;
+const FILM_MB: u64 = 64;
 /// Speed of the device's network while the film is uploaded: it has to take longer than the test needs to kill a machine.
-const SLOW: &str = "200mbit";
+const LINK_RATE: &str = "200mbit";
 /// Timeout for a script, without its large files. It ends a browser that hangs: each wait within a script has a timeout of its own.
-const SCRIPT: Duration = Duration::from_secs(400);
+const SCRIPT_TIMEOUT: Duration = Duration::from_secs(400);
 
 fn size(variable: &str, usual: u64) -> u64 {
     std::env::var(variable).map_or(usual, |size| size.parse().unwrap())
 }
 
 /// The folder with the Python that drives Chromium. Both are installed when they are first needed. None if they cannot be.
-fn installed() -> Option<PathBuf> {
-    let installed = Command::new(format!("{HERE}/install")).output().unwrap();
-    if !installed.status.success() {
-        skip(&format!("Chromium: {}", String::from_utf8_lossy(&installed.stderr)));
+fn install() -> Option<PathBuf> {
+    let output = Command::new(format!("{TEST_DIR}/install")).output().unwrap();
+    if !output.status.success() {
+        skip(&format!("Chromium: {}", String::from_utf8_lossy(&output.stderr)));
         return None;
     }
-    Some(PathBuf::from(String::from_utf8(installed.stdout).unwrap().trim()))
+    Some(PathBuf::from(String::from_utf8(output.stdout).unwrap().trim()))
 }
 
 /// Makes a certificate that no browser trusts, and its key. Returns their files.
@@ -57,12 +57,12 @@ fn people() {
     if let Some(wanting) = Lab::wanting() {
         return skip(wanting);
     }
-    let Some(programs) = installed() else { return };
+    let Some(programs) = install() else { return };
     let _turn = turn();
     let dir = tempfile::Builder::new().prefix("gossamer-page-").tempdir().unwrap();
     let lab = Lab::start(&lab::free_name(), "10.1.0.0/24", 4, dir.path(), Path::new(PROGRAM)).unwrap();
     let up = |host: Host, args: &[&str]| {
-        lab.call(&[&["up", &host.to_string()], &UP[..], args].concat()).unwrap();
+        lab.call(&[&["up", &host.to_string()], &UP_OPTIONS[..], args].concat()).unwrap();
     };
     up(MACHINES[0], &[]);
     let token = lab.token(MACHINES[0]).unwrap();
@@ -80,15 +80,15 @@ fn people() {
     let elsewhere = ["python3", "-m", "http.server", "8000", "--directory", files.to_str().unwrap()];
     lab.spawn(MACHINES[0], "elsewhere", &elsewhere).unwrap();
     let process = lab.process(MACHINES[0], "up").unwrap().pid.to_string();
-    let (names, film) = (size("GOSSAMER_NAMES", NAMES), size("GOSSAMER_FILM", FILM));
-    let limit = SCRIPT + Duration::from_secs(names / 100 + film / 2);
+    let (names, film) = (size("GOSSAMER_NAMES", FOLDER_FILES), size("GOSSAMER_FILM", FILM_MB));
+    let limit = SCRIPT_TIMEOUT + Duration::from_secs(names / 100 + film / 2);
     let run = |script: &str, more: &[&str]| {
-        let (python, script) = (programs.join("python"), format!("{HERE}/{script}"));
+        let (python, script) = (programs.join("python"), format!("{TEST_DIR}/{script}"));
         let words = ["env", &token, python.to_str().unwrap(), "-B", &script, files.to_str().unwrap()];
         let ran = lab.run_within(limit, DEVICE, &[&words[..], more].concat()).unwrap();
         print!("{}", ran.ok().text());
     };
     run("people.py", &[&names.to_string()]);
-    lab.call(&["slow", &DEVICE.to_string(), SLOW]).unwrap();
+    lab.call(&["slow", &DEVICE.to_string(), LINK_RATE]).unwrap();
     run("dead_machine.py", &[&process, &film.to_string()]);
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::{rescue, traces};
+use super::{metadata_snapshot, rescue};
 use crate::cluster::{Cluster, Who};
 use crate::content::{self, MIB};
 use crate::faults::flip::{self, BytePosition};
@@ -78,13 +78,13 @@ fn of_what_no_node_starts_with() {
     snapshot.flip();
 
     let (file, written) = flip::newest_segment(&folder.join("log"));
-    let place = BytePosition { file, offset: written / 2 };
-    place.flip();
-    let before = traces(&folder);
+    let position = BytePosition { file, offset: written / 2 };
+    position.flip();
+    let before = metadata_snapshot(&folder);
     let ran = rescue(&[&folder], &out("half-a-log")).exit(1);
     assert!(ran.stderr.contains("damaged") && ran.stderr.contains("may be missing"), "{}", ran.stderr);
     assert!(there(&out("half-a-log")) >= 40, "what the snapshot has: {}", there(&out("half-a-log")));
-    assert!(traces(&folder) == before, "the folder was changed");
+    assert!(metadata_snapshot(&folder) == before, "the folder was changed");
     fs::rename(&aside, &catalogue).unwrap();
     rescue(&[&folder], &out("half-a-log-and-catalogue")).exit(1);
     assert_eq!(there(&out("half-a-log-and-catalogue")), 100);

@@ -11,21 +11,21 @@ use crate::content::{self, MIB};
 use crate::program::finish;
 
 /// A mounted folder; dropping it unmounts it.
-struct Mounted(PathBuf);
+struct Mount(PathBuf);
 
-impl Mounted {
-    fn new(at: PathBuf, options: &[&OsStr]) -> Option<Mounted> {
+impl Mount {
+    fn new(at: PathBuf, options: &[&OsStr]) -> Option<Mount> {
         fs::create_dir(&at).unwrap();
         let mount = Command::new("mount").args(options).arg(&at).output();
         if mount.is_ok_and(|output| output.status.success()) {
-            return Some(Mounted(at));
+            return Some(Mount(at));
         }
         eprintln!("SKIPPED: rescues from disks that can only be read, for this user may not mount one");
         None
     }
 }
 
-impl Drop for Mounted {
+impl Drop for Mount {
     fn drop(&mut self) {
         let _ = Command::new("umount").arg("-l").arg(&self.0).status();
     }
@@ -44,7 +44,7 @@ fn read_only_and_small() {
     let folder = cluster.folder(Who::Node(0)).to_owned();
     let path = |name: &str| cluster.dir().join(name);
     let options = ["--bind", "-o", "ro"].map(OsStr::new);
-    let Some(dead) = Mounted::new(path("dead"), &[&options[..], &[folder.as_os_str()]].concat()) else {
+    let Some(dead) = Mount::new(path("dead"), &[&options[..], &[folder.as_os_str()]].concat()) else {
         return;
     };
     assert!(fs::write(dead.0.join("x"), "").is_err());
@@ -53,7 +53,7 @@ fn read_only_and_small() {
     rescue(&[&dead.0], &folder.join("out")).fails(2, "nothing in it may change");
 
     let options = ["-t", "tmpfs", "-o", "size=32m", "tmpfs"].map(OsStr::new);
-    let Some(small) = Mounted::new(path("small"), &options) else { return };
+    let Some(small) = Mount::new(path("small"), &options) else { return };
     rescue(&[&dead.0], &small.0).fails(1, "has room for");
     assert_eq!(fs::read_dir(&small.0).unwrap().count(), 0);
     let ran = finish(command(&[&dead.0], &small.0).arg("--yes").spawn().unwrap()).exit(1);

@@ -4,10 +4,10 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use super::{command, rescue, traces};
+use super::{command, metadata_snapshot, rescue};
 use crate::cluster::{Cluster, Who, wait};
 use crate::content::{self, MIB};
-use crate::trees::tree::{Grower, assert_equal};
+use crate::trees::tree::{TreeGenerator, assert_equal};
 
 /// The folder of one killed node of three yields everything: names, content, times, executable bits and empty folders, including
 /// files that are only in the log, behind the snapshot. The folder is not changed at all, not even its access times. Files that are
@@ -16,13 +16,13 @@ use crate::trees::tree::{Grower, assert_equal};
 fn everything_comes_back() {
     let mut cluster = Cluster::tuned(1, 3, &["--snapshot-entries", "60", "--keep-entries", "20"]);
     let mine = cluster.dir().join("mine");
-    let mut grower = Grower::new(7);
-    grower.grow(&mine, 150);
+    let mut generator = TreeGenerator::new(7);
+    generator.generate(&mine, 150);
     content::write(&mine.join("large"), 3, 9 * MIB + 5);
     fs::write(mine.join("zeros"), vec![0; 3 * MIB]).unwrap();
     for _ in 0..2 {
         cluster.run(&["sync", "--delete", "--yes", "./mine", "trip/x"]).ok();
-        grower.change(&mine);
+        generator.change(&mine);
     }
     cluster.run(&["sync", "--delete", "--yes", "./mine", "trip/x"]).ok();
     // This entry tells that the entries before it, the last changes to the folder, are committed.
@@ -31,12 +31,12 @@ fn everything_comes_back() {
     let dead = Who::Node(cluster.leader());
     cluster.kill(dead);
     let (folder, out) = (cluster.folder(dead).to_owned(), cluster.dir().join("out"));
-    let before = traces(&folder);
+    let before = metadata_snapshot(&folder);
     let said = rescue(&[&folder], &out).ok().json();
     assert_eq!((&said[0]["verb"], &said[0]["missing"]), (&"rescued".into(), &0.into()), "{said:?}");
     assert_equal(&mine, &out.join("trip/x"));
     assert_eq!(names(&out), ["trip"]);
-    assert!(traces(&folder) == before, "the folder was changed");
+    assert!(metadata_snapshot(&folder) == before, "the folder was changed");
 
     // A second run restores a file that is gone and one that is incomplete.
     fs::remove_file(out.join("trip/x/large")).unwrap();
@@ -64,7 +64,7 @@ fn everything_comes_back() {
 fn goes_on() {
     let mut cluster = Cluster::start(1);
     let mine = cluster.dir().join("mine");
-    Grower::new(8).grow(&mine, 40);
+    TreeGenerator::new(8).generate(&mine, 40);
     content::write(&mine.join("zz-large"), 3, 300 * MIB);
     cluster.run(&["put", "-r", "mine", "trip/x"]).ok();
     cluster.kill(Who::Node(0));

@@ -27,7 +27,7 @@ fn rescue(folders: &[&Path], out: &Path) -> Ran {
 }
 
 /// The size and all times of everything in a folder, including access times.
-fn traces(folder: &Path) -> BTreeMap<PathBuf, [i64; 8]> {
+fn metadata_snapshot(folder: &Path) -> BTreeMap<PathBuf, [i64; 8]> {
     let mut found = BTreeMap::new();
     let mut left = vec![folder.to_owned()];
     while let Some(path) = left.pop() {

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::{rescue, traces};
+use super::{metadata_snapshot, rescue};
 use crate::cluster::{Cluster, Who};
 
 /// Each of them is refused at once with a message of its own; nothing is written, and no folder is
@@ -30,11 +30,11 @@ fn quickly_and_clearly() {
     rescue(&[&above], &out).fails(1, "var/lib/gossamer is");
     fs::rename(above.join("var/lib/gossamer"), &folder).unwrap();
 
-    let before = traces(&folder);
+    let before = metadata_snapshot(&folder);
     rescue(&[&folder], &folder).fails(2, "nothing in it may change");
     rescue(&[&folder], &folder.join("x/y")).fails(2, "nothing in it may change");
     rescue(&[&folder], cluster.dir()).fails(2, "nothing in it may change");
-    assert!(traces(&folder) == before);
+    assert!(metadata_snapshot(&folder) == before);
 
     let mut another = Cluster::start(1);
     another.kill(Who::Node(0));

@@ -12,7 +12,7 @@ use crate::cluster::{Cluster, Who};
 
 /// Pauses the followers, asks the leader for one more change, and kills it. Returns what `rescue` finds in its folder: the content of the
 /// changed file, and the content that it had before.
-fn after(change: impl AsyncFn(&Client, &str)) -> [Option<String>; 2] {
+fn rescue_after(change: impl AsyncFn(&Client, &str)) -> [Option<String>; 2] {
     let mut cluster = Cluster::start(3);
     let leader = cluster.leader();
     let followers: Vec<Who> = (0..3).filter(|node| *node != leader).map(Who::Node).collect();
@@ -31,7 +31,7 @@ fn after(change: impl AsyncFn(&Client, &str)) -> [Option<String>; 2] {
         let changed =
             runtime.block_on(async { timeout(Duration::from_secs(2), change(&client, &name)).await });
         assert!(changed.is_err(), "no node can acknowledge it");
-        let taken = cluster.heard(leader).unwrap()["lag"] != 0;
+        let taken = cluster.last_report(leader).unwrap()["lag"] != 0;
         if !taken {
             followers.iter().for_each(|who| cluster.resume(*who));
         }
@@ -53,8 +53,8 @@ async fn put(client: &Client, name: &str, content: &'static str) {
 #[test]
 fn counts_and_what_was_before_stays() {
     let text = |text: &str| Some(text.to_owned());
-    let replaced = after(async |client, name| put(client, name, "second").await);
+    let replaced = rescue_after(async |client, name| put(client, name, "second").await);
     assert_eq!(replaced, [text("second"), text("first")]);
-    let deleted = after(async |client, name| _ = client.delete(name, None).await.unwrap());
+    let deleted = rescue_after(async |client, name| _ = client.delete(name, None).await.unwrap());
     assert_eq!(deleted, [None, text("first")]);
 }

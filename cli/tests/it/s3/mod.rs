@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use crate::cluster::wait;
 use crate::program::gossamer;
 
-const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/s3");
+const TEST_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/s3");
 
 /// `gossamer dev` with what it says about itself.
 struct Dev {
@@ -62,7 +62,7 @@ impl Dev {
     /// A script that gets the address, a key and a folder, for the Python in `programs`.
     fn script(&self, programs: &Path, name: &str) -> Command {
         let mut script = Command::new(programs.join("python"));
-        script.arg(format!("{HERE}/{name}")).arg(self.dir.path());
+        script.arg(format!("{TEST_DIR}/{name}")).arg(self.dir.path());
         script.env("AWS_ENDPOINT_URL", self.word("AWS_ENDPOINT_URL=", ' ')).env("AWS_REGION", "us-east-1");
         script.env("AWS_ACCESS_KEY_ID", self.word("AWS_ACCESS_KEY_ID=", ' '));
         script.env("AWS_SECRET_ACCESS_KEY", self.word("AWS_SECRET_ACCESS_KEY=", '\n'));
@@ -79,17 +79,17 @@ impl Drop for Dev {
 
 /// The folder with the clients, which are installed when they are first needed. None if they cannot be.
 pub(crate) fn clients() -> Option<PathBuf> {
-    installed("install")
+    install("install")
 }
 
 /// The folder that this script prints when it has installed programs. None if it cannot install them.
-fn installed(script: &str) -> Option<PathBuf> {
-    let installed = Command::new(format!("{HERE}/{script}")).output().unwrap();
-    if !installed.status.success() {
-        gossamer_testbed::skip(&format!("S3 clients: {}", String::from_utf8_lossy(&installed.stderr)));
+fn install(script: &str) -> Option<PathBuf> {
+    let output = Command::new(format!("{TEST_DIR}/{script}")).output().unwrap();
+    if !output.status.success() {
+        gossamer_testbed::skip(&format!("S3 clients: {}", String::from_utf8_lossy(&output.stderr)));
         return None;
     }
-    Some(PathBuf::from(String::from_utf8(installed.stdout).unwrap().trim()))
+    Some(PathBuf::from(String::from_utf8(output.stdout).unwrap().trim()))
 }
 
 /// What boto3, aws and s5cmd store is read whole by each other and by `gossamer get`, and the other way round. Conditions, checksums,
@@ -122,7 +122,7 @@ fn programs() {
         gossamer_testbed::say("SKIPPED: s3::programs takes minutes: set GOSSAMER_LONG");
         return;
     }
-    let Some(programs) = installed("install-programs") else { return };
+    let Some(programs) = install("install-programs") else { return };
     let dev = Dev::start();
     let mut script = dev.script(&programs, "programs.py");
     // Shows how long each program takes, and which one is skipped.

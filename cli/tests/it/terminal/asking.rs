@@ -17,9 +17,9 @@ fn before_a_folder_is_removed() {
     user.run(&["put", "-r", "mine/", "asked/x/"]).ok();
     for (answer, code, left) in [("n\n", 1, 2), ("\n", 1, 2), ("\u{3}", 130, 2), ("y\n", 0, 0)] {
         let mut terminal = Terminal::start(&user.command(&["rm", "-r", "asked/x/"]));
-        terminal.shows("[y/N]");
-        terminal.types(answer);
-        let (ended, raw) = terminal.ends();
+        terminal.wait_for_text("[y/N]");
+        terminal.type_keys(answer);
+        let (ended, raw) = terminal.wait_for_exit();
         assert_eq!(ended, code, "{answer:?}: {raw}");
         assert!(raw.contains("remove 2 files"), "{raw}");
         assert_eq!(user.run(&["find", "asked/x/*", "--json"]).text().lines().count(), left, "{answer:?}");
@@ -40,9 +40,9 @@ fn before_a_copy_is_emptied() {
     let in_the_store = || user.run(&["find", "asked-sync/x/*", "--json"]).text().lines().count();
     let answered = |args: &[&str], answer: &str, question: &str, code: i32| {
         let mut terminal = Terminal::start(&user.command(&[&["sync", "--delete"], args].concat()));
-        terminal.shows("[y/N]");
-        terminal.types(answer);
-        let (ended, raw) = terminal.ends();
+        terminal.wait_for_text("[y/N]");
+        terminal.type_keys(answer);
+        let (ended, raw) = terminal.wait_for_exit();
         assert!(ended == code && raw.contains(question), "{args:?} {answer:?}: {ended} {raw}");
     };
     // Most files are gone, and there is a new one.
@@ -71,12 +71,12 @@ fn by_a_command() {
     let user = User::new();
     let script = "printf 'Password: ' > /dev/tty; read word < /dev/tty; echo $word";
     let mut terminal = Terminal::start(&user.command(&["put", "asked/word", "--", "sh", "-c", script]));
-    terminal.shows("Password: ");
+    terminal.wait_for_text("Password: ");
     // Longer than a second, after which a progress bar would be drawn.
     std::thread::sleep(Duration::from_millis(1500));
     assert!(terminal.raw().ends_with("Password: "), "{:?}", terminal.raw());
-    terminal.types("sesame\n");
-    let (code, raw) = terminal.ends();
+    terminal.type_keys("sesame\n");
+    let (code, raw) = terminal.wait_for_exit();
     assert_eq!(code, 0, "{raw}");
     assert_eq!(user.run(&["cat", "asked/word"]).ok().text(), "sesame\n");
 }

@@ -19,7 +19,7 @@ fn fits() {
         &["--help"],
         &["put", "--help"],
     ] {
-        let (code, raw) = Terminal::start(&user.command(args)).ends();
+        let (code, raw) = Terminal::start(&user.command(args)).wait_for_exit();
         assert_eq!(code, 0, "{args:?}: {raw}");
         for line in lines(&raw) {
             assert!(line.chars().count() <= COLUMNS.into(), "{args:?}: {line:?}");
@@ -33,10 +33,10 @@ fn colours() {
     let user = User::new();
     let coloured = |raw: &str| raw.contains("\u{1b}[1;3");
     let mut status = user.command(&["status"]);
-    let (_, raw) = Terminal::start(&status).ends();
+    let (_, raw) = Terminal::start(&status).wait_for_exit();
     assert!(coloured(&raw), "{raw:?}");
     status.env("NO_COLOR", "1");
-    let (_, raw) = Terminal::start(&status).ends();
+    let (_, raw) = Terminal::start(&status).wait_for_exit();
     assert!(!coloured(&raw), "{raw:?}");
     assert!(!coloured(&user.run(&["status"]).text()));
 }

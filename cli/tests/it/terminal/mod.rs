@@ -66,7 +66,7 @@ impl Terminal {
     }
 
     /// Types something.
-    fn types(&mut self, keys: &str) {
+    fn type_keys(&mut self, keys: &str) {
         self.keys.write_all(keys.as_bytes()).unwrap();
     }
 
@@ -82,14 +82,14 @@ impl Terminal {
 
     /// Waits until this text has appeared on the terminal.
     #[track_caller]
-    fn shows(&self, what: &str) {
+    fn wait_for_text(&self, what: &str) {
         wait(&format!("{what:?} on the terminal"), || self.raw().contains(what).then_some(()));
     }
 
     /// Waits for the end of the command; returns its exit code and output. Asserts that no line was wider
     /// than the terminal.
     #[track_caller]
-    fn ends(mut self) -> (i32, String) {
+    fn wait_for_exit(mut self) -> (i32, String) {
         let status = wait("the command to end", || self.child.try_wait().unwrap());
         drop(self.keys);
         self.reader.join().unwrap();

@@ -7,7 +7,7 @@ use crate::usage::User;
 
 /// Characters that control a terminal: ESC and its one-character form for sequences that clear the screen, a bell, and
 /// characters that reverse the direction of text.
-const ORDERS: [char; 5] = ['\u{1b}', '\u{9b}', '\u{7}', '\u{202e}', '\u{2066}'];
+const CONTROL_CHARACTERS: [char; 5] = ['\u{1b}', '\u{9b}', '\u{7}', '\u{202e}', '\u{2066}'];
 
 /// Listings, questions and errors show such characters in escaped form; a pipe gets the name unchanged.
 #[test]
@@ -37,11 +37,11 @@ fn are_shown_not_obeyed() {
         let mut command = user.command(args);
         // On such a terminal no progress bar is drawn, however long the command takes.
         command.env("NO_COLOR", "1").env("TERM", "dumb");
-        let (_, raw) = Terminal::start(&command).ends();
-        assert!(!raw.contains(ORDERS), "{args:?}: {raw:?}");
+        let (_, raw) = Terminal::start(&command).wait_for_exit();
+        assert!(!raw.contains(CONTROL_CHARACTERS), "{args:?}: {raw:?}");
         assert!(raw.contains("\\u"), "{args:?} shows what is there: {raw:?}");
     }
     // Error messages are escaped even in a pipe, because somebody may look at them later on a terminal.
     let ran = user.run(&["put", "nothing\r\u{1b}[1A", "orders/z"]).fails(1, r"nothing\r\u{1b}[1A");
-    assert!(!ran.stderr.contains(ORDERS), "{:?}", ran.stderr);
+    assert!(!ran.stderr.contains(CONTROL_CHARACTERS), "{:?}", ran.stderr);
 }

@@ -10,12 +10,12 @@ use crate::content::{self, MIB};
 use crate::usage::User;
 
 /// Size of a large file, bytes.
-const LARGE: usize = 160 * MIB;
+const LARGE_BYTES: usize = 160 * MIB;
 
 /// Runs a command while its node is paused for most of the time and runs only for three short moments a second. Transferring
-/// [`LARGE`] bytes then takes longer than the second after which a progress bar appears. Stops slowing down the node when
+/// [`LARGE_BYTES`] bytes then takes longer than the second after which a progress bar appears. Stops slowing down the node when
 /// `until` has appeared, or after six seconds.
-fn slowly(cluster: &Cluster, command: &std::process::Command, until: &str) -> (i32, String) {
+fn run_slowly(cluster: &Cluster, command: &std::process::Command, until: &str) -> (i32, String) {
     let mut terminal = Terminal::start(command);
     let began = Instant::now();
     while !terminal.raw().contains(until) && !terminal.has_ended() && began.elapsed() < Duration::from_secs(6)
@@ -25,7 +25,7 @@ fn slowly(cluster: &Cluster, command: &std::process::Command, until: &str) -> (i
         cluster.resume(Who::Node(0));
         std::thread::sleep(Duration::from_millis(10));
     }
-    terminal.ends()
+    terminal.wait_for_exit()
 }
 
 /// For one file and for many, the bar shows how much is done of how much, the speed, the time left and the number of files
@@ -35,18 +35,18 @@ fn drawn_over_and_gone() {
     let cluster = Cluster::start(1);
     let folder = cluster.dir().join("mine");
     fs::create_dir(&folder).unwrap();
-    content::write(&folder.join("large"), 1, LARGE);
+    content::write(&folder.join("large"), 1, LARGE_BYTES);
     for number in 0..300 {
         content::write(&folder.join(format!("{number}")), number, 500);
     }
     let other = "a file whose name is so long that it has to be cut somewhere, or it fills the line";
-    content::write(&cluster.dir().join(other), 2, LARGE);
+    content::write(&cluster.dir().join(other), 2, LARGE_BYTES);
     for (command, words) in [
         (vec!["put", "-r", "mine", "progress/"], vec![" of 160.", "/s, ", " left, ", " files to go"]),
         (vec!["get", "-r", "progress/", "back"], vec![" of 160.", "/s, ", " left, ", " files to go"]),
         (vec!["put", other, "other/file"], vec![" of 160.", "/s, ", " left"]),
     ] {
-        let (code, raw) = slowly(&cluster, &cluster.command(&command), " left");
+        let (code, raw) = run_slowly(&cluster, &cluster.command(&command), " left");
         let lines = lines(&raw);
         assert_eq!(code, 0, "{lines:#?}");
         let drawn = |line: &String| words.iter().all(|word| line.contains(word));
@@ -56,7 +56,7 @@ fn drawn_over_and_gone() {
         // The bar is not the last thing on the screen.
         assert!(!lines.last().unwrap().contains(" left"), "{lines:#?}");
         let mut quiet = cluster.command(&command);
-        let (code, raw) = slowly(&cluster, quiet.arg("-q"), " left");
+        let (code, raw) = run_slowly(&cluster, quiet.arg("-q"), " left");
         assert!(code == 0 && !raw.contains(" left"), "{raw}");
     }
     let piped = cluster.run(&["get", "other/file", "piped"]).ok();
@@ -76,7 +76,7 @@ fn control_c() {
         wait("the get to begin", || (!user.files().is_empty() || terminal.has_ended()).then_some(()));
         // An error means that the get has ended.
         let _ = terminal.keys.write_all(b"\x03");
-        let (code, raw) = terminal.ends();
+        let (code, raw) = terminal.wait_for_exit();
         if code == 0 {
             // A busy machine has delayed the key until the whole file was there. It is fetched again.
             fs::remove_file(user.path("copy")).unwrap();

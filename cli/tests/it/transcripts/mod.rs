@@ -7,7 +7,7 @@ use crate::cluster::Cluster;
 use crate::program::PROGRAM;
 
 /// The folder of this file, which also has a script that runs the program without the lines that only a busy machine causes.
-const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/transcripts");
+const TEST_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/transcripts");
 
 fn transcripts() -> trycmd::TestCases {
     let cases = trycmd::TestCases::new();
@@ -35,10 +35,10 @@ fn without_a_cluster() {
 fn files() {
     let cluster = Cluster::start(1);
     // The transcript of `stat` needs a file that the node has already reported to hold. A slow node may not have reported a later one.
-    cluster.run(&["put", &format!("{HERE}/files.in/list.txt"), "settled/list.txt"]).ok();
+    cluster.run(&["put", &format!("{TEST_DIR}/files.in/list.txt"), "settled/list.txt"]).ok();
     cluster.wait_even();
     let cases = transcripts();
-    cases.register_bin("gossamer", Path::new(HERE).join("patient")).env("PROGRAM", PROGRAM);
+    cases.register_bin("gossamer", Path::new(TEST_DIR).join("patient")).env("PROGRAM", PROGRAM);
     cases.env("GOSSAMER_QUEUE", cluster.queue_addrs());
     cases.case("tests/it/transcripts/files.trycmd").case("tests/it/transcripts/errors.trycmd");
     cases.run();

@@ -5,8 +5,8 @@ use std::fs;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::symlink;
 
-use super::tree::{Grower, assert_equal, seen};
-use crate::program::told;
+use super::tree::{TreeGenerator, assert_equal, scan};
+use crate::program::stderr_lines;
 use crate::usage::User;
 
 /// After random changes, `sync --delete` makes both sides equal, in either direction, and reports it in one line; repeating
@@ -16,12 +16,12 @@ fn sync_makes_equal() {
     for seed in 0..4 {
         let user = User::new();
         let (mine, other) = (user.path("mine"), user.path("other"));
-        let mut grower = Grower::new(100 + seed);
-        grower.grow(&mine, 40);
+        let mut generator = TreeGenerator::new(100 + seed);
+        generator.generate(&mine, 40);
         let there = format!(":sync{seed}/x/");
         for round in 0..3 {
             let ran = user.run(&["sync", "--delete", "--yes", "mine", &there]).ok();
-            assert_eq!(told(&ran).len(), 1, "{}", ran.stderr);
+            assert_eq!(stderr_lines(&ran).len(), 1, "{}", ran.stderr);
             user.run(&["sync", "--delete", "--yes", &there, "./other"]).ok();
             assert_equal(&mine, &other);
             for args in [["mine", &there], [&there, "./other"]] {
@@ -32,7 +32,7 @@ fn sync_makes_equal() {
                     "{seed} {round}"
                 );
             }
-            grower.change(&mine);
+            generator.change(&mine);
         }
     }
 }
@@ -42,19 +42,19 @@ fn sync_makes_equal() {
 #[test]
 fn only_adds() {
     let user = User::new();
-    Grower::new(7).grow(&user.path("mine"), 10);
+    TreeGenerator::new(7).generate(&user.path("mine"), 10);
     user.run(&["sync", "mine", ":only-adds/x"]).ok();
     user.run(&["sync", ":only-adds/x", "./other"]).ok();
     fs::write(user.path("mine/new"), "new").unwrap();
     fs::write(user.path("other/extra"), "extra").unwrap();
-    let before = seen(&user.path("other"));
+    let before = scan(&user.path("other"));
     let would = user.run(&["sync", "--dry-run", "--delete", "mine", ":only-adds/x"]).ok();
     assert_eq!(would.text(), "put only-adds/x/new\n");
     user.run(&["stat", "only-adds/x/new"]).fails(3, "no such file");
     user.run(&["sync", "mine", ":only-adds/x"]).ok();
     let would = user.run(&["sync", "--dry-run", "--delete", ":only-adds/x", "./other"]).ok();
     assert_eq!(would.text(), "delete ./other/extra\nget ./other/new\n");
-    assert_eq!(seen(&user.path("other")), before);
+    assert_eq!(scan(&user.path("other")), before);
     user.run(&["sync", ":only-adds/x", "./other"]).ok();
     assert_eq!(fs::read(user.path("other/extra")).unwrap(), b"extra");
     assert_eq!(fs::read(user.path("other/new")).unwrap(), b"new");

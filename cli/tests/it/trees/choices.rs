@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 
-use super::tree::seen;
+use super::tree::scan;
 use crate::usage::User;
 
 /// Excluded files and folders are neither copied nor deleted, on either side.
@@ -19,7 +19,7 @@ fn excluded() {
     let only = ["--exclude", "*.tmp", "--exclude", "target/"];
     user.run(&[&["put", "-r", "mine/", "excluded/x/"], &only[..]].concat()).ok();
     user.run(&["get", "-r", "excluded/x/", "back"]).ok();
-    assert_eq!(seen(&user.path("back")).into_keys().collect::<Vec<_>>(), ["/", "b", "src/", "src/a.rs"]);
+    assert_eq!(scan(&user.path("back")).into_keys().collect::<Vec<_>>(), ["/", "b", "src/", "src/a.rs"]);
     // The store does not have these files, but they are not deleted here.
     user.run(&[&["sync", "--delete", ":excluded/x/", "./mine"], &only[..]].concat()).ok();
     assert!(user.path("mine/target/deep/x").exists() && user.path("mine/src/a.tmp").exists());
@@ -119,7 +119,7 @@ fn a_stored_beside_a_b() {
     ] {
         let ran = user.run(command).fails(1, "get both/a to ");
         assert!(ran.stderr.contains("1 failure; "), "{}", ran.stderr);
-        let got: Vec<_> = seen(&user.path("got")).into_keys().collect();
+        let got: Vec<_> = scan(&user.path("got")).into_keys().collect();
         assert_eq!(got, ["/", "a.txt", "a/", "a/b", "c", "mine"]);
     }
     user.run(&["sync", "./got", ":both/"]).ok();

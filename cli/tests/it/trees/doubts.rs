@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 
 use gossamer_client::FileSink;
 
-use super::tree::seen;
+use super::tree::scan;
 use crate::program::finish;
 use crate::usage::User;
 
@@ -78,10 +78,10 @@ fn an_empty_source() {
     assert_eq!(user.count("unmounted/x/"), 0);
 
     // In the other direction, the folder in the store exists but has become empty.
-    let before = seen(&user.path("copy"));
+    let before = scan(&user.path("copy"));
     let back = ["sync", "--delete", ":unmounted/x/", "./copy"];
     user.run(&back).fails(2, "delete 3 files (3 B) in ./copy");
-    assert_eq!(seen(&user.path("copy")), before);
+    assert_eq!(scan(&user.path("copy")), before);
     user.run(&[&back[..], &["-y"]].concat()).ok();
     assert!(!user.path("copy/inner/0").exists());
 }

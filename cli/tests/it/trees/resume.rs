@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::tree::{Grower, assert_equal};
+use super::tree::{TreeGenerator, assert_equal};
 use crate::content::{self, MIB};
 use crate::random::SplitMix;
 use crate::usage::User;
@@ -29,18 +29,18 @@ fn killed_ten_times() {
     let user = User::new();
     let (mine, back) = (user.path("mine"), user.path("back"));
     let mut random = SplitMix::new(11);
-    Grower::new(11).grow(&mine, 400);
+    TreeGenerator::new(11).generate(&mine, 400);
     content::write(&mine.join("large"), 12, 300 * MIB);
     let put = ["put", "-r", "mine", "killed/x"];
-    killed(&user, &put, &mut random, || user.run(&["rm", "-r", "--yes", "killed/x"]).ok());
+    kill_and_repeat(&user, &put, &mut random, || user.run(&["rm", "-r", "--yes", "killed/x"]).ok());
     let get = ["get", "-r", "killed/x", "back"];
-    killed(&user, &get, &mut random, || fs::remove_dir_all(&back).unwrap());
+    kill_and_repeat(&user, &get, &mut random, || fs::remove_dir_all(&back).unwrap());
     assert_equal(&mine, &back);
 }
 
 /// Kills a command ten times, and then lets it finish. If it finishes before it is killed, `undo` resets its work, so that a
 /// fast machine proves as much as a slow one.
-fn killed<T>(user: &User, command: &[&str], random: &mut SplitMix, undo: impl Fn() -> T) {
+fn kill_and_repeat<T>(user: &User, command: &[&str], random: &mut SplitMix, undo: impl Fn() -> T) {
     let mut cuts = 0;
     for _ in 0..100 {
         if cut_short(user.command(command).spawn().unwrap(), random) {

@@ -1,6 +1,6 @@
 //! Folders that are stored and fetched again.
 
-use super::tree::{Grower, assert_equal};
+use super::tree::{TreeGenerator, assert_equal};
 use crate::usage::User;
 
 /// Random folders come back with every name, byte, time, executable bit and empty folder. What is already stored is not
@@ -10,7 +10,7 @@ fn of_random_trees() {
     for seed in 0..6 {
         let user = User::new();
         let (mine, back) = (user.path("mine"), user.path("back"));
-        Grower::new(seed).grow(&mine, 60);
+        TreeGenerator::new(seed).generate(&mine, 60);
         let bucket = format!("trip{seed}/x");
         user.run(&["put", "-r", "mine", &bucket, "--json"]).ok();
         let again = user.run(&["put", "-r", "mine", &bucket, "--json"]).ok().json();
@@ -72,7 +72,7 @@ fn of_named_files() {
 #[test]
 fn of_a_folder_in_an_old_one() {
     let user = User::new();
-    Grower::new(30).grow(&user.path("mine"), 10);
+    TreeGenerator::new(30).generate(&user.path("mine"), 10);
     user.run(&["put", "-r", "mine", "old-one/x"]).ok();
     user.run(&["get", "-r", "old-one/x", "back"]).ok();
     user.feed(&["put", "-", "old-one/x/new/y"], b"y").ok();

@@ -12,31 +12,31 @@ use crate::usage::User;
 /// A mounted stick; dropping it unmounts it.
 struct Stick {
     device: String,
-    slot: PathBuf,
+    mount_point: PathBuf,
 }
 
 impl Stick {
-    /// Formats a new stick of 64 MiB and mounts it at `slot`; None if that is impossible here.
-    fn insert(slot: &Path, format: &str, drivers: &[&[&str]]) -> Option<Stick> {
+    /// Formats a new stick of 64 MiB and mounts it at `mount_point`; None if that is impossible here.
+    fn insert(mount_point: &Path, format: &str, drivers: &[&[&str]]) -> Option<Stick> {
         let run = |words: &[&str], more: &[&str]| {
             let output = Command::new(words[0]).args(&words[1..]).args(more).output().ok()?;
             output.status.success().then(|| String::from_utf8(output.stdout).unwrap().trim().to_owned())
         };
-        let image = slot.with_extension("image");
+        let image = mount_point.with_extension("image");
         File::create(&image).and_then(|file| file.set_len(64 << 20)).unwrap();
-        fs::create_dir(slot).unwrap();
-        let path = slot.to_str().unwrap();
+        fs::create_dir(mount_point).unwrap();
+        let path = mount_point.to_str().unwrap();
         let device = run(&["losetup", "--find", "--show"], &[image.to_str().unwrap()])?;
         // Created here, so that the loop device is released if a later step fails.
-        let stick = Stick { device, slot: slot.to_owned() };
+        let stick = Stick { device, mount_point: mount_point.to_owned() };
         run(&[format], &[&stick.device])?;
         drivers.iter().find_map(|driver| run(driver, &[&stick.device, path]))?;
         Some(stick)
     }
 
-    fn exfat(slot: &Path) -> Option<Stick> {
+    fn exfat(mount_point: &Path) -> Option<Stick> {
         let drivers: [&[&str]; 2] = [&["mount", "-t", "exfat"], &["mount.exfat-fuse"]];
-        let stick = Stick::insert(slot, "mkfs.exfat", &drivers);
+        let stick = Stick::insert(mount_point, "mkfs.exfat", &drivers);
         if stick.is_none() {
             let wanting = "needs root, loop devices, exfatprogs, and exfat in the kernel or exfat-fuse";
             assert!(std::env::var_os("CI").is_none(), "{wanting}");
@@ -45,8 +45,8 @@ impl Stick {
         stick
     }
 
-    fn fat(slot: &Path) -> Option<Stick> {
-        let stick = Stick::insert(slot, "mkfs.vfat", &[&["mount", "-t", "vfat", "-o", "utf8"]]);
+    fn fat(mount_point: &Path) -> Option<Stick> {
+        let stick = Stick::insert(mount_point, "mkfs.vfat", &[&["mount", "-t", "vfat", "-o", "utf8"]]);
         if stick.is_none() {
             // Never a failure, even in CI: not all kernels support FAT, and no package can replace that.
             eprintln!(
@@ -60,7 +60,7 @@ impl Stick {
 impl Drop for Stick {
     fn drop(&mut self) {
         // Errors are ignored: the stick may never have been mounted.
-        let _ = Command::new("umount").arg(&self.slot).output();
+        let _ = Command::new("umount").arg(&self.mount_point).output();
         let _ = Command::new("losetup").args(["--detach", &self.device]).output();
     }
 }
@@ -82,7 +82,7 @@ fn write(folder: &Path) {
     }
 }
 
-fn there_and_back(user: &User, bucket: &str) {
+fn assert_round_trip(user: &User, bucket: &str) {
     let store = format!("{bucket}/x");
     let back = format!(":{store}");
     write(&user.path("mine"));
@@ -145,7 +145,7 @@ fn impossible_names(user: &User, bucket: &str) {
 fn of_exfat() {
     let user = User::new();
     let Some(_stick) = Stick::exfat(&user.path("stick")) else { return };
-    there_and_back(&user, "exfat");
+    assert_round_trip(&user, "exfat");
     impossible_names(&user, "exfat");
     // exFAT ignores case in every script.
     for name in ["ФОТО", "фото"] {
@@ -161,6 +161,6 @@ fn of_exfat() {
 fn of_fat() {
     let user = User::new();
     let Some(_stick) = Stick::fat(&user.path("stick")) else { return };
-    there_and_back(&user, "fat");
+    assert_round_trip(&user, "fat");
     impossible_names(&user, "fat");
 }

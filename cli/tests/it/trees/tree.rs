@@ -10,7 +10,7 @@ use crate::content;
 use crate::random::SplitMix;
 
 /// Parts of file names, with everything that could confuse a shell, a URL, a pattern or a terminal.
-const PARTS: [&str; 20] = [
+const NAME_PARTS: [&str; 20] = [
     "a",
     "b.txt",
     "space name",
@@ -37,19 +37,19 @@ const PARTS: [&str; 20] = [
 const SIZES: [usize; 8] = [0, 1, 700, 9000, 64 << 10, (64 << 10) + 1, 100_000, (1 << 20) + 1];
 
 /// Creates folders that depend on a seed.
-pub(crate) struct Grower {
+pub(crate) struct TreeGenerator {
     random: SplitMix,
     made: u64,
 }
 
-impl Grower {
+impl TreeGenerator {
     pub(crate) fn new(seed: u64) -> Self {
-        Grower { random: SplitMix::new(seed), made: 0 }
+        TreeGenerator { random: SplitMix::new(seed), made: 0 }
     }
 
     /// Creates a folder at `root` with about `files` files, empty folders and links, all of them with odd
     /// times.
-    pub(crate) fn grow(&mut self, root: &Path, files: usize) {
+    pub(crate) fn generate(&mut self, root: &Path, files: usize) {
         fs::create_dir(root).unwrap();
         let mut folders = vec![root.to_owned()];
         for _ in 0..files / 5 {
@@ -74,7 +74,7 @@ impl Grower {
     /// Changes, moves and removes some of the content; some files become folders, and some folders files.
     pub(crate) fn change(&mut self, root: &Path) {
         let mut files: Vec<PathBuf> =
-            seen(root).into_keys().filter(|path| !path.ends_with('/')).map(|path| root.join(path)).collect();
+            scan(root).into_keys().filter(|path| !path.ends_with('/')).map(|path| root.join(path)).collect();
         files.retain(|path| !path.is_symlink());
         self.random.shuffle(&mut files);
         let mut next = files.into_iter();
@@ -95,7 +95,7 @@ impl Grower {
             fs::set_permissions(&file, fs::Permissions::from_mode(mode)).unwrap();
         }
         let folders: Vec<String> =
-            seen(root).into_keys().filter(|path| path.len() > 1 && path.ends_with('/')).collect();
+            scan(root).into_keys().filter(|path| path.len() > 1 && path.ends_with('/')).collect();
         if !folders.is_empty() {
             let folder = root.join(folders[self.random.below(folders.len())].trim_end_matches('/'));
             fs::remove_dir_all(&folder).unwrap();
@@ -108,7 +108,7 @@ impl Grower {
 
     fn name(&mut self) -> String {
         self.made += 1;
-        format!("{}{}", self.random.pick(&PARTS), self.made)
+        format!("{}{}", self.random.pick(&NAME_PARTS), self.made)
     }
 
     fn write(&mut self, path: &Path) {
@@ -139,46 +139,46 @@ fn remove_dead_links(folder: &Path) {
 
 /// The properties of a file or folder that are compared, with links followed.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Seen {
+pub(crate) struct EntryProperties {
     content: Option<String>,
     modified: (i64, i64),
     executable: bool,
 }
 
 /// Everything in a folder, by path; folders end with a slash. Links that lead nowhere are left out.
-pub(crate) fn seen(root: &Path) -> BTreeMap<String, Seen> {
+pub(crate) fn scan(root: &Path) -> BTreeMap<String, EntryProperties> {
     let mut all = BTreeMap::new();
-    look(root, "", &mut all);
+    scan_into(root, "", &mut all);
     all
 }
 
-fn look(here: &Path, path: &str, all: &mut BTreeMap<String, Seen>) {
+fn scan_into(here: &Path, path: &str, all: &mut BTreeMap<String, EntryProperties>) {
     let metadata = fs::metadata(here).unwrap();
     let is_folder = metadata.is_dir();
-    let seen = Seen {
+    let properties = EntryProperties {
         content: (!is_folder).then(|| content::hash_of(here)),
         modified: (metadata.mtime(), metadata.mtime_nsec()),
         executable: !is_folder && metadata.mode() & 0o111 != 0,
     };
-    all.insert(if is_folder { format!("{path}/") } else { path.to_owned() }, seen);
+    all.insert(if is_folder { format!("{path}/") } else { path.to_owned() }, properties);
     if is_folder {
         for child in fs::read_dir(here).unwrap() {
             let child = child.unwrap();
             let name = child.file_name().into_string().unwrap();
             let path = if path.is_empty() { name } else { format!("{path}/{name}") };
             if child.path().exists() {
-                look(&child.path(), &path, all);
+                scan_into(&child.path(), &path, all);
             }
         }
     }
 }
 
-/// Asserts that two folders are equal in everything that [`seen`] returns.
+/// Asserts that two folders are equal in everything that [`scan`] returns.
 #[track_caller]
 pub(crate) fn assert_equal(one: &Path, other: &Path) {
-    let (one, other) = (seen(one), seen(other));
-    for (path, seen) in &one {
-        assert_eq!(Some(seen), other.get(path), "{path:?}");
+    let (one, other) = (scan(one), scan(other));
+    for (path, properties) in &one {
+        assert_eq!(Some(properties), other.get(path), "{path:?}");
     }
     for path in other.keys() {
         assert!(one.contains_key(path), "{path:?} is too much");

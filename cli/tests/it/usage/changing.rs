@@ -12,9 +12,9 @@ use super::User;
 use crate::content::{self, MIB};
 
 /// Appends to the file at this path whenever some of it has been sent.
-struct Growing(PathBuf);
+struct AppendOnProgress(PathBuf);
 
-impl Progress for Growing {
+impl Progress for AppendOnProgress {
     fn total(&self, _: Option<u64>) {}
 
     fn waiting(&self, _: &str) {}
@@ -29,7 +29,7 @@ impl Progress for Growing {
 #[test]
 fn growing() {
     let user = User::new();
-    let log = Growing(user.path("log"));
+    let log = AppendOnProgress(user.path("log"));
     content::write(&log.0, 5_000, 8 * MIB);
     let refused = Runtime::new().unwrap().block_on(async {
         let source = FileSource::open(&World::real(), &log.0).await.unwrap();

@@ -10,7 +10,7 @@ use super::{User, usual_ports};
 use crate::cluster::wait;
 use crate::program::Ran;
 
-fn of<'a>(checks: &'a [Value], check: &str) -> Vec<&'a str> {
+fn verdicts_of<'a>(checks: &'a [Value], check: &str) -> Vec<&'a str> {
     checks
         .iter()
         .filter(|found| found["check"] == check)
@@ -35,7 +35,8 @@ fn doctor_until(user: &User, args: &[&str], is_expected: impl Fn(&Ran) -> bool) 
 fn all_is_well() {
     let user = User::new();
     fs::create_dir(user.path("folder")).unwrap();
-    let ran = doctor_until(&user, &["--json"], |ran| ran.code == 0 && of(&ran.json(), "clocks") == ["ok"]);
+    let ran =
+        doctor_until(&user, &["--json"], |ran| ran.code == 0 && verdicts_of(&ran.json(), "clocks") == ["ok"]);
     let checks = ran.json();
     for (check, verdicts) in [
         ("folder", vec!["ok"]),
@@ -44,7 +45,7 @@ fn all_is_well() {
         ("broadcast", vec!["ok"]),
         ("versions", vec!["ok"]),
     ] {
-        assert_eq!(of(&checks, check), verdicts, "{checks:#?}");
+        assert_eq!(verdicts_of(&checks, check), verdicts, "{checks:#?}");
     }
     assert!(checks.iter().all(|check| check["verdict"] != "fail"), "{checks:#?}");
     assert_eq!(fs::read_dir(user.path("folder")).unwrap().count(), 0, "its file is gone");
@@ -71,7 +72,7 @@ fn what_is_wrong() {
 
     fs::remove_dir_all(user.path("folder")).unwrap();
     fs::write(user.path("folder"), "").unwrap();
-    assert_eq!(of(&doctor(&user, &["--json"]).exit(1).json(), "folder"), ["fail"]);
+    assert_eq!(verdicts_of(&doctor(&user, &["--json"]).exit(1).json(), "folder"), ["fail"]);
 }
 
 /// Without a cluster at the given address, `doctor` says so after a moment and does all other checks.
@@ -80,6 +81,10 @@ fn no_cluster() {
     let (user, _ports) = (User::new(), usual_ports());
     let ran = doctor(&user, &["--queue", "127.0.0.1:9", "--json"]).exit(1);
     let checks = ran.json();
-    assert_eq!((of(&checks, "cluster"), of(&checks, "folder")), (vec!["fail"], vec!["ok"]), "{checks:#?}");
-    assert_eq!(of(&checks, "ports").len(), 1, "what could be taken here: {checks:#?}");
+    assert_eq!(
+        (verdicts_of(&checks, "cluster"), verdicts_of(&checks, "folder")),
+        (vec!["fail"], vec!["ok"]),
+        "{checks:#?}"
+    );
+    assert_eq!(verdicts_of(&checks, "ports").len(), 1, "what could be taken here: {checks:#?}");
 }

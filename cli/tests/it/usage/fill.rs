@@ -6,7 +6,7 @@ use gossamer_client::{Client, PutOptions};
 use super::User;
 
 /// Maximum of concurrent puts.
-const SIDE_BY_SIDE: usize = 128;
+const MAX_CONCURRENT_PUTS: usize = 128;
 
 impl User {
     /// Stores something under each name, many at a time: a folder record if the name ends with a slash, otherwise a
@@ -16,7 +16,7 @@ impl User {
         runtime.block_on(async {
             let client = self.cluster.client();
             let puts = stream::iter(names).map(|name| put(client.clone(), name));
-            puts.buffer_unordered(SIDE_BY_SIDE).collect::<()>().await;
+            puts.buffer_unordered(MAX_CONCURRENT_PUTS).collect::<()>().await;
         });
     }
 

@@ -29,7 +29,7 @@ fn fields_of_every_command() {
         assert_eq!(shown[0]["name"], "json/a");
         assert_eq!(shown[0]["size"], MIB + 5);
         assert_eq!(shown[0]["blake3"], *hash);
-        assert!(humantime_like(shown[0]["modified"].as_str().unwrap()), "{shown:?}");
+        assert!(looks_like_rfc3339(shown[0]["modified"].as_str().unwrap()), "{shown:?}");
     }
     let bench = json(&["bench", "--size", "1100KiB", "--count", "5", "--concurrency", "2"]);
     fields(&bench[0], "size count concurrency put get");
@@ -63,6 +63,6 @@ fn fields_of_every_command() {
 }
 
 /// Whether this looks like a time in RFC 3339 format, in UTC.
-fn humantime_like(time: &str) -> bool {
+fn looks_like_rfc3339(time: &str) -> bool {
     time.len() == "2026-01-01T00:00:00.000Z".len() && time.ends_with('Z') && time.as_bytes()[10] == b'T'
 }

@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader};
 
 use super::User;
-use crate::program::{finish, told};
+use crate::program::{finish, stderr_lines};
 
 /// 2,100 names, which is more than two pages, are listed in order, each once. A prefix may end anywhere in a name.
 #[test]
@@ -61,7 +61,7 @@ fn levels() {
     assert_eq!(user.names(&["ls", "level/b"]).len(), 1_100, "a folder's name shows what is in it");
     assert_eq!(user.names(&["ls", "level/b0"]), ["level/b0", "level/b0/"], "unless it is a file's as well");
     assert_eq!(user.names(&["ls", "level/c"]), [""; 0], "an empty folder");
-    assert_eq!(told(&user.run(&["ls", "level/c/"]).ok()), [""; 0], "is there");
+    assert_eq!(stderr_lines(&user.run(&["ls", "level/c/"]).ok()), [""; 0], "is there");
     let nothing = user.run(&["ls", "level/e/"]).ok();
     assert!(nothing.stdout.is_empty() && nothing.stderr.contains("nothing begins with level/e/"));
     let buckets = user.names(&["ls"]);
@@ -157,6 +157,6 @@ fn closed_pipe() {
         let mut line = String::new();
         BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
         assert!(line.contains("pipe/0000"), "{line}");
-        assert_eq!(told(&finish(child).ok()), [""; 0]);
+        assert_eq!(stderr_lines(&finish(child).ok()), [""; 0]);
     }
 }

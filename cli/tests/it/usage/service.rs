@@ -8,7 +8,7 @@ use crate::cluster::{Cluster, Who};
 
 /// Returns the next messages, up to the first one that begins as wanted.
 #[track_caller]
-pub(crate) fn until(supervisor: &UnixDatagram, wanted: &str) -> Vec<String> {
+pub(crate) fn receive_until(supervisor: &UnixDatagram, wanted: &str) -> Vec<String> {
     let mut heard: Vec<String> = Vec::new();
     while !heard.last().is_some_and(|last| last.starts_with(wanted)) {
         let mut message = [0; 4096];
@@ -30,15 +30,15 @@ fn ready_when_the_cluster_works() {
     let supervised = [queue, first].map(|who| (who, cluster.supervise(who)));
     for (who, supervisor) in &supervised {
         cluster.start_again(*who);
-        let heard = until(supervisor, "STATUS=waiting for a leader");
+        let heard = receive_until(supervisor, "STATUS=waiting for a leader");
         assert!(!heard.iter().any(|message| message == "READY=1"), "{heard:?}");
     }
     cluster.start_again(second);
     for (who, supervisor) in supervised {
-        let heard = until(&supervisor, "READY=1");
+        let heard = receive_until(&supervisor, "READY=1");
         assert_eq!(heard[heard.len().saturating_sub(2)], "STATUS=running", "{who:?}: {heard:?}");
         assert_eq!(cluster.terminate(who).code(), Some(0));
-        until(&supervisor, "STOPPING=1");
+        receive_until(&supervisor, "STOPPING=1");
     }
 }
 

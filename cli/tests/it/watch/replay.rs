@@ -15,23 +15,23 @@ use crate::random::SplitMix;
 /// How many changes are made, unless `GOSSAMER_CHANGES` says otherwise.
 const CHANGES: usize = 1500;
 /// The reader is killed once in this many changes, and a leader once in ten times as many.
-const KILLED_EVERY: usize = 150;
+const CHANGES_PER_KILL: usize = 150;
 const WRITERS: usize = 8;
 /// Names that each writer uses.
-const NAMES: usize = 20;
+const NAMES_PER_WRITER: usize = 20;
 /// The file that is written last.
-const LAST: &str = "watched/last";
+const LAST_FILE: &str = "watched/last";
 
 /// What a reader knows. Each change must fit to that, or have been seen before.
 #[derive(Default)]
-struct Copy {
+struct LocalCopy {
     files: BTreeMap<String, u64>,
     index: u64,
     /// The names that changed with this index.
     latest: BTreeSet<String>,
 }
 
-impl Copy {
+impl LocalCopy {
     fn take(&mut self, line: &Value) {
         let index = line["index"].as_u64().unwrap();
         assert!(index >= self.index, "{line} after {}", self.index);
@@ -59,8 +59,8 @@ impl Copy {
 async fn write(client: Client, writer: usize, count: &AtomicUsize, end: usize) {
     let mut random = SplitMix::new(writer as u64);
     while count.fetch_add(1, Ordering::Relaxed) < end {
-        let (one, step) = (random.below(NAMES), 1 + random.below(NAMES - 1));
-        let (name, other) = (name(writer, one), name(writer, (one + step) % NAMES));
+        let (one, step) = (random.below(NAMES_PER_WRITER), 1 + random.below(NAMES_PER_WRITER - 1));
+        let (name, other) = (name(writer, one), name(writer, (one + step) % NAMES_PER_WRITER));
         let content = Bytes::from(random.next().to_string());
         let failed = match random.below(10) {
             0..6 => {
@@ -94,22 +94,22 @@ fn killed_again_and_again() {
         .collect();
     let queues = cluster.queue_addrs();
     let reader = std::thread::spawn(move || {
-        let (mut copy, mut random, mut lives) = (Copy::default(), SplitMix::new(1), 0);
-        while !copy.files.contains_key(LAST) {
+        let (mut copy, mut random, mut lives) = (LocalCopy::default(), SplitMix::new(1), 0);
+        while !copy.files.contains_key(LAST_FILE) {
             lives += 1;
-            let (from, mut left) = (copy.index.to_string(), 1 + random.below(2 * KILLED_EVERY));
+            let (from, mut left) = (copy.index.to_string(), 1 + random.below(2 * CHANGES_PER_KILL));
             let mut command = crate::program::gossamer();
             command.env("GOSSAMER_QUEUE", &queues).args(["watch", "watched/", "--json", "--from", &from]);
             read(&mut command, |line| {
                 copy.take(&json(line));
                 left -= 1;
-                left > 0 && !copy.files.contains_key(LAST)
+                left > 0 && !copy.files.contains_key(LAST_FILE)
             });
         }
         (copy, lives)
     });
-    for killed in 1..=changes / KILLED_EVERY / 10 + 1 {
-        let due = killed * changes / (changes / KILLED_EVERY / 10 + 2);
+    for killed in 1..=changes / CHANGES_PER_KILL / 10 + 1 {
+        let due = killed * changes / (changes / CHANGES_PER_KILL / 10 + 2);
         wait("changes", || (count.load(Ordering::Relaxed) >= due).then_some(()));
         let leader = Who::Node(cluster.leader());
         cluster.kill(leader);
@@ -121,10 +121,10 @@ fn killed_again_and_again() {
             writer.await.unwrap();
         }
         let client = cluster.client();
-        client.put_bytes(LAST, Bytes::new(), PutOptions::default()).await.unwrap();
+        client.put_bytes(LAST_FILE, Bytes::new(), PutOptions::default()).await.unwrap();
     });
     let (copy, lives) = reader.join().unwrap();
-    assert!(lives > changes / KILLED_EVERY / 4, "the reader was killed only {lives} times");
+    assert!(lives > changes / CHANGES_PER_KILL / 4, "the reader was killed only {lives} times");
     let there = cluster.run(&["ls", "-r", "--json", "watched/"]).ok().json();
     let version =
         |file: &Value| (file["name"].as_str().unwrap().to_owned(), file["version"].as_u64().unwrap());

@@ -12,13 +12,13 @@ use crate::cluster::{Cluster, Who, wait};
 const NODE: Who = Who::Node(0);
 
 /// A running `sync --watch`.
-struct Copying(Child);
+struct SyncWatch(Child);
 
-impl Copying {
+impl SyncWatch {
     fn start(cluster: &Cluster, source: &str, target: &str) -> Self {
         let options = ["--watch", "--delete", "--exclude", "out/"];
         let mut command = cluster.command(&[&["sync"], &options[..], &[source, target]].concat());
-        Copying(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap())
+        SyncWatch(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap())
     }
 
     fn signal(&self, signal: Signal) {
@@ -26,7 +26,7 @@ impl Copying {
     }
 }
 
-impl Drop for Copying {
+impl Drop for SyncWatch {
     fn drop(&mut self) {
         self.0.kill().unwrap();
         self.0.wait().unwrap();
@@ -53,7 +53,7 @@ fn into_the_store() {
     for path in ["top", "a/one", "a/b/two"] {
         fs::write(at(path), path).unwrap();
     }
-    let copying = Copying::start(&cluster, "./work", ":copy/work/");
+    let sync_watch = SyncWatch::start(&cluster, "./work", ":copy/work/");
     wait_equal(&cluster, "./work", ":copy/work/");
 
     fs::write(at("a/b/new"), "new").unwrap();
@@ -66,10 +66,10 @@ fn into_the_store() {
     fs::rename(at("a/b"), at("c/b")).unwrap();
     fs::write(at("c/b/later"), "later").unwrap();
     wait_equal(&cluster, "./work", ":copy/work/");
-    drop(copying);
+    drop(sync_watch);
     fs::remove_dir_all(at("c/d")).unwrap();
     fs::write(at("meanwhile"), "").unwrap();
-    let _copying = Copying::start(&cluster, "./work", ":copy/work/");
+    let _sync_watch = SyncWatch::start(&cluster, "./work", ":copy/work/");
     wait_equal(&cluster, "./work", ":copy/work/");
 }
 
@@ -81,7 +81,7 @@ fn out_of_the_store() {
     fs::write(cluster.dir().join("file"), "content").unwrap();
     let put = |cluster: &Cluster, name: &str| drop(cluster.run(&["put", "file", name]).ok());
     ["live/a", "live/b", "live/c/d", "live/e/f"].iter().for_each(|name| put(&cluster, name));
-    let copying = Copying::start(&cluster, ":live/", "./live");
+    let sync_watch = SyncWatch::start(&cluster, ":live/", "./live");
     wait_equal(&cluster, ":live/", "./live");
 
     put(&cluster, "live/new/deep");
@@ -90,13 +90,13 @@ fn out_of_the_store() {
     wait_equal(&cluster, ":live/", "./live");
     wait("the folder to go with its last file", || (!cluster.dir().join("live/c").exists()).then_some(()));
 
-    copying.signal(Signal::STOP);
+    sync_watch.signal(Signal::STOP);
     put(&cluster, "live/late");
     cluster.run(&["rm", "live/a"]).ok();
     cluster.terminate(NODE);
     fs::remove_dir_all(cluster.folder(NODE).join("catalogue/changes")).unwrap();
     cluster.start_again(NODE);
-    copying.signal(Signal::CONT);
+    sync_watch.signal(Signal::CONT);
     wait_equal(&cluster, ":live/", "./live");
 }
 
@@ -108,8 +108,8 @@ fn an_emptied_source() {
     fs::create_dir(file.parent().unwrap()).unwrap();
     fs::write(&file, "content").unwrap();
     let mut command = cluster.command(&["sync", "--watch", "--delete", "./work", ":copy/work/"]);
-    let mut copying = Copying(command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap());
-    let mut told = BufReader::new(copying.0.stderr.take().unwrap()).lines().map(Result::unwrap);
+    let mut sync_watch = SyncWatch(command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap());
+    let mut told = BufReader::new(sync_watch.0.stderr.take().unwrap()).lines().map(Result::unwrap);
     assert!(told.any(|line| line.contains("stored 1 file")));
     fs::remove_file(&file).unwrap();
     assert!(told.any(|line| line.contains("looks empty")));
@@ -130,8 +130,8 @@ fn beside_a_broken_link() {
         fs::write(at(name), name).unwrap();
     }
     let mut command = cluster.command(&["sync", "--watch", "--delete", "./work", ":copy/work/"]);
-    let mut copying = Copying(command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap());
-    let mut told = BufReader::new(copying.0.stderr.take().unwrap()).lines().map(Result::unwrap);
+    let mut sync_watch = SyncWatch(command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap());
+    let mut told = BufReader::new(sync_watch.0.stderr.take().unwrap()).lines().map(Result::unwrap);
     // The first comparison has copied something, so a second one follows.
     for _ in 0..2 {
         assert!(told.any(|line| line.contains("leads nowhere")));

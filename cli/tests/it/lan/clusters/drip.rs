@@ -1,7 +1,7 @@
 //! A registry without a server: clusters change over to it while they are used, and members die.
 
 use super::super::lab::Lab;
-use super::{MEMBER, World, drip_of};
+use super::{MEMBER_OPTIONS, World, drip_url};
 use crate::cluster::wait;
 
 /// Three clusters change from Redis to members of their own, and no command fails meanwhile, although Redis is gone at the end. A
@@ -12,7 +12,7 @@ fn changing_over() {
     let Some(lab) = Lab::start(4) else { return };
     let mut world = World::start(&lab, "redis", &["alpha", "beta", "gamma"], 1);
     world.clusters[1].put(&world.client, "own/file", 7, 100_000);
-    world.url = drip_of(3);
+    world.url = drip_url(3);
     let world = &world;
     std::thread::scope(|scope| {
         let changing = scope.spawn(|| {
@@ -40,7 +40,7 @@ fn changing_over() {
     for at in [1, 2] {
         wait("alpha alone to be silent", || (silent(at) == ["alpha"]).then_some(()));
     }
-    lab.up("h1", &MEMBER);
+    lab.up("h1", &MEMBER_OPTIONS);
     (0..3).for_each(|at| world.wait_known(at, 3));
     wait("no complaint", || world.run(0, &["clusters"]).ok().stderr.is_empty().then_some(()));
 }

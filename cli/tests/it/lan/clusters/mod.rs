@@ -17,7 +17,7 @@ use crate::cluster::wait;
 use crate::program::Ran;
 
 /// The options with which every machine can be a member of a registry without a server.
-const MEMBER: [&str; 2] = ["--drip-listen", "0.0.0.0:4072"];
+const MEMBER_OPTIONS: [&str; 2] = ["--drip-listen", "0.0.0.0:4072"];
 
 /// Several clusters in a lab, and a host for Redis and all clients.
 struct World<'lab> {
@@ -38,7 +38,7 @@ impl<'lab> World<'lab> {
         let hosts = names.len() * each;
         let client = format!("h{}", hosts + 1);
         let url = match scheme {
-            "drip" => drip_of(hosts),
+            "drip" => drip_url(hosts),
             _ => format!("{scheme}://10.1.0.{}", hosts + 1),
         };
         let mut world = World { lab, clusters: Vec::new(), names: names.to_vec(), client, url };
@@ -48,9 +48,9 @@ impl<'lab> World<'lab> {
         }
         for (at, name) in names.iter().enumerate() {
             let hosts = world.hosts(at, each);
-            let clients = lab.found_with(&hosts[0], &[&["--cluster", name][..], &MEMBER].concat());
+            let clients = lab.found_with(&hosts[0], &[&["--cluster", name][..], &MEMBER_OPTIONS].concat());
             for host in &hosts[1..] {
-                lab.up(host, &[&["--token", &clients.token][..], &MEMBER].concat());
+                lab.up(host, &[&["--token", &clients.token][..], &MEMBER_OPTIONS].concat());
             }
             world.clusters.push(clients);
         }
@@ -123,7 +123,7 @@ impl<'lab> World<'lab> {
 }
 
 /// The address of a registry whose members are the first hosts of the lab.
-fn drip_of(hosts: usize) -> String {
+fn drip_url(hosts: usize) -> String {
     let members: Vec<String> = (1..=hosts).map(|host| format!("10.1.0.{host}:4072")).collect();
     format!("drip://{}", members.join(","))
 }

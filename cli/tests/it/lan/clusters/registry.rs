@@ -8,7 +8,7 @@ use crate::cluster::wait;
 
 /// Asserts that a cluster's own files work, and that it still reaches the clusters that it knew.
 #[track_caller]
-fn goes_on(world: &World<'_>, seed: u64) {
+fn assert_usable(world: &World<'_>, seed: u64) {
     let began = Instant::now();
     world.clusters[0].put(&world.client, "own/file", seed, 100_000);
     world.clusters[0].check(&world.client, "own/file", seed, 100_000);
@@ -50,22 +50,22 @@ fn troubles() {
     let signal = |signal: &str| _ = lab.run(&world.client, &["kill", signal, pid]).ok();
     signal("-STOP");
     problem("cannot be used");
-    goes_on(&world, 1);
+    assert_usable(&world, 1);
     signal("-CONT");
     healed();
 
     world.redis_cli(&["flushall"]);
-    goes_on(&world, 2);
+    assert_usable(&world, 2);
     healed();
 
     signal("-KILL");
     problem("cannot be used");
-    goes_on(&world, 3);
+    assert_usable(&world, 3);
     // A leader that started while Redis was down knows the other clusters, too.
     lab.power_cycle(&["h1"]);
     lab.up("h1", &[]);
     world.clusters[0].wait_voters(&world.client, 1);
-    goes_on(&world, 4);
+    assert_usable(&world, 4);
     std::fs::write(&file, old).unwrap();
     world.redis(&[]);
     healed();
