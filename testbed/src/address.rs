@@ -7,10 +7,10 @@ use std::sync::{Mutex, PoisonError};
 /// Ports for the servers: below the range that the kernel uses for outgoing connections, so that a port is still free when its server
 /// restarts.
 const PORTS: Range<u16> = 12_000..32_000;
-/// Ports that a process takes at a time.
+/// Number of ports that a test process reserves at a time.
 const PORTS_PER_BLOCK: usize = 500;
 
-/// Ports that no other test process uses. The first one of each block stays bound, which tells the others that the block is taken.
+/// Ports that no other test process uses. The first port of each block stays bound, which tells other processes that the block is taken.
 struct Ports {
     bound: Vec<TcpListener>,
     left: Range<u16>,

@@ -29,7 +29,7 @@ pub struct Cluster<M = Server> {
     queue_addrs: Vec<String>,
     program: PathBuf,
     tuning: Vec<String>,
-    // Declared after the servers, because it is removed when they have ended.
+    // Declared after the servers, so that they end before the folder is removed.
     dir: TempDir,
 }
 
@@ -100,7 +100,7 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    /// Starts one more queue server on a machine. All of them must start before the first node.
+    /// Starts one more queue server on a machine. All queue servers must start before the first node.
     pub fn add_queue_on(&mut self, machine: impl FnOnce(Server) -> M) {
         let (number, listen, http) = (self.queues.len(), address(), address());
         let args = ["queue", "--cluster", "test", "--listen", &listen, "--http", &http];
@@ -128,7 +128,7 @@ impl<M: Machine> Cluster<M> {
         self.nodes.iter_mut().chain(&mut self.queues)
     }
 
-    /// The folder that contains those of all processes. Tests may put their own files there, too.
+    /// The folder that contains the data folders of all processes. Tests may put their own files there, too.
     pub fn dir(&self) -> &Path {
         self.dir.path()
     }
@@ -153,7 +153,7 @@ impl<M: Machine> Cluster<M> {
         self.patient_client(PATIENCE)
     }
 
-    /// A client with the given patience. Call it within a tokio runtime.
+    /// A client whose requests time out after `patience`. Call it within a tokio runtime.
     pub fn patient_client(&self, patience: Duration) -> Client {
         let config = Config::new(World::real(), self.queue_addrs.clone());
         Client::new(Config { patience, ..config }).unwrap()
@@ -239,7 +239,7 @@ impl<M: Machine> Cluster<M> {
         });
     }
 
-    /// Asserts that all running nodes hold the same data, reading every chunk again; returns the output of `verify --json`.
+    /// Asserts that all running nodes hold the same data, by reading every chunk again; returns the output of `verify --json`.
     #[track_caller]
     pub fn verify(&self) -> Vec<Value> {
         let report = self.run(&["verify", "--json"]).ok().json();
@@ -260,7 +260,7 @@ impl<M: Machine> Cluster<M> {
         self.server_mut(who).start();
     }
 
-    /// A socket that hears what a process tells its supervisor, from the next start of the process on.
+    /// A socket that receives the notifications of a process for its supervisor, beginning with the next start of the process.
     pub fn supervise(&self, who: Who) -> UnixDatagram {
         self.server(who).supervise()
     }

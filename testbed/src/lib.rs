@@ -1,17 +1,18 @@
 //! Runs clusters of real processes for tests. The program itself never uses this crate.
 //!
 //! # Layout
-//! - `cluster`: queue servers and nodes on loopback; `server`: one process of them; `address`: their ports
+//! - `cluster`: queue servers and nodes on loopback; `server`: one such process; `address`: ports for these processes
 //! - [`lab`]: hosts on a LAN of network namespaces, and their processes
 //! - `program`: the program under test as a command, and how it ended
 //! - `wait`: waits for what a test expects; `output`: what tests print
 //!
 //! # Invariants
-//! - The test says which program runs. Tests of `cli` have it from cargo, others take [`built_program`].
-//! - Dropping a cluster or a lab ends its processes and removes its files. If the test has failed, the ends of their logs are shown first.
+//! - Each test chooses the program to run. Tests of `cli` get its path from cargo; other tests use [`built_program`].
+//! - Dropping a cluster or a lab ends its processes and removes its files. If the test has failed, the last lines of the logs are printed
+//!   first.
 //!
 //! # What it does not guarantee
-//! - That nothing is left of a test that was killed. Only its hosts are removed, by the next test that starts a lab.
+//! - Cleanup after a test that was killed. Only its lab hosts are removed, by the next test that starts a lab.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod address;

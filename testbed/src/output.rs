@@ -16,7 +16,7 @@ pub fn skip(wanting: &str) {
     say(&format!("SKIPPED: {}: {wanting}", std::thread::current().name().unwrap_or("a scenario")));
 }
 
-/// Prints the end of a log.
+/// Prints the last lines of a log.
 pub(crate) fn print_tail(name: &str, log: &str) {
     let lines: Vec<&str> = log.lines().collect();
     eprintln!("--- the last lines of {name}:");

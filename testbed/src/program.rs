@@ -62,7 +62,7 @@ impl fmt::Debug for Ran {
     }
 }
 
-/// The program under test: the path in `GOSSAMER`, or else the one that was built beside this test.
+/// The program under test: the path in `GOSSAMER`, or else the program that was built in the same target folder as this test.
 pub fn built_program() -> PathBuf {
     if let Some(path) = std::env::var_os("GOSSAMER") {
         return path.into();

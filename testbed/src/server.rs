@@ -43,22 +43,23 @@ impl Server {
         self
     }
 
-    /// Its data folder.
+    /// The server's data folder.
     pub fn folder(&self) -> &Path {
         &self.folder
     }
 
-    /// Its output on standard error so far.
+    /// The server's output on standard error so far.
     pub fn log(&self) -> String {
         fs::read_to_string(&self.log).unwrap_or_default()
     }
 
-    /// The id of its process; None if it was not started, or was seen to end.
+    /// The server's process id; None if the process was not started, or has been reaped.
     pub fn pid(&self) -> Option<u32> {
         self.child.as_ref().map(Child::id)
     }
 
-    /// Whether all its threads are stopped. After SIGSTOP they go on until one of them runs and takes the signal.
+    /// Whether all threads of the process are stopped. After SIGSTOP they keep running until one of them is scheduled and handles the
+    /// signal.
     pub(crate) fn is_stopped(&self) -> bool {
         let Some(threads) = self.pid().and_then(|pid| fs::read_dir(format!("/proc/{pid}/task")).ok()) else {
             return false;
@@ -68,7 +69,7 @@ impl Server {
         threads.flatten().all(|thread| fs::read_to_string(thread.path().join("stat")).is_ok_and(is_stopped))
     }
 
-    /// Gives the machine a new boot id, as after a power failure. Without this, all servers see the kernel's own. Needs root.
+    /// Gives the machine a new boot id, as after a power failure. Without this, all servers see the kernel's boot id. Needs root.
     pub fn boot(&self) {
         fs::copy("/proc/sys/kernel/random/uuid", self.boot_id()).unwrap();
     }
@@ -78,7 +79,7 @@ impl Server {
         self.log.with_extension("boot-id")
     }
 
-    /// Starts its process.
+    /// Starts the server's process.
     #[track_caller]
     pub fn start(&mut self) {
         assert!(self.child.is_none(), "{} is running", self.name);
@@ -98,14 +99,14 @@ impl Server {
         self.child = Some(child.unwrap());
     }
 
-    /// A socket that hears what the process tells its supervisor, from its next start on.
+    /// A socket that receives the notifications of the process for its supervisor, beginning with the next start of the process.
     pub fn supervise(&self) -> UnixDatagram {
         let socket = UnixDatagram::bind(self.supervisor()).unwrap();
         socket.set_read_timeout(Some(PATIENCE)).unwrap();
         socket
     }
 
-    /// Where its supervisor listens, if it has one.
+    /// The path of the supervisor's socket, which exists only if the server is supervised.
     fn supervisor(&self) -> PathBuf {
         self.log.with_extension("socket")
     }
@@ -154,7 +155,7 @@ impl Server {
 }
 
 impl Drop for Server {
-    /// Kills the process. After a failure, it also shows the end of the log.
+    /// Kills the process. After a failure, it also prints the last lines of the log.
     fn drop(&mut self) {
         if let Some(mut child) = self.child.take() {
             // An error means that the process has already ended.

@@ -1,4 +1,4 @@
-//! Waits: for what a test expects, by looking again and again, and for other tests.
+//! Polls for what a test expects, and limits how many heavy tests run at a time.
 
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -19,13 +19,13 @@ pub fn wait<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> T {
     }
 }
 
-/// Tests of one process that may run many processes at the same time. With more, they would slow each other down.
+/// Maximum number of tests in this process that hold a [`Turn`] at the same time. More would slow each other down.
 const MAX_TURNS: usize = 2;
 
 static TURNS_TAKEN: Mutex<usize> = Mutex::new(0);
 static TURN_RETURNED: Condvar = Condvar::new();
 
-/// The right to start many processes, until it is dropped.
+/// A permit to start many processes. Dropping it passes it on to the next test.
 #[derive(Debug)]
 pub struct Turn(());
 

@@ -122,7 +122,7 @@ impl Lab {
         fs::read(file).map(|text| String::from_utf8_lossy(&text).into_owned()).unwrap_or_default()
     }
 
-    /// The token that the first `gossamer up` on a host prints for all others; waits for it.
+    /// The token that the first `gossamer up` on a host prints for the other hosts; waits until it is printed.
     pub fn token(&self, host: impl Display) -> anyhow::Result<String> {
         let (process, began) = (self.process(&host, "up")?, Instant::now());
         loop {
@@ -165,7 +165,7 @@ impl Lab {
         self.call(&["stop"]).map(drop)
     }
 
-    /// Prints what runs on each host, and the ends of all logs.
+    /// Prints what runs on each host, and the last lines of all logs.
     fn print_log_tails(&self) {
         match self.call(&["list"]) {
             Ok(hosts) => eprintln!("{hosts}"),
@@ -183,7 +183,7 @@ impl Lab {
 }
 
 impl Drop for Lab {
-    /// Stops the lab, unless that was done. After a failure, it first shows the ends of all logs.
+    /// Stops the lab, unless it is stopped already. After a failure, it first shows the last lines of all logs.
     fn drop(&mut self) {
         if self.is_stopped {
             return;
@@ -208,7 +208,7 @@ pub fn is_installed(program: &str) -> bool {
     std::env::split_paths(&path).any(|folder| folder.join(program).exists())
 }
 
-/// A name for the lab of a test, which no other lab has. First removes the labs of test processes that were killed.
+/// Returns a unique name for the lab of a test. First removes the labs of test processes that were killed.
 pub fn free_name() -> String {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     stop_leftovers();

@@ -32,7 +32,7 @@ impl Process {
     pub fn state(&self) -> Option<char> {
         let stat = fs::read_to_string(format!("/proc/{}/stat", self.pid)).ok()?;
         let state = stat.rsplit_once(") ")?.1.chars().next()?;
-        // While its other threads end, the first one is a zombie already, but files are locked and ports are in use.
+        // The main thread is a zombie already while the other threads end. Until they have ended, files stay locked and ports stay in use.
         let has_threads =
             || fs::read_dir(format!("/proc/{}/task", self.pid)).is_ok_and(|all| all.count() > 1);
         (!matches!(state, 'Z' | 'X') || has_threads()).then_some(state)
@@ -43,7 +43,7 @@ impl Process {
         self.state().is_some()
     }
 
-    /// Its threads, with what the kernel is doing for each of them; empty when the process has ended.
+    /// The threads of the process, with what the kernel is doing for each of them; empty when the process has ended.
     pub fn threads(&self) -> String {
         let tasks = fs::read_dir(format!("/proc/{}/task", self.pid)).into_iter().flatten().flatten();
         let said = |of: &Path, what| fs::read_to_string(of.join(what)).unwrap_or_default();
