@@ -1,5 +1,5 @@
 //! Addresses and networks as people type them. An address that is accepted is accepted again in the form in which it was returned. The
-//! error for one that is refused repeats no control characters, which a terminal would obey.
+//! error for a refused address contains no control characters, which a terminal would interpret.
 
 use std::net::{IpAddr, SocketAddr};
 

@@ -1,5 +1,5 @@
-//! Whatever commands are committed, apply ends, with the same result on every node: one entry at a time or all at once, with
-//! or without a restart between.
+//! Applying committed commands always terminates, with the same result on every node: one entry at a time or all at once, with or without a
+//! restart in between.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -19,8 +19,8 @@ use prost::Message;
 
 use crate::disk::world;
 
-/// The input is a list of entries, each with a kind, a length of up to 255 and as many bytes. These are a membership, a batch
-/// in its wire format, or a script with four bytes for each command, which comes closer to what a cluster does.
+/// The input is a list of entries, each with a kind, a length of up to 255 and that many bytes. The bytes are a membership, a batch in its
+/// wire format, or a script with four bytes for each command. Scripts come closer to what a cluster does.
 pub fn run(bytes: &[u8]) {
     let entries = entries(bytes);
     let whole = Node::new();
@@ -63,7 +63,7 @@ impl Node {
         self.catalogue.apply(entries.to_vec()).unwrap()
     }
 
-    /// The digest that the catalogue keeps, after a check that its rows have the same one.
+    /// Returns the catalogue's stored digest, and asserts that it equals the digest computed from the rows.
     fn digest(&self) -> [u8; 32] {
         let (_, found, kept) = self.catalogue.recompute_digest().unwrap();
         assert_eq!(found, kept);

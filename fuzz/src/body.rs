@@ -1,5 +1,5 @@
-//! Bodies of S3 requests: chunks of SDKs and forms of browsers mean the same in whatever pieces they arrive, and what was put into them
-//! comes out again.
+//! Bodies of S3 requests: chunked bodies from SDKs and forms from browsers decode to the same result however they are split into pieces,
+//! and decoding returns what was encoded.
 
 use bytes::Bytes;
 use gossamer_s3::fuzz::{chunked, form};
@@ -9,7 +9,7 @@ use crate::wait;
 /// The boundary of the forms.
 const BOUNDARY: &str = "b";
 
-/// The first byte chooses the length of the pieces. The others are a body, and also the content of the bodies that the test makes.
+/// The first byte chooses the length of the pieces. The other bytes are a body, and also the content of the bodies that the test makes.
 pub fn run(bytes: &[u8]) {
     let Some((length, body)) = bytes.split_first() else { return };
     let length = usize::from(*length) + 1;
@@ -30,7 +30,7 @@ pub fn run(bytes: &[u8]) {
     });
 }
 
-/// A content as SDKs send it, with a trailer.
+/// Encodes content in chunks with a trailer, as SDKs send it.
 fn in_chunks(content: &[u8], length: usize) -> Vec<u8> {
     let mut body = Vec::new();
     for chunk in content.chunks(length) {
@@ -42,7 +42,7 @@ fn in_chunks(content: &[u8], length: usize) -> Vec<u8> {
     body
 }
 
-/// A field and a file as browsers send them.
+/// Encodes a field and a file as a form, as browsers send it.
 fn in_form(key: &str, content: &[u8]) -> Vec<u8> {
     let key = format!("--b\r\nContent-Disposition: form-data; name=\"key\"\r\n\r\n{key}\r\n");
     let file = "--b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a; b.txt\"\r\n\r\n";

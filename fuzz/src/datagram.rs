@@ -16,8 +16,8 @@ use crate::disk::Counter;
 
 const SERVER_EXPIRY: Duration = Duration::from_secs(60);
 
-/// The input is a list of datagrams, each with a byte before it that is twice its length. If that byte is odd, the datagram is
-/// sealed with the token first, as if a machine of the cluster sent arbitrary content.
+/// The input is a list of datagrams, each preceded by a byte that holds twice its length. If that byte is odd, the datagram is sealed with
+/// the token first, as if a machine of the cluster sent arbitrary content.
 pub fn run(bytes: &[u8]) {
     let token = Token::draw("lab", &Counter::new(1)).unwrap();
     let key = Key::new(&token);
@@ -68,7 +68,7 @@ fn hear(
     }
 }
 
-/// Makes one of the packets, with content from the input.
+/// Makes a sealed packet whose kind and content come from the input.
 fn seal(bytes: &[u8], key: &Key) -> Option<Vec<u8>> {
     let (kind, rest) = bytes.split_first()?;
     let (nonce, rest) = rest.split_first_chunk::<16>()?;

@@ -86,13 +86,13 @@ pub fn changes(bytes: &[u8]) -> Vec<Change> {
 /// The damage that was done to an image.
 #[derive(Debug, Default)]
 pub struct Damage {
-    /// Single bytes that were changed, as file and offset. Unless `has_range_damage` is set, there is no other damage.
+    /// The single bytes that were changed, as file number and offset. Unless `has_range_damage` is set, there is no other damage.
     pub flips: Vec<(usize, usize)>,
     /// Whether more than single bytes was changed.
     pub has_range_damage: bool,
 }
 
-/// Damages an image: changes bytes, fills ranges with zeros, cuts files, and copies parts from elsewhere.
+/// Damages an image: changes bytes, fills ranges with zeros, truncates files, and copies parts from elsewhere.
 pub fn damage(image: &mut Image, changes: &[Change]) -> Damage {
     let mut done = Damage::default();
     for change in changes {

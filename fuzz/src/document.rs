@@ -1,4 +1,5 @@
-//! XML documents of S3 requests: what is read from one is written and read again without a change, and no key becomes another one.
+//! XML documents of S3 requests: a parsed document is unchanged after it is written and parsed again, and no key is read as a different
+//! key.
 
 use gossamer_s3::fuzz::{is_document_kept, key_in_document};
 

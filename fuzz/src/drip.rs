@@ -1,5 +1,5 @@
-//! Calls to a node of a registry without a server. A call that is accepted still means the same when it is passed on, and a token is good
-//! for one call.
+//! Calls to a node of a registry without a server. A call that is accepted still means the same when it is forwarded, and a token is valid
+//! for only one call.
 
 use std::time::Duration;
 
@@ -15,8 +15,8 @@ use gossamer_drip::{call, path};
 const SENDER: NodeId = NodeId(0xab);
 const RECEIVER: NodeId = NodeId(0xcd);
 
-/// The input is a call: method and path, a header a line, an empty line, and the body. The header `authorization` is header and claims
-/// of a token, to which the right proof is added.
+/// The input is a call: method and path, one header per line, an empty line, and the body. The value of `authorization` is used as the
+/// header and claims of a token, and the correct proof is added to them.
 pub fn run(bytes: &[u8]) {
     let end = bytes.windows(2).position(|pair| pair == b"\n\n").unwrap_or(bytes.len());
     let (head, body) = (&bytes[..end], bytes.get(end + 2..).unwrap_or_default());
@@ -52,14 +52,14 @@ pub fn run(bytes: &[u8]) {
     }
 }
 
-/// The call is admitted once if it is signed, and never with claims that somebody has made up.
+/// Asserts that a signed call is admitted exactly once, and that a call with forged claims is never admitted.
 fn check_tokens(call: &Call<'_>) {
     let (key, age) = (sign::Key::new(&[7; 32]), Duration::from_secs(1));
     let mut gate = Gate::new(key.clone(), Run(1));
     if let Some(said) = call.headers.get("authorization") {
         assert!(gate.admit(Some(said.as_bytes()), call, age).is_err(), "nobody can guess the proof");
         let made_up = key.prove(&String::from_utf8_lossy(said.as_bytes()));
-        // The proof is right, but the sum of the call cannot be guessed either.
+        // The proof is right, but the checksum of the call cannot be guessed either.
         assert!(gate.admit(Some(made_up.as_bytes()), call, age).is_err());
     }
     let token = Signer::new(key, SENDER, 1).sign(Receiver { run: Run(1), age }, call, 0);
@@ -73,7 +73,7 @@ fn check_forwarding(said: &Said) {
     assert_eq!(Said::decode(route, &sent.headers, &sent.body, SENDER).as_ref(), Ok(said));
 }
 
-/// A node survives what a peer says, and still answers.
+/// Asserts that a node still answers after it has handled a peer's message.
 fn check_handling(said: Said) {
     let Said::Message(message) = said else { return };
     let now = Now { ms: 1, unix_ms: 1 };

@@ -1,5 +1,5 @@
-//! Extents whose bytes were changed: every chunk that is found is right, one bad byte costs at most one chunk, and new chunks
-//! can still be written.
+//! Extents whose bytes were changed: every chunk that is found is intact, one bad byte costs at most one chunk, and new chunks can still be
+//! written.
 
 use std::path::Path;
 use std::sync::{Arc, OnceLock};

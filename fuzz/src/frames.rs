@@ -1,4 +1,4 @@
-//! The body of an upload: however it is split into pieces, the same frames are read, and no chunk is longer than it may be.
+//! The body of an upload: however it is split into pieces, the same frames are read, and no chunk exceeds the size limit.
 
 use bytes::{Buf, Bytes};
 use gossamer_cluster_node::data::fuzz::frames;
@@ -6,7 +6,7 @@ use gossamer_proto::limits::CHUNK_BYTES;
 
 use crate::wait;
 
-/// In the length of a frame: the nodes to which its chunk is forwarded follow the hash.
+/// A flag in the length of a frame. If it is set, the hash is followed by the nodes to which the chunk is forwarded.
 const FORWARD_FLAG: u32 = 1 << 31;
 
 /// The input is the length of the pieces, and the body.

@@ -1,4 +1,4 @@
-//! What is mounted where: a path is read as it was written, and a folder is only reported to lack its disk if a disk belongs there.
+//! Mount tables: a path is read as it was written, and a folder's disk is reported as missing only if fstab lists a disk for it.
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
@@ -6,7 +6,7 @@ use std::path::{Component, Path, PathBuf};
 
 use gossamer_world::mounts::{escaped, missing, mounted, unescaped, wanted};
 
-/// The input is a text that is read as fstab and as mountinfo, and also words that are written into both.
+/// The input is parsed as fstab and as mountinfo. It is also split into names, which are written in both formats and read back.
 pub fn run(bytes: &[u8]) {
     let (wanted_there, mounted_there) = (wanted(bytes), mounted(bytes));
     for path in wanted_there.iter().chain(&mounted_there) {

@@ -4,7 +4,7 @@ use gossamer_client::get::answer::wanted;
 use gossamer_client::json::{YEAR_10000, read_time, time};
 use gossamer_s3::fuzz::is_text_kept;
 
-/// The input is the text, and its first bytes also a time and a zone.
+/// The input is the text. Its first bytes also choose a time and a time zone.
 pub fn run(bytes: &[u8]) {
     if let Ok(text) = std::str::from_utf8(bytes) {
         assert!(is_text_kept(text));
@@ -18,7 +18,7 @@ pub fn run(bytes: &[u8]) {
     }
 }
 
-/// A range is a part of the file, and is read again as it is written.
+/// Asserts that an accepted range lies within the file, and is the same after it is written and parsed again.
 fn range(text: &str, size: u64) {
     let Ok(Some(range)) = wanted(text, size) else { return };
     assert!(range.start < range.end && range.end <= size, "{text:?}");
@@ -26,7 +26,7 @@ fn range(text: &str, size: u64) {
     assert_eq!(wanted(&format!("bytes={}-{}", range.start, range.end - 1), size), Ok(Some(range)));
 }
 
-/// A time in some zone is the same as in UTC.
+/// Asserts that a time with a zone offset is converted to UTC correctly.
 fn zone(hours: u8, minutes: u8, unix_ms: u64) {
     let (there, ahead_ms) = (time(unix_ms), (60 * u64::from(hours) + u64::from(minutes)) * 60_000);
     let there = there.trim_end_matches('Z');

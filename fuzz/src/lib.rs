@@ -1,26 +1,26 @@
-//! Passes arbitrary bytes to everything that reads from the network or a disk, in functions that panic if a promise is broken.
+//! Passes arbitrary bytes to everything that reads from the network or a disk, in functions that panic if an invariant is violated.
 //!
 //! # Layout
-//! - [`datagram`], [`proof`], [`token`], [`ticket`]: who is admitted; [`message`], [`request`], [`frames`], [`question`]: what is sent
+//! - [`datagram`], [`proof`], [`token`], [`ticket`]: admission; [`message`], [`request`], [`frames`], [`question`]: data on the wire
 //! - [`encrypted`]: the records of an encrypted connection
 //! - [`address`]: network addresses; [`name`]: names of files; [`apply`]: committed commands
 //! - [`record`]: what other clusters publish about themselves; [`drip`]: calls to a member of a registry without a server
-//! - [`log`], [`snapshot`], [`extent`], [`runs`]: what a disk returns; [`disk`]: the disk, whose bytes are changed at will
+//! - [`log`], [`snapshot`], [`extent`], [`runs`]: what a disk returns; [`disk`]: a disk in memory, which the input damages
 //! - [`mqtt`]: packets of MQTT clients; [`saved`]: what their broker has saved
 //! - [`body`], [`document`], [`header`]: requests of S3 clients and browsers
 //! - [`fstab`]: what a machine reports about its mounts
-//! - `libfuzzer/`: one program for each target, which only cargo-fuzz builds; `run` runs them
-//! - `corpus/`: inputs that once reached something new, and inputs that found a bug
+//! - `libfuzzer/`: one program for each target, which only cargo-fuzz builds; the script `run` runs them
+//! - `corpus/`: inputs that once reached new code, and inputs that found a bug
 //!
 //! # How to run
-//! `fuzz/run 60` runs each target for a minute with libFuzzer, and `fuzz/run 60 log` only one of them. `./test -p gossamer-fuzz`
-//! replays the corpus and some thousands of changed inputs, which are always the same.
+//! `fuzz/run 60` runs each target for a minute with libFuzzer, and `fuzz/run 60 log` only one of them. `./test -p gossamer-fuzz` replays
+//! the corpus and a few thousand mutated inputs, which are the same in every run.
 //!
 //! # Invariants
-//! - The same bytes always do the same: there is no clock, no file, and no real randomness but in TLS, where it changes no result.
+//! - The same input always has the same result: there is no clock and no file. Only TLS uses real randomness, which changes no result.
 //!
 //! # What it does not guarantee
-//! - That a checksum made to fit on purpose is detected: MACs and hashes protect against that, CRCs only against accidents.
+//! - That a deliberately forged checksum is detected: MACs and hashes protect against that, CRCs only against accidents.
 #![allow(clippy::unwrap_used, reason = "what fails here is what is looked for")]
 
 pub mod address;
@@ -80,7 +80,7 @@ pub const TARGETS: [FuzzTarget; 24] = [
     ("token", token::run),
 ];
 
-/// Runs a future to its end.
+/// Runs a future to completion.
 pub(crate) fn wait<T>(future: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap().block_on(future)
 }

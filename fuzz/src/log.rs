@@ -1,5 +1,5 @@
-//! A log whose bytes were changed opens with everything that was acknowledged, or with less if its very end is gone, or not at
-//! all. It never opens with anything that was not written.
+//! A damaged log either fails to open, or opens with everything that was acknowledged. It may open with less only if its very end is lost.
+//! It never opens with anything that was not written.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -15,7 +15,7 @@ use crate::wait;
 const DIR: &str = "/log";
 /// With these sizes, a few records fill a segment.
 const SMALL_CONFIG: Config = Config { segment_bytes: 1024, cache_bytes: 256 };
-/// Bytes of the mark at the very end, which nothing after it confirms.
+/// Length of the log's last mark, which no later record confirms.
 const MARK_BYTES: usize = 40;
 
 /// What a log holds.

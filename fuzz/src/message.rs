@@ -1,5 +1,5 @@
-//! Every message of the protocol: what can be read is the same after it was written and read again, and after it was
-//! converted to our own types and back.
+//! Every message of the protocol: a decoded message is unchanged after it is encoded and decoded again, and after it is converted to our
+//! own types and back.
 
 use std::fmt::Debug;
 

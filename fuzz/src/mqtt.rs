@@ -1,4 +1,4 @@
-//! MQTT packets: a packet that was read and written again means the same, in both versions.
+//! MQTT packets: a decoded packet is unchanged after it is encoded and decoded again, in both protocol versions.
 
 use bytes::BytesMut;
 use gossamer_broker::codec::packet::{Packet, Version};
@@ -13,7 +13,7 @@ pub fn run(bytes: &[u8]) {
     for version in [Version::V3, Version::V5] {
         let mut arrived = BytesMut::from(bytes);
         while let Ok(Some(packet)) = decode(&mut arrived, version, MAX_PACKET_BYTES) {
-            // The first packet of a client says its own version.
+            // The first packet of a client states the protocol version.
             let version = if let Packet::Connect(connect) = &packet { connect.version } else { version };
             let mut written = BytesMut::new();
             encode(&packet, version, &mut written);

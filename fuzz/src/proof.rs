@@ -14,7 +14,7 @@ use crate::wait;
 /// More bytes than either side ever sends.
 const STREAM_BYTES: usize = 4096;
 
-/// Drawing a key takes longer than a run.
+/// Generated only once, because generating a key takes longer than a run.
 static CREDENTIALS: LazyLock<Credentials> =
     LazyLock::new(|| Token::draw("lab", &Counter::new(1)).unwrap().into());
 

@@ -26,7 +26,7 @@ pub fn run(bytes: &[u8]) {
                 assert!(lengths.iter().all(|length| (1..=CHUNK_BYTES).contains(&(*length as usize))));
                 read::heading(&lengths)
             }
-            // The text of a refusal is made readable and cut, so it cannot be compared.
+            // The text of a refusal is sanitized and truncated, so it cannot be compared.
             Ok(Err(_)) | Err(_) => Bytes::new(),
         };
         assert!(bytes.starts_with(&written));

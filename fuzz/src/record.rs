@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use gossamer_registry::{Record, RegistryKey, fuzz};
 
-/// The input is a record. It is tried as it is, and with a seal that fits.
+/// The input is a record. It is tried as it is, and with a valid seal.
 pub fn run(bytes: &[u8]) {
     let key = RegistryKey::of_secret("a secret that clusters share").unwrap();
     assert!(Record::open(&Bytes::copy_from_slice(bytes), &key).is_err(), "nobody can guess the seal");

@@ -1,4 +1,4 @@
-//! Requests to a data port: however they are split on their way, the same requests are read.
+//! Requests to a data port: however they are split in transit, the same requests are read.
 
 use bytes::Bytes;
 use gossamer_cluster_node::data::fuzz::requests;

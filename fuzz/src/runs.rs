@@ -14,7 +14,7 @@ pub fn run(bytes: &[u8]) {
     let below = Arc::<Memory>::default();
     let rows = (0..ROWS).map(|key| (Bytes::copy_from_slice(&[key]), Some(Bytes::new())));
     Runs::open(below.clone()).unwrap().write(rows.collect()).unwrap();
-    // Before the block comes the list of runs.
+    // The first key holds the list of runs, and the second the block.
     let (place, _) = below.scan(b"", b"\xff", 2).unwrap().remove(1);
     below.write(vec![(place, Some(Bytes::copy_from_slice(bytes)))]).unwrap();
     let Ok(runs) = Runs::open(below) else { return };

@@ -1,4 +1,4 @@
-//! A snapshot that was changed in transit or on the disk is refused. One whose checksums were made to fit is read without harm.
+//! A snapshot that was changed in transit or on the disk is refused. A snapshot with forged checksums is read without harm.
 
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
@@ -96,7 +96,7 @@ fn check_receiving(content: &[u8], kind: u8) {
     }
 }
 
-/// Makes a file whose checksums are right, whatever its content.
+/// Makes a file whose checksums are valid, whatever its content.
 fn with_checksums(bytes: &[u8]) -> Vec<u8> {
     let (meta, mut rest) = part(bytes);
     let mut file = b"GOSSNAP\n\x01\0\0\0".to_vec();
@@ -127,7 +127,7 @@ fn append_crc(file: &mut Vec<u8>, start: usize) {
     file.extend_from_slice(&crc.to_le_bytes());
 }
 
-/// Splits off a part that has its length before it.
+/// Splits off a part that is preceded by its length.
 fn part(bytes: &[u8]) -> (&[u8], &[u8]) {
     let Some((length, rest)) = bytes.split_first() else { return (&[], &[]) };
     rest.split_at(rest.len().min(usize::from(*length)))

@@ -1,4 +1,4 @@
-//! Tickets: only an issued ticket is good, and none with a changed bit.
+//! Tickets: only an issued ticket is valid, and a changed bit makes it invalid.
 
 use gossamer_cluster_node::data::ticket::{Grant, TicketError, Tickets};
 use gossamer_proto::hash::Hash;
@@ -6,7 +6,7 @@ use gossamer_world::memory::Memory;
 
 use crate::disk::world;
 
-/// The input is used as a ticket, and as changes to a good one.
+/// The input is used as a ticket, and as changes to a valid ticket.
 pub fn run(bytes: &[u8]) {
     let tickets = Tickets::new(&world(&Memory::new()));
     assert_eq!(tickets.check(bytes), Err(TicketError::Forged));

@@ -1,10 +1,10 @@
-//! Tokens: an accepted token is printed as it was typed, except for case and blanks.
+//! Tokens: an accepted token is printed as it was typed, except for case and surrounding whitespace.
 
 use gossamer_proto::token::{Token, check_name};
 
 use crate::disk::Counter;
 
-/// The input is a text. Its first character also chooses which character of a good token the others replace.
+/// The input is a text. Its first character also selects a character of a valid token, which the rest of the text replaces.
 pub fn run(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     if let Ok(token) = text.parse::<Token>() {
@@ -19,7 +19,7 @@ pub fn run(bytes: &[u8]) {
     }
 }
 
-/// Replaces a character of a good token with the input.
+/// Replaces a character of a valid token with the input, and asserts that the result is not accepted as a different token.
 fn check_mistyped(text: &str) {
     let Some((at, with)) = text.split_at_checked(1) else { return };
     let token = Token::draw("lab", &Counter::new(1)).unwrap();

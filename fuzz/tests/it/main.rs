@@ -1,4 +1,4 @@
-//! Runs the corpus, and changes of it, through every target.
+//! Runs the corpus, and mutations of it, through every target.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -10,9 +10,9 @@ use gossamer_fuzz::{FuzzTarget, TARGETS, apply};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-/// Number of changed inputs for each target.
+/// Number of mutated inputs for each target.
 const MUTATIONS_PER_TARGET: usize = 400;
-/// Longest changed input, in bytes.
+/// Longest mutated input, in bytes.
 const MAX_INPUT_BYTES: usize = 2048;
 
 fn corpus(target: &str) -> Vec<Vec<u8>> {
@@ -22,7 +22,8 @@ fn corpus(target: &str) -> Vec<Vec<u8>> {
     paths.iter().map(|path| fs::read(path).unwrap()).collect()
 }
 
-/// Makes one to four changes: to a bit or a byte, or a few bytes inserted or left out, or the rest of another input.
+/// Mutates an input of the corpus one to four times: changes a bit or a byte, inserts or removes a few bytes, or replaces the end with the
+/// end of another input.
 fn mutate(random: &mut SmallRng, corpus: &[Vec<u8>]) -> Vec<u8> {
     let mut input = corpus[random.random_range(0..corpus.len())].clone();
     for _ in 0..random.random_range(1..5) {
@@ -67,7 +68,7 @@ fn commands_are_carried_out() {
     assert!(count(|it| matches!(it, Applied::Admitted { .. } | Applied::Retired { .. })) > 2, "{done:?}");
 }
 
-/// No input of the corpus breaks a promise, and none of some thousands that are made from it.
+/// No input of the corpus violates an invariant, nor does any of a few thousand mutations.
 #[test]
 fn nothing_breaks() {
     std::thread::scope(|scope| {
