@@ -17,7 +17,7 @@ use tokio::runtime::Runtime;
 const LARGE_BYTES: usize = 64 << 20;
 const MEDIUM_BYTES: usize = 1 << 20;
 const SMALL_BYTES: usize = 4 << 10;
-/// Number of small files at a time. One put after the other would wait for an fdatasync each; many at a time share it.
+/// Number of small files at a time. Sequential puts would each wait for an fdatasync; concurrent puts share one.
 const CONCURRENT_FILES: usize = 32;
 
 async fn put(client: &Client, name: &str, content: Bytes) -> Result<(), PutError> {
@@ -67,7 +67,7 @@ fn single_files(
     });
 }
 
-/// Measures many small files side by side.
+/// Measures many small files concurrently.
 fn concurrent_files(
     group: &mut BenchmarkGroup<'_, WallTime>,
     runtime: &Runtime,

@@ -24,7 +24,7 @@ use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 
 const SMALL_BYTES: usize = 4 << 10;
-/// Number of entries or files at a time. Those that wait together become durable together.
+/// Number of entries or files at a time. Entries that wait at the same time share one sync.
 const GROUP_SIZE: usize = 64;
 
 fn storage(criterion: &mut Criterion) {

@@ -9,7 +9,7 @@ pub const PIECE_BYTES: u64 = 1 << 20;
 pub struct Noise(Vec<u8>);
 
 impl Noise {
-    /// Draws new noise.
+    /// Generates new noise.
     pub fn new() -> Self {
         let mut bytes = vec![0; PIECE_BYTES as usize];
         rand::fill(&mut bytes[..]);

@@ -13,9 +13,9 @@ pub struct Report {
     pub count: u64,
     /// Number of files at a time.
     pub concurrency: u64,
-    /// How fast they were stored.
+    /// How fast the files were stored.
     pub put: Figures,
-    /// How fast they were fetched.
+    /// How fast the files were fetched.
     pub get: Figures,
 }
 
@@ -26,9 +26,9 @@ pub struct Figures {
     pub mb_per_s: f64,
     /// Files per second.
     pub ops_per_s: f64,
-    /// Half of the files took no longer than this.
+    /// The median time for a file.
     pub p50_ms: f64,
-    /// Of a hundred files, 99 took no longer than this.
+    /// The 99th percentile of the time for a file.
     pub p99_ms: f64,
 }
 

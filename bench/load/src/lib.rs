@@ -3,8 +3,8 @@
 //! # Layout
 //! - [`content`]: the stored content
 //! - [`load`]: how many files there are, and how they get into a store and out again
-//! - [`figures`]: how fast that was
-//! - [`command`]: runs such a program, and takes samples meanwhile
+//! - [`figures`]: the measured speeds
+//! - [`command`]: runs a load program, and takes samples meanwhile
 //! - [`processors`]: the processor time that processes have used
 //! - `bin/`: a program for each kind of store, one for the limit of the machine, and `compare`, which runs them all; `topicload` is for
 //!   brokers

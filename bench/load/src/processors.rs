@@ -9,7 +9,7 @@ pub fn of_process(process: u32) -> f64 {
     seconds(&numbers(&process.to_string()), 2)
 }
 
-/// The time of all processes in the group of this one, and of their children that have ended. What a script or program starts is in its
+/// The time of all processes in the current process group, and of their children that have ended. A child process inherits its parent's
 /// group, unless it is given another one.
 pub fn of_group() -> Result<f64> {
     let group = |numbers: &[f64]| numbers.get(1).copied();
@@ -33,7 +33,8 @@ fn numbers(process: &str) -> Vec<f64> {
     fields.filter_map(|field| field.parse().ok()).collect()
 }
 
-/// The sum of the first of these times: user, system, and the same of children. They are hundredths of a second on every Linux.
+/// The sum of the first `times` of these fields: user time, system time, children's user time, children's system time. Linux always counts
+/// them in hundredths of a second.
 fn seconds(numbers: &[f64], times: usize) -> f64 {
     numbers.iter().skip(10).take(times).sum::<f64>() / 100.0
 }

@@ -69,7 +69,7 @@ struct Node {
     pid: u32,
 }
 
-/// What was used up to one moment.
+/// The resources that have been used so far.
 struct Sample {
     /// Seconds of processor time: queue server, leader, all others, client.
     processors: [f64; 4],
@@ -150,7 +150,7 @@ impl Sample {
         let field = |at: usize| line.get(at).and_then(|value| value.parse().ok()).unwrap_or(0.0);
         Ok(Sample {
             processors: groups.map(used),
-            // These are sectors of 512 bytes, whatever the disk has.
+            // These are sectors of 512 bytes, whatever the disk's sector size is.
             written_bytes: field(9) * 512.0,
             flushes: field(18),
         })

@@ -1,7 +1,7 @@
 //! Measures the physical limit of this machine: moves bytes with nothing but sockets and files, without a protocol or checksums.
 //!
-//! Writing: MiB after MiB goes over loopback down a chain of processes. Each process passes it on and writes it to a file
-//! of its own in the current folder, with fdatasync. Reading: data in the page cache goes over loopback once.
+//! Writing: data goes over loopback down a chain of processes, one MiB at a time. Each process forwards the data and writes it to a file of
+//! its own in the current folder, with fdatasync. Reading: data in the page cache goes over loopback once.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Seek, Write};
@@ -17,7 +17,7 @@ use gossamer_load::figures::{Figures, Report};
 
 /// Number of MiB after which a process of the chain makes its file durable.
 const SYNC_EVERY_MIB: u64 = 16;
-/// Reading moves this many times as much, because it is so fast that it would be over too soon.
+/// Reading moves this many times as much data as writing; otherwise it would end too soon.
 const READ_FACTOR: u64 = 4;
 /// MiB in the file that is read again and again.
 const CACHED_MIB: u64 = 256;

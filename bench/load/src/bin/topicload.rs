@@ -19,7 +19,7 @@ const MESSAGE_BYTES: usize = 256;
 const BATCH_MESSAGES: u64 = 64;
 /// How many messages the publisher may be ahead of the slowest subscriber. Gossamer queues twice as many for a client.
 const MAX_MESSAGES_AHEAD: u64 = 4096;
-/// If nothing arrives for this long, messages are lost, and the publisher goes on.
+/// If the slowest subscriber does not catch up within this time, the publisher assumes that messages are lost, and continues.
 const STALL_TIMEOUT: Duration = Duration::from_millis(100);
 /// Time until all brokers know of a subscription, and until everything runs at full speed.
 const WARM_UP: Duration = Duration::from_secs(1);
@@ -98,7 +98,7 @@ fn main() -> Result<()> {
 }
 
 impl Run {
-    /// Subscribes. If the broker is gone, goes on at the next one.
+    /// Runs one subscriber. If its broker is gone, the subscriber moves to the next broker.
     fn follow(&self, at: usize) {
         let brokers = self.load.brokers.iter().cycle().skip(at % self.load.brokers.len());
         for broker in brokers {
@@ -203,7 +203,7 @@ impl Run {
         }
         let slowest = |number: usize| {
             let took = self.subscribers.iter().map(|one| one.took[number].load(Ordering::Relaxed));
-            // A message that some subscriber has not got counts as missing.
+            // A message that some subscriber has not received counts as missing.
             took.min().filter(|least| *least > 0)?;
             self.subscribers.iter().map(|one| one.took[number].load(Ordering::Relaxed)).max()
         };
@@ -224,24 +224,24 @@ impl Run {
 }
 
 impl Subscriber {
-    /// Takes a message, and returns its number; `None` if it is not one of ours.
+    /// Records a message, and returns its number; `None` if the message is not from this run.
     fn take(&self, content: &[u8], began: Instant) -> Option<u64> {
         let (number, rest) = content.split_first_chunk()?;
         let (sent, _) = rest.split_first_chunk()?;
         let (number, sent) = (u64::from_be_bytes(*number), u64::from_be_bytes(*sent));
         if let Some(took) = self.took.get((number as usize).checked_sub(1)?) {
-            // A session may still have a message of an earlier run, which was sent later by the clock of this one.
+            // A session may still hold a message of an earlier run, whose timestamp is in the future by the clock of this run.
             let time = (began.elapsed().as_nanos() as u64).checked_sub(sent)?;
-            // It may come again after the death of a broker.
+            // A message may arrive again after a broker has died; only its first arrival counts.
             let _ = took.compare_exchange(0, time.max(1), Ordering::Relaxed, Ordering::Relaxed);
         }
         Some(number)
     }
 }
 
-/// What a broker says.
+/// A packet from a broker.
 enum Incoming<'a> {
-    /// With the packet's number, if the message is to be acknowledged.
+    /// A message, with its packet id if it must be acknowledged.
     Message(Option<[u8; 2]>, &'a [u8]),
     Subscribed,
     Other,
@@ -255,7 +255,7 @@ impl Load {
             stream.write_all(b"CONNECT {\"verbose\":false}\r\n")?;
             return Ok(stream);
         }
-        // A session has to last if its broker may die.
+        // The session must be persistent if its broker may die.
         let is_clean = u8::from(self.rate.is_none()) << 1;
         let mut connect = vec![0x10, 12 + u8::try_from(name.len())?];
         connect.extend(b"\0\x04MQTT\x04");
@@ -265,7 +265,7 @@ impl Load {
         Ok(stream)
     }
 
-    /// Adds a message to what is sent.
+    /// Appends an encoded message to `into`.
     fn put(&self, number: u64, sent: Duration, into: &mut Vec<u8>) {
         match (self.nats, self.rate) {
             (true, _) => into.extend(b"PUB t 256\r\n"),
@@ -285,7 +285,7 @@ impl Load {
         }
     }
 
-    /// The first thing that a broker has said, and its length; `None` if more has to arrive.
+    /// Parses the first packet in `bytes`, and returns it with its length; `None` if it is incomplete.
     fn parse_incoming<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, Incoming<'a>)>> {
         if self.nats { nats(bytes) } else { mqtt(bytes) }
     }
@@ -330,7 +330,7 @@ fn mqtt(bytes: &[u8]) -> Result<Option<(usize, Incoming<'_>)>> {
 mod tests {
     use super::*;
 
-    /// What is sent has the length that it names, and is read again.
+    /// An encoded message has the length that its header states, and can be parsed again.
     #[test]
     fn own_messages() {
         for rate in [None, Some(1)] {

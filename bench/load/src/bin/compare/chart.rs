@@ -1,4 +1,4 @@
-//! Draws the results: a row for each goal, on a scale on which twice as fast is as far from 1 as half as fast.
+//! Draws the results: a row for each goal, on a logarithmic scale: twice as fast is as far from 1 as half as fast.
 
 use std::ops::Range;
 
@@ -92,7 +92,7 @@ fn legend() -> String {
     parts.join("")
 }
 
-/// The marks between which all values lie.
+/// The two ticks between which all values lie.
 fn ends(comparisons: &[Comparison]) -> Range<f64> {
     let all = || {
         comparisons.iter().flat_map(|of| [of.speedup.lowest, of.speedup.highest, of.goal.unwrap_or(1.0), 1.0])

@@ -14,7 +14,7 @@ use crate::work::Figure;
 
 /// Number of files in each subfolder.
 const FILES_PER_FOLDER: u64 = 100;
-/// Options that let rclone do as much at once as `gossamer put -r`. They also spare it requests that only check something again.
+/// Options that give rclone the same concurrency as `gossamer put -r`. They also turn off requests that only double-check something.
 const RCLONE_OPTIONS: [&str; 8] = [
     "copy",
     "--transfers=32",

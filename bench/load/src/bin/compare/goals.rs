@@ -1,4 +1,4 @@
-//! How many times as fast as others Gossamer should be, and how many times it is.
+//! Gossamer's speedup over other systems: the goals, and the measured values.
 
 use crate::rounds::Round;
 use crate::system::System;
@@ -17,7 +17,7 @@ const S3: &[System] = &[System::Garage, System::Seaweedfs];
 const ETCD: &[System] = &[System::Etcd];
 const ITSELF: [&[System]; 2] = [&[System::Other], &[System::Plain]];
 
-/// In memory, these take the place of the same comparisons below: no disk hides how much work a store makes.
+/// With files in memory, these goals replace the matching ones in [`GOALS`]: no disk hides how much work a store does.
 const IN_MEMORY: [Goal; 5] = [
     Goal { work: Work::Large, figure: Figure::Put, baseline: LIMIT, speedup: Some(0.7) },
     Goal { work: Work::Large, figure: Figure::Get, baseline: LIMIT, speedup: Some(0.9) },
@@ -59,7 +59,7 @@ pub(crate) struct Comparison {
     pub(crate) baseline: String,
     /// How many times as fast Gossamer should be, if there is a goal.
     pub(crate) goal: Option<f64>,
-    /// How many times as fast it was, in each round.
+    /// How many times as fast Gossamer was, over all rounds.
     pub(crate) speedup: Spread,
 }
 
@@ -71,7 +71,7 @@ pub(crate) struct Spread {
     pub(crate) highest: f64,
 }
 
-/// The results of all comparisons for which something was measured. Gossamer is compared with itself in everything.
+/// The results of all comparisons for which something was measured. Comparisons of Gossamer with itself cover every kind of work.
 pub(crate) fn comparisons(quick: bool, memory: bool, rounds: &[Round]) -> Vec<Comparison> {
     let builds = Work::ALL.into_iter().flat_map(|work| {
         work.figures()
@@ -119,7 +119,7 @@ impl Spread {
     pub(crate) fn of(mut figures: Vec<f64>) -> Option<Self> {
         figures.sort_by(f64::total_cmp);
         let (&lowest, &highest) = (figures.first()?, figures.last()?);
-        // With an even number there are two in the middle.
+        // An even number of figures has two in the middle.
         let middle = [(figures.len() - 1) / 2, figures.len() / 2];
         let median = middle.map(|at| figures[at]).iter().sum::<f64>() / 2.0;
         Some(Spread { lowest, median, highest })

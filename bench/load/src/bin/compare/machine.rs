@@ -42,7 +42,7 @@ pub(crate) fn versions(arguments: &Arguments) -> Result<String> {
     Ok(versions.join(", "))
 }
 
-/// The first value under a name in one of the kernel's lists.
+/// The first value with this name in a file of `name: value` lines, such as /proc/meminfo.
 fn field(path: &str, name: &str) -> Result<String> {
     let list = fs::read_to_string(path)?;
     let fields = list.lines().filter_map(|line| line.split_once(':'));

@@ -1,12 +1,12 @@
-//! Compares Gossamer with its peers and with the limit of the machine, with another build of itself, or with itself
-//! without a token, in turn, round after round. `bench/compare` runs it.
+//! Compares Gossamer with its peers and with the limit of the machine, with another build of itself, or with itself without a token. The
+//! systems take turns, for several rounds. `bench/compare` runs it.
 //!
 //! # Layout
 //! - [`system`]: the systems that are compared
 //! - [`work`]: the kinds of work that they do, and what is measured of each
-//! - [`measure`]: measures one system at one kind of work; [`folder`]: does it with a folder of files
+//! - [`measure`]: measures one system at one kind of work; [`folder`]: measures the copying of a folder
 //! - [`rounds`]: measures all systems at everything, in turn
-//! - [`goals`]: how much faster than which other systems Gossamer should be, and is
+//! - [`goals`]: Gossamer's speedup over other systems, as a goal and as measured
 //! - [`page`], [`chart`], [`machine`]: what docs/benchmarks.md shows of the results
 
 mod chart;

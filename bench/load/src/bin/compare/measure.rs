@@ -17,11 +17,11 @@ use crate::system::{System, gossamer, peers};
 use crate::work::{Figure, Work};
 use crate::{Arguments, folder};
 
-/// Time between two looks at the processor time of all processes. Each look takes about a millisecond.
+/// Time between two samples of the processor time of all processes. Each sample takes about a millisecond.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 /// Copies that each store keeps of a file.
 const COPIES: u64 = 3;
-/// Memory that the processes of a store take besides, roughly.
+/// Approximate memory that the processes of a store need in addition to the files.
 const PROCESS_BYTES: u64 = 512 << 20;
 
 /// Starts an empty system, measures it at the work, and stops it. Nothing else runs meanwhile.
@@ -52,7 +52,7 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
 }
 
 /// Uses and frees as much memory as the load will need. A virtual machine gives free memory back to its host, and the next use of it then
-/// costs several times as much. Without this, a store would be as fast as the one before it happens to have left memory behind.
+/// costs several times as much. Without this, a store's speed would depend on how much memory the previous store happened to leave behind.
 fn touch(scratch: &Path, load: Load) -> Result<()> {
     let (path, piece) = (scratch.join("touched"), vec![1; PIECE_BYTES as usize]);
     let mut file = fs::File::create(&path)?;
@@ -62,7 +62,8 @@ fn touch(scratch: &Path, load: Load) -> Result<()> {
     Ok(fs::remove_file(path)?)
 }
 
-/// The program that puts the load on a system: that of `build`, or else one for its protocol. All of them print the same format.
+/// The program that puts the load on a system: `gossamer bench` of `build`, or else a client for the system's protocol. All of them print
+/// the same format.
 fn client(system: System, build: Option<&Path>, access: &str, load: Load) -> Command {
     let mut client = match build {
         Some(build) => gossamer(build, access),

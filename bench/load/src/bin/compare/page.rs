@@ -16,9 +16,9 @@ const END: &str = "<!-- to here -->\n";
 
 /// A part of the page, which is written as a whole.
 pub(crate) struct Part {
-    /// The line before it.
+    /// The marker line that precedes the part.
     begin: &'static str,
-    /// Its chart, beside the page.
+    /// The file name of the part's chart, which is in the page's folder.
     chart: &'static str,
 }
 
@@ -85,7 +85,7 @@ fn medians(arguments: &Arguments, rounds: &[Round]) -> String {
     table
 }
 
-/// A figure with three digits, which are precise enough.
+/// Formats a figure with about three significant digits, which is precise enough.
 fn figure(value: f64) -> String {
     let digits = if value < 10.0 { 2 } else { usize::from(value < 100.0) };
     format!("{value:.digits$}")

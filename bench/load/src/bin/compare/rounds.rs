@@ -13,7 +13,7 @@ use crate::work::{Figure, Work};
 /// The results of one round.
 pub(crate) type Round = BTreeMap<(Work, Figure, System), f64>;
 
-/// Measures every system at all the work that it is made for, at least once.
+/// Measures every system at each kind of work that it is made for. The first round runs even if the time is up.
 pub(crate) fn run(arguments: &Arguments) -> Result<Vec<Round>> {
     let (began, most) = (Instant::now(), arguments.minutes.map(|minutes| Duration::from_secs(60 * minutes)));
     let in_time = |number: &usize| *number == 0 || most.is_none_or(|most| began.elapsed() < most);
@@ -36,7 +36,7 @@ fn round(arguments: &Arguments, number: usize) -> Result<Round> {
     Ok(round)
 }
 
-/// The systems that do this work, in order. Each round begins with another one, so that none always runs after the same one.
+/// The systems that do this work, in order. Each round begins with a different system, so that no system always has the same predecessor.
 fn in_turn(arguments: &Arguments, work: Work, round: usize) -> Vec<System> {
     let mut systems = work.systems().to_vec();
     systems.retain(|system| arguments.measures(*system));
@@ -73,7 +73,7 @@ mod tests {
         assert_eq!(order(Work::Large), [System::Limit, System::Gossamer, System::Other, System::Plain]);
     }
 
-    /// Gossamer is compared with itself in every kind of work, and no store is installed or started besides.
+    /// Gossamer is compared with itself in every kind of work, and no other store is installed or started.
     #[test]
     fn only_itself() {
         for (option, other) in [("--other=that", System::Other), ("--encrypted", System::Plain)] {

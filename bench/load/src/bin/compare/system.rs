@@ -37,7 +37,7 @@ impl System {
     ];
     pub(crate) const PEERS: [System; 3] = [System::Garage, System::Seaweedfs, System::Etcd];
 
-    /// Its name for `bench/peers`.
+    /// The system's name for `bench/peers`.
     pub(crate) fn id(self) -> &'static str {
         match self {
             System::Limit => "limit",
@@ -48,7 +48,7 @@ impl System {
         }
     }
 
-    /// Its name for readers.
+    /// The system's name in tables and charts.
     pub(crate) fn name(self) -> &'static str {
         match self {
             System::Limit => "the limit",
@@ -62,7 +62,7 @@ impl System {
     }
 }
 
-/// Begins a command of Gossamer. `access` is what `bench/peers` printed: the address, and the token if there is one.
+/// A `gossamer` command, without arguments yet. `access` is what `bench/peers` printed: the address, and the token if there is one.
 pub(crate) fn gossamer(build: &Path, access: &str) -> Command {
     let mut command = Command::new(build);
     command.envs(["GOSSAMER_QUEUE", "GOSSAMER_TOKEN"].into_iter().zip(access.split(' ')));

@@ -31,20 +31,20 @@ pub(crate) enum Work {
     S3Small,
 }
 
-/// What is measured of a work.
+/// What is measured for a kind of work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Figure {
     /// How fast files are stored.
     Put,
-    /// How fast they are fetched.
+    /// How fast files are fetched.
     Get,
-    /// How much processor time it takes to store them.
+    /// How much processor time it takes to store files.
     Processors,
 }
 
 /// Number of files in the folder.
 const FOLDER_FILES: u64 = 20_000;
-/// In how many rounds a million files are stored: each is long enough to even out what happens meanwhile.
+/// Number of rounds in which a million files are stored. A few are enough: each run is long enough to average out disturbances.
 const MILLION_ROUNDS: usize = 3;
 
 impl Work {
@@ -61,12 +61,12 @@ impl Work {
         Work::S3Small,
     ];
 
-    /// Whether the same S3 client does it with all systems, also with Gossamer.
+    /// Whether this work uses the same S3 client for all systems, including Gossamer.
     pub(crate) fn is_by_s3(self) -> bool {
         matches!(self, Work::S3Large | Work::S3Medium | Work::S3Small)
     }
 
-    /// The systems that are made for this work. The limit is only compared where bytes count, not requests.
+    /// The systems that are made for this work. The machine's limit takes part only where bytes per second matter, not requests.
     pub(crate) fn systems(self) -> &'static [System] {
         use System::{Etcd, Garage, Gossamer, Limit, Other, Plain, Seaweedfs};
         match self {
@@ -79,7 +79,7 @@ impl Work {
         }
     }
 
-    /// The files of this work. For the folder, only their number counts. With `quick` it is a tenth of them.
+    /// The files of this work. For the folder, only their number counts. With `quick`, there are a tenth as many.
     pub(crate) fn load(self, quick: bool) -> Load {
         let (size, count, concurrency) = match self {
             Work::Large | Work::S3Large => (64 << 20, 16, 2),
@@ -94,12 +94,12 @@ impl Work {
         Load { size, count: if quick { (count / 10).max(concurrency) } else { count }, concurrency }
     }
 
-    /// Whether it is done in a round. The first is round 0.
+    /// Whether this work is done in the given round. The first is round 0.
     pub(crate) fn is_in(self, round: usize) -> bool {
         self != Work::Million || round < MILLION_ROUNDS
     }
 
-    /// What is measured. The other kinds of work are over too soon for an exact processor time.
+    /// The figures that are measured for this work. Most kinds of work end too soon for an exact processor time.
     pub(crate) fn figures(self) -> &'static [Figure] {
         match self {
             Work::Large | Work::Million => &[Figure::Put, Figure::Get, Figure::Processors],
