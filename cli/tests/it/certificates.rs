@@ -1,5 +1,5 @@
 //! The certificate of a machine, checked by clients that people use: Python for the page and the registry, boto3 for S3, and Mosquitto's
-//! for topics.
+//! clients for topics.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -23,16 +23,16 @@ const DEVICE: Host = Host(2);
 const UNTRUSTED: &str = "certificate verify failed";
 const SERVED: &str = "served";
 
-/// A machine with a cluster of its own, and anna, who has a key.
+/// A cluster of one machine, and a user named anna who has a key.
 struct Setup {
     lab: Lab,
-    /// Has the certificates and keys of two authorities, `ours` and `theirs`, and those of the machine.
+    /// Contains the certificates and keys of the machine and of two authorities, `ours` and `theirs`.
     dir: TempDir,
-    /// Python that has boto3.
+    /// A Python interpreter that has boto3.
     python: PathBuf,
-    /// The token of the cluster, as a variable of the environment.
+    /// The token of the cluster, as an environment variable.
     token: String,
-    /// The key of anna, in all its forms.
+    /// Anna's key in all its forms, as `key add --json` prints it.
     anna: Value,
     _turn: Turn,
 }
@@ -65,7 +65,7 @@ impl Setup {
         self.dir.path().join(name).to_str().unwrap().to_owned()
     }
 
-    /// Founds an authority, and has it sign a certificate for the machine.
+    /// Creates an authority, and has it sign a certificate for the machine.
     fn certify(&self, authority: &str) {
         let make = |name: &str, more: &[&str]| {
             let (cert, key, subject) = (format!("{name}.pem"), format!("{name}.key"), format!("/CN={name}"));
@@ -139,7 +139,8 @@ impl Setup {
         [&[command, "-d", "-u", "anna", "-P", key, "-t", "s/a"], args].concat()
     }
 
-    /// Uses the page, S3, the registry and a topic as anna, who trusts only this authority. Its name is the message on the topic.
+    /// Uses the page, S3, the registry and a topic as anna, who trusts only this authority. The authority's name is published as the
+    /// message on the topic.
     fn ask(&self, authority: &str) -> [&'static str; 4] {
         let page = self.python(DEVICE, "page", &format!("https://{ADDRESS}:4069"), authority);
         let s3 = self.python(DEVICE, "s3", &format!("https://{ADDRESS}:4070"), authority);
@@ -158,9 +159,9 @@ impl Setup {
     }
 }
 
-/// The page, S3, the registry and topics use the same certificate. A new one needs no restart, and connections that began with the former
-/// one stay open. A broken one is reported once, and the last good one stays in use. Without encryption, monitors and those who have the
-/// registry's key are answered, and people are told how to sign in.
+/// The page, S3, the registry and topics use the same certificate. A new certificate needs no restart, and connections that began with the
+/// old one stay open. A broken certificate is reported once, and the last valid one stays in use. Without encryption, monitors and clients
+/// with the registry's key are answered, and people are told how to sign in.
 #[test]
 fn renewed() {
     let Some(setup) = Setup::start(true) else { return };
@@ -196,15 +197,15 @@ fn renewed() {
     }
     setup.renew("ours");
     wait("the next certificate", || (setup.ask("ours") == [SERVED; 4]).then_some(()));
-    // Each is reported once, however many clients have connected meanwhile.
+    // Each problem, and its end, is reported once, however many clients have connected meanwhile.
     let log = setup.lab.log(MACHINE, "up");
     for once in ["no certificate in PEM", "and key cannot be used", "and key can be used again"] {
         assert_eq!(log.matches(once).count(), 1, "{once}: {log}");
     }
 }
 
-/// Without a certificate, the page, S3 and topics let people sign in on the machine itself only, and the program says what is missing for
-/// others.
+/// Without a certificate, the page, S3 and topics let people sign in on the machine itself only, and the program says what other machines
+/// would need.
 #[test]
 fn missing() {
     let Some(setup) = Setup::start(false) else { return };

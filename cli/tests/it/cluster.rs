@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::program::{PROGRAM, Ran};
 
-/// A [`gossamer_testbed::Cluster`], to which modules add what only they need.
+/// A [`gossamer_testbed::Cluster`], to which test modules add their own helper methods.
 pub(crate) struct Cluster(gossamer_testbed::Cluster);
 
 impl Cluster {

@@ -20,7 +20,7 @@ struct Mesh {
     scheme: &'static str,
     addrs: [String; 3],
     nodes: [Option<Child>; 3],
-    /// Further options of every node, and those of every client.
+    /// Additional options: first those of every node, then those of every client.
     options: [Vec<String>; 2],
 }
 
@@ -120,8 +120,8 @@ impl Drop for Mesh {
     }
 }
 
-/// Nodes start together, take calls with a token once, and refuse everything else. Ten writers at a time take turns. A node is killed
-/// during a write, comes back, and learns what was deleted; then it loses its folder, and is a new one.
+/// Nodes start together, accept each signed call once, and refuse everything else. Ten concurrent writers all succeed. A node is killed
+/// during a write, comes back, and learns what was deleted; then it loses its folder, and returns as a new node.
 #[test]
 fn a_day() {
     let mut mesh = Mesh::start("http", [Vec::new(), Vec::new()]);
@@ -200,7 +200,7 @@ fn certificates() {
     mesh.run(0, "get", &["a"]).exit(5);
 }
 
-/// A renewed certificate is used without a restart. A broken one is reported, and the former one stays.
+/// A renewed certificate is used without a restart. A broken certificate is reported, and the previous one stays in use.
 #[test]
 fn renewed() {
     let dir = tempfile::tempdir().unwrap();

@@ -12,7 +12,8 @@ pub(crate) fn gossamer() -> Command {
     gossamer_testbed::command(PROGRAM)
 }
 
-/// The lines on standard error. Those that say for what a command waits, as it may on a busy machine, are left out.
+/// The lines on standard error. Lines that say what a command is waiting for are left out, because a busy machine may cause them at any
+/// time.
 pub(crate) fn stderr_lines(ran: &Ran) -> Vec<&str> {
     ran.stderr.lines().filter(|line| !line.starts_with("gossamer: waiting:")).collect()
 }

@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::cluster::{Cluster, PATIENCE, Who, wait};
 use crate::usage::User;
 
-/// Messages that are published between two deaths.
+/// Number of messages that are published before each kill.
 const MESSAGES_PER_KILL: usize = 100;
 
 /// The messages that a subscriber prints, until it is killed.
@@ -64,8 +64,8 @@ fn people_talk() {
     assert!(first.wait().unwrap().success() && second.wait().unwrap().success());
 }
 
-/// A message is any bytes, also as a line of standard input, and programs get them unchanged, without the line break. One that is too long
-/// is refused.
+/// A message is any bytes, also as a line of standard input, and programs get them unchanged, without the line break. A message that is too
+/// long is refused.
 #[test]
 fn any_message() {
     let user = User::new();
@@ -73,7 +73,7 @@ fn any_message() {
     user.feed(&["pub", "--retain", "any/2", "-"], b"\xff\0\r\n").ok();
     user.run(&["pub", "--retain", "any/3 \u{2603}", "two\nlines"]).ok();
     let mut got = user.run(&["sub", "--json", "--count", "3", "any/+"]).ok().json();
-    // A broker that a busy machine delays may get one of them later than the next.
+    // A broker that a busy machine delays may get the messages out of order.
     got.sort_by_key(|message| message["topic"].to_string());
     assert!(got[0]["message"] == "-5" && got[0]["base64"].is_null(), "{got:?}");
     assert_eq!(got[1]["base64"], "/wA=");
@@ -81,7 +81,7 @@ fn any_message() {
     user.feed(&["pub", "any/4", "-"], "x".repeat(5 << 20).as_bytes()).fails(2, "store a file");
 }
 
-/// A relay passes MQTT clients on to a broker. It stops like other servers, so that systemd does not take this for a failure.
+/// A relay forwards MQTT clients to a broker. Like other servers, it exits with code 0 on SIGTERM, so that systemd does not see a failure.
 #[test]
 fn relayed() {
     let user = User::new();
@@ -99,8 +99,9 @@ fn relayed() {
     assert_eq!(relay.wait().unwrap().code(), Some(0));
 }
 
-/// While each node is killed once, a subscriber gets every message in order. Only the one that was under way when the publisher's own
-/// broker died may come twice. The subscriber may be told that some could be missing, as brokers that have just started cannot know.
+/// While each node is killed once, a subscriber gets every message in order. Only the message that was in flight when the publisher's
+/// broker died may arrive twice. The subscriber may be warned that messages could be missing, because a broker that has just started cannot
+/// rule that out.
 #[test]
 fn all_brokers_die() {
     let mut cluster = Cluster::start(3);

@@ -42,7 +42,7 @@ fn never_a_silent_loss() {
     large::check(&cluster, "log/large", 7, 8 * MIB);
 }
 
-/// When the log of the founding node is deleted, the machine joins as a new node and takes the place of the old one.
+/// When the log of the founding node is deleted, the machine joins as a new node and replaces the old node.
 #[test]
 fn founder_without_log() {
     let mut cluster = Cluster::start(3);

@@ -9,9 +9,9 @@ const LARGE_MIB: usize = 96;
 /// Number of kills: the leader, a follower, the queue server.
 const KILLS: u64 = 3;
 
-/// Each kind of process is killed in turn, while clients put small files and a large one. Every acknowledged file is
-/// there with its version and content, and nothing was applied twice. The large upload succeeds without starting over:
-/// for each kill at most a tenth is sent again.
+/// Each kind of process is killed in turn, while clients put small files and a large one. Every acknowledged file is there with its version
+/// and content, and nothing was applied twice. The large upload succeeds without starting over: for each kill at most a tenth of the file
+/// is sent again.
 #[test]
 fn each_process_in_turn() {
     let mut cluster = Cluster::start(3);

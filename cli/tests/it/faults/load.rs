@@ -13,7 +13,7 @@ use crate::content;
 
 /// Number of names that each writer overwrites in turn.
 const NAMES_PER_WRITER: u64 = 40;
-/// Writers that compete for the same names with if-absent.
+/// Number of writers that compete for the same names with if-absent.
 const RACERS: u64 = 2;
 
 /// The running load.
@@ -127,8 +127,8 @@ async fn overwrite(client: Client, writer: u64, stop: &AtomicBool, count: &Atomi
     acked
 }
 
-/// Puts names with if-absent that the other racers put, too. For each name one put succeeds, and the others are told
-/// that the file exists.
+/// Puts names with if-absent that the other racers put, too. For each name one put succeeds, and the other racers are told that the file
+/// exists.
 async fn race(client: Client, writer: u64, stop: &AtomicBool, count: &AtomicU64) -> AckedPuts {
     let mut acked = AckedPuts::default();
     for number in 0.. {

@@ -1,5 +1,4 @@
-//! Deletes the catalogue (sled's folder), which holds nothing that the snapshot, log and extents do
-//! not.
+//! Deletes the catalogue (sled's folder), which can be rebuilt from the snapshot, the log and the extents.
 
 use super::large;
 use super::load::WriteLoad;

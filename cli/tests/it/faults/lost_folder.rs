@@ -34,8 +34,7 @@ fn wiped_and_started_again() {
     large::check(&cluster, "wiped/large", 14, 40 * MIB);
 }
 
-/// Two of five machines never come back. Two new ones replace them as voters, and after that the cluster survives the
-/// loss of two more.
+/// Two of five machines never come back. Two new machines replace them as voters, and after that the cluster survives the loss of two more.
 #[test]
 fn two_gone_for_good() {
     let mut cluster = Cluster::start(5);

@@ -7,7 +7,7 @@ use super::load::WriteLoad;
 use crate::cluster::{Cluster, Who};
 use crate::content::{self, MIB};
 
-/// Of more than 200 reads, so many may be late at a follower and go to the leader, too.
+/// How many of the more than 200 reads may be so slow at a follower that they are also sent to the leader.
 const MAX_LATE_READS: u64 = 10;
 
 /// The number of reads that each node has served, by position.
@@ -27,8 +27,8 @@ fn read_small(cluster: &Cluster, rounds: u64) {
     });
 }
 
-/// The followers serve the reads; the leader only gets one that is late on a busy machine. A paused follower gets no new work, while reads
-/// and writes go on without errors; when it resumes, it catches up and serves reads again.
+/// The followers serve the reads; the leader gets a read only if a follower is slow, as on a busy machine. A paused follower gets no new
+/// work, while reads and writes go on without errors; when it resumes, it catches up and serves reads again.
 #[test]
 fn follower() {
     let cluster = Cluster::start(3);
@@ -56,7 +56,7 @@ fn follower() {
     }
 
     let paused = cluster.follower();
-    // By then it has reported its last read.
+    // After this wait, the follower has reported its last read.
     cluster.wait_even();
     let before = reads(&cluster)[&paused];
     cluster.pause(Who::Node(paused));

@@ -3,8 +3,7 @@
 use super::load::WriteLoad;
 use crate::cluster::{Cluster, Who};
 
-/// The queue server is killed and restarted, with its folder and without. Clients notice no more than a retry, and
-/// the cluster stays the same.
+/// The queue server is killed and restarted, with its folder and without. Clients only have to retry, and the cluster stays the same.
 #[test]
 fn killed_and_forgetful() {
     let mut cluster = Cluster::start(3);

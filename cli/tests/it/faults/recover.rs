@@ -19,14 +19,14 @@ fn wait_lost(cluster: &Cluster) {
     cluster.wait("the loss to be noticed", || (cluster.run(&["recover"]).code == 0).then_some(()));
 }
 
-/// Ids in order, with commas, as `recover` prints them and `--lost` takes them.
+/// Sorted ids, separated by commas, as `recover` prints them and `--lost` takes them.
 fn list(mut ids: [u64; 2]) -> String {
     ids.sort_unstable();
     ids.map(|id| id.to_string()).join(",")
 }
 
-/// Two of three nodes are lost. The third one goes on with all files once both are named as lost, also after a restart. When the others
-/// come back all the same, they join as new nodes, and all hold the same.
+/// Two of three nodes are lost. Once both are declared lost, the third node continues with all files, also after a restart. When the lost
+/// nodes come back after all, they join as new nodes, and all three hold the same data.
 #[test]
 fn goes_on_with_all_files() {
     let mut cluster = start();
@@ -66,7 +66,7 @@ fn goes_on_with_all_files() {
     cluster.verify();
 }
 
-/// The lost nodes have a file that the third one lacks. The command reports that, and a lost node that comes back keeps the file and
+/// The lost nodes have a file that the third node lacks. The command reports that, and a lost node that comes back keeps the file and
 /// reports it.
 #[test]
 fn what_only_the_lost_ones_had() {
@@ -76,7 +76,7 @@ fn what_only_the_lost_ones_had() {
     cluster.kill(Who::Node(2));
     cluster.leader();
     put(&cluster, "files/missed");
-    // By then both have reported the entry as committed.
+    // After this wait, both running nodes have reported the entry as committed.
     cluster.wait_even();
     [0, 1].into_iter().for_each(|node| cluster.kill(Who::Node(node)));
     cluster.start_again(Who::Node(2));
@@ -94,7 +94,7 @@ fn what_only_the_lost_ones_had() {
     put(&cluster, "files/after");
 }
 
-/// Two of five nodes are left. One goes on alone, and the other joins it by itself, without a restart.
+/// Two of five nodes are left. One continues alone, and the other joins it automatically, without a restart.
 #[test]
 fn the_other_one_joins() {
     let mut cluster = Cluster::start(5);

@@ -50,8 +50,8 @@ fn heals_by_itself() {
     cluster.verify();
 }
 
-/// A row of a node's catalogue changes while its process is not running, after a clean stop or a kill. The node notices at the
-/// next start and rebuilds the catalogue, which is then equal to those of the others.
+/// A row of a node's catalogue changes while its process is not running, after a clean stop or a kill. The node notices at the next start
+/// and rebuilds the catalogue, which then equals the catalogues of the other nodes.
 #[test]
 fn a_broken_catalogue_is_built_anew() {
     let mut cluster = Cluster::start(3);

@@ -1,4 +1,4 @@
-//! Folders that are set back to an older copy.
+//! Data folders that are rolled back to an older copy.
 
 use std::path::Path;
 use std::process::Command;
@@ -18,7 +18,7 @@ fn copy(from: &Path, to: &Path) {
     assert!(Command::new("cp").arg("-a").args([from, to]).status().unwrap().success());
 }
 
-/// Puts a copy in the place of a folder; the copy stays.
+/// Replaces the folder `to` with a copy of `from`, which is kept.
 fn put_back(from: &Path, to: &Path) {
     std::fs::remove_dir_all(to).unwrap();
     copy(from, to);
@@ -29,8 +29,8 @@ fn put_at(cluster: &Cluster, name: &str) -> u64 {
     cluster.run(&["put", "Cargo.toml", name, "--json"]).ok().json()[0]["version"].as_u64().unwrap()
 }
 
-/// Waits until this folder remembers that a node has had an entry. Its votes need not be later than before: a node that was away only for a
-/// moment follows the same leader again.
+/// Waits until this folder records that node `id` has confirmed the entry at `index`. The node's vote need not be newer than before: a node
+/// that was away only for a moment follows the same leader again.
 #[track_caller]
 fn wait_remembered(cluster: &Cluster, folder: &Path, id: u64, index: u64) {
     cluster.wait("an entry to be remembered", || {
@@ -46,7 +46,8 @@ pub(super) fn format(folder: &Path) -> u32 {
     format.trim().strip_prefix("gossamer node ").unwrap().parse().unwrap()
 }
 
-/// How many of the three processes say that they are suspended. Queue servers also remember what those before them said.
+/// How many of the three current node processes report that they are suspended. Queue servers also remember reports of earlier processes,
+/// which do not count.
 fn suspended(cluster: &Cluster) -> usize {
     let is_suspended =
         |position| cluster.last_report(position).is_some_and(|node| node["role"] == "suspended");
@@ -55,7 +56,7 @@ fn suspended(cluster: &Cluster) -> usize {
 
 /// One node and the queue server come back with yesterday's folders, and another node was off since yesterday. These two nodes are a
 /// majority that lacks today's files. The third node has these files: it keeps them, says so, and takes no part, even after a restart. The
-/// others go on. In the end it joins as a new node, and its old files are still there.
+/// other two continue. In the end the third node joins as a new node, and its old files are still there.
 #[test]
 fn acknowledged_files_are_kept() {
     let mut cluster = Cluster::start(3);
@@ -66,7 +67,8 @@ fn acknowledged_files_are_kept() {
     cluster.wait_even();
     let id = cluster.id(0);
     cluster.terminate(was_away);
-    // Both are off while they are copied and set back. Otherwise the queue server could hear what the node does after its copy was made.
+    // The node and the queue server are off while their folders are copied and rolled back. Otherwise the queue server could hear what the
+    // node does after its copy was made.
     let copied = [set_back, Who::Queue(0)];
     let yesterday = |cluster: &Cluster, who| cluster.folder(who).with_extension("yesterday");
     for who in copied {
@@ -98,13 +100,13 @@ fn acknowledged_files_are_kept() {
 
     for _ in 0..2 {
         cluster.start_again(knows);
-        // This process: the queue server also remembers the one before.
+        // Checks the report of the current process: the queue server also remembers the previous one.
         cluster.wait("the node to say that it has diverged", || {
             (cluster.last_report(0)?["role"] == "diverged").then_some(())
         });
         assert!(cluster.log(knows).contains("diverged"));
         cluster.wait("people to be told", || {
-            // Without a leader, as may be for a moment, it says that, too.
+            // `status` prints this concern even if there is briefly no leader.
             let status = cluster.run(&["status"]).text();
             status.contains(&format!("node {id} has files that this cluster lacks")).then_some(())
         });
@@ -124,7 +126,7 @@ fn acknowledged_files_are_kept() {
         folder.begin_anew().unwrap();
     });
     drop(runtime);
-    // As a new node it gets what the others have, and takes the place of the one it was.
+    // As a new node, the machine gets the data of the other nodes, and replaces its old identity as a voter.
     cluster.start_again(knows);
     cluster.wait_voters(3);
     assert_ne!(cluster.id(0), id);
@@ -135,8 +137,8 @@ fn acknowledged_files_are_kept() {
 }
 
 /// A node comes back with yesterday's folder. The queue server has lost its own folder, but another node has told it of the node's later
-/// entries. So the node may not vote, and no leader is elected while the only machine with all files is off. When that one is back, the node
-/// joins as a new one by itself, and nothing is lost.
+/// entries. So the node may not vote, and no leader is elected while the only machine with all files is off. When that machine is back, the
+/// rolled-back node rejoins automatically as a new node, and nothing is lost.
 #[test]
 fn older_copy_does_not_vote() {
     let mut cluster = Cluster::start(3);
@@ -178,9 +180,9 @@ fn older_copy_does_not_vote() {
     assert!(format(cluster.folder(set_back)) < 1_000_000, "it takes part again");
 }
 
-/// All nodes are set back to one backup, and the queue server still knows what came after it. As soon as all of them are there, and not
-/// before, they go on with the backup, also after another restart. All this works a second time, although one machine has joined as a new
-/// node in between.
+/// All nodes are rolled back to the same backup, while the queue server still knows of later entries. Only when all nodes are running do
+/// they continue from the backup, also after another restart. All this works a second time, although one machine has joined as a new node
+/// in between.
 #[test]
 fn whole_cluster_is_restored() {
     let mut cluster = Cluster::start(3);
@@ -203,7 +205,7 @@ fn whole_cluster_is_restored() {
         for who in nodes {
             cluster.terminate(who);
             put_back(&backup(&cluster, who), cluster.folder(who));
-            // As in a snapshot of a machine that ran: the catalogue is not trusted.
+            // As in a disk snapshot of a running machine: the catalogue is not trusted.
             std::fs::write(cluster.folder(who).join("running"), "another boot\n").unwrap();
         }
         cluster.start_again(nodes[0]);
@@ -231,8 +233,8 @@ fn whole_cluster_is_restored() {
     }
 }
 
-/// A majority goes on with older copies, and no machine notices that. The third node has a later copy, though not the latest: it keeps what
-/// it has, and says so. When the others start again, they are not suspended for what they have forgotten.
+/// A majority continues from older copies of its folders, and no machine notices. The third node has a later copy, though not the latest:
+/// it keeps what it has, and says so. When the other two restart, they are not suspended for what they have forgotten.
 #[test]
 fn older_copy_with_more_is_kept() {
     let mut cluster = Cluster::start(3);
@@ -250,13 +252,13 @@ fn older_copy_with_more_is_kept() {
         nodes.into_iter().for_each(|who| cluster.start_again(who));
         cluster.leader();
         let more = put_at(&cluster, "files/more");
-        // The node has heard it from the queue server, which writes it at the latest when it ends.
+        // The node learns of the entry from the queue server, which saves this knowledge at the latest when it stops.
         wait_remembered(&cluster, cluster.folder(majority[0]), id, more);
     }
     for who in [nodes[0], nodes[1], nodes[2], queue] {
         cluster.terminate(who);
     }
-    // Only the third will know of today.
+    // Only the third node will know of the latest entries.
     std::fs::copy(cluster.folder(queue).join(FILE), backup(&cluster, third).join(FILE)).unwrap();
     std::fs::remove_dir_all(cluster.folder(queue)).unwrap();
     nodes.into_iter().for_each(|who| put_back(&backup(&cluster, who), cluster.folder(who)));

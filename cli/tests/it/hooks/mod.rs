@@ -16,7 +16,7 @@ use receiver::{Post, Receiver};
 /// Files that are written in each part of a scenario.
 const FILES: usize = 300;
 
-/// A cluster that has hooks, and lets them reach this machine.
+/// Starts a cluster whose level supports hooks, and allows hooks to reach this machine.
 fn start(nodes: usize) -> Cluster {
     let cluster = Cluster::start(nodes);
     wait("the level that has hooks", || {
@@ -27,7 +27,7 @@ fn start(nodes: usize) -> Cluster {
     cluster
 }
 
-/// What a receiver knows that leaves out what it had before, as docs/hooks.md says.
+/// A receiver's view of the files. It skips changes that it has already seen, as docs/hooks.md advises.
 #[derive(Default)]
 struct LocalCopy {
     files: BTreeMap<String, u64>,
@@ -75,14 +75,14 @@ async fn change(client: &Client, part: &str) {
     }
 }
 
-/// Whether the receiver has heard of this file.
+/// Whether the receiver has got a change of this file.
 fn has(receiver: &Receiver, name: &str) -> Option<()> {
     let is_it = |change: &Value| change["name"] == name;
     receiver.posts().iter().any(|post| post.json().iter().any(is_it)).then_some(())
 }
 
-/// A receiver that is down, then answers wrongly, and sees leaders die, gets every change in order, with a signature. Its copy is what the
-/// store has. It is not sent elsewhere by a redirect.
+/// A receiver is down at first, and then answers with a redirect and an error, while leaders die. It still gets every change in order, with
+/// a signature, and its copy ends up equal to the store. The redirect is not followed.
 #[test]
 fn down_while_leaders_die() {
     let mut cluster = start(3);
@@ -121,7 +121,7 @@ fn down_while_leaders_die() {
     }
     let mut copy = LocalCopy::default();
     wait("the copy to be equal", || {
-        // What it had before is left out.
+        // Changes that the copy has already seen are skipped.
         receiver.posts().iter().for_each(|post| copy.take(post));
         let there = cluster.run(&["ls", "-r", "--json", "hooked/"]).ok().json();
         let version =
@@ -131,7 +131,7 @@ fn down_while_leaders_die() {
 }
 
 /// If no node still knows the changes that a receiver has missed, the receiver gets all files instead. With `--list`, a new hook begins
-/// with all files. A hook that was ended gets nothing more.
+/// with all files. A hook that was removed gets nothing more.
 #[test]
 fn lists_and_ends() {
     let mut cluster = start(1);
@@ -173,7 +173,7 @@ fn lists_and_ends() {
     assert!(!listed("one").unwrap().contains(&"hooked/d".to_owned()));
 }
 
-/// Services on the machines of the cluster are closed to hooks until somebody with the token opens them. What is no URL is refused, too.
+/// Services on the machines of the cluster are closed to hooks until somebody with the token opens them. An invalid URL is refused, too.
 #[test]
 fn what_is_refused() {
     let cluster = start(1);

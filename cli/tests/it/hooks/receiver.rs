@@ -25,12 +25,12 @@ impl Post {
     }
 }
 
-/// Notes what was posted. It listens from [`Receiver::begin`] on, until the test ends.
+/// Records what was posted. It listens from the call of [`Receiver::begin`] until the test ends.
 #[derive(Clone)]
 pub(super) struct Receiver {
     pub(super) addr: String,
     posts: Arc<Mutex<Vec<Post>>>,
-    /// The first answers, by which nothing is accepted. Later ones are 200.
+    /// The answers to the first posts, which are rejected. All later posts get status 200.
     answers: Arc<Mutex<VecDeque<&'static str>>>,
 }
 

@@ -20,7 +20,7 @@ impl<'lab> Clients<'lab> {
         Clients { lab, token }
     }
 
-    /// Clients with the token that a host has, once that is another one: the cluster replaces it when a machine is removed.
+    /// Waits until a host has a new token, and returns clients with that token. The cluster replaces its token when a machine is removed.
     #[track_caller]
     pub(super) fn renewed(&self, host: &str) -> Clients<'lab> {
         let token =
@@ -87,7 +87,7 @@ impl<'lab> Clients<'lab> {
         })
     }
 
-    /// The one of these hosts on which the leader runs; waits until there is a leader.
+    /// The host in `of` on which the leader runs; waits until there is a leader.
     #[track_caller]
     pub(super) fn leader<'h>(&self, host: &str, of: &[&'h str]) -> &'h str {
         wait("a leader", || {

@@ -4,9 +4,8 @@ use super::lab::Lab;
 
 const HOSTS: [&str; 3] = ["h1", "h2", "h3"];
 
-/// The leader is cut off completely, or the others no longer hear it while it still hears them. The others elect a
-/// new leader and go on. Clients on the wrong side get exit code 5 and never read old data. Afterwards it is one
-/// cluster again.
+/// The leader is cut off completely, or in one direction: it still receives packets, but its own are dropped. The other nodes elect a new
+/// leader and continue. Clients on the wrong side get exit code 5 and never read old data. Afterwards the nodes form one cluster again.
 #[test]
 fn leader() {
     let Some(lab) = Lab::start(4) else { return };

@@ -4,8 +4,8 @@ use serde_json::Value;
 
 use super::lab::Lab;
 
-/// Without a cluster, no check fails. With one, `doctor` finds and reaches it, both from its own machines and from
-/// others. A firewall is detected on the machine that has one.
+/// Without a cluster, no check fails. With a cluster, `doctor` finds and reaches it, both from the cluster's machines and from other
+/// machines. A firewall is detected on the machine that has one.
 #[test]
 fn what_it_finds() {
     let Some(lab) = Lab::start(3) else { return };

@@ -1,11 +1,11 @@
-//! Files that a key may not read, and that its user has on this machine.
+//! Files that a key may not read, but of which its user has local copies.
 
 use super::clients::Clients;
 use super::lab::Lab;
 use crate::cluster::wait;
 
-/// A listing leaves out what a key may not read. `sync --delete` keeps the local copies of such files, and deletes what was removed where
-/// the key can see it.
+/// A listing leaves out what a key may not read. `sync --delete` keeps the local copies of such files, but still deletes the copies of
+/// removed files that the key was allowed to read.
 #[test]
 fn are_kept() {
     let Some(lab) = Lab::start(1) else { return };

@@ -30,7 +30,7 @@ fn flood() {
     let words = [program.to_str().unwrap(), "--ignored", "--exact", "--nocapture", flood::TEST_NAME];
     let addresses = HOSTS.map(|host| host.replace('h', "10.1.0.")).join(",");
     lab.spawn("h6", "flood", &words, &[(flood::TARGETS_VARIABLE, &addresses)]);
-    // The requests to capture are those of clients and nodes.
+    // The sender captures requests that clients and nodes broadcast.
     wait_for_line(&lab, "listening");
     wait("requests to be overheard", || {
         clients.status("h7");

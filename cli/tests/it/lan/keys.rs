@@ -1,4 +1,4 @@
-//! Keys of people and programs: what they open, and what they do not.
+//! Keys of people and programs: what they permit, and what they do not.
 
 use std::fs;
 use std::time::{Duration, SystemTime};
@@ -21,10 +21,10 @@ use crate::content::{self, MIB};
 
 /// The name of [`by_hash`], to pass with `--exact`.
 const TEST_NAME: &str = "lan::keys::by_hash";
-/// The environment variable with the key to use, and the hash of a chunk that it may not read. Without it, nothing is asked.
+/// The environment variable with the key to use, and the hash of a chunk that it may not read. Without it, no request is sent.
 const BY_HASH_VARIABLE: &str = "GOSSAMER_TEST_BY_HASH";
 
-/// A cluster of h1 and these hosts, once it has keys.
+/// Starts a cluster of h1 and these hosts, and waits until its level supports keys.
 #[track_caller]
 fn start_cluster<'lab>(lab: &'lab Lab, others: &[&str]) -> Clients<'lab> {
     let clients = lab.found("h1", "lab");
@@ -34,15 +34,15 @@ fn start_cluster<'lab>(lab: &'lab Lab, others: &[&str]) -> Clients<'lab> {
     clients
 }
 
-/// Somebody with a new key.
+/// Adds a key, and returns clients that use it.
 #[track_caller]
 fn add<'lab>(lab: &'lab Lab, clients: &Clients<'_>, args: &[&str]) -> Clients<'lab> {
     let printed = clients.run("h1", &[&["key", "add"][..], args].concat()).ok().text();
     Clients::new(lab, printed.trim().to_owned())
 }
 
-/// A key that may read one folder does so with every command, on any machine. Each command that would read, write or manage anything else
-/// is refused with exit code 6, also by the hash of a chunk, and nothing changes.
+/// A key for one folder can read that folder with every command, on any machine. Each command that would read, write or manage anything
+/// else is refused with exit code 6, and nothing changes. Requests by the hash of a chunk are refused, too.
 #[test]
 fn one_folder() {
     let Some(lab) = Lab::start(3) else { return };
@@ -171,7 +171,7 @@ fn by_hash() {
                 other => panic!("{name}: {other:?}"),
             }
         }
-        // A file of its own that names the chunk would be a way to read it.
+        // If the key could commit a file that refers to the chunk, it could read the chunk through that file.
         let operation = v1::Operation { session: vec![1; 16].into(), known_index, ..Default::default() };
         let commit = v1::CommitWrite {
             operation: Some(operation),
@@ -198,8 +198,8 @@ fn by_hash() {
     println!("nothing was given away");
 }
 
-/// A key ends while one machine is cut off, and while it uploads a file and follows a topic. No read that begins later succeeds, not even
-/// on that machine and after it is back, and nothing of the file appears. Everybody can see who did what.
+/// A key is ended while one machine is cut off, and while the key's owner uploads a file and follows a topic. No read that begins later
+/// succeeds, not even on the cut-off machine, before or after it is back. No part of the file appears. Everybody can see who did what.
 #[test]
 fn ended() {
     let Some(lab) = Lab::start(4) else { return };
@@ -270,7 +270,7 @@ fn ended() {
     assert_eq!(told.collect::<Vec<_>>(), ["key ended anna -", "key added ben anna", "key added anna -"]);
 }
 
-/// A key ends by itself when its date has come, and another one can get its name.
+/// A key expires at its end date, and a new key can then take its name.
 #[test]
 fn until() {
     let Some(lab) = Lab::start(2) else { return };

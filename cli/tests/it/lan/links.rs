@@ -16,8 +16,8 @@ fn bytes_sent(lab: &Lab) -> [u64; 5] {
     HOSTS.map(|host| lab.run(host, &["cat", file]).ok().text().trim().parse().unwrap())
 }
 
-/// Each node sends a large file about once, whichever client uploads it. If one node sent it to all others, that node would send
-/// it four times.
+/// Each node sends a large file about once, whichever client uploads it. If one node sent it to all other nodes, that node would send it
+/// four times.
 #[test]
 fn one_copy_each() {
     let Some(lab) = Lab::start(6) else { return };

@@ -1,4 +1,4 @@
-//! MQTT clients as people have them: `mosquitto_pub` and `mosquitto_sub`, at any machine of a cluster, while machines die.
+//! Common MQTT clients: `mosquitto_pub` and `mosquitto_sub`, at any machine of a cluster, while machines die.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -16,7 +16,7 @@ const MACHINES: [&str; 3] = ["h1", "h2", "h3"];
 /// Largest message in bytes.
 const MAX_MESSAGE_BYTES: usize = 4 << 20;
 
-/// A cluster whose machines all let in MQTT clients without encryption.
+/// A cluster whose machines all accept MQTT clients without encryption.
 #[track_caller]
 fn start_cluster(lab: &Lab) -> Clients<'_> {
     let clients = lab.found_with("h1", &["--cluster", "lab", "--plain"]);
@@ -64,7 +64,7 @@ impl<'lab> Mqtt<'lab> {
         self.lab.run("h4", &self.words("mosquitto_pub", at, args))
     }
 
-    /// Publishes the numbers from 1 on, and returns when all were acknowledged.
+    /// Publishes the numbers from 1 to `last`, and returns when all were acknowledged.
     #[track_caller]
     fn count(&self, at: &str, topic: &str, last: u32) {
         let words = self.words("mosquitto_pub", at, &["-l", "-q", "1", "-t", topic]).join(" ");
@@ -90,13 +90,13 @@ impl<'lab> Mqtt<'lab> {
         wait("a subscription", || self.lab.log(host, name).contains("Subscribed").then_some(()));
     }
 
-    /// What a subscriber in the background has got so far.
+    /// What a subscriber in the background has received so far.
     fn got(&self, host: &str, name: &str) -> Vec<String> {
         let log = self.lab.log(host, name);
         log.lines().filter_map(|line| line.strip_prefix("got ")).map(str::to_owned).collect()
     }
 
-    /// Waits until all machines know of each other: what is kept at one is soon at all.
+    /// Waits until all machines know of each other: a message that is retained at one machine soon reaches all of them.
     #[track_caller]
     fn wait_ready(&self) {
         let pairs = MACHINES.into_iter().flat_map(|at| MACHINES.map(|other| (at, other)));
@@ -110,8 +110,9 @@ impl<'lab> Mqtt<'lab> {
     }
 }
 
-/// Every version and quality carries messages of every size from one machine to another. Strangers are refused until topics are open, files
-/// are topics, and what is kept survives a power failure of all machines until somebody removes it.
+/// Messages of all sizes get from one machine to another, with every protocol version and QoS level. Clients without a key are refused
+/// until topics are open. Files can be watched and stored through topics. Retained messages survive a power failure of all machines, and
+/// stay until somebody removes them.
 #[test]
 fn devices() {
     let Some(lab) = lab(5) else { return };
@@ -150,8 +151,8 @@ fn devices() {
     press.listen("h5", "files", "h3", &["-t", "$files/photos/#"]);
     clients.put("h4", "photos/film", 1, 100);
     wait("a change", || press.got("h5", "files").iter().any(|got| got.contains("photos/film")).then_some(()));
-    // `gossamer pub` proves the key by its connection, so a machine stores this file in its own name, but not those of clients with a
-    // password.
+    // `gossamer pub` proves its key through its connection, so a machine stores this file in the machine's own name. Files from clients
+    // with a password are stored in the client's name.
     Clients::new(&lab, press.key.clone()).run("h4", &["pub", "$files/log/first", "20 °C"]).ok();
     for host in MACHINES {
         press.publish(host, &["-q", "1", "-t", &format!("$files/log/{host}"), "-m", "21 °C"]).ok();
@@ -179,8 +180,9 @@ fn devices() {
     }
 }
 
-/// A client that was away gets everything at another machine, in order, also if its own has died. Each message for a group is for one of
-/// it, and all get their share. A client that disappears leaves a will.
+/// A client that was disconnected gets all its messages in order at another machine, even if its previous machine has died. Each message
+/// for a shared subscription goes to one member of the group, and all members get their share. When a client disappears, its will is
+/// published.
 #[test]
 fn a_machine_dies() {
     let Some(lab) = lab(6) else { return };

@@ -1,4 +1,4 @@
-//! Networks without broadcasts: each machine is given the address of one other, and finds the rest through it.
+//! Networks without broadcasts: each machine is given the address of one other machine, and finds the rest through it.
 
 use super::clients::Clients;
 use super::lab::Lab;

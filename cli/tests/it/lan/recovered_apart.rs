@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::lab::Lab;
 use crate::cluster::wait;
 
-/// One machine of three is cut off, and a user there declares the others lost. When the cable is back, the majority goes on as
-/// before, also after a power cut. `status` reports both clusters, and clients and machines stay with theirs.
+/// One machine of three is cut off, and a user there declares the other two lost. When the cable is back, the majority goes on as before,
+/// also after a power cut. `status` reports both clusters, and each client and machine stays with its own cluster.
 #[test]
 fn majority_goes_on() {
     let Some(lab) = Lab::start(4) else { return };
@@ -20,13 +20,13 @@ fn majority_goes_on() {
     alone(&["recover", "--lost", "10.1.0.1,10.1.0.2", "--yes", "--timeout", "60s"]).ok();
     alone(&["cat", "apart/before"]).ok();
     lab.call(&["heal"]);
-    // By then every machine has heard of the other cluster.
+    // After this pause, every machine has heard of the other cluster.
     std::thread::sleep(Duration::from_secs(15));
-    // Clients get no answer to their broadcasts from there.
+    // From now on, h3 does not answer the broadcasts of clients.
     lab.call(&["mute", "h3"]);
     for round in 0..2 {
         clients.put("h4", &format!("apart/{round}"), round, 100_000);
-        // A machine that was refused says hello again within 30 s, and then the others know where its cluster answers.
+        // A machine that was refused says hello again within 30 s, and then the other machines know where its cluster answers.
         wait("status to report both clusters", || {
             let status = clients.run("h4", &["status", "--timeout", "20s"]).ok().text();
             status.contains("two clusters answer to this token").then_some(())

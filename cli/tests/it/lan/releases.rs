@@ -17,11 +17,11 @@ use crate::cluster::wait;
 
 /// A machine without a node, for the clients.
 const CLIENT: &str = "h5";
-/// Members of each cluster: there are data folders of four machines, one of which had been removed.
+/// Number of members of each cluster: there are data folders of four machines, one of which had been removed.
 const MEMBERS: usize = 3;
 
-/// All files and settings are there. Then each machine in turn goes back to the released program and forward again, while clients of
-/// both versions write files and read those of the others. `status` names the client that does not encrypt.
+/// All files and settings are there. Then each machine in turn is downgraded to the released program and upgraded again, while clients of
+/// both versions write files and read each other's files. `status` names the client that does not encrypt.
 #[test]
 fn opened_whole_and_side_by_side() {
     for release in Release::all() {
@@ -39,7 +39,7 @@ pub(super) struct Release {
 }
 
 impl Release {
-    /// All releases; none, and a line that says so, if the folder with them is not given.
+    /// All releases. If `GOSSAMER_RELEASES` is not set, prints a line that says so and returns none.
     pub(super) fn all() -> Vec<Release> {
         let Some(folder) = std::env::var_os("GOSSAMER_RELEASES").map(PathBuf::from) else {
             say("SKIPPED: released programs: set GOSSAMER_RELEASES to the folder that has them");

@@ -4,8 +4,8 @@ use super::clients::Clients;
 use super::lab::Lab;
 use crate::content::MIB;
 
-/// Each of three machines is lost for good and replaced by a new one, until none of the first is left. Files can be
-/// put and read at any moment, and in the end every file is on the new machines.
+/// Each of three machines is lost for good and replaced by a new one, until none of the original machines is left. Files can be put and
+/// read at any moment, and in the end every file is on the new machines.
 #[test]
 fn one_by_one() {
     let Some(lab) = Lab::start(7) else { return };

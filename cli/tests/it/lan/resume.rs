@@ -24,7 +24,7 @@ fn interface_bytes(lab: &Lab, direction: &str) -> u64 {
     lab.run("h2", &["cat", &file]).ok().text().trim().parse().unwrap()
 }
 
-/// Runs a command to its end, killing it a few times on the way; returns how many bytes passed.
+/// Starts and kills a command `kills` times, then runs it to its end; returns how many bytes crossed the link.
 fn bytes_transferred(lab: &Lab, clients: &Clients<'_>, direction: &str, args: &[&str], kills: usize) -> u64 {
     let mut random = SplitMix::new(kills as u64);
     let before = interface_bytes(lab, direction);

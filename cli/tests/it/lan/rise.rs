@@ -1,5 +1,5 @@
-//! The program is replaced on one machine after the other, set back and replaced again, while files are written and read. The level of the
-//! cluster rises only after that.
+//! One machine after the other is upgraded, downgraded and upgraded again, while files are written and read. The level of the cluster rises
+//! only after that.
 
 use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -22,14 +22,14 @@ const NODES: [&str; 3] = ["h1", "h2", "h3"];
 const CLIENT: &str = "h4";
 /// The program under test, as the lab's machines find it.
 const CURRENT_PROGRAM: &str = "gossamer";
-/// What the released program is told after the rise.
+/// The error that the released program gets after the level has risen.
 fn refusal() -> String {
     format!("this cluster is at level {HIGHEST}: install {} or later", level::program(HIGHEST))
 }
 
 /// No request of old and new clients fails, and all nodes have the same files after each step. As long as one machine has the released
-/// program, or had it when it was last heard, the level stays. Afterwards that program is refused, and says what to do, and
-/// everything is encrypted.
+/// program, or had it at its last report, the level stays. After the level has risen, the released program is refused and says what to do,
+/// and everything is encrypted.
 #[test]
 fn after_the_last_machine() {
     for release in Release::all() {
@@ -72,13 +72,13 @@ fn after_the_last_machine() {
     }
 }
 
-/// Has a node go on with another program.
+/// Restarts a node with another program.
 fn replace(clients: &Clients<'_>, lab: &Lab, program: &str, node: &str) {
     lab.end(node);
     if program == CURRENT_PROGRAM && node == NODES[2] {
-        // The others agree, but this one had the released program when it was last heard.
+        // The other nodes agree to the new level, but this node had the released program at its last report.
         clients.run(CLIENT, &["config", "set", "level", "now"]).ok();
-        // Longer than the leader takes to look.
+        // Longer than the leader needs to check whether the level can rise.
         thread::sleep(Duration::from_secs(5));
     }
     assert_eq!(level(clients), 1, "{node} has not agreed");
@@ -86,7 +86,8 @@ fn replace(clients: &Clients<'_>, lab: &Lab, program: &str, node: &str) {
     wait_equal(clients);
 }
 
-/// The level rises while one machine is off that has agreed. There the released program still opens the folder, but may not take part.
+/// The level rises while a machine that has agreed to it is off. On that machine the released program still opens the folder, but may not
+/// take part.
 fn rise(clients: &Clients<'_>, lab: &Lab, released: &str) {
     let node = NODES[0];
     lab.end(node);
@@ -111,21 +112,22 @@ fn assert_release_refused(clients: &Clients<'_>, lab: &Lab, released: &str) {
     fs::create_dir(&data).unwrap();
     lab.up_with(released, node, &["--token", &clients.token]);
     wait("the refusal", || lab.log(node, "up").contains(&refusal()).then_some(()));
-    // It may go on asking, because its own queue server does not refuse it.
+    // The released program may keep retrying, because its own queue server does not refuse it.
     lab.call(&["kill", node]);
     fs::remove_dir_all(&data).unwrap();
     fs::rename(&aside, &data).unwrap();
     lab.up(node, &[]);
 }
 
-/// A user whose commands have seen the new level sends nothing to a queue server of the released program, although that has the token.
+/// A user whose commands have seen the new level sends nothing to a queue server of the released program, although that server has the
+/// token.
 fn assert_no_downgrade(clients: &Clients<'_>, lab: &Lab, released: &str) {
     let (dir, stray) = (lab.path(CLIENT).join("stray"), "10.1.0.4:4068");
     let queue = [released, "queue", "--listen", stray, "--dir", dir.to_str().unwrap()];
     lab.spawn(CLIENT, "stray", &queue, &[("GOSSAMER_TOKEN", &clients.token)]);
     let listens = || lab.run(CLIENT, &["bash", "-c", ": </dev/tcp/10.1.0.4/4068"]).code == 0;
     wait("the stray queue server", || listens().then_some(()));
-    // The user has remembered only the level, so that the command has no other queue server to go on with.
+    // The user has remembered only the level, so that the command has no other queue server to fall back on.
     let cache = fs::read_dir(lab.path(CLIENT).join("home/.cache/gossamer")).unwrap();
     let hints = cache.map(|entry| entry.unwrap().path()).filter(|path| path.extension().is_none());
     hints.for_each(|path| fs::remove_file(path).unwrap());
@@ -177,7 +179,7 @@ fn write_and_read(
     written
 }
 
-/// Ends the clients when it is dropped.
+/// A guard that stops the clients when it is dropped.
 struct StopOnDrop<'a>(&'a AtomicBool);
 
 impl Drop for StopOnDrop<'_> {

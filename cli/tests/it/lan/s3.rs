@@ -1,4 +1,4 @@
-//! boto3 uses one machine of a cluster while another one, the leader, is killed.
+//! boto3 uses one machine of a cluster while another machine, the leader, is killed.
 
 use super::lab::Lab;
 use crate::cluster::wait;
@@ -9,7 +9,7 @@ const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/s3/leader_di
 
 /// The leader is killed twice, at different stages of requests of every kind. The retries of boto3 are enough for all of them, and nothing
 /// that was acknowledged is lost. Of several clients that create the same object, one wins. A conditional write, a copy or a deletion whose
-/// answer was lost has the same outcome when it is sent again under the next leader, whatever others did in the meantime. A client
+/// answer was lost has the same outcome when it is sent again under the next leader, whatever other clients did in the meantime. A client
 /// without a right in a bucket is told how to get one.
 #[test]
 fn leaders_die() {

@@ -1,4 +1,4 @@
-//! A machine whose link is much slower than those of the others.
+//! A machine whose link is much slower than the links of the other machines.
 
 use super::lab::Lab;
 use crate::content;

@@ -5,9 +5,9 @@ use crate::content::MIB;
 
 /// Bandwidth of the followers' links: the file takes them more than ten seconds.
 const LINK_RATE: &str = "20mbit";
-/// The hosts. On a busy machine, another one than the first may lead.
+/// The hosts. On a busy machine, the leader may not be the first host.
 const HOSTS: [&str; 3] = ["h1", "h2", "h3"];
-/// Matters at the leader. Every host gets it, because any of them may lead.
+/// These options matter only at the leader. Every host gets them, because any of them may lead.
 const COLLECT_OPTIONS: [&str; 2] = ["--collect-every", "1s"];
 
 /// A Collect frees unreferenced chunks every second, while the followers are still fetching the chunks of an upload from the

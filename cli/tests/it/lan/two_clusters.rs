@@ -8,7 +8,8 @@ use gossamer_world::random::Kernel;
 use super::lab::Lab;
 use crate::cluster::wait;
 
-/// A machine that has founded a cluster because an existing one did not answer in time tells the user when that one answers.
+/// A machine that has founded a cluster because the existing cluster did not answer in time tells the user as soon as the existing cluster
+/// answers.
 #[test]
 fn heard_late() {
     let Some(lab) = Lab::start(2) else { return };
@@ -22,9 +23,9 @@ fn heard_late() {
     });
 }
 
-/// Two clusters of two machines never mix: each keeps its own nodes, and its own content under the same name, and a
-/// token leads only to its own cluster. A client without a token is told which clusters there are (exit code 2); one
-/// with the token of a third cluster is told that it fits none of them (exit code 6).
+/// Two clusters of two machines never mix: each keeps its own nodes, and its own content under the same name, and a token leads only to its
+/// own cluster. A client without a token is told which clusters there are (exit code 2); a client with the token of a third cluster is told
+/// that the token fits neither (exit code 6).
 #[test]
 fn never_mix() {
     let Some(lab) = Lab::start(5) else { return };

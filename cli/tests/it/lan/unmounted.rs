@@ -82,8 +82,8 @@ fn up_in(lab: &Lab, host: &str, dir: &Path, more: &[&str]) {
     lab.spawn(host, "up", &[&up, more].concat(), &[]);
 }
 
-/// The id of a host's node; waits until its present process has joined, and its folder is on the list of known ones. That list is synced to
-/// a real disk, which may take longer than joining.
+/// The id of a host's node; waits until its present process has joined, and its folder is on the list of known folders. That list is synced
+/// to a real disk, which may take longer than joining.
 fn wait_joined(lab: &Lab, clients: &Clients, host: &str) -> u64 {
     let (id, path) = (clients.id("h1", host), lab.path(host));
     let command = fs::read_to_string(path.join("run/up.command")).unwrap();
@@ -98,7 +98,7 @@ fn wait_joined(lab: &Lab, clients: &Clients, host: &str) -> u64 {
 }
 
 /// A machine restarts without its data disk. Whatever options it is given, its server refuses to start and asks for the disk, and `status`
-/// and `doctor` on that machine say so. Once the disk is mounted, it is the same node as before; with `--new` it joins as a new one.
+/// and `doctor` on that machine say so. Once the disk is mounted, it is the same node as before; with `--new` it joins as a new node.
 #[test]
 fn after_a_restart() {
     let Some(lab) = Lab::start(3) else { return };
@@ -143,7 +143,7 @@ fn after_a_restart() {
     lab.up("h2", &["--new", "--token", &clients.token]);
     let new = wait_joined(&lab, &clients, "h2");
     assert_ne!(new, id);
-    // The old disk is mounted again, over what was written meanwhile. It contains a node, which may go on.
+    // The old disk is mounted again, over what was written meanwhile. It contains a node, which may continue.
     lab.call(&["kill", "h2"]);
     disk.mount();
     lab.up("h2", &[]);
@@ -156,8 +156,8 @@ fn after_a_restart() {
 }
 
 /// A missing disk is also noticed if the data folder is below the mount point or behind a symbolic link, if the disk was replaced, and if
-/// another disk is mounted over the folder. Other cases are no mistake: an emptied folder can join with a token, and a folder that was
-/// moved or restored goes on.
+/// another disk is mounted over the folder. Other cases are not errors: an emptied folder can join with a token, and a folder that was
+/// moved or restored still works.
 #[test]
 fn any_folder() {
     let Some(lab) = Lab::start(2) else { return };
@@ -264,7 +264,7 @@ fn by_the_fstab() {
 }
 
 /// Without a token a cluster is founded only if there is no other cluster that the user could have meant. The file that lists known folders
-/// may be missing, damaged or impossible to write: a node starts all the same.
+/// may be missing, damaged or impossible to write: a node starts anyway.
 #[test]
 fn founding() {
     let Some(lab) = Lab::start(3) else { return };

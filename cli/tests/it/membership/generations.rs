@@ -35,8 +35,8 @@ fn replaced_after() {
     cluster.verify();
 }
 
-/// One machine after the other is lost for good and replaced by a new one, until none of the first is left, while
-/// clients write. There is always a quorum, and no file is lost.
+/// One machine after the other is lost for good and replaced by a new one, until none of the original machines is left, while clients
+/// write. There is always a quorum, and no file is lost.
 #[test]
 fn none_of_the_first_is_left() {
     let mut cluster = Cluster::start(3);

@@ -7,8 +7,8 @@ fn remove(cluster: &Cluster, id: u64, more: &[&str]) -> crate::program::Ran {
     cluster.run(&[&["node", "remove", &id, "--timeout", "60s"], more].concat())
 }
 
-/// A replica is removed at once; removing it again reports that, and an unknown id is not found. When a voter is
-/// removed, a replica takes its place without any question, and the number of voters stays the same.
+/// A replica is removed at once; removing it again reports that, and an unknown id is not found. When a voter is removed, a replica takes
+/// its place without a prompt, and the number of voters stays the same.
 #[test]
 fn with_somebody_in_its_place() {
     let mut cluster = Cluster::start(3);

@@ -86,8 +86,8 @@ fn fewer_voters_and_more() {
     large::check(&cluster, "kept/large", 31, 5 * MIB);
 }
 
-/// A node that was started with `--hold-level` keeps even a new cluster from the next level, until that is ended. A setting of that level
-/// is refused meanwhile.
+/// A node that was started with `--hold-level` keeps even a new cluster from rising to the next level, until the hold is released.
+/// Meanwhile, a setting that needs that level is refused.
 #[test]
 fn a_held_level() {
     let cluster = Cluster::tuned(1, 1, &["--hold-level"]);
@@ -95,7 +95,7 @@ fn a_held_level() {
     let status = || cluster.run(&["status", "--json"]).ok().json().remove(0);
     let level = || status()["level"].as_u64();
     assert!(program().contains("wish hold\n"), "{}", program());
-    // Longer than the leader takes to look.
+    // Longer than the leader needs to check whether the level can rise.
     thread::sleep(Duration::from_secs(5));
     assert!(status()["concerns"].to_string().contains("level 2 is held back by node 1"), "{}", status());
     assert_eq!(level(), Some(1));

@@ -31,8 +31,8 @@ impl Cluster {
     }
 }
 
-/// Nodes below the leader's own replicas have all files, small and large, and serve reads. They go on when their parent or the leader
-/// dies. One that was down for longer than the log reaches back gets a snapshot.
+/// Nodes below the leader's own replicas have all files, small and large, and serve reads. They continue when their parent or the leader
+/// dies. A node that was down for longer than the log reaches back gets a snapshot.
 #[test]
 fn beyond_the_leaders_replicas() {
     let tuning =
@@ -55,7 +55,7 @@ fn beyond_the_leaders_replicas() {
         (fed.len() == 3).then_some(fed)
     });
     cluster.wait_even();
-    // Each of them serves reads, and these see everything that was written before.
+    // Each of these nodes serves reads, and the reads see everything that was written before.
     let mut idle: BTreeSet<u64> = fed.iter().copied().collect();
     cluster.wait("all of them to have served reads", || {
         assert_eq!(cluster.run(&["cat", "tree/first/small"]).ok().text(), "first");

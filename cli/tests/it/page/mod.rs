@@ -10,7 +10,7 @@ use gossamer_testbed::{skip, turn};
 use crate::cluster::wait;
 use crate::program::PROGRAM;
 
-/// The machines of the cluster, which let in browsers without encryption. The last one has a certificate, too.
+/// The machines of the cluster, which accept browsers without encryption. The last one has a certificate, too.
 const MACHINES: [Host; 3] = [Host(1), Host(2), Host(3)];
 /// Where the browser is.
 const DEVICE: Host = Host(4);
@@ -18,18 +18,19 @@ const UP_OPTIONS: [&str; 4] = ["--cluster=lab", "--plain", "--reserve", "16"];
 const TEST_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/page");
 /// Number of files in the largest folder, unless `GOSSAMER_NAMES` says otherwise: two pages of names, and some more.
 const FOLDER_FILES: u64 = 1300;
-/// Size of the film whose upload outlives a machine, in MB, unless `GOSSAMER_FILM` says otherwise.
+/// Size of the film that is uploaded while a machine dies, in MB, unless `GOSSAMER_FILM` says otherwise.
 const FILM_MB: u64 = 64;
-/// Speed of the device's network while the film is uploaded: it has to take longer than the test needs to kill a machine.
+/// Speed of the device's network while the film is uploaded: the upload has to take longer than the test needs to kill a machine.
 const LINK_RATE: &str = "200mbit";
-/// Timeout for a script, without its large files. It ends a browser that hangs: each wait within a script has a timeout of its own.
+/// Timeout for a script, not counting the time for its large files. It ends a browser that hangs: each wait within a script has a timeout
+/// of its own.
 const SCRIPT_TIMEOUT: Duration = Duration::from_secs(400);
 
 fn size(variable: &str, usual: u64) -> u64 {
     std::env::var(variable).map_or(usual, |size| size.parse().unwrap())
 }
 
-/// The folder with the Python that drives Chromium. Both are installed when they are first needed. None if they cannot be.
+/// The folder with the Python that drives Chromium. Both are installed when they are first needed. None if the installation fails.
 fn install() -> Option<PathBuf> {
     let output = Command::new(format!("{TEST_DIR}/install")).output().unwrap();
     if !output.status.success() {
@@ -50,7 +51,7 @@ fn certificate(dir: &Path) -> [String; 2] {
 }
 
 /// A person sees that all is well, signs in, stores, finds, plays, changes and shares files, uses topics, changes settings and makes a key,
-/// with the mouse and without. Pages of other servers can do none of that. When the machine that serves the page dies, the page says so,
+/// with and without the mouse. Pages from other servers can do none of that. When the machine that serves the page dies, the page says so,
 /// and an upload goes on. The scripts print how long the page takes to open a large folder, and to show a dead machine.
 #[test]
 fn people() {

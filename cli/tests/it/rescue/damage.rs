@@ -38,8 +38,8 @@ fn two_complete_each_other() {
     }
 }
 
-/// The only node of a cluster refuses to start with a damaged log. `rescue` recovers its files all the same, except for entries behind the
-/// damage, and says that some may be missing. With a damaged snapshot, it uses the node's own catalogue instead.
+/// The only node of a cluster refuses to start with a damaged log. `rescue` still recovers its files, except for entries after the damage,
+/// and says that some may be missing. With a damaged snapshot, it uses the node's own catalogue instead.
 #[test]
 fn of_what_no_node_starts_with() {
     let mut cluster = Cluster::tuned(1, 1, &["--snapshot-entries", "40", "--keep-entries", "5"]);

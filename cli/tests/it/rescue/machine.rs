@@ -9,9 +9,9 @@ use crate::cluster::{Cluster, Who, wait};
 use crate::content::{self, MIB};
 use crate::trees::tree::{TreeGenerator, assert_equal};
 
-/// The folder of one killed node of three yields everything: names, content, times, executable bits and empty folders, including
-/// files that are only in the log, behind the snapshot. The folder is not changed at all, not even its access times. Files that are
-/// already at the target are not written again.
+/// The folder of one killed node of three yields everything: names, content, times, executable bits and empty folders, including files that
+/// are only in the log, after the snapshot. The folder is not changed at all, not even its access times. Files that are already at the
+/// target are not written again.
 #[test]
 fn everything_comes_back() {
     let mut cluster = Cluster::tuned(1, 3, &["--snapshot-entries", "60", "--keep-entries", "20"]);
@@ -25,7 +25,7 @@ fn everything_comes_back() {
         generator.change(&mine);
     }
     cluster.run(&["sync", "--delete", "--yes", "./mine", "trip/x"]).ok();
-    // This entry tells that the entries before it, the last changes to the folder, are committed.
+    // This entry records that the entries before it, the last changes to the folder, are committed.
     cluster.run(&["put", "mine/zeros", "trip/last"]).ok();
     cluster.wait_even();
     let dead = Who::Node(cluster.leader());

@@ -5,8 +5,7 @@ use std::fs;
 use super::{metadata_snapshot, rescue};
 use crate::cluster::{Cluster, Who};
 
-/// Each of them is refused at once with a message of its own; nothing is written, and no folder is
-/// created.
+/// Each invalid source or target is refused at once with a message of its own; nothing is written, and no folder is created.
 #[test]
 fn quickly_and_clearly() {
     let mut cluster = Cluster::start(1);
@@ -41,7 +40,7 @@ fn quickly_and_clearly() {
     rescue(&[&folder, another.folder(Who::Node(0))], &out).fails(6, "another one");
     assert!(!cluster.dir().join("deep").exists(), "nothing is left of it");
 
-    // The folder of a newer program is refused. A folder that is only barred to nodes is not.
+    // The folder of a newer program is refused. A folder that only nodes may not use, such as a diverged one, is accepted.
     let format = folder.join("format");
     fs::write(&format, "gossamer node 7\n").unwrap();
     rescue(&[&folder], &out).fails(1, "use a newer gossamer");

@@ -19,12 +19,12 @@ fn rescue_after(change: impl AsyncFn(&Client, &str)) -> [Option<String>; 2] {
     let runtime = Runtime::new().unwrap();
     // Uses the client library, because the command line program would first check what exists, which needs a majority.
     let client = runtime.block_on(async { cluster.client() });
-    // A leader that has not heard of its followers for a quarter of a second takes no change, and a busy machine may need longer. Then
-    // another file gets its turn.
+    // A leader that has not heard from its followers for a quarter of a second accepts no change, and on a busy machine the change may
+    // arrive later than that. The test then tries again with another file.
     let last = (0..20).map(|file| file.to_string()).find(|file| {
         let name = format!("some/{file}");
         runtime.block_on(put(&client, &name, "first"));
-        // This put tells the log that the first one is committed.
+        // This put records in the log that the previous put is committed.
         runtime.block_on(put(&client, "b", "first"));
         cluster.wait_even();
         followers.iter().for_each(|who| cluster.pause(*who));

@@ -12,7 +12,7 @@ use crate::program::gossamer;
 
 const TEST_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/s3");
 
-/// `gossamer dev` with what it says about itself.
+/// A running `gossamer dev`, with its startup output.
 struct Dev {
     process: Child,
     dir: TempDir,
@@ -59,7 +59,7 @@ impl Dev {
         self.run(self.command(args));
     }
 
-    /// A script that gets the address, a key and a folder, for the Python in `programs`.
+    /// A command that runs a script with the Python in `programs`. The script gets the address, a key and a folder.
     fn script(&self, programs: &Path, name: &str) -> Command {
         let mut script = Command::new(programs.join("python"));
         script.arg(format!("{TEST_DIR}/{name}")).arg(self.dir.path());
@@ -77,7 +77,7 @@ impl Drop for Dev {
     }
 }
 
-/// The folder with the clients, which are installed when they are first needed. None if they cannot be.
+/// The folder with the clients, which are installed when they are first needed. None if the installation fails.
 pub(crate) fn clients() -> Option<PathBuf> {
     install("install")
 }
@@ -92,8 +92,8 @@ fn install(script: &str) -> Option<PathBuf> {
     Some(PathBuf::from(String::from_utf8(output.stdout).unwrap().trim()))
 }
 
-/// What boto3, aws and s5cmd store is read whole by each other and by `gossamer get`, and the other way round. Conditions, checksums,
-/// parts, pages, signed URLs and forms do what S3 says, and what is wrong is refused without leaving anything behind.
+/// boto3, aws, s5cmd and `gossamer` can each read what the others have stored. Conditions, checksums, parts, pages, signed URLs and forms
+/// behave as S3 specifies, and invalid requests are refused without leaving anything behind.
 #[test]
 fn real_clients() {
     let Some(clients) = clients() else { return };

@@ -86,8 +86,7 @@ impl Terminal {
         wait(&format!("{what:?} on the terminal"), || self.raw().contains(what).then_some(()));
     }
 
-    /// Waits for the end of the command; returns its exit code and output. Asserts that no line was wider
-    /// than the terminal.
+    /// Waits for the end of the command; returns its exit code and output.
     #[track_caller]
     fn wait_for_exit(mut self) -> (i32, String) {
         let status = wait("the command to end", || self.child.try_wait().unwrap());
@@ -98,9 +97,9 @@ impl Terminal {
     }
 }
 
-/// The lines of the output without escape sequences. A line that was drawn several times appears once for
-/// each state. What the command says about waiting is left out: on a busy machine it may appear at any time, also on the line of a progress
-/// bar, which would then be wider than the terminal.
+/// The lines of the output without escape sequences. A line that was drawn several times appears once for each state. Messages about
+/// waiting are left out: on a busy machine they may appear at any time, also on the line of a progress bar, which would then be wider than
+/// the terminal.
 fn lines(raw: &str) -> Vec<String> {
     let mut plain = String::new();
     let mut characters = raw.chars();

@@ -78,7 +78,7 @@ fn control_c() {
         let _ = terminal.keys.write_all(b"\x03");
         let (code, raw) = terminal.wait_for_exit();
         if code == 0 {
-            // A busy machine has delayed the key until the whole file was there. It is fetched again.
+            // A busy machine has delayed Ctrl-C until the whole file was there, so the test fetches the file again.
             fs::remove_file(user.path("copy")).unwrap();
         }
         (code != 0).then_some((code, raw))

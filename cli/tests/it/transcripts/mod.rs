@@ -1,12 +1,13 @@
-//! Compares the program's output with transcripts, word for word: help, listings, errors, exit codes. `TRYCMD=overwrite`
-//! writes the transcripts anew (check them before committing); `[..]` stands for text that varies.
+//! Compares the program's output with transcripts, word for word: help, listings, errors, exit codes. `TRYCMD=overwrite` rewrites the
+//! transcripts (check them before committing); `[..]` stands for text that varies.
 
 use std::path::Path;
 
 use crate::cluster::Cluster;
 use crate::program::PROGRAM;
 
-/// The folder of this file, which also has a script that runs the program without the lines that only a busy machine causes.
+/// The folder of this file, which also has the script `patient`. That script runs the program and drops the lines that only a busy machine
+/// causes.
 const TEST_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/transcripts");
 
 fn transcripts() -> trycmd::TestCases {
@@ -34,7 +35,8 @@ fn without_a_cluster() {
 #[test]
 fn files() {
     let cluster = Cluster::start(1);
-    // The transcript of `stat` needs a file that the node has already reported to hold. A slow node may not have reported a later one.
+    // The transcript of `stat` needs a file that the node has already reported to hold. A slow node may not yet have reported a file that
+    // the transcript itself stores.
     cluster.run(&["put", &format!("{TEST_DIR}/files.in/list.txt"), "settled/list.txt"]).ok();
     cluster.wait_even();
     let cases = transcripts();

@@ -78,8 +78,8 @@ fn told_and_left_out() {
     assert_eq!(user.run(&["cat", "left-out/mine/good"]).ok().text(), "good");
 }
 
-/// A file and a folder with the same name are refused before anything is stored, whichever sources they
-/// come from. On the way back only what has the name of something else is left out.
+/// A file and a folder with the same name are refused before anything is stored, whichever sources they come from. A `get` leaves out only
+/// the entries whose names collide.
 #[test]
 fn a_beside_a_b() {
     let user = User::new();
@@ -104,8 +104,8 @@ fn a_beside_a_b() {
     user.run(&["put", "-r", "mine/a/", "mine/a/b", "--to", "beside/z/"]).fails(1, "one by one");
 }
 
-/// S3 clients store both a file and a folder of one name. The file is left out and named, all others are fetched, and
-/// nothing is deleted here. The way back does not delete it, and it can be fetched alone.
+/// S3 clients store both a file and a folder of one name. The file is left out and named, all others are fetched, and nothing is deleted
+/// here. A sync back to the store does not delete the file, and the file can be fetched alone.
 #[test]
 fn a_stored_beside_a_b() {
     let user = User::new();
@@ -129,7 +129,7 @@ fn a_stored_beside_a_b() {
     user.run(&["stat", "both/c"]).fails(3, "no such file");
     user.run(&["get", "both/a", "alone"]).ok();
     assert_eq!(fs::read(user.path("alone")).unwrap(), b"ten bytes!");
-    // If the file is here instead, the folder is kept.
+    // If the local side has the file instead, the folder in the store is kept.
     fs::remove_dir_all(user.path("got/a")).unwrap();
     fs::write(user.path("got/a"), "changed").unwrap();
     let ran = user.run(&["sync", "--delete", "./got", ":both/"]).ok();

@@ -86,7 +86,7 @@ fn an_empty_source() {
     assert!(!user.path("copy/inner/0").exists());
 }
 
-/// A script goes on if most of a large folder is deleted, but one line reports it. This also applies to a subfolder, which may be a
+/// A script is not stopped if most of a large folder is deleted, but one line reports it. This also applies to a subfolder, which may be a
 /// disk that is not mounted.
 #[test]
 fn most_of_a_folder() {
@@ -108,7 +108,7 @@ fn most_of_a_folder() {
     assert_eq!((quiet.stderr.as_str(), user.count("mostly/x/")), ("", 5));
 }
 
-/// If a disk within the source is not mounted, the empty folder below it shows, and that is older than what was copied: a script is
+/// If a disk within the source is not mounted, its empty mount point is visible, which is older than the copied files. A script is then
 /// refused, however few files would be deleted. A folder that was emptied on purpose is newer, and its copy is emptied as well.
 #[test]
 fn a_disk_within() {

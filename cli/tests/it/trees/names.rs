@@ -28,7 +28,7 @@ fn in_the_store() {
     stored(&["-r", "dir/", "naming/eight/"], &["naming/eight/x"]);
     stored(&["-r", "dir/.", "naming/nine/"], &["naming/nine/x"]);
     stored(&["-r", "dir", "a", "naming/ten/"], &["naming/ten/dir/sub/y", "naming/ten/a"]);
-    // A folder that is named without a bucket goes to the default one.
+    // A folder that is named without a bucket goes to the default bucket.
     fs::rename(user.path("dir"), user.path("naming-dir")).unwrap();
     stored(&["-r", "naming-dir"], &["files/naming-dir/sub/y"]);
 }

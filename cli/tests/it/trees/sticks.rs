@@ -147,7 +147,7 @@ fn of_exfat() {
     let Some(_stick) = Stick::exfat(&user.path("stick")) else { return };
     assert_round_trip(&user, "exfat");
     impossible_names(&user, "exfat");
-    // exFAT ignores case in every script.
+    // exFAT ignores case in every alphabet.
     for name in ["ФОТО", "фото"] {
         user.feed(&["put", "-", &format!("exfat/{name}")], name.as_bytes()).ok();
     }

@@ -3,7 +3,7 @@
 use super::User;
 use crate::program::finish;
 
-/// `cat` names the files that are missing, even if the program that reads the others has seen enough.
+/// `cat` names the files that are missing, even if the reader of its output has closed the pipe.
 #[test]
 fn what_is_missing() {
     let user = User::new();

@@ -30,8 +30,7 @@ fn conditions() {
     user.feed(&["put", "-", name, "--if-absent"], &large).fails(4, name);
 }
 
-/// A missing file gives exit code 3 and its name. If several files are to be removed, the others are
-/// removed all the same.
+/// A missing file gives exit code 3 and its name. If several files are to be removed, the existing files are still removed.
 #[test]
 fn not_found() {
     let user = User::new();

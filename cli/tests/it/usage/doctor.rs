@@ -30,7 +30,7 @@ fn doctor_until(user: &User, args: &[&str], is_expected: impl Fn(&Ran) -> bool) 
     wait("nothing else to be wrong", || Some(doctor(user, args)).filter(&is_expected))
 }
 
-/// With a healthy cluster no check fails, every line fits, and the folder stays as it was.
+/// With a healthy cluster no check fails, every line fits in 80 columns, and the folder stays as it was.
 #[test]
 fn all_is_well() {
     let user = User::new();

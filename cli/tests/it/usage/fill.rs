@@ -5,7 +5,7 @@ use gossamer_client::{Client, PutOptions};
 
 use super::User;
 
-/// Maximum of concurrent puts.
+/// Maximum number of concurrent puts.
 const MAX_CONCURRENT_PUTS: usize = 128;
 
 impl User {

@@ -20,7 +20,7 @@ fn in_use() {
     cluster.status();
 }
 
-/// A folder that was written by a newer program is refused with exit code 6, so that a service does not try again, and not changed.
+/// A folder that was written by a newer program is left unchanged. It is refused with exit code 6, so that a service does not try again.
 #[test]
 fn newer() {
     let dir = tempfile::tempdir().unwrap();

@@ -4,7 +4,7 @@ use super::run;
 use crate::program::{finish, gossamer};
 use std::process::Stdio;
 
-/// Each shell gets a completion script that knows the commands; bash accepts the syntax of its own.
+/// Each shell gets a completion script that knows the commands; the script for bash passes its syntax check.
 #[test]
 fn completions() {
     for shell in ["bash", "zsh", "fish"] {

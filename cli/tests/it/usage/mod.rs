@@ -39,8 +39,8 @@ use tempfile::TempDir;
 use crate::cluster::{Cluster, wait};
 use crate::program::{Ran, finish, gossamer};
 
-/// Three nodes that tests share as long as one of them is running. A plain static would not do: it is never
-/// dropped, and the processes would outlive the tests.
+/// Three nodes that tests share as long as one of these tests is running. A plain static would not do: it is never dropped, and the
+/// processes would outlive the tests.
 fn shared() -> Arc<Cluster> {
     static SHARED: Mutex<Weak<Cluster>> = Mutex::new(Weak::new());
     let mut shared = SHARED.lock().unwrap_or_else(PoisonError::into_inner);
@@ -100,14 +100,14 @@ impl User {
         let mut child = self.command(args).stdin(Stdio::piped()).spawn().unwrap();
         let mut pipe = child.stdin.take().unwrap();
         std::thread::scope(|scope| {
-            // A write error is ignored: a command that fails early stops reading, and its exit code tells.
+            // A write error is ignored: a command that fails early stops reading, and its exit code shows the failure.
             scope.spawn(move || pipe.write_all(input));
             finish(child)
         })
     }
 
     /// Runs a `get` that replaces the file `old`, and interrupts it once `begun` returns something. If a busy machine delays the signal
-    /// until the whole file is there, it is fetched again.
+    /// until the whole file is there, the file is fetched again.
     #[track_caller]
     pub(crate) fn interrupted_get<T>(
         &self,
@@ -132,7 +132,7 @@ impl User {
     }
 }
 
-/// Runs a command that belongs to no cluster.
+/// Runs a command without the address of the shared cluster.
 fn run(args: &[&str]) -> Ran {
     let mut command = gossamer();
     command.args(args).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());

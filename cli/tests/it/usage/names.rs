@@ -6,7 +6,7 @@ use std::os::unix::ffi::OsStrExt;
 use super::User;
 use crate::content;
 
-/// Names in any script, with spaces, quotes, emoji, and up to 1024 bytes come back unchanged.
+/// Names in any alphabet, with spaces, quotes, emoji, and up to 1024 bytes come back unchanged.
 #[test]
 fn any_script() {
     let user = User::new();
@@ -34,8 +34,8 @@ fn any_script() {
     assert_eq!(listed, expected, "in the order of their bytes");
 }
 
-/// A file that was stored as `12:30.txt` is found under this name by every command, although a colon may also follow the name of a
-/// cluster. For targets this is stricter, so that nothing meant for another cluster is stored in this one.
+/// A file that was stored as `12:30.txt` is found under this name by every command, although a colon may also follow the name of a cluster.
+/// The rule for targets is stricter, so that nothing meant for another cluster is stored in the local cluster.
 #[test]
 fn colons() {
     let user = User::new();

@@ -8,8 +8,8 @@ use super::run;
 use crate::cluster::{Cluster, Who, wait};
 use crate::program::gossamer;
 
-/// Without a cluster, every command gives up after `--timeout` with exit code 5. If a command ignored the option, it
-/// would wait 30 s, which would show.
+/// Without a cluster, every command gives up after `--timeout` with exit code 5. If a command ignored the option, it would wait 30 s, which
+/// would be noticeable.
 #[test]
 fn no_cluster() {
     let dir = tempfile::tempdir().unwrap();

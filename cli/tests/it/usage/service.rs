@@ -1,4 +1,4 @@
-//! What servers tell systemd, and `up --service` without it. `deploy/check-package` tests the service itself.
+//! What servers tell systemd, and `up --service` on a machine without systemd. `deploy/check-package` tests the service itself.
 
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::path::Path;
 use super::run;
 use crate::cluster::{Cluster, Who};
 
-/// Returns the next messages, up to the first one that begins as wanted.
+/// Returns the next messages, up to the first one that begins with `wanted`.
 #[track_caller]
 pub(crate) fn receive_until(supervisor: &UnixDatagram, wanted: &str) -> Vec<String> {
     let mut heard: Vec<String> = Vec::new();
@@ -18,8 +18,8 @@ pub(crate) fn receive_until(supervisor: &UnixDatagram, wanted: &str) -> Vec<Stri
     heard
 }
 
-/// A node and a queue server that find no leader say so, and are not ready. They are as soon as the cluster works. Both say when they
-/// stop.
+/// A node and a queue server that find no leader say so, and are not ready. They become ready as soon as the cluster works. Both say when
+/// they stop.
 #[test]
 fn ready_when_the_cluster_works() {
     let mut cluster = Cluster::start(3);

@@ -5,8 +5,7 @@ use crate::content::{self, MIB};
 
 use super::User;
 
-/// All nodes hold what was just written, be it small, large or a folder; a node that is down is listed as
-/// such.
+/// `stat` lists every node for a file that was just written, whether it is small or large. Missing and invalid names are reported.
 #[test]
 fn who_holds_it() {
     let user = User::new();

@@ -79,8 +79,8 @@ fn dashes() {
     assert_eq!(user.run(&["cat", "dashes/d/file"]).ok().text(), "within");
 }
 
-/// An empty stream, whatever it comes from, creates a file, or replaces an empty one. It replaces a file with content only if that
-/// is explicitly allowed, or if it is a file itself.
+/// An empty stream, whatever it comes from, creates a file, or replaces an empty one. It replaces a file with content only if that is
+/// explicitly allowed, or if the stream is a regular file.
 #[test]
 fn empty() {
     let user = User::new();
@@ -114,7 +114,7 @@ fn empty() {
     assert_eq!(size(name), 5);
     user.feed(&["put", "-", name, "--allow-empty", "--if-version", &version(name)], b"").ok();
     assert_eq!(size(name), 0);
-    // The shell hands on the file itself, which is as empty as it looks.
+    // The shell passes the file itself as standard input, so the input is known to be really empty.
     std::fs::write(user.path("nothing"), "").unwrap();
     shell("$G put <(echo more) empty/full && $G put - empty/full < nothing").ok();
     assert_eq!(size(name), 0);

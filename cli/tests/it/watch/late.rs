@@ -5,8 +5,8 @@ use crate::cluster::{Cluster, Who};
 
 const NODE: Who = Who::Node(0);
 
-/// The only node has lost its feed, and knows only what has changed since. A reader that wants earlier changes, or has seen later ones than
-/// the store has, gets an exit code of its own. With `--list` it gets all files instead, and then what changes.
+/// The only node has lost its feed, and knows only what has changed since. A reader that wants earlier changes, or is ahead of the store,
+/// gets a dedicated exit code. With `--list` it gets all files instead, and then the changes that follow.
 #[test]
 fn told_and_listed() {
     let mut cluster = Cluster::start(1);

@@ -4,7 +4,7 @@ use super::{json, read};
 use crate::program::finish;
 use crate::usage::User;
 
-/// Each change is a line with the name, for people and for programs. `--from` goes on with all changes of the given entry.
+/// Each change is a line with the name, for people and for programs. `--from` begins with all changes of the given log entry.
 #[test]
 fn each_kind_of_change() {
     let user = User::new();
@@ -37,7 +37,7 @@ fn each_kind_of_change() {
     }
 }
 
-/// `gossamer watch | head -1` ends when `head` does, and not only with the next change.
+/// `gossamer watch | head -1` ends when `head` does, without waiting for the next change.
 #[test]
 fn nobody_reads_on() {
     let user = User::new();

@@ -1,4 +1,4 @@
-//! As many watchers as a node takes, one of which does not read.
+//! As many watchers as a node accepts, one of which does not read.
 
 use bytes::Bytes;
 use futures_util::future::join_all;
@@ -17,8 +17,8 @@ async fn follow(mut watch: Watch) -> Vec<Change> {
     seen
 }
 
-/// All watchers of a node get all changes in the same order. One that reads nothing meanwhile holds up neither them nor the writers, and
-/// gets the same later.
+/// All watchers of a node get all changes in the same order. A watcher that reads nothing blocks neither the other watchers nor the
+/// writers, and gets the same changes later.
 #[test]
 fn as_many_as_a_node_takes() {
     let cluster = Cluster::start(1);

@@ -1,4 +1,4 @@
-//! A reader that is killed again and again, while leaders are, too.
+//! A reader that is killed again and again, while leaders are killed, too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,12 +17,12 @@ const CHANGES: usize = 1500;
 /// The reader is killed once in this many changes, and a leader once in ten times as many.
 const CHANGES_PER_KILL: usize = 150;
 const WRITERS: usize = 8;
-/// Names that each writer uses.
+/// Number of names that each writer uses.
 const NAMES_PER_WRITER: usize = 20;
 /// The file that is written last.
 const LAST_FILE: &str = "watched/last";
 
-/// What a reader knows. Each change must fit to that, or have been seen before.
+/// A reader's view of the files. Each change must be consistent with this view, or be a repeat.
 #[derive(Default)]
 struct LocalCopy {
     files: BTreeMap<String, u64>,
@@ -79,8 +79,8 @@ fn name(writer: usize, number: usize) -> String {
     format!("watched/{writer}/{number}")
 }
 
-/// While files are written, moved, copied and removed, and leaders are killed, a reader is killed again and again, and goes on at whichever
-/// node takes it. It gets every change in order, and in the end has the files that the store has.
+/// While files are written, moved, copied and removed, and leaders are killed, a reader is killed again and again, and resumes at whichever
+/// node accepts it. It gets every change in order, and in the end has the files that the store has.
 #[test]
 fn killed_again_and_again() {
     let changes = std::env::var("GOSSAMER_CHANGES").map_or(CHANGES, |changes| changes.parse().unwrap());

@@ -44,7 +44,7 @@ fn wait_equal(cluster: &Cluster, source: &str, target: &str) {
     });
 }
 
-/// What is written, moved and removed in a local folder, at any depth, soon is in the store. After `kill -9` the same command catches up.
+/// Writes, moves and removals in a local folder, at any depth, soon reach the store. After `kill -9` the same command catches up.
 #[test]
 fn into_the_store() {
     let cluster = Cluster::start(1);
@@ -73,7 +73,7 @@ fn into_the_store() {
     wait_equal(&cluster, "./work", ":copy/work/");
 }
 
-/// What changes in the store soon is here. If no node knows any more what has changed while the copying command stood still, it compares
+/// Changes in the store soon reach the local folder. If no node still knows what changed while `sync` was paused, `sync` compares
 /// everything.
 #[test]
 fn out_of_the_store() {
@@ -118,7 +118,7 @@ fn an_emptied_source() {
     wait_equal(&cluster, "./work", ":copy/work/");
 }
 
-/// A link that leads nowhere is reported, and holds up nothing else: a file that is deleted is soon gone from the copy, without another
+/// A link that leads nowhere is reported, and blocks nothing else: a file that is deleted is soon gone from the copy, without another
 /// comparison of everything.
 #[test]
 fn beside_a_broken_link() {

@@ -1,12 +1,12 @@
-//! A registry without a server: clusters change over to it while they are used, and members die.
+//! A registry without a server: clusters switch to it while they are used, and members die.
 
 use super::super::lab::Lab;
 use super::{MEMBER_OPTIONS, World, drip_url};
 use crate::cluster::wait;
 
-/// Three clusters change from Redis to members of their own, and no command fails meanwhile, although Redis is gone at the end. A
-/// cluster whose machine loses power counts as silent, while the others go on hearing of each other. It comes back by itself, and
-/// its name is still its own.
+/// Three clusters switch from Redis to a registry that runs on their own machines, and no command fails meanwhile, although Redis is gone
+/// at the end. A cluster whose machine loses power counts as silent, while the other two still see each other. The silent cluster comes
+/// back automatically, and still owns its name.
 #[test]
 fn changing_over() {
     let Some(lab) = Lab::start(4) else { return };

@@ -1,4 +1,4 @@
-//! Folders that are kept in another cluster, too.
+//! Folders that are mirrored to another cluster.
 
 use serde_json::Value;
 
@@ -19,8 +19,9 @@ fn wait_equal(world: &World<'_>) {
     wait("the mirror to be equal", || (files(world, 0, "photos/") == files(world, 1, "copy/")).then_some(()));
 }
 
-/// What is written, moved and deleted in a folder of alpha soon is in beta, while the leaders of both die. What only beta had is deleted
-/// once somebody has agreed. The way back would be a circle, and is refused. An ended mirror changes nothing more.
+/// Writes, moves and deletions in a folder of alpha soon reach beta, even while the leaders of both clusters die. Files that only beta had
+/// are deleted after confirmation. A mirror in the opposite direction would form a cycle, and is refused. A removed mirror changes nothing
+/// more.
 #[test]
 fn kept_equal() {
     let Some(lab) = Lab::start(7) else { return };

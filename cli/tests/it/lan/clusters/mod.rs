@@ -24,15 +24,15 @@ struct World<'lab> {
     lab: &'lab Lab,
     clusters: Vec<Clients<'lab>>,
     names: Vec<&'lab str>,
-    /// The name of that host, which is the last one of the lab.
+    /// The name of the host for Redis and the clients, which is the last host of the lab.
     client: String,
     /// The address of the registry.
     url: String,
 }
 
 impl<'lab> World<'lab> {
-    /// Founds a cluster of `each` hosts for every name. All use the same registry, of this scheme, and the same key. Returns
-    /// when every cluster knows all others.
+    /// Founds a cluster of `each` hosts for every name. All use the same registry, of this scheme, and the same key. Returns when every
+    /// cluster knows all other clusters.
     #[track_caller]
     fn start(lab: &'lab Lab, scheme: &str, names: &[&'lab str], each: usize) -> Self {
         let hosts = names.len() * each;

@@ -44,7 +44,7 @@ fn troubles() {
     world.redis_cli(&["save"]);
     let old = std::fs::read(&file).unwrap();
 
-    // Other scenarios may have a Redis, too, and hosts share their process ids.
+    // Other scenarios may have a Redis, too, and all hosts share one namespace of process ids.
     let server = world.redis_cli(&["info", "server"]);
     let pid = server.lines().find_map(|line| line.strip_prefix("process_id:")).unwrap().trim();
     let signal = |signal: &str| _ = lab.run(&world.client, &["kill", signal, pid]).ok();
@@ -93,7 +93,7 @@ fn strange_things() {
     }
     assert_eq!(world.known(0).len(), 2);
 
-    // A second cluster named alpha, founded on a host where the first one is not heard.
+    // A second cluster named alpha, founded on a host that exchanges no broadcasts with the first alpha.
     lab.call(&["mute", "h4"]);
     let second = lab.found("h4", "alpha");
     lab.call(&["unmute", "h4"]);
