@@ -20,7 +20,7 @@ impl Mount {
         if mount.is_ok_and(|output| output.status.success()) {
             return Some(Mount(at));
         }
-        eprintln!("SKIPPED: rescues from disks that can only be read, for this user may not mount one");
+        gossamer_testbed::skip("needs the right to mount a disk");
         None
     }
 }

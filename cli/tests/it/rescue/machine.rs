@@ -78,6 +78,10 @@ fn goes_on() {
     });
     killed.kill().unwrap();
     killed.wait().unwrap();
+    // A busy machine may deliver the signal only after the file is complete.
+    if let Ok(large) = fs::metadata(out.join("trip/x/zz-large")) {
+        assert_eq!(large.len(), 300 * MIB as u64, "a part of the file has its name");
+    }
     rescue(&[&folder], &out).ok();
     assert_equal(&mine, &out.join("trip/x"));
     assert_eq!(names(&out), ["trip"]);

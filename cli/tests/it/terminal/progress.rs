@@ -85,8 +85,7 @@ fn control_c() {
     });
     let lines = lines(&raw);
     assert_eq!(code, 130, "{lines:#?}");
-    assert!(lines.last().unwrap().contains("go"), "{lines:#?}");
-    assert!(raw.contains("run the same command again to resume"), "{raw}");
+    assert!(lines.last().unwrap().contains("run the same command again to resume"), "{lines:#?}");
     assert!(
         user.files().iter().all(|name| name.starts_with(".copy.") && name.ends_with(".part")),
         "{:?}",

@@ -23,7 +23,7 @@ impl Disks {
         if mounted {
             self.0.push(path.to_owned());
         } else {
-            eprintln!("SKIPPED: full disks are not tested, for this user may not mount a tmpfs");
+            gossamer_testbed::skip("needs the right to mount a tmpfs");
         }
         mounted
     }

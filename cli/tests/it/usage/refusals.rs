@@ -3,10 +3,14 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::process::Stdio;
+use std::time::{Duration, Instant};
 
 use super::run;
 use crate::cluster::{Cluster, Who, wait};
 use crate::program::gossamer;
+
+/// How long a command waits without `--timeout`.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Without a cluster, every command gives up after `--timeout` with exit code 5. If a command ignored the option, it would wait 30 s, which
 /// would be noticeable.
@@ -30,7 +34,9 @@ fn no_cluster() {
     for command in commands {
         // No server listens on port 1.
         let args = [command, &["--queue", "127.0.0.1:1", "--timeout", "300ms"]].concat();
+        let began = Instant::now();
         run(&args).fails(5, "no queue server at 127.0.0.1:1");
+        assert!(began.elapsed() < DEFAULT_TIMEOUT, "{command:?} ignores --timeout");
     }
     assert!(!dir.path().join("back").exists());
 }
