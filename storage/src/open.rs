@@ -11,7 +11,7 @@ use gossamer_world::files::Mode;
 
 use super::catalogue::Catalogue;
 use super::changes::Changes;
-use super::changes::ahead::Ahead;
+use super::changes::feed_first::Ahead;
 use super::extents::{self, ChunkError, Chunks};
 use super::kv::backend::{Backend, BackendError};
 use super::kv::gate::Gate;

@@ -5,7 +5,7 @@
 //!
 //! # Layout
 //! - [`piece`]: changes of successive entries, as they are kept and sent
-//! - `files`: the files with them; [`ahead`]: writes them before the catalogue's store gets the rows of the same entries
+//! - `files`: the files with them; [`feed_first`]: writes them before the catalogue's store gets the rows of the same entries
 //!
 //! # Invariants
 //! - The feed has all changes of the entries from its beginning to its end, each once.
@@ -17,7 +17,7 @@
 //! # What it does not guarantee
 //! - The files are not synced. They are in the folder of the catalogue's store, and are removed with it when it is not trusted.
 
-pub mod ahead;
+pub mod feed_first;
 mod files;
 pub mod piece;
 #[cfg(test)]

@@ -78,7 +78,7 @@ mod tests {
 
     use super::*;
     use crate::changes::Changes;
-    use crate::changes::ahead::Ahead;
+    use crate::changes::feed_first::Ahead;
     use crate::kv::gate::Gate;
     use crate::kv::memory::Memory;
     use crate::kv::runs::Runs;

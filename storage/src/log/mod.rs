@@ -1,7 +1,7 @@
 //! The log stores vote, entries and committed mark as one stream of checksummed records in segment files.
 //!
 //! # Layout
-//! - `record`, `segment`: the format on disk; `past`: the state that a new segment carries over
+//! - `record`, `segment`: the format on disk; `checkpoint`: the state that a new segment carries over
 //! - `tail`: writes at the end; `writer`: the task that does this, with one fdatasync per batch
 //! - `state`: entries by index, and the queue; `read`: reads entries back
 //! - `recover`, `scan`: open the log; `error`: why that may fail; `check`: checks closed segments, for scrub
@@ -44,8 +44,8 @@
 //! - The log does not notice if its newest segments disappear together with their names.
 
 mod check;
+mod checkpoint;
 mod error;
-mod past;
 mod read;
 mod record;
 mod recover;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use gossamer_world::{Files, World};
 
-use super::past::Past;
+use super::checkpoint::Past;
 use super::record::{Kind, Record};
 use super::scan::{Window, after};
 use super::segment::{self, Segment, reserve};

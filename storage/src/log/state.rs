@@ -9,7 +9,7 @@ use gossamer_records::limits::{LOG_QUEUE_BYTES, LOG_QUEUE_ITEMS};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 
 use super::Durable;
-use super::past::Past;
+use super::checkpoint::Past;
 use super::record::{Kind, Record};
 use super::tail::{EntryLocation, LogSegment, Written};
 

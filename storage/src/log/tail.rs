@@ -8,7 +8,7 @@ use gossamer_world::files::is_full;
 use gossamer_world::known_bug::{self, KnownBug};
 use gossamer_world::{File, Files, Random};
 
-use super::past::Past;
+use super::checkpoint::Past;
 use super::record::{self, Kind, Record, encode};
 use super::segment::{self, Segment, reserve};
 

@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - [`pass`]: one pass over everything; [`pace`]: its speed; [`mark`]: its progress, kept across restarts
-//! - [`mend`]: removes damaged log segments; other damage is repaired where it is found
+//! - [`repair`]: removes damaged log segments; other damage is repaired where it is found
 //! - [`progress`]: progress and findings, for reports
 //!
 //! # Invariants
@@ -15,10 +15,10 @@
 //! - The log segment being written, the vote and the identity are checked only at the next start.
 
 mod mark;
-mod mend;
 mod pace;
 mod pass;
 mod progress;
+mod repair;
 #[cfg(test)]
 mod tests;
 
@@ -84,8 +84,8 @@ pub async fn run(scrub: Scrub, shutdown: CancellationToken) {
     let why = tokio::select! {
         () = shutdown.cancelled() => None,
         why = scrub.keep_on(&mut mark) => Some(why),
-        () = mend::log(&scrub) => None,
-        why = mend::snapshot(&scrub) => Some(why),
+        () = repair::log(&scrub) => None,
+        why = repair::snapshot(&scrub) => Some(why),
     };
     match why {
         Some(why) => scrub.progress.fail(why),

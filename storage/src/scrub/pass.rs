@@ -7,8 +7,8 @@ use tokio::time::Instant;
 
 use super::Scrub;
 use super::mark::Mark;
-use super::mend;
 use super::pace::Pace;
+use super::repair;
 use crate::extents::ChunkError;
 use crate::kv::backend::BackendError;
 use crate::log::OpenError;
@@ -159,7 +159,7 @@ async fn log(scrub: &Scrub, pace: &mut Pace) {
                 }
                 Err(error) => {
                     tracing::error!(%error, "a closed segment of the log is damaged");
-                    damaged = Some(mend::Damage { sequence, upto });
+                    damaged = Some(repair::Damage { sequence, upto });
                     break;
                 }
             }

@@ -6,7 +6,7 @@ use std::sync::PoisonError;
 use tokio::sync::watch;
 
 use super::mark::Mark;
-use super::mend::Damage;
+use super::repair::Damage;
 use crate::fatal::Fatal;
 
 /// Progress of scrubbing, shared with the node's report.
