@@ -13,34 +13,34 @@ pub const ACL: &str = "x-amz-acl";
 pub const PUBLIC: &str = "public-read";
 
 /// Numbers of an object's fields.
-const HEADERS: u32 = 2;
-const STORED_MS: u32 = 5;
+const HEADERS_FIELD: u32 = 2;
+const STORED_MS_FIELD: u32 = 5;
 /// Numbers of a property's fields.
-const NAME: u32 = 1;
-const VALUE: u32 = 2;
+const NAME_FIELD: u32 = 1;
+const VALUE_FIELD: u32 = 2;
 
 /// Returns an object without the property that opens it to everybody.
 pub fn closed(object: &Bytes) -> Bytes {
-    if !parts(object).any(|part| opens(&part)) {
+    if !parts(object).any(|part| is_public_acl(&part)) {
         return object.clone();
     }
-    let kept: Vec<&[u8]> = parts(object).filter(|part| !opens(part)).map(|part| part.whole).collect();
+    let kept: Vec<&[u8]> = parts(object).filter(|part| !is_public_acl(part)).map(|part| part.whole).collect();
     kept.concat().into()
 }
 
 /// Returns when the content was stored, if an object says so.
 pub fn stored_ms(object: &[u8]) -> Option<u64> {
-    let mut field = parts(object).find(|part| part.number() == STORED_MS)?.whole;
+    let mut field = parts(object).find(|part| part.number() == STORED_MS_FIELD)?.whole;
     decode_varint(&mut field).ok()?;
     decode_varint(&mut field).ok()
 }
 
-fn opens(part: &Part<'_>) -> bool {
-    let Some(property) = part.content.filter(|_| part.number() == HEADERS) else { return false };
+fn is_public_acl(part: &Part<'_>) -> bool {
+    let Some(property) = part.content.filter(|_| part.number() == HEADERS_FIELD) else { return false };
     let has = |number: u32, text: &str| {
         parts(property).any(|field| field.number() == number && field.content == Some(text.as_bytes()))
     };
-    has(NAME, ACL) && has(VALUE, PUBLIC)
+    has(NAME_FIELD, ACL) && has(VALUE_FIELD, PUBLIC)
 }
 
 #[cfg(test)]

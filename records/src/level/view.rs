@@ -36,10 +36,10 @@ pub const FIELDS: &[Field] = include!(concat!(env!("OUT_DIR"), "/fields.rs"));
 /// The name of a message, and numbers of its fields.
 type Fields = (&'static str, &'static [u32]);
 /// Fields that came later.
-type Later = [Fields];
+type LaterFields = [Fields];
 
 /// For each level, the fields of batches that came after it. Where there are none, batches are not searched.
-static LATER: LazyLock<Vec<Vec<Fields>>> = LazyLock::new(|| {
+static LATER_FIELDS: LazyLock<Vec<Vec<Fields>>> = LazyLock::new(|| {
     let in_batch = messages_in("Batch");
     let after = |level: &Level| {
         let later = LEVELS.iter().filter(|later| later.number > level.number).flat_map(|later| later.fields);
@@ -60,8 +60,8 @@ pub(super) fn messages_in(message: &'static str) -> BTreeSet<&'static str> {
     found
 }
 
-fn after(level: u32) -> &'static Later {
-    LATER.get(level.saturating_sub(FIRST) as usize).map_or(&[], Vec::as_slice)
+fn after(level: u32) -> &'static LaterFields {
+    LATER_FIELDS.get(level.saturating_sub(FIRST) as usize).map_or(&[], Vec::as_slice)
 }
 
 /// Returns an encoded [`Batch`](crate::v1::Batch) without the fields that came after `level`. Copies nothing if there are none.
@@ -76,7 +76,7 @@ pub fn allows(level: u32, command: &v1::Command) -> bool {
     later.is_empty() || !has(later, "Command", &command.encode_to_vec())
 }
 
-fn has(later: &Later, message: &str, encoded: &[u8]) -> bool {
+fn has(later: &LaterFields, message: &str, encoded: &[u8]) -> bool {
     let is_later = |part: Part<'_>| {
         part.is_in(later, message)
             || part.inner(message).is_some_and(|(inner, content)| has(later, inner, content))
@@ -84,7 +84,7 @@ fn has(later: &Later, message: &str, encoded: &[u8]) -> bool {
     !later.is_empty() && parts(encoded).any(is_later)
 }
 
-fn without(later: &Later, message: &str, encoded: &[u8]) -> Vec<u8> {
+fn without(later: &LaterFields, message: &str, encoded: &[u8]) -> Vec<u8> {
     let mut kept = Vec::with_capacity(encoded.len());
     for part in parts(encoded).filter(|part| !part.is_in(later, message)) {
         match part.inner(message) {
@@ -114,7 +114,7 @@ impl<'a> Part<'a> {
         self.key >> 3
     }
 
-    fn is_in(&self, later: &Later, message: &str) -> bool {
+    fn is_in(&self, later: &LaterFields, message: &str) -> bool {
         later.iter().any(|(of, numbers)| *of == message && numbers.contains(&self.number()))
     }
 
@@ -191,7 +191,7 @@ mod tests {
         new: f64,
     }
 
-    const LATER: &Later = &[("Command", &[1000]), ("PutSmall", &[1000])];
+    const LATER_FIELDS: &LaterFields = &[("Command", &[1000]), ("PutSmall", &[1000])];
 
     /// What remains is what a program without the new fields decodes, at every depth. The other fields stay as they are.
     #[test]
@@ -201,13 +201,13 @@ mod tests {
         let both = LaterCommand { put: Some(put), new: "n".repeat(300) };
         let unknown = LaterCommand { put: None, new: "n".into() };
         let batch = LaterBatch { commands: vec![both, unknown], now_ms: 7 }.encode_to_vec();
-        assert!(has(LATER, "Batch", &batch));
-        let seen = without(LATER, "Batch", &batch);
+        assert!(has(LATER_FIELDS, "Batch", &batch));
+        let seen = without(LATER_FIELDS, "Batch", &batch);
         let expected = v1::Batch::decode(&batch[..]).unwrap();
         assert_eq!(seen, expected.encode_to_vec());
         assert!(matches!(&expected.commands[0].kind, Some(Kind::Put(put)) if put.data[..] == [0x62, 0]));
         assert_eq!(expected.commands[1].kind, None);
-        assert!(!has(LATER, "Batch", &seen));
+        assert!(!has(LATER_FIELDS, "Batch", &seen));
         assert!(!has(&[], "Batch", &batch));
     }
 
@@ -218,7 +218,7 @@ mod tests {
         let batch = LaterBatch { commands: vec![command], now_ms: 7 }.encode_to_vec();
         for end in [b"\xff".as_slice(), b"\x0a\x7f", b"\x0b", b"\x00"] {
             let damaged = [&batch[..], end].concat();
-            assert!(v1::Batch::decode(&without(LATER, "Batch", &damaged)[..]).is_err(), "{end:?}");
+            assert!(v1::Batch::decode(&without(LATER_FIELDS, "Batch", &damaged)[..]).is_err(), "{end:?}");
         }
     }
 }
