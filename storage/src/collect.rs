@@ -9,11 +9,11 @@ use tokio_util::sync::CancellationToken;
 use super::extents::{ChunkError, Chunks};
 
 /// Number of chunks examined in one step, during which the index is locked.
-const STEP: usize = 1024;
+const STEP_CHUNKS: usize = 1024;
 /// Number of bytes unlinked in one step.
 const UNLINK_BYTES: u64 = EXTENT_BYTES;
 /// Pause between steps, in which others can write and sync.
-const PAUSE: Duration = Duration::from_millis(50);
+const STEP_PAUSE: Duration = Duration::from_millis(50);
 
 /// Frees the chunks that the applied Collects allow to be freed, and compacts extents that are half empty. Runs until shutdown.
 pub async fn run(world: gossamer_world::World, chunks: Arc<Chunks>, shutdown: CancellationToken) {
@@ -25,7 +25,7 @@ pub async fn run(world: gossamer_world::World, chunks: Arc<Chunks>, shutdown: Ca
         tracing::info!(number = chunks.collect_number(), "freeing chunks that are unused since this collect");
         tokio::select! {
             () = shutdown.cancelled() => return,
-            result = sweep(&world, &chunks, PAUSE) => if let Err(error) = result {
+            result = sweep(&world, &chunks, STEP_PAUSE) => if let Err(error) = result {
                 // This is tried again after the next Collect.
                 tracing::warn!(%error, "freeing chunks stopped early");
             },
@@ -42,7 +42,7 @@ pub(super) async fn sweep(
     let mut after = None;
     loop {
         let step = Arc::clone(chunks);
-        after = world.blocking.run(move || step.free_some(after, STEP)).await?;
+        after = world.blocking.run(move || step.free_some(after, STEP_CHUNKS)).await?;
         if after.is_none() {
             break;
         }

@@ -46,9 +46,9 @@ use self::identity::{Identity, Member, decode, encode};
 pub use self::program::Program;
 
 /// Says that nothing in the folder was ever used; see the layout above.
-const ENTERING: &str = "entering";
+const ENTERING_FILE: &str = "entering";
 /// Content of `running` until the catalogue is rebuilt. It never equals a boot id, so no start before that trusts the folder.
-const DISTRUSTED: &str = "distrusted\n";
+const DISTRUSTED_MARKER: &str = "distrusted\n";
 
 /// Why a folder cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -104,7 +104,7 @@ impl Folder {
         })?;
         let barred = barred::find(world, dir).map_err(failed)?;
         let format = Format::new(world, dir, highest);
-        format.keep(barred.is_some(), barred.is_some())?;
+        format.set_barred(barred.is_some(), barred.is_some())?;
         let mut identity = match read(world, &dir.join("identity")).map_err(failed)? {
             Some(text) => {
                 decode(&text).ok_or_else(|| FolderError::Damaged(dir.join("identity"), "is damaged"))?
@@ -143,7 +143,7 @@ impl Folder {
         };
         // An untrusted folder gets the boot id only in `trust`. If this start fails before that, the next one must not trust the folder
         // either.
-        folder.write("running", if trusted { &folder.boot } else { DISTRUSTED })?;
+        folder.write("running", if trusted { &folder.boot } else { DISTRUSTED_MARKER })?;
         Ok(folder)
     }
 
@@ -185,12 +185,12 @@ impl Folder {
         let failed = |error| FolderError::Io(self.dir.clone(), error);
         barred::note(&self.world, &self.dir, &barred).map_err(failed)?;
         self.barred = Some(barred);
-        self.format.keep(true, true)
+        self.format.set_barred(true, true)
     }
 
     /// Lets this node take part again.
     pub fn unbar(&mut self) -> Result<(), FolderError> {
-        self.format.keep(true, false)?;
+        self.format.set_barred(true, false)?;
         let failed = |error| FolderError::Io(self.dir.clone(), error);
         barred::forget(&self.world, &self.dir).map_err(failed)?;
         self.barred = None;
@@ -256,15 +256,15 @@ impl Folder {
     /// Makes the next opening of the stores rebuild the catalogue instead of trusting it, for example because it or a sync has failed.
     pub fn distrust(&mut self) -> Result<(), FolderError> {
         self.trusted = false;
-        self.write("running", DISTRUSTED)
+        self.write("running", DISTRUSTED_MARKER)
     }
 
     /// Notes the place in the cluster, durably.
     pub fn enter(&mut self, member: Member) -> Result<(), FolderError> {
         // This comes first, because from here on the log may have entries.
         let failed = |error| FolderError::Io(self.dir.clone(), error);
-        if self.world.files.exists(&self.dir.join(ENTERING)).map_err(failed)? {
-            self.world.files.remove(&self.dir.join(ENTERING)).map_err(failed)?;
+        if self.world.files.exists(&self.dir.join(ENTERING_FILE)).map_err(failed)? {
+            self.world.files.remove(&self.dir.join(ENTERING_FILE)).map_err(failed)?;
             self.world.files.sync_dir(&self.dir).map_err(failed)?;
         }
         self.identity.member = Some(member);
@@ -297,7 +297,7 @@ impl Folder {
         let failed = |error| FolderError::Io(self.dir.clone(), error);
         let names = self.world.files.list(&self.dir).map_err(failed)?;
         let has = |name: &str| names.iter().any(|there| there == name);
-        if has("log") && has(ENTERING) {
+        if has("log") && has(ENTERING_FILE) {
             // The node was stopped while it waited for its cluster. Its log is empty, but hundreds of megabytes are preallocated.
             self.world.files.remove_dir_all(&self.dir.join("log")).map_err(failed)?;
         } else if has("log") {
@@ -315,7 +315,7 @@ impl Folder {
             self.world.files.remove_dir_all(&self.dir.join(derived)).map_err(failed)?;
         }
         self.world.files.sync_dir(&self.dir).map_err(failed)?;
-        self.write(ENTERING, "")
+        self.write(ENTERING_FILE, "")
     }
 
     /// The ports used last: control and data.

@@ -11,7 +11,7 @@ use gossamer_world::files::Mode;
 
 use super::catalogue::Catalogue;
 use super::changes::Changes;
-use super::changes::feed_first::Ahead;
+use super::changes::feed_first::FeedFirst;
 use super::extents::{self, ChunkError, Chunks};
 use super::kv::backend::{Backend, BackendError};
 use super::kv::gate::Gate;
@@ -300,7 +300,7 @@ fn open_backend(
     }
     let store = Arc::new(on_disk::open(world, dir)?);
     let changes = Changes::open(world, &dir.join("changes"), log_end);
-    let store = Arc::new(Ahead::new(changes.clone(), store));
+    let store = Arc::new(FeedFirst::new(changes.clone(), store));
     let store: Arc<dyn Backend> = Arc::new(WriteBehind::new(store)?);
     Ok((store, changes))
 }

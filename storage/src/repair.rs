@@ -5,7 +5,7 @@
 //! - [`find`]: finds missing chunks and forms groups; [`pace`]: how much is fetched together
 //!
 //! # Invariants
-//! - The chunks of at most [`GROUPS`] groups are in memory. A group has up to [`PART_CHUNKS`] chunks, or up to
+//! - The chunks of at most [`CONCURRENT_GROUPS`] groups are in memory. A group has up to [`PART_CHUNKS`] chunks, or up to
 //!   [`FETCH_BYTES`](gossamer_records::limits::FETCH_BYTES) of small ones.
 
 mod find;
@@ -32,7 +32,7 @@ use super::extents::{ChunkError, Chunks};
 
 /// Number of groups fetched concurrently: while one is being transferred, others are checked, written and synced. They take
 /// at most 48 MiB of memory.
-const GROUPS: usize = 3;
+const CONCURRENT_GROUPS: usize = 3;
 /// First and longest pause when no node has the missing chunks.
 const BACK_OFF: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(10));
 
@@ -80,15 +80,15 @@ impl Repair {
         let expanded = self.blocking(Chunks::expand).await?;
         // Searching continues while groups are fetched, so a node that does not answer delays only its own group.
         let (groups, found) = mpsc::channel(1);
-        let (came, fetched) = tokio::try_join!(self.find(groups), self.fetch_all(found))?;
-        Ok(expanded + came + fetched)
+        let (arrived, fetched) = tokio::try_join!(self.find(groups), self.fetch_all(found))?;
+        Ok(expanded + arrived + fetched)
     }
 
     async fn fetch_all(&self, mut found: mpsc::Receiver<Vec<Hash>>) -> Result<usize, ChunkError> {
         let (mut fetching, mut done) = (FuturesUnordered::new(), 0);
         loop {
             tokio::select! {
-                Some(group) = found.recv(), if fetching.len() < GROUPS => fetching.push(self.fetch(group)),
+                Some(group) = found.recv(), if fetching.len() < CONCURRENT_GROUPS => fetching.push(self.fetch(group)),
                 Some(fetched) = fetching.next() => done += fetched?,
                 else => return Ok(done),
             }

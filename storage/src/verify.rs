@@ -13,16 +13,16 @@ use super::catalogue::Catalogue;
 use super::extents::{ChunkError, Chunks};
 
 /// Number of chunks read in one blocking call: at most 16 MiB.
-const STEP: usize = 16;
+const STEP_CHUNKS: usize = 16;
 /// Number of hashes counted in one page.
-const PAGE: usize = 1024;
+const PAGE_CHUNKS: usize = 1024;
 /// How often progress is reported.
-const REPORT: Duration = Duration::from_secs(1);
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of damaged chunks in one message.
-const BAD: usize = 256;
+const MAX_BAD_PER_REPORT: usize = 256;
 /// How long to wait until an index is applied, and how often to check.
-const APPLY: Duration = Duration::from_secs(30);
-const LOOK: Duration = Duration::from_millis(20);
+const APPLY_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Returns for each chunk the name of a file that contains it, for messages. Leaves out chunks without one.
 pub(super) type FilesOf = Arc<dyn Fn(&[Hash]) -> BTreeMap<Hash, String> + Send + Sync>;
@@ -46,7 +46,7 @@ pub struct Progress {
     /// Number of chunks to check.
     pub total_chunks: u64,
     /// Chunks found missing or damaged since the last report.
-    pub bad: Vec<Bad>,
+    pub bad: Vec<BadChunk>,
     /// The catalogue's digest, in the last report.
     pub digest: Option<[u8; 32]>,
     /// Whether this is the last report.
@@ -57,7 +57,7 @@ pub struct Progress {
 
 /// A missing or damaged chunk.
 #[derive(Debug)]
-pub struct Bad {
+pub struct BadChunk {
     /// Its name.
     pub hash: Hash,
     /// What is wrong, for people.
@@ -79,10 +79,10 @@ pub enum VerifyError {
 
 /// What has been checked so far.
 #[derive(Default)]
-struct Seen {
+struct Tally {
     chunks: u64,
     bytes: u64,
-    bad: Vec<Bad>,
+    bad: Vec<BadChunk>,
 }
 
 /// Reads and hashes every referenced chunk, and determines the catalogue's digest at `index`. Sends progress about every second, and a last
@@ -101,7 +101,7 @@ pub async fn run(
         Ok(Progress::default())
     } else {
         // Chunks stored a moment ago may still be on their way to this node.
-        arrived(&world, &chunks).await;
+        await_forwarded(&world, &chunks).await;
         walk(&world, &chunks, &files_of, &progress).await
     };
     let failed = |error: ChunkError| Progress { failure: Some(error.into()), ..Default::default() };
@@ -116,9 +116,9 @@ pub async fn run(
 }
 
 /// Waits for missing chunks that are being forwarded. If they cannot be looked up, the following walk reports the error.
-async fn arrived(world: &World, chunks: &Arc<Chunks>) {
+async fn await_forwarded(world: &World, chunks: &Arc<Chunks>) {
     let store = Arc::clone(chunks);
-    if let Ok(missing) = world.blocking.run(move || store.missing(None, PAGE)).await {
+    if let Ok(missing) = world.blocking.run(move || store.missing(None, PAGE_CHUNKS)).await {
         let _ = chunks.await_arriving(world.blocking, missing).await;
     }
 }
@@ -132,19 +132,19 @@ pub(super) async fn walk(
 ) -> Result<Progress, ChunkError> {
     let counted = Arc::clone(chunks);
     let total = world.blocking.run(move || count(&counted)).await?;
-    let mut seen = Seen::default();
+    let mut tally = Tally::default();
     let mut after = None;
     let mut reported = Instant::now();
     loop {
         let store = Arc::clone(chunks);
         let last;
-        (seen, last) = world.blocking.run(move || step(&store, after, seen)).await?;
+        (tally, last) = world.blocking.run(move || step(&store, after, tally)).await?;
         if last.is_none() {
-            return Ok(report(world, files_of, &mut seen, total).await);
+            return Ok(report(world, files_of, &mut tally, total).await);
         }
         after = last;
-        if reported.elapsed() >= REPORT || seen.bad.len() >= BAD {
-            let found = report(world, files_of, &mut seen, total).await;
+        if reported.elapsed() >= REPORT_INTERVAL || tally.bad.len() >= MAX_BAD_PER_REPORT {
+            let found = report(world, files_of, &mut tally, total).await;
             // Taken after the search for names, which may last longer than the time between two reports.
             reported = Instant::now();
             if progress.send(found).await.is_err() {
@@ -157,19 +157,19 @@ pub(super) async fn walk(
 fn count(chunks: &Chunks) -> Result<u64, ChunkError> {
     let (mut total, mut after) = (0, None);
     loop {
-        let page = chunks.referenced(after, PAGE)?;
+        let page = chunks.referenced(after, PAGE_CHUNKS)?;
         total += page.len() as u64;
         let Some(last) = page.last() else { return Ok(total) };
         after = Some(*last);
     }
 }
 
-fn step(chunks: &Chunks, after: Option<Hash>, mut seen: Seen) -> Result<(Seen, Option<Hash>), ChunkError> {
-    let page = chunks.referenced(after, STEP)?;
+fn step(chunks: &Chunks, after: Option<Hash>, mut tally: Tally) -> Result<(Tally, Option<Hash>), ChunkError> {
+    let page = chunks.referenced(after, STEP_CHUNKS)?;
     for hash in &page {
         let reason = match chunks.get_from_disk(hash) {
             Ok(Some(data)) => {
-                seen.bytes += data.len() as u64;
+                tally.bytes += data.len() as u64;
                 None
             }
             // If the record was removed after the page was read, the chunk is not missing.
@@ -177,31 +177,31 @@ fn step(chunks: &Chunks, after: Option<Hash>, mut seen: Seen) -> Result<(Seen, O
             Err(ChunkError::Corrupt(_)) => Some("damaged on disk; fetched again from another node"),
             Err(error) => return Err(error),
         };
-        seen.chunks += 1;
+        tally.chunks += 1;
         if let Some(reason) = reason {
-            seen.bad.push(Bad { hash: *hash, reason, file: String::new() });
+            tally.bad.push(BadChunk { hash: *hash, reason, file: String::new() });
         }
     }
-    Ok((seen, page.last().copied()))
+    Ok((tally, page.last().copied()))
 }
 
 /// Returns what was found since the last report. The names for all bad chunks in it take one search, because that passes over all files.
-async fn report(world: &World, files_of: &FilesOf, seen: &mut Seen, total: u64) -> Progress {
-    let mut bad = std::mem::take(&mut seen.bad);
+async fn report(world: &World, files_of: &FilesOf, tally: &mut Tally, total: u64) -> Progress {
+    let mut bad = std::mem::take(&mut tally.bad);
     if !bad.is_empty() {
         let files_of = Arc::clone(files_of);
-        bad = world.blocking.run(move || named(&files_of, bad)).await;
+        bad = world.blocking.run(move || with_file_names(&files_of, bad)).await;
     }
     Progress {
-        checked_chunks: seen.chunks,
-        checked_bytes: seen.bytes,
+        checked_chunks: tally.chunks,
+        checked_bytes: tally.bytes,
         total_chunks: total,
         bad,
         ..Default::default()
     }
 }
 
-fn named(files_of: &FilesOf, mut bad: Vec<Bad>) -> Vec<Bad> {
+fn with_file_names(files_of: &FilesOf, mut bad: Vec<BadChunk>) -> Vec<BadChunk> {
     let hashes: Vec<Hash> = bad.iter().map(|bad| bad.hash).collect();
     let mut names = files_of(&hashes);
     for bad in &mut bad {
@@ -212,12 +212,12 @@ fn named(files_of: &FilesOf, mut bad: Vec<Bad>) -> Vec<Bad> {
 
 /// Waits until the entry is applied. Returns `None` if that takes too long or its digest was not noted.
 async fn digest_at(catalogue: &Catalogue, index: u64) -> Option<[u8; 32]> {
-    let late = Instant::now() + APPLY;
+    let deadline = Instant::now() + APPLY_TIMEOUT;
     while catalogue.applied().at.is_none_or(|at| at.index < index) {
-        if Instant::now() >= late {
+        if Instant::now() >= deadline {
             return None;
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
     catalogue.digest_at(index)
 }

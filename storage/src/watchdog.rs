@@ -5,19 +5,19 @@ use std::time::Duration;
 use gossamer_records::limits::SILENT_STORE;
 use tokio::time::{MissedTickBehavior, interval};
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Waits until a write has made no progress for [`SILENT_STORE`]. `under_way` returns a number that changes with its progress.
 ///
 /// Counts checks instead of elapsed time, so that the time during which the process was suspended does not count.
 pub async fn hung(under_way: impl Fn() -> Option<u64>) -> String {
-    let mut looks = interval(LOOK_EVERY);
-    looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticks = interval(POLL_INTERVAL);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut write, mut waited) = (None, Duration::ZERO);
     while waited < SILENT_STORE {
-        looks.tick().await;
+        ticks.tick().await;
         let now = under_way();
-        waited = if now.is_some() && now == write { waited + LOOK_EVERY } else { Duration::ZERO };
+        waited = if now.is_some() && now == write { waited + POLL_INTERVAL } else { Duration::ZERO };
         write = now;
     }
     format!("the catalogue's store, or its disk, has not answered for {SILENT_STORE:?}")

@@ -65,7 +65,7 @@ impl ClientKeys {
             let (number, record) = client_key::decode(&key, value)?;
             keys.insert(number, ClientKey { record, grants: BTreeMap::new() });
         }
-        for (key, value) in rows(client_key::GRANT)? {
+        for (key, value) in rows(client_key::GRANT_KIND)? {
             let (number, scope, rights) = client_key::decode_grant(&key, &value)?;
             keys.entry(number).or_default().grants.insert(scope, rights);
         }

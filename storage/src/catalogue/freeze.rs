@@ -12,13 +12,13 @@ use super::Catalogue;
 use super::applied::AppliedState;
 use super::apply::draft::Head;
 use super::digest::Digest;
-use super::rows::REPLICATED;
+use super::rows::REPLICATED_RANGE;
 use crate::kv::backend::{Backend, BackendError, Batch, after};
 
 /// Number of rows in one page. The longest have 33 KiB, so this bounds how long apply waits for the reader.
 const PAGE_ROWS: usize = 256;
 /// Approximate overhead of a saved row in bytes, beside its key and value. Most such rows are new files, with a key and no old value.
-const ROW_BYTES: usize = 128;
+const ROW_OVERHEAD_BYTES: usize = 128;
 
 /// Old rows that apply saves for the reader.
 pub(super) struct Freeze {
@@ -31,7 +31,7 @@ pub(super) struct Freeze {
 
 impl Freeze {
     fn new() -> Self {
-        Freeze { cursor: Bytes::from_static(REPLICATED.0), before: BTreeMap::new(), bytes: 0 }
+        Freeze { cursor: Bytes::from_static(REPLICATED_RANGE.0), before: BTreeMap::new(), bytes: 0 }
     }
 
     /// Returns the size of the saved rows in bytes.
@@ -55,11 +55,11 @@ impl Freeze {
 
     /// Returns the next rows as they were, and whether they are the last.
     fn page(&mut self, backend: &dyn Backend) -> Result<(Vec<(Bytes, Bytes)>, bool), BackendError> {
-        let now = backend.scan(&self.cursor, REPLICATED.1, PAGE_ROWS)?;
+        let now = backend.scan(&self.cursor, REPLICATED_RANGE.1, PAGE_ROWS)?;
         let last = now.len() < PAGE_ROWS;
         let end = match now.last() {
             Some((key, _)) if !last => after(key),
-            _ => Bytes::from_static(REPLICATED.1),
+            _ => Bytes::from_static(REPLICATED_RANGE.1),
         };
         let mut rows: BTreeMap<Bytes, Bytes> = now.into_iter().collect();
         let later = self.before.split_off(&end);
@@ -76,7 +76,7 @@ impl Freeze {
 }
 
 fn bytes(key: &Bytes, value: Option<&Bytes>) -> usize {
-    ROW_BYTES + key.len() + value.map_or(0, Bytes::len)
+    ROW_OVERHEAD_BYTES + key.len() + value.map_or(0, Bytes::len)
 }
 
 /// A frozen view of the rows. Apply saves old rows for it until it is dropped.

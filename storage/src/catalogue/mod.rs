@@ -108,7 +108,7 @@ impl Catalogue {
     /// Opens the catalogue in `backend`. If its replacement by a snapshot was interrupted, it opens as if nothing were applied,
     /// and refuses all access until it is replaced again.
     pub fn open(backend: Arc<dyn Backend>, chunks: Arc<dyn ChunkRefs>) -> Result<Self, BackendError> {
-        let whole = backend.get(&state::REPLACING)?.is_none();
+        let whole = backend.get(&state::REPLACING_KEY)?.is_none();
         let (applied, digest) = state::decode(backend.get(&state::KEY)?)?;
         let head = Head {
             applied,
@@ -116,7 +116,7 @@ impl Catalogue {
             settings: setting::read(&*backend)?,
             access: if whole { Some(Arc::new(Access::read(&*backend)?)) } else { None },
             digest,
-            marks: state::decode_marks(backend.get(&state::MARKS)?)?,
+            marks: state::decode_marks(backend.get(&state::MARKS_KEY)?)?,
             ..Head::default()
         };
         Ok(Catalogue {
@@ -136,14 +136,14 @@ impl Catalogue {
     /// Adds all changes from now on to this feed.
     pub fn with_changes(self, changes: Arc<Changes>) -> Self {
         let catalogue = Catalogue { changes: Some(changes), ..self };
-        catalogue.feed_goes_on(&catalogue.applied());
+        catalogue.resume_feed(&catalogue.applied());
         catalogue
     }
 
     /// Makes the feed begin after the last applied entry if it lacks changes before that.
-    fn feed_goes_on(&self, applied: &AppliedState) {
+    fn resume_feed(&self, applied: &AppliedState) {
         if let (Some(feed), Some(at)) = (&self.changes, applied.at) {
-            feed.go_on_after(at.index);
+            feed.resume_after(at.index);
         }
     }
 

@@ -12,7 +12,7 @@ use super::access::Access;
 use super::applied::AppliedState;
 use super::apply::draft::Head;
 use super::digest::Digest;
-use super::rows::{REPLICATED, file, globals, setting, state};
+use super::rows::{REPLICATED_RANGE, file, globals, setting, state};
 use crate::kv::backend::{BackendError, after};
 use crate::kv::transaction::Transaction;
 
@@ -50,11 +50,11 @@ impl Catalogue {
     }
 
     fn remove_all(&self) -> Result<(), BackendError> {
-        let marker = (state::REPLACING, Some(Bytes::new()));
-        self.backend.write(vec![marker, (state::KEY, None), (state::MARKS, None)])?;
-        let mut from = Bytes::copy_from_slice(REPLICATED.0);
+        let marker = (state::REPLACING_KEY, Some(Bytes::new()));
+        self.backend.write(vec![marker, (state::KEY, None), (state::MARKS_KEY, None)])?;
+        let mut from = Bytes::copy_from_slice(REPLICATED_RANGE.0);
         loop {
-            let rows = self.backend.scan(&from, REPLICATED.1, BATCH_ROWS)?;
+            let rows = self.backend.scan(&from, REPLICATED_RANGE.1, BATCH_ROWS)?;
             match rows.last() {
                 Some((last, _)) => from = after(last),
                 None => return self.chunks.reset_references(),
@@ -106,8 +106,8 @@ impl Catalogue {
         let mut txn = Transaction::new(&*self.backend);
         self.chunks.collected(&mut txn, globals.collect_number);
         txn.set(state::KEY, state::encode(&applied, digest));
-        txn.remove(state::REPLACING);
-        self.feed_goes_on(&applied);
+        txn.remove(state::REPLACING_KEY);
+        self.resume_feed(&applied);
         self.backend.write(txn.into_batch())?;
         self.set_head(Arc::new(Head { applied, globals, settings, access, digest, ..Head::default() }));
         Ok(())

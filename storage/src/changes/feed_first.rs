@@ -8,19 +8,19 @@ use super::Changes;
 use crate::kv::backend::{Backend, BackendError, Batch};
 
 /// A store that is never ahead of the feed.
-pub struct Ahead {
+pub struct FeedFirst {
     changes: Arc<Changes>,
     below: Arc<dyn Backend>,
 }
 
-impl Ahead {
+impl FeedFirst {
     /// Puts the layer above `below`.
     pub fn new(changes: Arc<Changes>, below: Arc<dyn Backend>) -> Self {
-        Ahead { changes, below }
+        FeedFirst { changes, below }
     }
 }
 
-impl Backend for Ahead {
+impl Backend for FeedFirst {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
         self.below.get(key)
     }

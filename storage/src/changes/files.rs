@@ -16,7 +16,7 @@ use super::piece::{self, Piece};
 
 const HEADER_BYTES: usize = 24;
 /// What the CRC covers begins here.
-const COVERED_AT: usize = 8;
+const CRC_INPUT_OFFSET: usize = 8;
 
 /// One file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -66,8 +66,8 @@ impl Folder {
         frame.put_u64_le(after);
         frame.put_u64_le(piece.last);
         frame.put_slice(&piece.changes);
-        let crc = crc32fast::hash(&frame[COVERED_AT..]);
-        frame[4..COVERED_AT].copy_from_slice(&crc.to_le_bytes());
+        let crc = crc32fast::hash(&frame[CRC_INPUT_OFFSET..]);
+        frame[4..CRC_INPUT_OFFSET].copy_from_slice(&crc.to_le_bytes());
         let file = self.files.open(&self.path(segment.after), Mode::CreateOrWrite)?;
         if segment.bytes == 0 {
             // An old file of this name may still exist, and its frames could be taken for new ones.
@@ -115,7 +115,7 @@ fn next(rest: &mut Bytes, after: u64) -> Option<Piece> {
     let mut header = rest.get(..HEADER_BYTES)?;
     let (length, crc) = (HEADER_BYTES + header.get_u32_le() as usize, header.get_u32_le());
     let (before, last) = (header.get_u64_le(), header.get_u64_le());
-    let covered = rest.get(COVERED_AT..length)?;
+    let covered = rest.get(CRC_INPUT_OFFSET..length)?;
     if before != after || last <= after || crc32fast::hash(covered) != crc {
         return None;
     }

@@ -38,7 +38,7 @@ use self::piece::Piece;
 
 /// How much room a feed takes, in bytes.
 #[derive(Clone, Copy)]
-struct Room {
+struct SizeLimits {
     /// For all files together.
     files: u64,
     /// From this length on, a file is followed by another one. Readers that lag read whole files.
@@ -49,18 +49,19 @@ struct Room {
     unwritten: usize,
 }
 
-const ROOM: Room = Room { files: CHANGES_BYTES, file: 256 << 10, recent: 1 << 20, unwritten: 64 << 10 };
+const SIZE_LIMITS: SizeLimits =
+    SizeLimits { files: CHANGES_BYTES, file: 256 << 10, recent: 1 << 20, unwritten: 64 << 10 };
 /// Memory that a piece takes beside its changes, in bytes.
-const PIECE_BYTES: usize = 64;
+const PIECE_OVERHEAD_BYTES: usize = 64;
 /// A read from memory ends with the piece that reaches this many bytes.
 const READ_BYTES: usize = 64 << 10;
 /// Shortest time between two signals to watchers. A busy node applies hundreds of batches a second, and would otherwise wake a thread of
 /// the MQTT broker for each.
-const SIGNAL_EVERY: Duration = Duration::from_millis(10);
+const SIGNAL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The feed of a node.
 pub struct Changes {
-    state: Mutex<State>,
+    state: Mutex<FeedState>,
     /// Locked while files are written or removed, and before `state`.
     folder: Mutex<()>,
     /// `None` if the feed is kept in memory only.
@@ -68,12 +69,12 @@ pub struct Changes {
     /// The last entry whose changes can be read, once it is applied.
     latest: watch::Sender<u64>,
     /// `latest` has changed, and its receivers have had no signal yet.
-    told: Notify,
-    room: Room,
+    published: Notify,
+    size_limits: SizeLimits,
 }
 
 #[derive(Default)]
-struct State {
+struct FeedState {
     /// The last entry whose changes the feed has.
     ends: u64,
     /// The last entry whose changes are in the files, or could not be written to them.
@@ -90,16 +91,16 @@ struct State {
 impl Changes {
     /// A feed that is kept in memory only, and so is short.
     pub fn in_memory() -> Arc<Self> {
-        Arc::new(Changes::new(None, State::default(), ROOM))
+        Arc::new(Changes::new(None, FeedState::default(), SIZE_LIMITS))
     }
 
     /// Opens the feed in `dir`. If it cannot be used, it begins anew. `log_end` is the first entry that the log lacks: a feed with changes
     /// of later entries belongs to another log.
     pub fn open(world: &World, dir: &Path, log_end: u64) -> Arc<Self> {
-        Arc::new(Changes::open_with(world, dir, log_end, ROOM))
+        Arc::new(Changes::open_with(world, dir, log_end, SIZE_LIMITS))
     }
 
-    fn open_with(world: &World, dir: &Path, log_end: u64, room: Room) -> Self {
+    fn open_with(world: &World, dir: &Path, log_end: u64, size_limits: SizeLimits) -> Self {
         let opened = match Folder::open(world.files.clone(), dir) {
             Err(error) => {
                 tracing::warn!(%error, "the feed of changes cannot be used, and begins anew");
@@ -113,20 +114,20 @@ impl Changes {
             Ok(opened) => opened,
             Err(error) => {
                 tracing::warn!(%error, "the feed of changes is kept in memory only");
-                return Changes::new(None, State::default(), room);
+                return Changes::new(None, FeedState::default(), size_limits);
             }
         };
         if ends >= log_end {
             folder.remove(&segments);
-            return Changes::new(Some(folder), State::default(), room);
+            return Changes::new(Some(folder), FeedState::default(), size_limits);
         }
-        let state = State { segments: segments.into(), ..State::after(ends) };
-        Changes::new(Some(folder), state, room)
+        let state = FeedState { segments: segments.into(), ..FeedState::after(ends) };
+        Changes::new(Some(folder), state, size_limits)
     }
 
-    fn new(files: Option<Folder>, state: State, room: Room) -> Self {
-        let (latest, told) = (watch::Sender::new(state.ends), Notify::new());
-        Changes { state: Mutex::new(state), folder: Mutex::default(), files, latest, told, room }
+    fn new(files: Option<Folder>, state: FeedState, size_limits: SizeLimits) -> Self {
+        let (latest, published) = (watch::Sender::new(state.ends), Notify::new());
+        Changes { state: Mutex::new(state), folder: Mutex::default(), files, latest, published, size_limits }
     }
 
     /// Returns a channel with the last entry whose changes can be read. It is applied by then, while [`Changes::read`] may return it a
@@ -173,7 +174,7 @@ impl Changes {
     /// Adds the changes of successive entries, beginning with the entry `first`. Leaves out those that the feed already has, because
     /// entries are applied again after a kill. Calls must come in the order of the log.
     pub(crate) fn add(&self, first: u64, piece: &Piece) {
-        self.go_on_after(first.saturating_sub(1));
+        self.resume_after(first.saturating_sub(1));
         let mut state = self.state();
         if piece.last <= state.ends {
             return;
@@ -181,10 +182,10 @@ impl Changes {
         let (ends, new) = (piece.last, piece.after(state.ends));
         state.add(new);
         if self.files.is_none() {
-            state.is_written(ends);
-            state.shorten(&self.room);
+            state.mark_written(ends);
+            state.trim(&self.size_limits);
         }
-        let is_full = state.unwritten_bytes >= self.room.unwritten;
+        let is_full = state.unwritten_bytes >= self.size_limits.unwritten;
         drop(state);
         if is_full {
             self.write();
@@ -193,28 +194,28 @@ impl Changes {
 
     /// Tells watchers about the changes that were added. By now their entries are applied, and so are the rights by which watchers are
     /// judged.
-    pub(crate) fn tell(&self) {
+    pub(crate) fn publish(&self) {
         let ends = self.state().ends;
         self.latest.send_if_modified(|latest| {
             *latest = ends;
             false
         });
-        self.told.notify_one();
+        self.published.notify_one();
     }
 
     /// Wakes the tasks that wait for changes: at once, but at most a hundred times a second. Never returns.
     pub async fn signal(&self) {
         loop {
-            self.told.notified().await;
+            self.published.notified().await;
             self.latest.send_modify(|_| {});
-            sleep(SIGNAL_EVERY).await;
+            sleep(SIGNAL_INTERVAL).await;
         }
     }
 
     /// Makes sure that the feed can go on with the entry after `applied`: if it lacks earlier ones, it begins anew there.
-    pub(crate) fn go_on_after(&self, applied: u64) {
+    pub(crate) fn resume_after(&self, applied: u64) {
         if self.state().ends < applied {
-            self.begin_anew(applied);
+            self.restart_after(applied);
         }
     }
 
@@ -227,7 +228,7 @@ impl Changes {
             (state.written, state.unwritten().cloned().collect::<Vec<_>>(), state.segments.back().cloned())
         };
         let Some(last) = pieces.last().map(|piece| piece.last) else { return };
-        let newest = newest.filter(|newest| newest.bytes < self.room.file);
+        let newest = newest.filter(|newest| newest.bytes < self.size_limits.file);
         let is_new = newest.is_none();
         let mut segment = newest.unwrap_or(Segment { after, bytes: 0 });
         let appended = files.append(&mut segment, after, &pieces);
@@ -236,8 +237,8 @@ impl Changes {
             state.segments.pop_back();
         }
         state.segments.push_back(segment);
-        state.is_written(last);
-        let mut old = state.shorten(&self.room);
+        state.mark_written(last);
+        let mut old = state.trim(&self.size_limits);
         if let Err(error) = appended {
             tracing::warn!(%error, "changes of files cannot be written: only the newest are kept, in memory");
             old.extend(state.segments.drain(..));
@@ -247,9 +248,9 @@ impl Changes {
     }
 
     /// Forgets all changes, and goes on after this entry.
-    fn begin_anew(&self, applied: u64) {
+    fn restart_after(&self, applied: u64) {
         let _folder = self.lock_folder();
-        let old = std::mem::replace(&mut *self.state(), State::after(applied)).segments;
+        let old = std::mem::replace(&mut *self.state(), FeedState::after(applied)).segments;
         if let Some(files) = &self.files {
             files.remove(&Vec::from(old));
         }
@@ -268,7 +269,7 @@ impl Changes {
 
     // No code panics halfway through a change of what these locks guard.
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, FeedState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -277,10 +278,10 @@ impl Changes {
     }
 }
 
-impl State {
+impl FeedState {
     /// An empty feed, which begins after this entry.
     fn after(index: u64) -> Self {
-        State { ends: index, written: index, recent_after: index, ..State::default() }
+        FeedState { ends: index, written: index, recent_after: index, ..FeedState::default() }
     }
 
     /// Returns the entry after which the feed has all changes.
@@ -296,8 +297,8 @@ impl State {
             newest.last = piece.last;
             return;
         }
-        self.recent_bytes += weight(&piece);
-        self.unwritten_bytes += weight(&piece);
+        self.recent_bytes += memory_bytes(&piece);
+        self.unwritten_bytes += memory_bytes(&piece);
         self.recent.push_back(piece);
     }
 
@@ -325,23 +326,23 @@ impl State {
     }
 
     /// Notes that everything up to this entry is in the files.
-    fn is_written(&mut self, last: u64) {
+    fn mark_written(&mut self, last: u64) {
         self.written = last;
-        self.unwritten_bytes = self.unwritten().map(weight).sum();
+        self.unwritten_bytes = self.unwritten().map(memory_bytes).sum();
     }
 
     /// Forgets the oldest changes if there are too many. Returns the files to remove.
-    fn shorten(&mut self, room: &Room) -> Vec<Segment> {
-        while self.recent_bytes > room.recent
+    fn trim(&mut self, size_limits: &SizeLimits) -> Vec<Segment> {
+        while self.recent_bytes > size_limits.recent
             && self.recent.front().is_some_and(|oldest| oldest.last <= self.written)
             && let Some(oldest) = self.recent.pop_front()
         {
-            self.recent_bytes -= weight(&oldest);
+            self.recent_bytes -= memory_bytes(&oldest);
             self.recent_after = oldest.last;
         }
         let mut bytes: u64 = self.segments.iter().map(|segment| segment.bytes).sum();
         let mut old = Vec::new();
-        while bytes > room.files
+        while bytes > size_limits.files
             && self.segments.len() > 1
             && let Some(oldest) = self.segments.pop_front()
         {
@@ -359,6 +360,6 @@ impl State {
 }
 
 /// Memory that a piece takes, in bytes.
-fn weight(piece: &Piece) -> usize {
-    PIECE_BYTES + piece.changes.len()
+fn memory_bytes(piece: &Piece) -> usize {
+    PIECE_OVERHEAD_BYTES + piece.changes.len()
 }

@@ -5,7 +5,7 @@ use gossamer_records::v1;
 use prost::encoding::{decode_varint, message};
 
 /// Number of the field.
-const FIELD: u32 = 1;
+const CHANGES_FIELD: u32 = 1;
 
 /// The changes that some successive log entries have made.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub struct Piece {
 
 /// Appends a change.
 pub(crate) fn put(into: &mut BytesMut, change: &v1::Change) {
-    message::encode(FIELD, change, into);
+    message::encode(CHANGES_FIELD, change, into);
 }
 
 impl Piece {
@@ -66,14 +66,14 @@ pub(super) fn join(after: u64, pieces: &[Piece]) -> Piece {
 }
 
 /// What is known of an encoded change without decoding all of it.
-struct Encoded<'a> {
+struct EncodedChange<'a> {
     name: &'a [u8],
     index: u64,
     /// Where it ends among all changes.
     end: usize,
 }
 
-fn each(changes: &[u8]) -> impl Iterator<Item = Encoded<'_>> {
+fn each(changes: &[u8]) -> impl Iterator<Item = EncodedChange<'_>> {
     let mut rest = changes;
     std::iter::from_fn(move || {
         if rest.is_empty() {
@@ -84,7 +84,7 @@ fn each(changes: &[u8]) -> impl Iterator<Item = Encoded<'_>> {
         // The key of the index.
         decode_varint(&mut change).ok()?;
         let index = decode_varint(&mut change).ok()?;
-        Some(Encoded { name, index, end: changes.len() - rest.len() })
+        Some(EncodedChange { name, index, end: changes.len() - rest.len() })
     })
 }
 

@@ -12,19 +12,19 @@ use tokio::time::Instant;
 
 use super::*;
 
-const SMALL: Room = Room { files: 6000, file: 900, recent: 1200, unwritten: 300 };
+const SMALL_LIMITS: SizeLimits = SizeLimits { files: 6000, file: 900, recent: 1200, unwritten: 300 };
 
 #[derive(Clone, PartialEq, Message)]
-struct Decoded {
+struct DecodedPiece {
     #[prost(message, repeated, tag = "1")]
     changes: Vec<v1::Change>,
 }
 
 pub(crate) fn decoded(piece: Piece) -> Vec<v1::Change> {
-    Decoded::decode(piece.changes).unwrap().changes
+    DecodedPiece::decode(piece.changes).unwrap().changes
 }
 
-struct Bench {
+struct Fixture {
     disk: Memory,
     random: SmallRng,
     changes: Changes,
@@ -39,13 +39,13 @@ struct Bench {
 
 fn open(disk: &Memory, log_end: usize) -> Changes {
     let world = World { files: Arc::new(disk.clone()), ..World::real() };
-    Changes::open_with(&world, &PathBuf::from("/changes"), log_end as u64, SMALL)
+    Changes::open_with(&world, &PathBuf::from("/changes"), log_end as u64, SMALL_LIMITS)
 }
 
-impl Bench {
+impl Fixture {
     fn new(seed: u64) -> Self {
         let disk = Memory::new();
-        Bench {
+        Fixture {
             changes: open(&disk, 1),
             disk,
             random: SmallRng::seed_from_u64(seed),
@@ -86,7 +86,7 @@ impl Bench {
 
     fn kill(&mut self) {
         self.changes = open(&self.disk, self.log.len());
-        self.changes.go_on_after(self.settled);
+        self.changes.resume_after(self.settled);
         self.applied = self.settled;
     }
 
@@ -94,7 +94,7 @@ impl Bench {
     fn install(&mut self) {
         self.write_entries();
         self.applied = self.log.len() as u64 - 1;
-        self.changes.go_on_after(self.applied);
+        self.changes.resume_after(self.applied);
         (self.settled, self.whole_after) = (self.applied, self.applied);
     }
 
@@ -115,7 +115,10 @@ impl Bench {
             assert_eq!(read_on.is_some(), self.changes.reaches(reached));
             let Some(piece) = read_on else {
                 let held: u64 = self.changes.state().segments.iter().map(|segment| segment.bytes).sum();
-                assert!(reached < self.whole_after || held > SMALL.files / 2, "{after} is too far back");
+                assert!(
+                    reached < self.whole_after || held > SMALL_LIMITS.files / 2,
+                    "{after} is too far back"
+                );
                 return;
             };
             assert!(piece.last > reached);
@@ -135,36 +138,39 @@ impl Bench {
 #[test]
 fn like_the_log() {
     for seed in 0..300 {
-        let mut bench = Bench::new(seed);
+        let mut fixture = Fixture::new(seed);
         for _ in 0..200 {
-            bench.write_entries();
-            bench.apply();
-            match bench.random.random_range(0..40) {
+            fixture.write_entries();
+            fixture.apply();
+            match fixture.random.random_range(0..40) {
                 0..10 => {
                     // The rows of all entries get into the store.
-                    bench.changes.write();
-                    bench.settled = bench.applied;
+                    fixture.changes.write();
+                    fixture.settled = fixture.applied;
                 }
-                10..13 => bench.kill(),
-                13 => bench.install(),
+                10..13 => fixture.kill(),
+                13 => fixture.install(),
                 14 => {
-                    bench.disk.fail_write(1, Path::new("/changes"));
-                    bench.whole_after = u64::MAX;
+                    fixture.disk.fail_write(1, Path::new("/changes"));
+                    fixture.whole_after = u64::MAX;
                 }
-                15 if bench.settled > 0 && !bench.disk.files().unwrap().is_empty() => bench.damage(),
+                15 if fixture.settled > 0 && !fixture.disk.files().unwrap().is_empty() => fixture.damage(),
                 _ => {}
             }
-            bench.apply();
-            bench.read();
-            let files = bench.disk.files().unwrap();
+            fixture.apply();
+            fixture.read();
+            let files = fixture.disk.files().unwrap();
             let held: u64 = files.iter().map(|(_, length)| length).sum();
-            assert!(held < SMALL.files + 3 * SMALL.file, "seed {seed}: {held} bytes");
+            assert!(held < SMALL_LIMITS.files + 3 * SMALL_LIMITS.file, "seed {seed}: {held} bytes");
             assert!(files.len() < 9, "seed {seed}: {} files", files.len());
-            let state = bench.changes.state();
+            let state = fixture.changes.state();
             let pieces = state.recent.iter();
-            let memory: usize = pieces.map(|piece| PIECE_BYTES + piece.changes.len()).sum();
+            let memory: usize = pieces.map(|piece| PIECE_OVERHEAD_BYTES + piece.changes.len()).sum();
             assert_eq!(state.recent_bytes, memory);
-            assert!(memory < SMALL.recent + SMALL.unwritten, "seed {seed}: {memory} bytes in memory");
+            assert!(
+                memory < SMALL_LIMITS.recent + SMALL_LIMITS.unwritten,
+                "seed {seed}: {memory} bytes in memory"
+            );
         }
     }
 }
@@ -173,16 +179,16 @@ fn like_the_log() {
 /// indexes.
 #[test]
 fn a_log_that_was_set_back() {
-    let mut bench = Bench::new(7);
-    bench.write_entries();
-    bench.apply();
-    bench.changes.write();
-    bench.log.pop();
-    bench.changes = open(&bench.disk, bench.log.len());
-    bench.applied = 0;
-    bench.write_entries();
-    bench.apply();
-    (0..50).for_each(|_| bench.read());
+    let mut fixture = Fixture::new(7);
+    fixture.write_entries();
+    fixture.apply();
+    fixture.changes.write();
+    fixture.log.pop();
+    fixture.changes = open(&fixture.disk, fixture.log.len());
+    fixture.applied = 0;
+    fixture.write_entries();
+    fixture.apply();
+    (0..50).for_each(|_| fixture.read());
 }
 
 /// What an entry has changed: one file, whose name has this many bytes.
@@ -198,7 +204,7 @@ fn changed(index: u64, bytes: usize) -> Piece {
 fn a_damaged_file() {
     let disk = Memory::new();
     let world = World { files: Arc::new(disk.clone()), ..World::real() };
-    let feed = Changes::open_with(&world, Path::new("/changes"), 1, Room { recent: 0, ..SMALL });
+    let feed = Changes::open_with(&world, Path::new("/changes"), 1, SizeLimits { recent: 0, ..SMALL_LIMITS });
     // Each entry fills a file, which is named by the one before.
     (1..=5).for_each(|index| feed.add(index, &changed(index, 1000)));
     disk.flip(Path::new("/changes/1"), 100, 1).unwrap();
@@ -217,7 +223,7 @@ fn in_parts() {
     assert!(ends.eq([0, 17, 34, 51, 68, 85, 100]), "17 changes take more than 64 KiB, and 16 less");
     let latest = feed.latest();
     assert_eq!(*latest.borrow(), 0);
-    feed.tell();
+    feed.publish();
     assert_eq!(*latest.borrow(), 100);
 }
 
@@ -229,7 +235,7 @@ async fn signals() {
     tokio::spawn(async move { signalling.signal().await });
     let apply = |index| {
         feed.add(index, &changed(index, 100));
-        feed.tell();
+        feed.publish();
     };
     apply(1);
     latest.changed().await.unwrap();
@@ -237,5 +243,5 @@ async fn signals() {
     (2..10).for_each(apply);
     latest.changed().await.unwrap();
     assert_eq!(*latest.borrow_and_update(), 9);
-    assert!(began.elapsed() >= SIGNAL_EVERY);
+    assert!(began.elapsed() >= SIGNAL_INTERVAL);
 }

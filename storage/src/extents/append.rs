@@ -8,7 +8,7 @@ use gossamer_records::hash::Hash;
 use gossamer_records::limits::WRITE_BACK_BYTES;
 use gossamer_world::{File, files::Mode};
 
-use super::record::{self, EXTENT_HEADER, ExtentHeader, Location, RECORD_HEADER};
+use super::record::{self, EXTENT_HEADER_BYTES, ExtentHeader, Location, RECORD_HEADER_BYTES};
 use super::{ChunkError, Chunks, Purpose, locked};
 
 /// All extents. Has its own lock, which is taken after the index lock and never before it.
@@ -17,7 +17,7 @@ pub(super) struct Layout {
     pub(super) extents: BTreeMap<u64, Extent>,
     /// The sum of [`Extent::live`]. It is kept up to date, because every heartbeat needs it and there may be many extents.
     live: u64,
-    active: Option<Active>,
+    active: Option<ActiveExtent>,
     /// Reserved records whose index rows are not written yet: (extent, offset).
     pending: BTreeSet<(u64, u64)>,
     /// Number of the next extent. Numbers are never reused.
@@ -34,17 +34,17 @@ pub(super) struct Extent {
 
 /// The extent to which records are appended. There is none after a restart: records behind a torn tail might not be found, so the
 /// first put begins a new extent, and compaction merges the short ones.
-struct Active {
+struct ActiveExtent {
     number: u64,
     nonce: u64,
     file: Arc<dyn File>,
-    turn: Arc<Mutex<()>>,
+    write_lock: Arc<Mutex<()>>,
     written_back: u64,
 }
 
 /// A record that is written but not yet in the index.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Appended(pub(super) Location);
+pub(super) struct AppendedRecord(pub(super) Location);
 
 /// A reserved place for a record.
 pub(super) struct ReservedRecord {
@@ -52,7 +52,7 @@ pub(super) struct ReservedRecord {
     pub(super) nonce: u64,
     pub(super) file: Arc<dyn File>,
     /// Held while a chunk is written: a file system allows one write into a file at a time, and threads that wait for it would spin.
-    pub(super) turn: Arc<Mutex<()>>,
+    pub(super) write_lock: Arc<Mutex<()>>,
     /// Offset and length in bytes of a range that should be written back now.
     write_back: Option<(u64, u64)>,
 }
@@ -102,39 +102,44 @@ impl Layout {
 
 impl Chunks {
     /// Writes a record. The caller then writes its index row and calls [`Chunks::indexed`].
-    pub(super) fn append(&self, hash: &Hash, data: &Bytes, purpose: Purpose) -> Result<Appended, ChunkError> {
+    pub(super) fn append(
+        &self,
+        hash: &Hash,
+        data: &Bytes,
+        purpose: Purpose,
+    ) -> Result<AppendedRecord, ChunkError> {
         self.claim(Location::span_of(data.len()), purpose)?;
-        let place = self.reserve(data.len())?;
-        let at = place.location;
+        let reservation = self.reserve(data.len())?;
+        let at = reservation.location;
         // The header is written last, so that after a kill of the process every existing header has its payload.
-        let header = record::encode_record(place.nonce, hash, at.length);
-        let turn = locked(&place.turn);
-        let written = place
+        let header = record::encode_record(reservation.nonce, hash, at.length);
+        let write_lock = locked(&reservation.write_lock);
+        let written = reservation
             .file
-            .write_all_at(data, at.offset + RECORD_HEADER as u64)
-            .and_then(|()| place.file.write_all_at(&header, at.offset));
-        drop(turn);
+            .write_all_at(data, at.offset + RECORD_HEADER_BYTES as u64)
+            .and_then(|()| reservation.file.write_all_at(&header, at.offset));
+        drop(write_lock);
         if let Err(error) = written {
-            self.give_back(&at);
+            self.release_reservation(&at);
             return Err(self.failed_write(error));
         }
-        self.wrote(&place);
-        Ok(Appended(at))
+        self.wrote(&reservation);
+        Ok(AppendedRecord(at))
     }
 
     /// Notes that a record was written and has to be synced.
-    pub(super) fn wrote(&self, place: &ReservedRecord) {
-        self.syncing.wrote(place.location.extent, &place.file);
-        if let Some((from, length)) = place.write_back {
+    pub(super) fn wrote(&self, reservation: &ReservedRecord) {
+        self.syncing.wrote(reservation.location.extent, &reservation.file);
+        if let Some((from, length)) = reservation.write_back {
             // This only starts the write-back. fdatasync reports whether the bytes arrived.
-            let _ = place.file.start_write_back(from, length);
+            let _ = reservation.file.start_write_back(from, length);
         }
     }
 
     /// Notes that the index rows of these records are written or not needed. Called under the index lock.
-    pub(super) fn indexed(&self, appended: &[Appended]) {
+    pub(super) fn indexed(&self, appended: &[AppendedRecord]) {
         let mut layout = locked(&self.layout);
-        for Appended(at) in appended {
+        for AppendedRecord(at) in appended {
             layout.pending.remove(&(at.extent, at.offset));
         }
     }
@@ -163,8 +168,8 @@ impl Chunks {
         }
         // Cannot overflow, because a chunk has at most CHUNK_BYTES.
         let location = Location { extent: active.number, offset, length: length as u32 };
-        let (file, turn) = (Arc::clone(&active.file), Arc::clone(&active.turn));
-        Ok(ReservedRecord { location, nonce: active.nonce, file, turn, write_back })
+        let (file, write_lock) = (Arc::clone(&active.file), Arc::clone(&active.write_lock));
+        Ok(ReservedRecord { location, nonce: active.nonce, file, write_lock, write_back })
     }
 
     fn begin_extent(&self, layout: &mut Layout) -> Result<(), ChunkError> {
@@ -184,14 +189,19 @@ impl Chunks {
         }
         self.syncing.began(number, &file);
         self.handles.keep(number, &file);
-        layout.extents.insert(number, Extent { end: EXTENT_HEADER, live: 0 });
-        layout.active =
-            Some(Active { number, nonce: header.nonce, file, turn: Arc::default(), written_back: 0 });
+        layout.extents.insert(number, Extent { end: EXTENT_HEADER_BYTES, live: 0 });
+        layout.active = Some(ActiveExtent {
+            number,
+            nonce: header.nonce,
+            file,
+            write_lock: Arc::default(),
+            written_back: 0,
+        });
         Ok(())
     }
 
     /// Releases the range after a failed write. Unless it is the last one, it becomes a hole that a scan skips.
-    pub(super) fn give_back(&self, at: &Location) {
+    pub(super) fn release_reservation(&self, at: &Location) {
         let mut layout = locked(&self.layout);
         layout.pending.remove(&(at.extent, at.offset));
         if let Some(extent) = layout.extents.get_mut(&at.extent)

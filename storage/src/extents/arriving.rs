@@ -14,18 +14,18 @@ use super::{ChunkError, Chunks, locked};
 /// If no chunk arrives for this long, none is being forwarded.
 const ARRIVAL_WAIT: Duration = Duration::from_millis(10);
 /// Up to this many missing chunks are looked up whenever a chunk arrives.
-const LOOK_UP_CHUNKS: usize = 32;
+const MAX_EAGER_LOOKUPS: usize = 32;
 /// Interval for looking up missing chunks. Also the longest interval if there are few of them.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Tracks chunks that arrive without having been requested.
 #[derive(Default)]
-pub struct Arriving {
+pub struct ArrivalTracker {
     last: Mutex<Option<Instant>>,
     came: Notify,
 }
 
-impl Arriving {
+impl ArrivalTracker {
     /// Notes that a chunk begins to arrive.
     pub fn note(&self) {
         *locked(&self.last) = Some(Instant::now());
@@ -37,15 +37,15 @@ impl Arriving {
     }
 
     /// Returns how long to wait for the next chunk.
-    fn patience(&self) -> Duration {
-        let goes_on = locked(&self.last).is_some_and(|last| last.elapsed() < FORWARD_QUIET);
-        if goes_on { FORWARD_QUIET } else { ARRIVAL_WAIT }
+    fn wait_limit(&self) -> Duration {
+        let is_forwarding = locked(&self.last).is_some_and(|last| last.elapsed() < FORWARD_QUIET);
+        if is_forwarding { FORWARD_QUIET } else { ARRIVAL_WAIT }
     }
 }
 
 impl Chunks {
     /// Returns the tracker of chunks that other nodes are forwarding.
-    pub fn arriving(&self) -> &Arriving {
+    pub fn arriving(&self) -> &ArrivalTracker {
         &self.arriving
     }
 
@@ -56,7 +56,7 @@ impl Chunks {
         mut missing: Vec<Hash>,
     ) -> Result<Vec<Hash>, ChunkError> {
         let mut progress = Instant::now();
-        while !missing.is_empty() && progress.elapsed() < self.arriving.patience() {
+        while !missing.is_empty() && progress.elapsed() < self.arriving.wait_limit() {
             let mut came = std::pin::pin!(self.arriving.came.notified());
             // From here on, no arrival is missed.
             came.as_mut().enable();
@@ -65,10 +65,10 @@ impl Chunks {
             if missing.len() < before {
                 progress = Instant::now();
             }
-            if missing.len() > LOOK_UP_CHUNKS {
-                tokio::time::sleep(LOOK_EVERY).await;
+            if missing.len() > MAX_EAGER_LOOKUPS {
+                tokio::time::sleep(POLL_INTERVAL).await;
             } else if !missing.is_empty() {
-                let _ = timeout(self.arriving.patience().min(LOOK_EVERY), came).await;
+                let _ = timeout(self.arriving.wait_limit().min(POLL_INTERVAL), came).await;
             }
         }
         Ok(missing)
@@ -90,13 +90,13 @@ impl Chunks {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::extents::tests::{Bench, chunk, put};
+    use crate::extents::tests::{Fixture, chunk, put};
 
     /// While chunks are being forwarded, a node waits for those that it lacks until none has come for a while. Otherwise it hardly waits.
     #[tokio::test(start_paused = true)]
     async fn waits_while_chunks_come() {
-        let bench = Bench::new();
-        let chunks = bench.open();
+        let fixture = Fixture::new();
+        let chunks = fixture.open();
         let hashes: Vec<Hash> = (0..3).map(|seed| chunk(seed, 100).0).collect();
         let began = Instant::now();
         let forward = async {

@@ -2,15 +2,15 @@
 
 use gossamer_records::hash::Hash;
 
-use super::append::{Appended, Extent};
+use super::append::{AppendedRecord, Extent};
 use super::index::Loss;
-use super::lock::let_others_in;
+use super::lock::yield_lock;
 use super::record::Location;
 use super::{ChunkError, Chunks, Purpose, locked, rows};
 use crate::kv::backend::{BackendError, Batch};
 
 /// Number of chunks whose rows are moved in one batch, while the index is locked. An extent may have a hundred thousand small ones.
-const STEP: usize = 1024;
+const STEP_CHUNKS: usize = 1024;
 
 impl Chunks {
     /// Empties one sealed extent if less than half of it is live, or one of several that restarts left short. Its chunks stay readable all
@@ -32,13 +32,13 @@ impl Chunks {
         let copied = self.copy_live(number, &mut moved);
         // A chunk may lose its old place only when it is durable in the new one.
         let synced = copied.and_then(|()| self.sync());
-        for (step, part) in moved.chunks(STEP).enumerate() {
+        for (step, part) in moved.chunks(STEP_CHUNKS).enumerate() {
             if step > 0 {
-                let_others_in();
+                yield_lock();
             }
             let _guard = self.lock();
             // The other copies stay pending until their rows are written, too. After a kill, they are found again.
-            self.indexed(&part.iter().map(|(_, _, to)| Appended(*to)).collect::<Vec<_>>());
+            self.indexed(&part.iter().map(|(_, _, to)| AppendedRecord(*to)).collect::<Vec<_>>());
             if synced.is_ok() {
                 self.move_rows(part)?;
             }

@@ -8,14 +8,14 @@ use gossamer_world::File;
 use super::locked;
 
 /// Number of files kept open: enough for the extents of one large file being read, and far below any limit on descriptors.
-const OPEN: usize = 128;
+const MAX_OPEN_FILES: usize = 128;
 
 /// The most recently used files.
 #[derive(Default)]
-pub(super) struct Handles(Mutex<Recent>);
+pub(super) struct Handles(Mutex<OpenFiles>);
 
 #[derive(Default)]
-struct Recent {
+struct OpenFiles {
     files: BTreeMap<u64, (u64, Arc<dyn File>)>,
     uses: u64,
 }
@@ -36,7 +36,7 @@ impl Handles {
         recent.uses += 1;
         let now = recent.uses;
         recent.files.insert(extent, (now, Arc::clone(file)));
-        if recent.files.len() > OPEN {
+        if recent.files.len() > MAX_OPEN_FILES {
             let oldest = recent.files.iter().min_by_key(|(_, (used, _))| *used).map(|(extent, _)| *extent);
             oldest.map(|extent| recent.files.remove(&extent));
         }

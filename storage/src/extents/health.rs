@@ -55,7 +55,7 @@ impl Health {
     }
 
     /// Stops counting a chunk as missing: it is not needed any more, or it is held again.
-    pub(super) fn drop_wish(&self, chunk: Missing) {
+    pub(super) fn remove_missing(&self, chunk: Missing) {
         self.missing.fetch_sub(1, Ordering::Relaxed);
         self.missing_bytes.fetch_sub(u64::from(chunk.length), Ordering::Relaxed);
         self.healed.fetch_add(u64::from(chunk.bad), Ordering::Relaxed);
@@ -63,7 +63,7 @@ impl Health {
 
     /// Notes that a missing chunk is held again and durable.
     pub(super) fn regain(&self, chunk: Missing) {
-        self.drop_wish(chunk);
+        self.remove_missing(chunk);
         *locked(&self.moved) = Some(Instant::now());
     }
 

@@ -8,7 +8,7 @@ use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 use gossamer_world::files::is_bad_sector;
 
-use super::record::{self, Location, RECORD_HEADER};
+use super::record::{self, Location, RECORD_HEADER_BYTES};
 use super::rows::Missing;
 use super::{ChunkError, Chunks, Payload, Purpose, locked, rows};
 use crate::kv::backend::{BackendError, Batch, Row};
@@ -42,7 +42,7 @@ impl Chunks {
             return Ok(());
         }
         let mut batch = self.rows_of(&hash, &at, &rows::number(self.collect_number()))?;
-        batch.push((rows::WATERMARK, Some(rows::watermark(locked(&self.layout).watermark()))));
+        batch.push((rows::WATERMARK_KEY, Some(rows::watermark(locked(&self.layout).watermark()))));
         Ok(self.backend.write(batch)?)
     }
 
@@ -60,7 +60,7 @@ impl Chunks {
             let Some(at) = self.locate(hash)? else { return Ok(None) };
             match self.file(at.extent) {
                 Ok(file) => {
-                    let offset = at.offset + RECORD_HEADER as u64;
+                    let offset = at.offset + RECORD_HEADER_BYTES as u64;
                     return Ok(Some(Payload { file, offset, length: at.length }));
                 }
                 // Compaction moved the chunk between the look-up and the opening of the file. The index has the new location.
@@ -229,8 +229,8 @@ impl Chunks {
     /// Returns the payload, or `None` if there is another record or none at this location.
     pub(super) fn read_record(&self, hash: &Hash, at: &Location) -> io::Result<Option<Bytes>> {
         let file = self.file(at.extent)?;
-        let record = Bytes::from(file.read_new(RECORD_HEADER + at.length as usize, at.offset)?);
-        Ok(record::is_record_of(&record, hash, at.length).then(|| record.slice(RECORD_HEADER..)))
+        let record = Bytes::from(file.read_new(RECORD_HEADER_BYTES + at.length as usize, at.offset)?);
+        Ok(record::is_record_of(&record, hash, at.length).then(|| record.slice(RECORD_HEADER_BYTES..)))
     }
 
     /// Removes a lost record from the index, unless the chunk has moved or gone meanwhile.
@@ -245,7 +245,7 @@ impl Chunks {
             let lost = Missing { length: at.length, bad: loss == Loss::Disk };
             if let Some(value) = self.backend.get(&row)? {
                 // The chunk was held but not durable yet.
-                self.counts.health.drop_wish(rows::read_missing(&value)?);
+                self.counts.health.remove_missing(rows::read_missing(&value)?);
             }
             batch.push((row, Some(rows::missing(lost))));
             self.counts.health.lose(lost);

@@ -6,16 +6,16 @@ use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 
-use super::lock::let_others_in;
-use super::rows::{self, Listed};
+use super::lock::yield_lock;
+use super::rows::{self, ListProgress};
 use super::{ChunkError, Chunks, Owner};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
 
 /// Number of hashes in one transaction. It holds the index lock, so apply waits for it.
-const STEP: usize = 1024;
+const STEP_HASHES: usize = 1024;
 /// Number of lists in one page.
-const LISTS: usize = 256;
+const PAGE_LISTS: usize = 256;
 
 impl Chunks {
     /// Processes all hash lists that can be processed. A list can be expanded only if its chunk is held. Returns how many were finished.
@@ -23,18 +23,18 @@ impl Chunks {
         let mut finished = 0;
         let mut from = Bytes::from_static(b"X");
         loop {
-            let page = self.backend.scan(&from, &rows::end(b'X'), LISTS)?;
+            let page = self.backend.scan(&from, &rows::end(b'X'), PAGE_LISTS)?;
             let Some((last, _)) = page.last() else { return Ok(finished) };
             // The smallest key larger than `last`.
             from = [last.as_ref(), &[0]].concat().into();
             for (key, _) in &page {
                 let (owner, list) = rows::owner_and_list(key)?;
-                finished += usize::from(self.work_through(owner, &list)?);
+                finished += usize::from(self.process_list(owner, &list)?);
             }
         }
     }
 
-    fn work_through(&self, owner: Owner, list: &Hash) -> Result<bool, ChunkError> {
+    fn process_list(&self, owner: Owner, list: &Hash) -> Result<bool, ChunkError> {
         let held = match self.get_checked(list) {
             Ok(held) => held,
             // The damaged list was dropped and will be fetched again.
@@ -42,14 +42,14 @@ impl Chunks {
             Err(error) => return Err(error),
         };
         let Some(content) = held else {
-            return Ok(self.is_taken_back(owner, list)? && self.hunt(owner, list)?);
+            return Ok(self.is_being_dereferenced(owner, list)? && self.dereference_lost_list(owner, list)?);
         };
         let hashes = Hash::list(&content).unwrap_or_else(|error| {
             tracing::error!(%list, %error, "a chunk that a record uses as a hash list is not one");
             Vec::new()
         });
         while self.step(owner, list, &hashes)? {
-            let_others_in();
+            yield_lock();
         }
         Ok(true)
     }
@@ -60,10 +60,11 @@ impl Chunks {
         let key = rows::list(owner, list);
         let mut txn = Transaction::new(&*self.backend);
         let Some(state) = txn.get(&key)? else { return Ok(false) };
-        let (Listed::Reference(done) | Listed::Dereference(done)) = rows::read_listed(&state)?;
-        let adding = matches!(rows::read_listed(&state)?, Listed::Reference(_));
+        let (ListProgress::Reference(done) | ListProgress::Dereference(done)) =
+            rows::read_list_progress(&state)?;
+        let adding = matches!(rows::read_list_progress(&state)?, ListProgress::Reference(_));
         let rest = hashes.get(done as usize..).unwrap_or_default();
-        let part = &rest[..rest.len().min(STEP)];
+        let part = &rest[..rest.len().min(STEP_HASHES)];
         for hash in part {
             if adding {
                 self.reference_one(&mut txn, owner, hash, CHUNK_BYTES)?;
@@ -77,7 +78,11 @@ impl Chunks {
         if more {
             txn.set(
                 key,
-                rows::listed(if adding { Listed::Reference(done) } else { Listed::Dereference(done) }),
+                rows::list_progress(if adding {
+                    ListProgress::Reference(done)
+                } else {
+                    ListProgress::Dereference(done)
+                }),
             );
         } else {
             txn.remove(key);
@@ -93,17 +98,20 @@ impl Chunks {
         Ok(more)
     }
 
-    fn is_taken_back(&self, owner: Owner, list: &Hash) -> Result<bool, BackendError> {
+    fn is_being_dereferenced(&self, owner: Owner, list: &Hash) -> Result<bool, BackendError> {
         let state = self.backend.get(&rows::list(owner, list))?;
-        Ok(matches!(state.map(|value| rows::read_listed(&value)).transpose()?, Some(Listed::Dereference(_))))
+        Ok(matches!(
+            state.map(|value| rows::read_list_progress(&value)).transpose()?,
+            Some(ListProgress::Dereference(_))
+        ))
     }
 
     /// Removes all references of an owner whose list was lost after it had been expanded. Searches all references.
-    fn hunt(&self, owner: Owner, list: &Hash) -> Result<bool, BackendError> {
+    fn dereference_lost_list(&self, owner: Owner, list: &Hash) -> Result<bool, BackendError> {
         let mut from = Bytes::from_static(b"R");
         loop {
             let guard = self.lock();
-            let page = self.backend.scan(&from, &rows::end(b'R'), STEP)?;
+            let page = self.backend.scan(&from, &rows::end(b'R'), STEP_HASHES)?;
             let mut txn = Transaction::new(&*self.backend);
             for (key, _) in &page {
                 if rows::owner_of(key)? == owner {
@@ -120,7 +128,7 @@ impl Chunks {
                 return Ok(true);
             }
             drop(guard);
-            let_others_in();
+            yield_lock();
         }
     }
 }

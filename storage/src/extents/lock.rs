@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 use super::locked;
 
 /// Pause between two steps of a long task: more than a thread needs to wake up.
-const PAUSE: Duration = Duration::from_millis(1);
+const YIELD_PAUSE: Duration = Duration::from_millis(1);
 
 /// The lock for all rows of chunks, and the tasks to wake when it is released.
 #[derive(Default)]
@@ -49,6 +49,6 @@ impl Drop for IndexGuard<'_> {
 
 /// Called between two steps of a long task that take the lock. A mutex is not fair: without a pause, the task would mostly have it again
 /// before a thread that waits for it, such as apply, has woken up.
-pub(super) fn let_others_in() {
-    std::thread::sleep(PAUSE);
+pub(super) fn yield_lock() {
+    std::thread::sleep(YIELD_PAUSE);
 }

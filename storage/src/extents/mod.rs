@@ -156,12 +156,12 @@ pub struct Chunks {
     config: Config,
     index: lock::IndexLock,
     layout: Mutex<append::Layout>,
-    syncing: sync::Syncing,
+    syncing: sync::SyncTracker,
     handles: handles::Handles,
-    space: space::Account,
-    refused: refused::Refused,
+    space: space::SpaceAccount,
+    refused: refused::RefusedEntries,
     counts: Counts,
-    arriving: arriving::Arriving,
+    arriving: arriving::ArrivalTracker,
 }
 
 /// Counters kept in memory. They change only under the index lock.
@@ -197,12 +197,12 @@ impl Chunks {
             config,
             index: lock::IndexLock::default(),
             layout: Mutex::default(),
-            syncing: sync::Syncing::default(),
+            syncing: sync::SyncTracker::default(),
             handles: handles::Handles::default(),
-            space: space::Account::default(),
-            refused: refused::Refused::default(),
+            space: space::SpaceAccount::default(),
+            refused: refused::RefusedEntries::default(),
             counts: Counts::default(),
-            arriving: arriving::Arriving::default(),
+            arriving: arriving::ArrivalTracker::default(),
         };
         chunks.recover()?;
         Ok(Arc::new(chunks))

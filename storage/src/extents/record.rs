@@ -19,15 +19,15 @@ use gossamer_records::limits::CHUNK_BYTES;
 /// The format that this program writes, and the newest that it reads.
 pub(super) const FORMAT: u32 = 1;
 /// Number of bytes before the first record: two copies of the header, so that no single damaged byte costs a whole extent.
-pub(super) const EXTENT_HEADER: u64 = 128;
+pub(super) const EXTENT_HEADER_BYTES: u64 = 128;
 /// Number of bytes before a payload.
-pub(super) const RECORD_HEADER: usize = 48;
+pub(super) const RECORD_HEADER_BYTES: usize = 48;
 
 const EXTENT_MAGIC: &[u8; 8] = b"GOSSEXT\n";
 const RECORD_MAGIC: [u8; 4] = *b"GChk";
 /// Replaces the magic of a record whose payload did not reach the disk completely, so that it no longer counts as a record.
 pub(super) const VOID_MAGIC: [u8; 4] = *b"Void";
-const COPY: usize = 64;
+const HEADER_COPY_BYTES: usize = 64;
 
 /// The header of an extent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,7 +40,7 @@ pub(super) struct ExtentHeader {
 
 /// Result of decoding the first bytes of an extent file.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Opening {
+pub(super) enum DecodedHeader {
     Known(ExtentHeader),
     Newer(u32),
     Damaged,
@@ -59,7 +59,7 @@ pub(super) struct Location {
 impl Location {
     /// Returns the number of bytes that a payload of `length` takes in an extent.
     pub(super) fn span_of(length: usize) -> u64 {
-        (RECORD_HEADER + length).next_multiple_of(8) as u64
+        (RECORD_HEADER_BYTES + length).next_multiple_of(8) as u64
     }
 
     /// Returns the number of bytes that this record takes.
@@ -69,14 +69,14 @@ impl Location {
 
     /// Returns the end of the payload.
     pub(super) fn end(&self) -> u64 {
-        self.offset + RECORD_HEADER as u64 + u64::from(self.length)
+        self.offset + RECORD_HEADER_BYTES as u64 + u64::from(self.length)
     }
 }
 
 impl ExtentHeader {
     /// Encodes the two copies of the header.
-    pub(super) fn encode(&self) -> [u8; EXTENT_HEADER as usize] {
-        let mut copy = [0; COPY];
+    pub(super) fn encode(&self) -> [u8; EXTENT_HEADER_BYTES as usize] {
+        let mut copy = [0; HEADER_COPY_BYTES];
         copy[..8].copy_from_slice(EXTENT_MAGIC);
         copy[8..12].copy_from_slice(&FORMAT.to_le_bytes());
         copy[16..24].copy_from_slice(&self.number.to_le_bytes());
@@ -84,35 +84,35 @@ impl ExtentHeader {
         copy[32..40].copy_from_slice(&self.durable_below.to_le_bytes());
         let crc = crc32fast::hash(&copy[..60]);
         copy[60..].copy_from_slice(&crc.to_le_bytes());
-        let mut both = [0; EXTENT_HEADER as usize];
-        both[..COPY].copy_from_slice(&copy);
-        both[COPY..].copy_from_slice(&copy);
+        let mut both = [0; EXTENT_HEADER_BYTES as usize];
+        both[..HEADER_COPY_BYTES].copy_from_slice(&copy);
+        both[HEADER_COPY_BYTES..].copy_from_slice(&copy);
         both
     }
 
     /// Decodes the first copy that is undamaged.
-    pub(super) fn decode(bytes: &[u8]) -> Opening {
-        for copy in bytes.chunks_exact(COPY).take(2) {
+    pub(super) fn decode(bytes: &[u8]) -> DecodedHeader {
+        for copy in bytes.chunks_exact(HEADER_COPY_BYTES).take(2) {
             if &copy[..8] != EXTENT_MAGIC || number32(copy, 60) != crc32fast::hash(&copy[..60]) {
                 continue;
             }
             let format = number32(copy, 8);
             if format > FORMAT {
-                return Opening::Newer(format);
+                return DecodedHeader::Newer(format);
             }
-            return Opening::Known(ExtentHeader {
+            return DecodedHeader::Known(ExtentHeader {
                 number: number64(copy, 16),
                 nonce: number64(copy, 24),
                 durable_below: number64(copy, 32),
             });
         }
-        Opening::Damaged
+        DecodedHeader::Damaged
     }
 }
 
 /// Encodes the header of a record.
-pub(super) fn encode_record(nonce: u64, hash: &Hash, length: u32) -> [u8; RECORD_HEADER] {
-    let mut header = [0; RECORD_HEADER];
+pub(super) fn encode_record(nonce: u64, hash: &Hash, length: u32) -> [u8; RECORD_HEADER_BYTES] {
+    let mut header = [0; RECORD_HEADER_BYTES];
     header[..4].copy_from_slice(&RECORD_MAGIC);
     header[4..8].copy_from_slice(&length.to_le_bytes());
     header[8..40].copy_from_slice(hash.as_bytes());
@@ -121,7 +121,7 @@ pub(super) fn encode_record(nonce: u64, hash: &Hash, length: u32) -> [u8; RECORD
     header
 }
 
-/// Returns hash and payload length if these bytes, at least [`RECORD_HEADER`], begin with a valid record header of the extent with this
+/// Returns hash and payload length if these bytes, at least [`RECORD_HEADER_BYTES`], begin with a valid record header of the extent with this
 /// nonce.
 pub(super) fn decode_record(nonce: u64, header: &[u8]) -> Option<(Hash, u32)> {
     if header[..4] != RECORD_MAGIC || number32(header, 40) != record_crc(nonce, header) {
@@ -170,10 +170,10 @@ mod tests {
         let header = ExtentHeader { number: 7, nonce: 0x1234_5678_9abc, durable_below: 3 };
         let hash = Hash::of(b"content");
         let record = encode_record(header.nonce, &hash, 7);
-        for at in 0..EXTENT_HEADER as usize {
+        for at in 0..EXTENT_HEADER_BYTES as usize {
             let mut bytes = header.encode();
             bytes[at] ^= 1;
-            assert_eq!(ExtentHeader::decode(&bytes), Opening::Known(header), "byte {at}");
+            assert_eq!(ExtentHeader::decode(&bytes), DecodedHeader::Known(header), "byte {at}");
         }
         for at in 0..44 {
             let mut bytes = record;

@@ -11,21 +11,21 @@ use gossamer_world::{File, files::Mode};
 
 use super::append::Extent;
 use super::index::{Loss, is_damage};
-use super::record::{self, EXTENT_HEADER, ExtentHeader, FORMAT, Location, Opening};
-use super::rows::{self, Listed};
-use super::scan::{BLOCK, Scan};
+use super::record::{self, DecodedHeader, EXTENT_HEADER_BYTES, ExtentHeader, FORMAT, Location};
+use super::rows::{self, ListProgress};
+use super::scan::{BLOCK_BYTES, Scan};
 use super::{ChunkError, Chunks, locked};
 use crate::kv::backend::{BackendError, Batch};
 
 /// Number of rows in one batch or page.
-const PAGE: usize = 1024;
+const PAGE_ROWS: usize = 1024;
 
 impl Chunks {
     pub(super) fn recover(&self) -> Result<(), ChunkError> {
         self.files.create_dir_durably(&self.dir)?;
         let headers = self.read_headers()?;
         let watermark =
-            self.backend.get(&rows::WATERMARK)?.map(|row| rows::read_watermark(&row)).transpose()?;
+            self.backend.get(&rows::WATERMARK_KEY)?.map(|row| rows::read_watermark(&row)).transpose()?;
         let indexed = watermark.unwrap_or_default();
         // Records that the last run wrote but did not sync may be truncated, torn or missing, but only in these extents.
         let durable_below = headers.values().flatten().map(|header| header.durable_below).max().unwrap_or(0);
@@ -53,14 +53,14 @@ impl Chunks {
                 continue;
             };
             let is_indexed = *number == indexed.0 && *number < doubtful;
-            let from = if is_indexed { indexed.1.max(EXTENT_HEADER) } else { EXTENT_HEADER };
+            let from = if is_indexed { indexed.1.max(EXTENT_HEADER_BYTES) } else { EXTENT_HEADER_BYTES };
             self.index_extent(header, from, *number >= durable_below)?;
         }
         unsynced.iter().try_for_each(|file| file.sync_data())?;
         self.files.sync_dir(&self.dir)?;
         let next = headers.last_key_value().map_or(1, |(number, _)| number + 1).max(indexed.0);
         locked(&self.layout).next = next;
-        self.backend.write(vec![(rows::WATERMARK, Some(rows::watermark((next, 0))))])?;
+        self.backend.write(vec![(rows::WATERMARK_KEY, Some(rows::watermark((next, 0))))])?;
         // The dropped rows must not reappear if this process is killed: new extents may reuse the numbers to which they point.
         self.backend.flush()?;
         self.count_rows()?;
@@ -75,17 +75,19 @@ impl Chunks {
                 continue;
             };
             let file = self.files.open(&self.path(number), Mode::Read)?;
-            let mut bytes = [0; EXTENT_HEADER as usize];
+            let mut bytes = [0; EXTENT_HEADER_BYTES as usize];
             let end = file.len()?;
             let header = match file.read_exact_at(&mut bytes, 0) {
                 Ok(()) => ExtentHeader::decode(&bytes),
-                Err(error) if is_damage(&error) => Opening::Damaged,
+                Err(error) if is_damage(&error) => DecodedHeader::Damaged,
                 Err(error) => return Err(error.into()),
             };
             let header = match header {
-                Opening::Known(header) => Some(header).filter(|header| header.number == number),
-                Opening::Newer(found) => return Err(ChunkError::Newer { file: name, found, known: FORMAT }),
-                Opening::Damaged => None,
+                DecodedHeader::Known(header) => Some(header).filter(|header| header.number == number),
+                DecodedHeader::Newer(found) => {
+                    return Err(ChunkError::Newer { file: name, found, known: FORMAT });
+                }
+                DecodedHeader::Damaged => None,
             };
             locked(&self.layout).extents.insert(number, Extent { end, live: 0 });
             headers.insert(number, header);
@@ -101,7 +103,7 @@ impl Chunks {
     fn drop_lost(&self, doubtful: u64) -> Result<(), ChunkError> {
         let (mut after, mut crashed) = (None, 0u64);
         loop {
-            let page = self.page(b'L', after.as_ref(), PAGE)?;
+            let page = self.page(b'L', after.as_ref(), PAGE_ROWS)?;
             let Some((last, _)) = page.last() else { break };
             after = Some(*last);
             for (hash, value) in page {
@@ -159,7 +161,7 @@ impl Chunks {
                 continue;
             }
             found.insert(hash, at);
-            if found.len() == PAGE {
+            if found.len() == PAGE_ROWS {
                 self.add_found(std::mem::take(&mut found))?;
             }
         }
@@ -185,7 +187,7 @@ impl Chunks {
     }
 
     fn add_found(&self, found: BTreeMap<Hash, Location>) -> Result<(), ChunkError> {
-        let tag = self.backend.get(&rows::COLLECT)?.unwrap_or_else(|| rows::number(0));
+        let tag = self.backend.get(&rows::COLLECT_KEY)?.unwrap_or_else(|| rows::number(0));
         let mut batch = Batch::new();
         for (hash, at) in found {
             let before = self.locate(&hash)?;
@@ -206,7 +208,7 @@ impl Chunks {
         let mut after = None;
         self.counts.health.recount();
         loop {
-            let page = self.page(b'M', after.as_ref(), PAGE)?;
+            let page = self.page(b'M', after.as_ref(), PAGE_ROWS)?;
             for (_, value) in &page {
                 self.counts.health.lose(rows::read_missing(value)?);
             }
@@ -216,15 +218,16 @@ impl Chunks {
         let mut unexpanded = 0;
         let mut from = Bytes::from_static(b"X");
         loop {
-            let page = self.backend.scan(&from, &rows::end(b'X'), PAGE)?;
+            let page = self.backend.scan(&from, &rows::end(b'X'), PAGE_ROWS)?;
             for (_, value) in &page {
-                unexpanded += u64::from(matches!(rows::read_listed(value)?, Listed::Reference(_)));
+                unexpanded +=
+                    u64::from(matches!(rows::read_list_progress(value)?, ListProgress::Reference(_)));
             }
             let Some((last, _)) = page.last() else { break };
             from = [last.as_ref(), &[0]].concat().into();
         }
         self.counts.unexpanded.store(unexpanded, Ordering::Relaxed);
-        let collect = self.backend.get(&rows::COLLECT)?.map_or(Ok(0), |row| rows::read_number(&row))?;
+        let collect = self.backend.get(&rows::COLLECT_KEY)?.map_or(Ok(0), |row| rows::read_number(&row))?;
         self.counts.collect.store(collect, Ordering::Relaxed);
         Ok(())
     }
@@ -237,7 +240,9 @@ fn rewrite(file: &dyn File) -> io::Result<()> {
     for offset in (0..length).step_by(CHUNK_BYTES) {
         let part = &mut piece[..(length - offset).min(CHUNK_BYTES as u64) as usize];
         if !copy_onto_itself(file, part, offset)? {
-            for (block, part) in (offset..).step_by(BLOCK as usize).zip(part.chunks_mut(BLOCK as usize)) {
+            for (block, part) in
+                (offset..).step_by(BLOCK_BYTES as usize).zip(part.chunks_mut(BLOCK_BYTES as usize))
+            {
                 // A block that cannot be read stays as it is. The next read of the chunk detects it.
                 copy_onto_itself(file, part, block)?;
             }

@@ -7,7 +7,7 @@ use gossamer_records::chunk_list::content_chunks;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 
-use super::rows::{self, Listed, Missing};
+use super::rows::{self, ListProgress, Missing};
 use super::{Chunks, Owner};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
@@ -34,7 +34,7 @@ impl Chunks {
             self.reference_one(txn, owner, hash, rest.min(CHUNK_BYTES as u64) as usize)?;
             let list = rows::list(owner, hash);
             if depth > 0 && txn.get(&list)?.is_none() {
-                txn.set(list, rows::listed(Listed::Reference(0)));
+                txn.set(list, rows::list_progress(ListProgress::Reference(0)));
                 self.counts.unexpanded.fetch_add(1, Ordering::Relaxed);
                 self.index.repair_due.store(true, Ordering::Relaxed);
             }
@@ -62,7 +62,7 @@ impl Chunks {
     /// Notes that the Collect with this number is applied, in the same transaction.
     pub fn collected(&self, txn: &mut Transaction<'_>, number: u64) {
         let before = self.collect_number();
-        txn.set(rows::COLLECT, rows::number(number));
+        txn.set(rows::COLLECT_KEY, rows::number(number));
         self.counts.collect.store(number, Ordering::Relaxed);
         if number > before + 1 {
             // A snapshot made the number jump, so tags assigned since then may be too low.
@@ -91,13 +91,13 @@ impl Chunks {
         length: usize,
     ) -> Result<(), BackendError> {
         txn.set(rows::reference(hash, owner), Bytes::new());
-        let (place, tag) = (rows::of(b'L', hash), rows::of(b'U', hash));
-        if txn.sets(&place) {
+        let (location_key, tag) = (rows::of(b'L', hash), rows::of(b'U', hash));
+        if txn.sets(&location_key) {
             // The chunk was stored in this transaction, and its only tag is from this transaction, too.
-            txn.leave(&tag);
+            txn.discard_write(&tag);
             return Ok(());
         }
-        if txn.get(&place)?.is_some() {
+        if txn.get(&location_key)?.is_some() {
             txn.remove(tag);
             return Ok(());
         }
@@ -131,7 +131,7 @@ impl Chunks {
         }
         let missing = rows::of(b'M', hash);
         if let Some(value) = txn.get(&missing)? {
-            self.counts.health.drop_wish(rows::read_missing(&value)?);
+            self.counts.health.remove_missing(rows::read_missing(&value)?);
             txn.remove(missing);
         }
         Ok(())
@@ -146,18 +146,18 @@ impl Chunks {
         hash: &Hash,
     ) -> Result<bool, BackendError> {
         let list = rows::list(owner, hash);
-        let state = txn.get(&list)?.map(|value| rows::read_listed(&value)).transpose()?;
-        if let Some(Listed::Reference(_)) = state {
+        let state = txn.get(&list)?.map(|value| rows::read_list_progress(&value)).transpose()?;
+        if let Some(ListProgress::Reference(_)) = state {
             self.counts.unexpanded.fetch_sub(1, Ordering::Relaxed);
         }
         match state {
-            Some(Listed::Reference(0)) => {
+            Some(ListProgress::Reference(0)) => {
                 txn.remove(list);
                 return Ok(true);
             }
-            Some(Listed::Dereference(_)) => {}
-            Some(Listed::Reference(_)) | None => {
-                txn.set(list, rows::listed(Listed::Dereference(0)));
+            Some(ListProgress::Dereference(_)) => {}
+            Some(ListProgress::Reference(_)) | None => {
+                txn.set(list, rows::list_progress(ListProgress::Dereference(0)));
                 self.index.repair_due.store(true, Ordering::Relaxed);
             }
         }

@@ -8,7 +8,7 @@ use super::{Chunks, locked};
 
 /// The first and the last index of such entries.
 #[derive(Default)]
-pub(super) struct Refused(Mutex<Option<(u64, u64)>>);
+pub(super) struct RefusedEntries(Mutex<Option<(u64, u64)>>);
 
 impl Chunks {
     /// Notes that there was no room for the files in the entry at `index`. Called before that entry is applied.

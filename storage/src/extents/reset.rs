@@ -6,17 +6,17 @@ use super::{Chunks, rows};
 use crate::kv::backend::{BackendError, Batch, after};
 
 /// Number of rows in one batch.
-const PAGE: usize = 1024;
+const PAGE_ROWS: usize = 1024;
 /// Number of Collects after which chunks may be freed again. The first may come with the snapshot itself, before its
 /// references are noted. The second is a later log entry.
-const GRACE: u64 = 2;
+const GRACE_COLLECTS: u64 = 2;
 
 impl Chunks {
     /// Removes all references and the list of missing chunks, so that every held chunk becomes unreferenced. Nothing is freed
     /// until two more Collects are noted; by then the references of the new catalogue exist. The caller ensures that nothing
     /// is referenced or dereferenced meanwhile, and repeats the call if the process dies before it has finished.
     pub(crate) fn reset_references(&self) -> Result<(), BackendError> {
-        self.counts.grace.store(GRACE, Ordering::Relaxed);
+        self.counts.grace.store(GRACE_COLLECTS, Ordering::Relaxed);
         // Each kind is only added for a row of the one before it, so none comes back: lists are expanded into references, and look-ups
         // add M rows for chunks with references.
         for kind in *b"XRM" {
@@ -26,7 +26,7 @@ impl Chunks {
         loop {
             let _guard = self.lock();
             let tag = rows::number(self.collect_number());
-            let page = self.page(b'L', after.as_ref(), PAGE)?;
+            let page = self.page(b'L', after.as_ref(), PAGE_ROWS)?;
             let Some((last, _)) = page.last() else { return Ok(()) };
             after = Some(*last);
             let tags = page.iter().map(|(hash, _)| (rows::of(b'U', hash), Some(tag.clone())));
@@ -38,7 +38,7 @@ impl Chunks {
         let mut from = rows::beyond(kind, None);
         loop {
             let _guard = self.lock();
-            let page = self.backend.scan(&from, &rows::end(kind), PAGE)?;
+            let page = self.backend.scan(&from, &rows::end(kind), PAGE_ROWS)?;
             let Some((last, _)) = page.last() else {
                 match kind {
                     b'M' => self.counts.health.reset(),

@@ -18,12 +18,12 @@ use super::Owner;
 use super::record::Location;
 use crate::kv::backend::BackendError;
 
-pub(super) const WATERMARK: Bytes = Bytes::from_static(b"W");
-pub(super) const COLLECT: Bytes = Bytes::from_static(b"C");
+pub(super) const WATERMARK_KEY: Bytes = Bytes::from_static(b"W");
+pub(super) const COLLECT_KEY: Bytes = Bytes::from_static(b"C");
 
 /// What has to be done with a hash list, and how many of its hashes are done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Listed {
+pub(super) enum ListProgress {
     Reference(u32),
     Dereference(u32),
 }
@@ -158,10 +158,10 @@ pub(super) fn read_watermark(value: &[u8]) -> Result<(u64, u64), BackendError> {
     Ok((read_number(&value[..8])?, read_number(&value[8..])?))
 }
 
-pub(super) fn listed(state: Listed) -> Bytes {
+pub(super) fn list_progress(state: ListProgress) -> Bytes {
     let (kind, done) = match state {
-        Listed::Reference(done) => (b'+', done),
-        Listed::Dereference(done) => (b'-', done),
+        ListProgress::Reference(done) => (b'+', done),
+        ListProgress::Dereference(done) => (b'-', done),
     };
     let mut value = BytesMut::with_capacity(5);
     value.put_u8(kind);
@@ -169,11 +169,11 @@ pub(super) fn listed(state: Listed) -> Bytes {
     value.freeze()
 }
 
-pub(super) fn read_listed(value: &[u8]) -> Result<Listed, BackendError> {
+pub(super) fn read_list_progress(value: &[u8]) -> Result<ListProgress, BackendError> {
     let done = value.get(1..5).and_then(|done| done.try_into().ok()).map(u32::from_be_bytes);
     match (value.first(), done) {
-        (Some(b'+'), Some(done)) => Ok(Listed::Reference(done)),
-        (Some(b'-'), Some(done)) => Ok(Listed::Dereference(done)),
+        (Some(b'+'), Some(done)) => Ok(ListProgress::Reference(done)),
+        (Some(b'-'), Some(done)) => Ok(ListProgress::Dereference(done)),
         _ => Err(broken("the state of a hash list")),
     }
 }

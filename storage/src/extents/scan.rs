@@ -6,12 +6,12 @@ use gossamer_records::hash::Hash;
 use gossamer_world::File;
 
 use super::index::is_damage;
-use super::record::{self, Location, RECORD_HEADER};
+use super::record::{self, Location, RECORD_HEADER_BYTES};
 
 /// Number of bytes searched at a time for the next header.
-const WINDOW: usize = 64 << 10;
+const WINDOW_BYTES: usize = 64 << 10;
 /// Number of bytes that a disk reads at once. If one of them cannot be read, none can.
-pub(super) const BLOCK: u64 = 4096;
+pub(super) const BLOCK_BYTES: u64 = 4096;
 
 /// Reads one extent from start to end.
 ///
@@ -38,13 +38,13 @@ impl<'a> Scan<'a> {
 
     /// Continues after the block that could not be read.
     pub(super) fn skip(&mut self) {
-        self.at = (self.at + 1).next_multiple_of(BLOCK);
+        self.at = (self.at + 1).next_multiple_of(BLOCK_BYTES);
     }
 
     /// Returns the next record whose payload lies within the file. Does not read the payload.
     pub(super) fn next(&mut self) -> io::Result<Option<(Hash, Location)>> {
-        let mut header = [0; RECORD_HEADER];
-        while self.at + RECORD_HEADER as u64 <= self.end {
+        let mut header = [0; RECORD_HEADER_BYTES];
+        while self.at + RECORD_HEADER_BYTES as u64 <= self.end {
             self.file.read_exact_at(&mut header, self.at)?;
             if let Some((hash, length)) = record::decode_record(self.nonce, &header) {
                 let location = Location { extent: self.extent, offset: self.at, length };
@@ -60,15 +60,15 @@ impl<'a> Scan<'a> {
 
     /// Advances to the next valid header at or after `from`, or to the end of the file. Stops at a place that cannot be read.
     fn search(&mut self, from: u64) -> io::Result<()> {
-        let mut window = vec![0; WINDOW];
+        let mut window = vec![0; WINDOW_BYTES];
         self.at = from;
-        while self.at + RECORD_HEADER as u64 <= self.end {
-            let length = (self.end - self.at).min(WINDOW as u64) as usize;
+        while self.at + RECORD_HEADER_BYTES as u64 <= self.end {
+            let length = (self.end - self.at).min(WINDOW_BYTES as u64) as usize;
             match self.file.read_exact_at(&mut window[..length], self.at) {
                 Err(error) if is_damage(&error) => return self.search_slowly(length),
                 read => read?,
             }
-            let found = (0..=length - RECORD_HEADER).step_by(8).find(|&start| {
+            let found = (0..=length - RECORD_HEADER_BYTES).step_by(8).find(|&start| {
                 let candidate = &window[start..length];
                 record::may_begin_record(candidate) && record::decode_record(self.nonce, candidate).is_some()
             });
@@ -77,7 +77,7 @@ impl<'a> Scan<'a> {
                 return Ok(());
             }
             // Windows overlap by the length of a header, so that no header is split.
-            self.at += (length - RECORD_HEADER + 1).next_multiple_of(8) as u64;
+            self.at += (length - RECORD_HEADER_BYTES + 1).next_multiple_of(8) as u64;
         }
         self.at = self.end;
         Ok(())
@@ -85,9 +85,9 @@ impl<'a> Scan<'a> {
 
     /// Searches header by header in a window that cannot be read as a whole: there may be records before the damaged block.
     fn search_slowly(&mut self, window: usize) -> io::Result<()> {
-        let mut header = [0; RECORD_HEADER];
+        let mut header = [0; RECORD_HEADER_BYTES];
         let until = self.at + window as u64;
-        while self.at + RECORD_HEADER as u64 <= until {
+        while self.at + RECORD_HEADER_BYTES as u64 <= until {
             self.file.read_exact_at(&mut header, self.at)?;
             if record::decode_record(self.nonce, &header).is_some() {
                 break;

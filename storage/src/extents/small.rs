@@ -6,7 +6,7 @@ use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::INLINE_BYTES;
 
-use super::append::{Appended, ReservedRecord};
+use super::append::{AppendedRecord, ReservedRecord};
 use super::record::{self, Location};
 use super::{ChunkError, Chunks, Purpose, locked, rows};
 use crate::kv::transaction::Transaction;
@@ -14,14 +14,14 @@ use crate::kv::transaction::Transaction;
 /// Records that are adjacent in one extent.
 #[derive(Default)]
 struct Run {
-    places: Vec<ReservedRecord>,
+    reservations: Vec<ReservedRecord>,
     bytes: Vec<u8>,
 }
 
 impl Run {
     /// Returns extent and offset at which the next record would have to begin.
     fn end(&self) -> Option<(u64, u64)> {
-        self.places
+        self.reservations
             .last()
             .map(|ReservedRecord { location, .. }| (location.extent, location.offset + location.span()))
     }
@@ -48,10 +48,10 @@ impl Chunks {
         if !absent.is_empty() {
             let appended = self.append_all(&absent, Purpose::Apply)?;
             self.indexed(&appended);
-            for ((hash, _), Appended(at)) in absent.iter().zip(&appended) {
+            for ((hash, _), AppendedRecord(at)) in absent.iter().zip(&appended) {
                 batch.extend(self.rows_of(hash, at, &tag)?);
             }
-            batch.push((rows::WATERMARK, Some(rows::watermark(locked(&self.layout).watermark()))));
+            batch.push((rows::WATERMARK_KEY, Some(rows::watermark(locked(&self.layout).watermark()))));
         }
         batch.into_iter().for_each(|(key, value)| txn.write(key, value));
         Ok(())
@@ -77,55 +77,64 @@ impl Chunks {
         let _guard = self.lock();
         self.indexed(&appended);
         let (tag, mut batch) = (rows::number(self.collect_number()), Vec::with_capacity(absent.len() + 1));
-        for ((hash, _), Appended(at)) in absent.iter().zip(&appended) {
+        for ((hash, _), AppendedRecord(at)) in absent.iter().zip(&appended) {
             // Otherwise another task stored the chunk first, and this record is dead space.
             if self.locate(hash)?.is_none() {
                 batch.extend(self.rows_of(hash, at, &tag)?);
             }
         }
-        batch.push((rows::WATERMARK, Some(rows::watermark(locked(&self.layout).watermark()))));
+        batch.push((rows::WATERMARK_KEY, Some(rows::watermark(locked(&self.layout).watermark()))));
         Ok(self.backend.write(batch)?)
     }
 
     /// If the process is killed, a header may be in the file without its payload. The next start detects that, because it reads
     /// everything that was not synced.
-    fn append_all(&self, chunks: &[(Hash, &Bytes)], purpose: Purpose) -> Result<Vec<Appended>, ChunkError> {
+    fn append_all(
+        &self,
+        chunks: &[(Hash, &Bytes)],
+        purpose: Purpose,
+    ) -> Result<Vec<AppendedRecord>, ChunkError> {
         self.claim(chunks.iter().map(|(_, data)| Location::span_of(data.len())).sum(), purpose)?;
         let mut appended = Vec::with_capacity(chunks.len());
         let written = self.append_runs(chunks, &mut appended);
         if written.is_err() {
-            appended.iter().rev().for_each(|Appended(at)| self.give_back(at));
+            appended.iter().rev().for_each(|AppendedRecord(at)| self.release_reservation(at));
         }
         written.map(|()| appended)
     }
 
-    fn append_runs(&self, chunks: &[(Hash, &Bytes)], appended: &mut Vec<Appended>) -> Result<(), ChunkError> {
+    fn append_runs(
+        &self,
+        chunks: &[(Hash, &Bytes)],
+        appended: &mut Vec<AppendedRecord>,
+    ) -> Result<(), ChunkError> {
         let length = chunks.iter().map(|(_, data)| Location::span_of(data.len()) as usize).sum();
-        let mut run = Run { places: Vec::with_capacity(chunks.len()), bytes: Vec::with_capacity(length) };
+        let mut run =
+            Run { reservations: Vec::with_capacity(chunks.len()), bytes: Vec::with_capacity(length) };
         for (hash, data) in chunks {
-            let place = self.reserve(data.len())?;
-            let at = place.location;
-            appended.push(Appended(at));
+            let reservation = self.reserve(data.len())?;
+            let at = reservation.location;
+            appended.push(AppendedRecord(at));
             // The records are not adjacent: a new extent was begun, or a large chunk, which is reserved without the index lock, lies
             // in between.
             if run.end().is_some_and(|end| end != (at.extent, at.offset)) {
                 self.write_run(&std::mem::take(&mut run))?;
             }
             let end = run.bytes.len() + at.span() as usize;
-            run.bytes.extend_from_slice(&record::encode_record(place.nonce, hash, at.length));
+            run.bytes.extend_from_slice(&record::encode_record(reservation.nonce, hash, at.length));
             // Copied, because one write costs less than many.
             run.bytes.extend_from_slice(data);
             run.bytes.resize(end, 0);
-            run.places.push(place);
+            run.reservations.push(reservation);
         }
         self.write_run(&run)
     }
 
     fn write_run(&self, run: &Run) -> Result<(), ChunkError> {
-        let Some(first) = run.places.first() else { return Ok(()) };
-        let turn = locked(&first.turn);
+        let Some(first) = run.reservations.first() else { return Ok(()) };
+        let write_lock = locked(&first.write_lock);
         let written = first.file.write_all_at(&run.bytes, first.location.offset);
-        drop(turn);
+        drop(write_lock);
         if let Err(error) = written {
             let error = self.failed_write(error);
             if matches!(error, ChunkError::NoSpace { .. }) {
@@ -133,7 +142,7 @@ impl Chunks {
             }
             return Err(error);
         }
-        run.places.iter().for_each(|place| self.wrote(place));
+        run.reservations.iter().for_each(|reservation| self.wrote(reservation));
         Ok(())
     }
 
@@ -141,9 +150,9 @@ impl Chunks {
     /// extent if others have written behind it. Once the extent counts as durable, a rebuild of the index would trust a header without its
     /// payload.
     fn void_run(&self, run: &Run) -> Result<(), ChunkError> {
-        for place in &run.places {
-            let voided = place.file.write_all_at(&record::VOID_MAGIC, place.location.offset);
-            self.syncing.wrote(place.location.extent, &place.file);
+        for reservation in &run.reservations {
+            let voided = reservation.file.write_all_at(&record::VOID_MAGIC, reservation.location.offset);
+            self.syncing.wrote(reservation.location.extent, &reservation.file);
             match voided.map_err(|error| self.failed_write(error)) {
                 // If there is no room for these bytes, there was none for the header.
                 Ok(()) | Err(ChunkError::NoSpace { .. }) => {}

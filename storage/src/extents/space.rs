@@ -10,22 +10,22 @@ use tokio::time::Instant;
 use super::{ChunkError, Chunks, Purpose, locked};
 
 /// How long an answer of the file system stays valid. Bytes that this process writes meanwhile are subtracted.
-const FRESH: Duration = Duration::from_millis(100);
+const FREE_SPACE_TTL: Duration = Duration::from_millis(100);
 
 /// The free space that the file system reported last, minus what was written since.
 #[derive(Default)]
-pub(super) struct Account(Mutex<Option<Look>>);
+pub(super) struct SpaceAccount(Mutex<Option<FreeSpace>>);
 
 #[derive(Clone, Copy)]
-struct Look {
+struct FreeSpace {
     at: Instant,
     /// Free space in bytes.
     free: u64,
 }
 
-impl Look {
+impl FreeSpace {
     fn is_fresh(&self) -> bool {
-        self.at.elapsed() < FRESH
+        self.at.elapsed() < FREE_SPACE_TTL
     }
 }
 
@@ -38,31 +38,31 @@ impl Chunks {
     /// Checks the room for an upload without blocking. `None` if the file system has to be asked first, or is just being asked.
     pub fn has_room_now(&self, bytes: u64) -> Option<Result<(), ChunkError>> {
         let mut account = self.space.0.try_lock().ok()?;
-        let look = account.filter(Look::is_fresh)?;
-        Some(self.take(&mut account, look, bytes, Purpose::Upload))
+        let space_left = account.filter(FreeSpace::is_fresh)?;
+        Some(self.take(&mut account, space_left, bytes, Purpose::Upload))
     }
 
     /// Reserves `bytes`. Fails if that would touch the reserve and the purpose may not use it.
     pub(super) fn claim(&self, bytes: u64, purpose: Purpose) -> Result<(), ChunkError> {
         let mut account = locked(&self.space.0);
-        let look = match account.filter(Look::is_fresh) {
-            Some(look) => look,
-            None => Look { at: Instant::now(), free: self.files.space(&self.dir)?.free },
+        let space_left = match account.filter(FreeSpace::is_fresh) {
+            Some(space_left) => space_left,
+            None => FreeSpace { at: Instant::now(), free: self.files.space(&self.dir)?.free },
         };
-        self.take(&mut account, look, bytes, purpose)
+        self.take(&mut account, space_left, bytes, purpose)
     }
 
     fn take(
         &self,
-        account: &mut Option<Look>,
-        look: Look,
+        account: &mut Option<FreeSpace>,
+        space_left: FreeSpace,
         bytes: u64,
         purpose: Purpose,
     ) -> Result<(), ChunkError> {
-        let (free, reserve) = (look.free, self.config.reserve_bytes);
+        let (free, reserve) = (space_left.free, self.config.reserve_bytes);
         let refused = purpose != Purpose::Apply && free < reserve.saturating_add(bytes);
         let left = if refused { free } else { free.saturating_sub(bytes) };
-        *account = Some(Look { free: left, ..look });
+        *account = Some(FreeSpace { free: left, ..space_left });
         if refused { Err(ChunkError::NoSpace { free, reserve }) } else { Ok(()) }
     }
 

@@ -11,18 +11,18 @@ use crate::fatal::Fatal;
 
 /// Number of extents that may wait for a sync. Each is an open file, and all of them are read again after a crash. A large upload
 /// requests a sync only at its end.
-const UNSYNCED: usize = 16;
+const MAX_UNSYNCED_EXTENTS: usize = 16;
 
 /// Extents that contain data that is not durable yet.
 #[derive(Default)]
-pub(super) struct Syncing {
-    state: Mutex<State>,
+pub(super) struct SyncTracker {
+    state: Mutex<SyncRounds>,
     round_over: Condvar,
     failed: Fatal,
 }
 
 #[derive(Default)]
-struct State {
+struct SyncRounds {
     dirty: BTreeMap<u64, Arc<dyn File>>,
     /// Whether an extent was created since the directory was last synced.
     new_names: bool,
@@ -32,7 +32,7 @@ struct State {
     finished: u64,
 }
 
-impl Syncing {
+impl SyncTracker {
     pub(super) fn wrote(&self, extent: u64, file: &Arc<dyn File>) {
         locked(&self.state).dirty.entry(extent).or_insert_with(|| Arc::clone(file));
     }
@@ -49,7 +49,7 @@ impl Syncing {
 
     /// Returns whether a sync is due although no caller has requested one.
     pub(super) fn is_due(&self) -> bool {
-        locked(&self.state).dirty.len() >= UNSYNCED
+        locked(&self.state).dirty.len() >= MAX_UNSYNCED_EXTENTS
     }
 
     /// Returns the lowest extent that may contain data that is not durable.
@@ -80,7 +80,10 @@ impl Chunks {
         self.check()
     }
 
-    fn round<'a>(&'a self, mut state: MutexGuard<'a, State>) -> Result<MutexGuard<'a, State>, ChunkError> {
+    fn round<'a>(
+        &'a self,
+        mut state: MutexGuard<'a, SyncRounds>,
+    ) -> Result<MutexGuard<'a, SyncRounds>, ChunkError> {
         let dirty = std::mem::take(&mut state.dirty);
         let new_names = std::mem::take(&mut state.new_names);
         state.running = Some(dirty.first_key_value().map_or(u64::MAX, |(extent, _)| *extent));

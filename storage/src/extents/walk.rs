@@ -6,19 +6,19 @@ use gossamer_records::hash::Hash;
 use gossamer_world::files::Mode;
 
 use super::index::is_damage;
-use super::record::{EXTENT_HEADER, ExtentHeader, Location, Opening};
+use super::record::{DecodedHeader, EXTENT_HEADER_BYTES, ExtentHeader, Location};
 use super::scan::Scan;
 use super::{ChunkError, Chunks, locked, rows};
 use crate::kv::backend::BackendError;
 
 /// Number of rows in one page when the whole index is searched.
-const PAGE: usize = 1024;
+const PAGE_ROWS: usize = 1024;
 /// Approximate size of such a row in bytes.
-const ROW: u64 = 64;
+const ROW_BYTES: u64 = 64;
 /// Number of records in one step of a listing.
-const RECORDS: usize = 64;
+const STEP_RECORDS: usize = 64;
 /// Number of bytes that the disk reads for one record's header.
-const PAGE_OF_DISK: u64 = 4096;
+const DISK_PAGE_BYTES: u64 = 4096;
 
 /// Chunks with their locations.
 type Records = Vec<(Hash, Location)>;
@@ -26,12 +26,12 @@ type Records = Vec<(Hash, Location)>;
 /// A listing of the chunks in one extent, made step by step.
 pub(crate) struct Listing {
     number: u64,
-    next: Next,
+    next: ListingCursor,
     found: Records,
 }
 
 /// Where a listing continues.
-enum Next {
+enum ListingCursor {
     /// At this byte of the extent.
     Record(u64),
     /// After this row of the index.
@@ -57,7 +57,7 @@ impl Chunks {
     /// Starts a listing of an extent's chunks that are in the index.
     pub(crate) fn listing(&self, number: u64) -> Listing {
         let sealed = locked(&self.layout).sealed().any(|(extent, _)| extent == number);
-        let next = if sealed { Next::Record(EXTENT_HEADER) } else { Next::Row(None) };
+        let next = if sealed { ListingCursor::Record(EXTENT_HEADER_BYTES) } else { ListingCursor::Row(None) };
         Listing { number, next, found: Vec::new() }
     }
 
@@ -67,37 +67,37 @@ impl Chunks {
     /// index then points to more bytes than the scan has found, and the whole index is searched.
     pub(crate) fn list(&self, listing: &mut Listing) -> Result<Option<u64>, ChunkError> {
         match &listing.next {
-            Next::Record(from) => self.list_records(listing, *from).map(Some),
-            Next::Row(after) => Ok(Some(self.list_rows(listing, *after)?)),
-            Next::End => Ok(None),
+            ListingCursor::Record(from) => self.list_records(listing, *from).map(Some),
+            ListingCursor::Row(after) => Ok(Some(self.list_rows(listing, *after)?)),
+            ListingCursor::End => Ok(None),
         }
     }
 
     fn list_records(&self, listing: &mut Listing, from: u64) -> Result<u64, ChunkError> {
         let number = listing.number;
-        let scanned = match self.scan_records(number, from, RECORDS) {
+        let scanned = match self.scan_records(number, from, STEP_RECORDS) {
             Err(error) if is_damage(&error) => None,
             scanned => scanned?,
         };
         let Some((records, next)) = scanned else {
-            (listing.found, listing.next) = (Vec::new(), Next::Row(None));
+            (listing.found, listing.next) = (Vec::new(), ListingCursor::Row(None));
             return Ok(0);
         };
-        let (read, at_end) = (records.len() as u64 * PAGE_OF_DISK, records.len() < RECORDS);
+        let (read, at_end) = (records.len() as u64 * DISK_PAGE_BYTES, records.len() < STEP_RECORDS);
         for (hash, at) in records {
             if self.locate(&hash)? == Some(at) {
                 listing.found.push((hash, at));
             }
         }
-        listing.next = Next::Record(next);
+        listing.next = ListingCursor::Record(next);
         if at_end {
             // The live bytes of a sealed extent only decrease, so everything counted now existed during the scan.
             let counted: u64 = listing.found.iter().map(|(_, at)| at.span()).sum();
             let live = locked(&self.layout).extents.get(&number).map_or(0, |extent| extent.live);
             if counted < live {
-                (listing.found, listing.next) = (Vec::new(), Next::Row(None));
+                (listing.found, listing.next) = (Vec::new(), ListingCursor::Row(None));
             } else {
-                listing.next = Next::End;
+                listing.next = ListingCursor::End;
             }
         }
         Ok(read)
@@ -105,9 +105,9 @@ impl Chunks {
 
     fn list_rows(&self, listing: &mut Listing, after: Option<Hash>) -> Result<u64, BackendError> {
         let (page, next) = self.page_into(listing.number, after.as_ref())?;
-        let read = page.len() as u64 * ROW;
+        let read = page.len() as u64 * ROW_BYTES;
         listing.found.extend(page);
-        listing.next = next.map_or(Next::End, |last| Next::Row(Some(last)));
+        listing.next = next.map_or(ListingCursor::End, |last| ListingCursor::Row(Some(last)));
         Ok(read)
     }
 
@@ -122,7 +122,7 @@ impl Chunks {
     /// Returns the records of an extent. Reads them from the extent, or from the whole index if the extent's header or a part
     /// of it cannot be read.
     pub(super) fn records_of(&self, number: u64) -> Result<Records, ChunkError> {
-        match self.scan_records(number, EXTENT_HEADER, usize::MAX) {
+        match self.scan_records(number, EXTENT_HEADER_BYTES, usize::MAX) {
             Ok(Some((records, _))) => Ok(records),
             Ok(None) => Ok(self.rows_into(number)?),
             Err(error) if is_damage(&error) => Ok(self.rows_into(number)?),
@@ -134,9 +134,9 @@ impl Chunks {
     /// of the extent's header are damaged.
     fn scan_records(&self, number: u64, from: u64, count: usize) -> io::Result<Option<(Records, u64)>> {
         let file = self.files.open(&self.path(number), Mode::Read)?;
-        let mut header = [0; EXTENT_HEADER as usize];
+        let mut header = [0; EXTENT_HEADER_BYTES as usize];
         file.read_exact_at(&mut header, 0)?;
-        let Opening::Known(header) = ExtentHeader::decode(&header) else { return Ok(None) };
+        let DecodedHeader::Known(header) = ExtentHeader::decode(&header) else { return Ok(None) };
         let mut scan = Scan::new(&*file, number, header.nonce, from)?;
         let mut records = Vec::new();
         while records.len() < count
@@ -162,7 +162,7 @@ impl Chunks {
 
     /// Searches the next page of index rows. Returns those that point into an extent, and the last row searched, or `None` at the end.
     fn page_into(&self, number: u64, after: Option<&Hash>) -> Result<(Records, Option<Hash>), BackendError> {
-        let page = self.page(b'L', after, PAGE)?;
+        let page = self.page(b'L', after, PAGE_ROWS)?;
         let last = page.last().map(|(last, _)| *last);
         let mut found = Vec::new();
         for (hash, value) in page {

@@ -42,7 +42,7 @@ pub struct Barred {
 pub const BEFORE: &str = "log-before-";
 
 /// Longest reason that is kept, in characters. At most 4096 bytes of a small file are read.
-const WHY_LETTERS: usize = 1000;
+const MAX_REASON_CHARS: usize = 1000;
 
 impl State {
     /// All states. If a folder has several, the first one in this order counts. The one that needs a person's decision comes first.
@@ -85,7 +85,7 @@ pub fn find(world: &World, dir: &Path) -> io::Result<Option<Barred>> {
 
 /// Notes the state durably. The format is raised after that.
 pub(crate) fn note(world: &World, dir: &Path, barred: &Barred) -> io::Result<()> {
-    let why: String = barred.why.replace('\n', " ").chars().take(WHY_LETTERS).collect();
+    let why: String = barred.why.replace('\n', " ").chars().take(MAX_REASON_CHARS).collect();
     replace(world, dir, barred.state.file(), why + "\n")
 }
 
@@ -102,7 +102,7 @@ pub(crate) fn forget(world: &World, dir: &Path) -> io::Result<()> {
 
 /// Files and folders from the node's time in its cluster, without `identity` and `format`. `founder` marks the machine that founded the
 /// cluster. The token and the queue server's folder stay in place.
-const MOVED: [&str; 10] = [
+const MOVED_NAMES: [&str; 10] = [
     "log",
     "snapshots",
     "catalogue",
@@ -126,7 +126,7 @@ pub(crate) fn move_away(world: &World, dir: &Path) -> io::Result<PathBuf> {
     // The state's own file comes last.
     let is_whole = last > 0 && files.exists(&folder(last).join(State::Diverged.file()))?;
     let is_moved = |name: &&String| {
-        MOVED.contains(&name.as_str()) || name.starts_with("damaged-") || name.starts_with(BEFORE)
+        MOVED_NAMES.contains(&name.as_str()) || name.starts_with("damaged-") || name.starts_with(BEFORE)
     };
     let moved: Vec<&String> = names.iter().filter(is_moved).collect();
     if is_whole && moved.is_empty() {

@@ -48,7 +48,7 @@ impl Format {
 
     /// Writes the number with `barred::RAISED` added if the folder `is_barred`, and without it otherwise. `before` says whether the present
     /// number may include it.
-    pub(super) fn keep(&self, before: bool, is_barred: bool) -> Result<(), FolderError> {
+    pub(super) fn set_barred(&self, before: bool, is_barred: bool) -> Result<(), FolderError> {
         self.write(self.level(before)?.unwrap_or(FORMAT) + if is_barred { barred::RAISED } else { 0 })
     }
 

@@ -10,9 +10,9 @@ use super::checksum;
 
 /// Number of former identities that a folder remembers. Once its log has been damaged this often, a leader has usually removed the oldest
 /// of these nodes.
-const FORMERS: usize = 8;
+const MAX_FORMER_IDENTITIES: usize = 8;
 /// First words of the lines that this program knows.
-const KEYS: [&str; 9] =
+const KNOWN_KEYS: [&str; 9] =
     ["storage", "run", "cluster", "name", "name-hex", "node", "role", "epoch", "replaces"];
 
 /// The identity of a node.
@@ -50,7 +50,7 @@ impl Identity {
     /// Adds this node id and the present storage id to the former identities. The node has lost its log, and with it the promises that it
     /// made to others, so it needs a new identity.
     pub(crate) fn replace(&mut self, node_id: u64) {
-        if self.replaces.len() == FORMERS {
+        if self.replaces.len() == MAX_FORMER_IDENTITIES {
             self.replaces.remove(0);
         }
         self.replaces.push(Former { node_id, storage_id: self.storage_id });
@@ -137,7 +137,7 @@ pub(crate) fn decode(text: &str) -> Option<Identity> {
     let replaces = body.lines().filter_map(|line| line.strip_prefix("replaces ")).map(former);
     let replaces = replaces.collect::<Option<Vec<_>>>()?;
     let run = fields.get("run").map_or(Some(0), |run| run.parse().ok())?;
-    let is_known = |line: &&str| KEYS.contains(&line.split(' ').next().unwrap_or_default());
+    let is_known = |line: &&str| KNOWN_KEYS.contains(&line.split(' ').next().unwrap_or_default());
     let unknown = body.lines().filter(|line| !is_known(line)).map(str::to_owned).collect();
     Some(Identity { storage_id: read_id(fields.get("storage")?)?, member, replaces, run, unknown })
 }

@@ -19,7 +19,7 @@ pub enum BackendError {
 
 /// Key of the row that says up to which log entry the rows are complete. [`Backend::settled`] returns the value that this row would have
 /// after a kill.
-pub const PROGRESS: Bytes = Bytes::from_static(b"A");
+pub const PROGRESS_KEY: Bytes = Bytes::from_static(b"A");
 
 /// A key to set (`Some`) or to remove (`None`).
 pub type Row = (Bytes, Option<Bytes>);
@@ -43,9 +43,9 @@ pub trait Backend: Send + Sync {
     fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError>;
     /// Passes all writes on to the operating system.
     fn flush(&self) -> Result<(), BackendError>;
-    /// Returns the value of [`PROGRESS`] that would be found after a kill now.
+    /// Returns the value of [`PROGRESS_KEY`] that would be found after a kill now.
     fn settled(&self) -> Result<Option<Bytes>, BackendError> {
-        self.get(&PROGRESS)
+        self.get(&PROGRESS_KEY)
     }
     /// Returns a number that changes while writes make progress, or `None` if there are none or this is not known. A number that does not
     /// change shows that a write hangs.
@@ -78,7 +78,7 @@ mod tests {
 
     use super::*;
     use crate::changes::Changes;
-    use crate::changes::feed_first::Ahead;
+    use crate::changes::feed_first::FeedFirst;
     use crate::kv::gate::Gate;
     use crate::kv::memory::Memory;
     use crate::kv::runs::Runs;
@@ -90,7 +90,7 @@ mod tests {
         test(Arc::new(Memory::default()));
         test(Gate::new(Arc::new(WriteBehind::new(Arc::new(Memory::default())).unwrap())));
         test(Arc::new(Runs::open(Arc::new(Memory::default())).unwrap()));
-        test(Arc::new(Ahead::new(Changes::in_memory(), Arc::new(Memory::default()))));
+        test(Arc::new(FeedFirst::new(Changes::in_memory(), Arc::new(Memory::default()))));
         test(Arc::new(SledBackend::open(dir.path()).unwrap()));
     }
 
@@ -115,7 +115,7 @@ mod tests {
             assert_eq!(keys(b"a", b"b", 9), [key("a"), key("ab")]);
             assert_eq!(keys(&after(b"a"), &prefix_end(b""), 1), [key("ab")]);
             assert!(keys(b"z", b"a", 9).is_empty() && keys(b"a", b"a", 9).is_empty());
-            backend.write(vec![(PROGRESS, Some(key("far")))]).unwrap();
+            backend.write(vec![(PROGRESS_KEY, Some(key("far")))]).unwrap();
             backend.flush().unwrap();
             assert_eq!(backend.settled().unwrap(), Some(key("far")));
             assert_eq!(backend.under_way(), None);

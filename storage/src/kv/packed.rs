@@ -1,16 +1,16 @@
 //! Rows in one piece of memory, as they wait for the store ([`super::write_behind`]) and as the store keeps them ([`super::runs`]).
 //! Separate keys and values would take four times as much.
 //!
-//! Each row is `u32 length of the key | u32 length of the value, or REMOVED | key | value`, with little-endian numbers.
+//! Each row is `u32 length of the key | u32 length of the value, or REMOVED_LENGTH | key | value`, with little-endian numbers.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
 use super::backend::Row;
 
 /// Length that marks a removed key, which has no value.
-const REMOVED: u32 = u32::MAX;
+const REMOVED_LENGTH: u32 = u32::MAX;
 /// Number of bytes before the key.
-const HEADER: usize = 8;
+const HEADER_BYTES: usize = 8;
 
 /// Rows that are addressed by their offsets.
 #[derive(Clone)]
@@ -26,7 +26,7 @@ impl Packed {
         for (key, value) in rows {
             // A batch has at most some MiB.
             bytes.put_u32_le(key.len() as u32);
-            bytes.put_u32_le(value.as_ref().map_or(REMOVED, |value| value.len() as u32));
+            bytes.put_u32_le(value.as_ref().map_or(REMOVED_LENGTH, |value| value.len() as u32));
             bytes.put_slice(key);
             bytes.put_slice(value.as_deref().unwrap_or_default());
         }
@@ -37,9 +37,9 @@ impl Packed {
     pub(super) fn parse(bytes: Bytes) -> Option<Self> {
         let (mut rows, mut next) = (0, 0);
         while next < bytes.len() {
-            bytes.get(next..next + HEADER)?;
+            bytes.get(next..next + HEADER_BYTES)?;
             let (key, value) = lengths(&bytes, next);
-            next = next.checked_add(HEADER + key)?.checked_add(value.unwrap_or_default())?;
+            next = next.checked_add(HEADER_BYTES + key)?.checked_add(value.unwrap_or_default())?;
             rows += 1;
         }
         (next == bytes.len()).then_some(Packed { bytes, rows })
@@ -59,25 +59,25 @@ impl Packed {
     }
 
     /// Returns the offset of each row.
-    pub(super) fn places(&self) -> impl Iterator<Item = u32> {
+    pub(super) fn offsets(&self) -> impl Iterator<Item = u32> {
         let mut next = 0;
         (0..self.rows).map(move |_| {
             let at = next;
             let (key, value) = lengths(&self.bytes, at as usize);
-            next += (HEADER + key + value.unwrap_or_default()) as u32;
+            next += (HEADER_BYTES + key + value.unwrap_or_default()) as u32;
             at
         })
     }
 
     pub(super) fn key(&self, at: u32) -> &[u8] {
-        let begin = at as usize + HEADER;
+        let begin = at as usize + HEADER_BYTES;
         &self.bytes[begin..begin + lengths(&self.bytes, at as usize).0]
     }
 
     /// Returns key and value. Both keep all rows in memory.
     pub(super) fn row(&self, at: u32) -> Row {
         let (key, value) = lengths(&self.bytes, at as usize);
-        let begin = at as usize + HEADER;
+        let begin = at as usize + HEADER_BYTES;
         let end = begin + key;
         (self.bytes.slice(begin..end), value.map(|value| self.bytes.slice(end..end + value)))
     }
@@ -85,7 +85,7 @@ impl Packed {
 
 /// Returns the number of bytes that a row takes.
 pub(super) fn length((key, value): &Row) -> usize {
-    HEADER + key.len() + value.as_ref().map_or(0, Bytes::len)
+    HEADER_BYTES + key.len() + value.as_ref().map_or(0, Bytes::len)
 }
 
 /// Returns the lengths of key and value of the row at `at`. A removed key has no value.
@@ -96,5 +96,5 @@ fn lengths(bytes: &[u8], at: usize) -> (usize, Option<usize>) {
         u32::from_le_bytes(number)
     };
     let value = number(at + 4);
-    (number(at) as usize, (value != REMOVED).then_some(value as usize))
+    (number(at) as usize, (value != REMOVED_LENGTH).then_some(value as usize))
 }

@@ -20,9 +20,9 @@ const FLUSH_EVERY_MS: u64 = 200;
 
 /// How long to wait until an earlier use of the files has ended. When a node becomes a new node, the same process opens the files again
 /// while connections of the former node are still timing out.
-const RELEASED_WITHIN: Duration = Duration::from_secs(5);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause between two looks at the lock.
-const PAUSE: Duration = Duration::from_millis(20);
+const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A backend that stores its rows in one tree of sled.
 pub struct SledBackend {
@@ -47,11 +47,11 @@ impl SledBackend {
 /// Waits until nothing else holds sled's lock. Other errors are ignored here, because sled reports them.
 fn await_release(dir: &Path) {
     let Ok(file) = File::open(dir.join("db")) else { return };
-    let deadline = Instant::now() + RELEASED_WITHIN;
+    let deadline = Instant::now() + LOCK_TIMEOUT;
     while let Err(TryLockError::WouldBlock) = file.try_lock()
         && Instant::now() < deadline
     {
-        std::thread::sleep(PAUSE);
+        std::thread::sleep(LOCK_POLL_INTERVAL);
     }
 }
 
@@ -117,7 +117,7 @@ mod tests {
         before.write(vec![(key.clone(), Some(Bytes::new()))]).unwrap();
         std::thread::scope(|scope| {
             let again = scope.spawn(|| SledBackend::open(dir.path()));
-            std::thread::sleep(5 * PAUSE);
+            std::thread::sleep(5 * LOCK_POLL_INTERVAL);
             assert!(!again.is_finished());
             drop(before);
             assert_eq!(again.join().unwrap().unwrap().get(&key).unwrap(), Some(Bytes::new()));

@@ -49,7 +49,7 @@ impl<'a> Transaction<'a> {
     }
 
     /// Drops any write of this transaction to `key`, so that the backend's value stays.
-    pub fn leave(&mut self, key: &[u8]) {
+    pub fn discard_write(&mut self, key: &[u8]) {
         self.writes.remove(key);
     }
 
@@ -100,7 +100,7 @@ mod tests {
         assert_eq!(txn.get(&numbered(50)).unwrap(), Some(Bytes::from_static(b"back")));
         assert_eq!(txn.get(&numbered(51)).unwrap(), None);
         assert!(txn.sets(&numbered(50)) && !txn.sets(&numbered(51)));
-        txn.leave(&numbered(51));
+        txn.discard_write(&numbered(51));
         assert_eq!(txn.get(&numbered(51)).unwrap(), Some(Bytes::new()));
         txn.write(numbered(51), None);
         let keys: Vec<_> = txn.scan(b"k", b"l", 5).unwrap().into_iter().map(|row| row.0).collect();

@@ -8,7 +8,7 @@ use super::segment::{HEADER_BYTES, Segment};
 use super::{Log, OpenError};
 
 /// A segment that is no longer written to, and how much of it has been checked.
-pub(crate) struct Closed {
+pub(crate) struct ClosedSegment {
     segment: Arc<Segment>,
     /// End of its last record, in bytes from the start of the file.
     end: u64,
@@ -18,11 +18,11 @@ pub(crate) struct Closed {
 
 impl Log {
     /// Returns all segments except the last one, oldest first. They stay readable even if they are removed meanwhile.
-    pub(crate) fn closed(&self) -> Vec<Closed> {
+    pub(crate) fn closed(&self) -> Vec<ClosedSegment> {
         let state = self.0.shared.state();
         let next = state.segments.iter().skip(1);
         let pairs = state.segments.iter().zip(next);
-        let closed = pairs.map(|(held, next)| Closed {
+        let closed = pairs.map(|(held, next)| ClosedSegment {
             segment: held.segment.clone(),
             end: next.segment.header.base - held.segment.header.base,
             last_index: held.last_index,
@@ -32,7 +32,7 @@ impl Log {
     }
 }
 
-impl Closed {
+impl ClosedSegment {
     /// Returns the segment's number.
     pub(crate) fn sequence(&self) -> u64 {
         self.segment.header.sequence

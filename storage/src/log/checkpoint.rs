@@ -6,7 +6,7 @@ use super::record::{Kind, Record};
 
 /// The state after the records noted so far.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Past {
+pub(super) struct Checkpoint {
     pub(super) vote: Option<Bytes>,
     pub(super) committed: Option<Bytes>,
     /// Index up to which entries were purged, and its id.
@@ -15,7 +15,7 @@ pub(super) struct Past {
     pub(super) next: u64,
 }
 
-impl Past {
+impl Checkpoint {
     pub(super) fn note(&mut self, record: &Record) {
         match record.kind {
             Kind::Vote => self.vote = Some(record.payload.clone()),

@@ -68,7 +68,7 @@ use tokio::sync::{Mutex, oneshot};
 pub use error::OpenError;
 use record::{Kind, Record};
 use segment::Segment;
-use state::{Request, Shared, State};
+use state::{LogState, Request, SharedLog};
 
 /// Called once with the result: the data is durable, or writing it has failed. Must not block.
 pub type Durable = Box<dyn FnOnce(io::Result<()>) + Send>;
@@ -87,7 +87,7 @@ pub struct Config {
 pub struct Log(Arc<Inner>);
 
 struct Inner {
-    shared: Arc<Shared>,
+    shared: Arc<SharedLog>,
     files: Arc<dyn Files>,
     dir: PathBuf,
     blocking: Blocking,
@@ -116,7 +116,7 @@ impl Log {
     pub async fn open(world: &World, dir: &Path, config: Config) -> Result<Log, OpenError> {
         let (in_world, in_dir) = (world.clone(), dir.to_owned());
         let (state, tail) = world.blocking.run(move || recover::open(&in_world, &in_dir, &config)).await?;
-        let shared = Arc::new(Shared::new(state, config.cache_bytes));
+        let shared = Arc::new(SharedLog::new(state, config.cache_bytes));
         let writer = tokio::spawn(writer::run(shared.clone(), tail, world.blocking));
         let watched = shared.clone();
         tokio::spawn(async move {
@@ -279,19 +279,19 @@ impl Log {
             state.queue.push_back(Request {
                 records: Vec::new(),
                 number: 0,
-                done: tell(done),
+                done: reply_to(done),
                 _permits: permits,
             });
         }
         self.0.shared.wake.notify_one();
-        heard(outcome).await
+        await_outcome(outcome).await
     }
 
     /// Queues one record and waits until it is durable, unless `change` reports that nothing has to be done.
     async fn write(
         &self,
         record: Record,
-        change: impl FnOnce(&mut State) -> io::Result<bool>,
+        change: impl FnOnce(&mut LogState) -> io::Result<bool>,
     ) -> io::Result<()> {
         check_size(&record.payload)?;
         let (done, outcome) = oneshot::channel();
@@ -302,10 +302,10 @@ impl Log {
                 return Ok(());
             }
             let records = vec![record];
-            state.queue.push_back(Request { records, number: 0, done: tell(done), _permits: permits });
+            state.queue.push_back(Request { records, number: 0, done: reply_to(done), _permits: permits });
         }
         self.0.shared.wake.notify_one();
-        heard(outcome).await
+        await_outcome(outcome).await
     }
 
     /// Removes the oldest segments, as long as they never contained an entry above `upto`.
@@ -337,14 +337,14 @@ fn remove(files: &dyn Files, dir: &Path, segments: &[Arc<Segment>]) -> io::Resul
     Ok(())
 }
 
-fn tell(done: oneshot::Sender<io::Result<()>>) -> Durable {
+fn reply_to(done: oneshot::Sender<io::Result<()>>) -> Durable {
     Box::new(move |result| {
         // The caller may have given up waiting. The record is written all the same.
         let _ = done.send(result);
     })
 }
 
-async fn heard(outcome: oneshot::Receiver<io::Result<()>>) -> io::Result<()> {
+async fn await_outcome(outcome: oneshot::Receiver<io::Result<()>>) -> io::Result<()> {
     outcome.await.unwrap_or_else(|_| Err(io::Error::other("the log's writer is gone")))
 }
 
@@ -355,7 +355,7 @@ fn check_size(payload: &Bytes) -> io::Result<()> {
     Ok(())
 }
 
-fn check_order(state: &State, entries: &[(u64, Bytes)]) -> io::Result<()> {
+fn check_order(state: &LogState, entries: &[(u64, Bytes)]) -> io::Result<()> {
     let Some((first, _)) = entries.first() else { return Ok(()) };
     let untouched = state.slots.is_empty() && state.purged.is_none() && state.first == 0;
     let start = if untouched { *first } else { state.next() };

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use gossamer_world::Blocking;
 
 use super::record::{HEADER_BYTES, Header, Kind};
-use super::state::Shared;
+use super::state::SharedLog;
 use super::tail::EntryLocation;
 
 /// Where an entry can be read.
@@ -18,7 +18,7 @@ enum Source {
 
 /// Returns the existing entries of `range` in order. Stops before the entry that would exceed `max_bytes`, but returns at least one.
 pub(super) async fn read(
-    shared: &Shared,
+    shared: &SharedLog,
     blocking: Blocking,
     range: Range<u64>,
     max_bytes: usize,
@@ -30,7 +30,7 @@ pub(super) async fn read(
     blocking.run(move || sources.into_iter().map(load).collect()).await
 }
 
-fn sources(shared: &Shared, range: Range<u64>, max_bytes: usize) -> io::Result<Vec<(u64, Source)>> {
+fn sources(shared: &SharedLog, range: Range<u64>, max_bytes: usize) -> io::Result<Vec<(u64, Source)>> {
     let state = shared.alive()?;
     let (start, end) = (range.start.max(state.first), range.end.min(state.next()));
     let (mut sources, mut bytes) = (Vec::new(), 0);
@@ -40,9 +40,9 @@ fn sources(shared: &Shared, range: Range<u64>, max_bytes: usize) -> io::Result<V
         if bytes > max_bytes && !sources.is_empty() {
             break;
         }
-        let source = match (&slot.payload, &slot.place) {
+        let source = match (&slot.payload, &slot.location) {
             (Some(payload), _) => Source::Memory(payload.clone()),
-            (None, Some(place)) => Source::Disk(place.clone(), slot.length),
+            (None, Some(location)) => Source::Disk(location.clone(), slot.length),
             (None, None) => return Err(io::Error::other("an entry is neither in memory nor on disk")),
         };
         sources.push((index, source));
@@ -53,24 +53,24 @@ fn sources(shared: &Shared, range: Range<u64>, max_bytes: usize) -> io::Result<V
 fn load((index, source): (u64, Source)) -> io::Result<(u64, Bytes)> {
     match source {
         Source::Memory(payload) => Ok((index, payload)),
-        Source::Disk(place, length) => Ok((index, load_from_disk(&place, index, length)?)),
+        Source::Disk(location, length) => Ok((index, load_from_disk(&location, index, length)?)),
     }
 }
 
-fn load_from_disk(place: &EntryLocation, index: u64, length: u32) -> io::Result<Bytes> {
-    let segment = &place.segment;
+fn load_from_disk(location: &EntryLocation, index: u64, length: u32) -> io::Result<Bytes> {
+    let segment = &location.segment;
     let start = HEADER_BYTES as usize;
-    let mut bytes = vec![0; (start + length as usize).next_multiple_of(super::record::ALIGN as usize)];
-    segment.file.read_exact_at(&mut bytes, place.offset)?;
+    let mut bytes = vec![0; (start + length as usize).next_multiple_of(super::record::ALIGN_BYTES as usize)];
+    segment.file.read_exact_at(&mut bytes, location.offset)?;
     let header = Header::decode(&bytes, segment.header.nonce).filter(|header| {
         header.kind == Kind::Entry
             && header.index == index
-            && header.position == segment.header.base + place.offset
+            && header.position == segment.header.base + location.offset
             && header.length == length
             && header.matches(&bytes[start..], segment.header.nonce)
     });
     if header.is_none() {
-        let what = format!("{}: entry {index} at byte {} is damaged", segment.name(), place.offset);
+        let what = format!("{}: entry {index} at byte {} is damaged", segment.name(), location.offset);
         return Err(io::Error::new(io::ErrorKind::InvalidData, what));
     }
     Ok(Bytes::from(bytes).slice(start..start + length as usize))

@@ -5,10 +5,10 @@ use bytes::Bytes;
 /// Size of a record's header in bytes. A record without payload has the same size.
 pub(super) const HEADER_BYTES: u64 = 40;
 /// Alignment of records in bytes.
-pub(super) const ALIGN: u64 = 8;
+pub(super) const ALIGN_BYTES: u64 = 8;
 
 /// Limit for positions and indexes. No log reaches it, and the sum of two such numbers cannot overflow.
-pub(super) const HIGHEST: u64 = 1 << 62;
+pub(super) const MAX_POSITION: u64 = 1 << 62;
 
 const MAGIC: [u8; 3] = *b"GLR";
 
@@ -79,8 +79,8 @@ impl Header {
             durable: u64_at(header, 24),
             payload_crc: u32_at(header, 32),
         };
-        let plausible = header.position.max(header.index).max(header.durable) <= HIGHEST;
-        plausible.then_some(header)
+        let is_valid = header.position.max(header.index).max(header.durable) <= MAX_POSITION;
+        is_valid.then_some(header)
     }
 
     /// Returns the size of the whole record in bytes.
@@ -133,7 +133,7 @@ pub(super) fn u64_at(bytes: &[u8], at: usize) -> u64 {
 }
 
 fn padded(length: u32) -> u64 {
-    u64::from(length).next_multiple_of(ALIGN)
+    u64::from(length).next_multiple_of(ALIGN_BYTES)
 }
 
 #[cfg(test)]
@@ -149,9 +149,12 @@ mod tests {
             encode(&mut bytes, &record, position, durable, 7);
             Header::decode(&bytes, 7)
         };
-        assert!(decoded(HIGHEST, HIGHEST, HIGHEST).is_some_and(|header| header.index == HIGHEST));
+        assert!(
+            decoded(MAX_POSITION, MAX_POSITION, MAX_POSITION)
+                .is_some_and(|header| header.index == MAX_POSITION)
+        );
         assert_eq!(decoded(u64::MAX, 0, 0), None);
-        assert_eq!(decoded(0, HIGHEST + 1, 0), None);
+        assert_eq!(decoded(0, MAX_POSITION + 1, 0), None);
         assert_eq!(decoded(0, 0, u64::MAX), None);
     }
 }

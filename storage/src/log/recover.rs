@@ -8,16 +8,16 @@ use std::sync::Arc;
 
 use gossamer_world::{Files, World};
 
-use super::checkpoint::Past;
+use super::checkpoint::Checkpoint;
 use super::record::{Kind, Record};
 use super::scan::{Window, after};
 use super::segment::{self, Segment, reserve};
-use super::state::{Slot, State};
-use super::tail::{Begin, EntryLocation, LogSegment, Tail, begin};
+use super::state::{LogState, Slot};
+use super::tail::{EntryLocation, LogSegment, NewSegment, Tail, begin};
 use super::{Config, OpenError};
 
 /// Opens the log in `dir`, or creates one.
-pub(super) fn open(world: &World, dir: &Path, config: &Config) -> Result<(State, Tail), OpenError> {
+pub(super) fn open(world: &World, dir: &Path, config: &Config) -> Result<(LogState, Tail), OpenError> {
     let files = &*world.files;
     files.create_dir_durably(dir)?;
     // An earlier process may have died after renaming or removing a segment, but before that was durable.
@@ -25,8 +25,8 @@ pub(super) fn open(world: &World, dir: &Path, config: &Config) -> Result<(State,
     let mut segments = segments(files, dir)?;
     if segments.is_empty() {
         let spare = reserve(files, dir, config.segment_bytes)?;
-        let at = Begin { sequence: 1, base: 0, room: 0 };
-        segments.push(Arc::new(begin(files, &*world.random, dir, spare, &Past::default(), at)?));
+        let at = NewSegment { sequence: 1, base: 0, room: 0 };
+        segments.push(Arc::new(begin(files, &*world.random, dir, spare, &Checkpoint::default(), at)?));
     }
     let replay = Replay::of(&segments)?;
     let segment = segments[segments.len() - 1].clone();
@@ -38,7 +38,7 @@ pub(super) fn open(world: &World, dir: &Path, config: &Config) -> Result<(State,
         offset: replay.end - segment.header.base,
         durable: replay.end,
         last_index: replay.last_indexes.back().copied().flatten(),
-        past: replay.past.clone(),
+        checkpoint: replay.checkpoint.clone(),
         spare: None,
         zeroed: 0,
         is_bulk: false,
@@ -67,7 +67,7 @@ fn segments(files: &dyn Files, dir: &Path) -> Result<Vec<Arc<Segment>>, OpenErro
 /// The state that results from replaying the records in order.
 #[derive(Default)]
 struct Replay {
-    past: Past,
+    checkpoint: Checkpoint,
     first: u64,
     slots: VecDeque<Slot>,
     /// The highest index in each segment.
@@ -86,12 +86,12 @@ impl Replay {
         for (number, segment) in segments.iter().enumerate() {
             if number == 0 {
                 replay.first = segment.header.first_index;
-                replay.past.next = replay.first;
+                replay.checkpoint.next = replay.first;
             } else if segment.header.base != replay.end {
                 // The previous segment must be completely durable, or this one would not exist.
                 let at = replay.end - segments[number - 1].header.base;
                 return Err(damaged(&segments[number - 1], at));
-            } else if segment.header.first_index != replay.past.next {
+            } else if segment.header.first_index != replay.checkpoint.next {
                 return Err(corrupt(segment, 0, "the segment does not continue where the previous one ends"));
             }
             replay.scan(segment)?;
@@ -128,15 +128,16 @@ impl Replay {
     fn note(&mut self, segment: &Arc<Segment>, offset: u64, record: &Record) -> Result<(), OpenError> {
         match record.kind {
             Kind::Entry => {
-                let untouched = self.slots.is_empty() && self.past.purged.is_none() && self.past.next == 0;
+                let untouched =
+                    self.slots.is_empty() && self.checkpoint.purged.is_none() && self.checkpoint.next == 0;
                 if untouched {
                     self.first = record.index;
-                } else if record.index != self.past.next {
+                } else if record.index != self.checkpoint.next {
                     return Err(corrupt(segment, offset, "an entry is out of order"));
                 }
-                let place = EntryLocation { segment: segment.clone(), offset };
+                let location = EntryLocation { segment: segment.clone(), offset };
                 let length = record.payload.len() as u32;
-                self.slots.push_back(Slot { number: 0, length, payload: None, place: Some(place) });
+                self.slots.push_back(Slot { number: 0, length, payload: None, location: Some(location) });
                 if let Some(last) = self.last_indexes.back_mut() {
                     *last = (*last).max(Some(record.index));
                 }
@@ -152,13 +153,13 @@ impl Replay {
             }
             Kind::Vote | Kind::Committed | Kind::Mark => {}
         }
-        self.past.note(record);
+        self.checkpoint.note(record);
         Ok(())
     }
 
     /// Checks that everything before the oldest segment was purged.
     fn check_start(&self, oldest: &Segment) -> Result<(), OpenError> {
-        let purged = self.past.purged.as_ref().map_or(0, |(upto, _)| upto + 1);
+        let purged = self.checkpoint.purged.as_ref().map_or(0, |(upto, _)| upto + 1);
         if oldest.header.sequence > 1 && self.first != purged {
             return Err(corrupt(oldest, 0, "the segments before are missing, with entries not purged"));
         }
@@ -189,19 +190,19 @@ impl Replay {
         Ok(())
     }
 
-    fn state(self, segments: Vec<Arc<Segment>>) -> State {
+    fn state(self, segments: Vec<Arc<Segment>>) -> LogState {
         let held = segments.into_iter().zip(self.last_indexes);
-        State {
-            vote: self.past.vote,
-            committed: self.past.committed,
-            purged: self.past.purged,
+        LogState {
+            vote: self.checkpoint.vote,
+            committed: self.checkpoint.committed,
+            purged: self.checkpoint.purged,
             first: self.first,
             // Entries read from the disk have number 0 and never move. New entries start at 1.
             next_number: 1,
             cached_from: self.first + self.slots.len() as u64,
             slots: self.slots,
             segments: held.map(|(segment, last_index)| LogSegment { segment, last_index }).collect(),
-            ..State::default()
+            ..LogState::default()
         }
     }
 }
@@ -212,10 +213,10 @@ fn rewrite(
     range: Range<u64>,
     fill: impl Fn(&dyn gossamer_world::File, &mut [u8], u64) -> io::Result<()>,
 ) -> io::Result<()> {
-    const PIECE: u64 = 1 << 20;
-    let mut buffer = vec![0; range.end.saturating_sub(range.start).min(PIECE) as usize];
-    for offset in range.clone().step_by(PIECE as usize) {
-        let part = &mut buffer[..(range.end - offset).min(PIECE) as usize];
+    const PIECE_BYTES: u64 = 1 << 20;
+    let mut buffer = vec![0; range.end.saturating_sub(range.start).min(PIECE_BYTES) as usize];
+    for offset in range.clone().step_by(PIECE_BYTES as usize) {
+        let part = &mut buffer[..(range.end - offset).min(PIECE_BYTES) as usize];
         fill(&*segment.file, part, offset)?;
         segment.file.write_all_at(part, offset)?;
     }

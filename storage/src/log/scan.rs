@@ -4,11 +4,11 @@ use std::io;
 
 use bytes::Bytes;
 
-use super::record::{ALIGN, HEADER_BYTES, Header, Record};
+use super::record::{ALIGN_BYTES, HEADER_BYTES, Header, Record};
 use super::segment::Segment;
 
 /// Number of bytes read at a time.
-const WINDOW: u64 = 1 << 20;
+const WINDOW_BYTES: u64 = 1 << 20;
 
 /// A part of a segment in memory, which moves forward.
 pub(super) struct Window<'a> {
@@ -26,7 +26,7 @@ impl<'a> Window<'a> {
     fn get(&mut self, offset: u64, length: u64) -> io::Result<&[u8]> {
         let end = self.start + self.bytes.len() as u64;
         if offset < self.start || offset + length > end {
-            let ahead = WINDOW.min(self.segment.header.length - offset);
+            let ahead = WINDOW_BYTES.min(self.segment.header.length - offset);
             let wanted = ahead.max(length) as usize;
             if self.bytes.len() != wanted {
                 self.bytes = vec![0; wanted];
@@ -61,7 +61,7 @@ impl<'a> Window<'a> {
 
 /// What follows the last record of a segment.
 #[derive(Default)]
-pub(super) struct Rest {
+pub(super) struct Remainder {
     /// The highest durable mark in any header found there.
     pub(super) marked: u64,
     /// Offset after the last byte that is not zero.
@@ -69,22 +69,22 @@ pub(super) struct Rest {
 }
 
 /// Examines everything from `offset` to the end of the segment.
-pub(super) fn after(segment: &Segment, offset: u64) -> io::Result<Rest> {
-    const BLOCK: u64 = 64 << 10;
-    static ZEROS: [u8; (BLOCK + HEADER_BYTES) as usize] = [0; (BLOCK + HEADER_BYTES) as usize];
-    let mut rest = Rest::default();
+pub(super) fn after(segment: &Segment, offset: u64) -> io::Result<Remainder> {
+    const BLOCK_BYTES: u64 = 64 << 10;
+    static ZEROS: [u8; (BLOCK_BYTES + HEADER_BYTES) as usize] = [0; (BLOCK_BYTES + HEADER_BYTES) as usize];
+    let mut rest = Remainder::default();
     let mut window = Window::new(segment);
     let end = segment.header.length;
-    for block in (offset..end).step_by(BLOCK as usize) {
+    for block in (offset..end).step_by(BLOCK_BYTES as usize) {
         // A header that begins in this block may end in the next one.
-        let bytes = window.get(block, (BLOCK + HEADER_BYTES).min(end - block))?;
+        let bytes = window.get(block, (BLOCK_BYTES + HEADER_BYTES).min(end - block))?;
         // Most of a segment is empty. Comparing slices is fast even in a program that is not optimized.
         if *bytes == ZEROS[..bytes.len()] {
             continue;
         }
         let Some(last) = bytes.iter().rposition(|byte| *byte != 0) else { continue };
         rest.dirty_to = block + last as u64 + 1;
-        for at in (0..bytes.len().min(BLOCK as usize)).step_by(ALIGN as usize) {
+        for at in (0..bytes.len().min(BLOCK_BYTES as usize)).step_by(ALIGN_BYTES as usize) {
             let header = Header::decode(&bytes[at..], segment.header.nonce);
             if let Some(header) = header.filter(|h| h.position == segment.header.base + block + at as u64) {
                 rest.marked = rest.marked.max(header.durable);

@@ -8,14 +8,14 @@ use gossamer_world::files::Mode;
 use gossamer_world::{File, Files};
 
 use super::OpenError;
-use super::record::{HIGHEST, checksum, u32_at, u64_at};
+use super::record::{MAX_POSITION, checksum, u32_at, u64_at};
 
 /// Size of a segment's header in bytes.
 pub(super) const HEADER_BYTES: u64 = 72;
 /// The format that is written, and the newest that can be read.
 pub(super) const FORMAT: u32 = 1;
 /// Name of the preallocated file that becomes the next segment.
-pub(super) const SPARE: &str = "spare";
+pub(super) const SPARE_FILE: &str = "spare";
 
 const MAGIC: [u8; 8] = *b"GOSSLOG\n";
 
@@ -66,7 +66,7 @@ impl Header {
             return Err(corrupt("the segment's header is damaged"));
         }
         let field = |number: usize| u64_at(bytes, 16 + 8 * number);
-        if (0..5).any(|number| field(number) > HIGHEST) {
+        if (0..5).any(|number| field(number) > MAX_POSITION) {
             return Err(corrupt("the segment's header has impossible positions"));
         }
         Ok(Header {
@@ -121,7 +121,7 @@ impl Segment {
         bytes.extend_from_slice(records);
         file.write_all_at(&bytes, 0)?;
         file.sync_data()?;
-        files.rename(&dir.join(SPARE), &dir.join(name(header.sequence)))?;
+        files.rename(&dir.join(SPARE_FILE), &dir.join(name(header.sequence)))?;
         files.sync_dir(dir)?;
         Ok(Segment { header, file })
     }
@@ -129,7 +129,7 @@ impl Segment {
 
 /// Creates the spare file, or reuses the one that an earlier start left behind. On a full disk no file remains.
 pub(super) fn reserve(files: &dyn Files, dir: &Path, length: u64) -> io::Result<Arc<dyn File>> {
-    let path = dir.join(SPARE);
+    let path = dir.join(SPARE_FILE);
     let file = files.open(&path, Mode::CreateOrWrite)?;
     if let Err(error) = file.allocate(length) {
         files.remove(&path)?;
@@ -158,16 +158,16 @@ mod tests {
     fn what_cannot_be() {
         let header = Header {
             sequence: 3,
-            base: HIGHEST,
+            base: MAX_POSITION,
             first_index: 5,
             length: 1 << 20,
-            durable: HIGHEST,
+            durable: MAX_POSITION,
             nonce: u64::MAX,
         };
         assert_eq!(Header::decode(&header.encode(), "3").unwrap(), header);
         for forged in [
             Header { sequence: u64::MAX, ..header },
-            Header { base: HIGHEST + 1, ..header },
+            Header { base: MAX_POSITION + 1, ..header },
             Header { first_index: u64::MAX, ..header },
             Header { length: u64::MAX, ..header },
             Header { durable: u64::MAX, ..header },

@@ -9,9 +9,9 @@ use gossamer_records::limits::{LOG_QUEUE_BYTES, LOG_QUEUE_ITEMS};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 
 use super::Durable;
-use super::checkpoint::Past;
+use super::checkpoint::Checkpoint;
 use super::record::{Kind, Record};
-use super::tail::{EntryLocation, LogSegment, Written};
+use super::tail::{EntryLocation, LogSegment, WrittenBatch};
 
 /// An entry, which is in memory, in a file or both.
 pub(super) struct Slot {
@@ -19,7 +19,7 @@ pub(super) struct Slot {
     pub(super) number: u64,
     pub(super) length: u32,
     pub(super) payload: Option<Bytes>,
-    pub(super) place: Option<EntryLocation>,
+    pub(super) location: Option<EntryLocation>,
 }
 
 /// Records that have to be made durable.
@@ -43,7 +43,7 @@ impl Failure {
 }
 
 #[derive(Default)]
-pub(super) struct State {
+pub(super) struct LogState {
     pub(super) vote: Option<Bytes>,
     pub(super) committed: Option<Bytes>,
     /// Whether the committed mark is newer than the one the writer was given.
@@ -65,7 +65,7 @@ pub(super) struct State {
     pub(super) closed: bool,
 }
 
-impl State {
+impl LogState {
     pub(super) fn next(&self) -> u64 {
         self.first + self.slots.len() as u64
     }
@@ -77,7 +77,7 @@ impl State {
         self.cached_bytes += payload.len();
         let (number, length) = (self.next_number, payload.len() as u32);
         self.next_number += 1;
-        self.slots.push_back(Slot { number, length, payload: Some(payload.clone()), place: None });
+        self.slots.push_back(Slot { number, length, payload: Some(payload.clone()), location: None });
     }
 
     /// Drops all entries from `index` on.
@@ -100,10 +100,10 @@ impl State {
     }
 
     /// Notes the location of an entry. It may have been truncated or replaced by another one meanwhile.
-    fn place(&mut self, index: u64, number: u64, place: EntryLocation) {
+    fn set_location(&mut self, index: u64, number: u64, location: EntryLocation) {
         let at = index.checked_sub(self.first).and_then(|at| self.slots.get_mut(at as usize));
         if let Some(slot) = at.filter(|slot| slot.number == number) {
-            slot.place = Some(place);
+            slot.location = Some(location);
         }
     }
 
@@ -112,7 +112,7 @@ impl State {
         self.cached_from = self.cached_from.clamp(self.first, self.next());
         while self.cached_bytes > cache_bytes {
             let Some(slot) = self.slots.get_mut((self.cached_from - self.first) as usize) else { return };
-            if slot.place.is_none() {
+            if slot.location.is_none() {
                 return;
             }
             self.cached_bytes -= slot.payload.take().map_or(0, |payload| payload.len());
@@ -122,8 +122,8 @@ impl State {
 }
 
 /// The log's state, and the signals between writer and callers.
-pub(super) struct Shared {
-    state: Mutex<State>,
+pub(super) struct SharedLog {
+    state: Mutex<LogState>,
     pub(super) wake: Notify,
     pub(super) failure: watch::Sender<Option<Failure>>,
     items: Arc<Semaphore>,
@@ -131,9 +131,9 @@ pub(super) struct Shared {
     cache_bytes: usize,
 }
 
-impl Shared {
-    pub(super) fn new(state: State, cache_bytes: usize) -> Self {
-        Shared {
+impl SharedLog {
+    pub(super) fn new(state: LogState, cache_bytes: usize) -> Self {
+        SharedLog {
             state: Mutex::new(state),
             wake: Notify::new(),
             failure: watch::Sender::new(None),
@@ -143,13 +143,13 @@ impl Shared {
         }
     }
 
-    pub(super) fn state(&self) -> MutexGuard<'_, State> {
+    pub(super) fn state(&self) -> MutexGuard<'_, LogState> {
         // No code that can panic runs under this lock. If some does, the state is still unchanged.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the state, unless the log has failed or is closed.
-    pub(super) fn alive(&self) -> io::Result<MutexGuard<'_, State>> {
+    pub(super) fn alive(&self) -> io::Result<MutexGuard<'_, LogState>> {
         let state = self.state();
         if let Some(failure) = &*self.failure.borrow() {
             return Err(failure.error());
@@ -172,7 +172,7 @@ impl Shared {
     }
 
     /// Notes what the writer has made durable.
-    pub(super) fn written(&self, batch: &[Request], written: Written, past: &Past) {
+    pub(super) fn written(&self, batch: &[Request], written: WrittenBatch, checkpoint: &Checkpoint) {
         let mut state = self.state();
         for (last_index, segment) in written.rolled {
             if let Some(full) = state.segments.back_mut() {
@@ -180,14 +180,14 @@ impl Shared {
             }
             state.segments.push_back(LogSegment { segment, last_index: None });
         }
-        let mut places = written.places.into_iter();
+        let mut locations = written.locations.into_iter();
         for request in batch {
             let entries = request.records.iter().filter(|record| record.kind == Kind::Entry);
-            for ((entry, number), place) in entries.zip(request.number..).zip(&mut places) {
-                state.place(entry.index, number, place);
+            for ((entry, number), location) in entries.zip(request.number..).zip(&mut locations) {
+                state.set_location(entry.index, number, location);
             }
         }
-        state.vote.clone_from(&past.vote);
+        state.vote.clone_from(&checkpoint.vote);
         state.evict(self.cache_bytes);
     }
 
@@ -254,8 +254,8 @@ mod tests {
         let (number, segment) = (state.slots[0].number, state.segments[0].segment.clone());
         state.truncate(0);
         state.append(0, &bytes::Bytes::from_static(b"second"));
-        state.place(0, number, EntryLocation { segment, offset: 72 });
-        assert!(state.slots[0].place.is_none());
+        state.set_location(0, number, EntryLocation { segment, offset: 72 });
+        assert!(state.slots[0].location.is_none());
         assert_eq!(state.cached_bytes, "second".len());
     }
 }

@@ -8,22 +8,22 @@ use gossamer_world::files::is_full;
 use gossamer_world::known_bug::{self, KnownBug};
 use gossamer_world::{File, Files, Random};
 
-use super::checkpoint::Past;
+use super::checkpoint::Checkpoint;
 use super::record::{self, Kind, Record, encode};
 use super::segment::{self, Segment, reserve};
 
 /// How far the segment is filled with zeros ahead of its records, in bytes. The first write to a range that was only reserved also
 /// changes the file's metadata, and then fdatasync takes twice as long.
-const AHEAD: u64 = 512 << 10;
+const ZERO_AHEAD_BYTES: u64 = 512 << 10;
 /// How far the segment is filled while nothing is written, in bytes. A burst of thousands of small files then writes nothing but
 /// its own data.
-const AHEAD_OF_BURST: u64 = 32 << 20;
+const IDLE_ZERO_AHEAD_BYTES: u64 = 32 << 20;
 /// Number of bytes filled at a time while nothing is written.
-const PIECE: u64 = 256 << 10;
+const ZERO_STEP_BYTES: u64 = 256 << 10;
 /// Room for Raft's committed mark and the log's own mark after it, in bytes.
-const SMALL: u64 = 4 * record::HEADER_BYTES;
+const MARKS_BYTES: u64 = 4 * record::HEADER_BYTES;
 /// Largest buffer that is kept for the next batch, in bytes. The kernel has to clear each page of a new one.
-const KEPT_BYTES: usize = 256 << 10;
+const MAX_REUSED_BUFFER_BYTES: usize = 256 << 10;
 /// Source of the zeros. A newly allocated buffer would have to be cleared each time.
 static ZEROS: [u8; 64 << 10] = [0; 64 << 10];
 
@@ -44,9 +44,9 @@ pub(super) struct LogSegment {
 
 /// Result of writing a batch of records.
 #[derive(Default)]
-pub(super) struct Written {
+pub(super) struct WrittenBatch {
     /// Locations of the batch's entries, in order.
-    pub(super) places: Vec<EntryLocation>,
+    pub(super) locations: Vec<EntryLocation>,
     /// For each segment that was filled: its highest index, and the segment that follows it.
     pub(super) rolled: Vec<(Option<u64>, Arc<Segment>)>,
 }
@@ -64,7 +64,7 @@ pub(super) struct Tail {
     pub(super) durable: u64,
     /// The highest index of any entry ever written to the segment.
     pub(super) last_index: Option<u64>,
-    pub(super) past: Past,
+    pub(super) checkpoint: Checkpoint,
     pub(super) spare: Option<Arc<dyn File>>,
     /// Offset up to which the segment was filled with zeros.
     pub(super) zeroed: u64,
@@ -77,10 +77,10 @@ pub(super) struct Tail {
 impl Tail {
     /// Writes `records` and makes them durable with one fdatasync, plus one for each segment that is filled. After an error the log
     /// must not be written to again.
-    pub(super) fn write(&mut self, records: &[&Record]) -> io::Result<Written> {
-        let mut written = Written::default();
+    pub(super) fn write(&mut self, records: &[&Record]) -> io::Result<WrittenBatch> {
+        let mut written = WrittenBatch::default();
         let size: u64 = records.iter().map(|record| record.size()).sum();
-        self.is_bulk = size > AHEAD / 4;
+        self.is_bulk = size > ZERO_AHEAD_BYTES / 4;
         let mut buffer = std::mem::take(&mut self.buffer);
         buffer.reserve_exact(size as usize);
         for record in records {
@@ -90,14 +90,14 @@ impl Tail {
                 self.roll(record.size(), &mut written)?;
             }
             if record.kind == Kind::Entry {
-                written.places.push(EntryLocation { segment: self.segment.clone(), offset: self.offset });
+                written.locations.push(EntryLocation { segment: self.segment.clone(), offset: self.offset });
                 self.last_index = self.last_index.max(Some(record.index));
             }
             self.push(&mut buffer, record);
-            self.past.note(record);
+            self.checkpoint.note(record);
         }
         self.flush(&mut buffer)?;
-        if buffer.capacity() <= KEPT_BYTES {
+        if buffer.capacity() <= MAX_REUSED_BUFFER_BYTES {
             self.buffer = buffer;
         }
         self.sync()?;
@@ -117,8 +117,8 @@ impl Tail {
     }
 
     /// Returns whether a small record and its mark fit into the segment, so that they need no new one.
-    pub(super) fn takes_small(&self) -> bool {
-        self.offset + SMALL <= self.segment.header.length
+    pub(super) fn has_room_for_marks(&self) -> bool {
+        self.offset + MARKS_BYTES <= self.segment.header.length
     }
 
     /// Creates the spare file if there is none. A full disk is not an error yet: the log tries again when it needs the file.
@@ -139,23 +139,23 @@ impl Tail {
     /// Returns whether too little of the segment is filled ahead.
     pub(super) fn is_behind(&self) -> bool {
         // The cost of large batches lies in their bytes, not in the metadata.
-        !self.is_bulk && self.zeroed < (self.offset + AHEAD / 2).min(self.segment.header.length)
+        !self.is_bulk && self.zeroed < (self.offset + ZERO_AHEAD_BYTES / 2).min(self.segment.header.length)
     }
 
     /// Fills the next range with zeros if too little is filled. The zeros are not synced; the next batch's sync includes them.
     pub(super) fn write_ahead(&mut self) -> io::Result<()> {
-        if self.is_behind() { self.write_zeros(self.offset + AHEAD) } else { Ok(()) }
+        if self.is_behind() { self.write_zeros(self.offset + ZERO_AHEAD_BYTES) } else { Ok(()) }
     }
 
     /// Returns whether enough is filled for a burst, up to one piece less.
     pub(super) fn is_filled(&self) -> bool {
         let from = self.zeroed.max(self.offset);
-        from >= self.segment.header.length || from + PIECE > self.offset + AHEAD_OF_BURST
+        from >= self.segment.header.length || from + ZERO_STEP_BYTES > self.offset + IDLE_ZERO_AHEAD_BYTES
     }
 
     /// Fills one more piece and syncs it, so that the next batch does not have to wait for that.
     pub(super) fn fill(&mut self) -> io::Result<()> {
-        self.write_zeros(self.zeroed.max(self.offset) + PIECE)?;
+        self.write_zeros(self.zeroed.max(self.offset) + ZERO_STEP_BYTES)?;
         self.segment.file.sync_data()
     }
 
@@ -200,14 +200,14 @@ impl Tail {
 
     /// Continues in a new segment with room for a record of `size` bytes. The full segment is durable before the new one exists, so
     /// damage in it is always corruption, never a torn tail.
-    fn roll(&mut self, size: u64, written: &mut Written) -> io::Result<()> {
+    fn roll(&mut self, size: u64, written: &mut WrittenBatch) -> io::Result<()> {
         self.sync()?;
         let spare = match self.spare.take() {
             Some(spare) => spare,
             None => reserve(&*self.files, &self.dir, self.segment_bytes)?,
         };
-        let place = Begin { sequence: self.segment.header.sequence + 1, base: self.position(), room: size };
-        let segment = begin(&*self.files, &*self.random, &self.dir, spare, &self.past, place)?;
+        let at = NewSegment { sequence: self.segment.header.sequence + 1, base: self.position(), room: size };
+        let segment = begin(&*self.files, &*self.random, &self.dir, spare, &self.checkpoint, at)?;
         self.offset = segment.header.durable - segment.header.base;
         self.durable = segment.header.durable;
         self.segment = Arc::new(segment);
@@ -218,7 +218,7 @@ impl Tail {
 }
 
 /// Position and size of a new segment.
-pub(super) struct Begin {
+pub(super) struct NewSegment {
     pub(super) sequence: u64,
     pub(super) base: u64,
     /// Minimum number of bytes that it must have room for.
@@ -231,13 +231,13 @@ pub(super) fn begin(
     random: &dyn Random,
     dir: &std::path::Path,
     spare: Arc<dyn File>,
-    past: &Past,
-    at: Begin,
+    checkpoint: &Checkpoint,
+    at: NewSegment,
 ) -> io::Result<Segment> {
     let nonce = random.number();
     let start = at.base + segment::HEADER_BYTES;
     let mut carried = Vec::new();
-    for record in past.records() {
+    for record in checkpoint.records() {
         let position = start + carried.len() as u64;
         encode(&mut carried, &record, position, at.base, nonce);
     }
@@ -246,7 +246,7 @@ pub(super) fn begin(
     let header = segment::Header {
         sequence: at.sequence,
         base: at.base,
-        first_index: past.next,
+        first_index: checkpoint.next,
         length: spare.len()?,
         durable,
         nonce,
@@ -274,7 +274,7 @@ mod tests {
 
     fn write(tail: &mut Tail, bytes: usize) {
         let payload = Bytes::from(vec![1; bytes]);
-        tail.write(&[&Record { kind: Kind::Entry, index: tail.past.next, payload }]).unwrap();
+        tail.write(&[&Record { kind: Kind::Entry, index: tail.checkpoint.next, payload }]).unwrap();
     }
 
     /// A log with a gap between two entries is refused, even if all records are intact and the gap follows a truncation of all entries.

@@ -11,19 +11,19 @@ use gossamer_records::v1::{self, command::Kind};
 use super::*;
 use crate::catalogue::tests::random::{at, entry, own, put};
 use crate::catalogue::{Entry, Payload};
-use crate::extents::tests::Bench;
+use crate::extents::tests::Fixture;
 use crate::folder::identity::Member;
 
 /// A machine with the folder of node 1 of a cluster.
 struct Machine {
-    bench: Bench,
+    fixture: Fixture,
     dir: tempfile::TempDir,
 }
 
 impl Machine {
     /// Founds a cluster with these voters. Entries 0 to 5 are in the log and applied.
     async fn founded(voters: &[u64]) -> (Machine, Folder, Storage) {
-        let machine = Machine { bench: Bench::new(), dir: tempfile::tempdir().unwrap() };
+        let machine = Machine { fixture: Fixture::new(), dir: tempfile::tempdir().unwrap() };
         let (mut folder, storage) = machine.open().await;
         let storage = storage.unwrap();
         // The role in the folder is misleading on purpose: the membership decides who has a copy of the log.
@@ -42,7 +42,7 @@ impl Machine {
 
     async fn open(&self) -> (Folder, Result<Storage, OpenError>) {
         self.await_sled();
-        let world = self.bench.world.clone();
+        let world = self.fixture.world.clone();
         let mut folder = Folder::open(&world, self.dir.path()).unwrap();
         let config = Config { world, backend: BackendKind::Sled, segment_bytes: 1 << 16, reserve_bytes: 0 };
         let storage = storage(config, &mut folder).await;
@@ -59,7 +59,7 @@ impl Machine {
     /// Stops the node cleanly.
     async fn stop(&self, folder: Folder, storage: Storage) {
         storage.log.close().await.unwrap();
-        storage.close(&self.bench.world, self.dir.path()).unwrap();
+        storage.close(&self.fixture.world, self.dir.path()).unwrap();
         folder.close().unwrap();
     }
 
@@ -109,7 +109,7 @@ async fn what_is_trusted() {
     machine.stop(folder, storage).await;
 
     machine.await_sled();
-    let rows = on_disk::open(&machine.bench.world, &machine.path("catalogue")).unwrap();
+    let rows = on_disk::open(&machine.fixture.world, &machine.path("catalogue")).unwrap();
     rows.write(vec![(Bytes::from_static(b"ffiles/1"), Some(Bytes::new()))]).unwrap();
     drop(rows);
     for round in 0..3 {
@@ -184,7 +184,7 @@ async fn no_sound_copy_is_left() {
             assert!(matches!(opened, Err(OpenError::OnlyCopy(_))));
             drop(folder);
             machine.await_sled();
-            let rows = on_disk::open(&machine.bench.world, &machine.path("catalogue")).unwrap();
+            let rows = on_disk::open(&machine.fixture.world, &machine.path("catalogue")).unwrap();
             assert!(rows.get(b"ffiles/1").unwrap().is_some());
             drop(rows);
             machine.flip_snapshot(true);
@@ -224,8 +224,8 @@ async fn a_log_that_is_away() {
 async fn nothing_after_the_stop() {
     let (machine, _folder, storage) = Machine::founded(&[1]).await;
     storage.chunks.sync().unwrap();
-    machine.bench.faults.sync_fails.store(true, Ordering::Relaxed);
-    assert!(storage.close(&machine.bench.world, machine.dir.path()).is_err());
+    machine.fixture.faults.sync_fails.store(true, Ordering::Relaxed);
+    assert!(storage.close(&machine.fixture.world, machine.dir.path()).is_err());
     assert!(storage.catalogue.apply(vec![entry(6, Vec::new())]).is_err());
 }
 

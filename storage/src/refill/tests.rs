@@ -6,12 +6,12 @@ use std::sync::atomic::Ordering;
 use super::*;
 use crate::catalogue::tests::random::{entry, own, put};
 use crate::catalogue::{self, Entry};
-use crate::extents::tests::Bench;
+use crate::extents::tests::Fixture;
 use crate::log;
 
 /// A disk, and the node whose stores are on it.
 struct Node {
-    bench: Bench,
+    fixture: Fixture,
     dir: tempfile::TempDir,
 }
 
@@ -39,19 +39,19 @@ fn logged(index: u64) -> (u64, Bytes) {
 
 impl Node {
     fn new() -> Self {
-        Node { bench: Bench::new(), dir: tempfile::tempdir().unwrap() }
+        Node { fixture: Fixture::new(), dir: tempfile::tempdir().unwrap() }
     }
 
     async fn open(&self) -> Refill {
-        let chunks = self.bench.open();
-        let catalogue = Catalogue::open(self.bench.backend.clone(), chunks.clone()).unwrap();
+        let chunks = self.fixture.open();
+        let catalogue = Catalogue::open(self.fixture.backend.clone(), chunks.clone()).unwrap();
         let config = log::Config { segment_bytes: 1 << 16, cache_bytes: 0 };
-        let log = Log::open(&self.bench.world, self.dir.path(), config).await.unwrap();
-        Refill::new(&self.bench.world, &log, &Arc::new(catalogue), &chunks)
+        let log = Log::open(&self.fixture.world, self.dir.path(), config).await.unwrap();
+        Refill::new(&self.fixture.world, &log, &Arc::new(catalogue), &chunks)
     }
 
     fn fill_disk(&self, is_full: bool) {
-        self.bench.faults.full.store(is_full, Ordering::Relaxed);
+        self.fixture.faults.full.store(is_full, Ordering::Relaxed);
     }
 
     /// Writes entries 0 to 5 to the log, and applies the first five. The disk is full from entry `full` on.

@@ -10,10 +10,10 @@ use super::Repair;
 use crate::extents::{ChunkError, Chunks};
 
 /// Number of missing chunks in one page.
-const PAGE: usize = 1024;
+const PAGE_CHUNKS: usize = 1024;
 
 /// Chunks that are not held, sorted by hash, each with the maximum number of its bytes.
-type Absent = Vec<(Hash, usize)>;
+type AbsentChunks = Vec<(Hash, usize)>;
 
 /// One page of the list of missing chunks.
 struct Page {
@@ -23,20 +23,20 @@ struct Page {
     is_full: bool,
     /// Chunks that have arrived meanwhile.
     held: Vec<Hash>,
-    absent: Absent,
+    absent: AbsentChunks,
 }
 
 impl Repair {
     /// Passes on all chunks that have to be fetched. Returns how many arrived by themselves. Ends early if the receiver is gone.
     pub(super) async fn find(&self, groups: mpsc::Sender<Vec<Hash>>) -> Result<usize, ChunkError> {
-        let (mut after, mut came) = (None, 0);
+        let (mut after, mut arrived) = (None, 0);
         loop {
-            let page = self.blocking(move |chunks| look(chunks, after)).await?;
+            let page = self.blocking(move |chunks| read_page(chunks, after)).await?;
             if page.last.is_none() {
-                return Ok(came);
+                return Ok(arrived);
             }
             after = page.last;
-            came += self.settle(page.held).await?;
+            arrived += self.settle(page.held).await?;
             if !page.absent.is_empty() {
                 // Below the reserve, the fetched chunks could not be stored.
                 self.blocking(|chunks| chunks.has_room(0)).await?;
@@ -44,33 +44,34 @@ impl Repair {
             // If the backlog is long, small chunks are fetched without waiting: hardly any are being forwarded, and receiving one
             // twice costs little.
             let is_waited_for = |(_, length): &(Hash, usize)| !page.is_full || *length > INLINE_BYTES;
-            let (may_come, at_once): (Absent, Absent) = page.absent.into_iter().partition(is_waited_for);
-            self.hand_over(&at_once, &groups).await;
+            let (may_come, at_once): (AbsentChunks, AbsentChunks) =
+                page.absent.into_iter().partition(is_waited_for);
+            self.send_groups(&at_once, &groups).await;
             let hashes = may_come.iter().map(|(hash, _)| *hash).collect();
             let rest = self.chunks.await_arriving(self.world.blocking, hashes).await?;
             // Chunks that arrived by themselves are settled in the next pass.
-            came += may_come.len() - rest.len();
+            arrived += may_come.len() - rest.len();
             let rest: BTreeSet<Hash> = rest.into_iter().collect();
-            let rest: Absent = may_come.into_iter().filter(|(hash, _)| rest.contains(hash)).collect();
-            self.hand_over(&rest, &groups).await;
+            let rest: AbsentChunks = may_come.into_iter().filter(|(hash, _)| rest.contains(hash)).collect();
+            self.send_groups(&rest, &groups).await;
         }
     }
 
-    async fn hand_over(&self, mut absent: &[(Hash, usize)], groups: &mpsc::Sender<Vec<Hash>>) {
+    async fn send_groups(&self, mut absent: &[(Hash, usize)], groups: &mpsc::Sender<Vec<Hash>>) {
         while !absent.is_empty() {
             // The group is formed only when it can be taken, because the pace may have changed.
-            let Ok(place) = groups.reserve().await else { return };
-            let (group, rest) = absent.split_at(together(absent, self.pace.bytes()));
-            place.send(group.iter().map(|(hash, _)| *hash).collect());
+            let Ok(permit) = groups.reserve().await else { return };
+            let (group, rest) = absent.split_at(group_length(absent, self.pace.bytes()));
+            permit.send(group.iter().map(|(hash, _)| *hash).collect());
             absent = rest;
         }
     }
 }
 
-fn look(chunks: &Chunks, after: Option<Hash>) -> Result<Page, ChunkError> {
-    let missing = chunks.missing_lengths(after, PAGE)?;
-    let (last, is_full) = (missing.last().map(|(last, _)| *last), missing.len() == PAGE);
-    let (mut held, mut absent) = (Vec::new(), Absent::new());
+fn read_page(chunks: &Chunks, after: Option<Hash>) -> Result<Page, ChunkError> {
+    let missing = chunks.missing_lengths(after, PAGE_CHUNKS)?;
+    let (last, is_full) = (missing.last().map(|(last, _)| *last), missing.len() == PAGE_CHUNKS);
+    let (mut held, mut absent) = (Vec::new(), AbsentChunks::new());
     for (hash, length) in missing {
         if chunks.has(&hash)? { held.push(hash) } else { absent.push((hash, length)) }
     }
@@ -78,7 +79,7 @@ fn look(chunks: &Chunks, after: Option<Hash>) -> Result<Page, ChunkError> {
 }
 
 /// Returns how many of the first chunks form a group: as many as fit into `bytes`, but at least a few of any size.
-fn together(absent: &[(Hash, usize)], bytes: usize) -> usize {
+fn group_length(absent: &[(Hash, usize)], bytes: usize) -> usize {
     let mut sum = 0;
     let fits = |(_, length): &&(Hash, usize)| {
         sum += length;
@@ -97,11 +98,11 @@ mod tests {
     /// Large chunks are grouped by eight, small ones by their bytes, and the smallest by the limit of one request.
     #[test]
     fn what_goes_together() {
-        let first = |length, bytes| together(&vec![(Hash::of(b""), length); 5000], bytes);
+        let first = |length, bytes| group_length(&vec![(Hash::of(b""), length); 5000], bytes);
         assert_eq!(first(CHUNK_BYTES, FETCH_BYTES), PART_CHUNKS);
         assert_eq!(first(4096, FETCH_BYTES), FETCH_BYTES / 4096);
         assert_eq!(first(4096, 0), PART_CHUNKS);
         assert_eq!(first(1, FETCH_BYTES), QUESTION_CHUNKS);
-        assert_eq!(together(&[(Hash::of(b""), 1)], 0), 1);
+        assert_eq!(group_length(&[(Hash::of(b""), 1)], 0), 1);
     }
 }

@@ -7,16 +7,16 @@ use std::time::Duration;
 use gossamer_records::limits::FETCH_BYTES;
 
 /// Target time for the transfer of a group.
-const MOMENT: Duration = Duration::from_millis(250);
+const TARGET_GROUP_TIME: Duration = Duration::from_millis(250);
 /// Minimum number of bytes requested together: a tenth of a second on a link of 5 Mbit/s.
-const LEAST: usize = 64 << 10;
+const MIN_GROUP_BYTES: usize = 64 << 10;
 
 /// Size in bytes of a group of small chunks. Shared by all groups in progress.
 pub(super) struct Pace(AtomicUsize);
 
 impl Default for Pace {
     fn default() -> Self {
-        Pace(AtomicUsize::new(LEAST))
+        Pace(AtomicUsize::new(MIN_GROUP_BYTES))
     }
 }
 
@@ -29,9 +29,9 @@ impl Pace {
     /// Notes how many bytes arrived in which time. Moves only halfway to the new value, so that a single group that was late for
     /// another reason changes little.
     pub(super) fn note(&self, bytes: usize, took: Duration) {
-        let within = bytes as f64 * MOMENT.as_secs_f64() / took.as_secs_f64().max(1e-6);
+        let within = bytes as f64 * TARGET_GROUP_TIME.as_secs_f64() / took.as_secs_f64().max(1e-6);
         let next = (self.bytes() + (within as usize).min(FETCH_BYTES)) / 2;
-        self.0.store(next.clamp(LEAST, FETCH_BYTES), Ordering::Relaxed);
+        self.0.store(next.clamp(MIN_GROUP_BYTES, FETCH_BYTES), Ordering::Relaxed);
     }
 }
 
@@ -43,14 +43,14 @@ mod tests {
     #[test]
     fn follows_the_link() {
         let pace = Pace::default();
-        pace.note(LEAST, MOMENT / 2);
-        assert_eq!(pace.bytes(), LEAST * 3 / 2, "halfway to twice as much");
+        pace.note(MIN_GROUP_BYTES, TARGET_GROUP_TIME / 2);
+        assert_eq!(pace.bytes(), MIN_GROUP_BYTES * 3 / 2, "halfway to twice as much");
         (0..30).for_each(|_| pace.note(pace.bytes(), Duration::from_millis(5)));
         assert!(pace.bytes() > FETCH_BYTES * 9 / 10);
         // A link of 5 Mbit/s, shared by three groups.
         (0..30).for_each(|_| pace.note(pace.bytes(), Duration::from_secs_f64(pace.bytes() as f64 / 200e3)));
-        assert_eq!(pace.bytes(), LEAST);
+        assert_eq!(pace.bytes(), MIN_GROUP_BYTES);
         pace.note(0, Duration::ZERO);
-        assert_eq!(pace.bytes(), LEAST);
+        assert_eq!(pace.bytes(), MIN_GROUP_BYTES);
     }
 }

@@ -7,23 +7,23 @@ use gossamer_records::limits::{CHUNK_BYTES, FORWARD_QUIET};
 use gossamer_world::network::BoxFuture;
 
 use super::*;
-use crate::extents::tests::{Bench, chunk};
+use crate::extents::tests::{Fixture, chunk};
 use crate::extents::{Owner, Purpose};
 
 /// Number of missing chunks: more than one page.
-const FILES: u64 = 3000;
+const MISSING_CHUNKS: u64 = 3000;
 /// Longest time for all chunks to come: seconds are enough, also on a busy machine.
-const LONGEST: Duration = Duration::from_secs(60);
+const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Another node that has everything but never answers the first request.
-struct Stuck {
+struct StuckSource {
     contents: BTreeMap<Hash, Bytes>,
     /// Number of chunks in the first request. 0 if there was none yet.
     first: AtomicUsize,
     questions: AtomicUsize,
 }
 
-impl Source for Stuck {
+impl Source for StuckSource {
     fn fetch(&self, hashes: Vec<Hash>) -> BoxFuture<'_, Vec<(Hash, Bytes)>> {
         if self.questions.fetch_add(1, Ordering::Relaxed) == 0 {
             self.first.store(hashes.len(), Ordering::Relaxed);
@@ -37,16 +37,17 @@ impl Source for Stuck {
 /// A node that does not answer delays only the chunks requested from it, however many are missing. Many chunks go into one request.
 #[tokio::test]
 async fn a_question_without_an_answer() {
-    let bench = Bench::new();
-    let chunks = bench.open();
-    let contents: BTreeMap<Hash, Bytes> = (0..FILES).map(|seed| chunk(seed, 700)).collect();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
+    let contents: BTreeMap<Hash, Bytes> = (0..MISSING_CHUNKS).map(|seed| chunk(seed, 700)).collect();
     for (version, hash) in (1..).zip(contents.keys()) {
-        bench.reference(&chunks, version, &[*hash], 0);
+        fixture.reference(&chunks, version, &[*hash], 0);
     }
-    assert_eq!(chunks.missing_count(), FILES);
-    let source = Arc::new(Stuck { contents, first: AtomicUsize::new(0), questions: AtomicUsize::new(0) });
+    assert_eq!(chunks.missing_count(), MISSING_CHUNKS);
+    let source =
+        Arc::new(StuckSource { contents, first: AtomicUsize::new(0), questions: AtomicUsize::new(0) });
     let shutdown = CancellationToken::new();
-    let task = tokio::spawn(run(bench.world.clone(), chunks.clone(), source.clone(), shutdown.clone()));
+    let task = tokio::spawn(run(fixture.world.clone(), chunks.clone(), source.clone(), shutdown.clone()));
     let all_but_the_first = async {
         while source.first.load(Ordering::Relaxed) == 0
             || chunks.missing_count() > source.first.load(Ordering::Relaxed) as u64
@@ -54,19 +55,19 @@ async fn a_question_without_an_answer() {
             tokio::task::yield_now().await;
         }
     };
-    tokio::time::timeout(LONGEST, all_but_the_first).await.unwrap();
-    assert!(source.questions.load(Ordering::Relaxed) < FILES as usize / 20);
+    tokio::time::timeout(TEST_TIMEOUT, all_but_the_first).await.unwrap();
+    assert!(source.questions.load(Ordering::Relaxed) < MISSING_CHUNKS as usize / 20);
     shutdown.cancel();
     task.await.unwrap();
 }
 
 /// Another node that answers with half of what it was asked for, and with a chunk that nobody wants.
-struct Half {
+struct HalfSource {
     contents: BTreeMap<Hash, Bytes>,
     unwanted: (Hash, Bytes),
 }
 
-impl Source for Half {
+impl Source for HalfSource {
     fn fetch(&self, hashes: Vec<Hash>) -> BoxFuture<'_, Vec<(Hash, Bytes)>> {
         let half = hashes.iter().take(hashes.len().div_ceil(2));
         let found = half.map(|hash| (*hash, self.contents[hash].clone()));
@@ -79,25 +80,25 @@ impl Source for Half {
 /// stored, and what has come by itself is not requested.
 #[tokio::test(start_paused = true)]
 async fn again_until_all_is_there() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     let contents: BTreeMap<Hash, Bytes> = (0..40).map(|seed| chunk(seed, 700)).collect();
     for (version, hash) in (1..).zip(contents.keys()) {
-        bench.reference(&chunks, version, &[*hash], 0);
+        fixture.reference(&chunks, version, &[*hash], 0);
     }
     for (hash, data) in contents.iter().take(10) {
         chunks.put(*hash, data, Purpose::Repair).unwrap();
     }
     let unwanted = chunk(40, 700);
-    let source = Arc::new(Half { contents, unwanted: unwanted.clone() });
+    let source = Arc::new(HalfSource { contents, unwanted: unwanted.clone() });
     let (shutdown, began) = (CancellationToken::new(), Instant::now());
-    let task = tokio::spawn(run(bench.world.clone(), chunks.clone(), source, shutdown.clone()));
+    let task = tokio::spawn(run(fixture.world.clone(), chunks.clone(), source, shutdown.clone()));
     let all = async {
         while chunks.missing_count() > 0 {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    tokio::time::timeout(LONGEST, all).await.unwrap();
+    tokio::time::timeout(TEST_TIMEOUT, all).await.unwrap();
     assert!(began.elapsed() < BACK_OFF.0, "{:?}", began.elapsed());
     assert_eq!((chunks.healing().fetched, chunks.has(&unwanted.0).unwrap()), (30, false));
     shutdown.cancel();
@@ -106,9 +107,9 @@ async fn again_until_all_is_there() {
 
 /// Other nodes, which have nothing. Counts the requests.
 #[derive(Default)]
-struct Empty(AtomicUsize);
+struct EmptySource(AtomicUsize);
 
-impl Source for Empty {
+impl Source for EmptySource {
     fn fetch(&self, _: Vec<Hash>) -> BoxFuture<'_, Vec<(Hash, Bytes)>> {
         self.0.fetch_add(1, Ordering::Relaxed);
         Box::pin(async { Vec::new() })
@@ -118,11 +119,11 @@ impl Source for Empty {
 /// What no node has is requested less and less often, down to every ten seconds.
 #[tokio::test(start_paused = true)]
 async fn nobody_has_it() {
-    let bench = Bench::new();
-    let chunks = bench.open();
-    bench.reference(&chunks, 1, &[chunk(1, 700).0], 0);
-    let (source, shutdown) = (Arc::new(Empty::default()), CancellationToken::new());
-    let task = tokio::spawn(run(bench.world.clone(), chunks, source.clone(), shutdown.clone()));
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
+    fixture.reference(&chunks, 1, &[chunk(1, 700).0], 0);
+    let (source, shutdown) = (Arc::new(EmptySource::default()), CancellationToken::new());
+    let task = tokio::spawn(run(fixture.world.clone(), chunks, source.clone(), shutdown.clone()));
     tokio::time::sleep(Duration::from_secs(60)).await;
     let requests = source.0.load(Ordering::Relaxed);
     assert!((9..14).contains(&requests), "{requests} in a minute");
@@ -133,15 +134,15 @@ async fn nobody_has_it() {
 /// Nothing is requested while the disk has no room for it, and requests begin once there is room again.
 #[tokio::test(start_paused = true)]
 async fn not_onto_a_full_disk() {
-    let bench = Bench::new();
-    bench.faults.free.store(1, Ordering::Relaxed);
-    let chunks = bench.open();
-    bench.reference(&chunks, 1, &[chunk(1, 700).0], 0);
-    let (source, shutdown) = (Arc::new(Empty::default()), CancellationToken::new());
-    let task = tokio::spawn(run(bench.world.clone(), chunks, source.clone(), shutdown.clone()));
+    let fixture = Fixture::new();
+    fixture.faults.free.store(1, Ordering::Relaxed);
+    let chunks = fixture.open();
+    fixture.reference(&chunks, 1, &[chunk(1, 700).0], 0);
+    let (source, shutdown) = (Arc::new(EmptySource::default()), CancellationToken::new());
+    let task = tokio::spawn(run(fixture.world.clone(), chunks, source.clone(), shutdown.clone()));
     tokio::time::sleep(2 * BACK_OFF.1).await;
     assert_eq!(source.0.load(Ordering::Relaxed), 0);
-    bench.faults.free.store(1 << 40, Ordering::Relaxed);
+    fixture.faults.free.store(1 << 40, Ordering::Relaxed);
     tokio::time::sleep(2 * BACK_OFF.1).await;
     assert!(source.0.load(Ordering::Relaxed) > 0);
     shutdown.cancel();
@@ -151,14 +152,14 @@ async fn not_onto_a_full_disk() {
 /// Large chunks that other nodes are forwarding are requested only once nothing arrives any more, however many are missing.
 #[tokio::test(start_paused = true)]
 async fn what_is_on_its_way() {
-    let bench = Bench::new();
-    let chunks = bench.open();
-    let hashes: Vec<Hash> = (0..FILES).map(|number| Hash::of(&number.to_be_bytes())).collect();
-    let (owner, size) = (Owner { version: 1, ordinal: 0 }, FILES * CHUNK_BYTES as u64);
-    bench.transact(&chunks, |txn| chunks.reference(txn, owner, &hashes, 0, size).unwrap());
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
+    let hashes: Vec<Hash> = (0..MISSING_CHUNKS).map(|number| Hash::of(&number.to_be_bytes())).collect();
+    let (owner, size) = (Owner { version: 1, ordinal: 0 }, MISSING_CHUNKS * CHUNK_BYTES as u64);
+    fixture.transact(&chunks, |txn| chunks.reference(txn, owner, &hashes, 0, size).unwrap());
     chunks.arriving().note();
-    let (source, shutdown) = (Arc::new(Empty::default()), CancellationToken::new());
-    let task = tokio::spawn(run(bench.world.clone(), chunks, source.clone(), shutdown.clone()));
+    let (source, shutdown) = (Arc::new(EmptySource::default()), CancellationToken::new());
+    let task = tokio::spawn(run(fixture.world.clone(), chunks, source.clone(), shutdown.clone()));
     tokio::time::sleep(FORWARD_QUIET / 2).await;
     assert_eq!(source.0.load(Ordering::Relaxed), 0);
     tokio::time::sleep(FORWARD_QUIET).await;

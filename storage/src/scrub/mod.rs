@@ -38,15 +38,15 @@ use super::extents::Chunks;
 use super::log::Log;
 use super::snapshot::Snapshots;
 use mark::Mark;
-use pass::Stop;
+use pass::Interruption;
 pub use progress::{Progress, Standing};
 
 /// How often scrubbing checks whether a pass is due.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Pause before an interrupted pass is continued.
-const CONTINUE_AFTER: Duration = Duration::from_secs(60);
+const RETRY_DELAY: Duration = Duration::from_secs(60);
 /// How often the progress is saved.
-const SAVE_EVERY: Duration = Duration::from_secs(60);
+const SAVE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Shortens the log.
 pub trait Cut: Send + Sync + 'static {
@@ -83,14 +83,14 @@ pub async fn run(scrub: Scrub, shutdown: CancellationToken) {
     scrub.progress.note(&mark);
     let why = tokio::select! {
         () = shutdown.cancelled() => None,
-        why = scrub.keep_on(&mut mark) => Some(why),
+        why = scrub.run_passes(&mut mark) => Some(why),
         () = repair::log(&scrub) => None,
         why = repair::snapshot(&scrub) => Some(why),
     };
     match why {
         Some(why) => scrub.progress.fail(why),
         // The next start continues from here.
-        None => scrub.keep(&mark).await,
+        None => scrub.save_progress(&mark).await,
     }
 }
 
@@ -110,33 +110,33 @@ impl Scrub {
     }
 
     /// Runs one pass after the other. Returns only if the node must stop, with the reason.
-    async fn keep_on(&self, mark: &mut Mark) -> String {
+    async fn run_passes(&self, mark: &mut Mark) -> String {
         loop {
             while mark.at.is_none() && !mark.is_due(self.world.clock.unix_ms(), self.every_ms()) {
-                sleep(LOOK_EVERY).await;
+                sleep(POLL_INTERVAL).await;
             }
             if mark.at.is_none() {
                 mark.begin(self.world.clock.unix_ms());
-                self.keep(mark).await;
+                self.save_progress(mark).await;
             }
             match pass::pass(self, mark).await {
                 Ok(()) => {
                     mark.finish(self.world.clock.unix_ms());
-                    self.keep(mark).await;
+                    self.save_progress(mark).await;
                     let took = Duration::from_millis(mark.finished_ms.saturating_sub(mark.begun_ms));
                     tracing::debug!(?took, "everything was read again");
                 }
-                Err(Stop::Damaged(why)) => return why,
-                Err(Stop::Later(why)) => {
+                Err(Interruption::Damaged(why)) => return why,
+                Err(Interruption::Later(why)) => {
                     tracing::warn!(why, "scrubbing pauses");
-                    sleep(CONTINUE_AFTER).await;
+                    sleep(RETRY_DELAY).await;
                 }
             }
         }
     }
 
     /// Saves the progress. If that fails, the next start begins a new pass, which only costs time.
-    async fn keep(&self, mark: &Mark) {
+    async fn save_progress(&self, mark: &Mark) {
         self.progress.note(mark);
         let mark = *mark;
         let kept = self.blocking(move |scrub| mark.write(&scrub.world, &scrub.dir)).await;
@@ -146,10 +146,10 @@ impl Scrub {
     }
 
     /// Saves the progress if that was not done recently.
-    async fn keep_sometimes(&self, mark: &Mark, kept: &mut Instant) {
-        if kept.elapsed() >= SAVE_EVERY {
+    async fn save_progress_if_due(&self, mark: &Mark, kept: &mut Instant) {
+        if kept.elapsed() >= SAVE_INTERVAL {
             *kept = Instant::now();
-            self.keep(mark).await;
+            self.save_progress(mark).await;
         }
     }
 }

@@ -18,41 +18,41 @@ use crate::snapshot::SnapshotError;
 const STEP_BYTES: u64 = CHUNK_BYTES as u64;
 const STEP_CHUNKS: usize = 64;
 /// Approximate size of a chunk's index rows in bytes.
-const ROWS_BYTES: usize = 256;
+const INDEX_BYTES_PER_CHUNK: usize = 256;
 
 /// Why a pass did not finish.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Stop {
+pub(super) enum Interruption {
     /// The catalogue is damaged.
     Damaged(String),
     /// The pass cannot continue at the moment.
     Later(String),
 }
 
-impl From<ChunkError> for Stop {
+impl From<ChunkError> for Interruption {
     fn from(error: ChunkError) -> Self {
         match error {
             ChunkError::Index(error) => error.into(),
-            other => Stop::Later(other.to_string()),
+            other => Interruption::Later(other.to_string()),
         }
     }
 }
 
-impl From<BackendError> for Stop {
+impl From<BackendError> for Interruption {
     fn from(error: BackendError) -> Self {
         match error {
             // The snapshot being installed will provide the rows.
-            BackendError::Replacing => Stop::Later(error.to_string()),
-            other => Stop::Damaged(format!("scrubbing: {other}")),
+            BackendError::Replacing => Interruption::Later(error.to_string()),
+            other => Interruption::Damaged(format!("scrubbing: {other}")),
         }
     }
 }
 
 /// Continues the pass from `mark` to its end.
-pub(super) async fn pass(scrub: &Scrub, mark: &mut Mark) -> Result<(), Stop> {
+pub(super) async fn pass(scrub: &Scrub, mark: &mut Mark) -> Result<(), Interruption> {
     let mut pace = Pace::new();
     if mark.at == Some((0, 0)) {
-        scrub.progress.is_at(0, total(scrub));
+        scrub.progress.set_position(0, total(scrub));
         catalogue(scrub).await?;
         index(scrub, &mut pace).await?;
         snapshot(scrub, &mut pace).await?;
@@ -71,16 +71,16 @@ fn total(scrub: &Scrub) -> u64 {
 
 /// Checks that the rows match the maintained digest. This is not done in steps, because a view that stays frozen for long would delay
 /// writes.
-async fn catalogue(scrub: &Scrub) -> Result<(), Stop> {
+async fn catalogue(scrub: &Scrub) -> Result<(), Interruption> {
     let (_, found, kept) = scrub.blocking(|scrub| scrub.catalogue.recompute_digest()).await?;
     if found == kept {
         return Ok(());
     }
-    Err(Stop::Damaged("scrubbing: the rows of the catalogue do not match its digest".to_owned()))
+    Err(Interruption::Damaged("scrubbing: the rows of the catalogue do not match its digest".to_owned()))
 }
 
 /// Checks that every chunk named by a record is either held or known to be missing.
-async fn index(scrub: &Scrub, pace: &mut Pace) -> Result<(), Stop> {
+async fn index(scrub: &Scrub, pace: &mut Pace) -> Result<(), Interruption> {
     let mut after = None;
     loop {
         let looked = scrub.blocking(move |scrub| {
@@ -91,21 +91,21 @@ async fn index(scrub: &Scrub, pace: &mut Pace) -> Result<(), Stop> {
         let page = looked.await?;
         let Some(last) = page.last() else { return Ok(()) };
         after = Some(*last);
-        pace.spend((page.len() * ROWS_BYTES) as u64, rate(scrub)).await;
+        pace.spend((page.len() * INDEX_BYTES_PER_CHUNK) as u64, rate(scrub)).await;
     }
 }
 
 /// Checks the snapshot. A damaged one is replaced by a new one built from the catalogue, whose rows are compared with its digest during
 /// that.
-pub(super) async fn snapshot(scrub: &Scrub, pace: &mut Pace) -> Result<(), Stop> {
-    let Some(mut checking) = scrub.snapshots.checking() else { return Ok(()) };
+pub(super) async fn snapshot(scrub: &Scrub, pace: &mut Pace) -> Result<(), Interruption> {
+    let Some(mut checking) = scrub.snapshots.begin_check() else { return Ok(()) };
     loop {
         let step = scrub.blocking(move |_| checking.step().map(|read| (checking, read))).await;
         let (next, read) = match step {
             Ok((next, Some(read))) => (next, read),
             Ok((_, None)) => {
                 // Also true if another snapshot has replaced a damaged one.
-                scrub.progress.snapshot_is_well();
+                scrub.progress.note_snapshot_intact();
                 return Ok(());
             }
             Err(error) => {
@@ -120,18 +120,18 @@ pub(super) async fn snapshot(scrub: &Scrub, pace: &mut Pace) -> Result<(), Stop>
         // Another snapshot has replaced it meanwhile.
         return Ok(());
     }
-    scrub.progress.snapshot_is_bad();
+    scrub.progress.note_snapshot_damaged();
     let built = scrub.blocking(|scrub| {
         let sync = || scrub.chunks.sync().map_err(std::io::Error::other);
         scrub.snapshots.build(&scrub.catalogue, &sync)
     });
     match built.await {
         Ok(_) => {
-            scrub.progress.snapshot_is_well();
+            scrub.progress.note_snapshot_intact();
             Ok(())
         }
         Err(SnapshotError::Catalogue(error)) => Err(error.into()),
-        Err(error) => Err(Stop::Later(error.to_string())),
+        Err(error) => Err(Interruption::Later(error.to_string())),
     }
 }
 
@@ -166,12 +166,12 @@ async fn log(scrub: &Scrub, pace: &mut Pace) {
         }
     }
     if let Some(damage) = damaged {
-        scrub.progress.segment_is_bad(damage);
+        scrub.progress.note_segment_damaged(damage);
     }
 }
 
 /// Checks every chunk in the extents that exist now.
-async fn extents(scrub: &Scrub, mark: &mut Mark, pace: &mut Pace) -> Result<(), Stop> {
+async fn extents(scrub: &Scrub, mark: &mut Mark, pace: &mut Pace) -> Result<(), Interruption> {
     let last = scrub.chunks.extents_from(0).last().map_or(0, |(number, _)| *number);
     let mut kept = Instant::now();
     loop {
@@ -190,17 +190,17 @@ async fn extents(scrub: &Scrub, mark: &mut Mark, pace: &mut Pace) -> Result<(), 
             if let Some((_, offset, _)) = rest.first() {
                 mark.at = Some((extent, *offset));
             }
-            tell(scrub, mark);
+            report_progress(scrub, mark);
             pace.spend(read, rate(scrub)).await;
-            scrub.keep_sometimes(mark, &mut kept).await;
+            scrub.save_progress_if_due(mark, &mut kept).await;
         }
         mark.at = Some((extent + 1, 0));
-        tell(scrub, mark);
+        report_progress(scrub, mark);
     }
 }
 
 /// Returns the chunks of an extent, with their offsets and lengths in bytes.
-async fn list(scrub: &Scrub, extent: u64, pace: &mut Pace) -> Result<Vec<(Hash, u64, u32)>, Stop> {
+async fn list(scrub: &Scrub, extent: u64, pace: &mut Pace) -> Result<Vec<(Hash, u64, u32)>, Interruption> {
     let mut listing = scrub.chunks.listing(extent);
     loop {
         let (listed, read) = scrub
@@ -228,7 +228,7 @@ fn step(list: &[(Hash, u64, u32)]) -> usize {
 }
 
 /// Reads these chunks from the disk. A damaged one is dropped, and repair fetches it. Returns the number of bytes read.
-fn reread(scrub: &Scrub, extent: u64, hashes: &[Hash]) -> Result<u64, Stop> {
+fn reread(scrub: &Scrub, extent: u64, hashes: &[Hash]) -> Result<u64, Interruption> {
     let mut bytes = 0;
     for hash in hashes {
         match scrub.chunks.reread(extent, hash) {
@@ -243,7 +243,7 @@ fn reread(scrub: &Scrub, extent: u64, hashes: &[Hash]) -> Result<u64, Stop> {
     Ok(bytes)
 }
 
-fn tell(scrub: &Scrub, mark: &Mark) {
+fn report_progress(scrub: &Scrub, mark: &Mark) {
     let (number, offset) = mark.at.unwrap_or_default();
     let (mut done, mut total) = (0, 0);
     for (extent, length) in scrub.chunks.extents_from(0) {
@@ -254,7 +254,7 @@ fn tell(scrub: &Scrub, mark: &Mark) {
             std::cmp::Ordering::Greater => 0,
         };
     }
-    scrub.progress.is_at(done, total);
+    scrub.progress.set_position(done, total);
 }
 
 #[cfg(test)]

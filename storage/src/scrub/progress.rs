@@ -11,13 +11,13 @@ use crate::fatal::Fatal;
 
 /// Progress of scrubbing, shared with the node's report.
 pub struct Progress {
-    state: Mutex<State>,
+    state: Mutex<ProgressState>,
     failed: Fatal,
     damage: watch::Sender<Option<Damage>>,
 }
 
 #[derive(Default)]
-struct State {
+struct ProgressState {
     standing: Standing,
     /// Number of segments that were found damaged and still exist.
     bad_segments: u64,
@@ -66,7 +66,7 @@ impl Progress {
     }
 
     pub(super) fn note(&self, mark: &Mark) {
-        self.change(|State { standing, .. }| {
+        self.change(|ProgressState { standing, .. }| {
             (standing.begun_ms, standing.finished_ms) = (mark.begun_ms, mark.finished_ms);
             if mark.at.is_none() {
                 (standing.done_bytes, standing.total_bytes) = (0, 0);
@@ -75,7 +75,7 @@ impl Progress {
     }
 
     /// Notes that a log segment is damaged. A segment that was reported before is not counted again.
-    pub(super) fn segment_is_bad(&self, damage: Damage) {
+    pub(super) fn note_segment_damaged(&self, damage: Damage) {
         if self.damage.send_replace(Some(damage)).is_none_or(|known| known.sequence != damage.sequence) {
             self.change(|state| {
                 state.standing.bad += 1;
@@ -90,7 +90,7 @@ impl Progress {
 
     /// Notes that the damaged log segment and all earlier ones are gone. Has no effect if a later one has been reported as
     /// damaged meanwhile.
-    pub(super) fn segment_is_gone(&self, sequence: u64) {
+    pub(super) fn note_segment_removed(&self, sequence: u64) {
         let gone = |damage: &mut Option<Damage>| damage.take_if(|it| it.sequence == sequence).is_some();
         if self.damage.send_if_modified(gone) {
             self.change(|state| state.standing.healed += std::mem::take(&mut state.bad_segments));
@@ -98,7 +98,7 @@ impl Progress {
     }
 
     /// Notes that the snapshot is damaged. It is counted once, however often it is reported.
-    pub(super) fn snapshot_is_bad(&self) {
+    pub(super) fn note_snapshot_damaged(&self) {
         self.change(|state| {
             state.standing.bad += u64::from(!state.bad_snapshot);
             state.bad_snapshot = true;
@@ -106,17 +106,17 @@ impl Progress {
     }
 
     /// Notes that the snapshot is intact.
-    pub(super) fn snapshot_is_well(&self) {
+    pub(super) fn note_snapshot_intact(&self) {
         self.change(|state| state.standing.healed += u64::from(std::mem::take(&mut state.bad_snapshot)));
     }
 
-    pub(super) fn is_at(&self, done_bytes: u64, total_bytes: u64) {
+    pub(super) fn set_position(&self, done_bytes: u64, total_bytes: u64) {
         self.change(|state| {
             (state.standing.done_bytes, state.standing.total_bytes) = (done_bytes, total_bytes);
         });
     }
 
-    fn change<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
+    fn change<T>(&self, change: impl FnOnce(&mut ProgressState) -> T) -> T {
         change(&mut self.state.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }

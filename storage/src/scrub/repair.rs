@@ -4,8 +4,8 @@
 use tokio::time::sleep;
 
 use super::pace::Pace;
-use super::pass::{self, Stop};
-use super::{LOOK_EVERY, Scrub};
+use super::pass::{self, Interruption};
+use super::{POLL_INTERVAL, Scrub};
 
 /// Damage in a closed segment of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,10 +29,10 @@ pub(super) async fn log(scrub: &Scrub) {
             if let Some(index) = upto {
                 scrub.cut.towards(index).await;
             }
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
         tracing::info!(sequence, "the log no longer needs its damaged segment");
-        scrub.progress.segment_is_gone(sequence);
+        scrub.progress.note_segment_removed(sequence);
     }
 }
 
@@ -42,9 +42,9 @@ pub(super) async fn snapshot(scrub: &Scrub) -> String {
         scrub.snapshots.suspected().await;
         match pass::snapshot(scrub, &mut Pace::new()).await {
             Ok(()) => {}
-            Err(Stop::Damaged(why)) => return why,
+            Err(Interruption::Damaged(why)) => return why,
             // A node that needs the snapshot will ask again, and it will be suspected again.
-            Err(Stop::Later(why)) => tracing::warn!(why, "the snapshot could not be checked"),
+            Err(Interruption::Later(why)) => tracing::warn!(why, "the snapshot could not be checked"),
         }
     }
 }

@@ -16,7 +16,7 @@ use gossamer_world::{Blocking, Clock, Files, World};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::{Cut, LOOK_EVERY, Mark, Progress, Scrub, run};
+use super::{Cut, Mark, POLL_INTERVAL, Progress, Scrub, run};
 use crate::catalogue::Catalogue;
 use crate::catalogue::tests::random::{entry, own, put};
 use crate::extents::tests::chunk;
@@ -29,12 +29,12 @@ use crate::{position::Position, repair};
 
 const MIB: usize = 1 << 20;
 /// Timeout for each step of a test, in simulated time.
-const PATIENCE: Duration = Duration::from_secs(3600);
+const STEP_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// A wall clock that follows tokio's time.
-struct Simulated(Instant);
+struct SimulatedClock(Instant);
 
-impl Clock for Simulated {
+impl Clock for SimulatedClock {
     fn unix_ms(&self) -> u64 {
         1_800_000_000_000 + self.0.elapsed().as_millis() as u64
     }
@@ -42,9 +42,9 @@ impl Clock for Simulated {
 
 /// Another node, which has all chunks.
 #[derive(Clone, Default)]
-struct Other(Arc<Mutex<BTreeMap<Hash, Bytes>>>);
+struct OtherNode(Arc<Mutex<BTreeMap<Hash, Bytes>>>);
 
-impl repair::Source for Other {
+impl repair::Source for OtherNode {
     fn fetch(&self, hashes: Vec<Hash>) -> BoxFuture<'_, Vec<(Hash, Bytes)>> {
         let held = self.0.lock().unwrap();
         let found = hashes.iter().filter_map(|hash| Some((*hash, held.get(hash)?.clone()))).collect();
@@ -65,8 +65,8 @@ impl Cut for Purge {
 struct Machine {
     disk: Memory,
     backend: Arc<memory::Memory>,
-    other: Other,
-    clock: Arc<Simulated>,
+    other: OtherNode,
+    clock: Arc<SimulatedClock>,
 }
 
 /// A process on the machine that scrubs and repairs.
@@ -78,8 +78,8 @@ struct Node {
 
 impl Machine {
     fn new() -> Self {
-        let clock = Arc::new(Simulated(Instant::now()));
-        Machine { disk: Memory::new(), backend: Arc::default(), other: Other::default(), clock }
+        let clock = Arc::new(SimulatedClock(Instant::now()));
+        Machine { disk: Memory::new(), backend: Arc::default(), other: OtherNode::default(), clock }
     }
 
     async fn open(&self) -> Scrub {
@@ -125,7 +125,11 @@ impl Node {
     async fn until(&self, what: &str, condition: impl Fn(&Scrub) -> bool) {
         let began = Instant::now();
         while !condition(&self.scrub) {
-            assert!(began.elapsed() < PATIENCE, "waited for {what}: {:?}", self.scrub.progress.standing());
+            assert!(
+                began.elapsed() < STEP_TIMEOUT,
+                "waited for {what}: {:?}",
+                self.scrub.progress.standing()
+            );
             sleep(Duration::from_millis(100)).await;
         }
     }
@@ -173,7 +177,7 @@ fn set(scrub: &Scrub, index: u64, setting: Setting, value: u64) {
 }
 
 /// Adds a membership, without which nothing can be committed, and sets a pass every minute at 1 MiB per second.
-fn found(scrub: &Scrub) {
+fn found_cluster(scrub: &Scrub) {
     let membership = v1::Membership { configs: vec![v1::Voters { ids: vec![1] }], nodes: vec![1] };
     let at = Position { term: 1, node: 1, index: 1 };
     let payload = crate::catalogue::Payload::Membership(membership);
@@ -188,7 +192,7 @@ fn found(scrub: &Scrub) {
 async fn flipped_bits_heal() {
     let machine = Machine::new();
     let scrub = machine.open().await;
-    found(&scrub);
+    found_cluster(&scrub);
     let contents: Vec<_> = (0..12).map(|seed| chunk(seed, MIB)).collect();
     store(&machine, &scrub, 4, &contents);
     let node = machine.run(scrub);
@@ -217,7 +221,7 @@ async fn flipped_bits_heal() {
 async fn keeps_its_rate_and_its_place() {
     let machine = Machine::new();
     let scrub = machine.open().await;
-    found(&scrub);
+    found_cluster(&scrub);
     store(&machine, &scrub, 4, &(0..12).map(|seed| chunk(seed, MIB)).collect::<Vec<_>>());
     let node = machine.run(scrub);
     sleep(Duration::from_millis(1)).await;
@@ -233,7 +237,7 @@ async fn keeps_its_rate_and_its_place() {
     assert!(broken_off.done_bytes < broken_off.total_bytes);
     assert!((60_000..61_500).contains(&(broken_off.begun_ms - first.begun_ms)));
     node.shutdown.cancel();
-    sleep(LOOK_EVERY).await;
+    sleep(POLL_INTERVAL).await;
     drop(node);
     machine.disk.kill();
     let began = Instant::now();
@@ -253,7 +257,7 @@ async fn saved_every_minute() {
     let mut kept = Instant::now();
     for (wait, saved) in [(59, Mark::default()), (1, mark)] {
         sleep(Duration::from_secs(wait)).await;
-        scrub.keep_sometimes(&mark, &mut kept).await;
+        scrub.save_progress_if_due(&mark, &mut kept).await;
         assert_eq!(Mark::read(&scrub.world, &scrub.dir), saved);
     }
 }
@@ -263,15 +267,15 @@ async fn saved_every_minute() {
 async fn what_is_missing_is_known() {
     let machine = Machine::new();
     let scrub = machine.open().await;
-    found(&scrub);
+    found_cluster(&scrub);
     let contents = [chunk(1, MIB), chunk(2, MIB), chunk(3, 100)];
     commit(&machine, &scrub, 4, &contents[..1]);
-    sleep(PATIENCE / 2).await;
+    sleep(STEP_TIMEOUT / 2).await;
     commit(&machine, &scrub, 5, &contents[1..]);
-    sleep(PATIENCE / 2).await;
+    sleep(STEP_TIMEOUT / 2).await;
     let healing = scrub.chunks.healing();
     assert_eq!((scrub.chunks.missing_count(), healing.missing_bytes), (3, 2 * MIB as u64 + 100));
-    assert_eq!((healing.idle, healing.bad), (PATIENCE, 0));
+    assert_eq!((healing.idle, healing.bad), (STEP_TIMEOUT, 0));
     drop(scrub);
     machine.disk.kill();
     let node = machine.start().await;
@@ -287,7 +291,7 @@ async fn a_damaged_snapshot_is_built_anew() {
     for suspected in [false, true] {
         let machine = Machine::new();
         let scrub = machine.open().await;
-        found(&scrub);
+        found_cluster(&scrub);
         let files = (0..50).map(|n| own(Kind::Put(put(&format!("files/{n}"), b"content")))).collect();
         scrub.catalogue.apply(vec![entry(4, files)]).unwrap();
         scrub.snapshots.build(&scrub.catalogue, &|| Ok(())).unwrap();
@@ -320,7 +324,7 @@ async fn one_damage_is_counted_once() {
     }
     let machine = Machine::new();
     let scrub = Scrub { cut: Arc::new(Idle), ..machine.open().await };
-    found(&scrub);
+    found_cluster(&scrub);
     fill(&scrub.log).await;
     let node = machine.run(scrub);
     node.pass().await;
@@ -347,7 +351,7 @@ async fn fill(log: &Log) {
 async fn a_damaged_segment_goes() {
     let machine = Machine::new();
     let scrub = machine.open().await;
-    found(&scrub);
+    found_cluster(&scrub);
     fill(&scrub.log).await;
     let node = machine.run(scrub);
     node.pass().await;
@@ -370,7 +374,7 @@ async fn a_damaged_segment_goes() {
 async fn a_changed_row_stops_the_node() {
     let machine = Machine::new();
     let node = machine.start().await;
-    found(&node.scrub);
+    found_cluster(&node.scrub);
     node.scrub.catalogue.apply(vec![entry(4, vec![own(Kind::Put(put("files/1", b"x")))])]).unwrap();
     node.pass().await;
     let row = machine.backend.get(b"ffiles/1").unwrap().unwrap();
@@ -378,6 +382,6 @@ async fn a_changed_row_stops_the_node() {
     machine.backend.write(vec![(Bytes::from_static(b"ffiles/1"), Some(changed.into()))]).unwrap();
     assert!(node.scrub.snapshots.build(&node.scrub.catalogue, &|| Ok(())).is_err());
     assert!(node.scrub.snapshots.current().is_none());
-    let why = tokio::time::timeout(PATIENCE, node.scrub.progress.failed()).await.unwrap();
+    let why = tokio::time::timeout(STEP_TIMEOUT, node.scrub.progress.failed()).await.unwrap();
     assert!(why.contains("do not match its digest"), "{why}");
 }

@@ -19,7 +19,7 @@ pub(super) const MAGIC: &[u8; 8] = b"GOSSNAP\n";
 /// Number of bytes before meta.
 pub(super) const FIXED_BYTES: usize = 16;
 /// Maximum length of meta in bytes: a membership of a hundred thousand nodes.
-pub(super) const META_BYTES: usize = 1 << 20;
+pub(super) const MAX_META_BYTES: usize = 1 << 20;
 /// Length in bytes at which a block is closed: enough for one write, with little overhead for the frame.
 pub(super) const BLOCK_BYTES: usize = 256 << 10;
 /// Maximum length of a block in bytes: an almost full one plus the longest row, with some margin.
@@ -41,7 +41,7 @@ pub struct Meta {
 }
 
 #[derive(Clone, PartialEq, Message)]
-struct Encoded {
+struct EncodedMeta {
     #[prost(message, optional, tag = "1")]
     at: Option<v1::LogId>,
     #[prost(message, optional, tag = "2")]
@@ -63,7 +63,7 @@ impl Meta {
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
-        let encoded = Encoded {
+        let encoded = EncodedMeta {
             at: self.at.map(Into::into),
             membership_at: self.membership_at.map(Into::into),
             membership: self.membership.clone(),
@@ -73,7 +73,7 @@ impl Meta {
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        let encoded = Encoded::decode(bytes).ok()?;
+        let encoded = EncodedMeta::decode(bytes).ok()?;
         Some(Meta {
             at: encoded.at.map(Into::into),
             membership_at: encoded.membership_at.map(Into::into),

@@ -36,11 +36,11 @@ use super::catalogue::digest::Digest;
 use super::fatal::Fatal;
 use super::kv::backend::BackendError;
 pub use format::Meta;
-pub use read::Checking;
+pub use read::SnapshotCheck;
 pub use receive::Receiving;
 
 /// Name of the current snapshot.
-const CURRENT: &str = "current";
+const CURRENT_FILE: &str = "current";
 
 /// Why a snapshot cannot be created or used.
 #[derive(Debug, thiserror::Error)]
@@ -104,7 +104,7 @@ pub struct Snapshots {
     dir: PathBuf,
     current: Mutex<Option<Snapshot>>,
     /// Counter for the names of files that are not current yet.
-    made: AtomicU64,
+    file_counter: AtomicU64,
     suspected: Notify,
     failed: Fatal,
 }
@@ -114,17 +114,17 @@ impl Snapshots {
     pub fn open(world: &World, dir: &Path) -> Result<Arc<Self>, SnapshotError> {
         let files = Arc::clone(&world.files);
         files.create_dir_durably(dir)?;
-        for name in files.list(dir)?.iter().filter(|name| *name != CURRENT) {
+        for name in files.list(dir)?.iter().filter(|name| *name != CURRENT_FILE) {
             files.remove(&dir.join(name))?;
         }
         files.sync_dir(dir)?;
-        let path = dir.join(CURRENT);
+        let path = dir.join(CURRENT_FILE);
         let current = if files.exists(&path)? { Some(read::open(&*files, path)?) } else { None };
         Ok(Arc::new(Snapshots {
             files,
             dir: dir.into(),
             current: Mutex::new(current),
-            made: AtomicU64::new(0),
+            file_counter: AtomicU64::new(0),
             suspected: Notify::new(),
             failed: Fatal::default(),
         }))
@@ -157,8 +157,8 @@ impl Snapshots {
     }
 
     /// Starts a check of the whole current snapshot in steps, if there is one.
-    pub fn checking(&self) -> Option<Checking> {
-        self.current().map(Checking::new)
+    pub fn begin_check(&self) -> Option<SnapshotCheck> {
+        self.current().map(SnapshotCheck::new)
     }
 
     /// Checks the whole current snapshot, if there is one.
@@ -272,7 +272,7 @@ impl Snapshots {
             self.files.remove(&new.path)?;
             return Ok(newer.clone());
         }
-        let path = self.dir.join(CURRENT);
+        let path = self.dir.join(CURRENT_FILE);
         self.files.rename(&new.path, &path)?;
         self.files.sync_dir(&self.dir)?;
         let adopted = Snapshot { path, ..new };
@@ -281,7 +281,7 @@ impl Snapshots {
     }
 
     fn new_path(&self, kind: &str) -> PathBuf {
-        self.dir.join(format!("{kind}-{}", self.made.fetch_add(1, Ordering::Relaxed)))
+        self.dir.join(format!("{kind}-{}", self.file_counter.fetch_add(1, Ordering::Relaxed)))
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<Snapshot>> {

@@ -8,7 +8,7 @@ use bytes::{Buf, Bytes};
 use gossamer_records::level::{self, LEVELS};
 use gossamer_world::files::{Files, Mode, is_bad_sector};
 
-use super::format::{BLOCK_MAX_BYTES, FIXED_BYTES, MAGIC, META_BYTES, Meta, TRAILER_BYTES, corrupt};
+use super::format::{BLOCK_MAX_BYTES, FIXED_BYTES, MAGIC, MAX_META_BYTES, Meta, TRAILER_BYTES, corrupt};
 use super::{Snapshot, SnapshotError};
 
 /// Number of bytes read at once when a whole file is checked.
@@ -32,21 +32,21 @@ pub(super) fn open(files: &dyn Files, path: PathBuf) -> Result<Snapshot, Snapsho
 
 /// Checks a whole file against its BLAKE3.
 pub(super) fn check(snapshot: &Snapshot) -> Result<(), SnapshotError> {
-    let mut checking = Checking::new(snapshot.clone());
+    let mut checking = SnapshotCheck::new(snapshot.clone());
     while checking.step()?.is_some() {}
     Ok(())
 }
 
 /// A file that is being checked piece by piece.
-pub struct Checking {
+pub struct SnapshotCheck {
     snapshot: Snapshot,
     offset: u64,
     hasher: blake3::Hasher,
 }
 
-impl Checking {
+impl SnapshotCheck {
     pub(super) fn new(snapshot: Snapshot) -> Self {
-        Checking { snapshot, offset: 0, hasher: blake3::Hasher::new() }
+        SnapshotCheck { snapshot, offset: 0, hasher: blake3::Hasher::new() }
     }
 
     /// Checks the next piece. Returns its length, or None once the whole file was found intact.
@@ -56,7 +56,7 @@ impl Checking {
         if self.offset < end {
             let length = (end - self.offset).min(PIECE_BYTES as u64);
             self.snapshot.file.drop_cached(self.offset, length);
-            self.hasher.update(&exactly(&self.snapshot, self.offset, length as usize)?);
+            self.hasher.update(&read_exact(&self.snapshot, self.offset, length as usize)?);
             self.offset += length;
             return Ok(Some(length));
         }
@@ -74,16 +74,16 @@ struct Header {
 
 fn header(snapshot: &Snapshot) -> Result<Header, SnapshotError> {
     let path = &snapshot.path;
-    let fixed = exactly(snapshot, 0, FIXED_BYTES)?;
+    let fixed = read_exact(snapshot, 0, FIXED_BYTES)?;
     if !fixed.starts_with(MAGIC) {
         return Err(corrupt(path, "it does not begin like a snapshot"));
     }
     let (mut format, mut length) = (&fixed[8..12], &fixed[12..16]);
     let (level, length) = (format.get_u32_le(), length.get_u32_le() as usize);
-    if length > META_BYTES {
+    if length > MAX_META_BYTES {
         return Err(corrupt(path, "its header cannot be that long"));
     }
-    let header = checked(snapshot, 0, FIXED_BYTES + length, "header")?;
+    let header = read_checked(snapshot, 0, FIXED_BYTES + length, "header")?;
     // Checked after the checksum, so that a flipped bit does not look like a later level.
     let known = LEVELS.len() as u32;
     if level > known {
@@ -97,7 +97,7 @@ fn header(snapshot: &Snapshot) -> Result<Header, SnapshotError> {
 fn trailer(snapshot: &Snapshot) -> Result<(u64, blake3::Hash), SnapshotError> {
     let start = snapshot.bytes.checked_sub(TRAILER_BYTES as u64);
     let start = start.ok_or_else(|| corrupt(&snapshot.path, "it is too short"))?;
-    let mut trailer = checked(snapshot, start, TRAILER_BYTES - 4, "trailer")?;
+    let mut trailer = read_checked(snapshot, start, TRAILER_BYTES - 4, "trailer")?;
     if trailer.get_u32_le() != 0 {
         return Err(corrupt(&snapshot.path, "it does not end like a snapshot"));
     }
@@ -107,8 +107,8 @@ fn trailer(snapshot: &Snapshot) -> Result<(u64, blake3::Hash), SnapshotError> {
 }
 
 /// Returns `length` bytes at `offset`, after checking them against the CRC-32 that follows.
-fn checked(snapshot: &Snapshot, offset: u64, length: usize, what: &str) -> Result<Bytes, SnapshotError> {
-    let mut bytes = exactly(snapshot, offset, length + 4)?;
+fn read_checked(snapshot: &Snapshot, offset: u64, length: usize, what: &str) -> Result<Bytes, SnapshotError> {
+    let mut bytes = read_exact(snapshot, offset, length + 4)?;
     let mut crc = bytes.split_off(length);
     if crc32fast::hash(&bytes) == crc.get_u32_le() {
         Ok(bytes)
@@ -117,7 +117,7 @@ fn checked(snapshot: &Snapshot, offset: u64, length: usize, what: &str) -> Resul
     }
 }
 
-fn exactly(snapshot: &Snapshot, offset: u64, length: usize) -> Result<Bytes, SnapshotError> {
+fn read_exact(snapshot: &Snapshot, offset: u64, length: usize) -> Result<Bytes, SnapshotError> {
     let mut bytes = vec![0; length];
     match snapshot.file.read_exact_at(&mut bytes, offset) {
         Ok(()) => Ok(bytes.into()),
@@ -148,11 +148,11 @@ impl<'a> Rows<'a> {
 
     fn next_block(&mut self) -> Result<(), SnapshotError> {
         let path = &self.snapshot.path;
-        let length = exactly(self.snapshot, self.offset, 4)?.get_u32_le() as usize;
+        let length = read_exact(self.snapshot, self.offset, 4)?.get_u32_le() as usize;
         if length == 0 || length > BLOCK_MAX_BYTES {
             return Err(corrupt(path, format!("no block can begin at byte {}", self.offset)));
         }
-        let block = checked(self.snapshot, self.offset, 4 + length, "block")?;
+        let block = read_checked(self.snapshot, self.offset, 4 + length, "block")?;
         self.block = rows(block.slice(4..), path)?.into_iter();
         self.offset += 4 + length as u64 + 4;
         Ok(())

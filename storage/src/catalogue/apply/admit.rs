@@ -5,7 +5,7 @@ use bytes::Bytes;
 use gossamer_records::v1::{self, command::Kind};
 use gossamer_world::known_bug::{self, KnownBug};
 
-use super::Place;
+use super::CommandContext;
 use super::draft::Draft;
 use super::note::note;
 use crate::catalogue::applied::Applied;
@@ -13,7 +13,11 @@ use crate::catalogue::rows::member::{self, FOUNDER};
 use crate::catalogue::rows::{capacity, machine_key, retired};
 use crate::kv::backend::{BackendError, prefix_end};
 
-pub(super) fn apply(draft: &mut Draft<'_>, place: Place, admit: &v1::Admit) -> Result<Applied, BackendError> {
+pub(super) fn apply(
+    draft: &mut Draft<'_>,
+    context: CommandContext,
+    admit: &v1::Admit,
+) -> Result<Applied, BackendError> {
     let key = &admit.machine_key;
     let is_key = key.is_empty() || key.len() == machine_key::KEY_BYTES;
     if admit.storage_id.len() != member::STORAGE_ID_BYTES || !is_key {
@@ -30,7 +34,7 @@ pub(super) fn apply(draft: &mut Draft<'_>, place: Place, admit: &v1::Admit) -> R
         note_key(draft, node, key)?;
         return Ok(Applied::Admitted { node });
     }
-    let mut node = if admit.founder { FOUNDER } else { place.at.index };
+    let mut node = if admit.founder { FOUNDER } else { context.at.index };
     if known_bug::is_back(KnownBug::IdUsedTwice)
         && let Some((key, _)) = draft.txn.scan(&[retired::KIND], &prefix_end(&[retired::KIND]), 1)?.first()
     {
@@ -53,7 +57,7 @@ pub(super) fn apply(draft: &mut Draft<'_>, place: Place, admit: &v1::Admit) -> R
     note_capacity(draft, node, admit.capacity)?;
     note_key(draft, node, key)?;
     let noted = v1::Admit { capacity: admit.capacity, ..Default::default() };
-    note(draft, place, Kind::Admit(noted), node)?;
+    note(draft, context, Kind::Admit(noted), node)?;
     Ok(Applied::Admitted { node })
 }
 

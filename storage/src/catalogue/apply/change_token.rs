@@ -4,18 +4,18 @@ use bytes::Bytes;
 use gossamer_records::v1::{self, command::Kind};
 use prost::Message;
 
-use super::Place;
+use super::CommandContext;
 use super::draft::Draft;
 use super::note::note;
 use crate::catalogue::applied::Applied;
-use crate::catalogue::rows::token::{self, SECRET_BYTES, SECRETS};
+use crate::catalogue::rows::token::{self, MAX_SECRETS, SECRET_BYTES};
 use crate::kv::backend::BackendError;
 
 /// The command names the secret that it replaces. If two people change the token at the same time, the second change is therefore refused,
 /// and no secret that was handed out is missing among the former ones.
 pub(super) fn apply(
     draft: &mut Draft<'_>,
-    place: Place,
+    context: CommandContext,
     change: &v1::ChangeToken,
 ) -> Result<Applied, BackendError> {
     let v1::ChangeToken { secret, replaces } = change;
@@ -35,10 +35,10 @@ pub(super) fn apply(
         token.secrets.push(Bytes::copy_from_slice(replaces));
     }
     token.secrets.insert(0, Bytes::copy_from_slice(secret));
-    token.secrets.truncate(SECRETS);
+    token.secrets.truncate(MAX_SECRETS);
     token.expelled.clear();
     let row = token.encode_to_vec();
     draft.set(token::KEY, row.into())?;
-    note(draft, place, Kind::ChangeToken(v1::ChangeToken::default()), 0)?;
+    note(draft, context, Kind::ChangeToken(v1::ChangeToken::default()), 0)?;
     Ok(Applied::Configured)
 }

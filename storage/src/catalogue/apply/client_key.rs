@@ -11,7 +11,7 @@ use gossamer_records::rights::{
 use gossamer_records::v1::{self, command::Kind};
 use prost::Message;
 
-use super::Place;
+use super::CommandContext;
 use super::draft::Draft;
 use super::note::note;
 use crate::catalogue::applied::Applied;
@@ -20,7 +20,11 @@ use crate::catalogue::rows::client_key;
 use crate::kv::backend::BackendError;
 
 /// Adds a key. Its number is the index of the entry, so one entry can add only one.
-pub(super) fn add(draft: &mut Draft<'_>, place: Place, add: &v1::AddKey) -> Result<Applied, BackendError> {
+pub(super) fn add(
+    draft: &mut Draft<'_>,
+    context: CommandContext,
+    add: &v1::AddKey,
+) -> Result<Applied, BackendError> {
     let grants = granted(draft.rules(), &add.grants);
     let clients = &draft.access().clients;
     let is_known = clients.keys.values().any(|key| key.record.public_key == add.public_key);
@@ -38,7 +42,7 @@ pub(super) fn add(draft: &mut Draft<'_>, place: Place, add: &v1::AddKey) -> Resu
     if clients.keys.len() >= KEYS || clients.grants() + grants.len() > GRANTS {
         return Ok(Applied::Invalid);
     }
-    let number = place.at.index;
+    let number = context.at.index;
     if number <= GUESTS || clients.keys.contains_key(&number) {
         return Ok(Applied::SealAgain);
     }
@@ -54,8 +58,8 @@ pub(super) fn add(draft: &mut Draft<'_>, place: Place, add: &v1::AddKey) -> Resu
     };
     store(draft, number, ClientKey { record, ..Default::default() }, grants)?;
     let (public_key, greeting, secret) = Default::default();
-    let told = v1::AddKey { public_key, greeting, secret, ..add.clone() };
-    note(draft, place, Kind::AddKey(told), 0)?;
+    let redacted = v1::AddKey { public_key, greeting, secret, ..add.clone() };
+    note(draft, context, Kind::AddKey(redacted), 0)?;
     Ok(Applied::Configured)
 }
 
@@ -69,7 +73,7 @@ fn has_login(add: &v1::AddKey, clients: &ClientKeys) -> bool {
 /// the rights that they have by default.
 pub(super) fn grant(
     draft: &mut Draft<'_>,
-    place: Place,
+    context: CommandContext,
     grant: &v1::GrantKey,
 ) -> Result<Applied, BackendError> {
     let rules = draft.rules();
@@ -103,12 +107,16 @@ pub(super) fn grant(
         key.grants.remove(&scope);
     }
     store(draft, number, key, added)?;
-    note(draft, place, Kind::GrantKey(grant.clone()), 0)?;
+    note(draft, context, Kind::GrantKey(grant.clone()), 0)?;
     Ok(Applied::Configured)
 }
 
 /// Ends a key for ever. Another one may get its name.
-pub(super) fn end(draft: &mut Draft<'_>, place: Place, end: &v1::EndKey) -> Result<Applied, BackendError> {
+pub(super) fn end(
+    draft: &mut Draft<'_>,
+    context: CommandContext,
+    end: &v1::EndKey,
+) -> Result<Applied, BackendError> {
     let found = draft.access().clients.named(&end.name).map(|(number, key)| (number, Arc::clone(key)));
     let Some((number, key)) = found.filter(|(number, _)| [0, *number].contains(&end.number)) else {
         return Ok(Applied::NotFound);
@@ -117,7 +125,7 @@ pub(super) fn end(draft: &mut Draft<'_>, place: Place, end: &v1::EndKey) -> Resu
     if number == GUESTS {
         return Ok(Applied::Invalid);
     }
-    note(draft, place, Kind::EndKey(end.clone()), 0)?;
+    note(draft, context, Kind::EndKey(end.clone()), 0)?;
     draft.remove(client_key::key(number))?;
     for scope in key.grants.keys() {
         draft.remove(client_key::grant_key(number, scope))?;

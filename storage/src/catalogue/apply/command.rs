@@ -4,22 +4,22 @@ use gossamer_records::v1::{self, command::Kind};
 
 use super::draft::Draft;
 use super::{
-    Place, admit, change_token, client_key, collect, commit, copy_file, expire, put, remove, retire,
+    CommandContext, admit, change_token, client_key, collect, commit, copy_file, expire, put, remove, retire,
     set_setting, subscription,
 };
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::operation;
 use crate::kv::backend::BackendError;
 
-/// Applies a command, unless its operation was applied before, or is so old that this is no longer known. `sound` says that any bytes in
+/// Applies a command, unless its operation was applied before, or is so old that this is no longer known. `verified` says that any bytes in
 /// the command match their hash.
 pub(super) fn apply(
     draft: &mut Draft<'_>,
-    place: Place,
+    context: CommandContext,
     command: &v1::Command,
-    sound: bool,
+    verified: bool,
 ) -> Result<Applied, BackendError> {
-    let Some(operation) = &command.operation else { return execute(draft, place, command, sound) };
+    let Some(operation) = &command.operation else { return execute(draft, context, command, verified) };
     if !operation::is_valid(operation) {
         return Ok(Applied::Invalid);
     }
@@ -29,10 +29,10 @@ pub(super) fn apply(
     if operation.known_index < draft.head.globals.floor {
         return Ok(Applied::TooOld);
     }
-    if command.kind.as_ref().is_some_and(|kind| !draft.allows(place.by, kind)) {
+    if command.kind.as_ref().is_some_and(|kind| !draft.allows(context.by, kind)) {
         return Ok(Applied::Denied);
     }
-    let outcome = execute(draft, place, command, sound)?;
+    let outcome = execute(draft, context, command, verified)?;
     if let Some(row) = outcome.encode() {
         draft.insert(operation::key(draft.head.globals.generation, operation), row);
         draft.head.globals.operations += 1;
@@ -58,29 +58,29 @@ fn remembered(draft: &Draft<'_>, operation: &v1::Operation) -> Result<Option<App
 
 fn execute(
     draft: &mut Draft<'_>,
-    place: Place,
+    context: CommandContext,
     command: &v1::Command,
-    sound: bool,
+    verified: bool,
 ) -> Result<Applied, BackendError> {
     match &command.kind {
-        Some(Kind::Put(put)) if sound => put::apply(draft, place, put),
-        Some(Kind::Commit(commit)) => commit::apply(draft, place, commit),
-        Some(Kind::CopyFile(copy)) => copy_file::apply(draft, place, copy),
+        Some(Kind::Put(put)) if verified => put::apply(draft, context, put),
+        Some(Kind::Commit(commit)) => commit::apply(draft, context, commit),
+        Some(Kind::CopyFile(copy)) => copy_file::apply(draft, context, copy),
         Some(Kind::Remove(remove)) => remove::apply(draft, remove),
-        Some(Kind::Admit(admit)) => admit::apply(draft, place, admit),
-        Some(Kind::Retire(retire)) => retire::apply(draft, place, retire),
-        Some(Kind::SetSetting(set)) => set_setting::apply(draft, place, set),
-        Some(Kind::ChangeToken(change)) => change_token::apply(draft, place, change),
-        Some(Kind::AddKey(add)) => client_key::add(draft, place, add),
-        Some(Kind::GrantKey(grant)) => client_key::grant(draft, place, grant),
-        Some(Kind::EndKey(end)) => client_key::end(draft, place, end),
-        Some(Kind::Subscribe(subscribe)) => subscription::add(draft, place, subscribe),
-        Some(Kind::Unsubscribe(end)) => subscription::end(draft, place, end),
+        Some(Kind::Admit(admit)) => admit::apply(draft, context, admit),
+        Some(Kind::Retire(retire)) => retire::apply(draft, context, retire),
+        Some(Kind::SetSetting(set)) => set_setting::apply(draft, context, set),
+        Some(Kind::ChangeToken(change)) => change_token::apply(draft, context, change),
+        Some(Kind::AddKey(add)) => client_key::add(draft, context, add),
+        Some(Kind::GrantKey(grant)) => client_key::grant(draft, context, grant),
+        Some(Kind::EndKey(end)) => client_key::end(draft, context, end),
+        Some(Kind::Subscribe(subscribe)) => subscription::add(draft, context, subscribe),
+        Some(Kind::Unsubscribe(end)) => subscription::end(draft, context, end),
         Some(Kind::NoteProgress(note)) => subscription::note_progress(draft, note),
         // The digest is noted at the end of the entry, when it covers the whole entry.
-        Some(Kind::Mark(_)) => Ok(Applied::Marked { index: place.at.index }),
+        Some(Kind::Mark(_)) => Ok(Applied::Marked { index: context.at.index }),
         Some(Kind::Collect(collect)) => Ok(collect::apply(draft, collect)),
-        Some(Kind::Expire(expire)) => Ok(expire::apply(draft, place, expire)),
+        Some(Kind::Expire(expire)) => Ok(expire::apply(draft, context, expire)),
         Some(Kind::Put(_)) | None => Ok(Applied::Invalid),
     }
 }

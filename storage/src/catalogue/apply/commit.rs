@@ -6,14 +6,14 @@ use gossamer_records::{chunk_list, name, v1};
 use gossamer_world::known_bug::{self, KnownBug};
 
 use super::draft::Draft;
-use super::{Place, overwrite};
+use super::{CommandContext, overwrite};
 use crate::catalogue::applied::Applied;
 use crate::kv::backend::BackendError;
 use crate::position::Position;
 
 pub(super) fn apply(
     draft: &mut Draft<'_>,
-    place: Place,
+    context: CommandContext,
     commit: &v1::Commit,
 ) -> Result<Applied, BackendError> {
     if !is_valid(draft.rules(), commit) {
@@ -28,15 +28,15 @@ pub(super) fn apply(
         return Ok(Applied::SealAgain);
     }
     let record = v1::FileRecord {
-        version: place.at.index,
-        ordinal: place.ordinal,
+        version: context.at.index,
+        ordinal: context.ordinal,
         size: commit.size,
         blake3: commit.blake3.clone(),
-        modified_ms: overwrite::stored_ms(place.now_ms, &commit.blake3, &commit.object, found.as_ref()),
+        modified_ms: overwrite::stored_ms(context.now_ms, &commit.blake3, &commit.object, found.as_ref()),
         chunks: commit.chunks.clone(),
         depth: commit.depth,
         attributes: commit.attributes,
-        by: draft.name_of(place.by),
+        by: draft.name_of(context.by),
         object: commit.object.clone(),
     };
     overwrite::write(draft, &commit.name, found.as_ref(), &record)

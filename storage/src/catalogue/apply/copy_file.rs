@@ -4,13 +4,13 @@
 use gossamer_records::{object, v1};
 
 use super::draft::Draft;
-use super::{Place, overwrite};
+use super::{CommandContext, overwrite};
 use crate::catalogue::applied::Applied;
 use crate::kv::backend::BackendError;
 
 pub(super) fn apply(
     draft: &mut Draft<'_>,
-    place: Place,
+    context: CommandContext,
     copy: &v1::CopyFile,
 ) -> Result<Applied, BackendError> {
     if draft.rules().names.check_copy(&copy.from, &copy.to).is_err() {
@@ -25,10 +25,10 @@ pub(super) fn apply(
     // keeps it.
     let stays = copy.remove && bucket(&copy.from) == bucket(&copy.to);
     let record = v1::FileRecord {
-        version: place.at.index,
-        ordinal: place.ordinal,
-        modified_ms: place.now_ms,
-        by: draft.name_of(place.by),
+        version: context.at.index,
+        ordinal: context.ordinal,
+        modified_ms: context.now_ms,
+        by: draft.name_of(context.by),
         // A file stored from a stream has no attributes. Its last modification is the time when it was stored.
         attributes: source.attributes.or(Some(v1::Attributes {
             modified_s: (source.modified_ms / 1000) as i64,

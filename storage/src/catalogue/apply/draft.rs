@@ -21,7 +21,7 @@ use crate::kv::transaction::Transaction;
 use prost::Message;
 
 /// Number of marks that are kept.
-const MARKS: usize = 64;
+const MAX_MARKS: usize = 64;
 
 /// State that is kept in memory as well as in rows. Both are written in the same batch.
 #[derive(Clone, Debug, Default)]
@@ -125,7 +125,7 @@ impl<'a> Draft<'a> {
 
     /// Notes the current digest as that of the entry with this index.
     pub(super) fn note_mark(&mut self, index: u64) {
-        if self.head.marks.len() == MARKS {
+        if self.head.marks.len() == MAX_MARKS {
             self.head.marks.pop_front();
         }
         self.head.marks.push_back((index, self.head.digest.to_bytes()));
@@ -136,7 +136,7 @@ impl<'a> Draft<'a> {
     pub(super) fn finish(mut self) -> (Batch, Head) {
         self.txn.set(state::KEY, state::encode(&self.head.applied, self.head.digest));
         if self.marked {
-            self.txn.set(state::MARKS, state::encode_marks(&self.head.marks));
+            self.txn.set(state::MARKS_KEY, state::encode_marks(&self.head.marks));
         }
         (self.txn.into_batch(), self.head)
     }

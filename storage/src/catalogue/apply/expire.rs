@@ -2,13 +2,13 @@
 
 use gossamer_records::v1;
 
-use super::Place;
+use super::CommandContext;
 use super::draft::Draft;
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::operation;
 use crate::kv::backend::{BackendError, after, prefix_end};
 
-pub(super) fn apply(draft: &mut Draft<'_>, place: Place, expire: &v1::Expire) -> Applied {
+pub(super) fn apply(draft: &mut Draft<'_>, context: CommandContext, expire: &v1::Expire) -> Applied {
     let globals = &mut draft.head.globals;
     let next = globals.generation + 1;
     if expire.generation > next {
@@ -17,7 +17,7 @@ pub(super) fn apply(draft: &mut Draft<'_>, place: Place, expire: &v1::Expire) ->
     if expire.generation == next {
         globals.generation = next;
         globals.floor = globals.opened_at;
-        globals.opened_at = place.at.index;
+        globals.opened_at = context.at.index;
         globals.operations = 0;
     }
     Applied::Expired

@@ -10,7 +10,7 @@ use gossamer_records::rights::MEMBER;
 use gossamer_records::v1::{self, command::Kind};
 use prost::Message;
 
-use super::Place;
+use super::CommandContext;
 use super::draft::Draft;
 use super::{command, expire, raise};
 use crate::catalogue::applied::Applied;
@@ -26,7 +26,7 @@ const GROUP_ENTRIES: usize = 256;
 const GROUP_BYTES: usize = 1 << 20;
 
 /// Inline files whose bytes match their hash: index of the entry, and position in it.
-type Sound = BTreeSet<(u64, u32)>;
+type VerifiedPuts = BTreeSet<(u64, u32)>;
 
 impl Catalogue {
     /// Applies entries in order. Returns one result per entry, which contains one per command. An entry that was applied
@@ -44,17 +44,17 @@ impl Catalogue {
 
     fn apply_group(&self, group: &[Entry]) -> Result<Vec<Vec<Applied>>, BackendError> {
         // Computed before any lock is taken.
-        let (sound, chunks) = self.inline(group);
+        let (verified, chunks) = self.inline(group);
         let mut view = self.lock_to_write();
         self.check_whole()?;
         // Held until the batch is written, because the index entry of a chunk must not change meanwhile.
         let _index = self.chunks.lock();
         let mut txn = Transaction::new(&*self.backend);
         self.store(&mut txn, group, &chunks)?;
-        let first = self.new_of(group).next().map(|first| first.at.index);
+        let first = self.unapplied(group).next().map(|first| first.at.index);
         let head = self.head().as_ref().clone();
         let mut draft = Draft::new(txn, &*self.chunks, head);
-        let results: Result<Vec<_>, _> = group.iter().map(|entry| draft.entry(entry, &sound)).collect();
+        let results: Result<Vec<_>, _> = group.iter().map(|entry| draft.entry(entry, &verified)).collect();
         let changes = std::mem::take(&mut draft.changes).freeze();
         let (batch, head) = draft.finish();
         let results = results?;
@@ -68,16 +68,16 @@ impl Catalogue {
         self.backend.write(batch)?;
         self.set_head(Arc::new(head));
         if let Some(feed) = &self.changes {
-            feed.tell();
+            feed.publish();
         }
         Ok(results)
     }
 
     /// Returns which inline files of the group are sound, and their bytes.
-    fn inline(&self, group: &[Entry]) -> (Sound, Vec<(Hash, Bytes)>) {
-        let (mut sound, mut chunks) = (Sound::new(), Vec::new());
+    fn inline(&self, group: &[Entry]) -> (VerifiedPuts, Vec<(Hash, Bytes)>) {
+        let (mut verified, mut chunks) = (VerifiedPuts::new(), Vec::new());
         let inline_bytes = level::rules(self.level()).inline_bytes;
-        for entry in self.new_of(group) {
+        for entry in self.unapplied(group) {
             let Payload::Batch(batch) = &entry.payload else { continue };
             for (ordinal, command) in (0u32..).zip(&batch.commands) {
                 let Some(Kind::Put(put)) = &command.kind else { continue };
@@ -85,13 +85,13 @@ impl Catalogue {
                 if put.data.len() > inline_bytes || hash.as_bytes()[..] != put.blake3 {
                     continue;
                 }
-                sound.insert((entry.at.index, ordinal));
+                verified.insert((entry.at.index, ordinal));
                 if !put.data.is_empty() {
                     chunks.push((hash, put.data.clone()));
                 }
             }
         }
-        (sound, chunks)
+        (verified, chunks)
     }
 
     /// Stores the bytes of inline files in the extents. If an operation is then refused, its chunks are collected later.
@@ -105,7 +105,7 @@ impl Catalogue {
             Ok(()) => Ok(()),
             // A full disk must not make apply fail: the chunks are noted as missing, and come later from the log or other nodes.
             Err(ChunkError::NoSpace { .. }) => {
-                self.new_of(group).for_each(|entry| self.chunks.refuse(entry.at.index));
+                self.unapplied(group).for_each(|entry| self.chunks.refuse(entry.at.index));
                 Ok(())
             }
             Err(ChunkError::Index(error)) => Err(error),
@@ -114,21 +114,21 @@ impl Catalogue {
     }
 
     /// Returns the entries that have not been applied yet.
-    fn new_of<'a>(&self, group: &'a [Entry]) -> impl Iterator<Item = &'a Entry> {
+    fn unapplied<'a>(&self, group: &'a [Entry]) -> impl Iterator<Item = &'a Entry> {
         let applied = self.head().applied.at;
         group.iter().filter(move |entry| Some(entry.at) > applied)
     }
 }
 
 impl Draft<'_> {
-    fn entry(&mut self, entry: &Entry, sound: &Sound) -> Result<Vec<Applied>, BackendError> {
+    fn entry(&mut self, entry: &Entry, verified: &VerifiedPuts) -> Result<Vec<Applied>, BackendError> {
         if Some(entry.at) <= self.head.applied.at {
             return Ok(Vec::new());
         }
         (self.index, self.remembered) = (entry.at.index, 0);
         let results = match &entry.payload {
             Payload::Blank => Vec::new(),
-            Payload::Batch(batch) => self.batch(entry, batch, sound)?,
+            Payload::Batch(batch) => self.batch(entry, batch, verified)?,
             Payload::Membership(membership) => {
                 self.head.applied.membership_at = Some(entry.at);
                 self.head.applied.membership = Some(membership.clone());
@@ -152,13 +152,13 @@ impl Draft<'_> {
         &mut self,
         entry: &Entry,
         batch: &v1::Batch,
-        sound: &Sound,
+        verified: &VerifiedPuts,
     ) -> Result<Vec<Applied>, BackendError> {
         let commands = (0u32..).zip(&batch.commands);
         let each = commands.map(|(ordinal, command)| {
             let by = command.operation.as_ref().map_or(MEMBER, |operation| operation.by);
-            let place = Place { at: entry.at, ordinal, now_ms: batch.now_ms, by };
-            command::apply(self, place, command, sound.contains(&(entry.at.index, ordinal)))
+            let context = CommandContext { at: entry.at, ordinal, now_ms: batch.now_ms, by };
+            command::apply(self, context, command, verified.contains(&(entry.at.index, ordinal)))
         });
         each.collect()
     }

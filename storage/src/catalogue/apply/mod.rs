@@ -37,7 +37,7 @@ use crate::position::Position;
 
 /// Position of a command in the log, when its leader proposed it, and for whom.
 #[derive(Clone, Copy)]
-struct Place {
+struct CommandContext {
     at: Position,
     /// The command's index within the entry.
     ordinal: u32,

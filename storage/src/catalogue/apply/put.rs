@@ -4,13 +4,13 @@ use bytes::Bytes;
 use gossamer_records::v1;
 
 use super::draft::Draft;
-use super::{Place, overwrite};
+use super::{CommandContext, overwrite};
 use crate::catalogue::applied::Applied;
 use crate::kv::backend::BackendError;
 
 pub(super) fn apply(
     draft: &mut Draft<'_>,
-    place: Place,
+    context: CommandContext,
     put: &v1::PutSmall,
 ) -> Result<Applied, BackendError> {
     if draft.rules().names.check_content(&put.name, put.data.len()).is_err() {
@@ -21,16 +21,16 @@ pub(super) fn apply(
         return Ok(refusal);
     }
     let record = v1::FileRecord {
-        version: place.at.index,
-        ordinal: place.ordinal,
+        version: context.at.index,
+        ordinal: context.ordinal,
         size: put.data.len() as u64,
         blake3: put.blake3.clone(),
-        modified_ms: overwrite::stored_ms(place.now_ms, &put.blake3, &put.object, found.as_ref()),
+        modified_ms: overwrite::stored_ms(context.now_ms, &put.blake3, &put.object, found.as_ref()),
         // The only chunk is the whole content. An empty file has none.
         chunks: if put.data.is_empty() { Bytes::new() } else { put.blake3.clone() },
         depth: 0,
         attributes: put.attributes,
-        by: draft.name_of(place.by),
+        by: draft.name_of(context.by),
         object: put.object.clone(),
     };
     overwrite::write(draft, &put.name, found.as_ref(), &record)

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use gossamer_records::v1::{self, command::Kind};
 use prost::Message;
 
-use super::Place;
+use super::CommandContext;
 use super::draft::Draft;
 use super::note::note;
 use crate::catalogue::applied::Applied;
@@ -14,7 +14,7 @@ use crate::kv::backend::BackendError;
 
 pub(super) fn apply(
     draft: &mut Draft<'_>,
-    place: Place,
+    context: CommandContext,
     retire: &v1::Retire,
 ) -> Result<Applied, BackendError> {
     let node = retire.node;
@@ -30,28 +30,29 @@ pub(super) fn apply(
     draft.set(key, retired::value(retire.fewer_voters || before == Some(true)))?;
     if before.is_none() {
         draft.access().removed.insert(node);
-        strike(draft, node, retire.expelled)?;
-        note(draft, place, Kind::Retire(*retire), 0)?;
+        remove_machine_key(draft, node, retire.expelled)?;
+        note(draft, context, Kind::Retire(*retire), 0)?;
     }
     Ok(Applied::Retired { node })
 }
 
 /// Removes the key of a node. An expelled machine may have had other ids before, and its key is removed from these, too. If a later id has
 /// the same key, the machine has come back as that node, and keeps the key.
-fn strike(draft: &mut Draft<'_>, node: u64, expelled: bool) -> Result<(), BackendError> {
+fn remove_machine_key(draft: &mut Draft<'_>, node: u64, expelled: bool) -> Result<(), BackendError> {
     let access = draft.access();
     let key = access.keys.remove(&node);
     let is_back = access.keys.range(node..).any(|(_, other)| Some(*other) == key);
     let key = key.filter(|_| !is_back);
-    let mut struck = vec![node];
+    let mut keyless_nodes = vec![node];
     if expelled {
-        struck.extend(access.keys.iter().filter(|(_, other)| Some(**other) == key).map(|(other, _)| *other));
-        access.keys.retain(|other, _| !struck.contains(other));
+        keyless_nodes
+            .extend(access.keys.iter().filter(|(_, other)| Some(**other) == key).map(|(other, _)| *other));
+        access.keys.retain(|other, _| !keyless_nodes.contains(other));
         access.token.expelled.push(key.map(|key| Bytes::copy_from_slice(&key)).unwrap_or_default());
         let row = access.token.encode_to_vec();
         draft.set(token::KEY, row.into())?;
     }
-    struck.into_iter().try_for_each(|node| draft.remove(machine_key::key(node)))
+    keyless_nodes.into_iter().try_for_each(|node| draft.remove(machine_key::key(node)))
 }
 
 /// Returns whether the cluster keeps another member. Two nodes may be removed at the same time, and each removal

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use gossamer_records::setting::{Setting, TextSetting};
 use gossamer_records::v1::{self, command::Kind};
 
-use super::Place;
+use super::CommandContext;
 use super::draft::Draft;
 use super::note::note;
 use crate::catalogue::applied::Applied;
@@ -13,7 +13,7 @@ use crate::kv::backend::BackendError;
 
 pub(super) fn apply(
     draft: &mut Draft<'_>,
-    place: Place,
+    context: CommandContext,
     set: &v1::SetSetting,
 ) -> Result<Applied, BackendError> {
     let settings = &draft.rules().settings;
@@ -26,7 +26,7 @@ pub(super) fn apply(
         // An address may have a password in it.
         let is_secret = matches!(known, TextSetting::Registry | TextSetting::RegistryKey);
         let text = if is_secret { String::new() } else { set.text.clone() };
-        note(draft, place, Kind::SetSetting(v1::SetSetting { key: set.key.clone(), value: 0, text }), 0)?;
+        note(draft, context, Kind::SetSetting(v1::SetSetting { key: set.key.clone(), value: 0, text }), 0)?;
         return Ok(Applied::Configured);
     }
     let Ok(known) = Setting::of_key(&set.key) else { return Ok(Applied::Invalid) };
@@ -36,6 +36,6 @@ pub(super) fn apply(
     draft.set(setting::key(known.key()), Bytes::copy_from_slice(&set.value.to_be_bytes()))?;
     draft.head.settings.numbers.insert(known, set.value);
     let noted = v1::SetSetting { text: String::new(), ..set.clone() };
-    note(draft, place, Kind::SetSetting(noted), 0)?;
+    note(draft, context, Kind::SetSetting(noted), 0)?;
     Ok(Applied::Configured)
 }

@@ -8,7 +8,7 @@ use gossamer_records::subscription::{HOOKS, MIRRORS, SECRET_BYTES, URL_BYTES, cl
 use gossamer_records::v1::{self, command::Kind, subscription::Target};
 use prost::Message;
 
-use super::Place;
+use super::CommandContext;
 use super::draft::Draft;
 use super::note::note;
 use crate::catalogue::applied::Applied;
@@ -18,7 +18,7 @@ use crate::kv::backend::{BackendError, prefix_end};
 /// Adds a hook or mirror. Its number is the index of the entry, so one entry can add only one.
 pub(super) fn add(
     draft: &mut Draft<'_>,
-    place: Place,
+    context: CommandContext,
     subscribe: &v1::Subscribe,
 ) -> Result<Applied, BackendError> {
     let added = subscribe.subscription.as_ref().filter(|added| is_valid(draft.rules(), added));
@@ -35,23 +35,23 @@ pub(super) fn add(
     if alike >= if is_hook(added) { HOOKS } else { MIRRORS } {
         return Ok(Applied::Invalid);
     }
-    let number = place.at.index;
+    let number = context.at.index;
     if others.iter().any(|(other, _)| *other == number) {
         return Ok(Applied::SealAgain);
     }
-    let row = v1::Subscription { by: place.by, ..added.clone() };
+    let row = v1::Subscription { by: context.by, ..added.clone() };
     draft.insert(subscription::key(number), row.encode_to_vec().into());
     let begin = v1::Progress { number, index: number, listed: subscribe.list.then(String::new) };
     draft.insert(subscription::progress_key(number), subscription::progress(&begin));
-    let told = v1::Subscribe { subscription: Some(told(added)), list: subscribe.list };
-    note(draft, place, Kind::Subscribe(told), 0)?;
+    let redacted = v1::Subscribe { subscription: Some(redacted(added)), list: subscribe.list };
+    note(draft, context, Kind::Subscribe(redacted), 0)?;
     Ok(Applied::Subscribed { number })
 }
 
 /// Ends a hook or mirror. Changes that are being sent may still arrive.
 pub(super) fn end(
     draft: &mut Draft<'_>,
-    place: Place,
+    context: CommandContext,
     end: &v1::Unsubscribe,
 ) -> Result<Applied, BackendError> {
     let key = subscription::key(end.number);
@@ -63,7 +63,7 @@ pub(super) fn end(
     }
     draft.remove(key)?;
     draft.remove(subscription::progress_key(end.number))?;
-    note(draft, place, Kind::Unsubscribe(end.clone()), 0)?;
+    note(draft, context, Kind::Unsubscribe(end.clone()), 0)?;
     Ok(Applied::Configured)
 }
 
@@ -79,7 +79,7 @@ pub(super) fn note_progress(draft: &mut Draft<'_>, note: &v1::NoteProgress) -> R
 }
 
 /// A copy for the list of noted changes, without secrets.
-fn told(added: &v1::Subscription) -> v1::Subscription {
+fn redacted(added: &v1::Subscription) -> v1::Subscription {
     let target = added.target.clone().map(|target| match target {
         Target::Hook(hook) => {
             Target::Hook(v1::Hook { url: shown(&hook.url).to_owned(), secret: Bytes::new() })
@@ -95,7 +95,7 @@ fn is_valid(rules: &Rules, added: &v1::Subscription) -> bool {
         && !prefix.starts_with('/')
         && !prefix.contains(char::is_control);
     // A mirror covers everything, a folder or a bucket.
-    let is_place =
+    let is_mirror_scope =
         |scope: &str| scope.is_empty() || (is_folder(scope) && rules.names.check_scope(scope).is_ok());
     match &added.target {
         Some(Target::Hook(hook)) => {
@@ -107,7 +107,10 @@ fn is_valid(rules: &Rules, added: &v1::Subscription) -> bool {
         Some(Target::Mirror(mirror)) => {
             // Otherwise, the names in the other cluster would have no bucket, and be invalid.
             let has_buckets = prefix.is_empty() || !mirror.prefix.is_empty();
-            name::is_label(&mirror.cluster) && is_place(prefix) && is_place(&mirror.prefix) && has_buckets
+            name::is_label(&mirror.cluster)
+                && is_mirror_scope(prefix)
+                && is_mirror_scope(&mirror.prefix)
+                && has_buckets
         }
         None => false,
     }

@@ -1,4 +1,4 @@
-//! `j` slot -> [`v1::NotedChange`]. A change takes the slot of the one [`CHANGES`] before it.
+//! `j` slot -> [`v1::NotedChange`]. A change takes the slot of the one [`MAX_CHANGES`] before it.
 
 use bytes::Bytes;
 use gossamer_records::v1;
@@ -9,11 +9,11 @@ use crate::kv::backend::BackendError;
 /// First byte of the keys.
 pub(in super::super) const KIND: u8 = b'j';
 /// Number of changes that are kept. Most rows have some dozen bytes, the largest ones 33 KiB.
-const CHANGES: u64 = 1000;
+const MAX_CHANGES: u64 = 1000;
 
 /// Returns the key of the change with this number.
 pub(in super::super) fn key(number: u64) -> Bytes {
-    [&[KIND][..], &(number % CHANGES).to_be_bytes()].concat().into()
+    [&[KIND][..], &(number % MAX_CHANGES).to_be_bytes()].concat().into()
 }
 
 /// Decodes the value of a row.

@@ -11,7 +11,7 @@ use crate::kv::backend::BackendError;
 /// First byte of the keys that contain only a number.
 pub(in super::super) const KIND: u8 = b'u';
 /// First byte of the keys that also contain a scope.
-pub(in super::super) const GRANT: u8 = b'v';
+pub(in super::super) const GRANT_KIND: u8 = b'v';
 
 /// Returns the key of the row with this number.
 pub(in super::super) fn key(number: u64) -> Bytes {
@@ -20,7 +20,7 @@ pub(in super::super) fn key(number: u64) -> Bytes {
 
 /// Returns the key of the rights in a scope.
 pub(in super::super) fn grant_key(number: u64, scope: &str) -> Bytes {
-    [&[GRANT][..], &number.to_be_bytes(), scope.as_bytes()].concat().into()
+    [&[GRANT_KIND][..], &number.to_be_bytes(), scope.as_bytes()].concat().into()
 }
 
 /// Encodes rights.
@@ -35,7 +35,7 @@ pub(in super::super) fn decode(key: &[u8], value: Bytes) -> Result<(u64, v1::Add
     Ok((member::node(&key[1..])?, record))
 }
 
-/// Decodes a row of the kind [`GRANT`]: number, scope and rights.
+/// Decodes a row of the kind [`GRANT_KIND`]: number, scope and rights.
 pub(in super::super) fn decode_grant(
     key: &[u8],
     value: &[u8],

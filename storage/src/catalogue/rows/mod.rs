@@ -20,4 +20,4 @@ pub(super) mod subscription;
 pub(super) mod token;
 
 /// Key range of all replicated rows.
-pub(super) const REPLICATED: (&[u8], &[u8]) = (b"a", b"{");
+pub(super) const REPLICATED_RANGE: (&[u8], &[u8]) = (b"a", b"{");

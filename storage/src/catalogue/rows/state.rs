@@ -7,17 +7,17 @@ use prost::Message;
 
 use crate::catalogue::applied::AppliedState;
 use crate::catalogue::digest::Digest;
-use crate::kv::backend::{BackendError, PROGRESS};
+use crate::kv::backend::{BackendError, PROGRESS_KEY};
 
 /// Key of the applied state.
-pub(in super::super) const KEY: Bytes = PROGRESS;
+pub(in super::super) const KEY: Bytes = PROGRESS_KEY;
 /// Key of the marks.
-pub(in super::super) const MARKS: Bytes = Bytes::from_static(b"AM");
+pub(in super::super) const MARKS_KEY: Bytes = Bytes::from_static(b"AM");
 /// Key of the row that exists while the rows are being replaced.
-pub(in super::super) const REPLACING: Bytes = Bytes::from_static(b"A!");
+pub(in super::super) const REPLACING_KEY: Bytes = Bytes::from_static(b"A!");
 
 #[derive(Clone, PartialEq, Message)]
-struct State {
+struct EncodedState {
     #[prost(message, optional, tag = "1")]
     at: Option<v1::LogId>,
     #[prost(message, optional, tag = "2")]
@@ -30,7 +30,7 @@ struct State {
 
 /// Encodes the row of the applied state.
 pub(in super::super) fn encode(applied: &AppliedState, digest: Digest) -> Bytes {
-    let state = State {
+    let state = EncodedState {
         at: applied.at.map(Into::into),
         membership_at: applied.membership_at.map(Into::into),
         membership: applied.membership.clone(),
@@ -43,7 +43,7 @@ pub(in super::super) fn encode(applied: &AppliedState, digest: Digest) -> Bytes 
 pub(in super::super) fn decode(row: Option<Bytes>) -> Result<(AppliedState, Digest), BackendError> {
     let Some(row) = row else { return Ok(Default::default()) };
     let wrong = || BackendError::Row("the applied state".to_owned());
-    let state = State::decode(row).map_err(|_| wrong())?;
+    let state = EncodedState::decode(row).map_err(|_| wrong())?;
     let digest = Digest::from_bytes(state.digest[..].try_into().map_err(|_| wrong())?);
     let applied = AppliedState {
         at: state.at.map(Into::into),

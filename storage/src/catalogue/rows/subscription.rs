@@ -11,7 +11,7 @@ use crate::kv::backend::BackendError;
 /// First byte of the keys of subscriptions.
 pub(in super::super) const KIND: u8 = b'h';
 /// First byte of the keys of their progress.
-const PROGRESS: u8 = b'p';
+const PROGRESS_KIND: u8 = b'p';
 
 /// Returns the key of the subscription with this number.
 pub(in super::super) fn key(number: u64) -> Bytes {
@@ -20,7 +20,7 @@ pub(in super::super) fn key(number: u64) -> Bytes {
 
 /// Returns the key of its progress.
 pub(in super::super) fn progress_key(number: u64) -> Bytes {
-    [&[PROGRESS][..], &number.to_be_bytes()].concat().into()
+    [&[PROGRESS_KIND][..], &number.to_be_bytes()].concat().into()
 }
 
 /// Encodes progress. Its number is in the key.

@@ -12,7 +12,7 @@ pub(in super::super) const KEY: Bytes = Bytes::from_static(b"a");
 pub(in super::super) const SECRET_BYTES: usize = 16;
 /// Number of secrets that are kept: the current one and those before it. The former ones let the cluster recognize a machine that was off
 /// when the token changed. They also show a server that the token in its start script is old, not new.
-pub(in super::super) const SECRETS: usize = 32;
+pub(in super::super) const MAX_SECRETS: usize = 32;
 
 /// The content of the row.
 #[derive(Clone, PartialEq, Eq, Message)]

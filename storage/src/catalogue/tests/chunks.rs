@@ -9,7 +9,7 @@ use gossamer_records::v1::{self, command::Kind};
 use super::fake;
 use super::random::{entry, own, put};
 use crate::catalogue::{Catalogue, Entry};
-use crate::extents::tests::Bench;
+use crate::extents::tests::Fixture;
 use crate::kv::backend::{Backend, BackendError};
 use crate::kv::memory::Memory;
 
@@ -26,14 +26,14 @@ fn collect(index: u64, number: u64) -> Entry {
 /// it. The others stay.
 #[test]
 fn freed_with_the_file() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     chunks.replayed();
-    let catalogue = Catalogue::open(bench.backend.clone(), chunks.clone()).unwrap();
+    let catalogue = Catalogue::open(fixture.backend.clone(), chunks.clone()).unwrap();
     let names = ["files/a", "files/b", "files/c"];
     let held_after = |entry: Entry| {
         catalogue.apply(vec![entry]).unwrap();
-        bench.sweep(&chunks);
+        fixture.sweep(&chunks);
         names.map(|name| chunks.has(&Hash::of(name.as_bytes())).unwrap())
     };
     catalogue.apply((2..).zip(names).map(|(index, name)| file(index, name)).collect()).unwrap();
@@ -55,11 +55,11 @@ fn freed_with_the_file() {
 /// Unlike a full disk, one that has failed keeps entries from being applied.
 #[test]
 fn a_failed_disk() {
-    let bench = Bench::new();
-    let chunks = bench.open();
-    let catalogue = Catalogue::open(bench.backend.clone(), chunks.clone()).unwrap();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
+    let catalogue = Catalogue::open(fixture.backend.clone(), chunks.clone()).unwrap();
     catalogue.apply(vec![file(2, "files/a")]).unwrap();
-    bench.faults.sync_fails.store(true, Ordering::Relaxed);
+    fixture.faults.sync_fails.store(true, Ordering::Relaxed);
     assert!(chunks.sync().is_err());
     assert!(matches!(catalogue.apply(vec![file(3, "files/b")]), Err(BackendError::Store(_))));
     assert_eq!(catalogue.applied().at.map(|at| at.index), Some(2));

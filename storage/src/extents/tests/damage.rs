@@ -14,9 +14,9 @@ use super::*;
 use crate::{repair, verify};
 
 /// Another node, which has all chunks.
-struct Others(BTreeMap<Hash, Bytes>);
+struct FullSource(BTreeMap<Hash, Bytes>);
 
-impl repair::Source for Others {
+impl repair::Source for FullSource {
     fn fetch(&self, hashes: Vec<Hash>) -> BoxFuture<'_, Vec<(Hash, Bytes)>> {
         let found = hashes.iter().filter_map(|hash| Some((*hash, self.0.get(hash)?.clone()))).collect();
         Box::pin(async move { found })
@@ -24,10 +24,10 @@ impl repair::Source for Others {
 }
 
 /// Runs repair until nothing is missing.
-async fn heal(bench: &Bench, chunks: &Arc<Chunks>, contents: &[(Hash, Bytes)]) {
-    let source = Arc::new(Others(contents.iter().cloned().collect()));
+async fn heal(fixture: &Fixture, chunks: &Arc<Chunks>, contents: &[(Hash, Bytes)]) {
+    let source = Arc::new(FullSource(contents.iter().cloned().collect()));
     let shutdown = CancellationToken::new();
-    let task = repair::run(bench.world.clone(), Arc::clone(chunks), source, shutdown.clone());
+    let task = repair::run(fixture.world.clone(), Arc::clone(chunks), source, shutdown.clone());
     let task = tokio::spawn(task);
     while chunks.missing_count() > 0 {
         tokio::task::yield_now().await;
@@ -36,7 +36,7 @@ async fn heal(bench: &Bench, chunks: &Arc<Chunks>, contents: &[(Hash, Bytes)]) {
     task.await.unwrap();
 }
 
-async fn bad(bench: &Bench, chunks: &Arc<Chunks>) -> (u64, BTreeSet<Hash>) {
+async fn bad(fixture: &Fixture, chunks: &Arc<Chunks>) -> (u64, BTreeSet<Hash>) {
     let (send, _receive) = mpsc::channel(9);
     let searches = Arc::new(AtomicU64::new(0));
     let counted = Arc::clone(&searches);
@@ -44,7 +44,7 @@ async fn bad(bench: &Bench, chunks: &Arc<Chunks>) -> (u64, BTreeSet<Hash>) {
         counted.fetch_add(1, Ordering::Relaxed);
         hashes.iter().map(|hash| (*hash, "files/a".to_owned())).collect()
     });
-    let report = verify::walk(&bench.world, chunks, &files_of, &send).await.unwrap();
+    let report = verify::walk(&fixture.world, chunks, &files_of, &send).await.unwrap();
     assert!(searches.load(Ordering::Relaxed) <= 1, "one search finds the names for all chunks of a report");
     assert!(report.bad.iter().all(|bad| bad.file == "files/a"));
     assert_eq!(report.checked_chunks, report.total_chunks);
@@ -54,31 +54,31 @@ async fn bad(bench: &Bench, chunks: &Arc<Chunks>) -> (u64, BTreeSet<Hash>) {
 /// Verify reports exactly the damaged and the missing chunk. Repair fetches both, and then everything is in order.
 #[tokio::test]
 async fn a_flipped_byte_is_found_named_and_healed() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     let contents: Vec<_> = (0..50).map(|seed| chunk(seed, 700)).collect();
     let hashes: Vec<Hash> = contents.iter().map(|(hash, _)| *hash).collect();
     for (hash, data) in &contents[..49] {
         chunks.put(*hash, data, Purpose::Upload).unwrap();
     }
-    bench.reference(&chunks, 1, &hashes, 0);
-    bench.reference(&chunks, 2, &hashes, 0);
-    bench.damage(&contents[20].1);
+    fixture.reference(&chunks, 1, &hashes, 0);
+    fixture.reference(&chunks, 2, &hashes, 0);
+    fixture.damage(&contents[20].1);
     assert_eq!(chunks.get(&hashes[19]).unwrap().as_ref(), Some(&contents[19].1));
     assert!(
         chunks.get(&hashes[20]).unwrap().is_some_and(|data| data != contents[20].1),
         "get leaves checking to the receiver"
     );
     let expected = [20, 49].map(|at: usize| hashes[at]).into();
-    assert_eq!(bad(&bench, &chunks).await, (50, expected));
+    assert_eq!(bad(&fixture, &chunks).await, (50, expected));
     assert_eq!(chunks.missing_count(), 2);
-    heal(&bench, &chunks, &contents).await;
-    assert_eq!(bad(&bench, &chunks).await, (50, BTreeSet::new()));
+    heal(&fixture, &chunks, &contents).await;
+    assert_eq!(bad(&fixture, &chunks).await, (50, BTreeSet::new()));
     assert!(hashes.iter().all(|hash| !is_tagged(&chunks, hash)), "a fetched chunk is named like the others");
-    bench.damage(&contents[3].1);
+    fixture.damage(&contents[3].1);
     assert!(matches!(chunks.get_checked(&hashes[3]), Err(ChunkError::Corrupt(hash)) if hash == hashes[3]));
     assert_eq!(chunks.missing(None, 9).unwrap(), [hashes[3]]);
-    bench.damage(&contents[4].1);
+    fixture.damage(&contents[4].1);
     hashes[4..6].iter().for_each(|hash| chunks.suspect(hash).unwrap());
     assert_eq!(chunks.missing_count(), 2, "of two suspected chunks, one is damaged");
 }
@@ -86,14 +86,14 @@ async fn a_flipped_byte_is_found_named_and_healed() {
 /// Repair rests while nothing is missing, and begins at once when a chunk is.
 #[tokio::test(start_paused = true)]
 async fn repair_wakes_up() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     let (hash, data) = chunk(1, 700);
-    let (source, shutdown) = (Arc::new(Others([(hash, data)].into())), CancellationToken::new());
+    let (source, shutdown) = (Arc::new(FullSource([(hash, data)].into())), CancellationToken::new());
     let _stop = shutdown.clone().drop_guard();
-    tokio::spawn(repair::run(bench.world.clone(), chunks.clone(), source, shutdown));
+    tokio::spawn(repair::run(fixture.world.clone(), chunks.clone(), source, shutdown));
     tokio::time::sleep(Duration::from_secs(1)).await;
-    bench.reference(&chunks, 1, &[hash], 0);
+    fixture.reference(&chunks, 1, &[hash], 0);
     tokio::time::sleep(Duration::from_secs(1)).await;
     assert_eq!(chunks.missing_count(), 0);
 }
@@ -101,28 +101,28 @@ async fn repair_wakes_up() {
 /// A damaged store has lost the row with a chunk's location. Verify detects that, and repair fetches the chunk.
 #[tokio::test]
 async fn a_lost_row_is_found() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     let contents = [chunk(1, 700)];
     let hash = put(&chunks, 1, 700);
-    bench.reference(&chunks, 1, &[hash], 0);
-    bench.backend.write(vec![(super::super::rows::of(b'L', &hash), None)]).unwrap();
+    fixture.reference(&chunks, 1, &[hash], 0);
+    fixture.backend.write(vec![(super::super::rows::of(b'L', &hash), None)]).unwrap();
     assert_eq!(chunks.missing_count(), 0, "nobody knows");
-    assert_eq!(bad(&bench, &chunks).await.1.len(), 1);
+    assert_eq!(bad(&fixture, &chunks).await.1.len(), 1);
     assert_eq!(chunks.missing_count(), 1);
-    heal(&bench, &chunks, &contents).await;
-    assert_eq!(bad(&bench, &chunks).await, (1, BTreeSet::new()));
+    heal(&fixture, &chunks, &contents).await;
+    assert_eq!(bad(&fixture, &chunks).await, (1, BTreeSet::new()));
 }
 
 /// One damaged record header costs one chunk, with or without the index. A damaged extent header costs none.
 #[test]
 fn a_damaged_header_costs_one_chunk() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     let hashes: Vec<Hash> = (0..30).map(|seed| put(&chunks, seed, 300)).collect();
     drop(chunks);
-    bench.damage(hashes[10].as_bytes());
-    for path in bench.extents() {
+    fixture.damage(hashes[10].as_bytes());
+    for path in fixture.extents() {
         let mut bytes = std::fs::read(&path).unwrap();
         bytes[20] ^= 1;
         std::fs::write(&path, bytes).unwrap();
@@ -130,23 +130,23 @@ fn a_damaged_header_costs_one_chunk() {
     let held = |chunks: &Chunks| {
         hashes.iter().filter(|hash| matches!(chunks.get_checked(hash), Ok(Some(_)))).count()
     };
-    assert_eq!(held(&bench.open()), 29);
-    bench.lose_index();
-    assert_eq!(held(&bench.open()), 29);
+    assert_eq!(held(&fixture.open()), 29);
+    fixture.lose_index();
+    assert_eq!(held(&fixture.open()), 29);
 }
 
 /// If an extent's header is damaged in both copies, compaction loses none of its chunks as long as there is an index.
 #[test]
 fn compaction_needs_no_extent_header() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     chunks.replayed();
     let hashes: Vec<Hash> = (0..30).map(|seed| put(&chunks, seed, 300)).collect();
     let kept: Vec<Hash> = hashes.iter().copied().step_by(5).collect();
-    bench.reference(&chunks, 1, &kept, 0);
-    let before = bench.extents();
-    bench.damage(b"GOSSEXT");
-    (1..=2).for_each(|number| bench.collect(&chunks, number));
+    fixture.reference(&chunks, 1, &kept, 0);
+    let before = fixture.extents();
+    fixture.damage(b"GOSSEXT");
+    (1..=2).for_each(|number| fixture.collect(&chunks, number));
     assert!(before[..before.len() - 1].iter().all(|path| !path.exists()), "all sealed ones were sparse");
     assert_eq!(chunks.stored_bytes(), 6 * 352);
     assert!(kept.iter().all(|hash| chunks.get_checked(hash).unwrap().is_some()));
@@ -157,18 +157,18 @@ fn compaction_needs_no_extent_header() {
 #[test]
 fn compaction_ends_without_a_chunk() {
     for is_row_lost in [false, true] {
-        let bench = Bench::new();
-        let chunks = bench.open();
+        let fixture = Fixture::new();
+        let chunks = fixture.open();
         chunks.replayed();
         let hashes: Vec<Hash> = (0..30).map(|seed| put(&chunks, seed, 300)).collect();
-        bench.reference(&chunks, 1, &hashes[..2], 0);
-        let first = bench.extents().remove(0);
+        fixture.reference(&chunks, 1, &hashes[..2], 0);
+        let first = fixture.extents().remove(0);
         if is_row_lost {
-            bench.backend.write(vec![(super::super::rows::of(b'L', &hashes[1]), None)]).unwrap();
+            fixture.backend.write(vec![(super::super::rows::of(b'L', &hashes[1]), None)]).unwrap();
         } else {
-            bench.damage(hashes[1].as_bytes());
+            fixture.damage(hashes[1].as_bytes());
         }
-        (1..=2).for_each(|number| bench.collect(&chunks, number));
+        (1..=2).for_each(|number| fixture.collect(&chunks, number));
         assert_eq!((first.exists(), chunks.stored_bytes()), (false, 352));
         let known: &[Hash] = if is_row_lost { &[] } else { &hashes[1..2] };
         assert_eq!(chunks.missing(None, 9).unwrap(), known);
@@ -180,24 +180,24 @@ fn compaction_ends_without_a_chunk() {
 /// or header are missing does not count as held, even if it is in the index. All others do.
 #[test]
 fn after_a_crash_the_index_is_not_believed() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     let hashes: Vec<Hash> = (0..30).map(|seed| put(&chunks, seed, 300)).collect();
-    bench.reference(&chunks, 1, &hashes, 0);
+    fixture.reference(&chunks, 1, &hashes, 0);
     drop(chunks);
     let lost = [hashes[0], hashes[29]];
-    bench.damage(lost[0].as_bytes());
-    bench.damage(&chunk(29, 300).1);
-    assert_eq!(bench.open_after(false).pin(&hashes).unwrap(), []);
-    let chunks = bench.open_after(true);
+    fixture.damage(lost[0].as_bytes());
+    fixture.damage(&chunk(29, 300).1);
+    assert_eq!(fixture.open_after(false).pin(&hashes).unwrap(), []);
+    let chunks = fixture.open_after(true);
     assert_eq!(chunks.pin(&hashes).unwrap(), lost);
     assert_eq!(chunks.missing_count(), 2);
     assert_eq!(chunks.stored_bytes(), 28 * 352);
     assert!(hashes[1..29].iter().all(|hash| chunks.get_checked(hash).unwrap().is_some()));
     // The header of the last one was voided, so a rebuild does not take it for a chunk.
     drop(chunks);
-    bench.lose_index();
-    assert_eq!(bench.open().pin(&hashes).unwrap(), lost);
+    fixture.lose_index();
+    assert_eq!(fixture.open().pin(&hashes).unwrap(), lost);
 }
 
 /// After a kill, the index may again contain chunks that were freed together with their extent. Only real changes count as disk damage:
@@ -205,17 +205,17 @@ fn after_a_crash_the_index_is_not_believed() {
 #[test]
 fn a_kill_is_no_damage() {
     let bad = |after_crash: bool, flip: bool| {
-        let bench = Bench::new();
-        let chunks = bench.open();
+        let fixture = Fixture::new();
+        let chunks = fixture.open();
         let hashes: Vec<Hash> = (0..30).map(|seed| put(&chunks, seed, 300)).collect();
-        bench.reference(&chunks, 1, &hashes, 0);
+        fixture.reference(&chunks, 1, &hashes, 0);
         drop(chunks);
         if flip {
-            bench.damage(&chunk(29, 300).1);
+            fixture.damage(&chunk(29, 300).1);
         } else {
-            std::fs::remove_file(&bench.extents()[0]).unwrap();
+            std::fs::remove_file(&fixture.extents()[0]).unwrap();
         }
-        let chunks = bench.open_after(after_crash);
+        let chunks = fixture.open_after(after_crash);
         let missing = chunks.missing_count();
         assert!(missing > 0, "what is not here is fetched, whatever lost it");
         let healing = chunks.healing();
@@ -233,21 +233,21 @@ fn a_kill_is_no_damage() {
 fn a_torn_tail_is_never_held() {
     for lost_index in [false, true] {
         for cut in [0, 1, 40, 128, 177, 500, 900] {
-            let bench = Bench::new();
-            let chunks = bench.open();
+            let fixture = Fixture::new();
+            let chunks = fixture.open();
             let hashes: Vec<Hash> = (0..25).map(|seed| put(&chunks, seed, 300)).collect();
-            bench.reference(&chunks, 1, &hashes, 0);
+            fixture.reference(&chunks, 1, &hashes, 0);
             drop(chunks);
-            let active = bench.extents().pop().unwrap();
+            let active = fixture.extents().pop().unwrap();
             let file = std::fs::OpenOptions::new().write(true).open(&active).unwrap();
             let length = file.metadata().unwrap().len();
             file.set_len(cut.min(length)).unwrap();
             // The length may have reached the disk without the bytes.
             file.set_len(length).unwrap();
             if lost_index {
-                bench.lose_index();
+                fixture.lose_index();
             }
-            let chunks = bench.open();
+            let chunks = fixture.open();
             let fresh = put(&chunks, 99, 300);
             for hash in &hashes {
                 let held = chunks.has(hash).unwrap();
@@ -265,16 +265,16 @@ fn a_torn_tail_is_never_held() {
 #[test]
 fn a_torn_record_never_comes_back() {
     for (put_again, after_crash) in [(false, false), (true, false), (false, true)] {
-        let bench = Bench::new();
-        let chunks = bench.open();
+        let fixture = Fixture::new();
+        let chunks = fixture.open();
         let hashes: Vec<Hash> = (0..5).map(|seed| put(&chunks, seed, 300)).collect();
         drop(chunks);
-        bench.damage(&chunk(2, 300).1);
+        fixture.damage(&chunk(2, 300).1);
         for loss in 0..4 {
             if loss > 0 || !after_crash {
-                bench.lose_index();
+                fixture.lose_index();
             }
-            let chunks = bench.open_after(after_crash && loss == 0);
+            let chunks = fixture.open_after(after_crash && loss == 0);
             if put_again && loss == 0 {
                 assert_eq!(put(&chunks, 2, 300), hashes[2]);
             }
@@ -293,20 +293,20 @@ fn a_torn_record_never_comes_back() {
 /// makes the scan search for the next one. Everything except the block is written again.
 #[test]
 fn an_unreadable_block_costs_what_is_in_it() {
-    let bench = Bench::new();
+    let fixture = Fixture::new();
     let config = || Config { extent_bytes: 2 << 20, reserve_bytes: 10_000, after_crash: false };
-    let chunks = bench.open_with(config());
+    let chunks = fixture.open_with(config());
     let hashes: Vec<Hash> = (0..100).map(|seed| put(&chunks, seed, 12_000)).collect();
     drop(chunks);
-    let length = std::fs::metadata(bench.extents().pop().unwrap()).unwrap().len();
+    let length = std::fs::metadata(fixture.extents().pop().unwrap()).unwrap().len();
     for at in [0, 3] {
-        bench.damage(hashes[at].as_bytes());
+        fixture.damage(hashes[at].as_bytes());
     }
-    bench.lose_index();
-    bench.faults.bad_block.store(10, Ordering::Relaxed);
-    let before = bench.faults.written.load(Ordering::Relaxed);
-    let chunks = bench.open_with(config());
-    assert!(bench.faults.written.load(Ordering::Relaxed) - before >= length - 4096);
+    fixture.lose_index();
+    fixture.faults.bad_block.store(10, Ordering::Relaxed);
+    let before = fixture.faults.written.load(Ordering::Relaxed);
+    let chunks = fixture.open_with(config());
+    assert!(fixture.faults.written.load(Ordering::Relaxed) - before >= length - 4096);
     // Each record takes 12,048 bytes, the first begins at 128. So the block from 36,864 on is in the fourth.
     for (at, hash) in hashes.iter().enumerate() {
         assert_eq!(chunks.has(hash).unwrap(), ![0, 3].contains(&at), "chunk {at}");
@@ -337,17 +337,17 @@ fn a_record_after_a_hole() {
 /// A repaired chunk stays intact when the index is lost: of two records, the later one counts.
 #[test]
 fn a_mended_chunk_stays_mended() {
-    let bench = Bench::new();
-    let hash = put(&bench.open(), 1, 300);
-    put(&bench.open(), 2, 300);
-    bench.damage(&chunk(1, 300).1);
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let hash = put(&fixture.open(), 1, 300);
+    put(&fixture.open(), 2, 300);
+    fixture.damage(&chunk(1, 300).1);
+    let chunks = fixture.open();
     assert!(matches!(chunks.get_checked(&hash), Err(ChunkError::Corrupt(_))));
     put(&chunks, 1, 300);
     let stored = chunks.stored_bytes();
     drop(chunks);
-    bench.lose_index();
-    let chunks = bench.open();
+    fixture.lose_index();
+    let chunks = fixture.open();
     assert!(chunks.get_checked(&hash).unwrap().is_some());
     assert_eq!(chunks.stored_bytes(), stored, "a record that another one replaced is not counted");
 }
@@ -355,15 +355,15 @@ fn a_mended_chunk_stays_mended() {
 /// An extent with a newer format is refused, not overwritten.
 #[test]
 fn a_newer_format_is_refused() {
-    let bench = Bench::new();
-    put(&bench.open(), 1, 100);
-    let path = bench.extents().pop().unwrap();
+    let fixture = Fixture::new();
+    put(&fixture.open(), 1, 100);
+    let path = fixture.extents().pop().unwrap();
     let mut bytes = std::fs::read(&path).unwrap();
     bytes[8] = 2;
     let crc = crc32fast::hash(&bytes[..60]);
     bytes[60..64].copy_from_slice(&crc.to_le_bytes());
     std::fs::write(&path, bytes).unwrap();
     let config = Config { extent_bytes: 4096, reserve_bytes: 0, after_crash: false };
-    let opened = Chunks::open(&bench.world, path.parent().unwrap(), Arc::default() as Arc<Memory>, config);
+    let opened = Chunks::open(&fixture.world, path.parent().unwrap(), Arc::default() as Arc<Memory>, config);
     assert!(matches!(opened.err(), Some(ChunkError::Newer { found: 2, known: 1, .. })));
 }

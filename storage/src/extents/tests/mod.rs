@@ -133,19 +133,19 @@ impl File for FaultyFile {
 }
 
 /// A folder and a backend that outlive the `Chunks` opened on them.
-pub(crate) struct Bench {
+pub(crate) struct Fixture {
     folder: tempfile::TempDir,
     pub(crate) backend: Arc<Memory>,
     pub(crate) faults: Arc<Faults>,
     pub(crate) world: World,
 }
 
-impl Bench {
+impl Fixture {
     pub(crate) fn new() -> Self {
         let faults = Arc::new(Faults::default());
         let files = Arc::new(FaultyFiles(Arc::clone(&faults)));
         let world = World { files, blocking: Blocking::Inline, ..World::real() };
-        Bench { folder: tempfile::tempdir().unwrap(), backend: Arc::default(), faults, world }
+        Fixture { folder: tempfile::tempdir().unwrap(), backend: Arc::default(), faults, world }
     }
 
     /// Opens the chunks with small extents, so that there are many.

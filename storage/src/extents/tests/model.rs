@@ -41,7 +41,7 @@ impl Model {
     }
 }
 
-fn turn(bench: &Bench, chunks: &mut Arc<Chunks>, model: &mut Model, random: &mut SmallRng) {
+fn random_step(fixture: &Fixture, chunks: &mut Arc<Chunks>, model: &mut Model, random: &mut SmallRng) {
     match random.random_range(0..20) {
         0..9 => {
             let count = random.random_range(1..6);
@@ -65,7 +65,7 @@ fn turn(bench: &Bench, chunks: &mut Arc<Chunks>, model: &mut Model, random: &mut
             // Like apply, this references chunks that a seal has confirmed. One more chunk is missing.
             hashes.push(Hash::of(&random.random::<u64>().to_le_bytes()));
             model.version += 1;
-            bench.reference(chunks, model.version, &hashes, 0);
+            fixture.reference(chunks, model.version, &hashes, 0);
             model.files.insert(model.version, hashes);
         }
         13..17 => {
@@ -75,7 +75,7 @@ fn turn(bench: &Bench, chunks: &mut Arc<Chunks>, model: &mut Model, random: &mut
             }
             let version = versions[random.random_range(0..versions.len())];
             let hashes = model.files.remove(&version).unwrap();
-            bench.dereference(chunks, version, &hashes, 0);
+            fixture.dereference(chunks, version, &hashes, 0);
             let named = model.named();
             for hash in hashes.iter().filter(|hash| !named.contains(hash)) {
                 model.tags.insert(*hash, model.collect);
@@ -86,7 +86,7 @@ fn turn(bench: &Bench, chunks: &mut Arc<Chunks>, model: &mut Model, random: &mut
         17..19 => {
             model.collect += 1;
             let named = model.named();
-            bench.collect(chunks, model.collect);
+            fixture.collect(chunks, model.collect);
             model.contents.retain(|hash, _| {
                 let protected = model.tags.get(hash).is_some_and(|tag| tag + 2 > model.collect);
                 named.contains(hash) || protected || chunks.has(hash).unwrap()
@@ -94,21 +94,21 @@ fn turn(bench: &Bench, chunks: &mut Arc<Chunks>, model: &mut Model, random: &mut
             let limbo = model.contents.keys().filter(|hash| !named.contains(hash));
             limbo.for_each(|hash| assert!(chunks.has(hash).unwrap()));
         }
-        _ => reopen(bench, chunks, model, random.random()),
+        _ => reopen(fixture, chunks, model, random.random()),
     }
 }
 
-fn reopen(bench: &Bench, chunks: &mut Arc<Chunks>, model: &mut Model, lost: bool) {
+fn reopen(fixture: &Fixture, chunks: &mut Arc<Chunks>, model: &mut Model, lost: bool) {
     if lost {
-        bench.lose_index();
+        fixture.lose_index();
     }
-    *chunks = bench.open();
+    *chunks = fixture.open();
     if lost {
         // Adds the references again, as a rebuild of the catalogue does.
         for (version, hashes) in &model.files {
-            bench.reference(chunks, *version, hashes, 0);
+            fixture.reference(chunks, *version, hashes, 0);
         }
-        bench.transact(chunks, |txn| chunks.collected(txn, model.collect));
+        fixture.transact(chunks, |txn| chunks.collected(txn, model.collect));
     }
     chunks.replayed();
     model.tags.values_mut().for_each(|tag| *tag = model.collect);
@@ -118,31 +118,31 @@ fn reopen(bench: &Bench, chunks: &mut Arc<Chunks>, model: &mut Model, lost: bool
 #[test]
 fn random_work_loses_nothing_and_frees_the_rest() {
     for seed in 0..12 {
-        let bench = Bench::new();
-        let mut chunks = bench.open();
+        let fixture = Fixture::new();
+        let mut chunks = fixture.open();
         chunks.replayed();
         let mut model = Model::default();
         let mut random = SmallRng::seed_from_u64(seed);
         for _ in 0..300 {
-            turn(&bench, &mut chunks, &mut model, &mut random);
+            random_step(&fixture, &mut chunks, &mut model, &mut random);
         }
         model.check(&chunks);
-        reopen(&bench, &mut chunks, &mut model, true);
+        reopen(&fixture, &mut chunks, &mut model, true);
         model.check(&chunks);
         for (version, hashes) in std::mem::take(&mut model.files) {
-            bench.dereference(&chunks, version, &hashes, 0);
+            fixture.dereference(&chunks, version, &hashes, 0);
         }
-        (1..=2).for_each(|more| bench.collect(&chunks, model.collect + more));
+        (1..=2).for_each(|more| fixture.collect(&chunks, model.collect + more));
         assert_eq!((chunks.stored_bytes(), chunks.missing_count()), (0, 0), "seed {seed}");
-        assert!(bench.extents().len() <= 1, "seed {seed}");
+        assert!(fixture.extents().len() <= 1, "seed {seed}");
     }
 }
 
 /// Threads put the same chunks concurrently, with syncs in between.
 #[test]
 fn puts_run_side_by_side() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     std::thread::scope(|scope| {
         for shift in 0..4 {
             let chunks = &chunks;
@@ -157,15 +157,15 @@ fn puts_run_side_by_side() {
         }
     });
     assert_eq!(chunks.stored_bytes(), 200 * 304);
-    bench.lose_index();
-    assert_eq!(bench.open().stored_bytes(), 200 * 304);
+    fixture.lose_index();
+    assert_eq!(fixture.open().stored_bytes(), 200 * 304);
 }
 
 /// Large chunks reserve places between small ones that are written together. Neither overwrites the other.
 #[test]
 fn small_ones_between_large_ones() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     let small = |group: u64| (0..200).map(move |one| chunk(10_000 + group * 200 + one, 30));
     let large = std::thread::scope(|scope| {
         let appending = scope.spawn(|| {
@@ -178,7 +178,7 @@ fn small_ones_between_large_ones() {
         });
         for group in 0..50 {
             let small: Vec<_> = small(group).collect();
-            bench.transact(&chunks, |txn| chunks.put_small(txn, &small).unwrap());
+            fixture.transact(&chunks, |txn| chunks.put_small(txn, &small).unwrap());
         }
         appending.join().unwrap()
     });

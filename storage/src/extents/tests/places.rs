@@ -12,17 +12,17 @@ use crate::kv::backend::{BackendError, Batch};
 /// A payload lies where the store says, also after a restart. If its extent is gone, the search for it ends with an error.
 #[test]
 fn payloads() {
-    let bench = Bench::new();
+    let fixture = Fixture::new();
     let (hash, data) = chunk(1, 700);
-    bench.open().put(hash, &data, Purpose::Upload).unwrap();
-    let chunks = bench.open();
+    fixture.open().put(hash, &data, Purpose::Upload).unwrap();
+    let chunks = fixture.open();
     let payload = chunks.payload(&hash).unwrap().unwrap();
     assert_eq!(payload.file.read_new(payload.length as usize, payload.offset).unwrap(), data);
     assert!(chunks.payload(&Hash::of(b"another")).unwrap().is_none());
     assert!(chunks.handles.get(1).is_some(), "it stays open for the next read");
     // This start indexes nothing, and so opens no extent.
-    let chunks = bench.open();
-    std::fs::remove_file(&bench.extents()[0]).unwrap();
+    let chunks = fixture.open();
+    std::fs::remove_file(&fixture.extents()[0]).unwrap();
     let gone = chunks.payload(&hash);
     assert!(matches!(gone, Err(ChunkError::Io(error)) if error.kind() == io::ErrorKind::NotFound));
     assert!(matches!(chunks.get(&hash), Err(ChunkError::Corrupt(_))));
@@ -30,13 +30,13 @@ fn payloads() {
 
 /// An index that notes the size of its largest batch. Its next answer about the location of a chunk is `old`, if that is set.
 #[derive(Default)]
-struct Index {
+struct SpyIndex {
     rows: Arc<Memory>,
     old: Mutex<Option<Bytes>>,
     largest: AtomicU64,
 }
 
-impl Backend for Index {
+impl Backend for SpyIndex {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
         let old = if key.starts_with(b"L") { self.old.lock().unwrap().take() } else { None };
         if old.is_some() { Ok(old) } else { self.rows.get(key) }
@@ -56,11 +56,11 @@ impl Backend for Index {
 /// If compaction moves a chunk and removes its extent just after a reader has looked it up, the reader finds it in its new place.
 #[test]
 fn moved_while_read() {
-    let bench = Bench::new();
-    let hash = put(&bench.open(), 1, 700);
-    let index = Arc::new(Index { rows: bench.backend.clone(), ..Index::default() });
+    let fixture = Fixture::new();
+    let hash = put(&fixture.open(), 1, 700);
+    let index = Arc::new(SpyIndex { rows: fixture.backend.clone(), ..SpyIndex::default() });
     let config = Config { extent_bytes: 4096, reserve_bytes: 0, after_crash: false };
-    let chunks = bench.try_open(index.clone(), config).unwrap();
+    let chunks = fixture.try_open(index.clone(), config).unwrap();
     let old = || Some(rows::location(&Location { extent: 99, offset: 128, length: 700 }));
     *index.old.lock().unwrap() = old();
     assert_eq!(chunks.payload(&hash).unwrap().unwrap().offset, 128 + 48);
@@ -81,15 +81,15 @@ fn listed(chunks: &Chunks, extent: u64) -> (Vec<Hash>, u64) {
 /// and in the active one by index rows of 64 bytes. Chunks whose headers are damaged or cannot be read are listed, too.
 #[test]
 fn listings() {
-    let bench = Bench::new();
-    let chunks = bench.open_with(Config { extent_bytes: 16 << 10, reserve_bytes: 0, after_crash: false });
+    let fixture = Fixture::new();
+    let chunks = fixture.open_with(Config { extent_bytes: 16 << 10, reserve_bytes: 0, after_crash: false });
     let hashes: Vec<Hash> = (0..150).map(|seed| put(&chunks, seed, 100)).collect();
     // Each record takes 152 bytes, so 106 fit into an extent.
     assert_eq!(listed(&chunks, 1), (hashes[..106].to_vec(), 106 * 4096));
     assert_eq!(listed(&chunks, 2), (hashes[106..].to_vec(), 44 * 64));
-    bench.damage(hashes[70].as_bytes());
+    fixture.damage(hashes[70].as_bytes());
     assert_eq!(listed(&chunks, 1).0, hashes[..106]);
-    bench.faults.bad_block.store(2, Ordering::Relaxed);
+    fixture.faults.bad_block.store(2, Ordering::Relaxed);
     assert_eq!(listed(&chunks, 1).0, hashes[..106]);
     assert_eq!(chunks.records_of(1).unwrap().len(), 106);
 }
@@ -98,20 +98,20 @@ fn listings() {
 /// stays. The files of the others are also closed, because the disk frees the space of a file only then.
 #[test]
 fn freed_in_steps() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     chunks.replayed();
     // With its header, each chunk takes 496 bytes, and eight fill an extent to its last byte. So there are four, and an active one.
     let hashes: Vec<Hash> = (0..34).map(|seed| put(&chunks, seed, 448)).collect();
-    bench.reference(&chunks, 1, &hashes[8..9], 0);
-    (1..=2).for_each(|number| bench.transact(&chunks, |txn| chunks.collected(txn, number)));
+    fixture.reference(&chunks, 1, &hashes[8..9], 0);
+    (1..=2).for_each(|number| fixture.transact(&chunks, |txn| chunks.collected(txn, number)));
     let (mut after, mut steps) = (None, 0);
     while let Some(last) = chunks.free_some(after, 10).unwrap() {
         (after, steps) = (Some(last), steps + 1);
     }
     assert_eq!((steps, chunks.stored_bytes()), (4, 496));
     assert_eq!([8192, 1, 1].map(|most| chunks.unlink_some(most).unwrap()), [8192, 4096, 0]);
-    assert_eq!(bench.extents().len(), 2);
+    assert_eq!(fixture.extents().len(), 2);
     assert!([1, 3, 4].iter().all(|extent| chunks.handles.get(*extent).is_none()));
     assert_eq!(chunks.syncing.first_unsynced(), Some(2));
 }
@@ -119,43 +119,43 @@ fn freed_in_steps() {
 /// An extent of which exactly half is live stays: copying it would take as much space as it frees, and two of them may not fit into one.
 #[test]
 fn half_full_extents_stay() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     // With the header, each chunk takes half of an extent.
     for seed in 0..3 {
         put(&chunks, seed, 2000);
     }
     assert!(!chunks.compact_one().unwrap());
 
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     put(&chunks, 1, 300);
     // This takes as much as the first one and the header of the extent together.
     let kept = put(&chunks, 2, 432);
-    bench.reference(&chunks, 1, &[kept], 0);
-    let (before, chunks) = (bench.extents(), bench.open());
+    fixture.reference(&chunks, 1, &[kept], 0);
+    let (before, chunks) = (fixture.extents(), fixture.open());
     chunks.replayed();
-    (1..=2).for_each(|number| bench.collect(&chunks, number));
-    assert_eq!((bench.extents(), chunks.stored_bytes()), (before, 480));
+    (1..=2).for_each(|number| fixture.collect(&chunks, number));
+    assert_eq!((fixture.extents(), chunks.stored_bytes()), (before, 480));
 }
 
 /// Extents that restarts left short are merged. A single one stays, and so do full ones, because copying them would free nothing.
 #[test]
 fn short_extents_are_merged() {
-    let bench = Bench::new();
+    let fixture = Fixture::new();
     let store = |seeds: Range<u64>| {
-        let (chunks, version) = (bench.open(), seeds.start);
+        let (chunks, version) = (fixture.open(), seeds.start);
         let hashes: Vec<Hash> = seeds.map(|seed| put(&chunks, seed, 300)).collect();
-        bench.reference(&chunks, version, &hashes, 0);
+        fixture.reference(&chunks, version, &hashes, 0);
         hashes
     };
     let mut hashes = [store(0..11), store(11..13)].concat();
-    assert!(!bench.open().compact_one().unwrap(), "a full extent and a short one");
+    assert!(!fixture.open().compact_one().unwrap(), "a full extent and a short one");
     hashes.extend([store(13..15), store(15..17)].concat());
-    let before = bench.extents();
-    let chunks = bench.open();
-    bench.sweep(&chunks);
-    let after = bench.extents();
+    let before = fixture.extents();
+    let chunks = fixture.open();
+    fixture.sweep(&chunks);
+    let after = fixture.extents();
     // Of three short ones, two became the active one.
     assert_eq!((before.len(), after.len(), &before[0]), (4, 3, &after[0]));
     assert!(hashes.iter().all(|hash| chunks.get_checked(hash).unwrap().is_some()));
@@ -164,19 +164,19 @@ fn short_extents_are_merged() {
 /// Compaction moves the rows of many small chunks in batches of limited size. No chunk stays behind.
 #[test]
 fn rows_move_in_steps() {
-    let bench = Bench::new();
+    let fixture = Fixture::new();
     let config = || Config { extent_bytes: 1 << 20, reserve_bytes: 0, after_crash: false };
     let stored = [0..2500, 2500..5000].map(|seeds: Range<u64>| {
         let some: Vec<_> = seeds.map(|seed| chunk(seed, 16)).collect();
-        bench.open_with(config()).put_fetched(&some).unwrap();
+        fixture.open_with(config()).put_fetched(&some).unwrap();
         some
     });
-    let index = Arc::new(Index { rows: bench.backend.clone(), ..Index::default() });
-    let chunks = bench.try_open(index.clone(), config()).unwrap();
+    let index = Arc::new(SpyIndex { rows: fixture.backend.clone(), ..SpyIndex::default() });
+    let chunks = fixture.try_open(index.clone(), config()).unwrap();
     assert!(chunks.compact_one().unwrap());
     assert_eq!(index.largest.load(Ordering::Relaxed), 1024);
-    bench.sweep(&chunks);
-    assert!(!bench.extents()[0].ends_with("000000000001.extent"));
+    fixture.sweep(&chunks);
+    assert!(!fixture.extents()[0].ends_with("000000000001.extent"));
     assert!(stored.iter().flatten().all(|(hash, _)| chunks.get_checked(hash).unwrap().is_some()));
 }
 
@@ -195,8 +195,8 @@ fn open_files() {
 /// At most sixteen extents wait for a sync, even if nobody asks for one.
 #[test]
 fn synced_in_between() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     // Eight fill an extent.
     for seed in 0..200 {
         put(&chunks, seed, 448);
@@ -208,13 +208,13 @@ fn synced_in_between() {
 /// together take one write.
 #[test]
 fn few_writes_and_early_ones() {
-    let bench = Bench::new();
-    let chunks = bench.open_with(Config::new(0, false));
+    let fixture = Fixture::new();
+    let chunks = fixture.open_with(Config::new(0, false));
     for seed in 0..4 {
         put(&chunks, seed, 1 << 20);
     }
-    assert_eq!(bench.faults.written_back.load(Ordering::Relaxed), 128 + 3 * (48 + (1 << 20)));
-    let before = bench.faults.writes.load(Ordering::Relaxed);
+    assert_eq!(fixture.faults.written_back.load(Ordering::Relaxed), 128 + 3 * (48 + (1 << 20)));
+    let before = fixture.faults.writes.load(Ordering::Relaxed);
     chunks.put_fetched(&(10..20).map(|seed| chunk(seed, 300)).collect::<Vec<_>>()).unwrap();
-    assert_eq!(bench.faults.writes.load(Ordering::Relaxed) - before, 1);
+    assert_eq!(fixture.faults.writes.load(Ordering::Relaxed) - before, 1);
 }

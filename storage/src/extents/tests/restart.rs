@@ -8,9 +8,9 @@ fn small(after_crash: bool) -> Config {
 }
 
 /// Puts the index back to an earlier state, as a kill does.
-fn set_back(bench: &Bench, rows: &[(Bytes, Bytes)]) {
-    bench.lose_index();
-    bench.backend.write(rows.iter().cloned().map(|(key, value)| (key, Some(value))).collect()).unwrap();
+fn set_back(fixture: &Fixture, rows: &[(Bytes, Bytes)]) {
+    fixture.lose_index();
+    fixture.backend.write(rows.iter().cloned().map(|(key, value)| (key, Some(value))).collect()).unwrap();
 }
 
 /// The index may lack its last writes after a kill. All chunks are found again, wherever in an extent the last known one is.
@@ -18,14 +18,14 @@ fn set_back(bench: &Bench, rows: &[(Bytes, Bytes)]) {
 fn an_index_that_lags_behind() {
     // Eleven fill an extent.
     for known in [0, 5, 11, 12, 25] {
-        let bench = Bench::new();
-        let chunks = bench.open();
+        let fixture = Fixture::new();
+        let chunks = fixture.open();
         let mut hashes: Vec<Hash> = (0..known).map(|seed| put(&chunks, seed, 300)).collect();
-        let rows = bench.backend.scan(b"", &prefix_end(b""), usize::MAX).unwrap();
+        let rows = fixture.backend.scan(b"", &prefix_end(b""), usize::MAX).unwrap();
         hashes.extend((known..30).map(|seed| put(&chunks, seed, 300)));
         drop(chunks);
-        set_back(&bench, &rows);
-        let chunks = bench.open();
+        set_back(&fixture, &rows);
+        let chunks = fixture.open();
         assert_eq!(chunks.pin(&hashes).unwrap(), [], "{known} known");
         assert_eq!(chunks.stored_bytes(), 30 * 352);
     }
@@ -34,46 +34,46 @@ fn an_index_that_lags_behind() {
 /// A start that cannot void a torn record fails. Otherwise a later one might take the record for a chunk.
 #[test]
 fn torn_records_have_to_be_voided() {
-    let bench = Bench::new();
-    let chunks = bench.open();
-    let rows = bench.backend.scan(b"", &prefix_end(b""), usize::MAX).unwrap();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
+    let rows = fixture.backend.scan(b"", &prefix_end(b""), usize::MAX).unwrap();
     let hash = put(&chunks, 1, 300);
     drop(chunks);
-    set_back(&bench, &rows);
-    bench.damage(&chunk(1, 300).1);
-    bench.faults.full.store(true, Ordering::Relaxed);
-    assert!(matches!(bench.try_open(bench.backend.clone(), small(false)), Err(ChunkError::Io(_))));
-    bench.faults.full.store(false, Ordering::Relaxed);
-    assert!(!bench.open().has(&hash).unwrap());
+    set_back(&fixture, &rows);
+    fixture.damage(&chunk(1, 300).1);
+    fixture.faults.full.store(true, Ordering::Relaxed);
+    assert!(matches!(fixture.try_open(fixture.backend.clone(), small(false)), Err(ChunkError::Io(_))));
+    fixture.faults.full.store(false, Ordering::Relaxed);
+    assert!(!fixture.open().has(&hash).unwrap());
 }
 
 /// A read that fails for lack of memory says nothing about the disk. It makes a start or a request fail, but costs no chunk.
 #[test]
 fn a_passing_failure_costs_nothing() {
     for after_crash in [false, true] {
-        let bench = Bench::new();
+        let fixture = Fixture::new();
         let hashes: Vec<Hash> = {
-            let chunks = bench.open();
+            let chunks = fixture.open();
             (0..5).map(|seed| put(&chunks, seed, 300)).collect()
         };
         // The start has to search for the second chunk.
-        bench.damage(hashes[0].as_bytes());
+        fixture.damage(hashes[0].as_bytes());
         let mut reads = 0;
         let chunks = loop {
             reads += 1;
             if !after_crash {
-                bench.lose_index();
+                fixture.lose_index();
             }
-            bench.faults.failing_read.store(reads, Ordering::Relaxed);
-            let opened = bench.try_open(bench.backend.clone(), small(after_crash));
-            if bench.faults.failing_read.swap(0, Ordering::Relaxed) > 0 {
+            fixture.faults.failing_read.store(reads, Ordering::Relaxed);
+            let opened = fixture.try_open(fixture.backend.clone(), small(after_crash));
+            if fixture.faults.failing_read.swap(0, Ordering::Relaxed) > 0 {
                 break opened.unwrap();
             }
             assert!(matches!(opened, Err(ChunkError::Io(_))), "read {reads}");
         };
         assert!(reads > 10, "each read of a start has failed once");
         assert_eq!(chunks.pin(&hashes).unwrap(), hashes[..1]);
-        bench.faults.failing_read.store(1, Ordering::Relaxed);
+        fixture.faults.failing_read.store(1, Ordering::Relaxed);
         assert!(matches!(chunks.get_checked(&hashes[1]), Err(ChunkError::Io(_))));
         assert!(chunks.get_checked(&hashes[1]).unwrap().is_some());
     }
@@ -82,11 +82,11 @@ fn a_passing_failure_costs_nothing() {
 /// An extent that was created just before a kill may be empty. It is no obstacle, and its number is not used again.
 #[test]
 fn an_empty_extent() {
-    let bench = Bench::new();
-    let hash = put(&bench.open(), 1, 300);
-    std::fs::write(bench.extents()[0].with_file_name("000000000009.extent"), b"").unwrap();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let hash = put(&fixture.open(), 1, 300);
+    std::fs::write(fixture.extents()[0].with_file_name("000000000009.extent"), b"").unwrap();
+    let chunks = fixture.open();
     put(&chunks, 2, 300);
     assert!(chunks.get_checked(&hash).unwrap().is_some());
-    assert!(bench.extents()[2].ends_with("000000000010.extent"));
+    assert!(fixture.extents()[2].ends_with("000000000010.extent"));
 }

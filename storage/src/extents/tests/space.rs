@@ -6,10 +6,10 @@ use super::*;
 /// ENOSPC in the middle of a record leaves a hole. All chunks put before and after it are found, even without an index.
 #[test]
 fn a_hole_of_a_full_disk_costs_nothing() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     let before = put(&chunks, 1, 500);
-    bench.faults.full.store(true, Ordering::Relaxed);
+    fixture.faults.full.store(true, Ordering::Relaxed);
     // Several writes run concurrently, so that the first hole is not the last range of the extent.
     let refused = std::thread::scope(|scope| {
         let tasks = [2, 3, 4].map(|seed| {
@@ -22,11 +22,11 @@ fn a_hole_of_a_full_disk_costs_nothing() {
         tasks.map(|task| task.join().unwrap())
     });
     assert!(refused.iter().all(|result| matches!(result, Err(ChunkError::NoSpace { .. }))));
-    bench.faults.full.store(false, Ordering::Relaxed);
+    fixture.faults.full.store(false, Ordering::Relaxed);
     let after: Vec<Hash> = (5..40).map(|seed| put(&chunks, seed, 400)).collect();
     drop(chunks);
-    bench.lose_index();
-    let chunks = bench.open();
+    fixture.lose_index();
+    let chunks = fixture.open();
     for hash in after.iter().chain([&before]) {
         assert!(chunks.get_checked(hash).unwrap().is_some());
     }
@@ -36,11 +36,11 @@ fn a_hole_of_a_full_disk_costs_nothing() {
 /// even without an index, when later extents declare this one durable.
 #[test]
 fn a_torn_group_has_no_chunks() {
-    let bench = Bench::new();
-    let chunks = bench.open();
-    let place = chunks.reserve(300).unwrap();
-    chunks.give_back(&place.location);
-    let writing = place.turn.lock().unwrap();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
+    let reservation = chunks.reserve(300).unwrap();
+    chunks.release_reservation(&reservation.location);
+    let writing = reservation.write_lock.lock().unwrap();
     let group = [1, 2, 3].map(|seed| chunk(seed, 300));
     let behind = std::thread::scope(|scope| {
         let stored = scope.spawn(|| chunks.put_fetched(&group));
@@ -49,20 +49,20 @@ fn a_torn_group_has_no_chunks() {
             std::thread::yield_now();
         }
         let behind = chunks.reserve(300).unwrap();
-        bench.faults.full.store(true, Ordering::Relaxed);
+        fixture.faults.full.store(true, Ordering::Relaxed);
         drop(writing);
         assert!(matches!(stored.join().unwrap(), Err(ChunkError::NoSpace { .. })));
         behind
     });
-    bench.faults.full.store(false, Ordering::Relaxed);
-    chunks.give_back(&behind.location);
+    fixture.faults.full.store(false, Ordering::Relaxed);
+    chunks.release_reservation(&behind.location);
     // Eight more fill the extent.
     let mut others: Vec<Hash> = (10..18).map(|seed| put(&chunks, seed, 300)).collect();
     chunks.sync().unwrap();
     others.push(put(&chunks, 18, 300));
     drop(chunks);
-    bench.lose_index();
-    let chunks = bench.open();
+    fixture.lose_index();
+    let chunks = fixture.open();
     assert_eq!(chunks.pin(&group.each_ref().map(|(hash, _)| *hash)).unwrap().len(), 3);
     assert!(others.iter().all(|hash| chunks.get_checked(hash).unwrap().is_some()));
 }
@@ -87,14 +87,14 @@ fn a_group_cannot_be_voided() {
 /// Chunks that a full disk refuses take no place: the next one is written there.
 #[test]
 fn refused_chunks_take_no_place() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     put(&chunks, 1, 300);
-    bench.faults.full.store(true, Ordering::Relaxed);
+    fixture.faults.full.store(true, Ordering::Relaxed);
     let (hash, data) = chunk(2, 300);
     assert!(chunks.put(hash, &data, Purpose::Apply).is_err());
     assert!(chunks.put_fetched(&[chunk(3, 300), chunk(4, 300)]).is_err());
-    bench.faults.full.store(false, Ordering::Relaxed);
+    fixture.faults.full.store(false, Ordering::Relaxed);
     put(&chunks, 5, 300);
     assert_eq!(chunks.extents_from(0), [(1, 128 + 2 * 352)]);
 }
@@ -102,9 +102,9 @@ fn refused_chunks_take_no_place() {
 /// Below the reserve, uploads and repair are refused, bytes from the log are accepted, and chunks can still be freed.
 #[test]
 fn the_reserve_is_for_the_log() {
-    let bench = Bench::new();
-    bench.faults.free.store(10_100, Ordering::Relaxed);
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    fixture.faults.free.store(10_100, Ordering::Relaxed);
+    let chunks = fixture.open();
     chunks.replayed();
     let (hash, data) = chunk(1, 200);
     for purpose in [Purpose::Upload, Purpose::Repair] {
@@ -112,22 +112,22 @@ fn the_reserve_is_for_the_log() {
         assert!(matches!(refused, Err(ChunkError::NoSpace { reserve: 10_000, .. })));
     }
     chunks.put(hash, &data, Purpose::Apply).unwrap();
-    (1..=2).for_each(|number| bench.collect(&chunks, number));
+    (1..=2).for_each(|number| fixture.collect(&chunks, number));
     assert!(!chunks.has(&hash).unwrap());
 }
 
 /// The bytes of an upload are subtracted at once. The disk is asked again a moment later, because other programs use it, too.
 #[tokio::test(start_paused = true)]
 async fn room_is_counted() {
-    let bench = Bench::new();
-    bench.faults.free.store(10_300, Ordering::Relaxed);
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    fixture.faults.free.store(10_300, Ordering::Relaxed);
+    let chunks = fixture.open();
     assert!(chunks.has_room_now(0).is_none(), "this needs an answer of the disk");
     assert!(matches!(chunks.has_room(301), Err(ChunkError::NoSpace { free: 10_300, reserve: 10_000 })));
     chunks.has_room(200).unwrap();
     assert!(chunks.has_room_now(101).unwrap().is_err());
     chunks.has_room_now(100).unwrap().unwrap();
-    bench.faults.free.store(20_000, Ordering::Relaxed);
+    fixture.faults.free.store(20_000, Ordering::Relaxed);
     assert!(chunks.has_room(1).is_err(), "the last answer is fresh");
     tokio::time::advance(std::time::Duration::from_millis(100)).await;
     assert!(chunks.has_room_now(0).is_none());
@@ -137,21 +137,21 @@ async fn room_is_counted() {
 /// Compaction does not start what it cannot finish: repeated interrupted attempts would use up the reserve and free nothing.
 #[test]
 fn compaction_leaves_room_for_the_log() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     chunks.replayed();
     let hashes: Vec<Hash> = (0..30).map(|seed| put(&chunks, seed, 300)).collect();
     let kept: Vec<Hash> = hashes.iter().copied().step_by(5).collect();
-    bench.reference(&chunks, 1, &kept, 0);
-    let before = bench.extents();
+    fixture.reference(&chunks, 1, &kept, 0);
+    let before = fixture.extents();
     // Two chunks of 352 bytes have to be copied, and an eighth of the reserve has to stay.
     let enough = 2 * 352 + 10_000 / 8;
-    bench.faults.free.store(enough - 1, Ordering::Relaxed);
-    (1..=2).for_each(|number| bench.collect(&chunks, number));
-    assert_eq!(bench.extents(), before, "nothing is copied");
-    bench.faults.free.store(enough, Ordering::Relaxed);
-    bench.sweep(&chunks);
-    assert!(bench.extents().len() < before.len());
+    fixture.faults.free.store(enough - 1, Ordering::Relaxed);
+    (1..=2).for_each(|number| fixture.collect(&chunks, number));
+    assert_eq!(fixture.extents(), before, "nothing is copied");
+    fixture.faults.free.store(enough, Ordering::Relaxed);
+    fixture.sweep(&chunks);
+    assert!(fixture.extents().len() < before.len());
     assert!(kept.iter().all(|hash| chunks.get_checked(hash).unwrap().is_some()));
 }
 
@@ -159,15 +159,15 @@ fn compaction_leaves_room_for_the_log() {
 /// although copies can only go into the reserve.
 #[test]
 fn a_disk_filled_by_uploads_is_freed() {
-    let bench = Bench::new();
-    let chunks = bench.open_with(Config::new(16 << 20, false));
+    let fixture = Fixture::new();
+    let chunks = fixture.open_with(Config::new(16 << 20, false));
     chunks.replayed();
     let hashes: Vec<Hash> = (0..160).map(|seed| put(&chunks, seed, 1 << 20)).collect();
     let kept: Vec<Hash> = hashes.into_iter().step_by(3).collect();
-    bench.reference(&chunks, 1, &kept, 0);
-    bench.faults.free.store(16 << 20, Ordering::Relaxed);
-    (1..=2).for_each(|number| bench.collect(&chunks, number));
-    let left: u64 = bench.extents().iter().map(|path| path.metadata().unwrap().len()).sum();
+    fixture.reference(&chunks, 1, &kept, 0);
+    fixture.faults.free.store(16 << 20, Ordering::Relaxed);
+    (1..=2).for_each(|number| fixture.collect(&chunks, number));
+    let left: u64 = fixture.extents().iter().map(|path| path.metadata().unwrap().len()).sum();
     assert!(left < 80 << 20, "{left} bytes for {} MiB", kept.len());
 }
 
@@ -175,16 +175,16 @@ fn a_disk_filled_by_uploads_is_freed() {
 #[tokio::test]
 async fn a_failed_sync_fails_everything_after_it() {
     for is_new in [false, true] {
-        let bench = Bench::new();
-        let chunks = bench.open();
+        let fixture = Fixture::new();
+        let chunks = fixture.open();
         let hash = put(&chunks, 1, 100);
         if !is_new {
             chunks.sync().unwrap();
             put(&chunks, 2, 100);
         }
-        bench.faults.sync_fails.store(true, Ordering::Relaxed);
+        fixture.faults.sync_fails.store(true, Ordering::Relaxed);
         assert!(chunks.sync().is_err());
-        bench.faults.sync_fails.store(false, Ordering::Relaxed);
+        fixture.faults.sync_fails.store(false, Ordering::Relaxed);
         assert!(matches!(chunks.sync(), Err(ChunkError::Failed(_))));
         assert!(matches!(chunks.pin(&[hash]), Err(ChunkError::Failed(_))));
         let (hash, data) = chunk(3, 100);
@@ -221,18 +221,18 @@ fn a_power_loss_spares_what_was_synced() {
 /// extent nor empties it as if these chunks were damaged.
 #[test]
 fn compaction_waits_for_rows() {
-    let bench = Bench::new();
-    let chunks = bench.open();
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
     chunks.replayed();
     for seed in 1..=2 {
         put(&chunks, seed, 1000);
     }
-    (1..=3).for_each(|number| bench.collect(&chunks, number));
+    (1..=3).for_each(|number| fixture.collect(&chunks, number));
     assert_eq!(chunks.stored_bytes(), 0);
     let late = [3, 4].map(|seed| chunk(seed, 1000));
     let hashes = late.each_ref().map(|(hash, _)| *hash);
     std::thread::scope(|scope| {
-        bench.transact(&chunks, |txn| {
+        fixture.transact(&chunks, |txn| {
             chunks.put_small(txn, &late).unwrap();
             chunks.reference(txn, owner(1), &hashes, 0, 2000).unwrap();
             scope.spawn(|| {

@@ -62,7 +62,7 @@ mod tests {
         let added: Vec<u64> = (0..ROWS).map(|_| random.random()).collect();
         added.iter().for_each(|hash| filter.add(*hash));
         assert!(added.iter().all(|hash| filter.may_have(*hash)));
-        let in_vain = (0..ROWS).filter(|_| filter.may_have(random.random())).count();
-        assert!(in_vain < ROWS / 100, "{in_vain}");
+        let false_positives = (0..ROWS).filter(|_| filter.may_have(random.random())).count();
+        assert!(false_positives < ROWS / 100, "{false_positives}");
     }
 }

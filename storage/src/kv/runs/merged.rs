@@ -4,15 +4,15 @@ use std::vec;
 
 use bytes::Bytes;
 
-use super::writer::place;
+use super::writer::block_key;
 use crate::kv::backend::{Backend, BackendError, Row, after};
 use crate::kv::packed::Packed;
 
 /// Number of blocks that are read at once, after the first few.
-const AHEAD_BLOCKS: usize = 16;
+const READ_AHEAD_BLOCKS: usize = 16;
 
 /// The newest row of each key, also if it says that the key was removed.
-pub(super) struct Merged<'a> {
+pub(super) struct MergedRuns<'a> {
     below: &'a dyn Backend,
     /// Oldest first.
     runs: Vec<Cursor>,
@@ -29,7 +29,7 @@ struct Cursor {
     ahead: usize,
 }
 
-impl<'a> Merged<'a> {
+impl<'a> MergedRuns<'a> {
     /// Reads these runs, the oldest first, from the key `from` on.
     pub(super) fn new(
         below: &'a dyn Backend,
@@ -38,14 +38,14 @@ impl<'a> Merged<'a> {
     ) -> Result<Self, BackendError> {
         let begin = |run| {
             let rows = Vec::new().into_iter();
-            let mut cursor = Cursor { run, next: None, rows, from: place(run, from), ahead: 1 };
+            let mut cursor = Cursor { run, next: None, rows, from: block_key(run, from), ahead: 1 };
             cursor.advance(below)?;
             while cursor.next.as_ref().is_some_and(|(key, _)| key[..] < *from) {
                 cursor.advance(below)?;
             }
             Ok(cursor)
         };
-        Ok(Merged { below, runs: runs.map(begin).collect::<Result<_, BackendError>>()? })
+        Ok(MergedRuns { below, runs: runs.map(begin).collect::<Result<_, BackendError>>()? })
     }
 
     /// Returns the next row. It keeps its block in memory.
@@ -69,16 +69,16 @@ impl Cursor {
     fn advance(&mut self, below: &dyn Backend) -> Result<(), BackendError> {
         self.next = self.rows.next();
         if self.next.is_none() && self.ahead > 0 {
-            let blocks = below.scan(&self.from, &place(self.run + 1, b""), self.ahead)?;
+            let blocks = below.scan(&self.from, &block_key(self.run + 1, b""), self.ahead)?;
             let is_last = blocks.len() < self.ahead;
             let mut rows = Vec::new();
-            for (place, block) in blocks {
-                self.from = after(&place);
+            for (block_key, block) in blocks {
+                self.from = after(&block_key);
                 let block = read(block)?;
-                rows.extend(block.places().map(|at| block.row(at)));
+                rows.extend(block.offsets().map(|at| block.row(at)));
             }
             self.rows = rows.into_iter();
-            self.ahead = if is_last { 0 } else { (2 * self.ahead).min(AHEAD_BLOCKS) };
+            self.ahead = if is_last { 0 } else { (2 * self.ahead).min(READ_AHEAD_BLOCKS) };
             self.next = self.rows.next();
         }
         Ok(())

@@ -29,36 +29,36 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 use bytes::{BufMut, Bytes, BytesMut};
 
 use self::filter::Filter;
-use self::merged::Merged;
-use self::writer::{Writer, place};
+use self::merged::MergedRuns;
+use self::writer::{Writer, block_key};
 use super::backend::{Backend, BackendError, Batch, Row, after};
 use super::packed;
 
 /// No run has this number. It stands for the list of runs.
-const LIST: u32 = 0;
+const RUN_LIST_NUMBER: u32 = 0;
 /// Bytes of each run in the list: its number, and how many rows it has.
-const LISTED_BYTES: usize = 12;
+const LIST_ENTRY_BYTES: usize = 12;
 /// Length of a kind and a hash. The store is often asked whether any key begins with them, so the filters know these beginnings, too.
 const PREFIX_BYTES: usize = 33;
 /// Number of writes that a merge takes, unless it is a small or a large one. Until it is complete, each write adds a run.
 const MERGE_WRITES: u64 = 16;
 /// Minimum bytes of rows that each write merges, which takes some dozen milliseconds.
-const MERGED_BYTES: u64 = 4 << 20;
+const MIN_MERGE_STEP_BYTES: u64 = 4 << 20;
 /// Maximum bytes of rows that each write merges, which takes about a second. If writes took longer, new rows would fill the memory
 /// meanwhile, and apply would wait. With ten million files, it takes some fifty writes to merge everything.
-const MOST_MERGED_BYTES: u64 = 64 << 20;
+const MAX_MERGE_STEP_BYTES: u64 = 64 << 20;
 /// A merge needs up to so many times the room of its rows: sled writes some blocks more than once, and the former runs are removed afterwards.
-const MERGE_ROOM: u64 = 4;
+const MERGE_SPACE_FACTOR: u64 = 4;
 /// From this number of runs on, a single write completes the merge. There are so many only if the process was often killed before a merge
 /// was complete.
-const MOST_RUNS: usize = 100;
+const URGENT_MERGE_RUNS: usize = 100;
 /// Number of blocks of former runs that are removed for each block that is written.
-const REMOVED_BLOCKS: usize = 4;
+const REMOVALS_PER_NEW_BLOCK: usize = 4;
 /// Minimum number of such blocks that each write removes, which takes some dozen milliseconds. Otherwise, a quiet node would keep gigabytes
 /// of them for days.
-const LEAST_REMOVED: usize = 1000;
+const MIN_REMOVED_BLOCKS: usize = 1000;
 /// Number of blocks that are removed together.
-const REMOVED_AT_ONCE: usize = 64;
+const REMOVE_BATCH_BLOCKS: usize = 64;
 
 /// A run: rows that were sorted by key and never change.
 struct Run {
@@ -92,9 +92,9 @@ pub struct Runs {
     /// Oldest first. Locked for reading while their blocks are read.
     runs: RwLock<Vec<Run>>,
     /// Held during a write.
-    work: Mutex<Work>,
+    work: Mutex<PendingWork>,
     hasher: RandomState,
-    merged_bytes: u64,
+    min_merge_step_bytes: u64,
     /// Returns the free space of the disk in bytes. A merge must not fill it: the node would stop, and could not even delete files.
     free: Box<dyn Fn() -> u64 + Send + Sync>,
     /// Grows while a write makes progress, which may take some time on a slow disk.
@@ -102,7 +102,7 @@ pub struct Runs {
 }
 
 /// Work that each write leaves to the next one.
-struct Work {
+struct PendingWork {
     /// The number of the next run, larger than all those in the store.
     next: u32,
     merge: Option<Merge>,
@@ -126,16 +126,16 @@ struct Merge {
 impl Runs {
     /// Opens the runs in `below`, or creates an empty store there. Reads all rows. Fails if some are missing.
     pub fn open(below: Arc<dyn Backend>) -> Result<Self, BackendError> {
-        let listed = below.get(&place(LIST, b""))?.unwrap_or_default();
-        let (listed, rest) = listed.as_chunks::<LISTED_BYTES>();
+        let listed = below.get(&block_key(RUN_LIST_NUMBER, b""))?.unwrap_or_default();
+        let (listed, rest) = listed.as_chunks::<LIST_ENTRY_BYTES>();
         if !rest.is_empty() {
             return Err(BackendError::Row("the list of runs is damaged".to_owned()));
         }
         let hasher = RandomState::new();
         let runs: Vec<_> =
             listed.iter().map(|listed| read(&*below, &hasher, listed)).collect::<Result<_, _>>()?;
-        let mut work = Work { next: LIST + 1, merge: None, former: Vec::new() };
-        while let Some((at, _)) = below.scan(&place(work.next, b""), b"\xff", 1)?.first() {
+        let mut work = PendingWork { next: RUN_LIST_NUMBER + 1, merge: None, former: Vec::new() };
+        while let Some((at, _)) = below.scan(&block_key(work.next, b""), b"\xff", 1)?.first() {
             let number = at.first_chunk().map_or(u32::MAX, |number| u32::from_be_bytes(*number));
             if runs.iter().all(|run| run.number != number) {
                 work.former.push(number);
@@ -144,7 +144,7 @@ impl Runs {
         }
         let (runs, work) = (RwLock::new(runs), Mutex::new(work));
         let (free, progress) = (Box::new(|| u64::MAX), AtomicU64::new(0));
-        Ok(Runs { below, runs, work, hasher, merged_bytes: MERGED_BYTES, free, progress })
+        Ok(Runs { below, runs, work, hasher, min_merge_step_bytes: MIN_MERGE_STEP_BYTES, free, progress })
     }
 
     fn runs(&self) -> RwLockReadGuard<'_, Vec<Run>> {
@@ -152,16 +152,16 @@ impl Runs {
         self.runs.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn work(&self) -> MutexGuard<'_, Work> {
+    fn work(&self) -> MutexGuard<'_, PendingWork> {
         self.work.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the row of a run with this key, if it has one. The value is `None` if the key was removed.
     fn find(&self, run: u32, key: &[u8]) -> Result<Option<Row>, BackendError> {
-        let blocks = self.below.scan(&place(run, key), &place(run + 1, b""), 1)?;
+        let blocks = self.below.scan(&block_key(run, key), &block_key(run + 1, b""), 1)?;
         let Some((_, block)) = blocks.into_iter().next() else { return Ok(None) };
         let block = merged::read(block)?;
-        let found = block.places().find(|at| block.key(*at) >= key).filter(|at| block.key(*at) == key);
+        let found = block.offsets().find(|at| block.key(*at) >= key).filter(|at| block.key(*at) == key);
         Ok(found.map(|at| block.row(at)))
     }
 
@@ -189,19 +189,19 @@ impl Runs {
                 list.put_u64_le(run.rows);
             }
         }
-        blocks.push((place(LIST, b""), Some(list.freeze())));
+        blocks.push((block_key(RUN_LIST_NUMBER, b""), Some(list.freeze())));
         self.below.write(blocks)?;
         self.runs.write().unwrap_or_else(PoisonError::into_inner).splice(former, new);
         Ok(())
     }
 
     /// Continues a merge, or begins one if there are too many runs.
-    fn merge(&self, work: &mut Work) -> Result<(), BackendError> {
+    fn merge(&self, work: &mut PendingWork) -> Result<(), BackendError> {
         if work.merge.is_none() {
             let runs = self.runs();
             let sizes: Vec<_> = runs.iter().map(|run| run.bytes).collect();
             let sum = |of: fn(&Run) -> u64| runs.iter().map(of).sum::<u64>();
-            let room = (self.free)() / MERGE_ROOM;
+            let room = (self.free)() / MERGE_SPACE_FACTOR;
             let is_sparse = plan::is_sparse(sum(|run| run.rows), sum(|run| run.removed));
             let is_whole = is_sparse && sum(|run| run.bytes) <= room;
             let from = if is_whole { Some(0) } else { plan::merged_from(&sizes, room) };
@@ -215,14 +215,16 @@ impl Runs {
                 from: Bytes::new(),
                 into: Writer::new(work.next, rows),
                 step: match runs.len() {
-                    ..MOST_RUNS => (bytes / MERGE_WRITES + 1).clamp(self.merged_bytes, MOST_MERGED_BYTES),
-                    MOST_RUNS.. => u64::MAX,
+                    ..URGENT_MERGE_RUNS => {
+                        (bytes / MERGE_WRITES + 1).clamp(self.min_merge_step_bytes, MAX_MERGE_STEP_BYTES)
+                    }
+                    URGENT_MERGE_RUNS.. => u64::MAX,
                 },
             });
             work.next += 1;
         }
         let Some(merge) = &mut work.merge else { return Ok(()) };
-        let mut rows = Merged::new(&*self.below, merge.runs.iter().copied(), &merge.from)?;
+        let mut rows = MergedRuns::new(&*self.below, merge.runs.iter().copied(), &merge.from)?;
         let (mut merged, mut last) = (0, Bytes::new());
         let runs = self.runs();
         while merged < merge.step {
@@ -238,7 +240,7 @@ impl Runs {
         Ok(())
     }
 
-    fn end_merge(&self, work: &mut Work) -> Result<(), BackendError> {
+    fn end_merge(&self, work: &mut PendingWork) -> Result<(), BackendError> {
         let Some(merge) = work.merge.take() else { return Ok(()) };
         self.replace(merge.older..merge.older + merge.runs.len(), merge.into.finish())?;
         work.former.extend(merge.runs);
@@ -246,18 +248,19 @@ impl Runs {
     }
 
     /// Removes about `blocks` blocks of former runs.
-    fn remove(&self, work: &mut Work, blocks: usize) -> Result<(), BackendError> {
+    fn remove(&self, work: &mut PendingWork, blocks: usize) -> Result<(), BackendError> {
         let mut removed = 0;
         while removed < blocks
             && let Some(run) = work.former.last()
         {
-            let page = self.below.scan(&place(*run, b""), &place(run + 1, b""), REMOVED_AT_ONCE)?;
+            let page =
+                self.below.scan(&block_key(*run, b""), &block_key(run + 1, b""), REMOVE_BATCH_BLOCKS)?;
             removed += page.len();
             self.progress.fetch_add(1, Ordering::Relaxed);
-            if page.len() < REMOVED_AT_ONCE {
+            if page.len() < REMOVE_BATCH_BLOCKS {
                 work.former.pop();
             }
-            self.below.write(page.into_iter().map(|(place, _)| (place, None)).collect())?;
+            self.below.write(page.into_iter().map(|(block_key, _)| (block_key, None)).collect())?;
         }
         Ok(())
     }
@@ -291,7 +294,7 @@ impl Backend for Runs {
         };
         self.replace(end..end, run.finish())?;
         self.merge(&mut work)?;
-        self.remove(&mut work, LEAST_REMOVED.max(REMOVED_BLOCKS * writer::blocks(bytes)))
+        self.remove(&mut work, MIN_REMOVED_BLOCKS.max(REMOVALS_PER_NEW_BLOCK * writer::blocks(bytes)))
     }
 
     fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError> {
@@ -303,7 +306,7 @@ impl Backend for Runs {
         let prefix = prefix.map(|prefix| self.hasher.hash_one(&prefix[..]));
         let runs = self.runs();
         let runs = runs.iter().filter(|run| prefix.is_none_or(|hash| run.filter.may_have(hash)));
-        let mut merged = Merged::new(&*self.below, runs.map(|run| run.number), from)?;
+        let mut merged = MergedRuns::new(&*self.below, runs.map(|run| run.number), from)?;
         while rows.len() < limit
             && let Some((key, value)) = merged.next()?
             && key[..] < *to
@@ -338,11 +341,15 @@ fn sorted(mut batch: Batch) -> Batch {
 }
 
 /// Reads a run of the list.
-fn read(below: &dyn Backend, hasher: &RandomState, listed: &[u8; LISTED_BYTES]) -> Result<Run, BackendError> {
+fn read(
+    below: &dyn Backend,
+    hasher: &RandomState,
+    listed: &[u8; LIST_ENTRY_BYTES],
+) -> Result<Run, BackendError> {
     let [a, b, c, d, rows @ ..] = *listed;
     let (number, rows) = (u32::from_le_bytes([a, b, c, d]), u64::from_le_bytes(rows));
     let mut run = Run::new(number, rows as usize);
-    let (mut merged, mut last) = (Merged::new(below, std::iter::once(number), b"")?, Bytes::new());
+    let (mut merged, mut last) = (MergedRuns::new(below, std::iter::once(number), b"")?, Bytes::new());
     while let Some(row) = merged.next()? {
         if run.rows > 0 && row.0 <= last {
             return Err(BackendError::Row(format!("run {number} is not sorted")));

@@ -18,9 +18,9 @@ use crate::kv::sled_backend::SledBackend;
 /// sled's file in the folder of a former program; an empty folder since then.
 pub const FORMER: &str = "db";
 /// Name of that file while it is removed, which takes long if it is large.
-const REPLACED: &str = "db.replaced";
+const REPLACED_FILE: &str = "db.replaced";
 /// Beginnings of the names of the other files that a former program leaves there.
-const BESIDE_FORMER: [&str; 4] = [REPLACED, "conf", "blobs", "snap."];
+const OLD_FILE_PREFIXES: [&str; 4] = [REPLACED_FILE, "conf", "blobs", "snap."];
 /// The folder in which sled keeps the runs.
 pub const ROWS: &str = "rows";
 /// Rows that are read from a former store at once. Few of them are large.
@@ -50,11 +50,11 @@ fn open_or_convert(dir: &Path) -> Result<Runs, BackendError> {
         remove(&rows).map_err(failed)?;
         let runs = open_runs(&rows)?;
         convert(&SledBackend::open(dir)?, &runs)?;
-        fs::rename(&former, dir.join(REPLACED)).map_err(failed)?;
+        fs::rename(&former, dir.join(REPLACED_FILE)).map_err(failed)?;
         converted = Some(runs);
     }
     fs::create_dir_all(&former).map_err(failed)?;
-    remove_beside(dir).map_err(failed)?;
+    remove_old_files(dir).map_err(failed)?;
     converted.map_or_else(|| open_runs(&rows), Ok)
 }
 
@@ -90,10 +90,10 @@ fn remove(path: &Path) -> io::Result<()> {
 }
 
 /// Removes what a former program left beside its rows.
-fn remove_beside(dir: &Path) -> io::Result<()> {
+fn remove_old_files(dir: &Path) -> io::Result<()> {
     for entry in fs::read_dir(dir)? {
         let name = entry?.file_name();
-        if BESIDE_FORMER.iter().any(|left| name.as_encoded_bytes().starts_with(left.as_bytes())) {
+        if OLD_FILE_PREFIXES.iter().any(|left| name.as_encoded_bytes().starts_with(left.as_bytes())) {
             remove(&dir.join(name))?;
         }
     }
@@ -124,7 +124,7 @@ mod tests {
             assert!(names.all(|name| name == FORMER || name == ROWS));
             assert!(SledBackend::open(dir.path()).is_err());
             // As after a kill before it was removed.
-            fs::write(dir.path().join(REPLACED), "").unwrap();
+            fs::write(dir.path().join(REPLACED_FILE), "").unwrap();
         }
         remove(dir.path()).unwrap();
         assert!(open(&World::real(), dir.path()).unwrap().scan(b"", b"\xff", 1).unwrap().is_empty());

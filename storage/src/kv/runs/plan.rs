@@ -1,14 +1,14 @@
 //! Decides which runs are merged.
 
 /// If there are more runs than this, some are merged. Each is one more place where a row may be.
-const RUNS: usize = 12;
+const MAX_RUNS: usize = 12;
 /// All runs are merged once more than one in this many rows says that a key was removed. By then, half of the files are gone. Scans pass by
 /// such rows, and what they hide takes room. None of them is left afterwards.
-const REMOVED: u64 = 3;
+const ROWS_PER_TOMBSTONE: u64 = 3;
 
 /// Returns whether all runs should be merged because many of their rows were removed.
 pub(super) fn is_sparse(rows: u64, removed: u64) -> bool {
-    removed * REMOVED > rows
+    removed * ROWS_PER_TOMBSTONE > rows
 }
 
 /// Returns the first of the runs to be merged; all newer ones are merged with it. `None` if there are few enough, or if not even two of them
@@ -17,7 +17,7 @@ pub(super) fn is_sparse(rows: u64, removed: u64) -> bool {
 /// The two newest are merged, and those before them up to the first that is larger than all after it together. So a row is written again
 /// only along with as many newer ones, and a large run stays as it is while a few rows are written now and then.
 pub(super) fn merged_from(runs: &[u64], room: u64) -> Option<usize> {
-    let newest = runs.len().checked_sub(2).filter(|_| runs.len() > RUNS)?;
+    let newest = runs.len().checked_sub(2).filter(|_| runs.len() > MAX_RUNS)?;
     let mut bytes: u64 = runs[newest..].iter().sum();
     if bytes > room {
         return None;
@@ -46,7 +46,7 @@ mod tests {
                     rewritten += merged;
                     runs.splice(from.., [merged]);
                 }
-                assert!(runs.len() <= RUNS);
+                assert!(runs.len() <= MAX_RUNS);
             }
             assert!(rewritten <= most * runs.iter().sum::<u64>(), "{large}, {small}: {rewritten}");
         }
@@ -55,9 +55,9 @@ mod tests {
     /// Only as many runs are merged as there is room for.
     #[test]
     fn within_the_room() {
-        let runs = [1000; RUNS + 1];
+        let runs = [1000; MAX_RUNS + 1];
         for (room, from) in
-            [(1999, None), (2000, Some(RUNS - 1)), (5500, Some(RUNS - 4)), (u64::MAX, Some(0))]
+            [(1999, None), (2000, Some(MAX_RUNS - 1)), (5500, Some(MAX_RUNS - 4)), (u64::MAX, Some(0))]
         {
             assert_eq!(merged_from(&runs, room), from, "{room}");
         }

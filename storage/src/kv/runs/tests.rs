@@ -11,7 +11,7 @@ type Rows = Vec<(Bytes, Bytes)>;
 
 /// Opens a store that needs many writes for a merge.
 fn open(below: Arc<dyn Backend>) -> Runs {
-    Runs { merged_bytes: 0, ..Runs::open(below).unwrap() }
+    Runs { min_merge_step_bytes: 0, ..Runs::open(below).unwrap() }
 }
 
 fn all(backend: &dyn Backend) -> Rows {
@@ -55,10 +55,10 @@ fn reads_as_one() {
         }
     }
     assert!(all(&runs) == all(&model));
-    assert!(runs.runs().len() <= MOST_RUNS);
+    assert!(runs.runs().len() <= URGENT_MERGE_RUNS);
     let runs = Runs::open(below.clone()).unwrap();
     (0..3).for_each(|_| runs.write(batch(random)).unwrap());
-    let known: Vec<_> = runs.runs().iter().map(|run| run.number).chain([LIST]).collect();
+    let known: Vec<_> = runs.runs().iter().map(|run| run.number).chain([RUN_LIST_NUMBER]).collect();
     let mut blocks = all(&*below).into_iter();
     assert!(blocks.all(|(at, _)| known.contains(&u32::from_be_bytes(*at.first_chunk().unwrap()))));
 }
@@ -78,7 +78,7 @@ fn removed_rows() {
     // The filter of the first run is wrong about a few of them.
     assert!(runs.runs().iter().skip(1).all(|run| run.rows < 10));
     runs.write(rows(1, None)).unwrap();
-    assert_eq!(all(&*below), [(place(LIST, b""), Bytes::new())]);
+    assert_eq!(all(&*below), [(block_key(RUN_LIST_NUMBER, b""), Bytes::new())]);
 }
 
 /// On a full disk nothing is merged, and nothing is lost. Once there is room again, runs are merged as usual.
@@ -97,12 +97,12 @@ fn full_disk() {
 }
 
 /// A store that shows each batch to `before`, and writes it unless that fails.
-struct Spied<F> {
+struct SpyBackend<F> {
     rows: Arc<Memory>,
     before: F,
 }
 
-impl<F: Fn(&Batch) -> Result<(), BackendError> + Send + Sync> Backend for Spied<F> {
+impl<F: Fn(&Batch) -> Result<(), BackendError> + Send + Sync> Backend for SpyBackend<F> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
         self.rows.get(key)
     }
@@ -129,7 +129,7 @@ fn killed() {
             let left = left.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1));
             left.map(drop).map_err(|_| BackendError::Store("killed".to_owned()))
         };
-        let runs = open(Arc::new(Spied { rows: below.clone(), before }));
+        let runs = open(Arc::new(SpyBackend { rows: below.clone(), before }));
         let last = loop {
             let written = batch(random);
             match runs.write(written.clone()) {
@@ -138,7 +138,7 @@ fn killed() {
             }
         };
         let next = open(below.clone());
-        assert!(next.runs().len() < 2 * MOST_RUNS);
+        assert!(next.runs().len() < 2 * URGENT_MERGE_RUNS);
         let found = all(&next);
         if found != all(&model) {
             model.write(last).unwrap();
@@ -158,7 +158,7 @@ fn a_long_write() {
             noted.try_send((bytes, runs.upgrade().unwrap().under_way())).unwrap();
             Ok(())
         };
-        Runs::open(Arc::new(Spied { rows: Arc::default(), before })).unwrap()
+        Runs::open(Arc::new(SpyBackend { rows: Arc::default(), before })).unwrap()
     });
     let row = |key: u16| (Bytes::copy_from_slice(&key.to_be_bytes()), Some(Bytes::from(vec![0; 1000])));
     runs.write((0..2000).map(row).collect()).unwrap();
@@ -175,13 +175,13 @@ fn blocks_that_are_lost() {
     let below = Arc::<Memory>::default();
     let row = |key: u16| (Bytes::copy_from_slice(&key.to_be_bytes()), Some(Bytes::new()));
     Runs::open(below.clone()).unwrap().write((0..500).map(row).collect()).unwrap();
-    let (at, block) = below.scan(&place(1, b""), b"\xff", 1).unwrap().remove(0);
+    let (at, block) = below.scan(&block_key(1, b""), b"\xff", 1).unwrap().remove(0);
     for damaged in [None, Some(block.slice(1..)), Some(block.slice(..block.len() - 1))] {
         below.write(vec![(at.clone(), damaged)]).unwrap();
         assert!(Runs::open(below.clone()).is_err());
     }
     below.write(vec![(at, Some(block))]).unwrap();
     Runs::open(below.clone()).unwrap();
-    below.write(vec![(place(LIST, b""), Some(Bytes::from("damaged")))]).unwrap();
+    below.write(vec![(block_key(RUN_LIST_NUMBER, b""), Some(Bytes::from("damaged")))]).unwrap();
     assert!(Runs::open(below).is_err());
 }

@@ -62,7 +62,7 @@ impl Writer {
         if let Some((last, _)) = self.rows.last() {
             let block = Packed::new(&self.rows).into_bytes();
             self.waiting += block.len();
-            self.blocks.push((place(self.run.number, last), Some(block)));
+            self.blocks.push((block_key(self.run.number, last), Some(block)));
         }
         self.rows.clear();
         self.length = 0;
@@ -75,6 +75,6 @@ pub(super) fn blocks(bytes: usize) -> usize {
 }
 
 /// Returns the key under which the store keeps the block that ends with the row `last` of a run.
-pub(super) fn place(run: u32, last: &[u8]) -> Bytes {
+pub(super) fn block_key(run: u32, last: &[u8]) -> Bytes {
     [&run.to_be_bytes(), last].concat().into()
 }

@@ -15,37 +15,37 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use gossamer_records::limits::{STOP, WRITE_BEHIND_BYTES};
 
-use self::recent::Recent;
-use super::backend::{Backend, BackendError, Batch, PROGRESS};
+use self::recent::PendingWrites;
+use super::backend::{Backend, BackendError, Batch, PROGRESS_KEY};
 use super::overlay;
 use super::packed::Packed;
 
 /// Writes gather in memory until none has arrived for this long, unless there are many: the processor time that the store needs for them
 /// should not slow down current reads and writes.
-const QUIET: Duration = Duration::from_secs(3);
+const IDLE_DELAY: Duration = Duration::from_secs(3);
 /// Longest time that writes gather before the first are passed on. A node that is killed applies them again, which takes a
 /// fraction of this time.
-const GATHER: Duration = Duration::from_secs(30);
+const MAX_BUFFER_TIME: Duration = Duration::from_secs(30);
 /// From this many bytes on, writes are passed on at once.
-const PASS_ON_BYTES: usize = WRITE_BEHIND_BYTES / 4 * 3;
+const WRITE_BACK_THRESHOLD_BYTES: usize = WRITE_BEHIND_BYTES / 4 * 3;
 /// Number of bytes written to the store together, unless a single batch is larger. The more they are, the fewer runs the store has to merge
 /// ([`super::runs`]). The thread needs some dozen milliseconds for them.
 const GROUP_BYTES: usize = 4 << 20;
 /// Number of batches that are dropped from memory at once. Readers and writers wait for that long.
-const DROPPED_AT_ONCE: usize = 16;
+const DROP_STEP_BATCHES: usize = 16;
 /// After each group, the thread rests this many times as long as it worked, unless there are many writes: concurrent reads need
 /// the processor.
 const REST_FACTOR: u32 = 9;
 
 /// A backend that buffers the writes to a slower one.
 pub struct WriteBehind {
-    shared: Arc<Shared>,
+    shared: Arc<WriteBuffer>,
     writer: Option<JoinHandle<()>>,
 }
 
-struct Shared {
+struct WriteBuffer {
     below: Arc<dyn Backend>,
-    state: Mutex<State>,
+    state: Mutex<BufferState>,
     /// Signals that there is room again, that there are many writes, or that the thread must end.
     moved: Condvar,
     /// Held while batches are passed to the store.
@@ -56,24 +56,24 @@ struct Shared {
 }
 
 #[derive(Default)]
-struct State {
-    recent: Recent,
-    /// The value of [`PROGRESS`] in the store.
+struct BufferState {
+    recent: PendingWrites,
+    /// The value of [`PROGRESS_KEY`] in the store.
     settled: Option<Bytes>,
     /// Whether batches are being passed to the store.
-    handing: bool,
+    is_writing_back: bool,
     failed: Option<String>,
     /// Whether the thread has to end.
-    ended: bool,
+    must_end: bool,
     /// Whether the thread has ended.
-    gone: bool,
+    has_ended: bool,
 }
 
 impl WriteBehind {
     /// Starts the thread that passes writes to the store.
     pub fn new(below: Arc<dyn Backend>) -> Result<Self, BackendError> {
-        let state = State { settled: below.get(&PROGRESS)?, ..State::default() };
-        let shared = Arc::new(Shared {
+        let state = BufferState { settled: below.get(&PROGRESS_KEY)?, ..BufferState::default() };
+        let shared = Arc::new(WriteBuffer {
             below,
             state: Mutex::new(state),
             moved: Condvar::new(),
@@ -90,24 +90,25 @@ impl WriteBehind {
 impl Drop for WriteBehind {
     /// Discards all waiting writes, as a kill would.
     fn drop(&mut self) {
-        self.shared.state().ended = true;
+        self.shared.state().must_end = true;
         self.shared.moved.notify_all();
-        let ending = self.shared.moved.wait_timeout_while(self.shared.state(), STOP, |state| !state.gone);
-        let is_gone = ending.is_ok_and(|(state, _)| state.gone);
+        let ending =
+            self.shared.moved.wait_timeout_while(self.shared.state(), STOP, |state| !state.has_ended);
+        let is_finished = ending.is_ok_and(|(state, _)| state.has_ended);
         // When this returns, the thread must have released the store. If the store hangs, the thread cannot be joined.
-        if let Some(writer) = self.writer.take().filter(|_| is_gone) {
+        if let Some(writer) = self.writer.take().filter(|_| is_finished) {
             let _ = writer.join();
         }
     }
 }
 
 /// Marks the thread as ended, even if the store panicked.
-struct Leaving<'a>(&'a Shared);
+struct ExitGuard<'a>(&'a WriteBuffer);
 
-impl Drop for Leaving<'_> {
+impl Drop for ExitGuard<'_> {
     fn drop(&mut self) {
         let mut state = self.0.state();
-        state.gone = true;
+        state.has_ended = true;
         if std::thread::panicking() {
             state.failed = Some("it panicked".to_owned());
         }
@@ -115,27 +116,27 @@ impl Drop for Leaving<'_> {
     }
 }
 
-impl Shared {
+impl WriteBuffer {
     fn run(&self) {
-        let _leaving = Leaving(self);
+        let _exit_guard = ExitGuard(self);
         loop {
             let state = self.gather_until_quiet();
-            let (upto, ended) = (state.recent.written(), state.ended);
+            let (upto, must_end) = (state.recent.written(), state.must_end);
             drop(state);
             // The error is stored, and the next write returns it.
-            if ended || self.hand_down_in_pauses(upto).is_err() {
+            if must_end || self.write_back_with_pauses(upto).is_err() {
                 return;
             }
         }
     }
 
     /// Waits for the end of a burst of writes, unless there are many rows or the thread has to end.
-    fn gather_until_quiet(&self) -> MutexGuard<'_, State> {
+    fn gather_until_quiet(&self) -> MutexGuard<'_, BufferState> {
         let (began, mut written) = (Instant::now(), self.state().recent.written());
         loop {
-            let state = self.gather(QUIET);
-            let goes_on = state.recent.written() > written && began.elapsed() < GATHER;
-            if !goes_on || state.ended || state.recent.bytes() >= PASS_ON_BYTES {
+            let state = self.gather(IDLE_DELAY);
+            let goes_on = state.recent.written() > written && began.elapsed() < MAX_BUFFER_TIME;
+            if !goes_on || state.must_end || state.recent.bytes() >= WRITE_BACK_THRESHOLD_BYTES {
                 return state;
             }
             written = state.recent.written();
@@ -143,36 +144,37 @@ impl Shared {
     }
 
     /// Waits for `time`, unless there are many rows or the thread has to end.
-    fn gather(&self, time: Duration) -> MutexGuard<'_, State> {
-        let few = |state: &mut State| !state.ended && state.recent.bytes() < PASS_ON_BYTES;
+    fn gather(&self, time: Duration) -> MutexGuard<'_, BufferState> {
+        let few =
+            |state: &mut BufferState| !state.must_end && state.recent.bytes() < WRITE_BACK_THRESHOLD_BYTES;
         self.moved.wait_timeout_while(self.state(), time, few).unwrap_or_else(PoisonError::into_inner).0
     }
 
     /// Passes writes on with pauses in between, which leave most of the time to other tasks. There are no pauses if there are many rows.
-    fn hand_down_in_pauses(&self, upto: u64) -> Result<(), BackendError> {
+    fn write_back_with_pauses(&self, upto: u64) -> Result<(), BackendError> {
         loop {
             let began = Instant::now();
-            if !self.hand_down_some(upto, GROUP_BYTES)? {
+            if !self.write_back_some(upto, GROUP_BYTES)? {
                 return Ok(());
             }
             // Bounded, because the process may have been suspended for an hour meanwhile.
-            if self.gather((began.elapsed() * REST_FACTOR).min(QUIET)).ended {
+            if self.gather((began.elapsed() * REST_FACTOR).min(IDLE_DELAY)).must_end {
                 return Ok(());
             }
         }
     }
 
     /// Returns once everything written before the call is in the store.
-    fn hand_down(&self) -> Result<(), BackendError> {
+    fn write_back(&self) -> Result<(), BackendError> {
         let upto = self.state().recent.written();
         // Together, because the store merges runs in each write, and a node that stops has little time.
-        while self.hand_down_some(upto, usize::MAX)? {}
+        while self.write_back_some(upto, usize::MAX)? {}
         Ok(())
     }
 
     /// Passes the oldest waiting batches to the store, with at most `most` bytes but at least one batch. Returns false if all up to `upto` were
     /// already there.
-    fn hand_down_some(&self, upto: u64, most: usize) -> Result<bool, BackendError> {
+    fn write_back_some(&self, upto: u64, most: usize) -> Result<bool, BackendError> {
         let _passing = self.passing.lock().unwrap_or_else(PoisonError::into_inner);
         let mut state = self.state();
         state.check()?;
@@ -180,16 +182,16 @@ impl Shared {
             return Ok(false);
         }
         let oldest = state.recent.oldest(most);
-        state.handing = true;
+        state.is_writing_back = true;
         drop(state);
-        let rows: Batch = oldest.iter().flat_map(|batch| batch.places().map(|at| batch.row(at))).collect();
-        let progress = rows.iter().rfind(|(key, _)| *key == PROGRESS).map(|(_, value)| value.clone());
+        let rows: Batch = oldest.iter().flat_map(|batch| batch.offsets().map(|at| batch.row(at))).collect();
+        let progress = rows.iter().rfind(|(key, _)| *key == PROGRESS_KEY).map(|(_, value)| value.clone());
         let outcome = self.below.write(rows);
         if outcome.is_ok() {
             self.forget(oldest.len());
         }
         let mut state = self.state();
-        state.handing = false;
+        state.is_writing_back = false;
         match outcome {
             Ok(()) => {
                 // Copied, because the value is a slice of its batch.
@@ -205,20 +207,20 @@ impl Shared {
     /// Drops the oldest batches, which are in the store now.
     fn forget(&self, mut batches: usize) {
         while batches > 0 {
-            let some = batches.min(DROPPED_AT_ONCE);
+            let some = batches.min(DROP_STEP_BATCHES);
             let _no_page = self.pages.write().unwrap_or_else(PoisonError::into_inner);
             self.state().recent.forget(some);
             batches -= some;
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, BufferState> {
         // No code that holds this lock panics halfway.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl State {
+impl BufferState {
     fn check(&self) -> Result<(), BackendError> {
         self.failed.as_ref().map_or(Ok(()), |why| Err(BackendError::Store(why.clone())))
     }
@@ -235,12 +237,13 @@ impl Backend for WriteBehind {
 
     fn write(&self, batch: Batch) -> Result<(), BackendError> {
         let batch = Packed::new(&batch);
-        let full = |state: &mut State| state.recent.bytes() > WRITE_BEHIND_BYTES && state.failed.is_none();
+        let full =
+            |state: &mut BufferState| state.recent.bytes() > WRITE_BEHIND_BYTES && state.failed.is_none();
         let room = self.shared.moved.wait_while(self.shared.state(), full);
         let mut state = room.unwrap_or_else(PoisonError::into_inner);
         state.check()?;
         state.recent.add(batch);
-        if state.recent.bytes() >= PASS_ON_BYTES {
+        if state.recent.bytes() >= WRITE_BACK_THRESHOLD_BYTES {
             self.shared.moved.notify_all();
         }
         Ok(())
@@ -256,7 +259,7 @@ impl Backend for WriteBehind {
     }
 
     fn flush(&self) -> Result<(), BackendError> {
-        self.shared.hand_down()?;
+        self.shared.write_back()?;
         self.shared.below.flush()
     }
 
@@ -266,6 +269,8 @@ impl Backend for WriteBehind {
 
     fn under_way(&self) -> Option<u64> {
         let state = self.shared.state();
-        state.handing.then(|| state.recent.below() + self.shared.below.under_way().unwrap_or_default())
+        state
+            .is_writing_back
+            .then(|| state.recent.below() + self.shared.below.under_way().unwrap_or_default())
     }
 }

@@ -13,14 +13,14 @@ use crate::kv::backend::Row;
 use crate::kv::packed::Packed;
 
 /// Memory per row beside its bytes: an entry in the table, which is never completely full.
-const ROW_BYTES: usize = 16;
+const ROW_OVERHEAD_BYTES: usize = 16;
 /// Capacity of the table while few rows wait.
-const FEW_ROWS: usize = 1024;
+const SMALL_TABLE_ROWS: usize = 1024;
 /// Capacity of the table for more rows: about as many as ever wait, in 4.5 MiB. If it grew in steps, it would hash and move all its
 /// entries again and again, which costs a fortieth of the processor time that a small file takes.
-const ROWS: usize = WRITE_BEHIND_BYTES / 96;
+const LARGE_TABLE_ROWS: usize = WRITE_BEHIND_BYTES / 96;
 
-pub(super) struct Recent {
+pub(super) struct PendingWrites {
     /// Oldest first, including batches that are being passed to the store.
     waiting: VecDeque<Packed>,
     /// Number of batches that are in the store and were dropped here.
@@ -28,7 +28,7 @@ pub(super) struct Recent {
     /// The newest row of each key. Not sorted, because sorting would take longer than everything else here, and few callers need it.
     newest: HashTable<RowAddress>,
     hasher: RandomState,
-    order: Order,
+    order: SortedKeys,
     bytes: usize,
 }
 
@@ -40,34 +40,34 @@ struct RowAddress {
 }
 
 /// The sorted keys, but only of kinds that were ever scanned. Most rows are never scanned and cost nothing.
-struct Order {
+struct SortedKeys {
     sorted: BTreeSet<Bytes>,
     /// Indexed by the first byte of the key.
-    kinds: [Kind; 256],
+    kinds: [KindProgress; 256],
 }
 
 #[derive(Clone, Copy, Default)]
-struct Kind {
+struct KindProgress {
     /// The keys of all batches before this one are sorted.
     sorted: u64,
     /// No batch from this one on has a key of this kind.
     written: u64,
 }
 
-impl Default for Recent {
+impl Default for PendingWrites {
     fn default() -> Self {
-        Recent {
+        PendingWrites {
             waiting: VecDeque::new(),
             below: 0,
-            newest: HashTable::with_capacity(FEW_ROWS),
+            newest: HashTable::with_capacity(SMALL_TABLE_ROWS),
             hasher: RandomState::new(),
-            order: Order { sorted: BTreeSet::new(), kinds: [Kind::default(); 256] },
+            order: SortedKeys { sorted: BTreeSet::new(), kinds: [KindProgress::default(); 256] },
             bytes: 0,
         }
     }
 }
 
-impl Recent {
+impl PendingWrites {
     /// Returns how many batches were ever written.
     pub(super) fn written(&self) -> u64 {
         self.below + self.waiting.len() as u64
@@ -93,8 +93,8 @@ impl Recent {
     fn find(&self, key: &[u8]) -> Option<Row> {
         let rows = self.rows();
         self.newest
-            .find(self.hasher.hash_one(key), |place| rows.key(*place) == key)
-            .map(|place| rows.row(*place))
+            .find(self.hasher.hash_one(key), |address| rows.key(*address) == key)
+            .map(|address| rows.row(*address))
     }
 
     /// Returns the latest writes to all keys with from <= key < to, in order.
@@ -108,13 +108,13 @@ impl Recent {
 
     /// Sorts the new keys that begin with the byte `first`.
     fn sort(&mut self, first: u8) {
-        let Order { sorted, kinds } = &mut self.order;
+        let SortedKeys { sorted, kinds } = &mut self.order;
         let known = &mut kinds[usize::from(first)];
         if known.sorted < known.written {
             let new = known.sorted.saturating_sub(self.below) as usize;
             for batch in self.waiting.iter().skip(new) {
-                let places = batch.places().filter(|at| kind(batch.key(*at)) == first);
-                sorted.extend(places.map(|at| batch.row(at).0));
+                let offsets = batch.offsets().filter(|at| kind(batch.key(*at)) == first);
+                sorted.extend(offsets.map(|at| batch.row(at).0));
             }
             known.sorted = known.written;
         }
@@ -126,22 +126,24 @@ impl Recent {
         self.waiting.push_back(batch.clone());
         let (rows, hasher) = (Rows { waiting: &self.waiting, below: self.below }, &self.hasher);
         if self.newest.capacity() - self.newest.len() < batch.rows() {
-            self.newest.reserve(ROWS, |place| hasher.hash_one(rows.key(*place)));
+            self.newest.reserve(LARGE_TABLE_ROWS, |address| hasher.hash_one(rows.key(*address)));
         }
-        for at in batch.places() {
+        for at in batch.offsets() {
             let key = batch.key(at);
             self.order.kinds[usize::from(kind(key))].written = number + 1;
-            let is_same = |place: &RowAddress| rows.key(*place) == key;
-            let place = RowAddress { batch: number as u32, at };
-            match self.newest.entry(hasher.hash_one(key), is_same, |place| hasher.hash_one(rows.key(*place)))
+            let is_same = |address: &RowAddress| rows.key(*address) == key;
+            let address = RowAddress { batch: number as u32, at };
+            match self
+                .newest
+                .entry(hasher.hash_one(key), is_same, |address| hasher.hash_one(rows.key(*address)))
             {
-                Entry::Occupied(mut older) => *older.get_mut() = place,
-                Entry::Vacant(free) => drop(free.insert(place)),
+                Entry::Occupied(mut older) => *older.get_mut() = address,
+                Entry::Vacant(free) => drop(free.insert(address)),
             }
         }
     }
 
-    /// Returns the oldest batches, with at most `most` bytes but at least one batch. They stay until [`Recent::forget`].
+    /// Returns the oldest batches, with at most `most` bytes but at least one batch. They stay until [`PendingWrites::forget`].
     pub(super) fn oldest(&self, most: usize) -> Vec<Packed> {
         let mut sum = 0;
         let fits = self.waiting.iter().take_while(|batch| {
@@ -156,11 +158,11 @@ impl Recent {
     pub(super) fn forget(&mut self, batches: usize) {
         for _ in 0..batches {
             let Some(batch) = self.waiting.front().cloned() else { return };
-            for at in batch.places() {
+            for at in batch.offsets() {
                 let (key, leaving) = (batch.key(at), RowAddress { batch: self.below as u32, at });
                 let is_sorted = self.order.sorted.remove(key);
                 if let Ok(newest) =
-                    self.newest.find_entry(self.hasher.hash_one(key), |place| *place == leaving)
+                    self.newest.find_entry(self.hasher.hash_one(key), |address| *address == leaving)
                 {
                     newest.remove();
                 } else if is_sorted {
@@ -173,8 +175,8 @@ impl Recent {
             self.bytes -= bytes(&batch);
             self.below += 1;
         }
-        if self.waiting.is_empty() && self.newest.capacity() >= ROWS {
-            self.newest = HashTable::with_capacity(FEW_ROWS);
+        if self.waiting.is_empty() && self.newest.capacity() >= LARGE_TABLE_ROWS {
+            self.newest = HashTable::with_capacity(SMALL_TABLE_ROWS);
         }
     }
 
@@ -191,16 +193,16 @@ struct Rows<'a> {
 }
 
 impl<'a> Rows<'a> {
-    fn batch(self, place: RowAddress) -> &'a Packed {
-        &self.waiting[place.batch.wrapping_sub(self.below as u32) as usize]
+    fn batch(self, address: RowAddress) -> &'a Packed {
+        &self.waiting[address.batch.wrapping_sub(self.below as u32) as usize]
     }
 
-    fn key(self, place: RowAddress) -> &'a [u8] {
-        self.batch(place).key(place.at)
+    fn key(self, address: RowAddress) -> &'a [u8] {
+        self.batch(address).key(address.at)
     }
 
-    fn row(self, place: RowAddress) -> Row {
-        self.batch(place).row(place.at)
+    fn row(self, address: RowAddress) -> Row {
+        self.batch(address).row(address.at)
     }
 }
 
@@ -210,5 +212,5 @@ fn kind(key: &[u8]) -> u8 {
 }
 
 fn bytes(batch: &Packed) -> usize {
-    batch.bytes() + batch.rows() * ROW_BYTES
+    batch.bytes() + batch.rows() * ROW_OVERHEAD_BYTES
 }

@@ -43,7 +43,7 @@ fn reads_as_one_and_leaves_a_prefix() {
         assert_eq!(front.scan(&from, &to, limit).unwrap(), model.scan(&from, &to, limit).unwrap());
         assert_eq!(front.get(&from).unwrap(), model.get(&from).unwrap());
         if round % 50 == 0 {
-            front.shared.hand_down().unwrap();
+            front.shared.write_back().unwrap();
         }
         // The thread also passes batches on, but not while the test compares.
         let _passing = front.shared.passing.lock().unwrap();
@@ -70,7 +70,7 @@ fn many_rows() {
         let key = Bytes::copy_from_slice(&number.to_be_bytes());
         front.write(vec![(key, Some(Bytes::new()))]).unwrap();
     }
-    assert!(front.shared.hand_down_some(1, GROUP_BYTES).unwrap());
+    assert!(front.shared.write_back_some(1, GROUP_BYTES).unwrap());
     assert_eq!(all(&front).len(), ROWS as usize);
 }
 
@@ -84,11 +84,11 @@ fn in_groups() {
     (0..90).for_each(|_| front.write((0..8).map(row).collect()).unwrap());
     std::thread::sleep(Duration::from_millis(50));
     assert_eq!(below(), 0);
-    assert!(front.shared.hand_down_some(90, GROUP_BYTES).unwrap());
+    assert!(front.shared.write_back_some(90, GROUP_BYTES).unwrap());
     assert_eq!(below(), 16, "4 MiB");
-    front.shared.hand_down_in_pauses(90).unwrap();
+    front.shared.write_back_with_pauses(90).unwrap();
     assert_eq!(below(), 90);
-    assert!(!front.shared.hand_down_some(90, GROUP_BYTES).unwrap());
+    assert!(!front.shared.write_back_some(90, GROUP_BYTES).unwrap());
 }
 
 /// `settled` returns the value that the store would have after a kill, even if later batches do not contain that row.
@@ -96,16 +96,16 @@ fn in_groups() {
 fn what_is_settled_below() {
     let below = Arc::<Memory>::default();
     let front = WriteBehind::new(below.clone()).unwrap();
-    let progress = |value: &'static str| vec![(PROGRESS, Some(Bytes::from(value)))];
+    let progress = |value: &'static str| vec![(PROGRESS_KEY, Some(Bytes::from(value)))];
     front.write(progress("first")).unwrap();
     assert_eq!(front.settled().unwrap(), None);
-    front.shared.hand_down().unwrap();
+    front.shared.write_back().unwrap();
     front.write(vec![(key(1), Some(Bytes::new()))]).unwrap();
-    front.shared.hand_down().unwrap();
+    front.shared.write_back().unwrap();
     front.write(progress("second")).unwrap();
     assert_eq!(front.settled().unwrap(), Some(Bytes::from("first")));
-    assert_eq!(front.get(&PROGRESS).unwrap(), Some(Bytes::from("second")));
-    front.shared.hand_down().unwrap();
+    assert_eq!(front.get(&PROGRESS_KEY).unwrap(), Some(Bytes::from("second")));
+    front.shared.write_back().unwrap();
     assert_eq!(front.settled().unwrap(), Some(Bytes::from("second")));
     drop(front);
     assert_eq!(WriteBehind::new(below).unwrap().settled().unwrap(), Some(Bytes::from("second")));
@@ -113,12 +113,12 @@ fn what_is_settled_below() {
 
 /// A store with slow scans, whose writes block while they are locked.
 #[derive(Default)]
-struct Slow {
+struct SlowBackend {
     rows: Memory,
     writes: Mutex<()>,
 }
 
-impl Backend for Slow {
+impl Backend for SlowBackend {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
         self.rows.get(key)
     }
@@ -140,7 +140,7 @@ impl Backend for Slow {
 fn wait_for(happened: impl Fn() -> bool) {
     let began = Instant::now();
     while !happened() {
-        assert!(began.elapsed() < GATHER, "nothing is passed on");
+        assert!(began.elapsed() < MAX_BUFFER_TIME, "nothing is passed on");
         std::thread::sleep(Duration::from_millis(10));
     }
 }
@@ -148,24 +148,24 @@ fn wait_for(happened: impl Fn() -> bool) {
 /// Writes that arrive while the store is busy with earlier ones reach it by themselves, but not at once.
 #[test]
 fn passed_on_after_a_burst() {
-    let below = Arc::<Slow>::default();
+    let below = Arc::<SlowBackend>::default();
     let front = WriteBehind::new(below.clone()).unwrap();
     let began = Instant::now();
     let busy = below.writes.lock().unwrap();
     // So many bytes do not wait for the end of a burst.
-    front.write(vec![(key(0), Some(Bytes::from(vec![0; PASS_ON_BYTES])))]).unwrap();
+    front.write(vec![(key(0), Some(Bytes::from(vec![0; WRITE_BACK_THRESHOLD_BYTES])))]).unwrap();
     wait_for(|| front.under_way().is_some());
     (1..20).for_each(|number| front.write(vec![(key(number), None)]).unwrap());
     drop(busy);
     wait_for(|| front.shared.state().recent.below() == 20);
-    assert!(began.elapsed() > QUIET / 2);
+    assert!(began.elapsed() > IDLE_DELAY / 2);
 }
 
 /// A scan never misses a row that is just being passed to the store.
 #[test]
 fn nothing_is_in_neither() {
     const ROWS: usize = 1000;
-    let front = WriteBehind::new(Arc::<Slow>::default()).unwrap();
+    let front = WriteBehind::new(Arc::<SlowBackend>::default()).unwrap();
     let written = AtomicUsize::new(0);
     std::thread::scope(|scope| {
         scope.spawn(|| {
@@ -173,7 +173,7 @@ fn nothing_is_in_neither() {
                 let key = Bytes::copy_from_slice(&number.to_be_bytes());
                 front.write(vec![(key, Some(Bytes::new()))]).unwrap();
                 written.store(number + 1, Ordering::SeqCst);
-                front.shared.hand_down().unwrap();
+                front.shared.write_back().unwrap();
             }
         });
         while written.load(Ordering::SeqCst) < ROWS {
@@ -192,7 +192,7 @@ fn large() -> Batch {
 /// not hang as well.
 #[test]
 fn a_store_that_hangs() {
-    let below = Arc::<Slow>::default();
+    let below = Arc::<SlowBackend>::default();
     let front = Arc::new(WriteBehind::new(below.clone()).unwrap());
     let gate = Gate::new(front.clone());
     for number in 0..2 {
@@ -213,7 +213,7 @@ fn a_store_that_hangs() {
 /// When the buffer is full, a write waits until the store has taken some of it.
 #[test]
 fn a_full_buffer() {
-    let below = Arc::<Slow>::default();
+    let below = Arc::<SlowBackend>::default();
     let front = WriteBehind::new(below.clone()).unwrap();
     let hangs = below.writes.lock().unwrap();
     (0..WRITE_BEHIND_BYTES >> 20).for_each(|_| front.write(large()).unwrap());
@@ -227,11 +227,11 @@ fn a_full_buffer() {
 }
 
 /// A store that takes no writes.
-struct Broken {
+struct BrokenBackend {
     panics: bool,
 }
 
-impl Backend for Broken {
+impl Backend for BrokenBackend {
     fn get(&self, _: &[u8]) -> Result<Option<Bytes>, BackendError> {
         Ok(None)
     }
@@ -251,7 +251,7 @@ impl Backend for Broken {
 #[test]
 fn a_store_that_fails() {
     for panics in [false, true] {
-        let front = WriteBehind::new(Arc::new(Broken { panics })).unwrap();
+        let front = WriteBehind::new(Arc::new(BrokenBackend { panics })).unwrap();
         let refused = (0..WRITE_BEHIND_BYTES >> 19).any(|_| front.write(large()).is_err());
         assert!(refused && front.flush().is_err(), "panics: {panics}");
     }

@@ -12,7 +12,7 @@ use gossamer_world::files::Mode;
 use gossamer_world::memory::Memory;
 use gossamer_world::{Files, World};
 
-use super::{Contents, DIR, SMALL, append, open, process};
+use super::{Contents, DIR, SMALL_CONFIG, append, open, process};
 
 fn entry(index: u64, length: usize) -> (u64, Bytes) {
     (index, Bytes::from(vec![index as u8; length]))
@@ -24,7 +24,7 @@ fn entry(index: u64, length: usize) -> (u64, Bytes) {
 async fn everything_comes_back_after_a_reopen() {
     let root = tempfile::tempdir().unwrap();
     let dir = root.path().join("log");
-    let log = Log::open(&World::real(), &dir, SMALL).await.unwrap();
+    let log = Log::open(&World::real(), &dir, SMALL_CONFIG).await.unwrap();
     assert_eq!((log.indexes(), log.vote(), log.purged(), log.bytes()), (0..0, None, None, 1024));
     append(&log, (0..100).map(|index| entry(index, 50)).collect()).await.unwrap();
     log.save_vote(Bytes::from_static(b"vote")).await.unwrap();
@@ -41,7 +41,7 @@ async fn everything_comes_back_after_a_reopen() {
     log.close().await.unwrap();
     assert!(log.save_vote(Bytes::new()).await.is_err());
 
-    let log = Log::open(&World::real(), &dir, SMALL).await.unwrap();
+    let log = Log::open(&World::real(), &dir, SMALL_CONFIG).await.unwrap();
     assert_eq!(log.committed().as_deref(), Some(&b"committed"[..]));
     assert_eq!(Contents::of(&log).await.unwrap(), before);
     assert_eq!(log.indexes(), 60..92);
@@ -55,7 +55,7 @@ async fn everything_comes_back_after_a_reopen() {
     assert_eq!(log.indexes(), 201..201);
     append(&log, vec![entry(201, 10)]).await.unwrap();
     log.close().await.unwrap();
-    let log = Log::open(&World::real(), &dir, SMALL).await.unwrap();
+    let log = Log::open(&World::real(), &dir, SMALL_CONFIG).await.unwrap();
     assert_eq!((log.indexes(), log.purged().as_deref()), (201..202, Some(&b"200"[..])));
     assert_eq!(log.vote().as_deref(), Some(&b"vote"[..]), "carried over every purge");
 }
@@ -66,7 +66,7 @@ async fn everything_comes_back_after_a_reopen() {
 fn one_sync_serves_all_that_wait() {
     let memory = Memory::new();
     process(async {
-        let config = Config { segment_bytes: 1 << 20, ..SMALL };
+        let config = Config { segment_bytes: 1 << 20, ..SMALL_CONFIG };
         let log = Log::open(&super::world(&memory), DIR.as_ref(), config).await.unwrap();
         memory.fail_sync(2);
         let told = Arc::new(Mutex::new(Vec::new()));
@@ -112,7 +112,7 @@ fn dropped_with_work_left() {
     process(async {
         let files = Arc::new(memory.clone());
         let world = World { files: files.clone(), ..super::world(&memory) };
-        let log = Log::open(&world, Path::new(DIR), SMALL).await.unwrap();
+        let log = Log::open(&world, Path::new(DIR), SMALL_CONFIG).await.unwrap();
         log.append(vec![entry(0, 10)], Box::new(|written| written.unwrap())).await.unwrap();
         drop((log, world));
         tokio::time::sleep(Duration::from_secs(60)).await;

@@ -8,7 +8,7 @@ use gossamer_world::Files;
 use gossamer_world::files::Mode;
 use gossamer_world::memory::Memory;
 
-use super::{Contents, DIR, SMALL, append, open, process, world};
+use super::{Contents, DIR, SMALL_CONFIG, append, open, process, world};
 
 /// The files of a log.
 type Image = Vec<(PathBuf, Vec<u8>)>;
@@ -178,7 +178,7 @@ fn no_mark_hides_between_two_blocks() {
     for before in (0..=48).step_by(8) {
         let memory = Memory::new();
         process(async {
-            let config = Config { segment_bytes: 256 << 10, ..SMALL };
+            let config = Config { segment_bytes: 256 << 10, ..SMALL_CONFIG };
             let log = Log::open(&world(&memory), Path::new(DIR), config).await.unwrap();
             // The search begins at the first record, which is damaged. The only mark follows the second one.
             let large = Bytes::from(vec![1; (64 << 10) - 48 - 40 - before]);

@@ -16,7 +16,7 @@ use gossamer_world::{Blocking, Random, World};
 const DIR: &str = "/log";
 
 /// Small enough that a few records fill a segment, and that entries must be read from disk.
-const SMALL: Config = Config { segment_bytes: 1024, cache_bytes: 256 };
+const SMALL_CONFIG: Config = Config { segment_bytes: 1024, cache_bytes: 256 };
 
 /// Never returns the same number twice, which is random enough for nonces in a test.
 struct Counter(AtomicU64);
@@ -30,10 +30,10 @@ impl Random for Counter {
     }
 }
 
-static NUMBERS: AtomicU64 = AtomicU64::new(1);
+static NEXT_COUNTER_START: AtomicU64 = AtomicU64::new(1);
 
 fn world(memory: &Memory) -> World {
-    let start = NUMBERS.fetch_add(1 << 32, Ordering::SeqCst);
+    let start = NEXT_COUNTER_START.fetch_add(1 << 32, Ordering::SeqCst);
     World {
         files: Arc::new(memory.clone()),
         random: Arc::new(Counter(AtomicU64::new(start))),
@@ -43,7 +43,7 @@ fn world(memory: &Memory) -> World {
 }
 
 async fn open(memory: &Memory) -> Result<Log, OpenError> {
-    Log::open(&world(memory), Path::new(DIR), SMALL).await
+    Log::open(&world(memory), Path::new(DIR), SMALL_CONFIG).await
 }
 
 /// Runs one life of a process: its tasks end with it. The clock is paused, so that waiting takes no time.
