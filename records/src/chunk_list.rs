@@ -1,7 +1,7 @@
-//! The list of a file's chunks, as its record has it.
+//! The list of a file's chunks, as it is stored in the file's record.
 //!
 //! At depth 0, the record has the hashes of the content's chunks, in order. A list of more than [`HASHES_INLINE`] hashes is
-//! itself stored in chunks: at depth 1, the record has the hashes of those.
+//! itself stored in chunks: at depth 1, the record has the hashes of these list chunks.
 
 use crate::hash::Hash;
 use crate::limits::{CHUNK_BYTES, FILE_BYTES, HASHES_INLINE, HASHES_PER_CHUNK};
@@ -27,7 +27,7 @@ pub enum ChunkListError {
         size: u64,
         /// Number of hashes that a file of this size has.
         expected: u64,
-        /// Depth at which it has them.
+        /// Depth that a file of this size has.
         expected_depth: u32,
         /// Number of hashes that were found.
         found: usize,
@@ -55,7 +55,7 @@ fn list_chunks(size: u64) -> u64 {
     content_chunks(size).div_ceil(HASHES_PER_CHUNK as u64)
 }
 
-/// Checks what a record will have, and returns its hashes.
+/// Checks that size, hash, chunk list and depth of a new record fit together. Returns the hashes in the list.
 pub fn check(size: u64, blake3: &[u8], chunks: &[u8], depth: u32) -> Result<Vec<Hash>, ChunkListError> {
     if size > FILE_BYTES {
         return Err(ChunkListError::TooLarge(size));

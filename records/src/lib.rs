@@ -4,7 +4,7 @@
 //! - [`v1`]: messages, which protox generates from `wire/records.proto`
 //! - [`limits`]: every limit of the system, with unit and reason
 //! - [`name`]: the rules for file names
-//! - [`chunk_list`]: the hashes of a file's chunks, as its record has them
+//! - [`chunk_list`]: the hashes of a file's chunks, as they are stored in its record
 //! - [`hash`]: the name of a chunk; [`hex()`], [`unhex`]: bytes in readable form, and back
 //! - [`object`]: single fields of the metadata that S3 clients gave a file
 //! - [`setting`]: settings of the whole cluster

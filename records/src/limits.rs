@@ -18,9 +18,10 @@ pub const FILE_BYTES: u64 = (HASHES_INLINE * HASHES_PER_CHUNK) as u64 * CHUNK_BY
 pub const PART_CHUNKS: usize = 8;
 /// Small files that are read with one request: for a single small file, the request is most of the work.
 pub const READ_TOGETHER: usize = 32;
-/// Bytes of the small files that are read with one request. Such an answer is in transit for some milliseconds, like those to other reads.
+/// Bytes of the small files that are read with one request. The answer is then in transit for a few milliseconds, like the answers to other
+/// reads.
 pub const READ_TOGETHER_BYTES: usize = 512 << 10;
-/// Hashes in one question about which chunks a node holds.
+/// Hashes in one request that asks which chunks a node holds.
 pub const HAVE_HASHES: usize = 1024;
 /// Chunks that a data port accepts in one request. Requests for more than [`PART_CHUNKS`] are for nodes that lack many small chunks, and
 /// are sent only to nodes that say that they accept them.
@@ -51,15 +52,16 @@ pub const SNAPSHOT_PART_BYTES: usize = 256 << 10;
 pub const QUEUE_ITEMS: usize = 16_384;
 /// Bytes that each of the two queues holds before it answers FULL. With both full, the process stays under 256 MiB.
 pub const QUEUE_BYTES: usize = 64 << 20;
-/// Bytes of answers that the clients of a queue server have not read yet, all together. With more, the one with the most is disconnected.
+/// Bytes of answers that the clients of a queue server have not read yet, all together. Above this limit, the client with the most unread
+/// bytes is disconnected.
 pub const UNREAD_BYTES: usize = 96 << 20;
 /// Number of deliveries of a task before it is parked.
 pub const DELIVERIES: u32 = 5;
 /// A lease ends if its node is silent for this long, or does not list it in heartbeats any more. If the heartbeat interval is longer than
 /// [`BEAT`], it ends later by the difference.
 pub const LEASE: Duration = Duration::from_millis(1000);
-/// How long a task may be in transit to a node that sends heartbeats and has not named its lease yet. In this time, 2 Mbit/s carry the
-/// tasks for one full batch ([`APPEND_BYTES`]).
+/// How long a task may be in transit to a node that sends heartbeats and has not listed the task's lease in them yet. In this time, 2
+/// Mbit/s carry the tasks for one full batch ([`APPEND_BYTES`]).
 pub const ARRIVAL: Duration = Duration::from_secs(10);
 /// Heartbeat interval of a node to a queue server that has work.
 pub const BEAT: Duration = Duration::from_millis(100);
@@ -76,7 +78,7 @@ pub const READ_CREDITS: u32 = 64;
 
 /// Queue servers that a node serves. If there are more, each is served at least by the node on its own machine and by the voters.
 pub const SERVED: usize = DISCOVERY_FOUND;
-/// Queue servers that a voter serves. Without the leader, a queue server cannot have anything written.
+/// Queue servers that a voter serves. A queue server that the leader does not serve cannot get any write done.
 pub const SERVED_BY_VOTERS: usize = 1024;
 
 /// Deadline of a small RPC between machines of one LAN.
@@ -92,34 +94,35 @@ pub const CONNECT: Duration = Duration::from_secs(1);
 /// How long a connection that has proven only the token lasts after the token was replaced. Most running commands can finish, and somebody
 /// with a leaked token cannot stay for ever.
 pub const FORMER_TOKEN: Duration = Duration::from_secs(600);
-/// Connections of one listener that are proving themselves at the same time. More connections wait in the kernel's backlog. Each takes at
+/// Connections of one listener that are authenticating at the same time. More connections wait in the kernel's backlog. Each takes at
 /// most [`CONNECT`] and some KiB.
 pub const PROOFS: usize = 1024;
-/// The most of these connections from one address; further ones are closed. Dozens of busy clients behind it can connect at once, and a
-/// quarter is always left for others.
+/// Maximum number of authenticating connections from one address; further ones are closed. Dozens of busy clients behind that address can
+/// connect at once, and a quarter of [`PROOFS`] is always left for other addresses.
 pub const PROOFS_OF_ONE: usize = PROOFS / 4 * 3;
-/// When places run short, a connection that has not proven itself for this long loses its place to a new one. On a LAN, a proof takes a
-/// millisecond, and on a busy machine some more.
+/// When all slots are taken, a connection that has not authenticated within this time loses its slot to a new one. On a LAN, authentication
+/// takes a millisecond, and a few more on a busy machine.
 pub const PROOF_QUICK: Duration = Duration::from_millis(50);
-/// Lowest rate in bytes per second of each connection on a busy slow link: a quarter of 1 Mbit/s. A transfer gets that much more time, see
-/// [`carried`].
+/// Lowest rate in bytes per second of each connection on a busy slow link: a quarter of 1 Mbit/s. The deadline of a transfer is extended by
+/// the time it takes at this rate, see [`carried`].
 pub const SLOW_BYTES: usize = 32 << 10;
 /// A gRPC connection that has been silent for this long gets a PING.
 pub const KEEP_ALIVE: Duration = Duration::from_millis(300);
-/// A gRPC connection is closed if nothing moves on it for this long after a PING. A client of a machine that is paused or cut off then
+/// A gRPC connection is closed if it transfers nothing for this long after a PING. A client of a machine that is paused or cut off then
 /// continues elsewhere after a second, when there is another leader. A process that a busy machine delays does not look dead.
 pub const KEEP_ALIVE_ANSWER: Duration = Duration::from_millis(700);
-/// Like [`KEEP_ALIVE`], for connections that are idle for long: those between nodes and queue servers, and those between nodes, except for
-/// Raft's heartbeats. Longer than [`CALM_BEAT`], so that heartbeats are enough to show that a node is alive.
+/// A mostly idle gRPC connection gets a PING after this much silence, instead of [`KEEP_ALIVE`]. This applies between nodes and queue
+/// servers, and between nodes, except for Raft's heartbeats. Longer than [`CALM_BEAT`], so that heartbeats are enough to show that a node
+/// is alive.
 pub const STANDING_KEEP_ALIVE: Duration = Duration::from_secs(2);
 /// A body or stream that transfers no byte for this long is aborted.
 pub const STALL: Duration = Duration::from_secs(10);
-/// If a write of rows to the catalogue's store makes no progress for this long, the store hangs, and the node stops. Normally there is some
-/// within milliseconds, or seconds on a busy disk.
+/// If a write of rows to the catalogue's store makes no progress for this long, the store hangs, and the node stops. Normally a write makes
+/// progress within milliseconds, or seconds on a busy disk.
 pub const SILENT_STORE: Duration = Duration::from_secs(60);
-/// How long a node that stops may continue its current work. Work that is left then is aborted, and its client continues elsewhere.
-/// Together with handing over before and syncs after, a stop usually takes less than the ten seconds after which many supervisors kill a
-/// process.
+/// How long a stopping node may continue its current work. Work that is left then is aborted, and its client continues elsewhere.
+/// Including the handover before this time and the syncs after it, a stop usually takes less than the ten seconds after which many
+/// supervisors kill a process.
 pub const STOP: Duration = Duration::from_secs(4);
 /// Lifetime of a ticket: longer than any client should need to begin, short enough to be worthless tomorrow.
 pub const TICKET: Duration = Duration::from_secs(600);
@@ -145,7 +148,7 @@ pub const ELECTION_MIN_MS: u64 = 150;
 pub const ELECTION_MAX_MS: u64 = 250;
 
 /// A proposal without an answer for this long has an unknown outcome. This is longer than an election with a follower that must catch up
-/// first, and shorter than a client's patience.
+/// first, and shorter than [`CLIENT_PATIENCE`].
 pub const PROPOSE: Duration = Duration::from_secs(10);
 /// Appended bytes that may be in transit to one follower without an answer. They fill a 10-gigabit link with 5 ms of delay, and limit the
 /// memory that a slow follower takes.
@@ -166,8 +169,8 @@ pub const LOG_QUEUE_BYTES: usize = 16 << 20;
 /// Largest single record of the log in bytes. No entry, vote or id comes near it, and two fit into any segment.
 pub const LOG_RECORD_BYTES: usize = 16 << 20;
 /// The log asks for a snapshot when it has more bytes than this and more than four times the size of the last snapshot. This limits disk
-/// space and the replay at start. Entries that the catalogue's store lacks stay longer, until the log is twice as large; entries that a
-/// slow follower lacks, until it is four times as large.
+/// space and the replay at start. Entries that the catalogue's store lacks are kept until the log is twice as large. Entries that a slow
+/// follower lacks are kept until it is four times as large.
 pub const LOG_BYTES: u64 = 256 << 20;
 /// The log also asks for a snapshot when it has more entries than this.
 pub const LOG_ENTRIES: u64 = 50_000;
@@ -182,7 +185,7 @@ pub const WRITE_BACK_BYTES: u64 = 1 << 20;
 /// Disk space in bytes that a node keeps for log, catalogue and deletes. With less free space it refuses uploads and seals.
 pub const RESERVE_BYTES: u64 = 512 << 20;
 /// Size of sled's page cache in bytes as on disk (sled's own default is 1 GiB). In memory it takes up to three times as much. Rows that are
-/// sorted by hashes are looked up on random pages. Those of some 100,000 small files fit in.
+/// sorted by hashes are looked up on random pages. The rows of about 100,000 small files fit into the cache.
 pub const CATALOGUE_CACHE_BYTES: u64 = 32 << 20;
 /// Size of a segment of sled's file in bytes (sled's own default is 512 KiB). It is large, so that few segments are written at a time:
 /// with many, sled may lock up.
@@ -194,10 +197,10 @@ pub const WRITE_BEHIND_BYTES: usize = 32 << 20;
 pub const CHANGES_BYTES: u64 = 64 << 20;
 /// Clients that may follow the changes at one node: a quarter of its data connections.
 pub const WATCHERS: usize = DATA_CONNECTIONS / 4;
-/// How often a node tells an idle watcher that it has missed nothing. Three times fit into [`STALL`], after which the client turns to
+/// How often a node tells an idle watcher that it has missed nothing. Three intervals fit into [`STALL`], after which the client turns to
 /// another node.
 pub const WATCH_BEAT: Duration = Duration::from_secs(3);
-/// How long changes gather before a watcher gets the next ones, if it has just got some. Without this, each change would wake a node once
+/// How long further changes are buffered after a watcher has just received some. Without this, each change would wake a node once
 /// for every watcher.
 pub const WATCH_GATHER: Duration = Duration::from_millis(100);
 /// Bytes of old rows that are kept for a snapshot that is being built while apply continues. Apply waits for the builder when there are
@@ -205,7 +208,7 @@ pub const WATCH_GATHER: Duration = Duration::from_millis(100);
 pub const FREEZE_BYTES: usize = 32 << 20;
 /// Bytes of chunks in flight on a node, for all uploads and forwards together.
 pub const RECEIVE_BYTES: usize = 64 << 20;
-/// Connections of the data port. As many more may wait for a place. Each costs at most about 4 MiB of buffers.
+/// Connections of the data port. The same number again may wait for a slot. Each costs at most about 4 MiB of buffers.
 pub const DATA_CONNECTIONS: usize = 256;
 /// Chunks of one connection that are checked and stored while the next one arrives.
 pub const STORES: usize = 4;
@@ -213,17 +216,17 @@ pub const STORES: usize = 4;
 pub const FORWARDS: usize = 4;
 /// Bytes of chunks that may wait for one forward target of one upload: a pause of 80 ms at 100 MB/s.
 pub const FORWARD_QUEUE_BYTES: usize = 8 << 20;
-/// How long a chunk waits for a place in the queues of a majority before the late targets are skipped. Long enough for a hiccup of a disk,
-/// and paid once for each target that falls behind.
+/// How long a chunk waits for a slot in the queues of a majority before the late targets are skipped. Long enough for a hiccup of a disk,
+/// and waited only once for each target that falls behind.
 pub const FORWARD_WAIT: Duration = Duration::from_millis(250);
 /// A forwarding stream without chunks ends itself after this time, well before the receiver considers it stalled.
 pub const FORWARD_IDLE: Duration = Duration::from_secs(2);
-/// A node that lacks chunks fetches them only after none has arrived by itself for this long. On a link of 200 Mbit/s several chunks are in
-/// transit at once, and take 40 ms each.
+/// A node that lacks chunks fetches them only after no forwarded chunk has arrived for this long. On a link of 200 Mbit/s several chunks
+/// are in transit at once, and take 40 ms each.
 pub const FORWARD_QUIET: Duration = Duration::from_millis(200);
 /// Uploads whose chunks a node forwards at the same time. A further upload replaces the one that has been idle longest.
 pub const FORWARDED_UPLOADS: usize = 1024;
-/// Proposed batches in progress: one is synced while the next is sent. With more batches, each would hold fewer commands.
+/// Proposed batches in progress: one batch is synced while the next is sent. With more batches, each would hold fewer commands.
 pub const BATCHES: usize = 2;
 /// Number of attempts to seal a commit before the client is told to try again.
 pub const SEALS: usize = 5;
@@ -283,12 +286,12 @@ pub const DISCOVERY_FOREIGN: usize = 16;
 /// Addresses of interfaces that discovery uses, with two sockets each.
 pub const DISCOVERY_INTERFACES: usize = 64;
 
-/// Connections to the page of a machine: dozens of browsers with six each, and their uploads. Each has some 64 KiB of buffers; the
+/// Connections to a machine's web page: dozens of browsers with six each, and their uploads. Each has some 64 KiB of buffers; the
 /// memory for their content has a limit of its own.
 pub const PAGE_CONNECTIONS: usize = 512;
-/// The most of these connections from one address, so that there are always some for others.
+/// Maximum number of connections to the web page from one address, so that some are always left for other addresses.
 pub const PAGE_CONNECTIONS_OF_ONE: usize = PAGE_CONNECTIONS / 4 * 3;
-/// A browser that neither sends nor takes a byte for this long is gone. Videos that are paused begin again where they were.
+/// A browser that neither sends nor receives a byte for this long counts as gone. A paused video resumes where it was.
 pub const PAGE_STALL: Duration = Duration::from_secs(60);
 
 /// Largest message in bytes that an MQTT client may publish. A picture of a camera fits in, and so does Zigbee2MQTT's list of some hundred
@@ -298,15 +301,16 @@ pub const TOPIC_MESSAGE_BYTES: usize = 4 << 20;
 pub const TOPIC_PACKET_BYTES: usize = TOPIC_MESSAGE_BYTES + (128 << 10);
 /// Large MQTT packets that may be arriving at a machine at the same time: they take 66 MiB.
 pub const TOPIC_ARRIVING: usize = 16;
-/// MQTT clients that may be connected to one machine. As many more sessions may wait for their clients.
+/// MQTT clients that may be connected to one machine. The same number of sessions may wait for their clients.
 pub const TOPIC_CLIENTS: usize = 4096;
 /// Filters of one MQTT client.
 pub const TOPIC_FILTERS: usize = 1024;
 /// Messages that wait for one MQTT client, and those that it has not acknowledged. The oldest make room for new ones.
 pub const TOPIC_QUEUE: usize = 8192;
-/// Maximum number of bytes of these messages. Two of the largest fit in.
+/// Maximum bytes of the messages in one MQTT client's queue. Two of the largest messages fit in.
 pub const TOPIC_QUEUE_BYTES: usize = 2 * TOPIC_PACKET_BYTES;
-/// Largest gRPC message with sessions in bytes: all that waits for a client, half as much of retained messages, and its subscriptions.
+/// Largest gRPC message with sessions in bytes: a client's full queue, half as many bytes of retained messages, and the client's
+/// subscriptions.
 pub const TOPIC_SESSION_BYTES: usize = 16 << 20;
 /// If the queues of all clients together have more bytes than this, each may have only a sixteenth of [`TOPIC_QUEUE`] and of
 /// [`TOPIC_QUEUE_BYTES`].
@@ -319,7 +323,8 @@ pub const TOPIC_LINK_BYTES: usize = 64 << 20;
 pub const TOPIC_KEPT_BYTES: usize = 64 << 20;
 /// Longest time in seconds that the session of an MQTT client lasts without a connection: a week.
 pub const TOPIC_SESSION_S: u32 = 7 * 24 * 3600;
-/// If another broker does not confirm a message within this time, the publisher is answered without it. Even a busy machine takes less.
+/// If another broker does not confirm a message within this time, the publisher is answered without that confirmation. Even a busy machine
+/// takes less.
 pub const TOPIC_GIVE_UP: Duration = Duration::from_secs(1);
 
 /// How long a slow link may take to transfer `bytes`.

@@ -9,7 +9,7 @@ use crate::level::{Part, parts};
 
 /// Name of the property that says who may read an object.
 pub const ACL: &str = "x-amz-acl";
-/// Value of that property if everybody may read the object.
+/// Value of the property [`ACL`] if everybody may read the object.
 pub const PUBLIC: &str = "public-read";
 
 /// Numbers of an object's fields.
@@ -19,7 +19,7 @@ const STORED_MS_FIELD: u32 = 5;
 const NAME_FIELD: u32 = 1;
 const VALUE_FIELD: u32 = 2;
 
-/// Returns an object without the property that opens it to everybody.
+/// Returns an object without the property that makes it public.
 pub fn closed(object: &Bytes) -> Bytes {
     if !parts(object).any(|part| is_public_acl(&part)) {
         return object.clone();
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
     use crate::v1;
 
-    /// Only that property is removed. Everything else stays, even a field that only later programs know.
+    /// Only the property that makes an object public is removed. Everything else stays, even a field that only later programs know.
     #[test]
     fn closes() {
         let property = |name: &str, value: &str| v1::Property { name: name.into(), value: value.into() };

@@ -11,7 +11,7 @@ use std::ops::{BitOr, RangeInclusive};
 
 use crate::name::internal;
 
-/// The number of the token and of machines of the cluster, which may do everything.
+/// The requester number of clients with the token and of the cluster's machines. They may do everything.
 pub const MEMBER: u64 = 0;
 /// The number of all guests: clients that another cluster lets in.
 pub const GUESTS: u64 = 1;
@@ -28,13 +28,14 @@ const FILTER_BYTES: usize = 1024;
 pub const PUBLIC_BYTES: usize = 32;
 /// Length in bytes of the secret by which the cluster proves itself to a key.
 pub const GREETING_BYTES: usize = 16;
-/// Shortest and longest id with which a program proves itself.
+/// Shortest and longest id with which a program authenticates.
 pub const ID_BYTES: RangeInclusive<usize> = 3..=128;
 /// Shortest and longest secret that belongs to an id. With one recorded request, an attacker can test secrets against its signature.
 pub const LOGIN_SECRET_BYTES: RangeInclusive<usize> = 16..=128;
 /// Maximum number of keys in a cluster. All nodes keep them in memory, and queue servers get a list of them.
 pub const KEYS: usize = 4096;
-/// Maximum number of scopes in which keys have rights, counted for all keys together: with names of usual length some MiB of memory.
+/// Maximum number of scopes in which keys have rights, counted for all keys together. With names of usual length, they take a few MiB of
+/// memory.
 pub const GRANTS: usize = 65_536;
 /// Maximum number of scopes in one command, so that the row that notes it stays as small as the largest record of a file.
 pub const GRANTS_AT_ONCE: usize = 32;
@@ -50,7 +51,7 @@ impl Rights {
     pub const READ: Rights = Rights(1);
     /// To write, replace and remove files.
     pub const WRITE: Rights = Rights(2);
-    /// To do both, and to decide about rights in the scope.
+    /// To read and write, and to grant and revoke rights in the scope.
     pub const OWN: Rights = Rights(7);
 
     /// Returns the number that stands for these rights in messages and rows.
@@ -105,7 +106,7 @@ pub fn to_write(name: &str) -> Rights {
     if internal::are_settings(name) { Rights::OWN } else { Rights::WRITE }
 }
 
-/// Whether programs may prove themselves with this id and secret. Both are text that fits into headers and settings of other programs.
+/// Whether programs may authenticate with this id and secret. Both are text that fits into headers and settings of other programs.
 pub fn is_login(id: &str, secret: &str) -> bool {
     let is_plain = |text: &str| text.bytes().all(|byte| byte.is_ascii_graphic() && !b"/,=".contains(&byte));
     ID_BYTES.contains(&id.len())
@@ -138,7 +139,7 @@ mod tests {
         assert_eq!(valid, [1, 2, 3, 7]);
     }
 
-    /// A scope contains only what lies in it, not what merely begins alike.
+    /// A scope contains only what lies in it, not names that merely have the same prefix.
     #[test]
     fn scopes() {
         let of = |name| scopes_of(name).collect::<Vec<_>>();

@@ -51,7 +51,7 @@ mod tests {
         Subscription { prefix: prefix.into(), target: Some(target), by: 0 }
     }
 
-    /// A hook may be there once for each prefix, and no two mirrors may have files in the same place.
+    /// The same hook may exist only once for each prefix, and no two mirrors may have files in the same place.
     #[test]
     fn together() {
         let hook = |prefix, url: &str| to(prefix, Target::Hook(Hook { url: url.into(), ..Hook::default() }));

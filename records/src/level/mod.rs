@@ -2,12 +2,12 @@
 //!
 //! Nodes of different releases are members of one cluster while it is upgraded. All of them must get the same rows from the same
 //! entries. So a cluster has a level, which is a number in its catalogue, and every node applies an entry by the rules of the level at
-//! that entry, even if its program knows later levels. The level rises by an entry of the log, and never falls: ADR 26.
+//! that entry, even if its program knows later levels. A log entry raises the level, and nothing lowers it (ADR 26).
 //!
 //! # Layout
 //! - [`LEVELS`]: the table; a feature that changes log entries, rows or the way entries are applied adds a [`Level`]
 //! - [`view()`]: a batch as it looks to a program that knows no later level; [`FIELDS`]: every field of the stored messages
-//! - [`Wish`]: what a person decides about the rise
+//! - [`Wish`]: an operator's decision about when the level is raised
 //!
 //! # Invariants
 //! - A level that was released never changes.
@@ -62,7 +62,7 @@ pub struct Level {
 /// never from constants.
 #[derive(Debug)]
 pub struct Rules {
-    /// Largest content in bytes that a command brings with it.
+    /// Largest content in bytes that a command may carry inline.
     pub inline_bytes: usize,
     /// Maximum number of hashes in a commit.
     pub hashes_inline: u64,
@@ -179,7 +179,7 @@ pub const fn in_message(level: u32) -> u32 {
     if level > FIRST { level } else { 0 }
 }
 
-/// Returns the first release that knows `level`, in words for people.
+/// Returns the name of the first release that knows `level`, for messages.
 pub fn program(level: u32) -> String {
     let known = LEVELS.iter().find(|known| known.number == level);
     known.map_or_else(|| "a newer gossamer".to_owned(), |known| format!("gossamer {}", known.program))

@@ -1,6 +1,6 @@
 //! What a program sees of an encoded batch if it knows no level after a given one.
 //!
-//! A program skips fields that it does not know. A newer one has to skip the same fields until the level allows them, or the two would
+//! A program skips fields that it does not know. A newer program has to skip the same fields until the level allows them, or the two would
 //! apply the same entry differently.
 
 use std::collections::BTreeSet;
@@ -35,10 +35,10 @@ pub const FIELDS: &[Field] = include!(concat!(env!("OUT_DIR"), "/fields.rs"));
 
 /// The name of a message, and numbers of its fields.
 type Fields = (&'static str, &'static [u32]);
-/// Fields that came later.
+/// Fields that were added after some level.
 type LaterFields = [Fields];
 
-/// For each level, the fields of batches that came after it. Where there are none, batches are not searched.
+/// For each level, the fields that later levels have added to batches. If there are none, batches need not be searched.
 static LATER_FIELDS: LazyLock<Vec<Vec<Fields>>> = LazyLock::new(|| {
     let in_batch = messages_in("Batch");
     let after = |level: &Level| {
@@ -104,7 +104,7 @@ fn without(later: &LaterFields, message: &str, encoded: &[u8]) -> Vec<u8> {
 pub(crate) struct Part<'a> {
     /// The field's number and wire type; 0 if the bytes are not a field.
     key: u32,
-    /// The content, if it has a length of its own: that of a message, a text or bytes.
+    /// The content, if the field is length-delimited: a message, a string or bytes.
     pub(crate) content: Option<&'a [u8]>,
     pub(crate) whole: &'a [u8],
 }
@@ -126,8 +126,8 @@ impl<'a> Part<'a> {
     }
 }
 
-/// Splits an encoded message into its fields. Bytes that are not a field come last and as a whole, so that they stay what they are and
-/// decoding fails on them.
+/// Splits an encoded message into its fields. If some bytes are not a valid field, all remaining bytes become the last part. They are thus
+/// kept unchanged, and decoding fails on them.
 pub(crate) fn parts(mut rest: &[u8]) -> impl Iterator<Item = Part<'_>> {
     std::iter::from_fn(move || {
         if rest.is_empty() {
@@ -162,7 +162,7 @@ mod tests {
     use super::*;
     use crate::v1::command::Kind;
 
-    /// A batch as a later program might write it: a file with a new field, a command with a new one beside the kind, and a new kind of
+    /// A batch as a later program might write it: a file with a new field, a command with a new field beside its kind, and a new kind of
     /// command.
     #[derive(Clone, PartialEq, Message)]
     struct LaterBatch {

@@ -1,4 +1,4 @@
-//! What a person decides about the rise to the next level: `gossamer config set level`.
+//! An operator's decision about when the cluster is raised to the next level: `gossamer config set level`.
 
 /// Name of the setting. Nodes keep it in their folders, not in the catalogue: older programs would refuse it there.
 pub const KEY: &str = "level";
@@ -6,10 +6,10 @@ pub const KEY: &str = "level";
 /// When a node agrees to the next level.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Wish {
-    /// Once its program has run the folder for a day.
+    /// Once the same program has run on the node's data folder for a day.
     #[default]
     Auto,
-    /// Not yet: the way back to the older program stays open.
+    /// Not yet, so that a downgrade to the older program stays possible.
     Hold,
     /// At once.
     Now,

@@ -1,11 +1,11 @@
 //! Names of records that only the S3 gateway uses: settings of a bucket, uploads in parts, and the parts. They are ordinary files
 //! otherwise, so their chunks are kept, counted and freed like all others.
 //!
-//! Each belongs to a file or bucket, its owner. It consists of [`MARK`], the name of the owner, [`MARK`] and the rest. Rights for it are
-//! those for the owner.
+//! Each internal name belongs to a file or bucket, its owner. The name consists of [`MARK`], the owner's name, [`MARK`] and a suffix, the
+//! *rest*. The rights for the owner apply to it, too.
 //!
 //! # Invariants
-//! - They are not listed unless the prefix begins with [`MARK`]. They cannot be watched, and do not count as files.
+//! - Internal names are not listed unless the prefix begins with [`MARK`]. They cannot be watched, and do not count as files.
 //! - No name that a person may type is internal.
 
 use super::NameError;
@@ -13,7 +13,7 @@ use crate::limits::NAME_BYTES;
 
 /// Begins an internal name, and separates its parts. It sorts before every letter.
 pub const MARK: char = '\u{1}';
-/// Longest rest of a name, in bytes: the id of an upload and the number of a part.
+/// Longest suffix after the owner's name, in bytes: the id of an upload and the number of a part.
 const REST_BYTES: usize = 40;
 
 /// Whether a name is internal.
@@ -41,7 +41,7 @@ pub fn part(name: &str, id: &str, number: u32) -> String {
     format!("{MARK}{name}{MARK}{id}{MARK}{number:05}")
 }
 
-/// Splits an internal name into that of its owner and the rest.
+/// Splits an internal name into its owner's name and the suffix.
 pub fn parts(name: &str) -> Option<(&str, &str)> {
     name.strip_prefix(MARK)?.split_once(MARK)
 }
@@ -54,7 +54,7 @@ pub fn owner(name: &str) -> &str {
     }
 }
 
-/// Whether this may follow the owner's name.
+/// Whether `rest` is a valid suffix after the owner's name.
 pub(super) fn is_rest(rest: &str) -> bool {
     rest.len() <= REST_BYTES && rest.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == MARK)
 }

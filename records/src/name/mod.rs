@@ -71,8 +71,8 @@ pub fn check(name: &str) -> Result<(), NameError> {
     level::newest().names.check(name)
 }
 
-/// Whether a name is that of a folder. A folder exists through the files in it. A record of its own keeps its
-/// [`Attributes`](crate::v1::Attributes), and keeps the folder when it is empty.
+/// Whether a name is that of a folder. A folder exists through the files in it. It may also have a record of its own, which stores its
+/// [`Attributes`](crate::v1::Attributes) and lets it exist while it is empty.
 pub fn is_folder(name: &str) -> bool {
     name.ends_with('/')
 }
@@ -123,7 +123,7 @@ pub fn check_prefix(prefix: &str) -> Result<(), NameError> {
     }
 }
 
-/// Which names are valid at a [`level`](crate::level). The functions of this module take the rules of the highest one.
+/// Which names are valid at a [`level`](crate::level). The functions of this module use the rules of the highest level.
 pub struct Rules {
     /// Longest name, in bytes.
     pub name_bytes: usize,

@@ -5,24 +5,24 @@ use crate::level;
 
 /// The value of [`TextSetting::Chunks`] while none is set.
 pub const ENCRYPTED_CHUNKS: &str = "encrypted";
-/// The other value of [`TextSetting::Chunks`].
+/// The value of [`TextSetting::Chunks`] for unencrypted transfer.
 pub const PLAIN_CHUNKS: &str = "plain";
 
 /// The value of [`TextSetting::Topics`] while none is set.
 pub const KEYS_FOR_TOPICS: &str = "keys";
-/// The other value of [`TextSetting::Topics`].
+/// The value of [`TextSetting::Topics`] that opens topics to clients without a key.
 pub const OPEN_TOPICS: &str = "open";
 
 /// The settings that are texts. An empty text means that the setting is not set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TextSetting {
-    /// How chunks travel to those who read them: [`ENCRYPTED_CHUNKS`] or [`PLAIN_CHUNKS`].
+    /// How chunks are sent to readers: [`ENCRYPTED_CHUNKS`] or [`PLAIN_CHUNKS`].
     Chunks,
-    /// Networks in which hooks may reach machines that they otherwise may not.
+    /// Networks that hooks may post to although their addresses are otherwise forbidden.
     HookTargets,
     /// The address of the registry through which clusters find each other.
     Registry,
-    /// The key that clusters share to know each other, as 64 hexadecimal digits. Never shown.
+    /// The key that clusters share to recognize each other, as 64 hexadecimal digits. Never shown.
     RegistryKey,
     /// Whether MQTT topics are only for clients with a key ([`KEYS_FOR_TOPICS`]), or for everybody ([`OPEN_TOPICS`]).
     Topics,
