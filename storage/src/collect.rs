@@ -12,7 +12,7 @@ use super::extents::{ChunkError, Chunks};
 const STEP_CHUNKS: usize = 1024;
 /// Number of bytes unlinked in one step.
 const UNLINK_BYTES: u64 = EXTENT_BYTES;
-/// Pause between steps, in which others can write and sync.
+/// Pause between steps, in which other tasks can write and sync.
 const STEP_PAUSE: Duration = Duration::from_millis(50);
 
 /// Frees the chunks that the applied Collects allow to be freed, and compacts extents that are half empty. Runs until shutdown.

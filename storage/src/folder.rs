@@ -1,26 +1,26 @@
-//! The data folder: who this node is, and whether its last run ended well.
+//! The data folder: the node's identity, and whether its last run ended cleanly.
 //!
 //! ```text
 //! lock         held while a process uses the folder
 //! format       the level that a program has to know for these files
 //! identity     storage id, cluster, node id
 //! ports        the two ports the node listened on last
-//! scrub        how far scrubbing is; may be lost
+//! scrub        the progress of scrubbing; may be lost
 //! queue-servers  where queue servers were; may be lost
 //! voters       what is remembered of voters (`enter/recall.rs`); may be lost
 //! neighbours   other clusters, as this node last knew them; may be lost
-//! program      which program has run the folder, and for how long (`program.rs`); may be lost
+//! program      which program has used the folder, and for how long (`program.rs`); may be lost
 //! running      boot id of the machine while a process uses the folder; gone after a clean stop
 //! entering     the node is not yet a member; its log, snapshots and catalogue are empty
 //! log/ snapshots/ catalogue/ extents/
 //! terms        which leader wrote which entries (`raft/terms.rs`); may be lost
 //! damaged-N/   the last log that was set aside, as its durable bytes were damaged or others remember a later log; may be deleted
-//! successor    who a suspended node will be (`enter/suspended.rs`)
-//! forgiven     what a node that went on with an older copy may lack (`enter/recall.rs`)
+//! successor    the next identity of a suspended node (`enter/suspended.rs`)
+//! forgiven     what a node that resumed with an older copy may lack (`enter/recall.rs`)
 //! ignored      recoveries that this node does not follow (`enter/recall.rs`)
 //! diverged, suspended, recover   the node takes no part in its cluster, and why (`barred.rs`)
-//! log-before-N/  the log of before the cluster's Nth recovery, which this node began (`node/recover.rs`); may be deleted
-//! log-before-N.M/  the same for an Nth recovery that the cluster did not follow; may be deleted
+//! log-before-N/  the log from before the cluster's Nth recovery, which this node began (`node/recover.rs`); may be deleted
+//! log-before-N.M/  the log from before an Nth recovery that the cluster did not follow; may be deleted
 //! diverged-N/  all files of a node that had diverged; may be deleted when none of them is needed any more
 //! ```
 //!
@@ -45,7 +45,7 @@ pub use self::format::{FORMAT, Format};
 use self::identity::{Identity, Member, decode, encode};
 pub use self::program::Program;
 
-/// Says that nothing in the folder was ever used; see the layout above.
+/// Name of the file that exists while the node has not joined a cluster, so that its log has never been used.
 const ENTERING_FILE: &str = "entering";
 /// Content of `running` until the catalogue is rebuilt. It never equals a boot id, so no start before that trusts the folder.
 const DISTRUSTED_MARKER: &str = "distrusted\n";
@@ -157,13 +157,13 @@ impl Folder {
         &self.format
     }
 
-    /// Which program runs the folder, and for how long it has done so.
+    /// Which program uses the folder, and for how long it has done so.
     pub fn program(&self) -> Program {
         // A node that ran in this process before may have changed the file.
         Program::find(&self.world, &self.dir).unwrap_or(self.program)
     }
 
-    /// Notes durably what a person has decided about the rise to the next level.
+    /// Stores durably an operator's decision about when the level is raised.
     pub fn decide(&mut self, wish: Wish) -> Result<(), FolderError> {
         self.program = self.program().with_wish(wish);
         let written = self.program.write(&self.world, &self.dir);
@@ -216,19 +216,19 @@ impl Folder {
         self.unbar()
     }
 
-    /// Lets the node go on with an older copy of its folder. Its run number becomes higher than the highest one that others know.
+    /// Lets the node resume with an older copy of its folder. Its run number becomes higher than the highest one that others know.
     pub fn resume(&mut self, known_run: u64) -> Result<(), FolderError> {
         self.identity.run = self.identity.run.max(known_run) + 1;
         self.write("identity", &encode(&self.identity))?;
         self.unbar()
     }
 
-    /// Lets the node go on alone in this epoch. Called last, when its log and catalogue are ready.
+    /// Completes a recovery: the node continues alone, in this epoch. Called last, when its log and catalogue are ready.
     pub fn recovered(&mut self, epoch: u64) -> Result<(), FolderError> {
         if let Some(member) = &mut self.identity.member {
             (member.epoch, member.founder) = (epoch, false);
         }
-        // Others order the node's addresses by run, and the node counts them from 0 again.
+        // Other nodes order this node's addresses by run number. The node counts its addresses from 0 again, so it needs a new run.
         self.identity.run += 1;
         self.write("identity", &encode(&self.identity))?;
         self.unbar()
@@ -259,7 +259,7 @@ impl Folder {
         self.write("running", DISTRUSTED_MARKER)
     }
 
-    /// Notes the place in the cluster, durably.
+    /// Stores durably which cluster the node has joined, and its id there.
     pub fn enter(&mut self, member: Member) -> Result<(), FolderError> {
         // This comes first, because from here on the log may have entries.
         let failed = |error| FolderError::Io(self.dir.clone(), error);
@@ -344,7 +344,7 @@ impl Folder {
     }
 }
 
-/// Returns the place in a cluster that a folder's node has; `None` if there is no node, or it has not joined a cluster. Only reads the file
+/// Returns the cluster membership of a folder's node; `None` if there is no node, or it has not joined a cluster. Only reads the file
 /// `identity`. Blocking.
 pub fn member(world: &World, dir: &Path) -> Result<Option<Member>, FolderError> {
     let path = dir.join("identity");
@@ -358,7 +358,7 @@ pub fn member(world: &World, dir: &Path) -> Result<Option<Member>, FolderError> 
     }
 }
 
-/// The id that Linux draws at every boot. Empty on a system without one, where un-synced data is not trusted after any crash.
+/// The random id that Linux generates at every boot. Empty on a system without one, where un-synced data is not trusted after any crash.
 fn boot_id(world: &World) -> String {
     read(world, Path::new("/proc/sys/kernel/random/boot_id")).ok().flatten().unwrap_or_default()
 }

@@ -1,21 +1,21 @@
 //! The stores of a node, in one folder. Nothing here needs a network, or openraft.
 //!
 //! # Layout
-//! - [`folder`]: the data folder, the node's identity, and whether its last run ended well
+//! - [`folder`]: the data folder, the node's identity, and whether its last run ended cleanly
 //! - [`open`]: opens all stores, and decides which of them can be trusted
 //! - [`log`]: vote and entries; [`position`]: the id of an entry
 //! - [`catalogue`]: the applied state: names, settings, members
-//! - [`changes`]: what every entry has changed, for those that watch
+//! - [`changes`]: what every entry has changed, for watchers
 //! - [`extents`]: the chunks
 //! - [`kv`]: the ordered map in which catalogue and extents keep their rows
 //! - [`snapshot`]: the catalogue as one file
-//! - [`repair`]: gets missing chunks from other nodes; [`refill`]: gets those from the log for which there was no room
-//! - [`collect`]: frees chunks that nothing names; [`verify`]: reads every chunk; [`scrub`]: re-reads everything, slowly
+//! - [`repair`]: gets missing chunks from other nodes; [`refill`]: copies chunks from the log that did not fit on the disk before
+//! - [`collect`]: frees unreferenced chunks; [`verify`]: reads every chunk; [`scrub`]: re-reads everything, slowly
 //! - [`watchdog`]: notices a store that hangs; `fatal`: why a store has failed
 //!
 //! # Invariants
 //! - Nothing is reported as durable before fdatasync has returned. After a failed one, the store fails for good, and the node stops.
-//! - Extents describe themselves. The catalogue can be built anew from snapshot and log, and the index of chunks from the extents.
+//! - Extents describe themselves. The catalogue can be rebuilt from snapshot and log, and the index of chunks from the extents.
 //!
 //! # What it does not guarantee
 //! - Chunks are durable only after a sync.

@@ -96,8 +96,8 @@ impl Storage {
     }
 }
 
-/// Opens all stores. If durable bytes of the log or the snapshot are damaged, they are set aside. The node then returns as a new
-/// one, because it no longer knows what it voted for and acknowledged.
+/// Opens all stores. If durable bytes of the log or the snapshot are damaged, they are set aside. The node then joins again as a new node,
+/// because it no longer knows what it voted for and acknowledged.
 pub async fn storage(config: impl Into<Config>, folder: &mut Folder) -> Result<Storage, OpenError> {
     let config: &Config = &config.into();
     if folder.identity().member.is_none() {
@@ -212,7 +212,7 @@ async fn open(config: &Config, folder: &Folder) -> Result<Storage, OpenError> {
             Ok(Storage { log, snapshots, chunks, catalogue, changes, gate })
         }
         Err(error) => {
-            // The log's writer may still be filling it with zeros, and a caller that opens it again would write to the same place.
+            // The log's writer may still be filling it with zeros, and a caller that opens it again would write to the same range.
             // If closing fails, the next opening reports the problem.
             let _ = log.close().await;
             Err(error)
@@ -221,7 +221,7 @@ async fn open(config: &Config, folder: &Folder) -> Result<Storage, OpenError> {
 }
 
 /// Compares all rows with their digest. sled may lose rows silently if bits of its files flip or if its own sync fails, which it
-/// does not report. Rows missing after a reboot would go unnoticed even after a clean stop.
+/// does not report. Without this check, rows missing after a reboot would go unnoticed even after a clean stop.
 fn check_digest(catalogue: &Catalogue) -> Result<(), BackendError> {
     if catalogue.is_half_replaced() {
         // The catalogue will be replaced anyway.

@@ -21,7 +21,7 @@ use super::log::Log;
 /// Copies refused chunks from the log to the chunk store.
 pub struct Refill {
     world: World,
-    /// Contains the bytes until it is cut.
+    /// Contains the bytes of the refused chunks until their entries are purged.
     log: Log,
     /// Knows how far the log is applied.
     catalogue: Arc<Catalogue>,
@@ -61,8 +61,8 @@ impl Refill {
         }
     }
 
-    /// Chunks that were refused before this process started are not known, so everything missing counts as refused. Called
-    /// before the log can be cut.
+    /// Marks the whole log as refused if any chunk is missing, because this process does not know which chunks the previous one refused.
+    /// Called before the log can be purged.
     pub fn begin(&self) {
         let held = self.log.indexes();
         if self.chunks.missing_count() > 0 && !held.is_empty() {
@@ -122,7 +122,7 @@ fn is_damage(error: &io::Error) -> bool {
 }
 
 /// Stores the missing chunks of these entries and returns how many there were. They are durable when this returns. Entries
-/// before an error are accepted, so that the log may be cut there.
+/// before an error are accepted, so that the log may be purged up to there.
 fn take(chunks: &Chunks, entries: Vec<(u64, Bytes)>) -> Result<usize, RefillError> {
     let (mut taken, mut done, mut stopped) = (Vec::new(), None, None);
     for (index, entry) in entries {
@@ -132,7 +132,7 @@ fn take(chunks: &Chunks, entries: Vec<(u64, Bytes)>) -> Result<usize, RefillErro
         }
         done = Some(index);
     }
-    // Also covers chunks that another task has just stored, because the log will be cut on this basis.
+    // Also covers chunks that another task has just stored, because the log will be purged on this basis.
     chunks.sync()?;
     chunks.settle(&taken)?;
     if let Some(index) = done {

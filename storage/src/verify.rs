@@ -20,7 +20,7 @@ const PAGE_CHUNKS: usize = 1024;
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of damaged chunks in one message.
 const MAX_BAD_PER_REPORT: usize = 256;
-/// How long to wait until an index is applied, and how often to check.
+/// How long to wait until the requested entry is applied. It is checked every [`POLL_INTERVAL`].
 const APPLY_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -36,7 +36,7 @@ pub struct Request {
     pub digest_only: bool,
 }
 
-/// A report.
+/// One progress report of a verification.
 #[derive(Debug, Default)]
 pub struct Progress {
     /// Number of chunks checked so far.
@@ -58,7 +58,7 @@ pub struct Progress {
 /// A missing or damaged chunk.
 #[derive(Debug)]
 pub struct BadChunk {
-    /// Its name.
+    /// The chunk's hash.
     pub hash: Hash,
     /// What is wrong, for people.
     pub reason: &'static str,
@@ -185,7 +185,8 @@ fn step(chunks: &Chunks, after: Option<Hash>, mut tally: Tally) -> Result<(Tally
     Ok((tally, page.last().copied()))
 }
 
-/// Returns what was found since the last report. The names for all bad chunks in it take one search, because that passes over all files.
+/// Returns what was found since the last report. The file names for all its bad chunks are found in a single search, because each search
+/// reads all files' records.
 async fn report(world: &World, files_of: &FilesOf, tally: &mut Tally, total: u64) -> Progress {
     let mut bad = std::mem::take(&mut tally.bad);
     if !bad.is_empty() {

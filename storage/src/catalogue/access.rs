@@ -17,7 +17,7 @@ pub type PublicKey = [u8; machine_key::KEY_BYTES];
 /// The keys and secrets with which the members recognize each other and their clients, as of the last applied entry.
 #[derive(Clone, Default, PartialEq)]
 pub struct Access {
-    /// The keys of the members' machines, by node. Members that have not shown theirs yet are left out.
+    /// The keys of the members' machines, by node. Members that have not presented a key yet are left out.
     pub keys: BTreeMap<u64, PublicKey>,
     /// All nodes that were ever removed.
     pub removed: BTreeSet<u64>,
@@ -40,7 +40,7 @@ impl Access {
         })
     }
 
-    /// The machines that need no token. An expelled one is among them until the token is replaced: while it knows the current token,
+    /// The machines that need no token. An expelled machine is among them until the token is replaced: while it knows the current token,
     /// removing its key would not shut it out.
     pub fn machines(&self) -> BTreeSet<PublicKey> {
         let expelled = self.token.expelled.iter().filter_map(|key| key[..].try_into().ok());

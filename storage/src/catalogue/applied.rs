@@ -57,7 +57,8 @@ pub enum Applied {
     /// The file or node does not exist.
     NotFound,
     /// Nothing was done, and the command has to be proposed again: a Commit was sealed under another membership, or
-    /// before a Collect that may have freed its chunks; or an Admit was not the first of its entry.
+    /// before a Collect that may have freed its chunks; or an Admit, AddKey or Subscribe was not the first of its kind in its entry; or a
+    /// ChangeToken replaces a secret that is no longer the current one.
     SealAgain,
     /// The operation's known_index lies before the oldest remembered operation, so it is not executed.
     TooOld,
@@ -126,8 +127,8 @@ pub struct AppliedState {
 mod tests {
     use super::*;
 
-    /// The encoding of each remembered result never changes, and can be decoded again. The other results have none, and invalid bytes are
-    /// an error.
+    /// The encoding of each remembered result never changes, and can be decoded again. The other results have no encoding, and invalid
+    /// bytes are an error.
     #[test]
     fn rows() {
         for (outcome, expected) in [

@@ -1,5 +1,5 @@
 //! The keys of people and programs, and what each may do. These rows are also kept in memory, because every request with such a key is
-//! judged by them: writes when they are applied, reads after the barrier.
+//! checked against them: writes when they are applied, reads after the read barrier.
 //!
 //! The cost of a check grows with the depth of the name, but hardly with the number of keys and grants.
 
@@ -20,7 +20,7 @@ use crate::kv::backend::{Backend, BackendError, prefix_end};
 pub struct ClientKey {
     /// Name, public key, greeting and end date. The grants are left out.
     pub record: v1::AddKey,
-    /// What it may do, by scope.
+    /// The key's rights, by scope.
     pub grants: BTreeMap<String, Rights>,
 }
 
@@ -94,8 +94,8 @@ impl ClientKeys {
         self.rights(by, folder).has(Rights::READ)
     }
 
-    /// Checks that a requester may read some of the names that begin with `prefix`. The others are left out of listings, and of what
-    /// watchers get.
+    /// Checks that a requester may read some of the names that begin with `prefix`. Names that it may not read are left out of listings and
+    /// of the changes sent to watchers.
     pub fn check_prefix(&self, by: u64, prefix: &str) -> Result<(), Missing> {
         let reads_some = || self.keys.get(&by).is_some_and(|key| key.readable(prefix).next().is_some());
         if self.reads_all(by, prefix) || reads_some() {
@@ -104,7 +104,7 @@ impl ClientKeys {
         Err(Missing::Rights(Rights::READ, internal::owner(prefix).to_owned()))
     }
 
-    /// Checks that a requester may copy a file, or move it if it is removed at its former name.
+    /// Checks that a requester may copy a file, or move it if `removes` is set.
     pub fn check_copy(&self, by: u64, from: &str, to: &str, removes: bool) -> Result<(), Missing> {
         let of_source = if removes { Rights::READ | Rights::WRITE } else { Rights::READ };
         self.check(by, of_source, from)?;
@@ -168,7 +168,7 @@ impl ClientKeys {
         Some((*number, key))
     }
 
-    /// Returns the key with which a program proves itself by this id.
+    /// Returns the key that has this login id.
     pub fn with_id(&self, id: &str) -> Option<&Arc<ClientKey>> {
         self.keys.values().find(|key| !id.is_empty() && key.record.id == id)
     }
@@ -195,7 +195,7 @@ impl ClientKeys {
         scopes
     }
 
-    /// Returns the names of the keys that may decide about rights in a scope.
+    /// Returns the names of the keys that may grant and revoke rights in a scope.
     pub fn owners(&self, scope: &str) -> impl Iterator<Item = &str> {
         let owners = self.keys.values().filter(move |key| key.rights(scope).has(Rights::OWN));
         owners.map(|key| key.record.name.as_str())

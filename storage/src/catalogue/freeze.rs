@@ -24,7 +24,7 @@ const ROW_OVERHEAD_BYTES: usize = 128;
 pub(super) struct Freeze {
     /// The first key the reader has not reached.
     cursor: Bytes,
-    /// Old values of the rows from there on that apply has changed.
+    /// Old values of the rows from `cursor` on that apply has changed.
     before: BTreeMap<Bytes, Option<Bytes>>,
     bytes: usize,
 }

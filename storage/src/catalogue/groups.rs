@@ -7,12 +7,12 @@ use super::client_keys::ClientKeys;
 use super::rows::file;
 use crate::kv::backend::{BackendError, after as next_key, prefix_end};
 
-/// Maximum number of rows that are read at once. When a group begins, the rows after that are read in vain.
+/// Maximum number of rows that are read at once. When a group begins, the remaining rows of the page are discarded.
 const PAGE_ROWS: usize = 256;
 
 impl Catalogue {
-    /// Like [`Catalogue::list_for`], but names that have `delimiter` after the prefix are listed as one group. A client that may not read
-    /// all of them gets the names themselves.
+    /// Lists the names that a requester may read, as [`Catalogue::list_for`] does. Names that are equal up to the first `delimiter` after
+    /// the prefix are listed as one group. A client that may not read all of them gets the names themselves.
     pub fn list_grouped_for(
         &self,
         clients: &ClientKeys,
@@ -35,7 +35,7 @@ impl Catalogue {
     ) -> Result<(Vec<v1::Listed>, bool), BackendError> {
         let _whole = self.whole()?;
         let end = prefix_end(&file::key(prefix));
-        // A listing that goes on after a group leaves out all that is in it.
+        // A listing that continues after a group skips all names in that group.
         let is_group = group(after, prefix, delimiter) == Some(after);
         let next = if is_group { prefix_end(&file::key(after)) } else { next_key(&file::key(after)) };
         let (mut from, mut rows, mut listed) = (file::first(prefix).max(next), 1, Vec::new());

@@ -94,7 +94,7 @@ pub struct Catalogue {
     nodes: Mutex<Option<Arc<Nodes>>>,
     /// Signals that `access`, the level, the settings or the number of noted changes in the head may have changed.
     access_changed: watch::Sender<()>,
-    /// Gets every change of a file or folder, if anybody may watch them.
+    /// The feed that gets every change of a file or folder for watchers, if there is one.
     changes: Option<Arc<Changes>>,
 }
 
@@ -164,7 +164,7 @@ impl Catalogue {
         self.head().globals.level()
     }
 
-    /// Returns the level to which the cluster was raised when it was new. That is the first one if an older program has founded it.
+    /// Returns the level to which the cluster was raised when it was new. That is the first level if an older program founded the cluster.
     pub fn founded_at(&self) -> u32 {
         self.head().globals.founded_at.max(level::FIRST)
     }
@@ -180,7 +180,7 @@ impl Catalogue {
     }
 
     /// Returns a channel that signals when [`Catalogue::access`], [`Catalogue::level`], [`Catalogue::noted`] or a setting may have changed.
-    /// Other entries wake nobody.
+    /// Entries that change none of these cause no signal.
     pub fn access_changes(&self) -> watch::Receiver<()> {
         self.access_changed.subscribe()
     }
@@ -201,7 +201,8 @@ impl Catalogue {
         (head.globals.generation, head.globals.operations)
     }
 
-    /// Returns how many changes of keys, machines, settings, hooks, mirrors and the token were noted. It differs after each of them.
+    /// Returns how many changes of keys, machines, settings, hooks, mirrors and the token were noted. The number grows with each such
+    /// change.
     pub fn noted(&self) -> u64 {
         self.head().globals.changes
     }

@@ -45,7 +45,7 @@ impl Catalogue {
     fn known_nodes(&self) -> Option<Arc<Nodes>> {
         let known = self.nodes.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
         let head = self.head();
-        // Without access, the rows are being replaced.
+        // `access` is `None` while the rows are being replaced.
         (head.access.is_some() && head.applied.at == known.at).then_some(known)
     }
 }
@@ -60,7 +60,7 @@ mod tests {
     use crate::kv::backend::Backend;
     use crate::kv::memory::Memory;
 
-    /// The rows are read once after each applied entry, and the nodes are always those of the last one.
+    /// The rows are read once after each applied entry, and the nodes are always those as of the last entry.
     #[tokio::test]
     async fn follow_the_log() {
         let backend: Arc<dyn Backend> = Arc::new(Memory::default());

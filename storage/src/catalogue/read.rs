@@ -47,7 +47,7 @@ impl Catalogue {
         Ok((listed, false))
     }
 
-    /// Like [`Catalogue::list`], with only the names that a requester may read.
+    /// Returns a page of files as [`Catalogue::list`] does, but only with names that the requester may read.
     pub fn list_for(
         &self,
         clients: &ClientKeys,

@@ -78,7 +78,7 @@ impl Catalogue {
         }
     }
 
-    /// Writes rows, and notes the references of the files among them to chunks.
+    /// Writes rows. For each file among them, adds the references to its chunks.
     fn write_some(&self, rows: Vec<(Bytes, Bytes)>) -> Result<(), BackendError> {
         let _index = self.chunks.lock();
         let mut txn = Transaction::new(&*self.backend);

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::Changes;
 use crate::kv::backend::{Backend, BackendError, Batch};
 
-/// A store that is never ahead of the feed.
+/// A store that writes the feed's files first, so that its rows are never ahead of the feed.
 pub struct FeedFirst {
     changes: Arc<Changes>,
     below: Arc<dyn Backend>,

@@ -1,4 +1,4 @@
-//! The files of the feed: one after the other, each named by the last entry before it.
+//! The files of the feed. They cover successive ranges of the log, and each is named after the index of the last entry before its range.
 //!
 //! A file is a sequence of frames, each with the changes of successive entries. Numbers are little-endian.
 //! ```text
@@ -15,7 +15,7 @@ use gossamer_world::files::{Files, Mode};
 use super::piece::{self, Piece};
 
 const HEADER_BYTES: usize = 24;
-/// What the CRC covers begins here.
+/// Offset in a frame of the first byte that the CRC covers.
 const CRC_INPUT_OFFSET: usize = 8;
 
 /// One file.
@@ -78,7 +78,7 @@ impl Folder {
         Ok(())
     }
 
-    /// Returns what is in a file, up to the first frame that is damaged or does not follow the one before.
+    /// Returns the pieces in a file, up to the first frame that is damaged or does not follow the one before.
     pub(super) fn read(&self, segment: &Segment) -> io::Result<Vec<Piece>> {
         let file = self.files.open(&self.path(segment.after), Mode::Read)?;
         let length = usize::try_from(segment.bytes).map_err(io::Error::other)?;
@@ -110,7 +110,7 @@ fn frame_bytes(piece: &Piece) -> u64 {
     (HEADER_BYTES + piece.changes.len()) as u64
 }
 
-/// Takes the next frame, if it is whole and follows the entry `after`.
+/// Takes the next frame, if it is intact and follows the entry `after`.
 fn next(rest: &mut Bytes, after: u64) -> Option<Piece> {
     let mut header = rest.get(..HEADER_BYTES)?;
     let (length, crc) = (HEADER_BYTES + header.get_u32_le() as usize, header.get_u32_le());

@@ -1,18 +1,19 @@
 //! The feed: every change of a file or folder, in the order of the log, for watchers.
 //!
-//! Each node has its own. Apply adds to the feed, which keeps the newest changes in memory and the others in files. When these take too
-//! much room, the oldest are removed.
+//! Each node has its own feed. Apply adds to the feed, which keeps the newest changes in memory and older ones in files. When the files
+//! take too much space, the oldest are removed.
 //!
 //! # Layout
 //! - [`piece`]: changes of successive entries, as they are kept and sent
-//! - `files`: the files with them; [`feed_first`]: writes them before the catalogue's store gets the rows of the same entries
+//! - `files`: the files that store pieces; [`feed_first`]: writes pieces to these files before the catalogue's store gets the rows of the
+//!   same entries
 //!
 //! # Invariants
 //! - The feed has all changes of the entries from its beginning to its end, each once.
-//! - After a kill, its files reach at least as far as the rows in the catalogue's store. So apply goes on without a gap, and what it
-//!   applies again is recognized by the index.
-//! - A feed that cannot go on without a gap begins anew: after a snapshot was installed, after a recovery of the cluster, or if its files
-//!   cannot be read. If they cannot be written, it has only the changes in memory. In neither case does apply stop.
+//! - After a kill, its files reach at least as far as the rows in the catalogue's store. So apply resumes without a gap, and the feed
+//!   recognizes by their log index the entries that are applied again.
+//! - A feed that cannot continue without a gap starts over: after a snapshot was installed, after a recovery of the cluster, or if its
+//!   files cannot be read. If they cannot be written, the feed has only the changes in memory. In neither case does apply stop.
 //!
 //! # What it does not guarantee
 //! - The files are not synced. They are in the folder of the catalogue's store, and are removed with it when it is not trusted.
@@ -36,12 +37,12 @@ use tokio::time::sleep;
 use self::files::{Folder, Segment};
 use self::piece::Piece;
 
-/// How much room a feed takes, in bytes.
+/// Limits on the disk space and memory that a feed takes, in bytes.
 #[derive(Clone, Copy)]
 struct SizeLimits {
     /// For all files together.
     files: u64,
-    /// From this length on, a file is followed by another one. Readers that lag read whole files.
+    /// Length of a file at which the next file is begun. Readers that lag read whole files.
     file: u64,
     /// For changes in memory that are in the files, too. Watchers that keep up never need the files.
     recent: usize,
@@ -62,13 +63,13 @@ const SIGNAL_INTERVAL: Duration = Duration::from_millis(10);
 /// The feed of a node.
 pub struct Changes {
     state: Mutex<FeedState>,
-    /// Locked while files are written or removed, and before `state`.
+    /// Locked while files are written or removed. Always locked before `state`.
     folder: Mutex<()>,
     /// `None` if the feed is kept in memory only.
     files: Option<Folder>,
     /// The last entry whose changes can be read, once it is applied.
     latest: watch::Sender<u64>,
-    /// `latest` has changed, and its receivers have had no signal yet.
+    /// Signals that `latest` has changed and its receivers have not been woken yet.
     published: Notify,
     size_limits: SizeLimits,
 }
@@ -94,8 +95,8 @@ impl Changes {
         Arc::new(Changes::new(None, FeedState::default(), SIZE_LIMITS))
     }
 
-    /// Opens the feed in `dir`. If it cannot be used, it begins anew. `log_end` is the first entry that the log lacks: a feed with changes
-    /// of later entries belongs to another log.
+    /// Opens the feed in `dir`. If its files cannot be used, the feed starts over. `log_end` is the first entry that the log lacks: a feed
+    /// with changes of later entries belongs to another log.
     pub fn open(world: &World, dir: &Path, log_end: u64) -> Arc<Self> {
         Arc::new(Changes::open_with(world, dir, log_end, SIZE_LIMITS))
     }
@@ -130,8 +131,9 @@ impl Changes {
         Changes { state: Mutex::new(state), folder: Mutex::default(), files, latest, published, size_limits }
     }
 
-    /// Returns a channel with the last entry whose changes can be read. It is applied by then, while [`Changes::read`] may return it a
-    /// moment earlier. The value is always current, but only [`Changes::signal`] wakes the tasks that wait for the next one.
+    /// Returns a channel with the last entry whose changes can be read. That entry is already applied, whereas [`Changes::read`] may return
+    /// an entry a moment before it is applied. The value is always current, but only [`Changes::signal`] wakes the tasks that wait for the
+    /// next value.
     pub fn latest(&self) -> watch::Receiver<u64> {
         self.latest.subscribe()
     }
@@ -141,8 +143,8 @@ impl Changes {
         after >= self.state().begins()
     }
 
-    /// Returns the changes after the entry `after`, as many as are read at once. There are none if the feed ends there. `None` if it does
-    /// not have all of them. Blocks.
+    /// Returns the changes after the entry `after`, up to the size of one read. The piece is empty if the feed ends at `after`. `None` if
+    /// the feed does not reach back that far. Blocks.
     pub fn read(&self, after: u64) -> Option<Piece> {
         loop {
             let (segment, ends) = {
@@ -163,7 +165,7 @@ impl Changes {
                     let later = pieces.partition_point(|piece| piece.last <= after);
                     return Some(piece::join(after, &pieces[later..]));
                 }
-                // A damaged file is removed below. One that is gone was removed a moment ago, because it was the oldest.
+                // A damaged file is removed below. A missing file was removed a moment ago, because it was the oldest.
                 Ok(_) => tracing::warn!(after = segment.after, "a file with changes is damaged"),
                 Err(error) => tracing::debug!(%error, after = segment.after, "a file with changes is gone"),
             }
@@ -192,8 +194,8 @@ impl Changes {
         }
     }
 
-    /// Tells watchers about the changes that were added. By now their entries are applied, and so are the rights by which watchers are
-    /// judged.
+    /// Announces the added changes to watchers. By now their entries are applied, including any changes of the rights against which
+    /// watchers are checked.
     pub(crate) fn publish(&self) {
         let ends = self.state().ends;
         self.latest.send_if_modified(|latest| {
@@ -212,7 +214,7 @@ impl Changes {
         }
     }
 
-    /// Makes sure that the feed can go on with the entry after `applied`: if it lacks earlier ones, it begins anew there.
+    /// Makes sure that the feed can continue with the entry after `applied`. If the feed lacks earlier entries, it starts over there.
     pub(crate) fn resume_after(&self, applied: u64) {
         if self.state().ends < applied {
             self.restart_after(applied);
@@ -247,14 +249,14 @@ impl Changes {
         files.remove(&old);
     }
 
-    /// Forgets all changes, and goes on after this entry.
+    /// Discards all changes, and continues after the entry `applied`.
     fn restart_after(&self, applied: u64) {
         let _folder = self.lock_folder();
         let old = std::mem::replace(&mut *self.state(), FeedState::after(applied)).segments;
         if let Some(files) = &self.files {
             files.remove(&Vec::from(old));
         }
-        // Watchers that lack earlier changes have to learn that they are gone.
+        // Watchers that lack earlier changes have to learn that these changes are gone.
         self.latest.send_replace(applied);
     }
 
@@ -320,7 +322,7 @@ impl FeedState {
         Some((segment.clone(), self.segments.get(next).map_or(self.written, |next| next.after)))
     }
 
-    /// Returns what is not in the files yet.
+    /// Returns the pieces that are not in the files yet.
     fn unwritten(&self) -> impl Iterator<Item = &Piece> {
         self.recent.range(self.recent.partition_point(|piece| piece.last <= self.written)..)
     }

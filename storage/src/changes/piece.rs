@@ -4,7 +4,7 @@ use bytes::{Bytes, BytesMut};
 use gossamer_records::v1;
 use prost::encoding::{decode_varint, message};
 
-/// Number of the field.
+/// Number of the field `changes` in the message for watchers.
 const CHANGES_FIELD: u32 = 1;
 
 /// The changes that some successive log entries have made.
@@ -52,7 +52,7 @@ impl Piece {
     }
 }
 
-/// Puts pieces that follow each other into one, which begins after the entry `after`.
+/// Joins successive pieces into one, which begins after the entry `after`.
 pub(super) fn join(after: u64, pieces: &[Piece]) -> Piece {
     let Some((first, more)) = pieces.split_first() else {
         return Piece { last: after, changes: Bytes::new() };
@@ -69,7 +69,7 @@ pub(super) fn join(after: u64, pieces: &[Piece]) -> Piece {
 struct EncodedChange<'a> {
     name: &'a [u8],
     index: u64,
-    /// Where it ends among all changes.
+    /// Offset in the piece at which this change ends.
     end: usize,
 }
 
@@ -81,14 +81,14 @@ fn each(changes: &[u8]) -> impl Iterator<Item = EncodedChange<'_>> {
         }
         let mut change = content(&mut rest)?;
         let name = content(&mut change)?;
-        // The key of the index.
+        // Skips the tag of the field `index`.
         decode_varint(&mut change).ok()?;
         let index = decode_varint(&mut change).ok()?;
         Some(EncodedChange { name, index, end: changes.len() - rest.len() })
     })
 }
 
-/// Takes the next field, which must have a length, and returns its content.
+/// Takes the next field, which must be length-delimited, and returns its content.
 fn content<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     decode_varint(rest).ok()?;
     let length = usize::try_from(decode_varint(rest).ok()?).ok()?;

@@ -33,7 +33,7 @@ struct Fixture {
     applied: u64,
     /// The last entry whose rows are in the store.
     settled: u64,
-    /// The feed may lack changes after this entry only because they take too much room.
+    /// The size limit is the only valid reason for the feed to lack changes after this entry.
     whole_after: u64,
 }
 
@@ -105,7 +105,7 @@ impl Fixture {
         self.whole_after = u64::MAX;
     }
 
-    /// Reads on from any entry, and compares that with the log.
+    /// Reads from a random entry to the end, and compares the result with the log.
     fn read(&mut self) {
         let after = self.random.random_range(0..=self.applied);
         let prefix = ["", "files/1", "files/2/3", "none"][self.random.random_range(0..4)];
@@ -175,8 +175,8 @@ fn like_the_log() {
     }
 }
 
-/// If the log is set back and the feed is not, the feed's changes of lost entries are not taken for those of the new entries with the same
-/// indexes.
+/// If the log is rolled back and the feed is not, the feed's changes of lost entries are not taken for those of the new entries with the
+/// same indexes.
 #[test]
 fn a_log_that_was_set_back() {
     let mut fixture = Fixture::new(7);
@@ -205,7 +205,7 @@ fn a_damaged_file() {
     let disk = Memory::new();
     let world = World { files: Arc::new(disk.clone()), ..World::real() };
     let feed = Changes::open_with(&world, Path::new("/changes"), 1, SizeLimits { recent: 0, ..SMALL_LIMITS });
-    // Each entry fills a file, which is named by the one before.
+    // Each entry fills a file, which is named after the previous entry.
     (1..=5).for_each(|index| feed.add(index, &changed(index, 1000)));
     disk.flip(Path::new("/changes/1"), 100, 1).unwrap();
     assert_eq!(feed.read(1), None);
@@ -213,8 +213,8 @@ fn a_damaged_file() {
     assert_eq!(feed.read(2), Some(changed(3, 1000)));
 }
 
-/// A read from memory returns a part of a long feed, and the next one goes on there. Those that watch learn of changes only when they are
-/// told.
+/// A read from memory returns a part of a long feed, and the next read continues from there. Watchers learn of changes only when these are
+/// published.
 #[test]
 fn in_parts() {
     let feed = Changes::in_memory();

@@ -46,7 +46,7 @@ struct ActiveExtent {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct AppendedRecord(pub(super) Location);
 
-/// A reserved place for a record.
+/// A range of an extent that is reserved for a record.
 pub(super) struct ReservedRecord {
     pub(super) location: Location,
     pub(super) nonce: u64,
@@ -93,7 +93,7 @@ impl Layout {
         })
     }
 
-    /// Returns the place before which every record is in the index or dead.
+    /// Returns the extent and offset before which every record is in the index or dead.
     pub(super) fn watermark(&self) -> (u64, u64) {
         let end = self.active.as_ref().map(|active| (active.number, self.extents[&active.number].end));
         self.pending.first().copied().or(end).unwrap_or((self.next, 0))
@@ -200,7 +200,7 @@ impl Chunks {
         Ok(())
     }
 
-    /// Releases the range after a failed write. Unless it is the last one, it becomes a hole that a scan skips.
+    /// Releases the range after a failed write. Unless it is the extent's last range, it becomes a hole that a scan skips.
     pub(super) fn release_reservation(&self, at: &Location) {
         let mut layout = locked(&self.layout);
         layout.pending.remove(&(at.extent, at.offset));

@@ -15,7 +15,7 @@ use super::{ChunkError, Chunks, locked};
 const ARRIVAL_WAIT: Duration = Duration::from_millis(10);
 /// Up to this many missing chunks are looked up whenever a chunk arrives.
 const MAX_EAGER_LOOKUPS: usize = 32;
-/// Interval for looking up missing chunks. Also the longest interval if there are few of them.
+/// Interval between look-ups of the missing chunks. If only a few are missing, an arriving chunk ends the wait early.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Tracks chunks that arrive without having been requested.
@@ -49,7 +49,7 @@ impl Chunks {
         &self.arriving
     }
 
-    /// Returns the chunks of `missing` that do not arrive by themselves. Waits as long as chunks keep arriving.
+    /// Returns the chunks of `missing` that other nodes do not forward. Waits as long as chunks keep arriving.
     pub async fn await_arriving(
         self: &Arc<Self>,
         blocking: Blocking,

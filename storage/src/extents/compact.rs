@@ -13,8 +13,9 @@ use crate::kv::backend::{BackendError, Batch};
 const STEP_CHUNKS: usize = 1024;
 
 impl Chunks {
-    /// Empties one sealed extent if less than half of it is live, or one of several that restarts left short. Its chunks stay readable all
-    /// the time, and [`Chunks::unlink_some`] removes the file. Returns false if there is no such extent, or no room for the copies.
+    /// Empties one sealed extent: one of which less than half is live, or one of several short extents that restarts have left. Its chunks
+    /// stay readable all the time, and [`Chunks::unlink_some`] removes the file. Returns false if there is no such extent, or no room for
+    /// the copies.
     pub(crate) fn compact_one(&self) -> Result<bool, ChunkError> {
         // Taken under the index lock: a writer holds it until the record's row is written. A row that appeared later would look like
         // that of a record with a damaged header.
@@ -24,20 +25,20 @@ impl Chunks {
         };
         let Some((number, live)) = sparse else { return Ok(false) };
         // Compaction may use most of the reserve, because it frees more than it takes. An eighth stays for log and catalogue. It does not
-        // begin without room for all copies: those of an interrupted attempt would only fill the disk further.
+        // begin without room for all copies: the copies of an interrupted attempt would only fill the disk further.
         if self.files.space(&self.dir)?.free < live + self.config.reserve_bytes / 8 {
             return Ok(false);
         }
         let mut moved = Vec::new();
         let copied = self.copy_live(number, &mut moved);
-        // A chunk may lose its old place only when it is durable in the new one.
+        // A chunk's old record may be given up only when the new record is durable.
         let synced = copied.and_then(|()| self.sync());
         for (step, part) in moved.chunks(STEP_CHUNKS).enumerate() {
             if step > 0 {
                 yield_lock();
             }
             let _guard = self.lock();
-            // The other copies stay pending until their rows are written, too. After a kill, they are found again.
+            // The copies of later steps stay pending until their rows are written, too. After a kill, they are found again.
             self.indexed(&part.iter().map(|(_, _, to)| AppendedRecord(*to)).collect::<Vec<_>>());
             if synced.is_ok() {
                 self.move_rows(part)?;

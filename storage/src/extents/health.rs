@@ -37,7 +37,7 @@ pub struct Healing {
     pub bad: u64,
     /// Number of damaged chunks that were repaired or are no longer needed.
     pub healed: u64,
-    /// How long no missing chunk has arrived. Zero if none is missing.
+    /// Time since a missing chunk last arrived. Zero if none is missing.
     pub idle: Duration,
 }
 

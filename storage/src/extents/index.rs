@@ -185,8 +185,8 @@ impl Chunks {
         Ok(hashes)
     }
 
-    /// Returns whether a record names this chunk but it is not held. If a damaged store has lost the row with the location, this was not
-    /// known before, and the chunk is reported to repair.
+    /// Returns whether a record names this chunk but it is not held. If a damaged store has lost the row with the chunk's location, the
+    /// loss is only discovered here, and the chunk is reported to the repair task.
     pub fn is_missing(&self, hash: &Hash) -> Result<bool, BackendError> {
         let _guard = self.lock();
         if self.locate(hash)?.is_some() || !self.is_referenced(hash)? {

@@ -47,8 +47,8 @@ impl Drop for IndexGuard<'_> {
     }
 }
 
-/// Called between two steps of a long task that take the lock. A mutex is not fair: without a pause, the task would mostly have it again
-/// before a thread that waits for it, such as apply, has woken up.
+/// Called between two steps of a long task that take the lock. A mutex is not fair: without a pause, the task would usually take it again
+/// before a waiting thread, such as apply, has woken up.
 pub(super) fn yield_lock() {
     std::thread::sleep(YIELD_PAUSE);
 }

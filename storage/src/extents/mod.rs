@@ -5,7 +5,7 @@
 //! - [`append`]: writes records; [`small`]: stores many small chunks with one write; [`sync`]: makes them durable; [`space`]: the reserve;
 //!   [`handles`]: open files
 //! - [`index`]: put, get, pin, forget; [`rows`]: keys and values; [`lock`]: serializes changes of rows
-//! - [`references`]: which records name which chunks; [`lists`]: the same for hash lists; [`reset`]: removes all references
+//! - [`references`]: which records name which chunks; [`lists`]: references from hash lists; [`reset`]: removes all references
 //! - [`refused`]: log entries whose bytes did not fit on the disk
 //! - [`arriving`]: chunks that other nodes forward without being asked
 //! - [`walk`]: all chunks in disk order, for scrub; [`health`]: counts damaged and missing chunks and their repair
@@ -13,8 +13,8 @@
 //!
 //! # Invariants
 //! - The index can be lost at any time, because extents describe themselves. A row that points to a chunk is written after the chunk.
-//! - A chunk without a reference has a tag. It is freed only after a Collect with a number of at least tag + 2 was applied and this process
-//!   has replayed the log that existed at its start.
+//! - A chunk without a reference has a tag: the number of the last Collect when the chunk was stored, pinned or released. It is freed only
+//!   after a Collect with a number of at least tag + 2 was applied and this process has replayed the log that existed at its start.
 //! - Nothing is freed while a hash list that a record names has not been expanded, because it may name any chunk.
 //! - Extents before the `durable_below` of any header contain no torn record with a valid header: the first start after the power loss has
 //!   voided it.
@@ -172,7 +172,7 @@ struct Counts {
     unexpanded: AtomicU64,
     /// Number of the last applied Collect.
     collect: AtomicU64,
-    /// Minimum value that every tag counts as.
+    /// Lower bound for tags: a smaller tag is treated as this number.
     floor: AtomicU64,
     /// Number of Collects that must still be applied after a reset before anything is freed.
     grace: AtomicU64,

@@ -121,8 +121,8 @@ pub(super) fn encode_record(nonce: u64, hash: &Hash, length: u32) -> [u8; RECORD
     header
 }
 
-/// Returns hash and payload length if these bytes, at least [`RECORD_HEADER_BYTES`], begin with a valid record header of the extent with this
-/// nonce.
+/// Returns hash and payload length if these bytes, at least [`RECORD_HEADER_BYTES`], begin with a valid record header of the extent with
+/// this nonce.
 pub(super) fn decode_record(nonce: u64, header: &[u8]) -> Option<(Hash, u32)> {
     if header[..4] != RECORD_MAGIC || number32(header, 40) != record_crc(nonce, header) {
         return None;

@@ -38,7 +38,7 @@ impl Chunks {
             if watermark.is_none() || self.config.after_crash {
                 rewrite(&*file)?;
             }
-            // Kept open, because another handle might miss an error of the kernel's own write-back.
+            // Kept open, because a handle opened later might miss an error of the kernel's own write-back.
             unsynced.push(file);
         }
         self.drop_lost(doubtful)?;
@@ -133,8 +133,8 @@ impl Chunks {
         Ok(())
     }
 
-    /// Adds the records of one extent, from byte `from`, that the index lacks. Of two records of the same chunk the later one counts:
-    /// it was written because the other was lost, damaged or to be moved.
+    /// Adds the records of one extent, from byte `from`, that the index lacks. If a chunk has two records, the later one counts: it was
+    /// written because the earlier one was lost, damaged or being moved.
     fn index_extent(&self, header: &ExtentHeader, from: u64, check: bool) -> Result<(), ChunkError> {
         let file = self.file(header.number)?;
         let mut scan = Scan::new(&*file, header.number, header.nonce, from)?;
@@ -177,10 +177,10 @@ impl Chunks {
         }
     }
 
-    /// Voids a torn record. Later extents will declare this one durable although the payload never was, so the next rebuild of the
-    /// index would trust the record's header.
+    /// Voids a torn record. Later extents will declare the record's extent durable although the payload never was, so the next rebuild of
+    /// the index would trust the record's header.
     ///
-    /// This becomes durable when the extent is synced. Until then no later extent exists, and a start checks the record again.
+    /// The change becomes durable when the extent is synced. Until then no later extent exists, and a start checks the record again.
     fn void(&self, at: &Location) -> io::Result<()> {
         // The magic lies within one sector, so this write cannot be torn itself. Length and hash stay for diagnosis.
         self.files.open(&self.path(at.extent), Mode::Write)?.write_all_at(&record::VOID_MAGIC, at.offset)

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 
 use super::{Chunks, locked};
 
-/// The first and the last index of such entries.
+/// The first and the last index of the entries whose files did not fit.
 #[derive(Default)]
 pub(super) struct RefusedEntries(Mutex<Option<(u64, u64)>>);
 
@@ -18,7 +18,8 @@ impl Chunks {
         *refused = Some((first.min(index), last.max(index)));
     }
 
-    /// Returns the range of the log that contains all such entries, possibly among others. It must not be cut off.
+    /// Returns the range of the log that contains all entries whose files did not fit, and possibly other entries. This range must not be
+    /// purged.
     pub fn refused(&self) -> Option<RangeInclusive<u64>> {
         locked(&self.refused.0).map(|(first, last)| first..=last)
     }

@@ -17,8 +17,8 @@ impl Chunks {
     /// is referenced or dereferenced meanwhile, and repeats the call if the process dies before it has finished.
     pub(crate) fn reset_references(&self) -> Result<(), BackendError> {
         self.counts.grace.store(GRACE_COLLECTS, Ordering::Relaxed);
-        // Each kind is only added for a row of the one before it, so none comes back: lists are expanded into references, and look-ups
-        // add M rows for chunks with references.
+        // Rows of each kind are added only because of a row of the previous kind, so in this order no removed row comes back: lists are
+        // expanded into references, and look-ups add M rows for chunks with references.
         for kind in *b"XRM" {
             self.remove_rows(kind)?;
         }

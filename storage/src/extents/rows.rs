@@ -7,7 +7,7 @@
 //! | `U` hash | collect number | the chunk is held, and no record names it |
 //! | `M` hash | length, 1 if it was held and damaged | a record names the chunk, but it is not held or not yet durable |
 //! | `X` version ordinal hash | kind, position | a hash list whose references have to be added or removed |
-//! | `W` | extent, offset | every record before this place is in the index |
+//! | `W` | extent, offset | every record before this offset is in the index |
 //! | `C` | number | the last applied Collect |
 
 use bytes::{BufMut, Bytes, BytesMut};

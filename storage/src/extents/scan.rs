@@ -16,7 +16,7 @@ pub(super) const BLOCK_BYTES: u64 = 4096;
 /// Reads one extent from start to end.
 ///
 /// Where there is no valid header, it searches for the next one at every multiple of 8. So a damaged header costs one chunk, and a hole
-/// that a full disk left costs none. After one thread's torn write, the whole records of other threads are still found.
+/// that a full disk left costs no chunk. After one thread's torn write, the intact records of other threads are still found.
 pub(super) struct Scan<'a> {
     file: &'a dyn File,
     extent: u64,

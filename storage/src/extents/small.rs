@@ -57,8 +57,8 @@ impl Chunks {
         Ok(())
     }
 
-    /// Stores chunks that were fetched from other nodes and whose hashes the caller has checked, like [`Chunks::put`] does. Small
-    /// ones take one write and one batch of rows together.
+    /// Stores chunks that were fetched from other nodes and whose hashes the caller has checked, like [`Chunks::put`] does. All small
+    /// chunks share one write and one batch of rows.
     pub(crate) fn put_fetched(&self, chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
         let is_small = |(_, data): &&(Hash, Bytes)| data.len() <= INLINE_BYTES;
         let (small, large): (Vec<_>, Vec<_>) = chunks.iter().partition(is_small);
@@ -87,8 +87,8 @@ impl Chunks {
         Ok(self.backend.write(batch)?)
     }
 
-    /// If the process is killed, a header may be in the file without its payload. The next start detects that, because it reads
-    /// everything that was not synced.
+    /// Writes the records of all chunks. If the process is killed, a header may be in the file without its payload. The next start detects
+    /// that, because it reads everything that was not synced.
     fn append_all(
         &self,
         chunks: &[(Hash, &Bytes)],
@@ -147,8 +147,8 @@ impl Chunks {
     }
 
     /// Voids the records of a write for which there was no room, because the disk may have taken a part of them. That part stays in the
-    /// extent if others have written behind it. Once the extent counts as durable, a rebuild of the index would trust a header without its
-    /// payload.
+    /// extent if other threads have written records after it. Once the extent counts as durable, a rebuild of the index would trust a
+    /// header without its payload.
     fn void_run(&self, run: &Run) -> Result<(), ChunkError> {
         for reservation in &run.reservations {
             let voided = reservation.file.write_all_at(&record::VOID_MAGIC, reservation.location.offset);

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::{ChunkError, Chunks, Purpose, locked};
 
-/// How long an answer of the file system stays valid. Bytes that this process writes meanwhile are subtracted.
+/// How long the free space that the file system reported is cached. Bytes that this process writes meanwhile are subtracted.
 const FREE_SPACE_TTL: Duration = Duration::from_millis(100);
 
 /// The free space that the file system reported last, minus what was written since.
@@ -35,7 +35,8 @@ impl Chunks {
         self.claim(bytes, Purpose::Upload)
     }
 
-    /// Checks the room for an upload without blocking. `None` if the file system has to be asked first, or is just being asked.
+    /// Checks the room for an upload without blocking. `None` if the file system has to be asked first, or another thread is asking it
+    /// right now.
     pub fn has_room_now(&self, bytes: u64) -> Option<Result<(), ChunkError>> {
         let mut account = self.space.0.try_lock().ok()?;
         let space_left = account.filter(FreeSpace::is_fresh)?;
@@ -66,7 +67,7 @@ impl Chunks {
         if refused { Err(ChunkError::NoSpace { free, reserve }) } else { Ok(()) }
     }
 
-    /// Converts the error of a failed write. A full disk has an error of its own.
+    /// Converts the error of a failed write. A full disk becomes [`ChunkError::NoSpace`].
     pub(super) fn write_error(&self, error: io::Error) -> ChunkError {
         if !files::is_full(&error) {
             return error.into();

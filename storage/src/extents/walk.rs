@@ -13,7 +13,7 @@ use crate::kv::backend::BackendError;
 
 /// Number of rows in one page when the whole index is searched.
 const PAGE_ROWS: usize = 1024;
-/// Approximate size of such a row in bytes.
+/// Approximate size of an index row in bytes.
 const ROW_BYTES: u64 = 64;
 /// Number of records in one step of a listing.
 const STEP_RECORDS: usize = 64;

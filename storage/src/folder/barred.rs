@@ -3,7 +3,7 @@
 //! # Invariants
 //! - A state is on disk before it is reported, and lasts over restarts until it is ended.
 //! - While it lasts, the file `format` holds [`RAISED`] more than before: a program that knows no such state refuses the folder. The
-//!   state's file is written first and removed last, so a raised format without one is that of a newer program.
+//!   state's file is written first and removed last, so a raised format without a state's file comes from a newer program.
 
 use std::fmt;
 use std::io;
@@ -14,7 +14,7 @@ use gossamer_world::World;
 
 use crate::folder::{read, replace};
 
-/// Added to the number in `format`.
+/// Offset that is added to the number in `format` while a folder is barred.
 pub const RAISED: u32 = 1_000_000;
 
 /// Why a node takes no part.
@@ -22,10 +22,11 @@ pub const RAISED: u32 = 1_000_000;
 pub enum State {
     /// It holds committed entries that the leader lacks. A person has to decide.
     Diverged,
-    /// Its folder is an older copy, or its cluster was recovered without it. The node ends this state itself, once the others hold all that
-    /// it holds or say that they never will.
+    /// Its folder is an older copy, or its cluster was recovered without it. The node ends this state itself, once the other nodes hold
+    /// everything that it holds, or report that they never will.
     Suspended,
-    /// It was told to go on alone, and is not ready yet. The reason is for its next start (`cluster-node/src/node/recover.rs`).
+    /// It was told to recover the cluster alone, and has not finished yet. Its next start reads the stored reason
+    /// (`cluster-node/src/node/recover.rs`).
     Recovering,
 }
 
@@ -38,7 +39,7 @@ pub struct Barred {
     pub why: String,
 }
 
-/// Name of the former log of a node that went on alone, without the number of the recovery.
+/// Prefix of the name under which a node keeps its log from before a recovery. The number of the recovery follows.
 pub const BEFORE: &str = "log-before-";
 
 /// Longest reason that is kept, in characters. At most 4096 bytes of a small file are read.
@@ -56,7 +57,7 @@ impl State {
         }
     }
 
-    /// As a node reports it.
+    /// Converts the state to its form in a node's report.
     pub fn report(self) -> v1::Barred {
         match self {
             State::Diverged => v1::Barred::Diverged,
@@ -115,8 +116,8 @@ const MOVED_NAMES: [&str; 10] = [
     "founder",
 ];
 
-/// Moves all files of the node to a folder of their own beside them, and returns its path. If that was interrupted, it goes on with the
-/// same folder.
+/// Moves all files of the node to a folder of their own beside them, and returns its path. If that was interrupted, the next call continues
+/// with the same folder.
 pub(crate) fn move_away(world: &World, dir: &Path) -> io::Result<PathBuf> {
     let files = &world.files;
     let names = files.list(dir)?;

@@ -1,9 +1,9 @@
-//! Text with a checksum in its last line, so that bits that flip are noticed.
+//! Text with a checksum in its last line, so that flipped bits are detected.
 
 /// Length of the line with the checksum.
 pub const LINE_BYTES: usize = "crc32 00000000\n".len();
 
-/// Adds the checksum to complete lines.
+/// Appends the checksum line to `lines`, which must end with a newline.
 pub fn add(lines: String) -> String {
     let sum = crc32fast::hash(lines.as_bytes());
     lines + &format!("crc32 {sum:08x}\n")

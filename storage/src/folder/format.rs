@@ -22,7 +22,7 @@ pub struct Format {
 }
 
 impl Format {
-    /// For a program that knows no level after `highest`.
+    /// Creates the handle for a program that knows no level after `highest`.
     pub fn new(world: &World, dir: &Path, highest: u32) -> Self {
         Format { world: world.clone(), dir: dir.to_owned(), highest }
     }

@@ -18,29 +18,29 @@ const KNOWN_KEYS: [&str; 9] =
 /// The identity of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {
-    /// Drawn before the first join; binds ids to this folder.
+    /// Random id, generated before the first join. It binds node ids to this folder.
     pub storage_id: [u8; 16],
     /// The cluster and this node's id in it, once it has entered one.
     pub member: Option<Member>,
-    /// Its identities before its log was lost, the latest one last. The members may still count any of them as a node.
+    /// The identities that the folder had before it lost its log, the latest one last. The members may still count any of them as a node.
     pub replaces: Vec<Former>,
     /// Number of times that this folder was opened, including this time.
     pub run: u64,
-    /// Lines of newer programs about this node. They are written again as they were.
+    /// Lines that newer programs have written about this node. They are written back unchanged.
     pub(crate) unknown: Vec<String>,
 }
 
 /// An identity that a folder had before.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Former {
-    /// Its id then.
+    /// The former node id.
     pub node_id: u64,
-    /// Its storage id then.
+    /// The former storage id.
     pub storage_id: [u8; 16],
 }
 
 impl Former {
-    /// As it is told to the leader.
+    /// Converts the identity to the message that is sent to the leader.
     pub fn report(&self) -> v1::Former {
         v1::Former { node_id: self.node_id, storage_id: Bytes::copy_from_slice(&self.storage_id) }
     }
@@ -57,7 +57,7 @@ impl Identity {
     }
 }
 
-/// A place in a cluster.
+/// A node's membership in a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Member {
     /// Id of the cluster, 16 bytes.
@@ -76,7 +76,8 @@ fn read_id(text: &str) -> Option<[u8; 16]> {
     unhex(text)?.try_into().ok()
 }
 
-/// `key value` lines for people, with a checksum for bits that flip. At most [`TEXT_BYTES`], or the folder could not be opened again.
+/// Encodes an identity as readable `key value` lines with a checksum. The text has at most [`TEXT_BYTES`], or the folder could not be
+/// opened again.
 pub(crate) fn encode(identity: &Identity) -> String {
     let mut text = format!("storage {}\nrun {}\n", hex(&identity.storage_id), identity.run);
     let mut name = None;
@@ -99,8 +100,8 @@ pub(crate) fn encode(identity: &Identity) -> String {
     checksum::add(text)
 }
 
-/// A name with line breaks is written twice: with blanks in their place, for older programs, and as hexadecimal digits. If there is no room
-/// for the digits, only the first line is written. A name that is too long for that, too, loses its end.
+/// A name with line breaks is written twice: with spaces instead of the breaks, for older programs, and as hexadecimal digits. If there is
+/// no room for the digits, only the first line is written. A name that is too long even for that line is truncated.
 fn name_lines(name: &str, room: usize) -> String {
     let line = format!("name {name}\n");
     let is_one_line = line.lines().eq([line.trim_end_matches('\n')]);

@@ -1,8 +1,8 @@
-//! The file `program`: which program runs a folder, and for how long it has done so. A node agrees to a higher level of its cluster only
-//! after a day with the same program, because older ones cannot open the folder after that.
+//! The file `program`: which program uses a folder, and for how long it has done so. A node agrees to a higher level of its cluster only
+//! after a day with the same program, because older programs cannot open the folder once the level is raised.
 //!
-//! Older programs leave the file alone, but they count their runs in `identity`. So a run that is not in the file was one of an older
-//! program, and the day begins anew. A program that knows only the first level writes the file only to keep a person's decision.
+//! Older programs leave the file alone, but they count their runs in `identity`. So a run that is not in the file belongs to an older
+//! program, and the day starts over. A program that knows only the first level writes the file only to keep a person's decision.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,7 +15,8 @@ use super::{read, replace};
 
 /// Name of the file.
 const FILE: &str = "program";
-/// How long a program runs a folder before the node agrees. By then, a problem of the new program has usually shown.
+/// How long a program must have run on a folder before the node agrees to a higher level. Problems of a new program usually show within
+/// that time.
 const TRIAL_MINUTES: u64 = 24 * 60;
 
 /// The content of the file.
@@ -25,7 +26,7 @@ pub struct Program {
     level: u32,
     /// The first run of the folder by a program that knows this level.
     since: u64,
-    /// The last run of the folder by such a program.
+    /// The last run of the folder by a program that knows this level.
     run: u64,
     minutes: u64,
     wish: Wish,
@@ -42,7 +43,7 @@ impl Program {
         Ok(program)
     }
 
-    /// Reads the file. One that cannot be read is lost: the node then agrees a day later.
+    /// Reads the file. An unreadable file counts as missing: the node then agrees a day later.
     pub(super) fn find(world: &World, dir: &Path) -> Option<Program> {
         read(world, &dir.join(FILE)).ok().flatten().and_then(|text| Program::decode(&text))
     }
@@ -52,11 +53,11 @@ impl Program {
         let since = same.map_or(run, |same| same.since);
         let minutes = match (same, before) {
             (Some(same), _) => same.minutes,
-            // No older program has ever run the folder, so there is no way back to keep open.
+            // No older program has ever used the folder, so no downgrade has to stay possible.
             (None, None) if run <= 1 => TRIAL_MINUTES,
             _ => 0,
         };
-        // The decision `now` was only about the program that ran at that time.
+        // The decision `now` applies only to the program that was running when it was made.
         let wish = before.map(|before| before.wish).filter(|wish| same.is_some() || *wish == Wish::Hold);
         Program { level, since, run, minutes, wish: wish.unwrap_or_default() }
     }
@@ -122,8 +123,8 @@ impl Program {
 mod tests {
     use super::*;
 
-    /// A new folder agrees at once. Any other one agrees after a day with the same program, in as many runs as it takes. A run of an older
-    /// program in between begins the day anew.
+    /// A new folder agrees at once. Any other folder agrees after a day with the same program, summed over all runs. A run of an older
+    /// program in between starts the day over.
     #[test]
     fn trial() {
         let new = Program::after(None, 2, 1);
@@ -143,7 +144,7 @@ mod tests {
         assert_eq!(Program::decode("level 2\n"), None);
     }
 
-    /// A hold lasts until it is ended, also over an upgrade. `now` is meant for the program that runs, until another one does.
+    /// A hold lasts until it is ended, even across an upgrade. `now` applies to the running program, and ends when another program runs.
     #[test]
     fn decisions() {
         let hold = Program::after(None, 2, 1).with_wish(Wish::Hold);
@@ -157,7 +158,7 @@ mod tests {
         assert_eq!(Program::after(Some(hold), 2, 9).wish, Wish::Hold);
     }
 
-    /// At the first level nothing is written, unless a person has decided something. At a higher one, every run is.
+    /// At the first level nothing is written, unless a person has decided something. At a higher level, every run is recorded.
     #[test]
     fn first_level() {
         let dir = tempfile::tempdir().unwrap();

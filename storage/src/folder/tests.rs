@@ -56,7 +56,7 @@ fn name_of_several_lines() {
     }
 }
 
-/// A node starts again however long its cluster's name is. The file has room for some thousand bytes of it.
+/// A node starts again however long its cluster's name is. The file has room for a few thousand bytes of the name.
 #[test]
 fn long_name() {
     let dir = tempfile::tempdir().unwrap();
@@ -118,8 +118,8 @@ fn trust() {
     assert!(folder.is_trusted() && folder.ended_well());
 }
 
-/// A node that lost its log becomes a new node that names the one it replaces. If that one loses its log, too, before any other node has
-/// heard of it, the next one still names the original node. Only the last log is kept.
+/// A node that lost its log becomes a new node that names its predecessor. If the new node loses its log, too, before any other node has
+/// heard of it, the third node still names the original node. Only the last log is kept.
 #[test]
 fn set_aside() {
     let dir = tempfile::tempdir().unwrap();
@@ -195,8 +195,8 @@ fn barred_over_restarts() {
     assert!(barred::forget(&world, dir.path()).is_err());
 }
 
-/// A suspended folder either resumes, with a higher run number than others know, or becomes the folder of a new node. Until the last step
-/// is on the disk, the folder is suspended or has no member.
+/// A suspended folder either resumes, with a higher run number than other nodes know, or becomes the folder of a new node. Until the last
+/// step is on the disk, the folder is suspended or has no member.
 #[test]
 fn no_longer_suspended() {
     let dir = tempfile::tempdir().unwrap();

@@ -2,8 +2,8 @@
 //!
 //! # Layout
 //! - [`backend`]: the map, and what it promises; implemented by [`sled_backend`] and [`memory`]
-//! - [`write_behind`]: combines many batches into one; [`runs`]: keeps rows in sorted runs, so that sled has less to do; `packed`: the form
-//!   of rows in both
+//! - [`write_behind`]: combines many batches into one; [`runs`]: keeps rows in sorted runs, so that sled has less to do; `packed`: the
+//!   encoding of rows that `write_behind` and `runs` share
 //! - [`gate`]: closes the map at shutdown
 //! - [`transaction`]: a batch that can read its own writes; `overlay`: merges pending writes into what a store holds
 //!

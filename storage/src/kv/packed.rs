@@ -74,7 +74,7 @@ impl Packed {
         &self.bytes[begin..begin + lengths(&self.bytes, at as usize).0]
     }
 
-    /// Returns key and value. Both keep all rows in memory.
+    /// Returns key and value. Both are slices that keep the whole buffer in memory.
     pub(super) fn row(&self, at: u32) -> Row {
         let (key, value) = lengths(&self.bytes, at as usize);
         let begin = at as usize + HEADER_BYTES;

@@ -21,7 +21,7 @@ const FLUSH_EVERY_MS: u64 = 200;
 /// How long to wait until an earlier use of the files has ended. When a node becomes a new node, the same process opens the files again
 /// while connections of the former node are still timing out.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
-/// Pause between two looks at the lock.
+/// Interval between attempts to take sled's lock.
 const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A backend that stores its rows in one tree of sled.

@@ -1,4 +1,4 @@
-//! A transaction that sees its own writes before they are made.
+//! A transaction that sees its own writes before they reach the backend.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -84,7 +84,7 @@ mod tests {
         format!("k{number:03}").into()
     }
 
-    /// Get, any and scan include the transaction's writes and removals, even if those hide whole pages. A write can be taken back.
+    /// Get, any and scan include the transaction's writes and removals, even if those hide whole pages. A write can be discarded.
     #[test]
     fn reads_its_own_writes() {
         let backend = Memory::default();

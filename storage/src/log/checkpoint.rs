@@ -1,4 +1,4 @@
-//! The state that results from the records so far, without the entries. Each new segment begins with it.
+//! The state that results from the records so far, without the entries. Each new segment begins with this checkpoint.
 
 use bytes::Bytes;
 
@@ -9,7 +9,7 @@ use super::record::{Kind, Record};
 pub(super) struct Checkpoint {
     pub(super) vote: Option<Bytes>,
     pub(super) committed: Option<Bytes>,
-    /// Index up to which entries were purged, and its id.
+    /// Index and id of the last purged entry.
     pub(super) purged: Option<(u64, Bytes)>,
     /// Index of the next entry.
     pub(super) next: u64,

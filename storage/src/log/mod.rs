@@ -144,7 +144,7 @@ impl Log {
         self.0.shared.state().committed.clone()
     }
 
-    /// Saves the committed mark with the next write. If there is none, the mark is written by itself soon after, so that a node
+    /// Saves the committed mark with the next write. If no write follows soon, the mark is written alone, so that a node
     /// that loses power knows what was committed.
     pub async fn save_committed(&self, committed: Bytes) -> io::Result<()> {
         check_size(&committed)?;
@@ -339,7 +339,7 @@ fn remove(files: &dyn Files, dir: &Path, segments: &[Arc<Segment>]) -> io::Resul
 
 fn reply_to(done: oneshot::Sender<io::Result<()>>) -> Durable {
     Box::new(move |result| {
-        // The caller may have given up waiting. The record is written all the same.
+        // The caller may have given up waiting. The record is written anyway.
         let _ = done.send(result);
     })
 }

@@ -15,7 +15,7 @@ use super::tail::{EntryLocation, LogSegment, WrittenBatch};
 
 /// An entry, which is in memory, in a file or both.
 pub(super) struct Slot {
-    /// Distinguishes entries that had the same index one after the other.
+    /// Distinguishes an entry from earlier, truncated entries with the same index.
     pub(super) number: u64,
     pub(super) length: u32,
     pub(super) payload: Option<Bytes>,
@@ -48,7 +48,7 @@ pub(super) struct LogState {
     pub(super) committed: Option<Bytes>,
     /// Whether the committed mark is newer than the one the writer was given.
     pub(super) committed_waits: bool,
-    /// Whether the writer will soon look for a committed mark by itself.
+    /// Whether the writer's timer is running, so that it will soon check for a new committed mark without being woken.
     pub(super) mark_is_timed: bool,
     pub(super) purged: Option<(u64, Bytes)>,
     /// Index of the first slot.
@@ -217,7 +217,8 @@ mod tests {
     use crate::log::tail::EntryLocation;
     use crate::log::{Config, Log};
 
-    /// Of the entries that are written, the newest stay in memory, as many as fit. This also holds after a restart, which begins with none.
+    /// Of the entries that are written, the newest stay in memory, as many as fit. This also holds after a restart, which begins with an
+    /// empty cache.
     #[tokio::test]
     async fn the_newest_stay_in_memory() {
         let files = std::sync::Arc::new(Memory::new());
@@ -242,7 +243,7 @@ mod tests {
         }
     }
 
-    /// An entry may be replaced while it is being written. The location of the old one is not taken for that of the new one.
+    /// An entry may be replaced while it is being written. The new entry does not get the location of the old one.
     #[tokio::test]
     async fn a_location_that_comes_late() {
         let files = std::sync::Arc::new(Memory::new());

@@ -22,7 +22,7 @@ const IDLE_ZERO_AHEAD_BYTES: u64 = 32 << 20;
 const ZERO_STEP_BYTES: u64 = 256 << 10;
 /// Room for Raft's committed mark and the log's own mark after it, in bytes.
 const MARKS_BYTES: u64 = 4 * record::HEADER_BYTES;
-/// Largest buffer that is kept for the next batch, in bytes. The kernel has to clear each page of a new one.
+/// Largest buffer that is kept for the next batch, in bytes. The kernel has to clear each page of a new buffer.
 const MAX_REUSED_BUFFER_BYTES: usize = 256 << 10;
 /// Source of the zeros. A newly allocated buffer would have to be cleared each time.
 static ZEROS: [u8; 64 << 10] = [0; 64 << 10];
@@ -70,7 +70,7 @@ pub(super) struct Tail {
     pub(super) zeroed: u64,
     /// Whether the last batch was large.
     pub(super) is_bulk: bool,
-    /// Empty; for the next batch.
+    /// An empty buffer that the next batch reuses.
     pub(super) buffer: Vec<u8>,
 }
 
@@ -147,13 +147,13 @@ impl Tail {
         if self.is_behind() { self.write_zeros(self.offset + ZERO_AHEAD_BYTES) } else { Ok(()) }
     }
 
-    /// Returns whether enough is filled for a burst, up to one piece less.
+    /// Returns whether enough is filled with zeros for a burst. Less than one step may be lacking.
     pub(super) fn is_filled(&self) -> bool {
         let from = self.zeroed.max(self.offset);
         from >= self.segment.header.length || from + ZERO_STEP_BYTES > self.offset + IDLE_ZERO_AHEAD_BYTES
     }
 
-    /// Fills one more piece and syncs it, so that the next batch does not have to wait for that.
+    /// Fills one more step with zeros and syncs them, so that the next batch does not have to wait for that sync.
     pub(super) fn fill(&mut self) -> io::Result<()> {
         self.write_zeros(self.zeroed.max(self.offset) + ZERO_STEP_BYTES)?;
         self.segment.file.sync_data()
@@ -292,7 +292,7 @@ mod tests {
         assert!(matches!(open(), Err(OpenError::Corrupt { what: "an entry is out of order", .. })));
     }
 
-    /// Every record leaves room for a mark. If a segment has none all the same, the mark is not written beyond its end.
+    /// Every record leaves room for a mark. If a segment still has no room, the mark is not written beyond its end.
     #[test]
     fn no_room_for_a_mark() {
         for (length, end) in [(111, 72), (112, 112)] {
@@ -309,8 +309,8 @@ mod tests {
         }
     }
 
-    /// After small batches, half a MiB ahead of them is filled, and again once half of that is used. Later it is 32 MiB for a burst. Large
-    /// batches need nothing.
+    /// After small batches, the next half MiB is filled with zeros, and refilled once half of it is used. An idle log fills 32 MiB for a
+    /// burst. Large batches cause no filling.
     #[test]
     fn filled_ahead() {
         let mut tail = fresh();

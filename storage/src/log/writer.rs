@@ -13,8 +13,8 @@ use super::tail::Tail;
 
 /// If nothing is written for this long, the writer starts to fill the segment with zeros for the next burst.
 const IDLE_DELAY: Duration = Duration::from_secs(1);
-/// Pause between two pieces of filling. A write that arrives meanwhile waits for at most one piece. A new log is filled without
-/// any pause until its first write, because a user who starts a cluster may want to store thousands of files at once.
+/// Pause between two steps of filling the segment with zeros. A write that arrives meanwhile waits for at most one step. A new log is
+/// filled without any pause until its first write, because a user who starts a cluster may want to store thousands of files at once.
 const FILL_PAUSE: Duration = Duration::from_millis(50);
 /// Longest time that the committed mark waits for a batch that can include it.
 const MAX_MARK_DELAY: Duration = Duration::from_millis(100);
@@ -80,7 +80,7 @@ pub(super) async fn run(shared: Arc<SharedLog>, mut tail: Tail, blocking: Blocki
 fn write_all(shared: &SharedLog, mut tail: Tail, is_mark_due: bool) -> Option<Tail> {
     // Removing segments may have failed while the writer was idle.
     while shared.failure.borrow().is_none() {
-        // On a full disk there may be no next segment, and only a request that a caller waits for justifies using up this one.
+        // On a full disk there may be no next segment, and only a request that a caller waits for justifies using up the current segment.
         let (batch, committed, closed) = take(shared, is_mark_due && tail.has_room_for_marks());
         let records: Vec<&Record> =
             batch.iter().flat_map(|request| &request.records).chain(&committed).collect();
@@ -101,8 +101,8 @@ fn write_all(shared: &SharedLog, mut tail: Tail, is_mark_due: bool) -> Option<Ta
         let rolled = !written.rolled.is_empty();
         shared.written(&batch, written, &tail.checkpoint);
         finish(batch);
-        // Done after the callbacks, because no caller waits for this. If there was no room for a spare file, the writer tries
-        // again when there may be.
+        // Done after the callbacks, because no caller waits for this. If there was no room for a spare file, the writer tries again when
+        // space may have been freed.
         let freed = std::mem::take(&mut shared.state().freed);
         if (rolled || freed || tail.is_behind())
             && let Err(error) = tail.prepare_spare().and_then(|()| tail.write_ahead())
@@ -124,7 +124,7 @@ fn fill(shared: &SharedLog, mut tail: Tail) -> Option<Tail> {
     }
 }
 
-/// Takes all waiting requests. The newest committed mark is written with them, when the log is closed, or when it is due by itself.
+/// Takes all waiting requests. The newest committed mark is written with them, when the log is closed, or when its timer has expired.
 fn take(shared: &SharedLog, is_mark_due: bool) -> (Vec<Request>, Option<Record>, bool) {
     let mut state = shared.state();
     let batch: Vec<Request> = state.queue.drain(..).collect();

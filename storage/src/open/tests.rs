@@ -69,7 +69,8 @@ impl Machine {
         storage.log.purge(5, Bytes::new()).await.unwrap();
     }
 
-    /// Changes a byte of the snapshot, or changes it back: the first one, which is noticed at once, or one among the rows.
+    /// Flips a bit of the snapshot; a second call restores it. The bit is in the first byte, where it is noticed at once, or among the
+    /// rows.
     fn flip_snapshot(&self, among_rows: bool) {
         let mut bytes = fs::read(self.path("snapshots/current")).unwrap();
         let at = if among_rows { bytes.len() / 2 } else { 0 };
@@ -97,8 +98,8 @@ fn held(storage: &Storage) -> (Option<u64>, std::ops::Range<u64>) {
     (storage.catalogue.applied().at.map(|at| at.index), storage.log.indexes())
 }
 
-/// After a clean stop, everything is as it was. If a row has changed since then, or if the machine has crashed, the catalogue is built
-/// anew: it has applied nothing, and the log still has everything. The chunks stay.
+/// After a clean stop, everything is as it was. If a row has changed since then, or if the machine has crashed, the catalogue is rebuilt:
+/// it has applied nothing, and the log still has everything. The chunks stay.
 #[tokio::test]
 async fn what_is_trusted() {
     let (machine, folder, storage) = Machine::founded(&[1, 2, 3]).await;
@@ -126,8 +127,8 @@ async fn what_is_trusted() {
     }
 }
 
-/// A node was killed before its rows reached the store, and the log no longer has their entries. They come from the snapshot. Once the
-/// store has them, a damaged snapshot is not needed, and is removed.
+/// A node was killed before its rows reached the store, and the log no longer has their entries. The rows are restored from the snapshot.
+/// Once the store has them, a damaged snapshot is not needed, and is removed.
 #[tokio::test]
 async fn rows_from_the_snapshot() {
     let (machine, folder, storage) = Machine::founded(&[1, 2, 3]).await;
@@ -145,8 +146,8 @@ async fn rows_from_the_snapshot() {
     assert!(storage.snapshots.current().is_none());
 }
 
-/// The catalogue is gone, the log begins after the snapshot, and the snapshot is damaged. Nothing is left that tells who else votes, so the
-/// founder refuses to start and changes nothing: once the snapshot is restored, everything is there.
+/// The catalogue is gone, the log begins after the snapshot, and the snapshot is damaged. Nothing is left that names the other voters, so
+/// the founder refuses to start and changes nothing: once the snapshot is restored, everything is there.
 #[tokio::test]
 async fn no_other_node_is_known() {
     let (machine, folder, storage) = Machine::founded(&[1, 2, 3]).await;
@@ -194,7 +195,7 @@ async fn no_sound_copy_is_left() {
     }
 }
 
-/// If it cannot be found out whether there is a log, nothing is changed, because the next start may find it. A log that is gone counts as
+/// If the node cannot tell whether there is a log, nothing is changed, because the next start may find it. A log that is gone counts as
 /// damaged.
 #[tokio::test]
 async fn a_log_that_is_away() {
@@ -229,7 +230,7 @@ async fn nothing_after_the_stop() {
     assert!(storage.catalogue.apply(vec![entry(6, Vec::new())]).is_err());
 }
 
-/// The feed of changes survives a stop. If the catalogue is built anew, so is the feed.
+/// The feed of changes survives a stop. If the catalogue is rebuilt, so is the feed.
 #[tokio::test]
 async fn the_feed_goes_with_the_catalogue() {
     let (machine, folder, storage) = Machine::founded(&[1, 2, 3]).await;

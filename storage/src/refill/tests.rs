@@ -30,7 +30,7 @@ fn file(index: u64) -> Entry {
     entry(index, vec![own(Kind::Put(put(&name, content(index).as_bytes())))])
 }
 
-/// Returns the same entry as it is in the log.
+/// Returns the entry with this index, encoded as in the log.
 fn logged(index: u64) -> (u64, Bytes) {
     let Entry { at, payload: catalogue::Payload::Batch(batch) } = file(index) else { unreachable!() };
     let entry = v1::LogEntry { id: Some(at.into()), payload: Some(Payload::Batch(batch)) };
@@ -83,7 +83,7 @@ async fn stored_once_there_is_room() {
     assert_eq!(refill.chunks.refused(), Some(2..=4));
 
     node.fill_disk(false);
-    // Another node had this one.
+    // Repair has fetched this chunk from another node.
     refill.chunks.put(hash(2), &content(2).into(), Purpose::Repair).unwrap();
     node.fill_disk(true);
     assert!(refill.pass(&going).await.is_err());
@@ -99,8 +99,8 @@ async fn stored_once_there_is_room() {
 }
 
 /// After a restart, the whole log is searched for what is missing, except for entries that are not yet applied. Content that no file has
-/// any more is not stored, and a damaged entry costs only its own file. A log that cannot be read costs none. If nothing is missing,
-/// nothing is searched.
+/// any more is not stored, and a damaged entry costs only its own file. A log that cannot be read for the moment costs no file. If nothing
+/// is missing, nothing is searched.
 #[tokio::test]
 async fn searched_after_a_restart() {
     let node = Node::new();

@@ -27,7 +27,7 @@ struct Page {
 }
 
 impl Repair {
-    /// Passes on all chunks that have to be fetched. Returns how many arrived by themselves. Ends early if the receiver is gone.
+    /// Passes on all chunks that have to be fetched. Returns how many arrived without being fetched. Ends early if the receiver is gone.
     pub(super) async fn find(&self, groups: mpsc::Sender<Vec<Hash>>) -> Result<usize, ChunkError> {
         let (mut after, mut arrived) = (None, 0);
         loop {
@@ -49,7 +49,7 @@ impl Repair {
             self.send_groups(&at_once, &groups).await;
             let hashes = may_come.iter().map(|(hash, _)| *hash).collect();
             let rest = self.chunks.await_arriving(self.world.blocking, hashes).await?;
-            // Chunks that arrived by themselves are settled in the next pass.
+            // Forwarded chunks that arrived meanwhile are settled in the next pass.
             arrived += may_come.len() - rest.len();
             let rest: BTreeSet<Hash> = rest.into_iter().collect();
             let rest: AbsentChunks = may_come.into_iter().filter(|(hash, _)| rest.contains(hash)).collect();
@@ -59,7 +59,7 @@ impl Repair {
 
     async fn send_groups(&self, mut absent: &[(Hash, usize)], groups: &mpsc::Sender<Vec<Hash>>) {
         while !absent.is_empty() {
-            // The group is formed only when it can be taken, because the pace may have changed.
+            // The group is formed only when the channel has room for it, because the pace may have changed.
             let Ok(permit) = groups.reserve().await else { return };
             let (group, rest) = absent.split_at(group_length(absent, self.pace.bytes()));
             permit.send(group.iter().map(|(hash, _)| *hash).collect());

@@ -1,5 +1,5 @@
-//! Limits how much is fetched together to what arrives within a moment. On a slow link the groups stay small, so that none takes
-//! long, and other traffic on the link is not delayed much.
+//! Limits the size of a group to the bytes that arrive within [`TARGET_GROUP_TIME`]. On a slow link the groups stay small, so that none
+//! takes long, and other traffic on the link is not delayed much.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -26,7 +26,7 @@ impl Pace {
         self.0.load(Ordering::Relaxed)
     }
 
-    /// Notes how many bytes arrived in which time. Moves only halfway to the new value, so that a single group that was late for
+    /// Notes how many bytes arrived, and how long that took. Moves only halfway to the new value, so that a single group that was late for
     /// another reason changes little.
     pub(super) fn note(&self, bytes: usize, took: Duration) {
         let within = bytes as f64 * TARGET_GROUP_TIME.as_secs_f64() / took.as_secs_f64().max(1e-6);

@@ -76,8 +76,8 @@ impl Source for HalfSource {
     }
 }
 
-/// What did not come is requested again until nothing is missing, without a pause as long as something comes. What was not requested is not
-/// stored, and what has come by itself is not requested.
+/// Chunks that did not arrive are requested again until none is missing, without a pause as long as some arrive. Chunks that were not
+/// requested are not stored, and chunks that are already held are not requested.
 #[tokio::test(start_paused = true)]
 async fn again_until_all_is_there() {
     let fixture = Fixture::new();
@@ -116,7 +116,7 @@ impl Source for EmptySource {
     }
 }
 
-/// What no node has is requested less and less often, down to every ten seconds.
+/// A chunk that no node has is requested less and less often, down to every ten seconds.
 #[tokio::test(start_paused = true)]
 async fn nobody_has_it() {
     let fixture = Fixture::new();

@@ -73,7 +73,7 @@ pub struct Scrub {
     pub cut: Arc<dyn Cut>,
     /// Receives progress and findings.
     pub progress: Arc<Progress>,
-    /// Held during each step, so that the last one ends before [`run`] returns, and so before the files are closed.
+    /// Held during each step, so that the last step ends before [`run`] returns, and so before the files are closed.
     pub stepping: Arc<Mutex<()>>,
 }
 

@@ -14,7 +14,7 @@ use crate::kv::backend::BackendError;
 use crate::log::OpenError;
 use crate::snapshot::SnapshotError;
 
-/// Maximum bytes and chunks in one step.
+/// Maximum bytes in one step. [`STEP_CHUNKS`] limits its number of chunks.
 const STEP_BYTES: u64 = CHUNK_BYTES as u64;
 const STEP_CHUNKS: usize = 64;
 /// Approximate size of a chunk's index rows in bytes.
@@ -95,8 +95,8 @@ async fn index(scrub: &Scrub, pace: &mut Pace) -> Result<(), Interruption> {
     }
 }
 
-/// Checks the snapshot. A damaged one is replaced by a new one built from the catalogue, whose rows are compared with its digest during
-/// that.
+/// Checks the snapshot. A damaged one is replaced by a new one built from the catalogue, whose rows are compared with its digest while they
+/// are written.
 pub(super) async fn snapshot(scrub: &Scrub, pace: &mut Pace) -> Result<(), Interruption> {
     let Some(mut checking) = scrub.snapshots.begin_check() else { return Ok(()) };
     loop {

@@ -43,7 +43,7 @@ pub(super) async fn snapshot(scrub: &Scrub) -> String {
         match pass::snapshot(scrub, &mut Pace::new()).await {
             Ok(()) => {}
             Err(Interruption::Damaged(why)) => return why,
-            // A node that needs the snapshot will ask again, and it will be suspected again.
+            // A node that needs the snapshot will ask again, and the snapshot will then be suspected again.
             Err(Interruption::Later(why)) => tracing::warn!(why, "the snapshot could not be checked"),
         }
     }

@@ -215,8 +215,8 @@ async fn flipped_bits_heal() {
     assert_eq!(node.scrub.chunks.healing().bad, 3, "nothing else is bad");
 }
 
-/// 12 MiB at 1 MiB per second take twelve seconds, and a pass begins every minute. One that is interrupted halfway continues there after
-/// a restart, and the end of the previous one is still known.
+/// 12 MiB at 1 MiB per second take twelve seconds, and a pass begins every minute. A pass that is interrupted halfway resumes there after a
+/// restart, and the end time of the previous pass is still known.
 #[tokio::test(start_paused = true)]
 async fn keeps_its_rate_and_its_place() {
     let machine = Machine::new();
@@ -249,7 +249,7 @@ async fn keeps_its_rate_and_its_place() {
     assert!((5000..5500).contains(&began.elapsed().as_millis()), "{:?} for the rest", began.elapsed());
 }
 
-/// The progress is saved about once a minute, so that a kill costs no more of a pass.
+/// The progress is saved about once a minute, so that a kill loses at most a minute of a pass.
 #[tokio::test(start_paused = true)]
 async fn saved_every_minute() {
     let scrub = Machine::new().open().await;
@@ -262,7 +262,7 @@ async fn saved_every_minute() {
     }
 }
 
-/// For chunks that were never held, the node knows how many bytes are missing and for how long none has arrived.
+/// For chunks that were never held, the node knows how many bytes are missing and how long ago the last one arrived.
 #[tokio::test(start_paused = true)]
 async fn what_is_missing_is_known() {
     let machine = Machine::new();

@@ -130,7 +130,7 @@ impl Snapshots {
         }))
     }
 
-    /// Called when another node received something else than a valid snapshot from here. The current one will be checked.
+    /// Called when another node received an invalid snapshot from this node. The current snapshot will be checked.
     pub fn suspect(&self) {
         self.suspected.notify_one();
     }
@@ -167,8 +167,8 @@ impl Snapshots {
     }
 
     /// Builds a snapshot of the catalogue as it is now, while apply continues. It is durable and current when this returns.
-    /// `sync_chunks` is called once the rows are frozen, and makes every chunk put before durable. If a newer snapshot became
-    /// current meanwhile, that one is returned.
+    /// `sync_chunks` is called once the rows are frozen, and must make all chunks durable that were stored before. If a newer snapshot
+    /// became current meanwhile, that one is returned.
     pub fn build(
         &self,
         catalogue: &Catalogue,

@@ -86,7 +86,7 @@ fn there_and_back() {
     // The old bytes are still sent, although another file is current by now.
     from.catalogue.apply(Entries::new(1).take(520).collect()).unwrap();
     from.build();
-    // One that is not needed leaves nothing behind.
+    // A snapshot that is not needed leaves nothing behind.
     let unneeded = send(&from, &built, &to);
     (0..2).for_each(|_| to.snapshots.discard(&unneeded.path).unwrap());
     let received = send(&from, &built, &to);
@@ -124,7 +124,7 @@ fn damage_is_found() {
     assert!(to.names().is_empty() && to.snapshots.current().is_none() && to.state() == before);
 }
 
-/// A length that no writer writes is refused before memory is taken for it.
+/// An impossible length is refused before memory is allocated for it.
 #[test]
 fn impossible_lengths() {
     let node = Node::new(12, 40);
@@ -179,7 +179,7 @@ fn a_later_level() {
     assert!(matches!(later, Err(SnapshotError::Newer { found, .. }) if found == level::HIGHEST + 1));
 }
 
-/// What the disk cannot read is damaged, and there are other copies of it. Another error does not mean that.
+/// A snapshot that the disk cannot read counts as damaged, so that another copy replaces it. Other I/O errors do not count as damage.
 #[test]
 fn a_disk_that_fails() {
     let (disk, node) = (gossamer_world::memory::Memory::new(), Node::new(13, 40));
@@ -284,7 +284,7 @@ fn crash_while_installing() {
 }
 
 /// At startup, a catalogue that reaches the log is left alone, even if the snapshot is newer: the log has the rest, and watchers miss no
-/// change. One that ends before the log begins is replaced.
+/// change. A catalogue that ends before the log begins is replaced.
 #[test]
 fn reaching_the_log() {
     let (from, to) = (Node::new(7, 300), Node::new(7, 30));
@@ -309,7 +309,7 @@ fn digest_must_match() {
 }
 
 /// sled's files can be deleted: snapshot and log restore everything. A catalogue that is ahead of the snapshot is
-/// left alone unless it is distrusted. Without a snapshot, only a distrusted one is emptied.
+/// left alone unless it is distrusted. Without a snapshot, only a distrusted catalogue is emptied.
 #[test]
 fn sled_is_deleted() {
     let node = Node::new(11, 200);

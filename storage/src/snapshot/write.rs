@@ -35,7 +35,7 @@ impl Writer {
         if self.block.len() >= BLOCK_BYTES { self.close_block() } else { Ok(()) }
     }
 
-    /// Returns the file, which the caller must sync. Another handle might miss an error of the kernel's own write-back.
+    /// Returns the file, which the caller must sync. A handle opened later might miss an error of the kernel's own write-back.
     pub(super) fn finish(mut self) -> io::Result<Arc<dyn File>> {
         self.close_block()?;
         let counted = [&0u32.to_le_bytes()[..], &self.rows.to_le_bytes()].concat();

@@ -47,7 +47,7 @@ pub(super) fn apply(
     if admit.founder && given {
         return Ok(Applied::Invalid);
     }
-    // A node id is the index of an entry, so one entry can admit only one node, and the first two entries of a log none.
+    // A node id is the index of an entry, so one entry can admit only one node, and the first two entries of a log cannot admit any.
     if !admit.founder && (node <= FOUNDER || given) {
         return Ok(Applied::SealAgain);
     }

@@ -12,7 +12,7 @@ use crate::catalogue::rows::token::{self, MAX_SECRETS, SECRET_BYTES};
 use crate::kv::backend::BackendError;
 
 /// The command names the secret that it replaces. If two people change the token at the same time, the second change is therefore refused,
-/// and no secret that was handed out is missing among the former ones.
+/// and the list of former secrets has every secret that was handed out.
 pub(super) fn apply(
     draft: &mut Draft<'_>,
     context: CommandContext,

@@ -69,8 +69,8 @@ fn has_login(add: &v1::AddKey, clients: &ClientKeys) -> bool {
     (add.id.is_empty() && add.secret.is_empty()) || (rights::is_login(&add.id, &add.secret) && is_free())
 }
 
-/// Takes rights from a key, and adds others. Its rights in other scopes do not change. The first such command for guests also takes away
-/// the rights that they have by default.
+/// Revokes some rights of a key, and grants others. Its rights in other scopes do not change. The first such command for guests also takes
+/// away the rights that they have by default.
 pub(super) fn grant(
     draft: &mut Draft<'_>,
     context: CommandContext,
@@ -111,7 +111,7 @@ pub(super) fn grant(
     Ok(Applied::Configured)
 }
 
-/// Ends a key for ever. Another one may get its name.
+/// Ends a key for ever. A new key may reuse its name.
 pub(super) fn end(
     draft: &mut Draft<'_>,
     context: CommandContext,
@@ -134,7 +134,7 @@ pub(super) fn end(
     Ok(Applied::Configured)
 }
 
-/// Returns what is granted in each scope, unless something about it is invalid.
+/// Returns the rights that are granted in each scope. `None` if a grant is invalid or there are too many.
 fn granted<'a>(rules: &Rules, grants: &'a [v1::Grant]) -> Option<Vec<(&'a str, Rights)>> {
     let one = |grant: &'a v1::Grant| {
         let is_scope = is_scope(rules, &grant.scope);
@@ -143,7 +143,7 @@ fn granted<'a>(rules: &Rules, grants: &'a [v1::Grant]) -> Option<Vec<(&'a str, R
     grants.iter().map(one).collect::<Option<Vec<_>>>().filter(|grants| grants.len() <= GRANTS_AT_ONCE)
 }
 
-/// Whether rights can be granted there.
+/// Whether rights can be granted in `scope`.
 fn is_scope(rules: &Rules, scope: &str) -> bool {
     rights::topics_of(scope).is_some() || rules.names.check_scope(scope).is_ok()
 }

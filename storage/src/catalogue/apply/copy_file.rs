@@ -1,5 +1,5 @@
-//! `CopyFile`: copies or renames a file without copying its chunks. A majority of the voters has had these on disk since the file was first
-//! written, and a change of voters requires that a majority of the new voters has them, too.
+//! `CopyFile`: copies or renames a file without copying its chunks. A majority of the voters has had the chunks on disk since the file was
+//! first written, and a change of voters requires that a majority of the new voters has them, too.
 
 use gossamer_records::{object, v1};
 

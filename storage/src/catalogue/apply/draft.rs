@@ -47,7 +47,7 @@ pub(super) struct Draft<'a> {
     pub(super) index: u64,
     /// Number of operations remembered by the entry being applied.
     pub(super) remembered: usize,
-    /// What the entries have changed, for the feed.
+    /// The changes of files that the entries have made, for the change feed.
     pub(super) changes: BytesMut,
     marked: bool,
 }

@@ -29,7 +29,7 @@ pub(super) fn sweep(draft: &mut Draft<'_>) -> Result<(), BackendError> {
     let mut allowance = draft.rules().sweep_rows.max(2 * draft.remembered);
     while allowance > 0 && draft.head.globals.oldest_generation + 2 <= draft.head.globals.generation {
         let prefix = operation::prefix(draft.head.globals.oldest_generation);
-        // No rows exist before this one, but the store may still contain deleted ones and would skip them one by one.
+        // No rows exist before the last one that was swept, but the store may still contain deleted ones and would skip them one by one.
         let from = after(&draft.head.swept).max(prefix.clone());
         let rows = draft.txn.scan(&from, &prefix_end(&prefix), allowance)?;
         if rows.len() < allowance {

@@ -73,7 +73,7 @@ impl Catalogue {
         Ok(results)
     }
 
-    /// Returns which inline files of the group are sound, and their bytes.
+    /// Returns which inline files of the group are within the size limit and match their hash, and the bytes of these files.
     fn inline(&self, group: &[Entry]) -> (VerifiedPuts, Vec<(Hash, Bytes)>) {
         let (mut verified, mut chunks) = (VerifiedPuts::new(), Vec::new());
         let inline_bytes = level::rules(self.level()).inline_bytes;
@@ -184,8 +184,8 @@ mod tests {
     use super::*;
     use crate::catalogue::tests::random::{at, entry, own, put};
 
-    /// A group ends after a raise, which counts from the next entry on, and before it gets too long or too large. A large entry has a group
-    /// of its own.
+    /// A group ends after a raise, which takes effect from the next entry on, and before it gets too long or too large. A large entry has a
+    /// group of its own.
     #[test]
     fn what_is_applied_together() {
         let small = || entry(2, Vec::new());

@@ -6,7 +6,7 @@
 //! - [`command`]: applies one command: recognizes repetitions, executes it, remembers the result
 //! - [`put`], [`commit`], [`copy_file`], [`remove`], [`admit`], [`retire`], [`change_token`], [`set_setting`], [`collect`],
 //!   [`expire`], [`client_key`], [`subscription`]: one kind of command each, or several about the same rows
-//! - [`note`]: notes who changed keys, machines, settings, hooks, mirrors or the token
+//! - [`note`]: records which requester changed keys, machines, settings, hooks, mirrors or the token
 //! - [`raise`]: an entry that raises the cluster's level
 //! - [`overwrite`]: steps that put, commit, copy and remove share
 //!

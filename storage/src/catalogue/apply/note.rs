@@ -1,4 +1,4 @@
-//! Notes a change of keys, machines, settings, hooks, mirrors or the token, with who asked for it. Only the last ones are kept.
+//! Notes a change of keys, machines, settings, hooks, mirrors or the token, together with its requester. Only the latest changes are kept.
 
 use gossamer_records::level;
 use gossamer_records::v1::{self, command::Kind};

@@ -1,4 +1,4 @@
-//! `PutSmall`: adds a folder, or a file that came with its bytes. By now those are in the extents, or noted as missing.
+//! `PutSmall`: adds a folder, or a file whose bytes are in the command. By now these bytes are in the extents, or noted as missing.
 
 use bytes::Bytes;
 use gossamer_records::v1;

@@ -6,7 +6,8 @@ use super::draft::Draft;
 use crate::catalogue::rows::{member, retired};
 use crate::kv::backend::{BackendError, prefix_end};
 
-/// Does nothing if there is a member that was not asked: it was admitted after the leader had looked, and may run an older program.
+/// Does nothing if there is a member that was not asked: it was admitted after the leader had asked the others, and may run an older
+/// program.
 pub(super) fn apply(draft: &mut Draft<'_>, raise: &v1::Raise) -> Result<(), BackendError> {
     let prefix = [member::KIND];
     for (key, _) in draft.txn.scan(&prefix, &prefix_end(&prefix), usize::MAX)? {

@@ -26,7 +26,7 @@ pub(super) fn apply(
     if before.is_none() && !others_stay(draft, node)? {
         return Ok(Applied::LastNode);
     }
-    // An agreement to fewer voters is never taken back.
+    // Permission to leave the cluster with fewer voters is never withdrawn.
     draft.set(key, retired::value(retire.fewer_voters || before == Some(true)))?;
     if before.is_none() {
         draft.access().removed.insert(node);
@@ -36,8 +36,8 @@ pub(super) fn apply(
     Ok(Applied::Retired { node })
 }
 
-/// Removes the key of a node. An expelled machine may have had other ids before, and its key is removed from these, too. If a later id has
-/// the same key, the machine has come back as that node, and keeps the key.
+/// Removes the key of a node. An expelled machine may have had other ids before, and its key is removed from those ids, too. If a later id
+/// has the same key, the machine has come back as that node, and keeps the key.
 fn remove_machine_key(draft: &mut Draft<'_>, node: u64, expelled: bool) -> Result<(), BackendError> {
     let access = draft.access();
     let key = access.keys.remove(&node);

@@ -78,7 +78,7 @@ pub(super) fn note_progress(draft: &mut Draft<'_>, note: &v1::NoteProgress) -> R
     Ok(Applied::Configured)
 }
 
-/// A copy for the list of noted changes, without secrets.
+/// Returns a copy without secrets, for the list of noted changes.
 fn redacted(added: &v1::Subscription) -> v1::Subscription {
     let target = added.target.clone().map(|target| match target {
         Target::Hook(hook) => {

@@ -1,4 +1,4 @@
-//! `j` slot -> [`v1::NotedChange`]. A change takes the slot of the one [`MAX_CHANGES`] before it.
+//! `j` slot -> [`v1::NotedChange`]. The slots form a ring buffer of [`MAX_CHANGES`] changes.
 
 use bytes::Bytes;
 use gossamer_records::v1;
@@ -8,7 +8,7 @@ use crate::kv::backend::BackendError;
 
 /// First byte of the keys.
 pub(in super::super) const KIND: u8 = b'j';
-/// Number of changes that are kept. Most rows have some dozen bytes, the largest ones 33 KiB.
+/// Number of changes that are kept. Most rows have a few dozen bytes, the largest ones 33 KiB.
 const MAX_CHANGES: u64 = 1000;
 
 /// Returns the key of the change with this number.

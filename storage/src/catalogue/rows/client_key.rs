@@ -1,4 +1,4 @@
-//! `u` number -> [`v1::AddKey`] without its grants: the key of a person or program. `v` number, scope -> what it may do there.
+//! `u` number -> [`v1::AddKey`] without its grants: the key of a person or program. `v` number, scope -> the key's rights in that scope.
 
 use bytes::Bytes;
 use gossamer_records::rights::Rights;

@@ -17,7 +17,7 @@ pub(in super::super) fn key(name: &str) -> Bytes {
     [&[KIND], name.as_bytes()].concat().into()
 }
 
-/// Returns where a listing of this prefix begins. It has internal names only if the prefix is internal.
+/// Returns the key at which a listing of this prefix begins. The listing includes internal names only if the prefix is internal.
 pub(in super::super) fn first(prefix: &str) -> Bytes {
     let first = key(prefix);
     if internal::is_internal(prefix) {

@@ -21,8 +21,8 @@ pub(in super::super) struct Globals {
     /// Index of the entry that opened the current generation.
     #[prost(uint64, tag = "3")]
     pub(in super::super) opened_at: u64,
-    /// Index of the entry that opened the previous generation. An operation whose client knew only earlier
-    /// entries when it first sent it may have been remembered in a generation that has expired.
+    /// Index of the entry that opened the previous generation. If a client knew only earlier entries when it first sent an operation, that
+    /// operation may have been remembered in a generation that has expired.
     #[prost(uint64, tag = "4")]
     pub(in super::super) floor: u64,
     /// The oldest generation that may still have rows.

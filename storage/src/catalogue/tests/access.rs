@@ -23,7 +23,7 @@ fn key(name: &str) -> v1::AddKey {
     key
 }
 
-/// A task that follows the access is woken when the key of a machine, a setting or the level changes, and by nothing else.
+/// A task that waits on `access_changes` is woken when the key of a machine, a setting or the level changes, and by nothing else.
 #[test]
 fn who_is_woken() {
     let backend: Arc<dyn Backend> = Arc::new(Memory::default());
@@ -71,7 +71,7 @@ fn what_is_noted() {
     assert_eq!(noted, expected);
 }
 
-/// Programs that do not know Gossamer's keys, such as S3 clients, prove themselves by an id and a secret. A key has both or neither, and no
+/// Programs that do not know Gossamer's keys, such as S3 clients, authenticate by an id and a secret. A key has both or neither, and no
 /// two have the same id.
 #[test]
 fn logins() {
@@ -119,11 +119,11 @@ fn what_a_key_needs() {
     assert_eq!(results, [[Applied::Invalid, Applied::Configured]]);
 }
 
-/// All keys together have rights in a limited number of scopes, however they get them. What is taken away makes room.
+/// All keys together have rights in a limited number of scopes, however they get them. Revoked grants no longer count.
 #[test]
 fn grants_are_bounded() {
     let store = Store::new();
-    // Two fewer than there may be. They are written as rows, because it would take long to grant them one after the other.
+    // Two grants fewer than the limit. They are written as rows, because it would take long to grant them one after the other.
     let rows = (2..GRANTS).map(|number| {
         let key = client_key::grant_key(100 + number as u64 % 64, &format!("trips/{number}"));
         (key, Some(client_key::grant(Rights::READ)))

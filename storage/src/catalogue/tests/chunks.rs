@@ -22,8 +22,8 @@ fn collect(index: u64, number: u64) -> Entry {
     entry(index, vec![own(Kind::Collect(v1::Collect { number }))])
 }
 
-/// The second Collect after the removal of a file frees its chunk. If a snapshot replaces all rows, it frees those of files that are not in
-/// it. The others stay.
+/// The second Collect after the removal of a file frees its chunk. After a snapshot has replaced all rows, the second Collect frees the
+/// chunks of files that are not in the snapshot. Other chunks stay.
 #[test]
 fn freed_with_the_file() {
     let fixture = Fixture::new();
@@ -52,7 +52,7 @@ fn freed_with_the_file() {
     assert_eq!(held_after(collect(10, 4)), [false, false, true]);
 }
 
-/// Unlike a full disk, one that has failed keeps entries from being applied.
+/// A failed disk keeps entries from being applied, unlike a full disk.
 #[test]
 fn a_failed_disk() {
     let fixture = Fixture::new();

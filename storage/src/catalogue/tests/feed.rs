@@ -25,7 +25,7 @@ fn listed(change: &v1::Change) -> v1::Listed {
 }
 
 /// Random entries are applied, with refused and repeated commands, copies and moves among them. Replaying the feed gives the files of the
-/// catalogue after each group. Each change says what was there before.
+/// catalogue after each group. Each change says correctly whether the file existed before.
 #[test]
 fn replayed() {
     for seed in 0..30 {
@@ -59,7 +59,7 @@ fn replayed() {
     }
 }
 
-/// A feed that was not there when entries were applied, or when a snapshot replaced the rows, begins after them.
+/// A feed begins after the entries that it has missed: those applied before it was attached, and those that a snapshot has skipped.
 #[test]
 fn begins_after_what_it_lacks() {
     let [here, there] = [20, 30].map(|entries| {

@@ -23,7 +23,7 @@ fn many(index: u64, names: impl Iterator<Item = u64>) -> crate::catalogue::Entry
 fn sees_nothing_later() {
     let backend: Arc<dyn Backend> = Arc::new(Memory::default());
     let (catalogue, _) = fake::catalogue(&backend);
-    // Only odd names, which leaves room for new names everywhere.
+    // Only even numbers as names, which leaves room for new names everywhere.
     catalogue.apply((0..10).map(|n| many(n + 2, (n * 200..n * 200 + 200).step_by(2))).collect()).unwrap();
     let before = rows(&backend, "a", "{");
     let mut frozen = catalogue.freeze().unwrap();
@@ -49,7 +49,7 @@ fn sees_nothing_later() {
     assert!(rows(&backend, "a", "{") != before);
 }
 
-/// The view lacks a new row that comes before all others, and still has the last one, which was removed.
+/// The view lacks a new row that comes before all others, and still has the last row after that was removed.
 #[test]
 fn first_and_last_row() {
     let backend: Arc<dyn Backend> = Arc::new(Memory::default());

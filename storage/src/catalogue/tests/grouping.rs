@@ -51,8 +51,8 @@ fn grouping_and_restarts_leave_no_trace() {
     }
 }
 
-/// Operations of expired generations are removed a few rows at a time until none is left, and at least two for each new one. Newer ones
-/// stay.
+/// Operations of expired generations are removed a few rows at a time until none is left, at least two for each new operation. Operations
+/// of later generations stay.
 #[test]
 fn forgotten_operations_are_swept() {
     let backend: Arc<dyn Backend> = Arc::new(Memory::default());

@@ -1,4 +1,4 @@
-//! Keys of people and programs: the place of a change in the log decides what they may do.
+//! Keys of people and programs: the order of the log decides which rights apply to a command.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::catalogue::{Applied, Catalogue, Entry, Payload};
 use crate::kv::backend::Backend;
 use crate::kv::memory::Memory;
 
-/// A catalogue at the level at which there are keys, and the index of its next entry.
+/// A catalogue at the level at which there are keys, and a counter for the indexes of its entries.
 pub(super) struct Store {
     pub(super) backend: Arc<dyn Backend>,
     pub(super) catalogue: Catalogue,
@@ -30,7 +30,7 @@ impl Store {
         Store { backend, catalogue, next: 3 }
     }
 
-    /// Applies an entry with a single command. `by` is who asked.
+    /// Applies an entry with a single command. `by` is the requester.
     pub(super) fn apply(&mut self, by: u64, kind: Kind) -> Applied {
         self.next += 1;
         let operation = v1::Operation { by, ..operation(1, self.next, self.next) };
@@ -61,7 +61,7 @@ fn grants(grants: &[(&str, Rights)]) -> Vec<v1::Grant> {
     grants.iter().map(one).collect()
 }
 
-/// The public key is different for each name.
+/// Returns a command that adds a key. The public key is derived from the first letter of the name.
 pub(super) fn add(name: &str, granted: &[(&str, Rights)]) -> Kind {
     let public_key = vec![name.as_bytes()[0]; 32].into();
     let greeting = vec![5; 16].into();
@@ -80,7 +80,7 @@ fn end(name: &str) -> Kind {
 }
 
 /// A key writes where it may, and its name is in the record. Copying needs rights on both sides. Once an entry has taken the right away or
-/// ended the key, the same commands are refused. A refused one may be repeated when the right is granted again.
+/// ended the key, the same commands are refused. A refused command may be repeated when the right is granted again.
 #[test]
 fn writes_are_judged_in_the_order_of_the_log() {
     let mut store = Store::new();
@@ -159,7 +159,7 @@ fn owners_decide() {
     let missing = access.clients.check_prefix(cora, "photos/");
     assert_eq!(missing, Err(Missing::Rights(Rights::READ, "photos/".to_owned())));
     assert_eq!(access.clients.check_prefix(cora, &format!("{}photos/", internal::MARK)), missing);
-    // Where the key has rights is not for everybody to know.
+    // The refusal must not reveal where the key has rights.
     let missing = access.clients.judge(ben, &end("cora"));
     assert_eq!(missing, Err(Missing::Rights(Rights::OWN, EVERYTHING.to_owned())));
     assert!(access.clients.owners("photos/2024/").eq(["ben"]));

@@ -65,8 +65,8 @@ async fn level_1() {
     assert_eq!(text, include_str!("level-1.txt"));
 }
 
-/// A raise counts from the next entry on, however the entries are grouped. It has no effect if there is a member that was not asked. The
-/// catalogue remembers the level at which the cluster was founded.
+/// A raise takes effect from the next entry on, however the entries are grouped. It has no effect if there is a member that was not asked.
+/// The catalogue remembers the level at which the cluster was founded.
 #[test]
 fn raise() {
     let admit = |node: u8| {

@@ -136,7 +136,7 @@ impl Model {
             Kind::AddKey(_) | Kind::GrantKey(_) | Kind::EndKey(_) => {
                 unreachable!("no random entry has these")
             }
-            // So have hooks and mirrors.
+            // Hooks and mirrors have tests of their own.
             Kind::Subscribe(_) | Kind::Unsubscribe(_) | Kind::NoteProgress(_) => {
                 unreachable!("no random entry has these")
             }

@@ -131,7 +131,7 @@ impl Entries {
         self.nodes[self.random.random_range(0..self.nodes.len())]
     }
 
-    /// Has few members, so that one of them is soon the last that was not removed.
+    /// Returns a membership with few nodes, so that one of them is soon the last that was not removed.
     fn membership(&mut self) -> Payload {
         let nodes = (0..self.random.random_range(0..4)).map(|_| self.node()).collect();
         Payload::Membership(v1::Membership { nodes, ..Default::default() })

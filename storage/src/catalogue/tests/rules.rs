@@ -154,8 +154,8 @@ fn founder() {
     assert_eq!(catalogue.members().unwrap()[0], (1, vec![7; 16].into()));
 }
 
-/// A removed node is not admitted again, the last member cannot be removed, and an agreement to fewer voters is not
-/// taken back. Settings and removals survive a restart.
+/// A removed node is not admitted again, the last member cannot be removed, and permission to have fewer voters is not withdrawn. Settings
+/// and removals survive a restart.
 #[test]
 fn retired_for_ever() {
     let (backend, catalogue, _) = fresh();
@@ -227,7 +227,7 @@ fn pages_of_a_listing() {
     assert_eq!(page("", "", 0), (String::new(), true));
 }
 
-/// With a delimiter, names that are equal up to its first place after the prefix form one group, and the next page continues after the
+/// With a delimiter, names that are equal up to its first occurrence after the prefix form one group, and the next page continues after the
 /// group. Internal names are not counted. They are listed only if they are asked for, and only for clients that may read the object to
 /// which they belong.
 #[test]

@@ -1,4 +1,4 @@
-//! Hooks and mirrors: who may add and end them, and how far they are.
+//! Hooks and mirrors: the rights needed to add and end them, and their progress.
 
 use gossamer_records::rights::{EVERYTHING, GUESTS, Rights};
 use gossamer_records::subscription::MIRRORS;
@@ -79,7 +79,7 @@ fn mirrors_are_bounded() {
     assert!(!subscribed(mirror("trips/", &there(MIRRORS))) && subscribed(hook("trips/", "http://h")));
 }
 
-/// Progress is noted for those that are still there, survives a restart, and is covered by the digest.
+/// Progress is noted for subscriptions that still exist. It survives a restart, and is covered by the digest.
 #[test]
 fn progress() {
     let mut store = Store::new();

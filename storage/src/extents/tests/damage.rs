@@ -83,7 +83,7 @@ async fn a_flipped_byte_is_found_named_and_healed() {
     assert_eq!(chunks.missing_count(), 2, "of two suspected chunks, one is damaged");
 }
 
-/// Repair rests while nothing is missing, and begins at once when a chunk is.
+/// Repair is idle while nothing is missing, and begins at once when a chunk becomes missing.
 #[tokio::test(start_paused = true)]
 async fn repair_wakes_up() {
     let fixture = Fixture::new();
@@ -152,8 +152,8 @@ fn compaction_needs_no_extent_header() {
     assert!(kept.iter().all(|hash| chunks.get_checked(hash).unwrap().is_some()));
 }
 
-/// Compaction cannot copy a chunk whose header is damaged, or whose location a damaged store has lost. It removes the extent all the same,
-/// and reports the first one as missing.
+/// Compaction cannot copy a chunk whose header is damaged, or whose location a damaged store has lost. It removes the extent anyway, and
+/// reports the chunk with the damaged header as missing.
 #[test]
 fn compaction_ends_without_a_chunk() {
     for is_row_lost in [false, true] {
@@ -177,7 +177,7 @@ fn compaction_ends_without_a_chunk() {
 }
 
 /// After a failed sync or a power loss, the index may not know that chunks are gone. After a run without a clean stop, a chunk whose bytes
-/// or header are missing does not count as held, even if it is in the index. All others do.
+/// or header are missing does not count as held, even if it is in the index. All other chunks count as held.
 #[test]
 fn after_a_crash_the_index_is_not_believed() {
     let fixture = Fixture::new();
@@ -194,7 +194,7 @@ fn after_a_crash_the_index_is_not_believed() {
     assert_eq!(chunks.missing_count(), 2);
     assert_eq!(chunks.stored_bytes(), 28 * 352);
     assert!(hashes[1..29].iter().all(|hash| chunks.get_checked(hash).unwrap().is_some()));
-    // The header of the last one was voided, so a rebuild does not take it for a chunk.
+    // The header of the last chunk was voided, so a rebuild does not take it for a chunk.
     drop(chunks);
     fixture.lose_index();
     assert_eq!(fixture.open().pin(&hashes).unwrap(), lost);
@@ -261,7 +261,7 @@ fn a_torn_tail_is_never_held() {
 }
 
 /// A record whose header reached the disk without its payload is never taken for the chunk: not after a crash or when the index is lost,
-/// and not after it is lost again, when later extents declare this one durable. A new copy of the chunk is found.
+/// and not when the index is lost again, after later extents have declared the record's extent durable. A new copy of the chunk is found.
 #[test]
 fn a_torn_record_never_comes_back() {
     for (put_again, after_crash) in [(false, false), (true, false), (false, true)] {

@@ -27,7 +27,7 @@ use crate::kv::transaction::Transaction;
 /// Faults to inject into the disk.
 #[derive(Default)]
 pub(crate) struct Faults {
-    /// Makes every other write of a payload fail halfway with ENOSPC.
+    /// Makes every write fail halfway with ENOSPC.
     pub(crate) full: AtomicBool,
     pub(crate) sync_fails: AtomicBool,
     /// Number of the 4096-byte block that cannot be read, counted from 1. 0 for none.

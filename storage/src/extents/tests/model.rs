@@ -161,7 +161,7 @@ fn puts_run_side_by_side() {
     assert_eq!(fixture.open().stored_bytes(), 200 * 304);
 }
 
-/// Large chunks reserve places between small ones that are written together. Neither overwrites the other.
+/// Large chunks reserve ranges between small ones that are written together. Neither overwrites the other.
 #[test]
 fn small_ones_between_large_ones() {
     let fixture = Fixture::new();

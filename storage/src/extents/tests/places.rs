@@ -95,7 +95,7 @@ fn listings() {
 }
 
 /// Chunks are freed and extents unlinked in steps of limited size, but of at least one extent. An extent with a chunk that a record names
-/// stays. The files of the others are also closed, because the disk frees the space of a file only then.
+/// stays. The files of unlinked extents are also closed, because only that frees their space.
 #[test]
 fn freed_in_steps() {
     let fixture = Fixture::new();
@@ -130,7 +130,7 @@ fn half_full_extents_stay() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
     put(&chunks, 1, 300);
-    // This takes as much as the first one and the header of the extent together.
+    // This chunk takes as much space as the first one and the header of the extent together.
     let kept = put(&chunks, 2, 432);
     fixture.reference(&chunks, 1, &[kept], 0);
     let (before, chunks) = (fixture.extents(), fixture.open());
@@ -139,7 +139,8 @@ fn half_full_extents_stay() {
     assert_eq!((fixture.extents(), chunks.stored_bytes()), (before, 480));
 }
 
-/// Extents that restarts left short are merged. A single one stays, and so do full ones, because copying them would free nothing.
+/// Extents that restarts left short are merged. A single short extent stays, and so do full extents, because copying them would free
+/// nothing.
 #[test]
 fn short_extents_are_merged() {
     let fixture = Fixture::new();
@@ -156,7 +157,7 @@ fn short_extents_are_merged() {
     let chunks = fixture.open();
     fixture.sweep(&chunks);
     let after = fixture.extents();
-    // Of three short ones, two became the active one.
+    // Two of the three short extents were merged into the active one.
     assert_eq!((before.len(), after.len(), &before[0]), (4, 3, &after[0]));
     assert!(hashes.iter().all(|hash| chunks.get_checked(hash).unwrap().is_some()));
 }

@@ -40,7 +40,8 @@ fn a_confirmed_chunk_survives_exactly_one_collect() {
     assert!(!chunks.has(&last).unwrap());
 }
 
-/// Nothing is freed before the log that existed at startup is replayed. Afterwards every tag counts as the number reached then.
+/// Nothing is freed before the log that existed at startup is replayed. Afterwards every tag is treated as the Collect number at the end of
+/// the replay.
 #[test]
 fn collects_of_the_replayed_log_free_nothing() {
     let fixture = Fixture::new();

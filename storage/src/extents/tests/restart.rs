@@ -13,7 +13,7 @@ fn set_back(fixture: &Fixture, rows: &[(Bytes, Bytes)]) {
     fixture.backend.write(rows.iter().cloned().map(|(key, value)| (key, Some(value))).collect()).unwrap();
 }
 
-/// The index may lack its last writes after a kill. All chunks are found again, wherever in an extent the last known one is.
+/// The index may lack its last writes after a kill. All chunks are found again, wherever in an extent the last indexed chunk lies.
 #[test]
 fn an_index_that_lags_behind() {
     // Eleven fill an extent.
@@ -31,7 +31,7 @@ fn an_index_that_lags_behind() {
     }
 }
 
-/// A start that cannot void a torn record fails. Otherwise a later one might take the record for a chunk.
+/// A start that cannot void a torn record fails. Otherwise a later start might take the record for a chunk.
 #[test]
 fn torn_records_have_to_be_voided() {
     let fixture = Fixture::new();
@@ -79,7 +79,7 @@ fn a_passing_failure_costs_nothing() {
     }
 }
 
-/// An extent that was created just before a kill may be empty. It is no obstacle, and its number is not used again.
+/// An extent that was created just before a kill may be empty. It does not prevent the start, and its number is not used again.
 #[test]
 fn an_empty_extent() {
     let fixture = Fixture::new();

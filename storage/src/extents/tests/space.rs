@@ -32,8 +32,8 @@ fn a_hole_of_a_full_disk_costs_nothing() {
     }
 }
 
-/// A full disk takes only a part of a group of small chunks, and another chunk lies behind them. The part is never taken for chunks, not
-/// even without an index, when later extents declare this one durable.
+/// A full disk takes only a part of a group of small chunks, and another chunk lies behind them. The written part is never mistaken for
+/// chunks, not even when the index is lost and later extents declare its extent durable.
 #[test]
 fn a_torn_group_has_no_chunks() {
     let fixture = Fixture::new();
@@ -44,7 +44,7 @@ fn a_torn_group_has_no_chunks() {
     let group = [1, 2, 3].map(|seed| chunk(seed, 300));
     let behind = std::thread::scope(|scope| {
         let stored = scope.spawn(|| chunks.put_fetched(&group));
-        // The group waits for its turn once all of it has a place.
+        // The group waits for the write lock once all of its ranges are reserved.
         while chunks.extents_from(0)[0].1 < 128 + 3 * 352 {
             std::thread::yield_now();
         }
@@ -84,7 +84,7 @@ fn a_group_cannot_be_voided() {
     assert!(matches!(chunks.sync(), Err(ChunkError::Failed(_))));
 }
 
-/// Chunks that a full disk refuses take no place: the next one is written there.
+/// Chunks that a full disk refuses take no space: the next chunk is written where they would have been.
 #[test]
 fn refused_chunks_take_no_place() {
     let fixture = Fixture::new();
@@ -193,7 +193,7 @@ async fn a_failed_sync_fails_everything_after_it() {
     }
 }
 
-/// A power loss takes nothing that was synced, however many extents it is in. Partly written records are not taken for chunks.
+/// A power loss destroys nothing that was synced, however many extents it is in. Partly written records are not taken for chunks.
 #[test]
 fn a_power_loss_spares_what_was_synced() {
     for count in 1..30 {

@@ -1,10 +1,10 @@
-//! Tells which runs surely lack a key, so that a search reads blocks of few runs.
+//! A Bloom filter for each run tells whether the run certainly lacks a key, so that a search reads blocks of only a few runs.
 
-/// Bits of memory for each row: with these, a run is searched in vain once in a hundred times or less.
+/// Bits of memory for each row. With this many, at most one look-up in a hundred is a false positive.
 const ROW_BITS: usize = 16;
 /// Number of bits that are set for each entry.
 const PROBES: usize = 6;
-/// Number of bits in a line. All bits of an entry are in one line, which the processor reads at once.
+/// Number of bits in a line, which has the size of a cache line. All bits of an entry are in one line.
 const LINE_BITS: usize = 512;
 /// Number of bits that choose a bit in a line.
 const PROBE_BITS: usize = 9;

@@ -11,14 +11,14 @@ use crate::kv::packed::Packed;
 /// Number of blocks that are read at once, after the first few.
 const READ_AHEAD_BLOCKS: usize = 16;
 
-/// The newest row of each key, also if it says that the key was removed.
+/// Yields the newest row of each key, even if that row is a tombstone.
 pub(super) struct MergedRuns<'a> {
     below: &'a dyn Backend,
     /// Oldest first.
     runs: Vec<Cursor>,
 }
 
-/// A place in a run.
+/// A read position in a run.
 struct Cursor {
     run: u32,
     next: Option<Row>,
@@ -48,10 +48,10 @@ impl<'a> MergedRuns<'a> {
         Ok(MergedRuns { below, runs: runs.map(begin).collect::<Result<_, BackendError>>()? })
     }
 
-    /// Returns the next row. It keeps its block in memory.
+    /// Returns the next row. The row is a slice that keeps its block in memory.
     pub(super) fn next(&mut self) -> Result<Option<Row>, BackendError> {
         let nexts = self.runs.iter().enumerate().filter_map(|(at, run)| Some((&run.next.as_ref()?.0, at)));
-        // Of equal keys, the one in the newest run.
+        // Among equal keys, the newest run wins.
         let first = nexts.min_by(|(one, at), (other, than)| one.cmp(other).then(than.cmp(at)));
         let Some((_, first)) = first else { return Ok(None) };
         let Some(row) = self.runs[first].next.take() else { return Ok(None) };

@@ -7,11 +7,11 @@
 //! - [`on_disk`]: the runs of a data folder
 //!
 //! # Invariants
-//! - A row in a newer run hides those with the same key in older ones, also if it only says that the key was removed. Such a row is left
-//!   out as soon as no older run has the key: scans would have to pass by it.
+//! - A row in a newer run hides those with the same key in older ones, even if it is a tombstone, which only says that the key was removed.
+//!   A tombstone is dropped as soon as no older run has the key, because scans would have to skip it.
 //! - The store lists the runs in one of its rows. A run that it does not list counts as never written, and its blocks are removed.
 //! - Blocks of a run are removed only when no reader uses the run any more.
-//! - A merge begins only if there is room for the new run beside the former ones.
+//! - A merge begins only if there is room for the new run beside the runs that it replaces.
 
 mod filter;
 mod merged;
@@ -34,28 +34,30 @@ use self::writer::{Writer, block_key};
 use super::backend::{Backend, BackendError, Batch, Row, after};
 use super::packed;
 
-/// No run has this number. It stands for the list of runs.
+/// Reserved run number under which the list of runs is stored.
 const RUN_LIST_NUMBER: u32 = 0;
 /// Bytes of each run in the list: its number, and how many rows it has.
 const LIST_ENTRY_BYTES: usize = 12;
-/// Length of a kind and a hash. The store is often asked whether any key begins with them, so the filters know these beginnings, too.
+/// Length of a key prefix that consists of a kind and a hash. The store is often asked whether any key has such a prefix, so the filters
+/// contain these prefixes, too.
 const PREFIX_BYTES: usize = 33;
 /// Number of writes that a merge takes, unless it is a small or a large one. Until it is complete, each write adds a run.
 const MERGE_WRITES: u64 = 16;
-/// Minimum bytes of rows that each write merges, which takes some dozen milliseconds.
+/// Minimum bytes of rows that each write merges, which takes a few dozen milliseconds.
 const MIN_MERGE_STEP_BYTES: u64 = 4 << 20;
 /// Maximum bytes of rows that each write merges, which takes about a second. If writes took longer, new rows would fill the memory
-/// meanwhile, and apply would wait. With ten million files, it takes some fifty writes to merge everything.
+/// meanwhile, and apply would wait. With ten million files, it takes about fifty writes to merge everything.
 const MAX_MERGE_STEP_BYTES: u64 = 64 << 20;
-/// A merge needs up to so many times the room of its rows: sled writes some blocks more than once, and the former runs are removed afterwards.
+/// A merge needs up to this many times the size of its rows in disk space: sled writes some blocks more than once, and the old runs are
+/// removed only afterwards.
 const MERGE_SPACE_FACTOR: u64 = 4;
 /// From this number of runs on, a single write completes the merge. There are so many only if the process was often killed before a merge
 /// was complete.
 const URGENT_MERGE_RUNS: usize = 100;
-/// Number of blocks of former runs that are removed for each block that is written.
+/// Number of blocks of obsolete runs that are removed for each block that is written.
 const REMOVALS_PER_NEW_BLOCK: usize = 4;
-/// Minimum number of such blocks that each write removes, which takes some dozen milliseconds. Otherwise, a quiet node would keep gigabytes
-/// of them for days.
+/// Minimum number of obsolete blocks that each write removes, which takes a few dozen milliseconds. Otherwise, a quiet node would keep
+/// gigabytes of them for days.
 const MIN_REMOVED_BLOCKS: usize = 1000;
 /// Number of blocks that are removed together.
 const REMOVE_BATCH_BLOCKS: usize = 64;
@@ -64,10 +66,10 @@ const REMOVE_BATCH_BLOCKS: usize = 64;
 struct Run {
     number: u32,
     rows: u64,
-    /// How many of the rows say that a key was removed.
+    /// Number of tombstones among the rows.
     removed: u64,
     bytes: u64,
-    /// The hashes of all keys, and of the beginnings of those longer than [`PREFIX_BYTES`].
+    /// The hashes of all keys, and of the prefixes of keys longer than [`PREFIX_BYTES`].
     filter: Filter,
 }
 
@@ -89,7 +91,7 @@ impl Run {
 /// A store of rows on top of another store, which nothing else uses.
 pub struct Runs {
     below: Arc<dyn Backend>,
-    /// Oldest first. Locked for reading while their blocks are read.
+    /// Oldest first. Locked for reading while blocks of the runs are read.
     runs: RwLock<Vec<Run>>,
     /// Held during a write.
     work: Mutex<PendingWork>,
@@ -101,7 +103,7 @@ pub struct Runs {
     progress: AtomicU64,
 }
 
-/// Work that each write leaves to the next one.
+/// Unfinished work that each write leaves to the next write.
 struct PendingWork {
     /// The number of the next run, larger than all those in the store.
     next: u32,
@@ -178,7 +180,7 @@ impl Runs {
         to.add(row, hashes, &*self.below)
     }
 
-    /// Writes the last blocks of a run, and puts the run in the place of others.
+    /// Writes the last blocks of a run, and replaces the runs in the range `former` with it.
     fn replace(&self, former: Range<usize>, (run, mut blocks): (Run, Batch)) -> Result<(), BackendError> {
         let new = Some(run).filter(|run| run.rows > 0);
         let mut list = BytesMut::new();
@@ -247,7 +249,7 @@ impl Runs {
         Ok(())
     }
 
-    /// Removes about `blocks` blocks of former runs.
+    /// Removes about `blocks` blocks of obsolete runs.
     fn remove(&self, work: &mut PendingWork, blocks: usize) -> Result<(), BackendError> {
         let mut removed = 0;
         while removed < blocks
@@ -340,7 +342,7 @@ fn sorted(mut batch: Batch) -> Batch {
     batch
 }
 
-/// Reads a run of the list.
+/// Reads the run that an entry of the list describes, and builds its filter.
 fn read(
     below: &dyn Backend,
     hasher: &RandomState,

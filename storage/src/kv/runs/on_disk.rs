@@ -1,7 +1,7 @@
-//! The runs of a data folder, in one tree of sled. Takes over the rows of former programs, which kept each of them in a row of sled.
+//! The runs of a data folder, in one tree of sled. Converts the stores of older releases, which kept each row directly in sled.
 //!
-//! Former programs expect sled's file `db` in the same folder. Now a folder has that name, so they cannot open it, and build their catalogue
-//! anew from snapshot and log. Otherwise they would begin with an empty catalogue, and leave outdated runs beside it.
+//! Older releases expect sled's file `db` in the same folder. That name now belongs to a folder, so they cannot open it, and rebuild their
+//! catalogue from snapshot and log. Otherwise they would begin with an empty catalogue, and leave outdated runs beside it.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -15,23 +15,23 @@ use super::Runs;
 use crate::kv::backend::{Backend, BackendError, after};
 use crate::kv::sled_backend::SledBackend;
 
-/// sled's file in the folder of a former program; an empty folder since then.
+/// Name of sled's file in older releases. This release keeps an empty folder under that name.
 pub const FORMER: &str = "db";
-/// Name of that file while it is removed, which takes long if it is large.
+/// Name of sled's old file while it is being removed, which takes long if it is large.
 const REPLACED_FILE: &str = "db.replaced";
-/// Beginnings of the names of the other files that a former program leaves there.
+/// Prefixes of the names of the other files that an older release leaves in the folder.
 const OLD_FILE_PREFIXES: [&str; 4] = [REPLACED_FILE, "conf", "blobs", "snap."];
 /// The folder in which sled keeps the runs.
 pub const ROWS: &str = "rows";
-/// Rows that are read from a former store at once. Few of them are large.
+/// Rows that are read from an old store at once. Few of them are large.
 const PAGE_ROWS: usize = 1000;
-/// Bytes of such rows that are written as one run.
+/// Bytes of converted rows that are written as one run.
 const RUN_BYTES: usize = 8 << 20;
 
 /// Opens the rows in `dir`, or creates an empty store there. May be interrupted at any point.
 pub fn open(world: &World, dir: &Path) -> Result<Runs, BackendError> {
     let (files, of_disk) = (world.files.clone(), dir.to_owned());
-    // If the free space is not known, no room is taken for a merge.
+    // If the free space is unknown, no merge begins.
     let free = Box::new(move || files.space(&of_disk).map_or(0, |space| space.free));
     Ok(Runs { free, ..open_or_convert(dir)? })
 }
@@ -62,7 +62,7 @@ fn open_runs(dir: &Path) -> Result<Runs, BackendError> {
     Runs::open(Arc::new(SledBackend::open(dir)?))
 }
 
-/// Copies all rows. They are with the operating system when it returns.
+/// Copies all rows. They have been passed to the operating system when this returns.
 fn convert(from: &dyn Backend, to: &dyn Backend) -> Result<(), BackendError> {
     let (mut next, mut rows, mut bytes) = (Bytes::new(), Vec::new(), 0);
     loop {
@@ -89,7 +89,7 @@ fn remove(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Removes what a former program left beside its rows.
+/// Removes the files that an older release left beside its rows.
 fn remove_old_files(dir: &Path) -> io::Result<()> {
     for entry in fs::read_dir(dir)? {
         let name = entry?.file_name();
@@ -104,8 +104,8 @@ fn remove_old_files(dir: &Path) -> io::Result<()> {
 mod tests {
     use super::*;
 
-    /// The rows of a former program are taken over once, also after an attempt that was interrupted. The former program cannot open the
-    /// folder any more, and so does not go on with rows that are no longer up to date. Nothing of it is left.
+    /// The rows of an older release are converted once, even after an interrupted attempt. The older release cannot open the folder any
+    /// more, and so does not continue with outdated rows. None of its files are left.
     #[test]
     fn former_rows() {
         let dir = tempfile::tempdir().unwrap();

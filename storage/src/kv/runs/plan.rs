@@ -1,9 +1,9 @@
 //! Decides which runs are merged.
 
-/// If there are more runs than this, some are merged. Each is one more place where a row may be.
+/// If there are more runs than this, some are merged. Each run is one more place in which to search for a row.
 const MAX_RUNS: usize = 12;
-/// All runs are merged once more than one in this many rows says that a key was removed. By then, half of the files are gone. Scans pass by
-/// such rows, and what they hide takes room. None of them is left afterwards.
+/// All runs are merged once more than one in this many rows is a tombstone. By then, half of the files are gone. Scans have to skip
+/// tombstones, and the rows that they hide take space. The merge leaves no tombstone.
 const ROWS_PER_TOMBSTONE: u64 = 3;
 
 /// Returns whether all runs should be merged because many of their rows were removed.
@@ -11,11 +11,11 @@ pub(super) fn is_sparse(rows: u64, removed: u64) -> bool {
     removed * ROWS_PER_TOMBSTONE > rows
 }
 
-/// Returns the first of the runs to be merged; all newer ones are merged with it. `None` if there are few enough, or if not even two of them
-/// have at most `room` bytes. `runs` are the sizes of all, the oldest first.
+/// Returns the first of the runs to be merged; all newer runs are merged with it. `None` if there are few enough runs, or if even the two
+/// newest together exceed `room` bytes. `runs` holds the size of each run, oldest first.
 ///
-/// The two newest are merged, and those before them up to the first that is larger than all after it together. So a row is written again
-/// only along with as many newer ones, and a large run stays as it is while a few rows are written now and then.
+/// The two newest runs are merged. Older runs join them, newest first, until one is larger than all newer runs together. So a row is
+/// rewritten only along with at least as many newer rows, and a large run stays as it is while a few rows are written now and then.
 pub(super) fn merged_from(runs: &[u64], room: u64) -> Option<usize> {
     let newest = runs.len().checked_sub(2).filter(|_| runs.len() > MAX_RUNS)?;
     let mut bytes: u64 = runs[newest..].iter().sum();
@@ -34,7 +34,7 @@ pub(super) fn merged_from(runs: &[u64], room: u64) -> Option<usize> {
 mod tests {
     use super::*;
 
-    /// However many runs are written, few are left, and each row is rewritten a few times only, also by small runs after large ones.
+    /// However many runs are written, few are left, and each row is rewritten only a few times, even if small runs follow large ones.
     #[test]
     fn few_are_left() {
         for (large, small, most) in [(50, 0, 1), (1000, 0, 3), (5000, 0, 4), (300, 20_000, 3)] {

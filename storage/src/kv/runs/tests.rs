@@ -33,7 +33,7 @@ fn batch(random: &mut SmallRng) -> Batch {
 }
 
 /// However the rows are spread over runs, and whether or not the store was opened again, they read as one map. Few runs are left, and no
-/// block of a former one.
+/// block of an obsolete run.
 #[test]
 fn reads_as_one() {
     let random = &mut SmallRng::seed_from_u64(1);
@@ -118,7 +118,8 @@ impl<F: Fn(&Batch) -> Result<(), BackendError> + Send + Sync> Backend for SpyBac
     }
 }
 
-/// Wherever the process is killed, the next one finds all batches that were written, and of the last one everything or nothing.
+/// Wherever the process is killed, the next process finds all batches that were written. It finds the interrupted batch completely or not
+/// at all.
 #[test]
 fn killed() {
     let random = &mut SmallRng::seed_from_u64(2);
@@ -147,7 +148,8 @@ fn killed() {
     }
 }
 
-/// A large run reaches the store in small batches, for which readers do not wait long. The watchdog sees progress from each to the next.
+/// A large run reaches the store in small batches, for which readers do not wait long. The watchdog sees progress from each batch to the
+/// next.
 #[test]
 fn a_long_write() {
     let (noted, writes) = mpsc::sync_channel(100);

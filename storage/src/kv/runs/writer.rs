@@ -6,8 +6,8 @@ use super::Run;
 use crate::kv::backend::{Backend, BackendError, Batch, Row};
 use crate::kv::packed::{self, Packed};
 
-/// Size in bytes at which a block is complete. To find a row, the store reads the block that contains it; to write the rows of a block, it
-/// needs one change instead of dozens.
+/// Size in bytes at which a block is complete. To find a row, the store reads the whole block that contains it. Writing a block takes one
+/// change of the store instead of dozens.
 const BLOCK_BYTES: usize = 4 << 10;
 /// Bytes of blocks that are written to the store together. Readers of the store wait for that long, less than a millisecond.
 const BATCH_BYTES: usize = 256 << 10;
@@ -17,11 +17,11 @@ pub(super) struct Writer {
     run: Run,
     /// Rows of the next block.
     rows: Vec<Row>,
-    /// Their length.
+    /// Size of `rows` in bytes.
     length: usize,
-    /// Blocks that the store lacks.
+    /// Complete blocks that are not in the store yet.
     blocks: Batch,
-    /// Their length.
+    /// Size of `blocks` in bytes.
     waiting: usize,
 }
 

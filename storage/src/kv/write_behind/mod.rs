@@ -1,5 +1,5 @@
-//! Keeps writes in memory for a while and passes many of them to the store at once. Each write there adds a run that has to be merged
-//! ([`super::runs`]), and work that is put off until a busy phase is over slows nobody down.
+//! Keeps writes in memory for a while and passes many of them to the store at once. Each write to the store adds a run that has to be
+//! merged ([`super::runs`]), and work that is put off until a busy phase is over delays no request.
 //!
 //! After a kill the store contains a prefix of the batches, as [`Backend`] demands: batches are written in order, and those
 //! written together are written atomically.
@@ -20,16 +20,16 @@ use super::backend::{Backend, BackendError, Batch, PROGRESS_KEY};
 use super::overlay;
 use super::packed::Packed;
 
-/// Writes gather in memory until none has arrived for this long, unless there are many: the processor time that the store needs for them
-/// should not slow down current reads and writes.
+/// Writes are buffered in memory until none has arrived for this long, unless there are many: the processor time that the store needs for
+/// them should not slow down current reads and writes.
 const IDLE_DELAY: Duration = Duration::from_secs(3);
-/// Longest time that writes gather before the first are passed on. A node that is killed applies them again, which takes a
+/// Longest time that writes are buffered before the first are passed on. A node that is killed applies them again, which takes a
 /// fraction of this time.
 const MAX_BUFFER_TIME: Duration = Duration::from_secs(30);
 /// From this many bytes on, writes are passed on at once.
 const WRITE_BACK_THRESHOLD_BYTES: usize = WRITE_BEHIND_BYTES / 4 * 3;
-/// Number of bytes written to the store together, unless a single batch is larger. The more they are, the fewer runs the store has to merge
-/// ([`super::runs`]). The thread needs some dozen milliseconds for them.
+/// Number of bytes written to the store together, unless a single batch is larger. The larger the groups are, the fewer runs the store has
+/// to merge ([`super::runs`]). The thread needs a few dozen milliseconds for a group.
 const GROUP_BYTES: usize = 4 << 20;
 /// Number of batches that are dropped from memory at once. Readers and writers wait for that long.
 const DROP_STEP_BATCHES: usize = 16;
@@ -51,7 +51,7 @@ struct WriteBuffer {
     /// Held while batches are passed to the store.
     passing: Mutex<()>,
     /// Locked for reading while a page of the store is merged with recent rows, and for writing while recent rows are dropped.
-    /// Without it, a scan could miss a row in both.
+    /// Without this lock, a scan could miss a row both in the store and in memory.
     pages: RwLock<()>,
 }
 
@@ -167,13 +167,13 @@ impl WriteBuffer {
     /// Returns once everything written before the call is in the store.
     fn write_back(&self) -> Result<(), BackendError> {
         let upto = self.state().recent.written();
-        // Together, because the store merges runs in each write, and a node that stops has little time.
+        // All batches go in one write, because the store merges runs in each write, and a stopping node has little time.
         while self.write_back_some(upto, usize::MAX)? {}
         Ok(())
     }
 
-    /// Passes the oldest waiting batches to the store, with at most `most` bytes but at least one batch. Returns false if all up to `upto` were
-    /// already there.
+    /// Passes the oldest waiting batches to the store, with at most `most` bytes but at least one batch. Returns false if all batches up to
+    /// `upto` were already in the store.
     fn write_back_some(&self, upto: u64, most: usize) -> Result<bool, BackendError> {
         let _passing = self.passing.lock().unwrap_or_else(PoisonError::into_inner);
         let mut state = self.state();

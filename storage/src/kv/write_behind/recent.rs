@@ -16,8 +16,8 @@ use crate::kv::packed::Packed;
 const ROW_OVERHEAD_BYTES: usize = 16;
 /// Capacity of the table while few rows wait.
 const SMALL_TABLE_ROWS: usize = 1024;
-/// Capacity of the table for more rows: about as many as ever wait, in 4.5 MiB. If it grew in steps, it would hash and move all its
-/// entries again and again, which costs a fortieth of the processor time that a small file takes.
+/// Capacity of the table once many rows wait: about the most that ever wait, in 4.5 MiB. If the table grew in steps, it would hash and move
+/// all its entries again and again, which costs a fortieth of the processor time that a small file takes.
 const LARGE_TABLE_ROWS: usize = WRITE_BEHIND_BYTES / 96;
 
 pub(super) struct PendingWrites {
@@ -48,9 +48,9 @@ struct SortedKeys {
 
 #[derive(Clone, Copy, Default)]
 struct KindProgress {
-    /// The keys of all batches before this one are sorted.
+    /// The keys of this kind in all batches before this number are sorted.
     sorted: u64,
-    /// No batch from this one on has a key of this kind.
+    /// No batch from this number on has a key of this kind.
     written: u64,
 }
 
@@ -73,7 +73,7 @@ impl PendingWrites {
         self.below + self.waiting.len() as u64
     }
 
-    /// Returns how many of them are in the store.
+    /// Returns how many batches are in the store.
     pub(super) fn below(&self) -> u64 {
         self.below
     }

@@ -61,7 +61,7 @@ fn reads_as_one_and_leaves_a_prefix() {
     assert_eq!(Arc::strong_count(&below), 1, "the store was released");
 }
 
-/// The index of waiting rows has a place for each of many keys. It loses none when the first of them reach the store.
+/// The index of waiting rows has room for many keys. It loses none when the first of them reach the store.
 #[test]
 fn many_rows() {
     const ROWS: u32 = 5000;
@@ -74,7 +74,7 @@ fn many_rows() {
     assert_eq!(all(&front).len(), ROWS as usize);
 }
 
-/// Writes gather in memory for a while. Then they are passed on in groups.
+/// Writes are buffered in memory for a while. Then they are passed on in groups.
 #[test]
 fn in_groups() {
     let front = WriteBehind::new(Arc::<Memory>::default()).unwrap();
@@ -145,14 +145,14 @@ fn wait_for(happened: impl Fn() -> bool) {
     }
 }
 
-/// Writes that arrive while the store is busy with earlier ones reach it by themselves, but not at once.
+/// Writes that arrive while the store is busy with earlier ones reach it without a flush, but not at once.
 #[test]
 fn passed_on_after_a_burst() {
     let below = Arc::<SlowBackend>::default();
     let front = WriteBehind::new(below.clone()).unwrap();
     let began = Instant::now();
     let busy = below.writes.lock().unwrap();
-    // So many bytes do not wait for the end of a burst.
+    // A batch this large is written without waiting for the end of a burst.
     front.write(vec![(key(0), Some(Bytes::from(vec![0; WRITE_BACK_THRESHOLD_BYTES])))]).unwrap();
     wait_for(|| front.under_way().is_some());
     (1..20).for_each(|number| front.write(vec![(key(number), None)]).unwrap());

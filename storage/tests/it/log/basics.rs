@@ -61,7 +61,7 @@ async fn everything_comes_back_after_a_reopen() {
 }
 
 /// Entries can be read before they are durable. One sync serves all pending appends, and their callbacks run in
-/// order. The committed mark can wait for other writes, but none of them waits for the time of the mark.
+/// order. The committed mark may wait for other writes, but no write waits for the mark's timer.
 #[test]
 fn one_sync_serves_all_that_wait() {
     let memory = Memory::new();
@@ -145,7 +145,7 @@ fn a_failed_sync_is_final() {
     });
 }
 
-/// A log opens only if every sync has succeeded, also that of its reserve.
+/// A log opens only if every sync has succeeded, including the sync of its spare segment.
 #[test]
 fn every_sync_at_the_start_counts() {
     for n in 1..20 {
@@ -156,7 +156,7 @@ fn every_sync_at_the_start_counts() {
     }
 }
 
-/// On a full disk, the log can still write one segment of entries into its reserve. Then it fails, and nothing acknowledged is lost.
+/// On a full disk, the log can still write one segment of entries into its spare file. Then it fails, and nothing acknowledged is lost.
 #[test]
 fn a_full_disk_still_takes_small_entries() {
     let memory = Memory::new();
@@ -177,7 +177,7 @@ fn a_full_disk_still_takes_small_entries() {
         assert!(log.indexes().end >= acknowledged);
         let read = log.read(0..acknowledged, usize::MAX).await.unwrap();
         assert!(read.into_iter().eq((0..acknowledged).map(|index| entry(index, 10))));
-        // Every purge makes room again, in the log and for its reserve.
+        // Every purge makes room again, in the log and for its spare file.
         for _ in 0..20 {
             let start = log.indexes().end;
             log.purge(start - 1, Bytes::new()).await.unwrap();
@@ -186,7 +186,8 @@ fn a_full_disk_still_takes_small_entries() {
     });
 }
 
-/// On a full disk, there is no reserve once a segment is full. It is there again with the first write after a purge has made room.
+/// On a full disk, there is no spare file once a segment is full. The spare file is created again with the first write after a purge has
+/// made room.
 #[test]
 fn the_reserve_comes_back() {
     let memory = Memory::new();
@@ -263,7 +264,8 @@ fn a_full_segment_is_full() {
     assert_eq!(process(async { open(&memory).await.unwrap().indexes() }), 0..5);
 }
 
-/// A committed mark that is written by itself begins no new segment: on a full disk, there may be no other. It waits for the next entry.
+/// A committed mark that is written alone begins no new segment, because a full disk may have no room for another one. The mark waits for
+/// the next entry.
 #[test]
 fn a_mark_begins_no_segment() {
     let memory = Memory::new();

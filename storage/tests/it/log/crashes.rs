@@ -120,7 +120,7 @@ async fn step(log: &Log, model: &mut Model, random: &mut SmallRng, memory: &Memo
     Ok(())
 }
 
-/// Opens the log, checks that its state is an allowed one, and performs random operations. Returns the model of this life.
+/// Opens the log, checks that its state is an allowed one, and performs random operations. Returns the model of this run.
 fn live(memory: &Memory, before: &Model, random: &mut SmallRng, steps: usize, what: &str) -> Option<Model> {
     process(async {
         let log = match open(memory).await {
@@ -144,7 +144,7 @@ fn live(memory: &Memory, before: &Model, random: &mut SmallRng, steps: usize, wh
     })
 }
 
-/// Opens the same log several times. Each life ends at its `n`-th sync, with a power loss (with or without torn
+/// Opens the same log several times. Each run ends at its `n`-th sync, with a power loss (with or without torn
 /// writes) or because that sync fails, or when the process is killed.
 fn lives(seed: u64, sync: Option<u64>) {
     let memory = Memory::new();

@@ -130,7 +130,7 @@ fn no_hole_cut_or_missing_file_loses_anything_silently() {
     }
 }
 
-/// The error names the damaged segment, and the place up to which it is intact.
+/// The error names the damaged segment, and the offset up to which it is intact.
 #[test]
 fn where_the_damage_is() {
     let name = |number: u64| format!("{number:016}.log");
@@ -191,8 +191,8 @@ fn no_mark_hides_between_two_blocks() {
     }
 }
 
-/// A power loss takes the last mark. The next start writes it again, so that later damage to what it confirms is noticed. It writes none
-/// if there is one.
+/// A power loss destroys the last mark. The next start writes it again, so that later damage to the records before it is noticed. A start
+/// that finds the mark writes no second one.
 #[test]
 fn a_lost_mark_is_written_again() {
     let memory = Memory::new();
@@ -213,7 +213,7 @@ fn a_lost_mark_is_written_again() {
     assert!(matches!(opened(), Err(OpenError::Corrupt { .. })));
 }
 
-/// An intact record in the wrong place is damage: a disk may write to a place that was not meant.
+/// An intact record in the wrong place is damage: a disk may misdirect a write.
 #[test]
 fn a_record_in_the_wrong_place() {
     let memory = Memory::new();

@@ -46,7 +46,7 @@ async fn open(memory: &Memory) -> Result<Log, OpenError> {
     Log::open(&world(memory), Path::new(DIR), SMALL_CONFIG).await
 }
 
-/// Runs one life of a process: its tasks end with it. The clock is paused, so that waiting takes no time.
+/// Simulates one run of a process: its tasks end with it. The clock is paused, so that waiting takes no time.
 fn process<T>(life: impl Future<Output = T>) -> T {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     runtime.enable_all().start_paused(true).build().unwrap().block_on(life)
