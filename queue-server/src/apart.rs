@@ -8,10 +8,10 @@ use tokio::time::Instant;
 
 use crate::recent::{ADDRESSES, Recent};
 
-/// How long a refused member counts: three times the longest pause before it says hello again.
+/// How long a refused member is remembered: three times the longest pause before it says hello again.
 const REMEMBERED: Duration = Duration::from_secs(90);
 
-/// See the module.
+/// The queue servers that recently refused members have reported.
 pub(crate) struct Apart(Recent);
 
 impl Apart {
@@ -25,7 +25,7 @@ impl Apart {
         told.for_each(|addr| self.0.saw(addr.clone(), now));
     }
 
-    /// The queue servers of all members that were refused lately.
+    /// The queue servers of all members that were refused recently.
     pub(crate) fn queue_servers(&self, now: Instant) -> Vec<String> {
         self.0.addresses(now)
     }

@@ -1,4 +1,4 @@
-//! What the clock of a node shows. Each heartbeat tells the time, but may arrive late. Of several, the quickest one counts.
+//! Estimates the clock of a node. Each heartbeat carries the node's time, but may arrive late, so the least delayed one counts.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use tokio::time::Instant;
 /// after twice this time.
 const PERIOD: Duration = Duration::from_secs(2);
 
-/// The time that a heartbeat tells, and when it came.
+/// The time in a heartbeat, and when the heartbeat arrived.
 #[derive(Clone, Copy)]
 struct Told {
     unix_ms: u64,
@@ -16,7 +16,7 @@ struct Told {
 }
 
 impl Told {
-    /// What the clock shows now if the heartbeat took no time. It took some, so the clock shows at least this.
+    /// What the node's clock shows now, assuming that the heartbeat had no delay. There always is some, so this is a lower bound.
     fn shows(self, now: Instant) -> u64 {
         let age = now.saturating_duration_since(self.at);
         self.unix_ms.saturating_add(age.as_millis() as u64)
@@ -26,18 +26,18 @@ impl Told {
 /// The clock of a node.
 #[derive(Default)]
 pub(crate) struct Clock {
-    /// When the present period began.
+    /// When the current period began.
     since: Option<Instant>,
-    /// The quickest heartbeat of this period.
+    /// The least delayed heartbeat of the current period.
     quickest: Option<Told>,
-    /// The quickest one of the period before.
+    /// The least delayed heartbeat of the previous period.
     before: Option<Told>,
 }
 
 impl Clock {
-    /// Notes the time in a heartbeat that comes now.
+    /// Notes the time in a heartbeat that has just arrived.
     pub(crate) fn heard(&mut self, unix_ms: u64, now: Instant) {
-        // Barred nodes do not report it.
+        // Barred nodes do not report their time.
         if unix_ms == 0 {
             return;
         }
@@ -49,7 +49,7 @@ impl Clock {
         }
     }
 
-    /// What the clock shows now, as Unix time; 0 if no heartbeat has told it.
+    /// What the clock shows now, as Unix time; 0 if no heartbeat has reported a time.
     pub(crate) fn shows(&self, now: Instant) -> u64 {
         let told = self.quickest.into_iter().chain(self.before);
         told.map(|told| told.shows(now)).max().unwrap_or_default()

@@ -27,10 +27,10 @@ pub struct Config {
     pub cluster: Cluster,
     /// Receives the cluster's name and id once they are in the folder.
     pub serves: watch::Sender<Option<(String, Bytes)>>,
-    /// Receives what this queue server lacks after its start, until files can be read.
+    /// Receives what this queue server is still waiting for after its start, until files can be read.
     pub standing: watch::Sender<Standing>,
-    /// Receives how the members of the cluster recognize each other, as its leader tells. The owner of the credentials with which the
-    /// addresses are bound keeps them accordingly. The queue server itself only takes over a later token.
+    /// Receives the tokens and keys by which members recognize each other, as the leader reports them. The caller, which owns the
+    /// credentials of the listeners, updates those accordingly. The queue server itself only adopts a newer token.
     pub access: watch::Sender<Option<Access>>,
     /// Whether the cluster admits any client on the network. `status` reports this.
     pub insecure: bool,
@@ -40,13 +40,13 @@ pub struct Config {
     pub leaderless: Duration,
     /// Additional lines for `/metrics`, from other components in the same process.
     pub metrics: Option<Metrics>,
-    /// Answers what is asked of the HTTP port and is not for monitors.
+    /// Answers the HTTP requests that are not for monitors.
     pub pages: Option<Arc<dyn Pages>>,
-    /// With it, the HTTP port also speaks TLS.
+    /// With a certificate, the HTTP port also speaks TLS.
     pub certificate: Option<Arc<Certificate>>,
     /// Limits of each queue.
     pub bounds: Bounds,
-    /// The highest [`level`] that it tells nodes to know.
+    /// The highest [`level`] that this queue server announces to nodes.
     pub highest: u32,
     /// Observer that is told what the queues decide.
     pub witness: Option<Arc<dyn Witness>>,
@@ -96,7 +96,7 @@ pub enum Cluster {
     Found {
         /// The cluster's name.
         name: String,
-        /// The cluster's id. None if it should be drawn when the cluster is founded.
+        /// The cluster's id. None if a random one should be chosen when the cluster is founded.
         id: Option<[u8; 16]>,
     },
     /// The queue server joins this existing cluster.

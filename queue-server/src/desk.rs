@@ -33,7 +33,7 @@ pub(crate) struct Desk {
     /// Signals that the queues are no longer idle.
     woken: Notify,
     boot_nonce: u64,
-    /// The highest level that nodes are told.
+    /// The highest level that this queue server announces to nodes.
     highest: u32,
 }
 
@@ -43,12 +43,12 @@ pub(crate) struct State {
     pub(crate) nodes: Nodes,
     sessions: BTreeMap<SessionId, (Outbox<ToNode>, CancellationToken)>,
     clients: BTreeMap<ClientId, Outbox<Answer>>,
-    /// Bytes of answers that clients have not read yet, at most. They are counted only when this reaches the limit.
+    /// An upper bound on the bytes of answers that clients have not read yet. The exact sum is computed only when this exceeds the limit.
     unread: usize,
     witness: Option<Arc<dyn Witness>>,
     guests: Guests,
     access: watch::Sender<Option<v1::Access>>,
-    /// The term of the leader that told it.
+    /// The term of the leader that reported `access`.
     access_of: u64,
     next: u64,
 }
@@ -103,8 +103,8 @@ impl Desk {
         self.look().queues.is_idle()
     }
 
-    /// Notes that the state of the nodes is requested. Returns whether the nodes report often already. If not,
-    /// they will all have reported within [`BEAT`].
+    /// Notes that the state of the nodes is requested. Returns whether the nodes already send frequent heartbeats. If not, they will all
+    /// have reported within [`BEAT`].
     ///
     /// [`BEAT`]: gossamer_proto::limits::BEAT
     pub(crate) fn attend(&self) -> bool {
@@ -128,8 +128,8 @@ impl Desk {
         });
     }
 
-    /// Submits a task that does not come from a client. Nodes and the page always ask for something, so this is no reason for all nodes to
-    /// report often.
+    /// Submits a task that does not come from a client, without switching the nodes to frequent heartbeats. Nodes and the web page submit
+    /// tasks all the time, so the heartbeats would never slow down.
     pub(crate) fn submit_unattended(&self, client: ClientId, submission: Submission) {
         self.with(|state, now| state.queues.submit(client, submission, now));
     }
@@ -202,7 +202,7 @@ impl Desk {
         });
     }
 
-    /// Forgets all nodes after a recovery. Those of the former epoch say hello again, and are told.
+    /// Forgets all nodes after a recovery. Nodes of the former epoch learn of the recovery when they say hello again.
     pub(crate) fn begin_epoch(&self) {
         self.with(|state, now| {
             let sessions: Vec<SessionId> = state.sessions.keys().copied().collect();
@@ -266,7 +266,7 @@ impl State {
                 if report.leading {
                     // The leader's settings are current. An invalid token admits no guest.
                     self.guests.let_in(beat.guest_token.parse().ok());
-                    // A former leader may not know yet that it is one.
+                    // A former leader may not know yet that it was replaced.
                     if beat.access.is_some() && report.term >= self.access_of {
                         self.access_of = report.term;
                         self.access.send_replace(beat.access);
@@ -317,8 +317,8 @@ impl State {
         }
     }
 
-    /// Counts the answers that clients have not read yet. As long as they are too many, the client with the most is disconnected, and has
-    /// to ask again.
+    /// Sums the bytes of the answers that clients have not read yet. While the sum exceeds the limit, the client with the most is
+    /// disconnected, and has to ask again.
     fn limit_unread(&mut self) {
         loop {
             self.unread = self.clients.values().map(Outbox::bytes).sum();
@@ -364,7 +364,7 @@ impl State {
 mod tests {
     use super::*;
 
-    /// Clients that do not read their answers cannot fill the memory together: the one with the most loses them.
+    /// Clients that do not read their answers cannot fill the memory together: the client with the most unread bytes is disconnected.
     #[tokio::test]
     async fn answers_that_nobody_reads() {
         let desk = Desk::new(1, 1, Bounds::default(), None, Guests::default(), watch::Sender::new(None));

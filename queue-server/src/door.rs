@@ -1,4 +1,4 @@
-//! The gRPC interface for clients.
+//! The gRPC service for clients.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ const EXCLUDED: usize = 256;
 
 const _: () = assert!(MESSAGE_BYTES < QUEUE_BYTES);
 
-/// Implements the interface for clients.
+/// Implements the gRPC service for clients.
 pub(crate) struct ClientDoor(pub(crate) Arc<Server>);
 
 impl ClientDoor {

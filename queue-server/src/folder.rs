@@ -13,22 +13,22 @@ use gossamer_world::{World, small_file};
 /// The format that this program writes and the newest one that it reads.
 const FORMAT: u32 = 1;
 
-/// File with the epochs of recoveries that are ignored, one a line.
+/// File with the epochs of recoveries that are ignored, one per line.
 const IGNORED: &str = "ignored";
 
 /// Why the folder cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum FolderError {
-    /// Another process has it.
+    /// Another process has locked the folder.
     #[error("{0} is in use by another queue server; stop that one or give another --dir")]
     Locked(PathBuf),
-    /// Written by a newer program.
+    /// The folder was written by a newer program.
     #[error("{0} has format {1}; this program knows formats up to {FORMAT}: start a newer one")]
     Newer(PathBuf, u32),
-    /// Not what was written.
+    /// A file has invalid content.
     #[error("{0} is damaged: {1}")]
     Damaged(PathBuf, &'static str),
-    /// The system refused.
+    /// An I/O operation failed.
     #[error("{0}: {1}")]
     Io(PathBuf, io::Error),
 }
@@ -38,9 +38,9 @@ pub enum FolderError {
 pub(crate) struct Cluster {
     /// 16 bytes.
     pub id: Bytes,
-    /// For people.
+    /// The name that is shown to users.
     pub name: String,
-    /// The storage id of the one node that may initialise it, if it was founded here.
+    /// The storage id of the one node that may initialise the cluster, if it was founded here.
     pub founder: Option<Bytes>,
     /// Its epoch ([`gossamer_proto::epoch`]).
     pub epoch: u64,
@@ -54,7 +54,7 @@ pub(crate) struct Folder {
 }
 
 impl Folder {
-    /// Makes the folder if there is none, locks it, and reads which cluster it belongs to.
+    /// Creates the folder if there is none, locks it, and reads which cluster it belongs to.
     pub(crate) fn open(world: &World, dir: &Path) -> Result<(Self, Option<Cluster>), FolderError> {
         let io = |error| FolderError::Io(dir.to_owned(), error);
         world.files.create_dir_durably(dir).map_err(io)?;
@@ -71,12 +71,12 @@ impl Folder {
         Ok((folder, cluster))
     }
 
-    /// Its path.
+    /// The folder's path.
     pub(crate) fn dir(&self) -> &Path {
         &self.dir
     }
 
-    /// Makes `cluster` durable; it is all there after a crash, or not at all.
+    /// Writes `cluster` durably and atomically.
     pub(crate) fn write_cluster(&self, cluster: &Cluster) -> Result<(), FolderError> {
         let mut text = format!("id {}\nname {}\n", hex(&cluster.id), cluster.name.escape_default());
         text.push_str(&format!("epoch {}\n", cluster.epoch));
@@ -87,7 +87,7 @@ impl Folder {
         self.write("cluster", text.as_bytes())
     }
 
-    /// What was remembered of the cluster's voters. Nothing if it cannot be read: it is a help, and no reason not to start.
+    /// Reads the stored facts about the cluster's voters. Returns none if the file is unreadable: the queue server can start without them.
     pub(crate) fn voters(&self) -> KnownVoters {
         match self.read_bytes(known_voters::FILE) {
             Ok(file) => file.and_then(|file| KnownVoters::of_file(&file)).unwrap_or_default(),
@@ -98,12 +98,12 @@ impl Folder {
         }
     }
 
-    /// Keeps it.
+    /// Stores the facts about the cluster's voters.
     pub(crate) fn write_voters(&self, voters: &KnownVoters) -> Result<(), FolderError> {
         self.write(known_voters::FILE, &voters.to_file())
     }
 
-    /// The epochs of recoveries that are ignored. None if they cannot be read: that is no reason not to start.
+    /// Reads the epochs of the ignored recoveries. Returns none if the file is unreadable: the queue server can start without them.
     pub(crate) fn ignored(&self) -> Vec<u64> {
         let text = self.read(IGNORED).unwrap_or_else(|error| {
             tracing::warn!(%error, "it is not known which recoveries are ignored");
@@ -112,7 +112,7 @@ impl Folder {
         text.iter().flat_map(|text| text.lines()).filter_map(|epoch| epoch.parse().ok()).collect()
     }
 
-    /// Keeps them.
+    /// Stores the epochs of the ignored recoveries.
     pub(crate) fn write_ignored(&self, epochs: &[u64]) -> Result<(), FolderError> {
         let text: String = epochs.iter().map(|epoch| format!("{epoch}\n")).collect();
         self.write(IGNORED, text.as_bytes())
@@ -191,7 +191,7 @@ fn unescape(text: &str) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// What was written is read again, whatever the name; a second opener and a newer format are refused.
+    /// A cluster is read back as it was written, whatever its name. A second opener and a newer format are refused.
     #[test]
     fn keeps_one_cluster() {
         let (world, dir) = (World::real(), tempfile::tempdir().unwrap());

@@ -1,4 +1,4 @@
-//! Keeps which cluster this queue server serves, and lets exactly one node found it.
+//! Tracks which cluster this queue server serves, and lets exactly one node found that cluster.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
@@ -16,14 +16,14 @@ use crate::RunError;
 use crate::config;
 use crate::folder::{Cluster, Folder, FolderError};
 
-/// Length of a storage id, bytes.
+/// Length of a storage id in bytes.
 const STORAGE_ID_BYTES: usize = 16;
 
 /// The reply to a node that wants to enter.
 pub(crate) enum Entry {
-    /// An answer at once.
+    /// The queue server answers by itself.
     Answer(EnterAnswer),
-    /// The leader is to be asked.
+    /// The leader has to decide.
     Ask,
 }
 
@@ -36,7 +36,7 @@ pub(crate) struct Founding {
     known_durably: AtomicBool,
     /// Receives name and id of the cluster once it is in the folder.
     serves: watch::Sender<Option<(String, Bytes)>>,
-    /// Held while the folder is written: two nodes that ask at once do not both get the grant.
+    /// Held while the folder is written, so that two nodes that ask at the same time cannot both found the cluster.
     writing: tokio::sync::Mutex<()>,
     /// The name of the cluster that may be founded here, and its id if that was decided. None if no cluster may be founded here.
     may_found: Option<(String, Option<[u8; 16]>)>,
@@ -45,7 +45,7 @@ pub(crate) struct Founding {
 }
 
 impl Founding {
-    /// Takes the cluster that the folder has, `known`, and the one that the user asked for, `wanted`.
+    /// `known` is the cluster that is stored in the folder, and `wanted` the one that the user asked for.
     pub(crate) fn new(
         world: World,
         folder: Arc<Folder>,
@@ -88,8 +88,8 @@ impl Founding {
     }
 
     /// Handles the cluster that a member names in its hello. A queue server without a cluster joins that one, and otherwise refuses any but
-    /// its own. If the cluster was recovered more often than is known here, the queue server takes over the member's epoch;
-    /// [`crate::recoveries`] has decided before whether that recovery counts. Returns whether the epoch has changed.
+    /// its own. If the member's epoch is from a later recovery, the queue server adopts it; [`crate::recoveries`] has already accepted that
+    /// recovery. Returns whether the epoch has changed.
     pub(crate) async fn heard_member(&self, id: &Bytes, name: &str, epoch: u64) -> Result<bool, Failure> {
         if id.is_empty() {
             return Err(Failure::new(Code::Invalid, "a hello without a cluster id"));
@@ -144,7 +144,7 @@ impl Founding {
         }
     }
 
-    /// Does the same while there is no cluster.
+    /// Handles a node that wants to become a member while this queue server has no cluster.
     async fn enter_nothing(&self, request: &EnterRequest) -> Result<Entry, Failure> {
         if !request.cluster_id.is_empty() {
             return Ok(Entry::Answer(come_again(200, "a member of its cluster")));
@@ -166,7 +166,7 @@ impl Founding {
         Ok(Entry::Answer(granted(cluster)))
     }
 
-    /// Writes the cluster to disk, and only then lets others know it.
+    /// Writes the cluster to disk, and only then publishes it.
     async fn keep(&self, cluster: Cluster) -> Result<(), Failure> {
         let (folder, kept) = (self.folder.clone(), cluster.clone());
         let written: Result<(), FolderError> =
@@ -185,7 +185,7 @@ impl Founding {
     }
 }
 
-/// Returns an answer that asks the node to come again.
+/// Returns an answer that asks the node to retry after `ms` milliseconds.
 pub(crate) fn come_again(ms: u64, waiting_for: &str) -> EnterAnswer {
     EnterAnswer { retry_after_ms: ms, waiting_for: waiting_for.to_owned(), ..EnterAnswer::default() }
 }

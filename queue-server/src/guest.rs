@@ -1,12 +1,12 @@
-//! The requester: a member, a guest, or a person or program with a key. Guests are clients of other clusters, and may do nothing with the
-//! cluster itself.
+//! The requester: a member, a guest, or a person or program with a key. Guests are clients of other clusters. They may use files, but may
+//! not manage the cluster.
 
 use gossamer_proto::listener::Origin;
 use gossamer_proto::rights::MEMBER;
 use gossamer_proto::v1::{Code, Failure, Task, task};
 use prost::Message;
 
-/// Returns from whom a request comes: [`rights`](gossamer_proto::rights).
+/// Returns the requester, as defined in [`rights`](gossamer_proto::rights).
 pub(crate) fn by<T>(request: &tonic::Request<T>) -> u64 {
     request.extensions().get::<Origin>().map_or(MEMBER, |origin| origin.by)
 }

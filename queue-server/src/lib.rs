@@ -1,14 +1,14 @@
-//! The queue server: the door between clients and nodes. It holds tasks and relays bytes that it never reads.
+//! The queue server, which connects clients with nodes. It holds tasks and relays bytes that it never reads.
 //!
 //! # Layout
 //! - [`queue`]: both queues as a pure state machine; `desk`: one lock around it, and the outboxes of all streams
-//! - `door`: the face for clients; `work`: the face for nodes; `outbox`: what waits to be sent down a stream
-//! - `nodes`: what nodes said of themselves; `clock`: what their clocks show; `voters`: what is remembered of voters
+//! - `door`: the gRPC service for clients; `work`: the gRPC service for nodes; `outbox`: messages that wait to be sent on a stream
+//! - `nodes`: what nodes have reported; `clock`: what their clocks show; `voters`: what is remembered of voters
 //! - `found`: which cluster this is, and who may found it; `recoveries`: whether the queue server follows a recovery; `apart`: the queue
-//!   servers of members that were refused because of a recovery; `recent`: addresses that descriptions name for some time
-//! - `guest`: what clients of other clusters may do; `token`: takes over a token that was replaced
-//! - `folder`: what is kept on disk; `server`: what the faces share
-//! - `http`: the face for monitors, and for the page of this machine, which others provide; `ready`: whether reads and writes work;
+//!   servers of members that were refused because of a recovery; `recent`: addresses that are listed in descriptions for some time
+//! - `guest`: what clients of other clusters may do; `token`: adopts the new token when the old one was replaced
+//! - `folder`: what is kept on disk; `server`: the state that all services share
+//! - `http`: the port for monitors and for this machine's web page (from another crate); `ready`: whether reads and writes work;
 //!   `metrics`: figures; `supervisor`: which brokers there are
 //!
 //! # Invariants
@@ -18,7 +18,7 @@
 //!
 //! # What it does not guarantee
 //! - That a task runs at most once: a lease may be lost after its node began. Operations carry their own identity.
-//! - That tasks survive its end: clients send them again, to this or to another queue server.
+//! - That tasks survive a stop of the queue server: clients send them again, to this or to another queue server.
 //! - That only one cluster is founded if two queue servers start with empty folders: each may let one node found a cluster. So start a new
 //!   cluster with a single queue server.
 
@@ -68,11 +68,11 @@ use crate::server::Server;
 use crate::voters::Voters;
 use crate::work::NodeDoor;
 
-/// How often deadlines, leases and silences are looked at while there is work: well under [`gossamer_proto::limits::SILENCE`].
+/// How often deadlines, leases and silent nodes are checked while there is work: well under [`gossamer_proto::limits::SILENCE`].
 const TICK: Duration = Duration::from_millis(20);
 /// How long connections get to end when the queue server stops.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
-/// How long a client is named after its last request without encryption. The warning should end soon after the client was upgraded.
+/// How long descriptions list a client after its last unencrypted request. The warning should end soon after the client was upgraded.
 const UNENCRYPTED_NAMED: Duration = Duration::from_secs(3600);
 
 /// Why a queue server stopped.
@@ -114,7 +114,7 @@ async fn open_and_serve(
     };
     let (folder, cluster, voters, recoveries) = config.world.blocking.run(open).await?;
     let now = Instant::now();
-    // Whatever ends this call ends every stream, so that none outlives the folder's lock.
+    // However this call returns, all streams end, so that none outlives the folder's lock.
     let shutdown = shutdown.child_token();
     let _ends_all = shutdown.clone().drop_guard();
     let guests = Guests::default();
@@ -181,7 +181,7 @@ async fn open_and_serve(
     ended
 }
 
-/// Lets time pass for the queues, for ever.
+/// Drives the timeouts of the queues. Never returns.
 async fn tick(server: &Server) {
     let mut every = interval(TICK);
     every.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -192,7 +192,7 @@ async fn tick(server: &Server) {
     }
 }
 
-/// Ends a bounded time after the shutdown began, however slow the connections are to end.
+/// Returns [`SHUTDOWN_GRACE`] after the shutdown began, even if connections are still open.
 async fn after_grace(shutdown: &CancellationToken) {
     shutdown.cancelled().await;
     tokio::time::sleep(SHUTDOWN_GRACE).await;

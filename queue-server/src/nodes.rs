@@ -37,7 +37,7 @@ pub(crate) struct Nodes {
 }
 
 impl Nodes {
-    /// No nodes.
+    /// Creates an empty table.
     pub(crate) fn new(now: Instant) -> Self {
         Nodes { nodes: BTreeMap::new(), known_index: 0, led: now }
     }
@@ -57,8 +57,8 @@ impl Nodes {
     ) -> Result<Option<SessionId>, Failure> {
         self.elsewhere(report.id, &report.storage_id, &report.process, interval, now)?;
         if self.nodes.get(&report.id).is_some_and(|node| node.lives(interval, now)) {
-            // The node has reached this queue server by another address. If the older session were ended, the two would
-            // replace each other without end. If it is broken without having been noticed, it will be silent in a moment.
+            // The node has reached this queue server by another address. If the older session were ended, the two would keep replacing each
+            // other. If the older one has broken unnoticed, it will count as silent in a moment.
             let text = format!("node {} has a session already, by another address", report.id);
             return Err(Failure::new(Code::Unavailable, text).retry_after(SILENCE.as_millis() as u64));
         }
@@ -183,8 +183,8 @@ mod tests {
 
     const HOUR_MS: u64 = 3_600_000;
 
-    /// Heartbeats that are late, each by another time, do not make a clock look wrong, and neither does a late hello. A clock that is set
-    /// back by an hour is noticed within seconds.
+    /// Heartbeats with varying delays do not make a clock look wrong, and neither does a late hello. A clock that is set back by an hour is
+    /// noticed within seconds.
     #[test]
     fn late_heartbeats() {
         let (start, start_ms) = (Instant::now(), 1_700_000_000_000);

@@ -17,7 +17,7 @@ type Unread<T> = Mutex<mpsc::Receiver<(T, usize)>>;
 /// The sending end.
 pub(crate) struct Outbox<T> {
     items: mpsc::Sender<(T, usize)>,
-    /// The connection may keep the receiving end for as long as nobody reads, so [`Outbox::cut`] has to reach them from here.
+    /// The connection may keep the receiving end while nobody reads, so [`Outbox::cut`] needs its own way to free the unread messages.
     unread: Weak<Unread<T>>,
     bytes: Arc<AtomicUsize>,
     limit: usize,
@@ -31,8 +31,8 @@ pub(crate) struct OutboxStream<T> {
     ended: CancellationToken,
 }
 
-/// Creates an outbox for `items` messages with together `limit` bytes. `ended` is cancelled when the reader is
-/// gone or does not keep up: a slow reader is disconnected instead of being waited for.
+/// Creates an outbox for `items` messages with `limit` bytes in total. `ended` is cancelled when the reader is gone or does not keep up: a
+/// slow reader is disconnected instead of being waited for.
 pub(crate) fn outbox<T>(
     items: usize,
     limit: usize,

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 use crate::server::Server;
 
-/// How often a queue server that has just started looks whether files can be read.
+/// How often a queue server that has just started checks whether files can be read.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// Whether reads and writes work, with the reason if they do not.
@@ -49,7 +49,7 @@ impl fmt::Display for Ready {
     }
 }
 
-/// Says in `into` what this queue server lacks, until files can be read for the first time. Never returns.
+/// Reports to `into` what this queue server is waiting for, until files can be read for the first time. Never returns.
 pub(crate) async fn wait(server: &Server, into: &watch::Sender<Standing>) {
     while let Some(outage) = Outage::of(&server.describe()) {
         into.send_replace(Standing::Leaderless(format!("a leader: {outage}")));

@@ -1,14 +1,14 @@
-//! Remembers a few addresses for some time, to name them in descriptions.
+//! Remembers a few addresses for some time, to list them in descriptions.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Number of addresses that are remembered, the latest ones.
+/// Maximum number of addresses that are remembered. The oldest is dropped first.
 pub(crate) const ADDRESSES: usize = 16;
 
-/// See the module.
+/// Recently seen addresses.
 pub(crate) struct Recent {
     remembered: Duration,
     seen: Mutex<Vec<(String, Instant)>>,
@@ -40,7 +40,7 @@ impl Recent {
 mod tests {
     use super::*;
 
-    /// Each address is named once, until it has not been seen for too long, or too many others came after it.
+    /// Each address is listed once, until it has not been seen for too long, or too many others came after it.
     #[test]
     fn bounded_in_time_and_number() {
         let (remembered, now) = (Duration::from_secs(10), Instant::now());

@@ -6,8 +6,8 @@
 //! - If the queue server hears of a recovery while there is a leader, the recovery took place without the majority. The queue server never
 //!   follows that one, even after a restart.
 //!
-//! Members of the cluster have such a list of their own (`cluster-node/src/enter/recall.rs`), which cannot replace this one: after a
-//! restart the recovered member may be the first to say hello here, and this queue server would then refuse all others.
+//! Members keep their own list of ignored recoveries (`cluster-node/src/enter/recall.rs`), but the queue server needs one too: after a
+//! restart the recovered member may be the first to say hello here, and this queue server would then refuse all other members.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,10 +18,10 @@ use tokio::sync::Mutex;
 
 use crate::folder::Folder;
 
-/// Number of ignored recoveries that are remembered, the latest ones.
+/// Maximum number of ignored recoveries that are remembered. The oldest is dropped first.
 const IGNORED: usize = 64;
 
-/// See the module.
+/// Decides which recoveries are followed, and remembers the ignored ones.
 pub(crate) struct Recoveries {
     world: World,
     folder: Arc<Folder>,
@@ -32,13 +32,13 @@ pub(crate) struct Recoveries {
 }
 
 impl Recoveries {
-    /// Begins with what the folder holds. Blocking.
+    /// Loads the ignored recoveries from the folder. Blocking.
     pub(crate) fn new(world: World, folder: Arc<Folder>, leaderless: Duration) -> Self {
         let ignored = Mutex::new(folder.ignored());
         Recoveries { world, folder, leaderless, ignored }
     }
 
-    /// Fails unless the queue server is to follow the cluster into this epoch, which a later recovery began. `is_led` says whether there is
+    /// Fails unless the queue server should follow the cluster into `epoch`, which is from a later recovery. `is_led` says whether there is
     /// a leader now, and `leaderless` for how long none was heard.
     pub(crate) async fn check(&self, epoch: u64, is_led: bool, leaderless: Duration) -> Result<(), Failure> {
         if self.is_ignored(epoch, is_led).await {

@@ -1,4 +1,4 @@
-//! What both faces and the metrics share.
+//! The state that the two gRPC services and the HTTP port share.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use crate::recent::Recent;
 use crate::recoveries::Recoveries;
 use crate::voters::Voters;
 
-/// See the module.
+/// The shared state of a running queue server.
 pub(crate) struct Server {
     pub(crate) desk: Desk,
     pub(crate) founding: Founding,
@@ -30,11 +30,11 @@ pub(crate) struct Server {
     pub(crate) apart: Apart,
     /// Clients that have a token, but do not encrypt.
     pub(crate) unencrypted: Recent,
-    /// Strangers are let in.
+    /// Whether the cluster admits any client on the network.
     pub(crate) insecure: bool,
     /// More lines for `/metrics`.
     pub(crate) metrics: Option<Metrics>,
-    /// Answers what is not for monitors.
+    /// Answers the HTTP requests that are not for monitors.
     pub(crate) pages: Option<Arc<dyn Pages>>,
     /// Lets the HTTP port speak TLS.
     pub(crate) certificate: Option<Arc<Certificate>>,

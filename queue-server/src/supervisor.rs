@@ -42,20 +42,20 @@ struct Broker {
     /// Where MQTT clients connect, if those of other machines can.
     mqtt: Option<String>,
     clients: u64,
-    /// Published there or sent to clients, since its start.
+    /// Number of messages that were published at this broker or sent to its clients since it started.
     messages: u64,
-    /// Log entries that it is behind.
+    /// Number of log entries that the node has not applied yet.
     lag: u64,
 }
 
 #[derive(Serialize)]
 struct Son {
     status: &'static str,
-    /// Milliseconds since it was last heard.
+    /// Milliseconds since the node was last heard.
     time: u64,
 }
 
-/// A broker, as requests name it.
+/// The address of a broker in a request.
 #[derive(Deserialize)]
 struct Place {
     node_ip: String,
@@ -80,7 +80,7 @@ impl Place {
     }
 }
 
-/// Whether this answers requests for a path.
+/// Whether this module answers requests for `path`.
 pub(crate) fn knows(path: &str) -> bool {
     matches!(path, "/jtree" | "/broker") || path.starts_with("/node/")
 }
@@ -116,7 +116,7 @@ pub(crate) async fn answer(server: &Server, path: &str, request: Request<Incomin
 
 async fn read<T: for<'de> Deserialize<'de>>(request: Request<Incoming>) -> Result<T, Answer> {
     let bad = |error: &dyn std::fmt::Display| text(StatusCode::BAD_REQUEST, error);
-    // The connection may have served a page before. Then it has no time limit of its own.
+    // A connection that has served a page has no time limit any more, so the body needs its own.
     let body = timeout(STALL, Limited::new(request.into_body(), BODY_BYTES).collect()).await;
     let late = |_| text(StatusCode::REQUEST_TIMEOUT, "the request did not arrive in time");
     let body = body.map_err(late)?.map_err(|error| bad(&error))?;
@@ -127,7 +127,7 @@ fn text(status: StatusCode, text: impl std::fmt::Display) -> Answer {
     (status, "text/plain; charset=utf-8", text.to_string())
 }
 
-/// All nodes, as they were heard last.
+/// The latest known state of all nodes.
 struct Nodes(Vec<NodeState>);
 
 impl Nodes {
@@ -164,14 +164,14 @@ impl Nodes {
         Network { count: tree.len(), tree }
     }
 
-    /// The broker with the fewest clients, other than `asks`.
+    /// The MQTT address of the connected broker with the fewest clients, other than `asks`.
     fn least(&self, asks: &str) -> Option<String> {
         let there = self.0.iter().filter(|node| node.connected).filter_map(|node| node.report.as_ref());
         let reached = there.filter(|report| !report.mqtt_addr.is_empty() && report.mqtt_addr != asks);
         reached.min_by_key(|report| report.mqtt_clients).map(|report| report.mqtt_addr.clone())
     }
 
-    /// Whether a broker or node with this address is there; `None` if it is not known.
+    /// Whether the broker or node with this address is connected; `None` if it is not known.
     fn lives(&self, id: &str) -> Option<bool> {
         let is_it = |report: &NodeReport| report.mqtt_addr == id || report.control_addr == id;
         let known = self.0.iter().find(|node| node.report.as_ref().is_some_and(is_it))?;

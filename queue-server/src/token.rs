@@ -1,11 +1,11 @@
-//! Takes over the token of the cluster when a leader tells that it was replaced.
+//! Adopts the cluster's new token when a leader reports that the token was replaced.
 //!
-//! On a machine with a node, the node follows token and keys as it applies the log. But it may be far behind, or take no part in its cluster.
-//! With the former token, the queue server beside it would go on letting in machines that were removed, and refuse clients that have the
-//! current one.
+//! On a machine with a node, the node updates token and keys as it applies the log. But the node may be far behind, or take no part in its
+//! cluster. With the old token, the queue server on that machine would still admit removed machines, and refuse clients that have the new
+//! token.
 //!
 //! # Invariants
-//! - A later token is never replaced by a former one: a former leader may not know yet that it is one.
+//! - A newer token is never replaced by an older one, because a former leader may not know yet that it was replaced.
 
 use std::future::pending;
 
@@ -14,7 +14,7 @@ use gossamer_proto::trust::Trust;
 use gossamer_proto::v1::Access;
 use tokio::sync::watch;
 
-/// Follows what leaders tell. Never ends.
+/// Adopts each newer token that a leader reports. Never returns.
 pub(crate) async fn follow(trust: &Trust, mut told: watch::Receiver<Option<Access>>) {
     if let Trust::Cluster(credentials) = trust {
         while told.changed().await.is_ok() {
@@ -27,7 +27,7 @@ pub(crate) async fn follow(trust: &Trust, mut told: watch::Receiver<Option<Acces
     pending().await
 }
 
-/// Takes over token and keys if the present token is a former one.
+/// Adopts token and keys if `access` lists the current token as a former one.
 fn take_later(credentials: &Credentials, access: &Access) {
     let own = credentials.token();
     if access.tokens(&own).iter().skip(1).any(|former| *former == own) {
@@ -42,7 +42,7 @@ mod tests {
 
     use super::*;
 
-    /// A later token is taken over, however many came between. A former one is not, whoever tells it.
+    /// A newer token is adopted, however many came in between. An older one never is.
     #[test]
     fn only_later_ones() {
         let first = Token::draw("lab", &Kernel).unwrap();

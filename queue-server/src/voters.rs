@@ -1,4 +1,4 @@
-//! The facts that this queue server remembers of the cluster's voters. It tells them to every node that asks, whichever node leads. So a
+//! The facts that this queue server remembers about the cluster's voters. It sends them to every node that asks, whichever node leads. So a
 //! node whose folder was set back learns that it once knew more ([`known_voters`]).
 //!
 //! # Invariants
@@ -20,19 +20,19 @@ use tokio::time::{sleep, timeout};
 
 use crate::folder::Folder;
 
-/// See the module.
+/// The facts about the voters, in memory and in the folder.
 pub(crate) struct Voters {
     world: World,
     folder: Arc<Folder>,
     known: Mutex<KnownVoters>,
-    /// The most urgent news that is not yet written.
+    /// The urgency of the most urgent change that is not yet written.
     news: watch::Sender<News>,
-    /// Held while the file is written, even if no task waits for that any more, because the folder is in use until then.
+    /// Held until a write of the file has finished, even if its caller was cancelled, because the folder is in use until then.
     writing: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Voters {
-    /// Begins with what the folder holds. Blocking.
+    /// Loads the facts from the folder. Blocking.
     pub(crate) fn new(world: World, folder: Arc<Folder>) -> Self {
         let known = Mutex::new(folder.voters());
         let (news, writing) = Default::default();
@@ -55,7 +55,7 @@ impl Voters {
         all
     }
 
-    /// Writes all news, without end.
+    /// Writes changes to the folder as they come. Never returns.
     pub(crate) async fn keep(&self) {
         let mut news = self.news.subscribe();
         loop {
@@ -68,7 +68,7 @@ impl Voters {
         }
     }
 
-    /// Writes the news that is not yet written. Returns false if that failed and has to be repeated.
+    /// Writes the pending changes. Returns false if that failed and has to be repeated.
     pub(crate) async fn write(&self) -> bool {
         let writing = self.writing.clone().lock_owned().await;
         let news = self.news.send_replace(News::None);
@@ -98,7 +98,7 @@ impl Voters {
     }
 
     fn known(&self) -> MutexGuard<'_, KnownVoters> {
-        // No change leaves it incomplete, even if it panics.
+        // The value stays consistent even if a change panics.
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,4 +1,4 @@
-//! The face for nodes.
+//! The gRPC service for nodes.
 
 use std::sync::Arc;
 
@@ -25,10 +25,10 @@ use crate::outbox::OutboxStream;
 use crate::queue::{ClientId, Queue, Submission};
 use crate::server::Server;
 
-/// When a node that found no leader should come again, milliseconds: about as long as an election takes.
+/// Milliseconds after which a node that found no leader should retry: about as long as an election takes.
 const NO_LEADER_RETRY_MS: u64 = 300;
 
-/// See the module.
+/// Implements the gRPC service for nodes.
 pub(crate) struct NodeDoor(pub(crate) Arc<Server>);
 
 impl NodeDoor {
@@ -38,7 +38,7 @@ impl NodeDoor {
             .max_encoding_message_size(MESSAGE_BYTES)
     }
 
-    /// Refuses a member of another cluster, or of another epoch than this one's.
+    /// Refuses a member of another cluster or of another epoch.
     async fn check_member(&self, hello: &Hello) -> Result<(), Failure> {
         let checked = self.check_epoch(hello).await;
         if checked.is_err() && self.0.founding.cluster().is_some_and(|ours| ours.id == hello.cluster_id) {
@@ -51,7 +51,7 @@ impl NodeDoor {
         let founding = &self.0.founding;
         let ours = founding.cluster().filter(|ours| ours.id == hello.cluster_id);
         if ours.is_some() && !takes_part(hello) {
-            // Its report is for people, who need it in any epoch.
+            // A barred node only reports its state, which operators need to see whatever its epoch is.
             return Ok(());
         }
         if ours.is_some_and(|ours| count(hello.epoch) > count(ours.epoch)) {
@@ -132,7 +132,7 @@ impl Work for NodeDoor {
     }
 }
 
-/// Whether the node takes part in its cluster, and does not only report why not.
+/// Whether the node takes part in its cluster. A barred node connects only to report why it does not.
 fn takes_part(hello: &Hello) -> bool {
     hello.report.as_ref().is_some_and(|report| report.barred() == Barred::NotBarred)
 }
@@ -155,7 +155,7 @@ async fn hello(messages: &mut Streaming<FromNode>) -> Result<Hello, Status> {
     }
 }
 
-/// Hands the wish to join to the leader and waits for what it says. `key`: that of the node's machine, if it has proven one.
+/// Passes a request to join on to the leader and waits for the answer. `key` is the key of the node's machine, if it has proven one.
 async fn ask_leader(
     server: &Server,
     source: Source,
@@ -177,7 +177,7 @@ async fn ask_leader(
     let (client, mut answers) = server.desk.client(ended.clone());
     // Removes the client from the queues however this call ends, even if the caller drops it.
     let _leave = Leave(server, client);
-    // Less than the caller's own patience, so that it hears why.
+    // Shorter than the caller's own timeout, so that the caller learns the reason.
     let deadline = Instant::now() + RPC * 3 / 4;
     let (queue, exclude) = (Queue::Leader, Vec::new());
     let submission = Submission { request: 1, source, by: MEMBER, queue, task, deadline, exclude, prefer: 0 };
@@ -218,7 +218,7 @@ fn wait_or_fail(failure: Failure) -> Result<EnterAnswer, Failure> {
     Ok(come_again(failure.retry_after_ms.max(NO_LEADER_RETRY_MS), &waiting_for))
 }
 
-/// Takes a client out when dropped.
+/// Removes a client from the queues when dropped.
 struct Leave<'a>(&'a Server, ClientId);
 
 impl Drop for Leave<'_> {

@@ -3,10 +3,10 @@
 //! few connections at a time, and each for a limited time. Silent connections make room for others. Answers use only what nodes have
 //! already reported.
 //!
-//! Everything else is answered by the [`Pages`] of this machine, if it has some. Their connections may last, because they carry files, and
-//! have [seats](Seats) of their own.
+//! Everything else is answered by the [`Pages`] of this machine, if it has any. Their connections carry files, so they may stay open, and
+//! have [separate limits](Seats).
 //!
-//! With a certificate, the port also speaks TLS. The first byte of a connection tells.
+//! With a certificate, the port also speaks TLS. The first byte of a connection shows whether the client uses it.
 
 mod pages;
 mod sample;
@@ -36,9 +36,9 @@ pub use pages::{Pages, Peer};
 pub(crate) use sample::show;
 pub use sample::{SAMPLE_EVERY, Sample};
 
-/// Maximum number of concurrent connections of monitors, and of those that have not asked yet.
+/// Maximum number of concurrent connections that belong to monitors or have not sent a request yet.
 const CONNECTIONS: usize = 64;
-/// Maximum number of those from one address.
+/// Maximum share of [`CONNECTIONS`] that one address may have.
 const CONNECTIONS_OF_ONE: usize = 48;
 /// Maximum size of a request's head in bytes. Content of files is read in pieces of this size, too.
 const HEAD_BYTES: usize = 64 << 10;
@@ -50,7 +50,7 @@ struct Asked<'a> {
     seats: &'a Seats,
     /// Set by the first request for a page; `None` if there was no seat.
     seat: OnceLock<Option<Seat>>,
-    /// Signals that it was set.
+    /// Signals that the connection got a seat, and so may stay open.
     lasts: &'a Notify,
 }
 

@@ -1,4 +1,4 @@
-//! What is asked of the HTTP port and is not for monitors.
+//! The interface for HTTP requests that are not for monitors.
 
 use std::net::SocketAddr;
 
@@ -9,12 +9,12 @@ use hyper::{Request, Response};
 
 use super::sample::Sample;
 
-/// Answers all requests that are not for monitors. No answer is cut off as long as its client takes it.
+/// Answers all requests that are not for monitors. No answer is cut off as long as its client keeps reading.
 pub trait Pages: Send + Sync {
     /// Answers one request.
     fn answer(&self, request: Request<Incoming>, peer: Peer) -> BoxFuture<'_, Response<Body>>;
 
-    /// Notes how the cluster is. Called every [`SAMPLE_EVERY`](super::SAMPLE_EVERY).
+    /// Records a sample of the cluster's state. Called every [`SAMPLE_EVERY`](super::SAMPLE_EVERY).
     fn note(&self, sample: Sample) -> BoxFuture<'_, ()>;
 }
 

@@ -1,4 +1,4 @@
-//! Shows the page of this machine how the cluster is, every ten seconds. The page draws the last hour, whenever a browser asks for it.
+//! Gives this machine's web page a sample of the cluster's state every ten seconds. From these, the page draws the last hour.
 //!
 //! If the page asked as a client does, every node would report ten times a second for the next five seconds.
 
@@ -19,10 +19,10 @@ use crate::server::Server;
 
 /// Time between two samples.
 pub const SAMPLE_EVERY: Duration = Duration::from_secs(10);
-/// How long a read may take.
+/// How long a test read may take, including retries.
 const WITHIN: Duration = Duration::from_secs(5);
 
-/// How the cluster is.
+/// The state of the cluster at one moment.
 #[derive(Debug)]
 pub struct Sample {
     /// What the nodes have reported to this queue server.
@@ -31,22 +31,22 @@ pub struct Sample {
     pub read: Option<Duration>,
 }
 
-/// Shows samples to the page, if there is one. Never ends.
+/// Sends samples to the page, if there is one. Never returns.
 pub(crate) async fn show(server: &Server) {
     let Some(pages) = &server.pages else { return pending().await };
-    // Not at once: a read would show how long the nodes take to connect.
+    // The first sample is delayed: a read right after the start would only measure how long the nodes take to connect.
     let mut every = interval_at(Instant::now() + SAMPLE_EVERY, SAMPLE_EVERY);
     every.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {
         every.tick().await;
         let read = time_read(server).await;
-        // Described only after the read, which can take seconds: the page takes the present for the time of these reports.
+        // The description is taken after the read, which can last seconds, because the page assumes that the reports are current.
         let description = server.describe();
         pages.note(Sample { description, read }).await;
     }
 }
 
-/// Reads again until there is an answer, as clients do.
+/// Measures how long a small read takes, retrying it as clients do.
 async fn time_read(server: &Server) -> Option<Duration> {
     let began = Instant::now();
     let deadline = began + WITHIN;

@@ -8,10 +8,10 @@ use super::member::Member;
 use super::task::Task;
 use super::{Effect, Queue, Queues, SessionId, TaskId};
 
-/// Pause before a task is tried again if the nodes with free credits may not get it. Meanwhile it does not block other tasks.
+/// Pause before a task is tried again if none of the nodes with free credits may take it. Meanwhile it does not block other tasks.
 const LOOK_AGAIN: Duration = Duration::from_millis(20);
-/// Number of such tasks that keep their places in the line instead. Otherwise a node that works through a backlog would never have a
-/// free credit when they are tried again.
+/// How many tasks that no free node may take keep their places in the line instead of being set aside. Otherwise a node that works through
+/// a backlog would never have a free credit when they are tried again.
 const PASSED_OVER: usize = 32;
 /// After this many refusals the leader is as good a choice as other nodes: it has everything, and the others may be new.
 const NEWCOMERS: u32 = 2;
@@ -19,7 +19,7 @@ const NEWCOMERS: u32 = 2;
 /// Preference for a node that could serve a read, best first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
-    /// The client has asked for it, because it is on the same machine.
+    /// The client prefers this node, because it is on the client's machine.
     Preferred,
     Other,
     Leader,
@@ -31,9 +31,9 @@ type Turn = (bool, u64, SessionId);
 
 /// Result of choosing a node for a read.
 enum Choice {
-    /// The node that should get it.
+    /// The node that should get the read.
     Take(SessionId),
-    /// The nodes that should get it are busy.
+    /// The nodes that should get the read are busy.
     Wait,
     /// There are live nodes, but the client has excluded all of them.
     NobodyElse,
@@ -125,7 +125,7 @@ impl Queues {
         }
     }
 
-    /// Returns how long reads take on the fastest of the nodes that should get this one.
+    /// Returns how long reads take on the fastest of the nodes that should get this task.
     fn quickest(&self, task: &Task, now: Instant) -> Duration {
         let serves = |member: &&Member| {
             self.is_live(member, now) && member.offers_reads() && !task.excludes(member.node)

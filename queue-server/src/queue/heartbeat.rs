@@ -39,7 +39,7 @@ impl HeartbeatInterval {
 }
 
 impl Queues {
-    /// Switches the nodes to frequent heartbeats because of a request. Returns whether they already were.
+    /// Switches the nodes to frequent heartbeats because of a request. Returns whether the heartbeats were frequent already.
     pub fn attend(&mut self, now: Instant) -> bool {
         let were = self.heartbeats.every == BEAT;
         self.heartbeats.asked = now;

@@ -8,7 +8,7 @@ use tokio::time::{Duration, Instant};
 
 use super::{Effect, PARKED_REMEMBERED, Queue, Queues, SessionId, TaskId};
 
-/// Number of refusals after which the client is told. With the pauses below, this takes about six seconds.
+/// Number of refusals after which the task fails. With the pauses below, this takes about six seconds.
 const REFUSALS: u32 = 64;
 /// Pause after the second refusal. It doubles after each further one.
 const FIRST_PAUSE: Duration = Duration::from_millis(5);
@@ -44,8 +44,8 @@ impl Lease {
         }
     }
 
-    /// Returns whether the lease is over, if its node was last heard at `heard`. On a slow link, the next heartbeat may be behind answers
-    /// to other tasks, and so may the answer to this one.
+    /// Returns whether the lease is over, given that its node was last heard at `heard`. On a slow link, the next heartbeat and the answer
+    /// to this task may both be queued behind answers to other tasks.
     pub(super) fn is_over(&self, heard: Option<Instant>, now: Instant, lasts: Duration) -> bool {
         let is_heard = heard.is_some_and(|heard| now.saturating_duration_since(heard) < lasts);
         self.ends <= now && !(self.is_current && is_heard)

@@ -1,7 +1,7 @@
 //! The tasks of one queue.
 //!
-//! One source may fill the queue. When another one submits a task then, the source with the most gives way: its newest task that no node
-//! has is answered with FULL. So two sources that submit more than there is room for get half of the queue each, and three get a third.
+//! One source may fill the queue. If another source then submits a task, the source with the most has to make room: its newest unleased
+//! task is answered with FULL. So two sources that both want more than fits get half of the queue each, and three get a third.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,7 +58,7 @@ impl Line {
         self.items < bounds.items && self.bytes + submission.task.len() <= bounds.bytes
     }
 
-    /// The tasks of the source that has to make room for this task. `None` if no source has more than this task's source would have.
+    /// The tasks of the source that has to make room for `submission`. `None` if no source has more than the submitter would have.
     /// Sources are compared by the limit that is reached: the number of tasks, or their bytes.
     pub(super) fn greediest(&self, submission: &Submission, bounds: Bounds) -> Option<&BTreeSet<TaskId>> {
         let counts_items = self.items >= bounds.items;

@@ -13,7 +13,7 @@
 //!   it or disconnects.
 //! - A task has one lease, and a read may have a second one (a hedge). An answer under any other lease is dropped.
 //! - An unanswered task without a lease waits in its line or is set aside until a certain time, so no task is lost.
-//! - Both queues are bounded in items and in bytes. One source of tasks may fill a queue, but keeps nobody else out.
+//! - Both queues are bounded in items and in bytes. One source of tasks may fill a queue, but has to make room for other sources.
 
 mod deliver;
 mod heartbeat;
@@ -278,8 +278,8 @@ impl Queues {
         self.deliver(now);
     }
 
-    /// Follows the next leader whatever its term is: after a recovery it may be an earlier one, because the node that went on may have
-    /// missed the last elections.
+    /// Accepts the next leader whatever its term is. After a recovery the term may be lower, because the recovered node may have missed the
+    /// last elections.
     pub fn begin_epoch(&mut self) {
         self.newest_leader = (0, 0);
     }

@@ -55,8 +55,8 @@ mod tests {
 
     const MS: Duration = Duration::from_millis(1);
 
-    /// One slow answer in ten does not make a node slow, whatever its position. Eight of eight do, until the measurement starts
-    /// again.
+    /// One slow answer in ten does not make a node slow, whatever its position. Eight slow answers out of eight do, until the measurement
+    /// starts again.
     #[test]
     fn judges_by_many() {
         let now = Instant::now();

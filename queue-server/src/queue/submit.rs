@@ -74,7 +74,7 @@ impl Queues {
         Ok(())
     }
 
-    /// The task that has to make room for this one, if there is one: the newest one without a lease of the source that has the most.
+    /// The task that has to make room for `submission`, if any: the newest unleased task of the source with the largest share.
     fn gives_way(&self, submission: &Submission) -> Option<TaskId> {
         let tasks = self.line(submission.queue).greediest(submission, self.bounds)?;
         let has_lease = |id: &TaskId| self.tasks.get(id).is_some_and(|task| !task.leases.is_empty());

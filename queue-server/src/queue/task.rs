@@ -11,7 +11,7 @@ use super::{ClientId, Queue};
 pub struct Submission {
     /// The client's number for the request, unique among its unanswered ones.
     pub request: u64,
-    /// For whom the task counts when the queue is full.
+    /// The source whose share the task counts towards when the queue is full.
     pub source: Source,
     /// The requester: [`rights`](gossamer_proto::rights).
     pub by: u64,

@@ -7,7 +7,8 @@ use tokio::time::Duration;
 use crate::queues::Scene;
 
 /// When there have been no tasks for a while, nodes are told to send heartbeats rarely, and still count as alive. With the next task they
-/// are told to send them often again, and a node that does not soon counts as silent. Only in between do the queues need no ticks.
+/// are told to send them often again, and a node that fails to do so soon counts as silent. The queues are idle only while heartbeats are
+/// rare.
 #[test]
 fn calm() {
     let mut scene = Scene::new();

@@ -1,6 +1,6 @@
-//! The queue server's tests: the queues alone, then the whole over loopback.
+//! The queue server's tests: of the queues alone, and of the whole server over loopback.
 
-// clippy.toml allows it in tests, but takes only the test functions themselves for tests.
+// clippy.toml allows `unwrap` in tests, but that covers only the test functions, not their helpers.
 #![allow(clippy::unwrap_used)]
 
 mod founding;

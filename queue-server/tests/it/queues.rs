@@ -157,8 +157,8 @@ fn lease_ends_unless_named() {
     assert_eq!(scene.assigned().len(), 1);
 }
 
-/// A lease that the node's heartbeats have not named yet lasts while the node sends any, because the task may still be on a
-/// slow link; but not forever.
+/// A lease that no heartbeat has named yet lasts while the node sends heartbeats, because the task may still be on a slow link. But it does
+/// not last forever.
 #[test]
 fn a_task_on_its_way() {
     let mut scene = Scene::new();
@@ -175,8 +175,8 @@ fn a_task_on_its_way() {
     assert_eq!(scene.queues.counts().redelivered, 2, "its node is silent");
 }
 
-/// A lease lasts while answers to other tasks arrive, because its own may be behind them on a slow link. When the node falls silent, the
-/// lease ends.
+/// A lease lasts while answers to other tasks arrive, because its own answer may be queued behind them on a slow link. When the node falls
+/// silent, the lease ends.
 #[test]
 fn an_answer_on_its_way() {
     let mut scene = Scene::new();
@@ -289,8 +289,8 @@ fn full() {
     }
 }
 
-/// One machine may fill a queue. When others submit tasks, its newest ones make room. In the end each of three has a third, and gets FULL
-/// if it wants more.
+/// One machine may fill a queue. When other machines submit tasks, its newest tasks make room. In the end each of three machines has a
+/// third, and gets FULL if it wants more.
 #[test]
 fn equal_shares() {
     for bounds in [Bounds { items: 12, bytes: 1000 }, Bounds { items: 1000, bytes: 48 }] {

@@ -12,7 +12,7 @@ use tokio::time::{Duration, Instant};
 
 const BOUNDS: Bounds = Bounds { items: 20, bytes: 150 };
 
-/// What an observer knows who sees only the effects.
+/// What an observer can tell from the effects alone.
 #[derive(Default)]
 struct Watcher {
     /// Requests without an answer yet, with their deadlines.

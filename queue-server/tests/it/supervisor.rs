@@ -20,7 +20,8 @@ fn broker(id: u64, clients: u64) -> NodeReport {
     }
 }
 
-/// New clients are sent to the broker with the fewest, a new broker gets a father, and only one that is gone can be reported as such.
+/// New clients are sent to the broker with the fewest clients, a new broker gets a father, and only a broker that is gone can be reported
+/// as down.
 #[tokio::test]
 async fn of_two_brokers() {
     let dir = tempfile::tempdir().unwrap();

@@ -25,8 +25,8 @@ async fn start(dir: &Path) -> Running {
     Running::start(dir, Duration::ZERO).await
 }
 
-/// A vote is remembered beyond a loss of power, whoever passes it on then. Nodes that do not vote are not remembered, nor is a process
-/// that was refused because its folder is a copy.
+/// A vote is remembered across a loss of power, whether the voter or another node reported it. Nodes that do not vote are not remembered,
+/// nor is a process that was refused because its folder is a copy.
 #[tokio::test]
 async fn promises_are_remembered() {
     let (dir, off) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());

@@ -72,7 +72,7 @@ impl Running {
         Ok(soon(WorkClient::new(self.channel()).enter(request)).await?.into_inner())
     }
 
-    /// What it remembers, having heard this.
+    /// Sends `known` to the queue server, and returns all that it then remembers of voters.
     pub(crate) async fn recall(&self, known: KnownVoters) -> KnownVoters {
         let mut work = WorkClient::new(self.channel());
         soon(work.recall(known)).await.unwrap().into_inner()
@@ -156,8 +156,8 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    /// Lets it send heartbeats until this is dropped. Without them it soon counts as silent: on a busy machine, perhaps before the next
-    /// connection is made.
+    /// Sends heartbeats until the handle is dropped. Without them the node soon counts as silent: on a busy machine, perhaps before the
+    /// next connection is made.
     pub(crate) fn beats(&self) -> AbortOnDropHandle<()> {
         let (send, report) = (self.send.clone(), Some(self.report.clone()));
         let beat = Beat { report, ..Beat::default() };
@@ -195,7 +195,7 @@ impl Node {
         soon(self.stream.message()).await.ok().flatten().and_then(|message| message.kind)
     }
 
-    /// The next task; directories are passed over. The node sends heartbeats meanwhile, because a silent one gets no task.
+    /// The next task; directories are skipped. The node sends heartbeats meanwhile, because a silent node gets no task.
     pub(crate) async fn assigned(&mut self) -> Assign {
         let _beats = self.beats();
         loop {
