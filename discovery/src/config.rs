@@ -15,13 +15,13 @@ use crate::socket::Kernel;
 /// Settings of discovery.
 #[derive(Clone)]
 pub struct Config {
-    /// The surroundings. Discovery takes only random numbers from them.
+    /// The outside world. Discovery uses only its random numbers.
     pub world: World,
     /// Network interfaces and datagrams.
     pub lan: Arc<dyn Lan>,
-    /// Token of the cluster to look for. Without one, discovery only takes a census.
+    /// Token of the cluster to look for. Without one, discovery only takes a census: it asks which clusters there are.
     pub token: Option<Token>,
-    /// Port of this process's queue server, if it has one. Machines that prove to hold the token are told this port.
+    /// Port of this process's queue server, if it has one. Machines that prove that they hold the token are told this port.
     pub announce: Option<u16>,
     /// Port of the broadcasts.
     pub port: u16,

@@ -46,7 +46,7 @@ impl Counters {
         self.0[count as usize].load(Relaxed)
     }
 
-    /// Counts something once more.
+    /// Increments a counter.
     pub(crate) fn add(&self, count: Count) {
         self.0[count as usize].fetch_add(1, Relaxed);
     }

@@ -109,7 +109,7 @@ pub enum Ignored {
     Limited,
     /// It answers nothing that was asked recently.
     Late,
-    /// It answers a census for the token's own cluster, of which only the answers to requests count.
+    /// It is the token's own cluster's answer to a census. For that cluster, only answers to requests count.
     OwnCluster,
     /// There are more queue servers than discovery remembers.
     Full,

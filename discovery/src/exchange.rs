@@ -32,11 +32,11 @@ pub struct Exchange {
     /// of the datagram that it answers.
     keys: Vec<Key>,
     announce: Option<u16>,
-    /// Own requests and censuses, and the interface on which each was sent.
+    /// The requests and censuses that this process has sent, and the interface of each.
     asked: Recent<Nonce, Asked>,
-    /// Nonces of other machines, so that no datagram works twice.
+    /// Nonces that were seen before, so that a replayed datagram is ignored.
     seen: Recent<Nonce, ()>,
-    /// Own answers: the challenge that a confirmation has to repeat, and the address that may send it.
+    /// For each answer that this process has sent: the challenge that a confirmation has to repeat, and the address that may send it.
     challenges: Recent<Nonce, SocketAddrV4>,
     /// Sources answered in the last second. Only machines that hold the token get into this table.
     answered: Recent<SocketAddrV4, ()>,
@@ -95,8 +95,8 @@ impl Exchange {
         }
     }
 
-    /// Uses the first of these tokens from now on. Machines that have one of the others, because they were off when it was replaced, are
-    /// answered, too.
+    /// Uses the first of these tokens from now on. Machines that still have one of the older tokens, because they were off when it was
+    /// replaced, are answered too.
     pub fn prove(&mut self, tokens: &[Token]) {
         self.token = tokens.first().cloned();
         self.keys = tokens.iter().map(Key::new).collect();
@@ -188,7 +188,7 @@ impl Exchange {
         }
     }
 
-    /// Reads a datagram. Returns the place of the key that it was sealed with, too.
+    /// Reads a datagram. Also returns the index of the key that it was sealed with.
     fn open(&self, bytes: &[u8]) -> Result<(Packet, usize), Refused> {
         let (mut place, mut opened) = (0, Packet::open(bytes, self.keys.first()));
         while opened == Err(Refused::Proof) && place + 1 < self.keys.len() {
@@ -216,8 +216,8 @@ impl Exchange {
         Ok(Some(Packet::Answer { nonce, challenge, port }))
     }
 
-    /// Handles a census. A source that was just answered as a machine of the cluster needs no second reply. The reverse does not hold:
-    /// anybody can send a census under any address, and this must not keep a machine from being answered.
+    /// Handles a census. A source whose request was just answered gets no answer to its census. But a census never suppresses the answer to
+    /// a request, because anybody can send a census with a forged address.
     fn counted(
         &mut self,
         nonce: Nonce,
@@ -254,12 +254,12 @@ impl Exchange {
         if self.finds.foreign(heard.clone(), now) { Ok(Received::Foreign(heard)) } else { Err(Ignored::Full) }
     }
 
-    /// Forgets what is too old, and what is on the link of none of these interfaces.
+    /// Forgets queue servers that have been silent for too long, or are not on the link of any of `interfaces`.
     pub fn forget(&mut self, interfaces: &[Interface], now: Instant) {
         self.finds.forget(interfaces, now);
     }
 
-    /// What is known.
+    /// The queue servers that are known now.
     pub fn found(&self) -> Found {
         self.finds.found()
     }
@@ -307,8 +307,8 @@ impl Second {
     }
 }
 
-/// The source for which answers are counted: a machine, whatever port it uses. On loopback, where no other machine
-/// can be flooded, it is a process.
+/// The key by which answers are rate-limited: the machine's address without the port. On loopback, where no other machine can be flooded,
+/// the port counts too, so that each process has its own limit.
 fn source(from: SocketAddrV4) -> SocketAddrV4 {
     if from.ip().is_loopback() { from } else { SocketAddrV4::new(*from.ip(), 0) }
 }

@@ -11,9 +11,9 @@ use crate::config::Config;
 use crate::found::{Found, Heard};
 use crate::running::prepare;
 
-/// After the first answer, others on the same LAN arrive within this time.
+/// How long to wait for more answers after the first one. On the same LAN they arrive within this time.
 const GRACE: Duration = Duration::from_millis(20);
-/// Clusters that the token does not fit count only after its own cluster has been silent for this long.
+/// How long to wait for the token's own cluster before answers of other clusters end the search.
 const SILENCE: Duration = Duration::from_secs(2);
 
 /// Why no queue server was found.
@@ -27,8 +27,8 @@ pub enum FindError {
     Nobody,
 }
 
-/// Finds the queue servers of the token's cluster: first those on the LAN, then those on this machine. Asks until one answers, or until
-/// `patience` is over; if only other clusters answer, for two seconds. Without a token none can be found.
+/// Finds the queue servers of the token's cluster, and lists those on the LAN before those on this machine. Asks until one answers, or
+/// until `patience` is over. If only other clusters answer, gives up after two seconds. Without a token none can be found.
 ///
 /// If the token is the key of a person or program, other machines may not know it, so no request is sent with it. Instead, a census finds
 /// the cluster by its id, and the cluster proves that id when a client connects.
@@ -66,8 +66,8 @@ pub async fn find(config: Config, patience: Duration) -> Result<Vec<SocketAddrV4
     }
 }
 
-/// The clusters that report within `time` that they are there, without proof. Needs no token. A machine that was
-/// answered within the last second, for any command, is not answered again, so `time` should be more than a second.
+/// Lists the clusters that answer a census within `time`. Needs no token, so the answers are unproven. A queue server answers each machine
+/// only once a second, across all commands, so `time` should be more than a second.
 pub async fn census(config: Config, time: Duration) -> Vec<Heard> {
     let last = DISCOVERY_LAST_OF_COMMAND.max(time);
     let config = Config { token: None, announce: None, listen: false, last, ..config };

@@ -1,5 +1,5 @@
-//! What was heard: queue servers of the token's cluster, and clusters that it does not fit. Both lists are limited.
-//! Entries are forgotten when they have been silent for long, or are no longer on any link.
+//! The results of discovery: queue servers of the token's cluster, and those of other clusters. Both lists are bounded. Entries are
+//! forgotten when they have been silent for long, or are no longer on any link.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use crate::lan::Interface;
 
-/// What is known now. These are hints, which may no longer hold.
+/// The queue servers that are known now. These are hints, which may be outdated.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Found {
     /// Addresses of queue servers of the token's cluster: first those on the LAN, then this machine's on loopback, each sorted.
@@ -38,7 +38,7 @@ impl fmt::Display for Heard {
     }
 }
 
-/// What is known, and when each entry was last heard.
+/// The known queue servers, and when each was last heard.
 pub(crate) struct Finds {
     keep: Duration,
     /// Each key begins with whether the address is on loopback, which sorts last.
@@ -62,7 +62,7 @@ impl Finds {
         remember(&mut self.foreign, heard, now, DISCOVERY_FOREIGN)
     }
 
-    /// Whether no queue server is known.
+    /// Whether no queue server of the token's cluster is known.
     pub(crate) fn is_lonely(&self) -> bool {
         self.queue_servers.is_empty()
     }
@@ -76,7 +76,7 @@ impl Finds {
         self.foreign.retain(|heard, at| keep(&heard.queue_server, *at));
     }
 
-    /// What is known, for the owner of discovery.
+    /// The current results, for the owner of discovery.
     pub(crate) fn found(&self) -> Found {
         Found {
             queue_servers: self.queue_servers.keys().map(|(_, addr)| *addr).collect(),
@@ -85,7 +85,7 @@ impl Finds {
     }
 }
 
-/// Adds or renews an entry. An entry keeps its place until it is forgotten, so none can be driven out.
+/// Adds or renews an entry. Returns false if the map is full: existing entries are never evicted.
 fn remember<K: Ord>(map: &mut BTreeMap<K, Instant>, key: K, now: Instant, capacity: usize) -> bool {
     if map.len() >= capacity && !map.contains_key(&key) {
         return false;

@@ -24,17 +24,17 @@
 //! replies. So the processes of one machine share the port, and none gets replies that are meant for another.
 //!
 //! # Invariants
-//! - A queue server is added only if it holds the token, or one before it, and answers a nonce that was just drawn, and only at the
-//!   address that it sends from. A replay adds nothing, and gets no answer while its nonce is among the last 4096.
+//! - A queue server is added only if it holds the token or a former one and answers a fresh nonce, and only at the address that it sends
+//!   from. A replay adds nothing, and gets no answer while its nonce is among the last 4096.
 //! - No reply is longer than the datagram that it answers. A source gets one answer a second (to a request, and one to a census). Censuses
 //!   get at most 100 answers a second in all.
 //! - Only datagrams from the subnet of the interface are accepted.
-//! - Every table has a limit, and unproven entries cannot drive proven ones out of it.
+//! - Every table has a limit, and unproven entries cannot evict proven ones.
 //! - No error and no datagram ends discovery. It reads no wall clock.
 //!
 //! # What it does not guarantee
-//! - That a result still works, or is what it says: an attacker who relays the datagrams of others unchanged can have his own address
-//!   noted. The proof on the connection then fails.
+//! - That a result still works, or is genuine: an attacker who relays the datagrams of others unchanged can get their own address listed.
+//!   The proof on the connection then fails.
 //! - That a census is true.
 //! - Anything beyond the link: routers forward no broadcasts.
 

@@ -16,7 +16,7 @@ use crate::lan::{Datagrams, Interface, Lan, Opened, Purpose};
 use crate::packet::BROADCAST_BYTES;
 use crate::shared::Shared;
 
-/// A datagram that the kernel has not accepted within this time is lost, as datagrams may be.
+/// Time limit for sending. A datagram that the kernel has not accepted by then is dropped, like any other lost datagram.
 const SEND: Duration = Duration::from_millis(100);
 /// Pause after a failed receive; it doubles up to [`PAUSE_MAX`].
 const PAUSE: Duration = Duration::from_millis(10);
@@ -84,12 +84,12 @@ impl Links {
         news
     }
 
-    /// Makes a round of asking on every interface.
+    /// Broadcasts one round of requests and censuses on every interface.
     pub(crate) async fn ask(&self) {
         let (request, census) = self.shared.with(|exchange| exchange.round());
         for link in &self.links {
             let Some(talk) = &link.talk else { continue };
-            // Requests go first, because a machine that answers one does not answer the census, too.
+            // Requests go first, because a machine that has answered a request ignores the census that follows.
             if request {
                 self.broadcast(link, talk, false).await;
             }
@@ -173,7 +173,7 @@ impl Link {
     }
 }
 
-/// Receives and answers, for ever: neither an error nor a datagram ends it.
+/// Receives and answers datagrams. Never returns, not even after an error.
 async fn read(
     shared: Arc<Shared>,
     interface: Interface,

@@ -5,8 +5,8 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 
-/// The addresses at which others may reach this machine, those of IPv4 first. Loopback addresses are left out, and so are those
-/// that mean another machine on another link. Empty if there is no network.
+/// The addresses at which others may reach this machine, IPv4 first. Loopback addresses are left out, and so are link-local IPv6 addresses,
+/// which may belong to another machine on another link. Empty if there is no network.
 pub fn addresses() -> Vec<IpAddr> {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
     let up = interfaces.iter().filter(|interface| interface.is_oper_up());
@@ -39,7 +39,7 @@ fn source(to: IpAddr) -> Option<IpAddr> {
     Some(socket.local_addr().ok()?.ip())
 }
 
-/// Whether an address means this machine to other machines, too.
+/// Whether other machines can use this address to reach this one.
 pub fn is_for_others(ip: &IpAddr) -> bool {
     let is_of_one_link = matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local());
     !ip.is_loopback() && !ip.is_unspecified() && !is_of_one_link

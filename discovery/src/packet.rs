@@ -33,16 +33,16 @@ const _: () = assert!(CONFIRM_BYTES <= ANSWER_BYTES && ANSWER_BYTES <= BROADCAST
 pub enum Packet {
     /// Asks for queue servers of the sender's cluster. (AddNodeRequest)
     Request {
-        /// The answer has to repeat it.
+        /// A nonce that the answer has to repeat.
         nonce: Nonce,
         /// Whether the sender has a queue server itself. A machine that looks for one should then ask now.
         serves: bool,
     },
-    /// Announces a queue server. A machine that can confirm this has read it, so its request was no replay. (AddNodeResponse)
+    /// Announces a queue server. A confirmation of this answer proves that the request was no replay. (AddNodeResponse)
     Answer {
         /// The nonce of the request.
         nonce: Nonce,
-        /// The confirmation has to repeat it.
+        /// A nonce that the confirmation has to repeat.
         challenge: Nonce,
         /// Port of the queue server, at the address that this datagram comes from.
         port: u16,
@@ -56,7 +56,7 @@ pub enum Packet {
     },
     /// Asks which clusters are there.
     Census {
-        /// The answer has to repeat it.
+        /// A nonce that the answer has to repeat.
         nonce: Nonce,
     },
     /// Names a cluster that is there, without proof.

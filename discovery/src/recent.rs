@@ -37,7 +37,7 @@ impl<K: Ord + Copy, V> Recent<K, V> {
         self.next += 1;
     }
 
-    /// Remembers `value`, unless the key is known or there is no room: existing entries keep their places. Returns whether it did.
+    /// Remembers `value`, unless the key is known or there is no room: no live entry is evicted. Returns whether it was inserted.
     pub(crate) fn insert_new(&mut self, key: K, value: V, now: Instant) -> bool {
         self.drop_old(now);
         let new = self.entries.len() < self.capacity && !self.entries.contains_key(&key);
@@ -85,7 +85,7 @@ impl<K: Ord + Copy, V> Recent<K, V> {
 mod tests {
     use super::*;
 
-    /// The oldest entries make room for newer ones, by number and by age. `insert_new` takes the place of no other entry.
+    /// The oldest entries make room for newer ones, by number and by age. `insert_new` evicts no live entry.
     #[test]
     fn forgets() {
         let now = Instant::now();

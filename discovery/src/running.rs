@@ -34,17 +34,17 @@ pub fn prepare(config: Config) -> (Handle, Running) {
 }
 
 impl Handle {
-    /// What is found, as it changes.
+    /// Subscribes to the results.
     pub fn found(&self) -> watch::Receiver<Found> {
         self.shared.found.subscribe()
     }
 
-    /// Asks at once and then often again, because something is missing. Calling this more than once a second makes no difference.
+    /// Asks at once and restarts the back-off, because the caller lacks a queue server. Takes effect at most once a second.
     pub fn hurry(&self) {
         self.shared.hurry.notify_one();
     }
 
-    /// Uses the first of these tokens from now on, and answers machines that have one of the others, too.
+    /// Uses the first of these tokens from now on, and also answers machines that have one of the older tokens.
     pub fn prove(&self, tokens: &[Token]) {
         self.shared.with(|exchange| exchange.prove(tokens));
     }

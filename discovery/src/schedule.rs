@@ -1,4 +1,4 @@
-//! Decides when to ask: at once, then less and less often, for ever, and from the start again when something has changed.
+//! Decides when to ask: at once, then less and less often, without ever stopping. The back-off restarts when something has changed.
 
 use std::time::Duration;
 

@@ -64,7 +64,7 @@ impl Shared {
             outcome
         });
         // This request comes from a queue server that has just started or moved, and asking now finds it. A process that answers requests
-        // learns of it anyway.
+        // need not ask: it learns of that queue server from the confirmation.
         if let Received::Request { answered: false, serves: true } = outcome.received
             && self.found.borrow().queue_servers.iter().all(|known| known.ip() != from.ip())
         {
@@ -74,7 +74,7 @@ impl Shared {
         outcome.reply
     }
 
-    /// Forgets what is too old, and what is on the link of none of these interfaces.
+    /// Forgets queue servers that have been silent for too long, or are not on the link of any of `interfaces`.
     pub(crate) fn forget(&self, interfaces: &[Interface]) {
         self.with(|exchange| {
             exchange.forget(interfaces, Instant::now());

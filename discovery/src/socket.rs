@@ -1,5 +1,5 @@
-//! The kernel's LAN. Each socket is bound to a device, so that 255.255.255.255 needs no default route, and a
-//! datagram that arrived on one interface is not taken for another's.
+//! The kernel's LAN. Each socket is bound to a device, so that 255.255.255.255 needs no default route, and a datagram is never attributed
+//! to the wrong interface.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4};
@@ -49,7 +49,7 @@ impl Lan for Kernel {
     }
 }
 
-/// Converts an address, if its device is up and there can be others on its link.
+/// Converts an address, if its device is up and other machines can be on its link.
 fn usable(found: if_addrs::Interface) -> Option<Interface> {
     let IfAddr::V4(v4) = &found.addr else { return None };
     let up = found.is_oper_up() && !found.is_p2p();

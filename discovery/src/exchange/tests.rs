@@ -1,4 +1,4 @@
-//! The protocol alone, against good and bad neighbours.
+//! Tests the protocol without sockets, against honest and hostile machines.
 
 use gossamer_world::random;
 use rand::rngs::StdRng;
@@ -88,7 +88,7 @@ fn answers_must_fit() {
     assert_eq!(a.hear(&lan(), at(1, 9), &request, now).received, Received::Ignored(Ignored::Own));
 }
 
-/// A machine that was off while the token was replaced finds the others, and they find it. With a token that is forgotten it does not.
+/// A machine that was off while the token was replaced finds the others, and they find it, unless they have forgotten its token.
 #[test]
 fn former_tokens() {
     let now = Instant::now();
@@ -129,8 +129,8 @@ fn one_answer_a_second() {
     }
 }
 
-/// Even an attacker who holds the token, and uses the addresses of all machines of the subnet, fills no table beyond
-/// its limit. A flood of censuses from these addresses keeps none of the machines from being answered.
+/// Even an attacker who holds the token, and uses the addresses of all machines of the subnet, fills no table beyond its limit. A flood of
+/// censuses from these addresses does not stop the requests of those machines from being answered.
 #[test]
 fn spoofed_sources() {
     let token = token("lab");
@@ -223,7 +223,7 @@ fn hostile(random: &mut StdRng, key: &Key, asked: &[Vec<u8>]) -> Vec<u8> {
     bytes
 }
 
-/// What has been silent for long is forgotten; what is on no link any more is forgotten at once.
+/// A queue server is forgotten after a long silence, or at once when it is no longer on any link.
 #[test]
 fn forgets() {
     let token = token("lab");
