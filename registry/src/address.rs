@@ -8,8 +8,8 @@ use crate::drip::SCHEME;
 /// Default port of Redis.
 const PORT: u16 = 6379;
 
-/// The address in the form for settings and for [`crate::open`]. Without a scheme it is an address of Redis. A password may have
-/// characters that are reserved in URLs.
+/// Normalizes an address for the settings and for [`crate::open`]. Without a scheme it is a Redis address. A password may have characters
+/// that are reserved in URLs.
 pub fn understood(given: &str) -> Result<String, RegistryError> {
     let text = typed::bare(given);
     if text.starts_with('/') {
@@ -52,7 +52,7 @@ pub(crate) fn refused(url: &str, why: &dyn std::fmt::Display) -> RegistryError {
     ))
 }
 
-/// User and password, with the characters escaped that would end them.
+/// Percent-encodes the characters of `user:password` that would end this part of a URL.
 fn escaped(user: &str) -> String {
     let escape = |letter: char| match letter {
         '/' | '?' | '#' | '@' | '[' | ']' => format!("%{:02X}", u32::from(letter)),
@@ -61,7 +61,7 @@ fn escaped(user: &str) -> String {
     user.chars().map(escape).collect()
 }
 
-/// An address without its password, so that it may be shown. It may be an invalid one.
+/// An address without its password, so that it may be shown. The address need not be valid.
 pub fn without_password(url: &str) -> String {
     let (scheme, rest) = url.split_once("://").map_or(("", url), |(scheme, rest)| (scheme, rest));
     // Everything before the last @ is user and password.

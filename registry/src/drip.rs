@@ -1,7 +1,7 @@
 //! DRiP as a registry: each cluster has a key, `cluster/NAME`, in a mesh that machines of the clusters form themselves.
 //!
-//! All clusters have the same list of members. A machine that listens finds itself in it by its id, and links to the two before and
-//! the two after it. Every machine reads and writes as a client of the first active member.
+//! All clusters have the same list of members. A machine that listens finds its own entry in the list by its id, and links to the two
+//! members before and the two after that entry. Every machine reads and writes as a client of the first active member.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,9 +33,9 @@ pub(crate) const SCHEME: &str = "drip://";
 const PREFIX: &str = "cluster/";
 /// Time limit for a whole call, as with Redis.
 const CALL: Duration = Duration::from_secs(4);
-/// How often a record is written again if another one was written at the same time.
+/// Maximum number of attempts to write a record while others write the same key.
 const TRIES: usize = 5;
-/// How often members are asked whether anything has changed, and a machine looks for itself among them.
+/// How often members are polled for changes, and how often a machine searches for itself among them.
 const LOOK: Duration = Duration::from_secs(1);
 /// Pause before a member starts again after a failure.
 const AGAIN: Duration = Duration::from_secs(1);
@@ -127,7 +127,7 @@ impl Drip {
 }
 
 impl Registry for Drip {
-    /// All others notice a change within a second or two, so nothing has to be announced.
+    /// Ignores `_announce`: the other clusters poll, and notice a change within a second or two.
     fn publish<'a>(&'a self, record: &'a Sealed, _announce: bool) -> BoxFuture<'a, Result<(), PublishError>> {
         Box::pin(self.write(record))
     }
@@ -151,14 +151,14 @@ fn sealed(entry: &Entry) -> Option<Vec<u8>> {
 }
 
 fn found(entry: Entry) -> Option<Found> {
-    // A key whose rest is no valid name cannot be a cluster's.
+    // A key that does not end in a valid name cannot belong to a cluster.
     let name = entry.key.as_str().strip_prefix(PREFIX).filter(|name| token::check_name(name).is_ok())?;
     // A value that is no record is replaced by one that the reader refuses.
     let sealed = Bytes::from(sealed(&entry).unwrap_or_else(|| b"?".to_vec()));
     Some(Found { name: name.to_owned(), sealed, age: Some(Duration::from_millis(entry.age_ms)) })
 }
 
-/// Id and epoch of the record in an entry, as `redis/publish.lua` finds them. None if it is no record, or would stay for ever.
+/// Cluster id and epoch of the record in an entry, parsed as in `redis/publish.lua`. None if it is no record, or never expires.
 fn owner(entry: &Entry) -> Option<(String, u64)> {
     entry.ttl_ms?;
     let sealed = sealed(entry)?;
@@ -169,8 +169,8 @@ fn owner(entry: &Entry) -> Option<(String, u64)> {
     Some((id.to_owned(), epoch.parse().ok()?)).filter(|_| is_id)
 }
 
-/// Announces every change of the entries, for ever. Also makes the client turn to an active member, because a member that the others do not
-/// reach still answers, but may know no cluster.
+/// Announces every change of the entries, and never returns. Also switches the client to an active member, because a member that is cut off
+/// from the others still answers, but may know no cluster.
 async fn watch(client: Arc<Client>, announced: Arc<Notify>) {
     let mut known = None;
     loop {
@@ -183,7 +183,7 @@ async fn watch(client: Arc<Client>, announced: Arc<Notify>) {
     }
 }
 
-/// Runs the member of this machine, for ever.
+/// Runs the member of this machine, and restarts it after a failure. Never returns.
 async fn take_part(config: Config, listener: Arc<Bound>, places: Vec<Place>) {
     let mut failures = 0;
     loop {
@@ -195,11 +195,11 @@ async fn take_part(config: Config, listener: Arc<Bound>, places: Vec<Place>) {
                     () = link(&config, &node, &places) => Ok(()),
                 }
             }
-            // The member that ran with the settings before may need a moment to end.
+            // The member that ran with the previous settings may need a moment to stop.
             Err(error) => Err(error.to_string()),
         };
         failures += 1;
-        // After a change of settings a first failure is usual. If there are more, only the second one is logged.
+        // One failure is normal after a change of settings, so only the second one is logged.
         if let Err(error) = ended
             && failures == 2
         {
@@ -209,7 +209,7 @@ async fn take_part(config: Config, listener: Arc<Bound>, places: Vec<Place>) {
     }
 }
 
-/// Looks for the node among the members until it is found, and links it to those beside it. Never ends.
+/// Searches the members for this node until it is found, and links it to its neighbours in the list. Never returns.
 async fn link(config: &Config, node: &Node, places: &[Place]) {
     let own = node.here().status.node;
     let client = |place: &Place| Client::new(&config.world, config.key.clone(), &config.tls, [place.clone()]);
@@ -225,7 +225,7 @@ async fn link(config: &Config, node: &Node, places: &[Place]) {
     }
 }
 
-/// The two members before and the two after one of them, in a ring.
+/// The two members before and the two after position `at`, treating the list as a ring.
 fn beside(places: &[Place], at: usize) -> impl Iterator<Item = Place> {
     let count = places.len();
     let beside = [1, 2, 2 * count - 1, 2 * count - 2].map(|step| (at + step) % count);
@@ -240,7 +240,7 @@ mod tests {
     use super::*;
     use crate::{Record, RegistryKey};
 
-    /// Links go both ways, and nobody is linked to itself.
+    /// Links go both ways, and no member is linked to itself.
     #[test]
     fn ring() {
         for count in 1..8 {
@@ -255,7 +255,7 @@ mod tests {
         }
     }
 
-    /// The owner of a record is found without the key; what is no record belongs to nobody.
+    /// The owner of a record is found without the key. An entry that is no record has no owner.
     #[test]
     fn owners() {
         let record = Record {

@@ -6,7 +6,7 @@ use gossamer_proto::token::{ID_BYTES, NameError, Token};
 #[derive(Clone, PartialEq, Eq)]
 pub struct RegistryKey([u8; 32]);
 
-/// Length of the shortest secret in bytes. 128 bits in base64 take more.
+/// Minimum length of a secret in bytes. 128 bits in base64 are longer than this.
 const SECRET_BYTES: usize = 16;
 
 /// Why something is no valid key.
@@ -32,7 +32,7 @@ impl RegistryKey {
         }
     }
 
-    /// The key with which clusters without tokens seal. It is no secret, because such clusters demand no proof.
+    /// The key with which clusters without tokens seal their records. It is no secret, because such clusters demand no proof.
     pub fn open() -> Self {
         RegistryKey(blake3::derive_key("gossamer 2026-12 registry without a key", b""))
     }
@@ -58,8 +58,8 @@ impl RegistryKey {
         gossamer_drip::sign::Key::new(&blake3::derive_key("gossamer 2026-12 key of drip", &self.0))
     }
 
-    /// The token with which guests prove themselves in one cluster. A client that has the key is admitted to every cluster that
-    /// has it, and only as a client.
+    /// The token with which guests prove themselves in one cluster. A client that has the registry key is admitted to every cluster that
+    /// shares this key, but only as a client.
     pub fn guests(&self, name: &str, cluster: [u8; ID_BYTES]) -> Result<Token, NameError> {
         let key = blake3::derive_key("gossamer 2026-12 token of guests", &self.0);
         let mut secret = [0; 16];

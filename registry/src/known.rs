@@ -12,8 +12,8 @@ use crate::key::RegistryKey;
 use crate::record::{Record, RecordError};
 use crate::{CLUSTERS, Found, NAME_HELD, TIME_TO_LIVE};
 
-/// A cluster that was silent for [`NAME_HELD`] is forgotten only when a readable registry has lacked it for this long. When a registry
-/// comes back, running clusters are in it again within seconds.
+/// A cluster that was silent for [`NAME_HELD`] is forgotten only after it has also been missing from a readable registry for this long.
+/// When a registry comes back, running clusters reappear in it within seconds.
 const LACKED: Duration = Duration::from_secs(60);
 
 /// A cluster, as it was last heard of.
@@ -25,7 +25,7 @@ pub struct Neighbour {
     /// Age of the record when it was read. `read` is the time of reading.
     age: Duration,
     read: Instant,
-    /// Since when the registry has lacked the cluster.
+    /// Since when the cluster has been missing from the registry.
     lacked: Option<Instant>,
 }
 
@@ -35,7 +35,7 @@ impl Neighbour {
         self.age + self.read.elapsed()
     }
 
-    /// Whether the cluster has been silent for longer than a running one that reaches the registry.
+    /// Whether the cluster has been silent for so long that it has probably stopped, or cannot reach the registry.
     pub fn is_stale(&self) -> bool {
         self.age() >= TIME_TO_LIVE
     }
@@ -46,7 +46,7 @@ impl Neighbour {
 pub struct Known(BTreeMap<String, Neighbour>);
 
 impl Known {
-    /// Takes over the records of a registry. Returns the names of those that are refused, and why.
+    /// Merges the records that were read from a registry. Returns the names of those that are refused, and why.
     pub fn hear(&mut self, found: Vec<Found>, key: &RegistryKey) -> Vec<(String, RecordError)> {
         for neighbour in self.0.values_mut() {
             let is_there = found.iter().any(|found| found.name == neighbour.record.name);
@@ -73,7 +73,7 @@ impl Known {
         refused
     }
 
-    /// Notes a record. If it is no newer than the known one, it is an old copy: it changes nothing, and does not make the cluster younger.
+    /// Notes a record. If it is no newer than the known one, it is an old copy: it changes nothing, not even the cluster's age.
     fn note(&mut self, record: Record, sealed: Bytes, age: Option<Duration>) {
         let known = self.0.get(&record.name).filter(|known| known.record.cluster == record.cluster);
         if known.is_some_and(|known| (known.record.epoch, known.record.beat) >= (record.epoch, record.beat)) {
@@ -98,7 +98,7 @@ impl Known {
         self.0.values()
     }
 
-    /// The content of a file to keep, at the Unix time `now_ms` in milliseconds.
+    /// Encodes all clusters for storing them in a file. `now_ms` is the current Unix time in milliseconds.
     pub fn encode(&self, now_ms: u64) -> Vec<u8> {
         let cluster = |neighbour: &Neighbour| KnownCluster {
             sealed: neighbour.sealed.clone(),
@@ -155,8 +155,8 @@ mod tests {
         assert_eq!(known.get("b").unwrap().record.cluster, [2; 16]);
     }
 
-    /// A cluster is forgotten when it has been silent for a day and a readable registry does not have it, but not in the first moment
-    /// after the registry was away.
+    /// A cluster is forgotten when it has been silent for a day and a readable registry does not have it, but not right after an outage of
+    /// the registry.
     #[tokio::test(start_paused = true)]
     async fn forgotten() {
         let (key, mut known) = (RegistryKey::open(), Known::default());

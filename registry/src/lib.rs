@@ -4,7 +4,7 @@
 //! - [`record`]: what a cluster publishes about itself, sealed with [`key`], the secret that clusters share
 //! - [`Registry`]: where records are written and read: [`redis`] is a server, [`drip`] a mesh that machines of the clusters form
 //! - [`address`]: the registry's address, as people type it
-//! - [`known`]: the records that were read, for when the registry cannot be read
+//! - [`known`]: a cache of the records that were read, for when the registry is unavailable
 //!
 //! # Invariants
 //! - A registry is never trusted: a record counts only if it is sealed with the shared key, and a client that connects to the
@@ -13,8 +13,8 @@
 //! - Everything read is bounded in size and number.
 //!
 //! # What it does not guarantee
-//! - That anything is there, or recent: records show when they were last heard, and files never depend on them.
-//! - That a cluster can be found: anybody with write access to the registry can hide it, or take its name while it is not there.
+//! - That a record exists or is recent: each shows when its cluster was last heard of, and files never depend on records.
+//! - That a cluster can be found: anybody with write access to the registry can hide it, or take its name while it is absent.
 
 pub mod address;
 pub mod drip;
@@ -45,7 +45,7 @@ pub use record::Record;
 pub const REFRESH: Duration = Duration::from_secs(5);
 /// How long a cluster counts as alive without writing its record. A few late writes, or a change of leader, do no harm.
 pub const TIME_TO_LIVE: Duration = Duration::from_secs(30);
-/// How long the record of a cluster stays, and with it its name.
+/// How long the record of a cluster stays in the registry, and so keeps the name reserved.
 pub const NAME_HELD: Duration = Duration::from_secs(24 * 3600);
 /// Maximum number of clusters that are read.
 pub const CLUSTERS: usize = 256;
@@ -55,7 +55,7 @@ pub const CLUSTERS: usize = 256;
 pub struct Found {
     /// The name of the cluster that it should belong to.
     pub name: String,
-    /// The record: at most [`record::RECORD_BYTES`] and one more byte.
+    /// The record, cut off one byte after [`record::RECORD_BYTES`].
     pub sealed: Bytes,
     /// How long ago it was written, if the registry knows.
     pub age: Option<Duration>,
@@ -111,7 +111,7 @@ pub struct Sealed {
     pub bytes: Bytes,
 }
 
-/// What a registry may use of the machine. Redis needs none of it.
+/// The resources of this machine that a registry may use. Redis needs none of them.
 #[derive(Clone)]
 pub struct Surroundings {
     /// Connections, files, clock, randomness.
@@ -129,7 +129,7 @@ pub struct Surroundings {
 pub struct MemberPort {
     /// Its bound address.
     pub bound: Arc<Bound>,
-    /// With a certificate, it answers TLS, too.
+    /// With a certificate, the port also accepts TLS.
     pub certificate: Option<Arc<Certificate>>,
 }
 

@@ -26,7 +26,7 @@ pub const QUEUES: usize = 16;
 /// Longest address in bytes: a host name of DNS and a port.
 const ADDRESS_BYTES: usize = 262;
 
-/// The record of a cluster: where it is, and which leader wrote that.
+/// The record of a cluster: where it is reached, and which leader wrote the record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
     /// Its name.
@@ -35,7 +35,7 @@ pub struct Record {
     pub cluster: [u8; ID_BYTES],
     /// Which leader wrote this: higher for a later one.
     pub epoch: u64,
-    /// How often that leader has written it.
+    /// How many times that leader has written the record.
     pub beat: u64,
     /// Its queue servers, `host:port`.
     pub queues: Vec<String>,

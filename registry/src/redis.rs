@@ -1,6 +1,5 @@
-//! Redis as a registry. Each cluster has a key with a time to live, `gossamer:cluster:NAME`, and changes are announced on a
-//! channel. Where several servers share the keys, the key is `gossamer:{cluster}:NAME`. docs/clusters.md lists the rights that a
-//! Redis user for this needs.
+//! Redis as a registry. Each cluster has a key with a time to live, `gossamer:cluster:NAME`, and changes are announced on a channel. In a
+//! Redis Cluster, which shards its keys, the key is `gossamer:{cluster}:NAME`. docs/clusters.md lists the rights that the Redis user needs.
 
 mod connection;
 
@@ -111,7 +110,7 @@ impl Connected {
             let mut scan = redis::cmd("SCAN");
             scan.arg(cursor).arg("MATCH").arg(format!("{}*", self.key)).arg("COUNT").arg(SCANNED);
             let (next, keys): (u64, Vec<Vec<u8>>) = scan.query_async(&mut self.connection.clone()).await?;
-            // A key whose rest is no valid name cannot be a cluster's.
+            // A key that does not end in a valid name cannot belong to a cluster.
             let name = |key: Vec<u8>| String::from_utf8(key).ok()?.strip_prefix(self.key).map(str::to_owned);
             names.extend(keys.into_iter().filter_map(name).filter(|name| token::check_name(name).is_ok()));
             names.sort();
@@ -128,12 +127,12 @@ impl Connected {
     async fn one(&self, name: String) -> Result<Option<Found>, RedisError> {
         let mut connection = self.connection.clone();
         let key = format!("{}{name}", self.key);
-        // One byte more than a record may have shows that a value is too long, and takes no more memory.
+        // Reading one byte more than a record may have detects a value that is too long without loading all of it.
         let mut range = redis::cmd("GETRANGE");
         range.arg(&key).arg(0).arg(RECORD_BYTES);
         let sealed: Vec<u8> = match range.query_async(&mut connection).await {
             Ok(sealed) => sealed,
-            // The key is of another type, so it is no record, like any other nonsense.
+            // The key is of another type. It is treated like any other value that is no record.
             Err(error) if error.code() == Some("WRONGTYPE") => b"?".to_vec(),
             Err(error) => return Err(error),
         };
@@ -163,7 +162,7 @@ impl Registry for Redis {
     }
 }
 
-/// Receives announcements, for ever. This needs a connection of its own, because calls on the other one have a deadline.
+/// Receives announcements, and never returns. This needs a connection of its own, because calls on the main one have a deadline.
 async fn listen(client: redis::Client, announced: Arc<Notify>) {
     loop {
         let subscribed = async {
@@ -181,7 +180,7 @@ async fn listen(client: redis::Client, announced: Arc<Notify>) {
     }
 }
 
-/// An error, in words for the user.
+/// Describes an error for the user.
 fn word(error: &RedisError) -> String {
     match error.kind() {
         ErrorKind::AuthenticationFailed => "it refuses user or password".to_owned(),

@@ -11,12 +11,12 @@ use super::ANSWER;
 
 /// Prefix of the keys of all clusters.
 const KEY: &str = "gossamer:cluster:";
-/// The prefix where several servers share the keys by their hash. Only the part between the braces is hashed, so all our keys are
-/// on one server.
+/// The prefix in a Redis Cluster, which shards keys by their hash. Only the part between the braces is hashed, so all our keys are on one
+/// server.
 const KEY_TOGETHER: &str = "gossamer:{cluster}:";
-/// Two keys with different hashes. A server that shares the keys with others refuses a command for both.
+/// Two keys with different hashes, to detect a Redis Cluster: it refuses a command that names both.
 const APART: [&str; 2] = ["gossamer:cluster:", "gossamer:clusters"];
-/// How often a server may redirect to another one.
+/// Maximum number of redirections to another server that are followed.
 const REDIRECTIONS: usize = 3;
 
 /// A connected server, and the prefix of our keys there.

@@ -76,7 +76,7 @@ async fn behaves(one: &dyn Registry, other: &dyn Registry) {
     arrives(record(1, 6, 2)).await;
     let mut beat = 3;
     let heard = async {
-        // It may be that somebody begins to listen only after the first change.
+        // The other client may begin to listen only after the first change.
         while tokio::time::timeout(Duration::from_secs(2), other.changed()).await.is_err() {
             publish(one, &record(1, 6, beat)).await.unwrap();
             beat += 1;
@@ -95,7 +95,8 @@ async fn redis() {
     behaves(&*open(&url), &*open(&url)).await;
 }
 
-/// Three machines are members. A client that is none of them, and knows only one, reads the same, although that member has a certificate.
+/// Three machines are members. A client that is no member and knows only one of them reads the same records, although that member has a
+/// certificate.
 #[tokio::test(flavor = "multi_thread")]
 async fn drip() {
     let (world, dir) = (World::real(), tempfile::tempdir().unwrap());

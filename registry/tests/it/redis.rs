@@ -19,7 +19,7 @@ fn documented_user(password: &str) -> String {
     format!("ACL SETUSER {}", command.replace("PASSWORD", password))
 }
 
-/// Publishes a record, again if a busy machine has not answered in time.
+/// Publishes a record, and retries if a busy machine has not answered in time.
 async fn publish(registry: &dyn Registry, name: &str) -> Result<(), String> {
     let record = Record {
         name: name.to_owned(),
@@ -114,7 +114,7 @@ async fn failover() {
     assert!(moved);
 }
 
-/// In a Redis Cluster, whose three servers share the keys, a registry can use any of them and sees the entries of all.
+/// In a Redis Cluster, which shards the keys over three servers, a registry can use any server and sees the entries of all.
 #[tokio::test]
 async fn shared_out() {
     if !is_installed() {
