@@ -26,7 +26,7 @@ use crate::wire::Sent;
 pub const PORT: u16 = 4072;
 /// Time limit for making a connection.
 const CONNECT: Duration = Duration::from_secs(1);
-/// How long an idle connection is kept: less than the other side keeps it.
+/// How long an idle connection is kept. The server keeps it for longer.
 const IDLE: Duration = Duration::from_secs(20);
 /// Longest answer that is read, in bytes.
 const ANSWER_BYTES: usize = 4 << 20;
@@ -75,7 +75,7 @@ pub enum CallError {
     /// There was no answer in time. The call may have arrived.
     #[error("{0} did not answer within {1:?}")]
     Silent(Place, Duration),
-    /// What answers is no node.
+    /// The other side is not a DRiP node.
     #[error("{0} speaks another protocol")]
     Strange(Place),
 }
@@ -97,7 +97,7 @@ pub(crate) struct Answer {
     pub(crate) body: Bytes,
 }
 
-/// The last answer of the node to a request for its state, and when it came.
+/// The node's last answer to `GET /state`, and when it came.
 #[derive(Clone, Copy)]
 struct Known {
     here: Here,
@@ -166,14 +166,14 @@ impl Caller {
         Ok(here)
     }
 
-    /// Makes a call to the run of the node that has answered last. If the node has restarted since, it refuses the call with 401.
+    /// Makes a call, signed for the node's last known run. If the node has restarted since, it refuses the call with 401.
     pub(crate) async fn call(&self, sent: &Sent, limit: Duration) -> Result<Answer, CallError> {
         self.find(limit).await?;
         let token = self.token(sent);
         self.within(limit, sent, token).await
     }
 
-    /// A token for one call to the run of the node that has answered last.
+    /// A token for one call to the node's last known run.
     pub(crate) fn token(&self, sent: &Sent) -> Option<String> {
         let Known { here, at, .. } = (*lock(&self.known))?;
         let to = Receiver { run: here.status.run, age: Duration::from_millis(here.age_ms) + at.elapsed() };
@@ -256,7 +256,7 @@ impl Caller {
         let stream = stream.map_err(|error| failed(&error))?;
         let (sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(|error| failed(&error))?;
-        // The task ends with the last call, or when the connection breaks. That call then returns the error.
+        // The task ends after the last call, or when the connection breaks. In that case the pending call returns the error.
         tokio::spawn(async move { _ = connection.await });
         Ok(sender)
     }

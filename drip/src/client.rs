@@ -22,24 +22,24 @@ use crate::sign::{self, Signer};
 use crate::tls::Tls;
 use crate::wire::{Delete, Put, Refused, Sent, Written, json};
 
-/// Time limit for an answer to a question.
+/// Time limit for a read.
 const ANSWER: Duration = Duration::from_secs(2);
-/// Time limit for a write: a node answers sooner.
+/// Time limit for a write. It is longer than the node's own, so that the node's answer arrives first.
 const WRITE: Duration = Duration::from_millis(REQUEST_MS + 2000);
 
 /// Why something was not read or written.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ClientError {
-    /// No node has answered. This is what the last one did.
+    /// No node has answered. This is the error of the last one that was tried.
     #[error(transparent)]
     Call(#[from] CallError),
-    /// The condition of a write was not met. This is the version that is there.
+    /// The condition of a write was not met. Holds the current version.
     #[error("the condition is not met: {}", there(.0))]
     Differs(Option<Version>),
-    /// A node refused it.
+    /// A node refused the call.
     #[error("{0} refuses it ({1}): {2}")]
     Refused(Place, StatusCode, String),
-    /// The client was made without a single place.
+    /// The client was created without any node address.
     #[error("no node is given")]
     NoNode,
 }
@@ -62,49 +62,49 @@ impl ClientError {
 /// A configured peer of a node, as `GET /peers` shows it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Neighbour {
-    /// Where it is reached.
+    /// The peer's address.
     pub url: String,
-    /// What it said last; none if it does not answer.
+    /// The peer's last reported status; none if it does not answer.
     #[serde(flatten)]
     pub status: Option<Status>,
 }
 
-/// A client of the first node that answers. It stays with that one until it no longer does, or until [`Client::active_state`] finds an
-/// active one.
+/// A client of the first node that answers. It stays with that node until it stops answering, or until [`Client::active_state`] switches to
+/// an active one.
 pub struct Client {
     callers: Vec<Caller>,
-    /// Which of them has answered last.
+    /// Index of the caller whose node answered last.
     first: AtomicUsize,
 }
 
 impl Client {
     /// A client for the nodes at these places, of which there is at least one. Connects when it is first used.
     pub fn new(world: &World, key: sign::Key, tls: &Tls, places: impl IntoIterator<Item = Place>) -> Self {
-        // An id of its own, so that its numbers were never used.
+        // A fresh id, so that no call number was ever used with it.
         let signer = Arc::new(Signer::new(key, NodeId(u128::from_le_bytes(world.random.id())), 1));
         let caller = |place| Caller::new(world.clone(), place, tls.clone(), signer.clone());
         Client { callers: places.into_iter().map(caller).collect(), first: AtomicUsize::new(0) }
     }
 
-    /// All callers with their positions, the one that has answered last first.
+    /// All callers with their indexes, beginning with the one whose node answered last.
     fn callers(&self) -> impl Iterator<Item = (usize, &Caller)> {
         let first = self.first.load(Ordering::Relaxed);
         let (before, after) = self.callers.split_at(first);
         (first..).zip(after).chain(before.iter().enumerate())
     }
 
-    /// What the first node that answers says of itself.
+    /// The state of the first node that answers.
     pub async fn state(&self) -> Result<Here, ClientError> {
         self.first_state(|_| true).await
     }
 
-    /// What the first active node says of itself. Without one, it is the first node that answers. Further reads go there, too: a node
-    /// that is not active answers them, but may lack entries that the others have.
+    /// The state of the first active node, or else of the first node that answers. Further reads go to the same node, because a node that
+    /// is not active also answers reads, but may lack entries that the others have.
     pub async fn active_state(&self) -> Result<Here, ClientError> {
         self.first_state(|here| here.status.state == State::Active).await
     }
 
-    /// What the first wanted node says of itself. Without one, it is the first node that answers.
+    /// The state of the first node that `is_wanted`, or else of the first node that answers.
     async fn first_state(&self, is_wanted: fn(&Here) -> bool) -> Result<Here, ClientError> {
         let (mut found, mut last) = (None, None);
         for (at, caller) in self.callers() {
@@ -152,7 +152,7 @@ impl Client {
         }
     }
 
-    /// Writes a value, which stays for `ttl_ms` milliseconds, or for ever.
+    /// Writes a value, which expires after `ttl_ms` milliseconds, or never.
     pub async fn put(
         &self,
         key: &Key,

@@ -72,8 +72,8 @@ impl<'de> Deserialize<'de> for Key {
     }
 }
 
-/// A value: JSON in one line, with its numbers as they were written. Clones share it. `null` stands for no value, so it comes as
-/// `None` of an `Option<Value>`.
+/// A value: JSON in one line, with its numbers as they were written. Clones share it. JSON's `null` means no value, and is read as `None`
+/// in an `Option<Value>`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Value(Arc<str>);
 
@@ -158,7 +158,7 @@ impl From<Version> for (u64, NodeId) {
     }
 }
 
-/// An entry as it travels and as it is on disk.
+/// An entry as it is sent and stored on disk.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Entry {
     /// Its name.
@@ -170,8 +170,8 @@ pub struct Entry {
     pub version: Version,
     /// The version that it replaces; none if there was no entry.
     pub base: Option<Version>,
-    /// How long the entry lasts after its commit, in milliseconds; none for ever. A deleted entry is remembered for [`TOMBSTONE_MS`] at
-    /// most.
+    /// How long the entry lasts after its commit, in milliseconds; none if it never expires. A deleted entry is remembered for
+    /// [`TOMBSTONE_MS`] at most.
     #[serde(default)]
     pub ttl_ms: Option<u64>,
     /// How long ago it was committed, in milliseconds, as the sender has counted.
@@ -180,7 +180,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// How long it stays from now on, in milliseconds: none for ever, 0 if it is gone.
+    /// The remaining lifetime in milliseconds: none if the entry never expires, 0 if it has expired.
     pub fn left_ms(&self) -> Option<u64> {
         let ttl_ms = match self.value {
             Some(_) => self.ttl_ms?,
@@ -189,33 +189,33 @@ impl Entry {
         Some(ttl_ms.saturating_sub(self.age_ms))
     }
 
-    /// Returns the entry with an age that is higher by this much.
+    /// Returns a copy of the entry that is `by_ms` older.
     pub fn later(&self, by_ms: u64) -> Entry {
         Entry { age_ms: self.age_ms.saturating_add(by_ms), ..self.clone() }
     }
 
-    /// The most bytes that it takes as JSON.
+    /// An upper bound on the entry's length as JSON.
     pub fn json_bytes_max(&self) -> usize {
         // A character of a key may need an escape of six bytes. Names of fields, versions and numbers take less than 300.
         300 + 6 * self.key.as_str().len() + self.value.as_ref().map_or(0, |value| value.as_str().len())
     }
 
-    /// Decides which of two entries of a key remains: the greater one. The version nearly always decides alone. But a node whose clock
-    /// was set back while it was off may write another value with a version that it has forgotten.
+    /// The sort key that decides which of two entries of a key remains: the greater one. The version nearly always decides alone. But a
+    /// node whose clock was set back while it was off may reuse a version that it has forgotten for another value.
     pub fn rank(&self) -> (Version, &Option<Value>, Option<u64>) {
         (self.version, &self.value, self.ttl_ms)
     }
 }
 
-/// What must be there so that a write happens: `"if"` in JSON, where null means that there must be no value.
+/// The condition of a write: `"if"` in JSON, where null means that there must be no value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum If {
-    /// Anything: the field is missing.
+    /// No condition: the field is missing.
     #[default]
     Any,
-    /// No value.
+    /// The key must have no value.
     Absent,
-    /// This version.
+    /// The key must have this version.
     Is(Version),
 }
 

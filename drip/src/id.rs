@@ -50,16 +50,16 @@ macro_rules! hexadecimal {
 }
 
 hexadecimal! {
-    /// The id of a node, drawn with its folder.
+    /// The id of a node, chosen at random when its folder is created.
     NodeId, u128, 32
 }
 
 hexadecimal! {
-    /// One run of a node, drawn at each start.
+    /// One run of a node: a random number that is chosen at each start.
     Run, u128, 32
 }
 
 hexadecimal! {
-    /// Sums up which entries are held: equal for equal entries, whatever order they came in.
+    /// A digest of a set of entries: equal for equal entries, whatever order they came in.
     Digest, u64, 16
 }

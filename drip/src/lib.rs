@@ -3,9 +3,9 @@
 //! # Layout
 //! - [`member`]: the rules as a pure state machine, [`member::Member::on`]
 //! - [`entry`]: keys, values and versions; [`id`]: the numbers that name nodes and runs
-//! - [`store`]: the records in memory; [`log`]: the same on disk
+//! - [`store`]: the records in memory; [`log`]: the records on disk
 //! - [`node`]: passes events to the state machine, and carries out its actions; `serve` answers calls, `send` calls the peers
-//! - [`client`]: reads and writes from outside; [`call`]: calls with a token each
+//! - [`client`]: reads and writes from outside the mesh; [`call`]: signed HTTP calls to one node
 //! - [`wire`], [`path`]: messages and keys as HTTP; [`sign`]: tokens, which prove the caller; [`tls`]: certificates
 //!
 //! # Invariants

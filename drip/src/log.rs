@@ -6,12 +6,12 @@
 //! log.new   the next log while it is written
 //! ```
 //!
-//! The first line of the log names the node and the first counter of its next run. One line for each saved entry follows, and the
-//! greatest entry of a key counts. At each start, and when most lines are outdated, the log is written anew.
+//! The first line of the log names the node and the first counter of its next run. One line for each saved entry follows, and the greatest
+//! entry of a key counts. At each start, and when most lines are outdated, the log is rewritten.
 //!
 //! # Invariants
 //! - No counter is used twice: before a run begins, the counters of the next one are durably reserved.
-//! - Entries are saved once [`Log::save`] returns. All that wait at the same time share one sync.
+//! - Entries are on disk once [`Log::save`] returns. Concurrent saves share one sync.
 //! - After a failed sync, nothing more is written.
 //!
 //! # What it does not guarantee
@@ -40,13 +40,13 @@ const SAVES: usize = 1024;
 /// Why a folder cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// Another process uses it.
+    /// Another process uses the folder.
     #[error("{0} is in use by another process")]
     Locked(PathBuf),
-    /// Written by a newer program.
+    /// The log was written by a newer program.
     #[error("{0} has format {1}, this program reads up to {FORMAT}; use a newer gossamer")]
     Newer(PathBuf, u32),
-    /// The file system refused.
+    /// An I/O operation failed.
     #[error("{0}: {1}")]
     Io(PathBuf, io::Error),
 }
@@ -62,7 +62,7 @@ pub enum SaveError {
     Failed,
 }
 
-/// What is in a folder, and the log to go on with.
+/// An opened folder: its content, and the log for further entries.
 pub struct Opened {
     /// Saves further entries.
     pub log: Log,
@@ -70,7 +70,7 @@ pub struct Opened {
     pub node: NodeId,
     /// The first counter that this run may use.
     pub counter: u64,
-    /// What was saved, with its present age.
+    /// The saved entries, with their current age.
     pub entries: Vec<Entry>,
 }
 
@@ -94,7 +94,7 @@ impl Log {
         Ok(Opened { log: Log(log), node, counter, entries })
     }
 
-    /// Returns once these entries, and all for which somebody waited before, are on disk.
+    /// Returns once these entries, and those of all earlier calls, are on disk.
     pub async fn save(&self, entries: Entries) -> Result<(), SaveError> {
         let (done, saved) = oneshot::channel();
         self.0.send(Save { entries, done }).await.map_err(|_| SaveError::Failed)?;
@@ -102,7 +102,7 @@ impl Log {
     }
 }
 
-/// Saves what waits, again and again, until the log is dropped or the disk fails.
+/// Writes pending saves in batches until the log is dropped or the disk fails.
 async fn write(mut book: Book, mut saves: mpsc::Receiver<Save>, blocking: Blocking) {
     let mut batch = Vec::new();
     while saves.recv_many(&mut batch, SAVES).await > 0 {

@@ -1,7 +1,8 @@
-//! A running node: passes events to the rules in [`crate::member`], and carries out their actions.
+//! A running node: passes events to the state machine in [`crate::member`], and carries out its actions.
 //!
 //! # Invariants
-//! - The actions of one event are begun before the rules get the next event, so messages leave in the order in which they were decided.
+//! - The actions of one event begin before the state machine gets the next event, so messages leave in the order in which they were
+//!   decided.
 //! - A client hears of a write only after it is on disk here.
 
 use std::collections::HashMap;
@@ -28,7 +29,7 @@ use crate::serve;
 use crate::sign::{self, Gate, Signer};
 use crate::tls::Tls;
 
-/// How often the rules look at the time.
+/// How often the state machine gets a tick.
 const BEAT: Duration = Duration::from_secs(1);
 /// Time limit for telling the peers that this node stops, and for the last entries to be saved.
 const STOP: Duration = Duration::from_secs(1);
@@ -70,10 +71,10 @@ struct Shared {
     broken: CancellationToken,
 }
 
-/// Ends when everything is saved that an event has brought.
+/// A task that ends when all entries of one event are saved.
 pub(crate) type Saving = JoinHandle<Result<(), SaveError>>;
 
-/// What has to wait for the disk, in this order.
+/// An action that has to wait for the disk. The steps of an event run in order.
 enum Step {
     Save(Arc<[Entry]>),
     Answer(u64, Outcome),
@@ -85,7 +86,7 @@ impl Node {
         let Opened { log, node, counter, entries } = Log::open(&config.world, &config.dir).await?;
         let run = Run(u128::from_le_bytes(config.world.random.id()));
         let now = Now { ms: 0, unix_ms: config.world.clock.unix_ms() };
-        // A run has far fewer counters than this leaves numbers for its calls.
+        // The shift leaves 1024 call numbers for each message counter, far more than a run needs.
         let signer = Arc::new(Signer::new(config.key.clone(), node, counter << 10));
         Ok(Node(Arc::new(Shared {
             began: Instant::now(),
@@ -112,7 +113,7 @@ impl Node {
             () = serve::serve(&self, &bound) => Ok(()),
             () = self.beat() => Ok(()),
         };
-        // Peers that do not hear it notice the broken connections.
+        // Peers that miss this message notice the broken connections.
         _ = timeout(STOP, self.0.peers.leave()).await;
         self.0.stopped.cancel();
         self.0.tasks.close();
@@ -120,7 +121,7 @@ impl Node {
         ended
     }
 
-    /// Tells the rules that time passes. Never ends.
+    /// Sends ticks to the state machine. Never returns.
     async fn beat(&self) {
         let mut ticks = interval(BEAT);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -141,7 +142,7 @@ impl Node {
         }
     }
 
-    /// What this node says of itself.
+    /// This node's status and uptime.
     pub fn here(&self) -> Here {
         let status = lock(&self.0.member).status();
         Here { status, age_ms: self.age().as_millis() as u64 }
@@ -152,7 +153,7 @@ impl Node {
         lock(&self.0.member).get(self.now(), key).filter(|entry| entry.value.is_some())
     }
 
-    /// Some entries whose keys begin with `prefix` and are greater than `after`, in their order. None are left when it is empty.
+    /// The next page of entries whose keys begin with `prefix` and are greater than `after`, in order. An empty page marks the end.
     pub fn page(&self, prefix: &str, after: &str) -> Vec<Entry> {
         let mut bytes = 0;
         let fits = |entry: &Entry| {
@@ -174,7 +175,7 @@ impl Node {
         answered.await.unwrap_or(Outcome::Unknown)
     }
 
-    /// Passes an event to the rules, and carries out their actions. Returns `None` if nothing had to be saved.
+    /// Passes an event to the state machine, and carries out its actions. Returns `None` if nothing had to be saved.
     pub(crate) fn on(&self, event: Event) -> Option<Saving> {
         let mut steps = Vec::new();
         let mut member = lock(&self.0.member);
@@ -254,7 +255,7 @@ impl Node {
         &self.0.peers
     }
 
-    /// The configured peers, each with what it said last if it answers.
+    /// The configured peers, each with its last reported status if it answers.
     pub(crate) fn neighbours(&self) -> Vec<(Arc<Peer>, Option<crate::member::Status>)> {
         let answering: Vec<_> = lock(&self.0.member).peers().collect();
         let all = self.0.peers.all().into_iter();

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-/// The text as a part of a path, in which slashes stay.
+/// Percent-encodes a text for use in a path. Slashes are kept.
 pub fn encoded(text: &str) -> String {
     text.bytes().fold(String::with_capacity(text.len()), |mut path, byte| {
         if byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte) {
@@ -14,7 +14,7 @@ pub fn encoded(text: &str) -> String {
     })
 }
 
-/// The text that a part of a path or query stands for.
+/// Decodes a percent-encoded part of a path or query.
 pub fn decoded(part: &str) -> Result<String, String> {
     let mut bytes = Vec::with_capacity(part.len());
     let mut rest = part.as_bytes();
@@ -43,7 +43,7 @@ pub fn parameter(query: &str, name: &str) -> Result<String, String> {
 mod tests {
     use super::*;
 
-    /// Every text comes back, and what is damaged is refused.
+    /// Every text survives a round trip, and invalid encodings are refused.
     #[test]
     fn there_and_back() {
         for text in ["", "cluster/beta", "a b?c#d%e&f=g+h", "é\n\u{1F600}"] {

@@ -1,4 +1,4 @@
-//! The peers of a node: heartbeats to each of them, and the messages of the rules.
+//! Sends heartbeats and the messages of the state machine to the peers of a node.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::sign::Signer;
 use crate::tls::Tls;
 use crate::wire::Said;
 
-/// How often a peer hears of this node.
+/// How often a peer gets a heartbeat.
 const BEAT: Duration = Duration::from_secs(1);
 /// How often the node calls a peer that does not answer.
 const LOOK: Duration = Duration::from_millis(250);
@@ -25,7 +25,7 @@ const LOOK: Duration = Duration::from_millis(250);
 const SILENCE: Duration = Duration::from_secs(1);
 /// Maximum number of calls to a peer at a time. With a single one, each message would take a round trip.
 const CALLS: usize = 8;
-/// Maximum number of messages that wait for a peer. One that has more does not keep up, and is lost.
+/// Maximum number of messages that wait for a peer. A peer with more does not keep up, and counts as lost.
 const MESSAGES: usize = 4096;
 
 /// The peers of a node.
@@ -39,7 +39,7 @@ impl Peers {
         Peers { signer, all: Mutex::default() }
     }
 
-    /// Adds a peer; none if it is there already, or if there are [`PEERS`]. Its messages are for [`Peer::forward`].
+    /// Adds a peer; none if it is there already, or if there are [`PEERS`]. The returned receiver has to be passed to [`Peer::forward`].
     pub(crate) fn add(
         &self,
         world: &World,
@@ -71,7 +71,7 @@ impl Peers {
         self.find(to).is_some_and(|peer| peer.messages.try_send(message).is_ok())
     }
 
-    /// Calls the peers whose ids are not known at once: one of them may just have called this node.
+    /// Immediately calls the peers whose ids are still unknown: one of them may just have called this node.
     pub(crate) fn look(&self) {
         self.all().iter().filter(|peer| peer.id().is_none()).for_each(|peer| peer.call.notify_one());
     }
@@ -98,7 +98,7 @@ impl Peer {
         self.caller.place()
     }
 
-    /// The id of the node that was there last, even if it is lost.
+    /// The id of the node that last answered at this address, even if it is lost now.
     pub(crate) fn id(&self) -> Option<NodeId> {
         self.caller.known().map(|status| status.node).filter(|id| *id != self.own)
     }
@@ -112,7 +112,7 @@ impl Peer {
         self.caller.call(&said.encode(self.own), SILENCE).await
     }
 
-    /// Sends a heartbeat each second, and tells the rules whether the peer is there.
+    /// Sends a heartbeat each second, and tells the state machine whether the peer answers.
     pub(crate) async fn greet(self: Arc<Self>, node: Node) {
         let mut heard: Option<NodeId> = None;
         loop {
@@ -124,7 +124,7 @@ impl Peer {
             }
             match status {
                 Some(status) => _ = node.on(Event::Heard(status)),
-                // The peer may have restarted, or another node may be there now. The next call asks.
+                // The peer may have restarted, or another node may be there now. The next call finds out.
                 None => self.caller.doubt(),
             }
             heard = answers;
@@ -148,8 +148,8 @@ impl Peer {
         (answer.status == StatusCode::OK && status.node == id).then_some(status)
     }
 
-    /// Sends the messages of the rules, several at a time. They may overtake each other, but the message that ends a sync waits for all
-    /// others.
+    /// Sends the messages of the state machine, several at a time. They may overtake each other, but the message that ends a sync waits for
+    /// all earlier ones.
     pub(crate) async fn forward(self: Arc<Self>, node: Node, mut messages: mpsc::Receiver<Message>) {
         let room = Arc::new(Semaphore::new(CALLS));
         while let Some(message) = messages.recv().await {

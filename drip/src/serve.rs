@@ -2,7 +2,7 @@
 //!
 //! # Invariants
 //! - A call that is refused with 4xx has changed nothing, and nothing of it is passed on.
-//! - Refusals are judged in the order of docs/protocol-drip.md: 413, 415, 401, 403, 400, and then what the call is about.
+//! - Reasons to refuse are checked in the order of docs/protocol-drip.md: 413, 415, 401, 403, 400, and then those of the specific call.
 
 use std::collections::HashMap;
 use std::convert::Infallible;
@@ -37,11 +37,11 @@ use crate::wire::{BODY_BYTES, Delete, PeerRoute, Put, Refusal, Refused, Route, S
 /// Maximum number of connections, and of those from one address.
 const CONNECTIONS: usize = 512;
 const CONNECTIONS_FROM: usize = 128;
-/// For how long a connection may be silent: longer than a node keeps one that it does not use.
+/// How long a connection may be idle. Callers close their idle connections sooner.
 const IDLE: Duration = Duration::from_secs(60);
 /// Longest request line and headers, in bytes: they are in memory before the token is checked.
 const HEAD_BYTES: usize = 16 << 10;
-/// Time limit for a body, and for the beginning of a connection to a node with a certificate.
+/// Time limit for receiving a body, and for the TLS handshake at a node with a certificate.
 const ARRIVAL: Duration = Duration::from_secs(10);
 /// Bytes of a body beyond its limit that are read and dropped, so that the client gets to read why it is refused.
 const DROPPED_BYTES: usize = 1 << 20;
@@ -61,14 +61,14 @@ pub(crate) async fn serve(node: &Node, bound: &Bound) {
     }
 }
 
-/// One connection among those of its address.
+/// Counts one connection towards the limit of its address until it is dropped.
 struct Visit {
     from: IpAddr,
     all: Arc<Mutex<HashMap<IpAddr, usize>>>,
 }
 
 impl Visit {
-    /// None if there are too many.
+    /// None if the address has too many connections.
     fn begin(all: &Arc<Mutex<HashMap<IpAddr, usize>>>, from: IpAddr) -> Option<Visit> {
         let mut counts = lock(all);
         let count = counts.entry(from).or_default();

@@ -1,11 +1,11 @@
 //! Tokens: a proof with each call that its sender has the key (HS256, RFC 7519).
 //!
-//! A token names its sender, the run of the receiver and a number, and its sum covers the whole call. So it is good for one call
+//! A token names its sender, the run of the receiver and a call number, and contains a hash of the whole call. So it is valid for one call
 //! to one process.
 //!
 //! # Invariants
-//! - No token is accepted twice. The memory for that is bounded, because tokens also say how old the receiver's run is, and are valid only
-//!   for [`GOOD`] around that. No wall clock is used.
+//! - No token is accepted twice. The memory for that is bounded, because a token also states the age of the receiver's run, and is valid
+//!   only while the real age is within [`GOOD`] of that. No wall clock is used.
 //!
 //! # What it does not guarantee
 //! - Secrecy of calls, or that an answer comes from the receiver: that takes TLS.
@@ -24,7 +24,7 @@ use crate::id::{NodeId, Run};
 
 /// How much the age of a run in a token may differ from the real one.
 pub const GOOD: Duration = Duration::from_secs(600);
-/// A number is refused if the sender has used one that is higher by this much: a call may be overtaken, but not by so many others.
+/// A call number is refused if the sender has used one that is higher by this much. So calls may be reordered, but only within this window.
 const NUMBERS: u64 = 1024;
 /// Maximum number of senders whose numbers are remembered.
 const SENDERS: usize = 65_536;
@@ -70,8 +70,8 @@ pub struct Call<'a> {
 }
 
 impl Call<'_> {
-    /// BLAKE3 of method, path, name and value of each header in the order of the names in small letters, and body. Before each of
-    /// them is its length, as 8 bytes, the lowest first.
+    /// The BLAKE3 hash of method, path, name and value of each covered header (sorted by lower-case name), and body. Each part is prefixed
+    /// with its length as 8 little-endian bytes.
     fn sum(&self) -> String {
         let mut headers: Vec<_> =
             self.headers.iter().filter(|(name, _)| name.as_str().starts_with("drip-")).collect();
@@ -105,7 +105,7 @@ struct Claims {
     aud: Run,
     /// The call's number.
     jti: String,
-    /// When it was made, in seconds of Unix time. Not judged.
+    /// When the token was made, in seconds of Unix time. Not checked.
     iat: u64,
     /// The age of the receiver's run, as far as the sender knows it.
     age_ms: u64,
@@ -193,7 +193,7 @@ pub enum Unproven {
     Busy,
 }
 
-/// Judges tokens for one run of a process.
+/// Verifies tokens for one run of a process.
 #[derive(Debug)]
 pub struct Gate {
     key: Key,
@@ -203,15 +203,15 @@ pub struct Gate {
 
 #[derive(Debug, Default)]
 struct Sender {
-    /// The numbers that it has used, none lower than the highest by [`NUMBERS`].
+    /// The call numbers that the sender has used, within [`NUMBERS`] of the highest.
     used: BTreeSet<u64>,
-    /// The age of this run at its last call.
+    /// The age of this run at the sender's last call.
     heard: Duration,
 }
 
 impl Sender {
     fn is_forgotten(&self, age: Duration) -> bool {
-        // A token is good for this long at most, if its sender thought the run to be older than it is.
+        // A token stays valid for at most this long, which happens if its sender overestimated the age of the run.
         age.saturating_sub(self.heard) > 2 * GOOD
     }
 
@@ -230,7 +230,7 @@ impl Sender {
 }
 
 impl Gate {
-    /// For this run.
+    /// Creates a verifier for tokens that are addressed to `run`.
     pub fn new(key: Key, run: Run) -> Self {
         Gate { key, run, senders: HashMap::new() }
     }
@@ -319,7 +319,7 @@ mod tests {
         }
     }
 
-    /// Calls may overtake each other, but not for ever.
+    /// Calls may overtake each other, but only within the window.
     #[test]
     fn numbers() {
         let mut sender = Sender::default();

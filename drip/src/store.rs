@@ -1,6 +1,6 @@
 //! The entries in memory, and the digests by which two nodes find what differs.
 //!
-//! A key is in one of 256 buckets. The digest of a bucket is the exclusive or of a hash of each of its entries.
+//! A key is in one of 256 buckets. The digest of a bucket is the XOR of the hashes of its entries.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;
@@ -16,19 +16,19 @@ pub const ENTRIES: usize = 16_384;
 /// Maximum length of all keys and values, in bytes.
 pub const BYTES: usize = 16 << 20;
 
-/// How long a version that is gone is remembered, in milliseconds: longer than copies of it are on their way.
+/// How long an expired version is remembered, in milliseconds: longer than copies of it can be in transit.
 const GONE_MS: u64 = 60_000;
 
 /// The newest entry of each key. Times are milliseconds on a clock that never goes back.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Store {
     entries: BTreeMap<Key, Held>,
-    /// When entries are gone, the first one first.
+    /// When entries expire, earliest first.
     ends: BTreeSet<(u64, Key)>,
     /// Versions that have expired here, at most [`ENTRIES`]. While they are remembered, copies that still arrive do not count as new.
     /// Otherwise nodes would pass these copies on for ever.
     gone: BTreeSet<(Key, Version)>,
-    /// When they are forgotten, the first one first.
+    /// When the versions in `gone` are forgotten, earliest first.
     forgotten: VecDeque<(u64, Key, Version)>,
     /// The digests that are not 0.
     buckets: BTreeMap<u8, Digest>,
@@ -37,7 +37,7 @@ pub struct Store {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Held {
-    /// As it was when it came.
+    /// The entry with the age that it had on arrival.
     entry: Entry,
     came_ms: u64,
 }
@@ -61,12 +61,12 @@ impl Store {
         }
     }
 
-    /// An entry, also a deleted one, with its present age.
+    /// The entry of a key with its current age, even if it is a deleted one.
     pub fn get(&self, now_ms: u64, key: &Key) -> Option<Entry> {
         self.entries.get(key).and_then(|held| held.at(now_ms))
     }
 
-    /// All entries whose keys begin with `prefix`, in their order, also deleted ones.
+    /// All entries whose keys begin with `prefix`, in order, including deleted ones.
     pub fn list<'a>(&'a self, now_ms: u64, prefix: &'a str) -> impl Iterator<Item = Entry> + 'a {
         let from: Bound<Key> = Key::new(prefix).map_or(Bound::Unbounded, Bound::Included);
         let found = self.entries.range::<Key, _>((from, Bound::Unbounded));
@@ -79,21 +79,21 @@ impl Store {
         self.entries.get(key).map(|held| held.entry.version)
     }
 
-    /// The greatest version of a key that is here, or was until its time ended lately.
+    /// The greatest version of a key that is stored or has expired recently.
     pub fn last_version(&self, key: &Key) -> Option<Version> {
         let all = |clock, node| (key.clone(), Version { clock, node: NodeId(node) });
         let mut gone = self.gone.range(all(0, 0)..=all(u64::MAX, u128::MAX));
         self.version(key).max(gone.next_back().map(|(_, version)| *version))
     }
 
-    /// Whether an entry is greater than what is stored, and not gone itself.
+    /// Whether an entry is greater than the stored one, and has not expired.
     pub fn is_new(&self, entry: &Entry) -> bool {
         let stored = self.entries.get(&entry.key);
         let is_gone = entry.left_ms() == Some(0) || self.gone.contains(&(entry.key.clone(), entry.version));
         !is_gone && stored.is_none_or(|held| held.entry.rank() < entry.rank())
     }
 
-    /// Whether an entry fits if the limits are `times` as high.
+    /// Whether an entry fits within the limits multiplied by `times`.
     pub fn has_room(&self, entry: &Entry, times: usize) -> bool {
         let replaced = self.entries.get(&entry.key).map(|held| size(&held.entry));
         let entries = self.entries.len() + usize::from(replaced.is_none());
@@ -113,7 +113,7 @@ impl Store {
         replaced
     }
 
-    /// Sums up all entries.
+    /// The digest of all entries.
     pub fn digest(&self) -> Digest {
         Digest(self.buckets.values().fold(0, |all, bucket| all ^ bucket.0))
     }
@@ -124,7 +124,7 @@ impl Store {
         (!self.entries.is_empty()).then(|| (0..=u8::MAX).map(digest).collect())
     }
 
-    /// All entries of the buckets that differ from `buckets`: of all buckets if there are none.
+    /// All entries of the buckets whose digests differ from `buckets`. Without `buckets`, all entries.
     pub fn differing(&self, now_ms: u64, buckets: Option<&[Digest]>) -> impl Iterator<Item = Entry> {
         let differs = |bucket: u8| match buckets.and_then(|buckets| buckets.get(usize::from(bucket))) {
             Some(theirs) => self.buckets.get(&bucket).copied().unwrap_or_default() != *theirs,
@@ -157,7 +157,7 @@ impl Store {
 }
 
 impl Held {
-    /// The entry with its age at this time; none if it is gone.
+    /// The entry with its age at this time; none if it has expired.
     fn at(&self, now_ms: u64) -> Option<Entry> {
         Some(self.entry.later(now_ms.saturating_sub(self.came_ms))).filter(|entry| entry.left_ms() != Some(0))
     }

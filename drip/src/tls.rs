@@ -13,7 +13,7 @@ use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
 
-/// Why the certificates that sign those of the others cannot be used.
+/// Why the certificates of the authorities cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// The file has no certificate, or a damaged one.
@@ -54,7 +54,7 @@ impl Tls {
         Tls { own, is_optional: true, connector: None }
     }
 
-    /// Begins a connection that came in.
+    /// Accepts an incoming connection, with a TLS handshake if one is due.
     pub(crate) async fn accept(&self, stream: Stream) -> std::io::Result<Io> {
         let Some(own) = &self.own else { return Ok(Box::new(stream)) };
         let mut stream = Outside::new(stream);

@@ -1,4 +1,4 @@
-//! Messages as HTTP calls: paths and headers are those of the drafts, bodies are JSON.
+//! Messages as HTTP calls: paths and headers follow the DRiP drafts, bodies are JSON.
 
 use hyper::header::HeaderValue;
 use hyper::{HeaderMap, Method, StatusCode};
@@ -31,7 +31,7 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    /// With this status and reason.
+    /// Creates a refusal with this status and reason.
     pub fn new(status: StatusCode, error: impl ToString) -> Self {
         Refusal { status, error: error.to_string() }
     }
@@ -41,7 +41,7 @@ impl Refusal {
     }
 }
 
-/// What is sent in a call.
+/// The HTTP request of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sent {
     /// The method.
@@ -143,7 +143,7 @@ struct Buckets {
 }
 
 impl Said {
-    /// As a call by the node `from`.
+    /// Encodes this as an HTTP request from the node `from`.
     pub fn encode(&self, from: NodeId) -> Sent {
         let post = |path: String, body| Sent::new(Method::POST, path, body);
         match self {
@@ -226,7 +226,7 @@ impl Said {
     }
 }
 
-/// The headers that name a message.
+/// Adds the headers that identify a message.
 fn name(headers: &mut HeaderMap, flood: Flood, hops: Option<u32>, transaction: Option<Transaction>) {
     let id =
         HeaderValue::from_str(&flood.node.to_string()).expect("hexadecimal digits are allowed in headers");
@@ -290,10 +290,10 @@ pub struct Put {
     /// The value; null deletes the key. The field must be there, so that no key is deleted by mistake.
     #[serde(deserialize_with = "Option::deserialize")]
     pub value: Option<Value>,
-    /// How long it stays, in milliseconds; for ever if it is missing.
+    /// The time to live in milliseconds. Without it, the entry never expires.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl_ms: Option<u64>,
-    /// What must be there.
+    /// The condition of the write.
     #[serde(default, rename = "if", skip_serializing_if = "is_any")]
     pub only_if: If,
 }
@@ -302,7 +302,7 @@ pub struct Put {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Delete {
-    /// What must be there.
+    /// The condition of the deletion.
     #[serde(default, rename = "if", skip_serializing_if = "is_any")]
     pub only_if: If,
 }

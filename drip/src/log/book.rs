@@ -1,4 +1,4 @@
-//! The file itself: reads its lines, adds some, and writes all of them anew.
+//! The log file: reads it, appends to it, and rewrites it.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,7 +17,7 @@ use crate::id::NodeId;
 const NEW: &str = "log.new";
 /// How many counters are reserved for each run: enough for a hundred messages a second during a year.
 const COUNTERS: u64 = 1 << 32;
-/// The log is written anew when it has grown by its own length and this many bytes.
+/// The log is rewritten when it has doubled in length and grown by this many bytes more.
 const GROWTH_BYTES: u64 = 1 << 20;
 
 /// One line of the log.
@@ -38,7 +38,7 @@ struct Start {
 
 #[derive(Clone, Serialize, Deserialize)]
 struct Saved {
-    /// The wall clock when it was saved: the only clock that goes on while the node is off.
+    /// The wall clock when the entry was saved: the only clock that keeps running while the node is off.
     unix_ms: u64,
     entry: Entry,
 }
@@ -53,7 +53,7 @@ pub(super) struct Book {
     file: Arc<dyn File>,
     /// Where the next line begins.
     end: u64,
-    /// From this length on the log is written anew.
+    /// The length at which the log is rewritten.
     full: u64,
     _lock: Box<dyn Lock>,
 }
@@ -95,7 +95,7 @@ impl Book {
         self.start.id
     }
 
-    /// All entries with their present age.
+    /// All entries with their current age.
     pub(super) fn entries(&self) -> Vec<Entry> {
         let unix_ms = self.world.clock.unix_ms();
         self.saved.values().map(|saved| saved.at(unix_ms)).collect()
@@ -111,7 +111,7 @@ impl Book {
         let lines = lines(added.iter().cloned().map(Line::Entry))?;
         if let Err(error) = self.file.write_all_at(&lines, self.end) {
             if is_full(&error) {
-                // Nothing was synced yet, so the next lines can take this place.
+                // Nothing was synced yet, so the partial lines can be cut off and overwritten later.
                 self.file.set_len(self.end)?;
             }
             return Err(error);
@@ -142,7 +142,7 @@ impl Saved {
     }
 }
 
-/// Keeps an entry unless a greater one is there that is not gone.
+/// Keeps an entry, unless it has expired or an unexpired entry of at least its rank is there.
 fn keep(saved: &mut BTreeMap<Key, Saved>, new: Saved, unix_ms: u64) {
     let is_gone = |saved: &Saved| saved.at(unix_ms).left_ms() == Some(0);
     let there = saved.get(&new.entry.key).filter(|there| !is_gone(there));
@@ -151,7 +151,7 @@ fn keep(saved: &mut BTreeMap<Key, Saved>, new: Saved, unix_ms: u64) {
     }
 }
 
-/// Replaces the log by one with these entries, except those that are gone. Returns the file and its length.
+/// Replaces the log by one with these entries, except those that have expired. Returns the file and its length.
 fn write(
     world: &World,
     dir: &Path,
@@ -168,7 +168,7 @@ fn write(
     file.write_all_at(&lines, 0)?;
     file.sync_data()?;
     world.files.rename(&new, &dir.join("log"))?;
-    // If this fails, either of the two may be the log.
+    // If this fails, a crash may leave either the old log or the new one.
     world.files.sync_dir(dir).map_err(io::Error::other)?;
     Ok((file, lines.len() as u64))
 }

@@ -5,7 +5,7 @@ use super::message::{Entries, Message};
 use crate::entry::{Entry, Version};
 use crate::id::NodeId;
 
-/// What a member wants done. The actions of one event are carried out in their order, except that nothing waits for a [`Action::Send`].
+/// What a member wants done. The actions of one event are carried out in order, except that nothing waits for an [`Action::Send`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Action {
     /// Send this to a peer, even to one that is lost. If the call fails, [`super::Event::Lost`] follows; a commit that was answered with
@@ -16,19 +16,19 @@ pub enum Action {
         /// The message.
         message: Message,
     },
-    /// Write these to disk. Sends need not wait for it, but an [`Action::Answer`] after it does, and so does the answer 200 to the
-    /// commit that brought them.
+    /// Write these entries to disk. Sends need not wait for that. A later [`Action::Answer`] has to, and so has the answer 200 to the
+    /// commit that brought the entries.
     Save(Entries),
     /// Answer a client.
     Answer {
         /// The request.
         request: u64,
-        /// What became of it.
+        /// The result of the request.
         outcome: Outcome,
     },
-    /// Let [`super::Event::Woke`] follow at a random time from `min_ms` to `max_ms` from now.
+    /// Send [`super::Event::Woke`] after a random delay between `min_ms` and `max_ms`.
     Wake {
-        /// What is to follow.
+        /// The timer that fires.
         timer: Timer,
         /// The earliest time, in milliseconds.
         min_ms: u64,
@@ -47,9 +47,9 @@ pub enum Action {
 /// The result of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Outcome {
-    /// 200: it has this version.
+    /// 200: the key now has this version.
     Written(Version),
-    /// 409: the condition was not met. This is the version there, none if there is no value.
+    /// 409: the condition was not met. Holds the current version, or none if there is no value.
     Differs(Option<Version>),
     /// 429: too many writes are waiting.
     Busy,
@@ -57,7 +57,7 @@ pub enum Outcome {
     NotActive,
     /// 503: nothing was written within [`super::REQUEST_MS`].
     Late,
-    /// 504: it was sent, but no other node has confirmed it. It may have been stored or not.
+    /// 504: the commit was sent, but no other node has confirmed it. It may or may not have been stored.
     Unknown,
     /// 507: there is no room.
     Full,

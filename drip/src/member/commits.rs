@@ -1,11 +1,11 @@
-//! What was decided: the greatest version stays, and goes on to all others once.
+//! Handles commits: the greatest version of a key is kept, and is passed on to all other peers once.
 
 use super::{Action, Entries, Flood, Member, Message, Now, Transaction};
 use crate::entry::Entry;
 use crate::id::NodeId;
 
-/// The committed entries may take this many times what votes allow, because votes that run at the same time, and meshes that merge, do not
-/// know each other's entries.
+/// Committed entries may take this multiple of the space that votes allow, because concurrent votes, and meshes that merge, do not know
+/// each other's entries.
 const EXCESS: usize = 2;
 
 impl Member {

@@ -4,27 +4,28 @@ use super::message::{Entries, Message, Status};
 use crate::entry::{If, Key, Value};
 use crate::id::NodeId;
 
-/// What happens to a member. Messages count in every state, also from peers that are lost: they may hear this node before it hears them.
+/// What happens to a member. Messages are handled in every state, even from lost peers: a peer may hear this node before this node hears
+/// the peer.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Event {
-    /// Comes each second.
+    /// A tick, once a second.
     Beat,
-    /// A peer has answered a heartbeat. Heartbeats go to each configured peer every second, to a lost one more often, and at once to one
-    /// that says that it is active.
+    /// A peer has answered a heartbeat. Heartbeats go to each configured peer every second, more often to a lost peer, and at once to a
+    /// peer that announces that it is active.
     Heard(Status),
-    /// A peer is lost: a call to it failed, was refused as by another run or had no answer within a second, or it says that it is
-    /// inactive. It is back at the next [`Event::Heard`].
+    /// A peer is lost: a call to it failed, was refused because the peer has restarted, or had no answer within a second; or the peer says
+    /// that it is inactive. It is back at the next [`Event::Heard`].
     Lost(NodeId),
     /// A configured peer has sent a message.
     Received {
-        /// The peer, not the writer.
+        /// The peer that sent or relayed the message, which need not be the writer.
         from: NodeId,
         /// The message.
         message: Message,
     },
     /// A peer has answered a [`Message::Commit`] with 200.
     Confirmed {
-        /// What was in it.
+        /// The entries of the commit.
         entries: Entries,
     },
     /// A client writes. The answer is an [`super::Action::Answer`] with the same `request`, within [`super::REQUEST_MS`].
@@ -36,15 +37,15 @@ pub enum Event {
 /// A write by a client.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Write {
-    /// Names the request; no other one of this run has the same.
+    /// Identifies the request, uniquely within this run.
     pub request: u64,
-    /// What is written.
+    /// The key that is written.
     pub key: Key,
     /// Its value; none to delete it.
     pub value: Option<Value>,
-    /// How long it stays, in milliseconds; none for ever.
+    /// The time to live in milliseconds; none if the entry never expires.
     pub ttl_ms: Option<u64>,
-    /// What must be there.
+    /// The condition of the write.
     pub only_if: If,
 }
 
@@ -55,6 +56,6 @@ pub enum Timer {
     Retry(Key),
     /// The vote with this counter has taken too long.
     VoteEnds(Key, u64),
-    /// The client has waited long enough.
+    /// The client's request with this id has timed out.
     RequestEnds(Key, u64),
 }

@@ -10,7 +10,7 @@ use crate::id::{Digest, NodeId, Run};
 /// Entries of one message; its copies share them.
 pub type Entries = Arc<[Entry]>;
 
-/// What a node says of itself: the answer to `GET /state`, and the body of a heartbeat and of its answer.
+/// What a node reports about itself: the answer to `GET /state`, and the body of a heartbeat and of its answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Status {
     /// What it can do.
@@ -19,7 +19,7 @@ pub struct Status {
     pub node: NodeId,
     /// Its run.
     pub run: Run,
-    /// Sums up its entries.
+    /// The digest of its entries.
     pub digest: Digest,
 }
 
@@ -29,14 +29,13 @@ pub struct Status {
 pub enum State {
     /// No peer answers: only reads work.
     Inactive,
-    /// A peer answers, but its entries are not all here yet: no writes by clients.
+    /// A peer answers, but this node is still fetching its entries. Clients cannot write yet.
     Sync,
     /// Everything works.
     Active,
 }
 
-/// Names a message of its writer: `DRiP-Node-ID` and `DRiP-Node-Counter`. Relays and answers keep it, and no other message ever
-/// has the same.
+/// The unique id of a message that spreads through the mesh: `DRiP-Node-ID` and `DRiP-Node-Counter`. Relays and answers keep the id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Flood {
     /// The writer.
@@ -62,7 +61,7 @@ pub enum Transaction {
 pub enum Message {
     /// `POST /voting`: may this be written?
     Voting {
-        /// Names the vote.
+        /// Identifies the vote.
         flood: Flood,
         /// Relays so far.
         hops: u32,
@@ -71,20 +70,20 @@ pub enum Message {
     },
     /// `POST /votingphase/node/:id/response/yes` or `/no`: the answer to a vote.
     Answer {
-        /// Names the vote.
+        /// Identifies the vote.
         flood: Flood,
         /// Whether it may be written.
         yes: bool,
     },
     /// `POST /commit`: store these.
     Commit {
-        /// Names the update, or the answer to a sync.
+        /// Identifies the update, or the answer to a sync.
         flood: Flood,
         /// Relays so far.
         hops: u32,
         /// Why they are sent.
         transaction: Transaction,
-        /// At most [`super::COMMIT_BYTES`] as JSON, or a single one.
+        /// The entries: at most [`super::COMMIT_BYTES`] as JSON, unless there is only one.
         entries: Entries,
     },
     /// `PUT /sync/node/:id`: send what differs.

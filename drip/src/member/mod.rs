@@ -1,20 +1,20 @@
 //! The rules of DRiP as a pure state machine: an event comes in, actions go out.
 //!
 //! A writer asks all nodes before it commits: its vote spreads through the mesh, and each node answers the peer that asked it first. A yes
-//! locks nothing. One vote can block another only while it is running, and only at its own writer. If two such votes meet, all nodes agree
-//! on the one that gives way.
+//! locks nothing. A vote can block a competing one only while it is running, and only on its own writer's node. If two votes compete, all
+//! nodes agree on which one gives way.
 //!
 //! # Layout
 //! - [`event`], [`action`]: what comes in and goes out; [`message`]: what nodes send each other
-//! - `writes`: what clients of this node write, and its own votes; `votes`: the votes of others
-//! - `commits`: what was decided; `peers`: those that answer, and what they have that this node has not
+//! - `writes`: the writes of this node's clients, and their votes; `votes`: the votes of other nodes
+//! - `commits`: stores and relays committed entries; `peers`: tracks the peers that answer, and fetches entries that this node lacks
 //!
 //! # Invariants
 //! - A node keeps the greatest version of each key that it has heard of.
-//! - A node passes a version on once, so nothing goes round for ever.
+//! - A node passes each version on only once, so no message circulates forever.
 //! - A writer commits only if every peer that it asked says yes. Such a peer says yes only if every peer that it asked in turn does, too. A
 //!   peer that is lost meanwhile counts as a no.
-//! - Among the votes on one version of a key, the one that goes first gives way only to a commit, never to another vote.
+//! - Among the votes on one version of a key, the one with the highest priority gives way only to a commit, never to another vote.
 //! - No IO, no clock and no randomness: the same events at the same times give the same actions.
 //!
 //! # What it does not guarantee
@@ -47,7 +47,7 @@ pub use writes::{REQUEST_MS, VOTE_MS, WRITES};
 /// Maximum length of the entries of a commit as JSON, in bytes: what fits in a body of 64 KiB.
 pub const COMMIT_BYTES: usize = 60 << 10;
 
-/// What time it is.
+/// The current time on both clocks.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Now {
     /// Milliseconds since some moment before the start; never goes back.
@@ -66,11 +66,11 @@ pub struct Member {
     store: Store,
     /// The peers that answer. A lost one is not in it.
     peers: BTreeMap<NodeId, Peer>,
-    /// Whether a peer has sent all its entries since there was none.
+    /// Whether a peer has sent all its entries since this node last had no peers.
     is_active: bool,
     /// The votes of others.
     votes: BTreeMap<Flood, Vote>,
-    /// What clients write, by key.
+    /// The pending writes of clients, by key.
     desks: BTreeMap<Key, Desk>,
     /// The versions that this node has committed and no other one has confirmed. They are not on disk yet, so a crash may lose them.
     unconfirmed: BTreeMap<Key, Version>,
@@ -143,7 +143,7 @@ impl Member {
         }
     }
 
-    /// What this node says of itself.
+    /// What this node reports about itself.
     pub fn status(&self) -> Status {
         let state = if self.is_active {
             State::Active
@@ -155,7 +155,7 @@ impl Member {
         Status { state, node: self.node, run: self.run, digest: self.store.digest() }
     }
 
-    /// An entry, also one that was deleted.
+    /// The entry of a key, even if it is a deleted one.
     pub fn get(&self, now: Now, key: &Key) -> Option<Entry> {
         self.store.get(now.ms, key)
     }
@@ -170,7 +170,7 @@ impl Member {
         self.peers.values().map(|peer| peer.status)
     }
 
-    /// Names the next message of this node.
+    /// Allocates the id for the next message of this node.
     fn next_flood(&mut self) -> Flood {
         self.counter += 1;
         Flood { node: self.node, counter: self.counter - 1 }

@@ -1,4 +1,4 @@
-//! The peers that answer, and what they have that this node has not.
+//! Tracks the peers that answer, and fetches the entries that this node lacks from them.
 
 use super::{Action, COMMIT_BYTES, Entries, Member, Message, Now, State, Status, Transaction};
 use crate::entry::Entry;
@@ -6,21 +6,21 @@ use crate::id::{Digest, NodeId};
 
 /// Maximum number of peers.
 pub const PEERS: usize = 16;
-/// How long a peer may take to send all that differs, in milliseconds. Then it is asked again.
+/// How long a peer may take to complete a sync, in milliseconds. Then it is asked again.
 const SYNC_MS: u64 = 10_000;
 
 /// A peer that answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Peer {
-    /// What it said last.
+    /// The peer's last reported status.
     pub(super) status: Status,
     /// Whether its digest differed from this node's at the last heartbeat.
     differed: bool,
-    /// When it was asked for what differs, until it has sent all.
+    /// When the peer was asked for a sync; none if no sync is pending.
     asked_ms: Option<u64>,
-    /// Whether it has ever sent all since it is back.
+    /// Whether the peer has completed a sync since it last came back.
     is_complete: bool,
-    /// Whether it once took too long.
+    /// Whether a sync of this peer has ever timed out.
     is_late: bool,
 }
 
@@ -52,7 +52,7 @@ impl Member {
         self.judge_state();
     }
 
-    /// A peer is lost. What it should have answered counts as no.
+    /// Handles a lost peer. Its missing answers to votes count as no.
     pub(super) fn lost(&mut self, peer: NodeId, out: &mut Vec<Action>) {
         if self.peers.remove(&peer).is_some() {
             self.miss_in_votes(peer, out);
@@ -62,7 +62,7 @@ impl Member {
         }
     }
 
-    /// Asks peers again that have not sent all for too long.
+    /// Repeats the syncs that have timed out.
     pub(super) fn ask_late_peers(&mut self, now: Now, out: &mut Vec<Action>) {
         let is_late = |peer: &Peer| peer.asked_ms.is_some_and(|asked_ms| now.ms >= asked_ms + SYNC_MS);
         let late = self.peers.iter_mut().filter(|(_, peer)| is_late(peer));
@@ -83,7 +83,7 @@ impl Member {
         }
     }
 
-    /// A peer has sent all that differs.
+    /// A peer has completed a sync.
     pub(super) fn synced(&mut self, from: NodeId) {
         if let Some(peer) = self.peers.get_mut(&from) {
             (peer.asked_ms, peer.is_complete, peer.differed) = (None, true, false);
@@ -91,8 +91,8 @@ impl Member {
         }
     }
 
-    /// Becomes active once an active peer has sent all its entries. Any peer will do if no active one is expected to: the nodes of a mesh
-    /// that starts as a whole would otherwise wait for each other.
+    /// Becomes active once an active peer has sent all its entries. Any peer will do if no sync from an active peer is still expected.
+    /// Otherwise the nodes of a mesh that all start together would wait for each other.
     fn judge_state(&mut self) {
         let is_active = |peer: &Peer| peer.status.state == State::Active;
         let mut complete = self.peers.values().filter(|peer| peer.is_complete).peekable();

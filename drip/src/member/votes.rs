@@ -6,7 +6,7 @@ use super::{Action, Flood, Member, Message, Now, Transaction};
 use crate::entry::{Entry, Key, Version};
 use crate::id::NodeId;
 
-/// The most relays between a writer and a node.
+/// Maximum number of relays between a writer and a node.
 const HOPS: u32 = 1000;
 /// Maximum number of votes that are remembered.
 const VOTES: usize = 4096;
@@ -39,7 +39,7 @@ impl Member {
     ) {
         let known = self.votes.get(&flood);
         if flood.node == self.node || known.is_some_and(|vote| vote.first != from) {
-            // This node's opinion counts elsewhere: the vote is its own, or it answers the peer that asked it first.
+            // A yes is harmless here: either the vote is this node's own, or its real answer goes to the peer that asked first.
             return answer(from, flood, true, out);
         }
         if let Some(vote) = known {
@@ -63,7 +63,7 @@ impl Member {
         }
     }
 
-    /// Returns whether this node agrees to an entry: it has no newer version, it has room, and no vote of its own goes first. If it has a
+    /// Returns whether this node agrees to an entry: it has no newer version, it has room, and no vote of its own has priority. If it has a
     /// newer version, sends that to the peer that asked.
     fn may_follow(
         &mut self,
@@ -112,8 +112,8 @@ impl Member {
         self.votes.retain(|_, vote| now.ms.saturating_sub(vote.came_ms) < REMEMBERED_MS);
     }
 
-    /// Forgets all votes that were answered, except some, before their time. For tests that search all states: votes that no peer will ask
-    /// for again would make equal states look different.
+    /// Forgets all answered votes early, other than those in `except`. For tests that search all states: votes that no peer will ask for
+    /// again would make equal states look different.
     #[doc(hidden)]
     pub fn forget_answered(&mut self, except: &BTreeSet<Flood>) {
         self.votes.retain(|flood, vote| vote.answer.is_none() || except.contains(flood));

@@ -1,4 +1,4 @@
-//! Carries out the writes of this node's clients: one at a time for each key, with one vote after the other until one succeeds.
+//! Carries out the writes of this node's clients, one at a time for each key. A write repeats its vote until one succeeds.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -12,18 +12,18 @@ pub const REQUEST_MS: u64 = 30_000;
 pub const VOTE_MS: u64 = 10_000;
 /// Maximum number of writes that wait at a node.
 pub const WRITES: usize = 1024;
-/// The longest rest after a first vote that failed, in milliseconds.
+/// Maximum back-off after the first failed vote, in milliseconds.
 const REST_MS: u64 = 400;
-/// The longest rest after further ones, in milliseconds.
+/// Maximum back-off after further failed votes, in milliseconds.
 const LONG_REST_MS: u64 = 800;
 
 /// The writes of one key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Desk {
-    /// The first one is being written.
+    /// The first write is in progress, and the others wait for it.
     waiting: VecDeque<Write>,
     phase: Phase,
-    /// Whether a vote of the first one has failed.
+    /// Whether a vote for the first write has failed.
     has_failed: bool,
 }
 
@@ -39,7 +39,7 @@ enum Phase {
         /// The peers that have not answered.
         missing: BTreeSet<NodeId>,
     },
-    /// It was committed, and no peer has confirmed it.
+    /// The write was committed, and no peer has confirmed it yet.
     Committed(Version),
 }
 
@@ -140,7 +140,7 @@ impl Member {
         desk.phase = Phase::Committed(entry.version);
         self.unconfirmed.insert(key.clone(), entry.version);
         self.store.put(now.ms, entry.clone());
-        // The vote's own counter would make it look like a copy of the vote.
+        // The commit gets a new counter. With that of the vote, it would look like a copy of the vote.
         let (flood, entries) = (self.next_flood(), [entry].into());
         let message = Message::Commit { flood, hops: 0, transaction: Transaction::Update, entries };
         self.send_to_others(None, &message, out);
@@ -153,7 +153,7 @@ impl Member {
                 continue;
             }
             self.unconfirmed.remove(key);
-            // An entry that has replaced it came from another node, and is saved already.
+            // If another entry has replaced this one, it came from another node and is saved already.
             let own = self.store.get(now.ms, key).filter(|stored| stored.version == *version);
             out.extend(own.map(|own| Action::Save([own].into())));
             if self.desks.get(key).is_some_and(|desk| desk.phase == Phase::Committed(*version)) {
@@ -171,8 +171,8 @@ impl Member {
             Some(Phase::Resting) | None => None,
         };
         if by.base > own && own.is_some() {
-            // `by` replaces a later version than this node's, which has not arrived here yet. The confirmation of this node's write is
-            // still on its way.
+            // `by` is based on a version that is later than this node's write and has not arrived here yet. The confirmation of this node's
+            // write is still on its way.
             return;
         }
         self.unconfirmed.remove(&by.key);
@@ -186,8 +186,8 @@ impl Member {
         }
     }
 
-    /// Returns false if this node has a vote on the key that goes before that of `writer` on `base`. If its own vote does not go first,
-    /// gives it up.
+    /// Returns false if this node has a vote on the key with priority over that of `writer` on `base`. Otherwise gives up its own vote, if
+    /// it has one.
     pub(super) fn gives_way(
         &mut self,
         key: &Key,
@@ -230,14 +230,14 @@ impl Member {
         out.push(Action::Wake { timer: Timer::Retry(key.clone()), min_ms: 0, max_ms });
     }
 
-    /// Begins another vote after a rest.
+    /// Begins another vote after a back-off.
     pub(super) fn retry(&mut self, now: Now, key: &Key, out: &mut Vec<Action>) {
         if self.desks.get(key).is_some_and(|desk| desk.phase == Phase::Resting) {
             self.ask(now, key, out);
         }
     }
 
-    /// A client has waited long enough.
+    /// Handles the timeout of a client's request.
     pub(super) fn end_request(&mut self, now: Now, key: &Key, ended: u64, out: &mut Vec<Action>) {
         let Some(desk) = self.desks.get_mut(key) else { return };
         match desk.waiting.iter().position(|write| write.request == ended) {
@@ -263,7 +263,7 @@ impl Member {
     }
 }
 
-/// Ranks a vote: of two, the greater one goes first. A vote on a newer version is greater. On the same version a hash decides, which
+/// The priority of a vote: of two, the greater one wins. A vote on a newer version is greater. On the same version a hash decides, which
 /// changes from version to version, so that no node always wins.
 fn order(base: Option<Version>, writer: NodeId) -> (Option<Version>, [u8; 32]) {
     let mut hasher = blake3::Hasher::new();

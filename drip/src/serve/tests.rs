@@ -48,7 +48,7 @@ async fn wait(what: &str, is_so: impl Fn() -> bool) {
     timeout(PATIENCE, waited).await.unwrap_or_else(|_| panic!("waited for {what}"));
 }
 
-/// The head of a request is sent as it is. Returns the status of the answer.
+/// Sends a request with exactly this head. Returns the status of the answer.
 async fn raw(place: &Place, head: &str, body: &[u8]) -> u16 {
     let addr = place.to_string().replace("http://", "");
     let mut stream = TcpStream::connect(&addr).await.unwrap();
@@ -74,7 +74,7 @@ async fn refusals() {
     wait("the id of the peer", || here.node.peers().find(id).is_some()).await;
     let before = here.node.here().status.digest;
 
-    // The third node calls nobody itself, so its numbers are free.
+    // The third node makes no calls itself, so its call numbers are unused.
     let caller = |key, id| {
         let signer = Arc::new(Signer::new(key, id, 1));
         Caller::new(World::real(), here.place.clone(), Tls::default(), signer)
@@ -160,7 +160,7 @@ async fn two_nodes() {
     assert!(alone.contains("503") && alone.contains("not active"), "{alone}");
 }
 
-/// A client leaves a node that no other one reaches for one that is active. If there is none, it takes what answers.
+/// A client switches from an isolated node to an active one. If no node is active, it uses one that answers.
 #[tokio::test(flavor = "multi_thread")]
 async fn active_first() {
     let (alone, one, other) = (start().await, start().await, start().await);

@@ -19,7 +19,7 @@ fn received(sent: &Sent) -> Result<Said, Refusal> {
     Said::decode(route, &sent.headers, &sent.body, FROM)
 }
 
-/// Whatever a node says arrives as it was said.
+/// Every call of a peer is decoded as it was encoded.
 #[test]
 fn there_and_back() {
     let flood = Flood { node: NodeId(9), counter: u64::MAX };

@@ -1,11 +1,11 @@
-//! Every order in which things can happen to three nodes that write the same key, on the real [`Member`].
+//! Searches every order of events for three nodes that write the same key, on the real [`Member`].
 //!
-//! A state is all members and all messages on their way. Each step delivers a message, begins a write or a vote, or breaks something. Steps
-//! lead to the same state in many orders, but each state is examined only once. These rules keep the number of states small:
-//! - A vote that failed is repeated when no message is on its way; before that, only as often as the case allows.
+//! A state consists of all members and all messages in transit. Each step delivers a message, begins a write or a vote, or injects a fault.
+//! Steps lead to the same state in many orders, but each state is examined only once. These rules keep the number of states small:
+//! - A vote that failed is repeated when no message is in transit. Earlier repeats are limited by the budget of the case.
 //! - A message that has the same effect whenever it arrives is delivered at once.
 //! - Nodes forget an answered vote as soon as no message asks for it any more.
-//! - There are no heartbeats until the end. Then all links work again, and what differs is exchanged.
+//! - There are no heartbeats until the end. Then all links work again, and the nodes sync their entries.
 
 mod mesh;
 mod mistake;
@@ -15,7 +15,7 @@ use std::collections::HashSet;
 use mesh::{Budget, Mesh, hash};
 use mistake::Mistake;
 
-/// What is searched.
+/// The scenario of one search.
 #[derive(Clone, Copy)]
 struct Case {
     links: &'static [(usize, usize)],
@@ -37,10 +37,10 @@ const TWO: Case = Case {
     mistake: None,
 };
 
-/// Looks at all states. Returns how many there are, or what goes wrong in one of them.
+/// Visits all states. Returns how many there are, or what goes wrong in one of them.
 fn search(case: Case) -> Result<usize, String> {
     let start = Mesh::start(&case);
-    // Of ten million states, two have the same hash once in four hundred thousand searches.
+    // With ten million states, a hash collision happens once in four hundred thousand searches.
     let mut seen = HashSet::from([hash(&start)]);
     let mut next = vec![start];
     while let Some(mesh) = next.pop() {
@@ -53,7 +53,7 @@ fn search(case: Case) -> Result<usize, String> {
     Ok(seen.len())
 }
 
-/// Asserts that nothing goes wrong in any of the states, which are thousands.
+/// Asserts that nothing goes wrong in any state, and that there are more than a thousand states.
 fn holds(case: Case) {
     let states = search(case).unwrap();
     assert!(states > 1000, "only {states} states");

@@ -19,7 +19,7 @@ async fn open(memory: &Memory) -> Result<Opened, OpenError> {
     Log::open(&world, Path::new(DIR)).await
 }
 
-/// Runs one life of a process: its tasks end with it.
+/// Runs a future like a process: all its tasks end with it.
 fn process<T>(life: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(life)
 }
@@ -81,7 +81,7 @@ fn power_losses() {
     }
 }
 
-/// A damaged line costs its own entry. If it is the first one, nobody knows which counters were used, so the node gets another id.
+/// A damaged line loses only its own entry. If it is the first line, the used counters are unknown, so the node gets a new id.
 #[test]
 fn damaged_lines() {
     let memory = Memory::new();
@@ -110,7 +110,7 @@ fn damaged_lines() {
     });
 }
 
-/// The log does not grow for ever. A full disk costs what does not fit, and nothing else.
+/// The log does not grow forever. A full disk fails only the saves that do not fit.
 #[test]
 fn many_saves_and_a_full_disk() {
     let memory = Memory::new();

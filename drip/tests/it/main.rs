@@ -1,4 +1,4 @@
-//! Tests of the rules, of the entries and of the log.
+//! Tests of the state machine, of the entries and of the log.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 

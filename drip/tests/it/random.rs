@@ -1,4 +1,4 @@
-//! Random runs of a few nodes: what the exhaustive search leaves out, which is time, several keys, and entries that come by sync.
+//! Random runs of a few nodes. They cover what the exhaustive search leaves out: time, several keys, and entries that arrive by sync.
 
 mod mesh;
 
@@ -38,7 +38,7 @@ fn all_become_equal() {
             mesh.start_node(node);
             (0..5).for_each(|other| mesh.set_link(node, other, true));
         }
-        // Longer than entries stay and writes are tried.
+        // Longer than any entry lives and any write is retried.
         mesh.pass(60_000);
         let status = mesh.status(0);
         assert_eq!(status.state, State::Active, "seed {seed}");
@@ -53,7 +53,7 @@ fn all_become_equal() {
     }
 }
 
-/// Entries that end while copies of them are on their way are not passed on for ever.
+/// Entries that expire while copies of them are in transit are not passed on forever.
 #[test]
 fn short_lives() {
     for seed in 0..50 {

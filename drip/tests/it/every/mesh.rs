@@ -11,22 +11,22 @@ use gossamer_drip::member::{
 
 use super::{Case, Mistake};
 
-/// Time stands still: nothing expires, and timers go off when the search says so.
+/// Time stands still: nothing expires, and timers fire when the search says so.
 const NOW: Now = Now { ms: 0, unix_ms: 0 };
 
 /// Long after [`NOW`].
 const LATER: Now = Now { ms: 60_000, unix_ms: 0 };
 
-/// Enough for what differs to pass two links: a difference counts from the second heartbeat on.
+/// Enough rounds for a difference to be synced over two links: a difference counts only from the second heartbeat on.
 const HEARTBEATS: usize = 6;
 
-/// The first counter of a node that has come back: above all that it had used.
+/// The first counter of a restarted node: above all that it had used.
 const BACK: u64 = 1000;
 
 /// How often each of these may still happen.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Budget {
-    /// Votes that are repeated while messages are on their way.
+    /// Votes that are repeated while messages are in transit.
     pub(super) early: u8,
     /// Messages that arrive twice.
     pub(super) copies: u8,
@@ -50,7 +50,7 @@ pub(super) struct Mesh {
     /// None for a dead node.
     members: Vec<Option<Member>>,
     links: BTreeSet<(usize, usize)>,
-    /// What is on its way, by its hash: the order in which it was sent must not make a difference.
+    /// The events in transit, sorted by their hash, so that the order in which they were sent makes no difference.
     letters: Vec<(u64, Letter)>,
     /// The nodes that have not begun to write.
     writers: BTreeSet<usize>,
@@ -60,11 +60,11 @@ pub(super) struct Mesh {
     /// What was committed, with the version that it replaces.
     commits: BTreeSet<(Option<Version>, Version)>,
     budget: Budget,
-    /// How many commits there were when no message was on its way.
+    /// How many commits there were when last no message was in transit.
     commits_before: usize,
-    /// How often all votes may still fail: each fault can spoil those that are running.
+    /// How many more rounds may end without a commit: each fault can make the running votes fail.
     failures: u8,
-    /// The votes that nodes were asked for, with the asking node and the asked one. Only mistakes need them.
+    /// The votes that nodes were asked for, with the asking node and the asked one. Only a [`Mistake`] needs them.
     pub(super) asked: BTreeSet<(usize, usize, Flood)>,
     mistake: Option<Mistake>,
 }
@@ -92,8 +92,8 @@ impl Mesh {
         Mesh { writers: case.writers.iter().copied().collect(), mistake: case.mistake, ..mesh }
     }
 
-    /// Lets all neighbours lose and find each other, and delivers everything. Then sends heartbeats, each after all messages that the one
-    /// before it has caused.
+    /// Makes all neighbours lose each other and reconnect. Sends rounds of heartbeats, and delivers all messages that one round causes
+    /// before the next.
     fn connect(&mut self) {
         let ways = self.links.clone().into_iter().flat_map(|(one, other)| [(one, other), (other, one)]);
         let ways: Vec<(usize, usize)> = ways.collect();
@@ -117,7 +117,7 @@ impl Mesh {
             let mut arrived = self.clone();
             arrived.letters.remove(place);
             if !matches!(letter.event, Event::Lost(_)) && !self.is_linked(letter.from, letter.to) {
-                // It may have been lost with its link.
+                // The message may have been lost with its link.
                 steps.push(arrived.clone());
             }
             arrived.deliver(letter.clone());
@@ -183,7 +183,7 @@ impl Mesh {
         }
     }
 
-    /// Checks what must hold in every state. `was_quiet`: no message was on its way before this step.
+    /// Checks what must hold in every state. `was_quiet`: no message was in transit before this step.
     fn checked(mut self, was_quiet: bool, case: &Case) -> Result<Mesh, String> {
         self.settle();
         let bases: BTreeSet<Option<Version>> = self.commits.iter().map(|(base, _)| *base).collect();
@@ -274,13 +274,13 @@ impl Mesh {
         }
     }
 
-    /// Delivers all letters that have the same effect whenever they arrive, so that their orders need not be searched.
+    /// Delivers all events that have the same effect whenever they arrive, so that their orders need not be searched.
     fn settle(&mut self) {
         while let Some(place) = self.letters.iter().position(|(_, letter)| self.is_settled(letter)) {
             let (_, letter) = self.letters.remove(place);
             self.deliver(letter);
         }
-        // The answer to a vote is remembered only for those that still ask.
+        // The answer to a vote is remembered only while a message in transit still asks for it.
         let question = |(_, letter): &(u64, Letter)| match letter.event {
             Event::Received { message: Message::Voting { flood, .. }, .. } => Some(flood),
             _ => None,
@@ -297,7 +297,7 @@ impl Mesh {
         self.resting.retain(|node| !self.answers.contains_key(node));
     }
 
-    /// Whether it makes no difference when a letter arrives.
+    /// Whether it makes no difference when this event arrives.
     fn is_settled(&self, letter: &Letter) -> bool {
         let Some(member) = &self.members[letter.to] else { return true };
         let mut after = member.clone();
@@ -310,7 +310,8 @@ impl Mesh {
             Event::Received { message: Message::Answer { yes: true, .. }, .. } => {
                 is_same || (actions.is_empty() && !self.may_lose())
             }
-            // Whatever comes before a no, a relay answers no. But the writer's vote may have kept others from writing until then.
+            // A relay that gets a no answers no, whatever came before. But at the writer the timing matters: its vote may block others
+            // until then.
             Event::Received { message: Message::Answer { flood, .. }, .. } => {
                 is_same || flood.node != id(letter.to)
             }
@@ -325,7 +326,7 @@ impl Mesh {
         self.budget.cuts > 0 || self.budget.crashes > 0 || self.letters.iter().any(is_loss)
     }
 
-    /// What a node would do.
+    /// The actions that a node would take for `event`. Changes nothing.
     pub(super) fn try_out(&self, node: usize, event: &Event) -> Vec<Action> {
         self.members[node].clone().map_or_else(Vec::new, |mut member| member.on(NOW, event.clone()))
     }

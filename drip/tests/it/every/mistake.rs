@@ -1,4 +1,4 @@
-//! Mistakes that look right, made around a correct member.
+//! Plausible protocol bugs, injected around a correct member, which the search has to find.
 
 use gossamer_drip::member::{Action, Event, Message, Timer};
 
@@ -7,16 +7,16 @@ use super::mesh::{Mesh, index};
 /// A mistake that all members make.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Mistake {
-    /// Yes to a question that this peer has asked before.
+    /// Answers yes to a vote that the same peer has asked about before.
     YesWhenRepeated,
     /// A lost peer that has not answered counts as yes.
     YesForTheLost,
-    /// No to each vote on a key for which the node has a vote of its own running.
+    /// Answers no to each vote on a key for which the node has a vote of its own running.
     NoToEachOther,
 }
 
 impl Mistake {
-    /// Handles an event in the wrong way. Returns false if there is nothing to do wrong.
+    /// Handles an event in the wrong way. Returns false if the event still has to be handled normally.
     pub(super) fn handle(self, mesh: &mut Mesh, node: usize, event: &Event) -> bool {
         match (self, event) {
             (Mistake::YesWhenRepeated, Event::Received { from, message: Message::Voting { flood, .. } }) => {
@@ -48,7 +48,7 @@ impl Mistake {
         }
     }
 
-    /// Remembers who was asked, as far as the mistake needs it.
+    /// Records which peer was asked for a vote, if this mistake needs to know.
     pub(super) fn sent(self, mesh: &mut Mesh, node: usize, to: usize, message: &Message) {
         if let (Mistake::YesForTheLost, Message::Voting { flood, .. }) = (self, message) {
             mesh.asked.insert((node, to, *flood));

@@ -8,7 +8,7 @@ use gossamer_drip::member::{Action, Event, Member, Message, Now, Outcome, Status
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-/// Time between two heartbeats, and how long an answer is waited for.
+/// Time between two heartbeats, and the timeout of a call.
 const SECOND_MS: u64 = 1000;
 
 #[allow(clippy::large_enum_variant, reason = "nearly all are events of members")]
@@ -22,7 +22,7 @@ enum Happening {
 struct Node {
     /// None while it is off.
     member: Option<Member>,
-    /// Counts its starts. What was on its way to an earlier run never arrives.
+    /// Counts the node's starts. Events that were in transit to an earlier run never arrive.
     run: u64,
     /// What was saved, and when.
     disk: BTreeMap<Key, (u64, Entry)>,
@@ -31,14 +31,14 @@ struct Node {
 pub(super) struct Mesh {
     pub(super) random: SmallRng,
     now_ms: u64,
-    /// By time, then by number. With the node that it happens to, and its run.
+    /// Scheduled events by time and sequence number, each with its node and that node's run.
     due: BTreeMap<(u64, u64), (usize, u64, Happening)>,
     planned: u64,
     nodes: Vec<Node>,
     /// The links that do not work.
     broken: BTreeSet<(usize, usize)>,
     requests: u64,
-    /// The answers since somebody took them.
+    /// The answers that the test has not taken yet.
     pub(super) answers: BTreeMap<u64, Outcome>,
 }
 
@@ -111,7 +111,7 @@ impl Mesh {
         self.nodes[node].member.as_ref().unwrap().status()
     }
 
-    /// Whether no message is on its way.
+    /// Whether no message is in transit.
     pub(super) fn is_quiet(&self) -> bool {
         let is_message = |(_, _, happening): &(usize, u64, Happening)| {
             matches!(happening, Happening::Member(Event::Received { .. }))
