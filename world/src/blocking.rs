@@ -24,7 +24,7 @@ impl Blocking {
     }
 }
 
-/// Has one type for all calls. Otherwise tokio's code for a task would be compiled for each of them, a twentieth of all code of a node.
+/// Not generic, because tokio's code for a task would otherwise be compiled for each call, which would be a twentieth of a node's code.
 async fn on_a_thread(call: Box<dyn FnOnce() -> Box<dyn Any + Send> + Send>) -> Box<dyn Any + Send> {
     match tokio::task::spawn_blocking(call).await {
         Ok(value) => value,

@@ -28,7 +28,7 @@ impl Clock for AtomicU64 {
     }
 }
 
-/// A moment by the wall clock and by the monotonic one. While the machine sleeps, only the wall clock goes on.
+/// A moment on both the wall clock and the monotonic clock. While the machine sleeps, only the wall clock advances.
 #[derive(Clone, Copy)]
 pub struct Moment {
     at: Instant,
@@ -36,7 +36,7 @@ pub struct Moment {
 }
 
 impl Moment {
-    /// The present moment.
+    /// The current moment.
     pub fn now(clock: &dyn Clock) -> Self {
         Moment { at: Instant::now(), unix_ms: clock.unix_ms() }
     }

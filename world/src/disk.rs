@@ -14,7 +14,7 @@ use rustix::io::Errno;
 use crate::files::{File, Files, Lock, Mode, Space};
 use crate::write_back::start_write_back;
 
-/// Cached data is dropped in units of this many bytes, which are whole pages of any size.
+/// Cached data is dropped in units of this many bytes, a multiple of every page size.
 const DROPPED: u64 = 64 << 10;
 
 /// The kernel's file systems.
@@ -83,8 +83,8 @@ impl Files for Disk {
     }
 }
 
-/// Reads `length` bytes from `offset`, or fails with `UnexpectedEof`. The memory is not filled with zeros first: for a chunk, that would
-/// cost more than everything else but the copy.
+/// Reads `length` bytes from `offset`, or fails with `UnexpectedEof`. The buffer is not zeroed first: for a chunk, zeroing would be the
+/// largest cost after the copy itself.
 pub fn read_new(file: &fs::File, length: usize, offset: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::with_capacity(length);
     while bytes.len() < length {
@@ -106,8 +106,8 @@ impl Lock for LockedFile {}
 
 impl Drop for LockedFile {
     fn drop(&mut self) {
-        // Closing the file is not enough: a child process that another thread has just forked also holds it, until it
-        // runs its program. Nothing can be done about a failure, and none is known.
+        // Closing the file is not enough: a child process that another thread has just forked also holds it, until the child calls exec. No
+        // way for unlocking to fail is known, and nothing could be done about it.
         let _ = rustix::fs::flock(&self.0, FlockOperation::Unlock);
     }
 }

@@ -114,7 +114,7 @@ pub trait File: Send + Sync {
         let _ = (offset, length);
     }
 
-    /// The kernel's descriptor of the file; `None` if it is on no file system of the kernel.
+    /// The kernel's descriptor of the file; `None` if the file is simulated or otherwise has none.
     fn descriptor(&self) -> Option<BorrowedFd<'_>> {
         None
     }

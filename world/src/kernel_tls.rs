@@ -9,10 +9,10 @@ use tokio::net::TcpStream;
 
 use crate::network::SendingKey;
 
-/// Exists while the kernel has its module `tls`. To ask for it otherwise would load the module, if the process is root's.
+/// Exists while the kernel module `tls` is loaded. Checked first, because trying the socket option as root would load the module.
 const STATISTICS: &str = "/proc/net/tls_stat";
 
-/// Whether the kernel has taken the key. If not, the connection sends what is written, as before.
+/// Hands the key to the kernel, and returns whether it was accepted. If not, the connection keeps sending bytes as they are written.
 pub(crate) fn encrypt(stream: &TcpStream, key: &SendingKey) -> bool {
     let (salt, iv) = key.iv.split_at(4);
     // The fields of `tls12_crypto_info_aes_gcm_128`, between which there is no padding.

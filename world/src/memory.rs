@@ -31,7 +31,7 @@ pub struct Memory(Arc<Machine>);
 #[derive(Default)]
 struct Machine {
     tree: Mutex<Tree>,
-    /// Number of processes that ran before the present one. A handle of an older process is dead.
+    /// Number of processes that ran before the current one. A handle of an older process is dead.
     processes: AtomicU64,
     off: AtomicBool,
     lies: AtomicBool,
@@ -50,7 +50,7 @@ enum Synced {
     Lie,
 }
 
-/// Faults that are still to come, counted down by syncs and by writes, and where the last one came.
+/// Pending faults, each with a countdown of syncs or writes, and the path of the last failed sync.
 #[derive(Default)]
 struct Faults {
     fail: Option<u64>,
@@ -192,7 +192,7 @@ impl Memory {
 impl Machine {
     fn tree(&self) -> io::Result<MutexGuard<'_, Tree>> {
         let tree = locked(&self.tree);
-        // Checked under the lock: a call that waited for it while the power failed must not continue.
+        // Checked under the lock: a call that waited for the lock while the power failed must not continue.
         self.powered()?;
         Ok(tree)
     }

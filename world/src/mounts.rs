@@ -18,14 +18,14 @@ pub fn wanted(fstab: &[u8]) -> Vec<PathBuf> {
     lines(fstab).filter_map(wanted).collect()
 }
 
-/// The places where something is mounted. What the kernel would only mount on first access (`autofs`) does not count.
+/// The current mount points. What the kernel would only mount on first access (`autofs`) does not count.
 pub fn mounted(mountinfo: &[u8]) -> Vec<PathBuf> {
     mounts(mountinfo).map(|(at, _)| at).collect()
 }
 
 /// The type of the file system that a folder is on, such as `ext4` or `fuse.sshfs`. The path must have no symbolic links.
 pub fn kind<'a>(folder: &Path, mountinfo: &'a [u8]) -> Option<&'a [u8]> {
-    // If several are mounted at one place, the last one hides the others.
+    // If several file systems have the same mount point, the last one hides the others.
     let above = mounts(mountinfo).filter(|(at, _)| folder.starts_with(at));
     above.max_by_key(|(at, _)| at.components().count()).map(|(_, kind)| kind)
 }
@@ -39,8 +39,8 @@ fn mounts(mountinfo: &[u8]) -> impl Iterator<Item = (PathBuf, &[u8])> {
     })
 }
 
-/// The innermost mount point, at a folder or above it, where something should be mounted and is not, so that the folder is on the disk
-/// below. All paths must have no symbolic links.
+/// The innermost mount point at or above a folder where something should be mounted but is not, so that the folder is on the underlying
+/// disk instead. All paths must have no symbolic links.
 pub fn missing<'a>(folder: &Path, wanted: &'a [PathBuf], mounted: &[PathBuf]) -> Option<&'a Path> {
     let depth = |at: &&PathBuf| at.components().count();
     let above = |at: &&PathBuf| folder.starts_with(at);
@@ -49,7 +49,7 @@ pub fn missing<'a>(folder: &Path, wanted: &'a [PathBuf], mounted: &[PathBuf]) ->
     wanted.iter().filter(above).filter(|at| depth(at) > on.max(1)).max_by_key(depth).map(PathBuf::as_path)
 }
 
-/// Writes bytes as a word of such a text, in UTF-8. Blanks and everything ambiguous are written like `\040`.
+/// Escapes bytes as a UTF-8 field of fstab or mountinfo. Blanks and everything ambiguous are written like `\040`.
 pub fn escaped(bytes: &[u8]) -> String {
     let mut word = String::with_capacity(bytes.len());
     let escape = |word: &mut String, bytes: &[u8]| {
@@ -94,7 +94,8 @@ fn words(line: &[u8]) -> impl Iterator<Item = &[u8]> {
     line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty())
 }
 
-/// A mount point; `None` if the word is none, as for swap space. Superfluous slashes, such as those at the end, are removed.
+/// Parses a mount point; `None` if the word is no absolute path, as for swap space. Superfluous slashes, such as trailing ones, are
+/// removed.
 fn path(word: &[u8]) -> Option<PathBuf> {
     let path = PathBuf::from(OsString::from_vec(unescaped(word)));
     path.is_absolute().then(|| path.components().collect())
@@ -146,7 +147,7 @@ mod tests {
         assert_eq!(missing(Path::new("/var"), &wanted, &[]), None);
     }
 
-    /// Both texts return every path unchanged: thousands of paths of special characters, and of any bytes.
+    /// Every path survives a round trip through both formats: tested with thousands of paths of special characters and of arbitrary bytes.
     #[test]
     fn any_path() {
         const LETTERS: &[u8] = b" \t\n\\#/=.:0417a\xc3\xa4\xff\x7f\x85";

@@ -16,8 +16,8 @@ use tokio::time::timeout;
 
 use crate::{Blocking, File};
 
-/// A boxed future, which object-safe traits need. Large functions that other crates call return one, too: the code of an `async fn` is
-/// compiled again in every crate that awaits it, with all that it awaits, and is optimized only as much as that crate.
+/// A boxed future, which object-safe traits need. Large functions that other crates call return one, too. Otherwise an `async fn`, with all
+/// that it awaits, is compiled again in every crate that awaits it, at that crate's optimization level.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// A connection.
@@ -34,19 +34,19 @@ pub trait Connection: AsyncRead + AsyncWrite + Send + Unpin + 'static {
         Box::pin(copy_file(self, file, offset, length, blocking))
     }
 
-    /// Bytes that were written and that the other machine has not acknowledged yet, as far as the system tells.
+    /// Bytes that were written and that the other machine has not acknowledged yet, as far as the system reports it.
     fn unconfirmed(&self) -> usize {
         0
     }
 
-    /// Bytes that have arrived so far, for a connection on which bytes arrive before they can be read. Others need not count them, and
-    /// return 0.
+    /// Total bytes received so far, for connections on which bytes arrive some time before they can be read. Other connections may return
+    /// 0.
     fn arrived(&self) -> u64 {
         0
     }
 
-    /// Moves the connection to the caller's runtime. Otherwise, the runtime in which it was made would wait for the kernel, and wake the
-    /// caller's each time.
+    /// Moves the connection to the caller's runtime. Otherwise the runtime that created it would keep polling the socket, and would have to
+    /// wake the caller's runtime each time.
     fn change_runtime(&mut self) {}
 
     /// Asks the kernel to encrypt everything that is written from now on, as records of TLS 1.3. Returns whether it will.
@@ -60,13 +60,13 @@ pub trait Connection: AsyncRead + AsyncWrite + Send + Unpin + 'static {
 pub struct SendingKey {
     /// The traffic key.
     pub key: [u8; 16],
-    /// What the nonces are made of.
+    /// The initialization vector, from which the nonces are derived.
     pub iv: [u8; 12],
     /// The number of the next record.
     pub sequence: u64,
 }
 
-/// Bytes of a file that are in memory at a time, if a connection cannot take them from the kernel.
+/// Size of the buffer for sending a file, if the kernel cannot send it directly.
 const PIECE_BYTES: usize = 64 << 10;
 
 async fn copy_file<S: AsyncWrite + Unpin + ?Sized>(
@@ -130,11 +130,11 @@ pub trait Network: Send + Sync {
     /// Binds `addr`; port 0 means any free port. `[::]` also accepts connections over IPv4.
     fn bind(&self, addr: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Listener>>>;
 
-    /// The local address from which `host:port` is reached. That machine can reach us at this address. Connects to a host that has several
-    /// addresses, because not all of them may answer.
+    /// The local address from which `host:port` is reached. That machine can reach us at this address. If the host has several addresses,
+    /// this opens a connection, because not all of them may answer.
     fn local_address_towards<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<IpAddr>>;
 
-    /// All addresses that `host:port` stands for. Without a resolver, only an IP address stands for one.
+    /// Resolves `host:port` to all its addresses. The default implementation accepts only IP addresses.
     fn resolve<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<Vec<SocketAddr>>> {
         let itself = addr.parse::<SocketAddr>();
         Box::pin(std::future::ready(itself.map(|itself| vec![itself]).map_err(io::Error::other)))
@@ -185,7 +185,7 @@ impl Network for Tcp {
     }
 }
 
-/// All addresses that `host:port` stands for, the preferred one first.
+/// Resolves `host:port` to all its addresses, the preferred one first.
 async fn look_up(addr: &str) -> io::Result<Vec<SocketAddr>> {
     Ok(match with_zone(addr) {
         Some(at) => lookup_host(at).await?.collect(),
@@ -258,8 +258,8 @@ fn bind_both(addr: SocketAddr) -> io::Result<TcpListener> {
 /// Connections that may wait in the kernel to be accepted: as many as for tokio's own listeners.
 const BACKLOG: u32 = 1024;
 
-/// Sends small packets without delay, and limits what the kernel buffers. What the link has not taken yet then waits in this
-/// process, which knows about it, and not in the kernel, which would take some MiB. The forwarding of uploads depends on that.
+/// Sends small packets without delay, and limits what the kernel buffers. Unsent data then waits in this process, which can see it, instead
+/// of in some MiB of kernel buffers. The forwarding of uploads depends on that.
 fn prepare(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     #[cfg(target_os = "linux")]
@@ -272,7 +272,7 @@ impl Listener for TcpListener {
         Box::pin(async move {
             let (stream, from) = TcpListener::accept(self).await?;
             prepare(&stream)?;
-            // A client over IPv4 is known by its IPv4 address, although the socket is one of IPv6.
+            // An IPv4 client is known by its IPv4 address, even on an IPv6 socket.
             let from = SocketAddr::new(from.ip().to_canonical(), from.port());
             Ok((Box::new(stream) as Stream, from))
         })
@@ -290,7 +290,7 @@ mod tests {
 
     use super::*;
 
-    /// A connection that has changed to another runtime goes on there when the first one has ended.
+    /// A connection that has moved to another runtime keeps working after the first runtime has ended.
     #[test]
     fn changes_runtime() {
         let [first, second] = [(); 2].map(|()| Runtime::new().unwrap());

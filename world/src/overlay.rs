@@ -1,7 +1,7 @@
-//! Files that can be written without being changed: new data stays in memory and in scratch space, on top of the original files.
+//! A copy-on-write view of a folder: changes stay in memory and in scratch space, on top of the original files, which are not touched.
 //!
-//! This is for folders that are evidence, or on a disk that can only be read. The code that opens such folders, and repairs them at the
-//! same time, runs as on any other disk.
+//! This is for folders that must stay as they are, as evidence, or that are on a read-only disk. The code that opens such folders, and
+//! repairs them at the same time, runs as on any other disk.
 //!
 //! # Invariants
 //! - The original files below are never written, renamed, removed or created. They must not change while the overlay is in use.

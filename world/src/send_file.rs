@@ -36,8 +36,8 @@ pub(crate) async fn send_file(
     }
 }
 
-/// Waits until the kernel accepts more data. Asks the kernel itself, too: tokio still believes that there is room, because it does not know
-/// of the call that has just used it up.
+/// Waits until the kernel accepts more data. Also polls the socket directly: tokio still considers it writable, because it does not know of
+/// the `sendfile` call that has just filled it.
 async fn room(stream: &TcpStream) -> io::Result<()> {
     let has_room = || match poll(&mut [PollFd::new(stream, PollFlags::OUT)], Some(&Timespec::default()))? {
         0 => Err(io::ErrorKind::WouldBlock.into()),

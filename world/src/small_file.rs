@@ -10,7 +10,7 @@ use std::sync::Arc;
 use crate::World;
 use crate::files::{File, Mode};
 
-/// Bytes of a file with text: [`read`] returns no more.
+/// Maximum number of bytes that [`read`] returns.
 pub const TEXT_BYTES: usize = 4096;
 
 /// Returns a file's text, or `None` if there is no such file.
@@ -45,7 +45,7 @@ pub fn replace(world: &World, dir: &Path, name: &str, content: impl AsRef<[u8]>)
     world.files.sync_dir(dir)
 }
 
-/// Replaces a file that may be lost: after a power failure it may have the old content, or be damaged.
+/// Replaces a file without syncing it: after a power failure it may have the old content, or be damaged.
 pub fn replace_unsynced(world: &World, dir: &Path, name: &str, content: &[u8]) -> io::Result<()> {
     write_new(world, dir, name, content)?;
     world.files.rename(&new(dir, name), &dir.join(name))

@@ -1,6 +1,6 @@
 //! The bytes of one file, now and at the last sync.
 //!
-//! They are stored in pages, but a power loss keeps or takes single sectors.
+//! They are stored in pages, but a power loss keeps or loses single sectors.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -32,7 +32,7 @@ pub(super) struct Content {
     length: u64,
     /// For each page that was changed since the last sync, what it held then.
     before: BTreeMap<u64, Before>,
-    /// The former content of sectors that a failed sync left behind: the page cache has their new content and considers it clean.
+    /// The durable content of sectors whose sync failed. The page cache has their new content and considers it clean.
     lost: BTreeMap<u64, Before>,
     synced_length: u64,
     /// Sectors that cannot be read until they are written as a whole.
@@ -178,11 +178,11 @@ impl Content {
         Ok(())
     }
 
-    /// A page of which `sectors` will be written. Remembers what they held at the last sync.
+    /// Returns a page in order to write `sectors` of it. Remembers what those held at the last sync.
     fn change(&mut self, number: u64, sectors: u8) -> &mut [u8; PAGE as usize] {
         let before = self.before.entry(number).or_default();
         let clean = sectors & !before.sectors;
-        // For sectors that a failed sync left behind, this keeps what they held before it.
+        // For sectors whose sync failed, this keeps what they held before that sync.
         let mut left = 0;
         if let Some(lost) = self.lost.get_mut(&number) {
             left = clean & lost.sectors;
@@ -210,7 +210,7 @@ impl Drop for Content {
 }
 
 impl Before {
-    /// Adds sectors that are not in it yet, with their content in the page `from`.
+    /// Adds sectors that are not recorded yet, with their content in the page `from`.
     fn keep(&mut self, sectors: u8, from: Option<&Page>) {
         self.sectors |= sectors;
         if sectors == 0 || (self.page.is_none() && from.is_none()) {

@@ -13,7 +13,7 @@ pub struct Events {
     pub full: u64,
     /// Number of power failures.
     pub power_losses: u64,
-    /// Bytes, in whole sectors, that a power loss took from files that still exist.
+    /// Bytes, in whole sectors, that files which still exist lost in power failures.
     pub lost_bytes: u64,
     /// New or renamed names that were lost with the power.
     pub lost_names: u64,

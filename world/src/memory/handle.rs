@@ -51,7 +51,7 @@ impl Handle {
 
     fn reading(&self) -> io::Result<MutexGuard<'_, Content>> {
         let content = locked(&self.content);
-        // Checked under the lock: a call that waited for it while the power failed must not continue.
+        // Checked under the lock: a call that waited for the lock while the power failed must not continue.
         self.alive()?;
         Ok(content)
     }

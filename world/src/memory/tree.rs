@@ -21,7 +21,7 @@ pub(super) struct Dir {
     durable: BTreeMap<String, Node>,
 }
 
-/// What a power loss took: bytes of files that still exist, and names.
+/// What was lost in a power failure: bytes of files that still exist, and names.
 #[derive(Default)]
 pub(super) struct Lost {
     pub(super) bytes: u64,

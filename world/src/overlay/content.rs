@@ -11,7 +11,7 @@ use crate::files::{File, Files, Mode};
 /// Bytes that are compared at a time, and written if they differ.
 const PIECE: usize = 64 << 10;
 
-/// The place for written data: files without a name, which are gone with the process.
+/// Scratch space for written data: unlinked files, which are gone with the process.
 pub(super) struct Scratch {
     pub(super) files: Arc<dyn Files>,
     pub(super) dir: PathBuf,
@@ -38,7 +38,7 @@ pub(super) struct Content {
 #[derive(Default)]
 struct Changes {
     length: u64,
-    /// Where nothing was written, the file below shows up to this position. Beyond it, there are zeros.
+    /// Where nothing was written, the original file shows through up to this position. Beyond it, there are zeros.
     visible: u64,
     /// What was written: begin and end of ranges that do not touch each other.
     written: BTreeMap<u64, u64>,

@@ -80,7 +80,7 @@ fn the_real_disk_and_the_one_in_memory_agree() {
     assert_eq!(memory.used(), 0, "all space of removed files is free again");
 }
 
-/// A power loss takes un-synced bytes, lengths and names, and nothing else; a kill takes nothing.
+/// A power loss drops un-synced bytes, lengths and names, and nothing else; a kill drops nothing.
 #[test]
 fn what_was_not_synced_is_forgotten() {
     let memory = Memory::new();
