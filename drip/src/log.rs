@@ -18,7 +18,7 @@
 //! - That all entries are there after damage: those of damaged lines come back from other nodes. If the first line is damaged, the
 //!   node gets another id.
 
-mod book;
+mod file;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -30,7 +30,7 @@ use tokio::sync::{mpsc, oneshot};
 use crate::entry::Entry;
 use crate::id::NodeId;
 use crate::member::Entries;
-use book::Book;
+use file::Book;
 
 /// The version of the log that this program writes and reads.
 const FORMAT: u32 = 1;

@@ -22,27 +22,27 @@
 //! - That only one cluster is founded if two queue servers start with empty folders: each may let one node found a cluster. So start a new
 //!   cluster with a single queue server.
 
-mod apart;
+mod client_service;
 mod clock;
 mod config;
-mod desk;
-mod door;
+mod dispatcher;
 mod folder;
-mod found;
+mod founding;
 mod guest;
 mod http;
 mod metrics;
+mod node_service;
 mod nodes;
 mod outbox;
 pub mod queue;
 mod ready;
 mod recent;
 mod recoveries;
+mod refused_members;
 mod server;
 mod supervisor;
 mod token;
 mod voters;
-mod work;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -57,16 +57,16 @@ pub use http::{Pages, Peer, SAMPLE_EVERY, Sample};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
-use crate::apart::Apart;
-use crate::desk::Desk;
-use crate::door::ClientDoor;
+use crate::client_service::ClientDoor;
+use crate::dispatcher::Desk;
 use crate::folder::Folder;
-use crate::found::Founding;
+use crate::founding::Founding;
+use crate::node_service::NodeDoor;
 use crate::recent::Recent;
 use crate::recoveries::Recoveries;
+use crate::refused_members::Apart;
 use crate::server::Server;
 use crate::voters::Voters;
-use crate::work::NodeDoor;
 
 /// How often deadlines, leases and silent nodes are checked while there is work: well under [`gossamer_proto::limits::SILENCE`].
 const TICK: Duration = Duration::from_millis(20);

@@ -11,14 +11,14 @@ use tokio_util::sync::CancellationToken;
 use tonic::Status;
 use tonic::metadata::MetadataMap;
 
-use crate::apart::Apart;
 use crate::config::Metrics;
-use crate::desk::Desk;
-use crate::found::Founding;
+use crate::dispatcher::Desk;
+use crate::founding::Founding;
 use crate::http::Pages;
 use crate::queue::Queue;
 use crate::recent::Recent;
 use crate::recoveries::Recoveries;
+use crate::refused_members::Apart;
 use crate::voters::Voters;
 
 /// The shared state of a running queue server.

@@ -19,7 +19,7 @@ use prost::Message;
 use tokio::time::{Instant, timeout};
 use tonic::{Response, Status, Streaming};
 
-use crate::found::{Entry, come_again};
+use crate::founding::{Entry, come_again};
 use crate::guest;
 use crate::outbox::OutboxStream;
 use crate::queue::{ClientId, Queue, Submission};
