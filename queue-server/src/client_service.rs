@@ -18,27 +18,27 @@ use crate::queue::{ClientId, Queue, Submission};
 use crate::server::Server;
 
 /// Maximum time that a task may wait, whatever its client requests.
-const LONGEST_WAIT: Duration = Duration::from_secs(600);
+const MAX_WAIT: Duration = Duration::from_secs(600);
 
 /// Maximum number of nodes that a client may exclude. There are never more slow nodes at the same
 /// time.
-const EXCLUDED: usize = 256;
+const MAX_EXCLUDED_NODES: usize = 256;
 
 const _: () = assert!(MESSAGE_BYTES < QUEUE_BYTES);
 
 /// Implements the gRPC service for clients.
-pub(crate) struct ClientDoor(pub(crate) Arc<Server>);
+pub(crate) struct ClientService(pub(crate) Arc<Server>);
 
-impl ClientDoor {
+impl ClientService {
     pub(crate) fn service(server: Arc<Server>) -> DoorServer<Self> {
-        DoorServer::new(ClientDoor(server))
+        DoorServer::new(ClientService(server))
             .max_decoding_message_size(MESSAGE_BYTES)
             .max_encoding_message_size(MESSAGE_BYTES)
     }
 }
 
 #[tonic::async_trait]
-impl Door for ClientDoor {
+impl Door for ClientService {
     type SubmitStream = OutboxStream<Answer>;
 
     async fn describe(
@@ -46,7 +46,7 @@ impl Door for ClientDoor {
         request: tonic::Request<DescribeRequest>,
     ) -> Result<Response<Description>, Status> {
         self.0.check_target(request.metadata())?;
-        if !self.0.desk.attend() && !request.get_ref().at_once {
+        if !self.0.dispatcher.note_request() && !request.get_ref().at_once {
             sleep(BEAT).await;
         }
         Ok(Response::new(self.0.describe()))
@@ -57,11 +57,11 @@ impl Door for ClientDoor {
         request: tonic::Request<Streaming<Request>>,
     ) -> Result<Response<Self::SubmitStream>, Status> {
         self.0.check_target(request.metadata())?;
-        let (ended, by) = (self.0.shutdown.child_token(), guest::by(&request));
+        let (ended, by) = (self.0.shutdown.child_token(), guest::requester(&request));
         let source = Source::of(&request);
         let unencrypted = request.extensions().get::<Origin>().filter(|origin| origin.lacks_encryption);
         let unencrypted = unencrypted.map(|origin| origin.addr.ip().to_canonical());
-        let (client, answers) = self.0.desk.client(ended.clone());
+        let (client, answers) = self.0.dispatcher.register_client(ended.clone());
         let (server, mut requests) = (self.0.clone(), request.into_inner());
         tokio::spawn(async move {
             while let Some(Ok(Some(request))) = ended.run_until_cancelled(requests.message()).await {
@@ -72,12 +72,12 @@ impl Door for ClientDoor {
                     && !request.cancel
                     && let Err(failure) = guest::check(&request.task)
                 {
-                    server.desk.reject(client, request.id, failure);
+                    server.dispatcher.reject(client, request.id, failure);
                 } else {
-                    take(&server, client, (source, by), request);
+                    handle_request(&server, client, (source, by), request);
                 }
             }
-            server.desk.client_gone(client);
+            server.dispatcher.client_gone(client);
         });
         let mut response = Response::new(answers);
         let epoch = self.0.founding.cluster().map_or(0, |cluster| cluster.epoch);
@@ -86,26 +86,29 @@ impl Door for ClientDoor {
     }
 }
 
-fn take(server: &Server, client: ClientId, (source, by): (Source, u64), request: Request) {
+fn handle_request(server: &Server, client: ClientId, (source, by): (Source, u64), request: Request) {
     if request.cancel {
-        return server.desk.cancel(client, request.id);
+        return server.dispatcher.cancel(client, request.id);
     }
     let queue = match request.queue() {
         v1::Queue::LeaderQueue => Queue::Leader,
         v1::Queue::ReadQueue => Queue::Read,
         v1::Queue::Unspecified => {
-            return server.desk.reject(
+            return server.dispatcher.reject(
                 client,
                 request.id,
                 Failure::new(Code::Invalid, "a task for no queue"),
             );
         }
     };
-    if request.exclude.len() > EXCLUDED {
-        let why = format!("{} nodes are excluded; at most {EXCLUDED} can be", request.exclude.len());
-        return server.desk.reject(client, request.id, Failure::new(Code::Invalid, why));
+    if request.exclude.len() > MAX_EXCLUDED_NODES {
+        let why =
+            format!("{} nodes are excluded; at most {MAX_EXCLUDED_NODES} can be", request.exclude.len());
+        return server.dispatcher.reject(client, request.id, Failure::new(Code::Invalid, why));
     }
-    let deadline = Instant::now() + Duration::from_millis(request.time_left_ms).min(LONGEST_WAIT);
+    let deadline = Instant::now() + Duration::from_millis(request.time_left_ms).min(MAX_WAIT);
     let Request { id: request, task, exclude, prefer, .. } = request;
-    server.desk.submit(client, Submission { request, source, by, queue, task, deadline, exclude, prefer });
+    server
+        .dispatcher
+        .submit(client, Submission { request, source, by, queue, task, deadline, exclude, prefer });
 }

@@ -6,18 +6,18 @@ use tokio::time::Instant;
 
 /// How long heartbeats are compared with each other: long enough for several, even when they are rare. A clock that was set back is noticed
 /// after twice this time.
-const PERIOD: Duration = Duration::from_secs(2);
+const COMPARISON_PERIOD: Duration = Duration::from_secs(2);
 
 /// The time in a heartbeat, and when the heartbeat arrived.
 #[derive(Clone, Copy)]
-struct Told {
+struct ClockReading {
     unix_ms: u64,
     at: Instant,
 }
 
-impl Told {
+impl ClockReading {
     /// What the node's clock shows now, assuming that the heartbeat had no delay. There always is some, so this is a lower bound.
-    fn shows(self, now: Instant) -> u64 {
+    fn unix_ms_at(self, now: Instant) -> u64 {
         let age = now.saturating_duration_since(self.at);
         self.unix_ms.saturating_add(age.as_millis() as u64)
     }
@@ -29,9 +29,9 @@ pub(crate) struct Clock {
     /// When the current period began.
     since: Option<Instant>,
     /// The least delayed heartbeat of the current period.
-    quickest: Option<Told>,
+    quickest: Option<ClockReading>,
     /// The least delayed heartbeat of the previous period.
-    before: Option<Told>,
+    before: Option<ClockReading>,
 }
 
 impl Clock {
@@ -41,17 +41,17 @@ impl Clock {
         if unix_ms == 0 {
             return;
         }
-        if self.since.is_none_or(|since| now.saturating_duration_since(since) >= PERIOD) {
+        if self.since.is_none_or(|since| now.saturating_duration_since(since) >= COMPARISON_PERIOD) {
             (self.since, self.before) = (Some(now), self.quickest.take());
         }
-        if self.quickest.is_none_or(|quickest| quickest.shows(now) <= unix_ms) {
-            self.quickest = Some(Told { unix_ms, at: now });
+        if self.quickest.is_none_or(|quickest| quickest.unix_ms_at(now) <= unix_ms) {
+            self.quickest = Some(ClockReading { unix_ms, at: now });
         }
     }
 
     /// What the clock shows now, as Unix time; 0 if no heartbeat has reported a time.
-    pub(crate) fn shows(&self, now: Instant) -> u64 {
-        let told = self.quickest.into_iter().chain(self.before);
-        told.map(|told| told.shows(now)).max().unwrap_or_default()
+    pub(crate) fn unix_ms_at(&self, now: Instant) -> u64 {
+        let reading = self.quickest.into_iter().chain(self.before);
+        reading.map(|reading| reading.unix_ms_at(now)).max().unwrap_or_default()
     }
 }

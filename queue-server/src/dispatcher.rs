@@ -23,13 +23,13 @@ use crate::queue::{Bounds, ClientId, Effect, Queue, Queues, SessionId, Submissio
 
 /// Maximum number of messages waiting for a node: all tasks that its credits allow, plus revocations and
 /// directories.
-const NODE_ITEMS: usize = (LEADER_CREDITS + READ_CREDITS) as usize * 2 + 1024;
+const MAX_NODE_MESSAGES: usize = (LEADER_CREDITS + READ_CREDITS) as usize * 2 + 1024;
 /// Maximum number of answers waiting for a client: one for each task that it can have in both queues.
-const CLIENT_ITEMS: usize = QUEUE_ITEMS * 2;
+const MAX_CLIENT_ANSWERS: usize = QUEUE_ITEMS * 2;
 
 /// The state shared by all sessions, as described in the module documentation.
-pub(crate) struct Desk {
-    state: Mutex<State>,
+pub(crate) struct Dispatcher {
+    state: Mutex<DispatcherState>,
     /// Signals that the queues are no longer idle.
     woken: Notify,
     boot_nonce: u64,
@@ -38,7 +38,7 @@ pub(crate) struct Desk {
 }
 
 /// The state that the lock protects.
-pub(crate) struct State {
+pub(crate) struct DispatcherState {
     pub(crate) queues: Queues,
     pub(crate) nodes: Nodes,
     sessions: BTreeMap<SessionId, (Outbox<ToNode>, CancellationToken)>,
@@ -49,11 +49,11 @@ pub(crate) struct State {
     guests: Guests,
     access: watch::Sender<Option<v1::Access>>,
     /// The term of the leader that reported `access`.
-    access_of: u64,
+    access_term: u64,
     next: u64,
 }
 
-impl Desk {
+impl Dispatcher {
     pub(crate) fn new(
         boot_nonce: u64,
         highest: u32,
@@ -63,7 +63,7 @@ impl Desk {
         access: watch::Sender<Option<v1::Access>>,
     ) -> Self {
         let now = Instant::now();
-        let state = State {
+        let state = DispatcherState {
             queues: Queues::new(boot_nonce, bounds, now),
             nodes: Nodes::new(now),
             sessions: BTreeMap::new(),
@@ -72,49 +72,49 @@ impl Desk {
             witness,
             guests,
             access,
-            access_of: 0,
+            access_term: 0,
             next: 1,
         };
-        Desk { state: Mutex::new(state), woken: Notify::new(), boot_nonce, highest }
+        Dispatcher { state: Mutex::new(state), woken: Notify::new(), boot_nonce, highest }
     }
 
     pub(crate) fn boot_nonce(&self) -> u64 {
         self.boot_nonce
     }
 
-    /// Locks the state for reading.
-    pub(crate) fn look(&self) -> MutexGuard<'_, State> {
+    /// Locks the state. Changes to the queues go through [`Dispatcher::update`] instead, which also sends their messages.
+    pub(crate) fn lock(&self) -> MutexGuard<'_, DispatcherState> {
         self.state.lock().expect("nothing panics while holding it")
     }
 
     /// Handles timeouts.
     pub(crate) fn tick(&self) {
-        self.with(|state, now| state.queues.tick(now));
+        self.update(|state, now| state.queues.tick(now));
     }
 
-    /// Returns as soon as [`Desk::tick`] has to be called again.
-    pub(crate) async fn busy(&self) {
+    /// Returns as soon as [`Dispatcher::tick`] has to be called again.
+    pub(crate) async fn wait_until_busy(&self) {
         while self.is_idle() {
             self.woken.notified().await;
         }
     }
 
     fn is_idle(&self) -> bool {
-        self.look().queues.is_idle()
+        self.lock().queues.is_idle()
     }
 
     /// Notes that the state of the nodes is requested. Returns whether the nodes already send frequent heartbeats. If not, they will all
     /// have reported within [`BEAT`].
     ///
     /// [`BEAT`]: gossamer_proto::limits::BEAT
-    pub(crate) fn attend(&self) -> bool {
-        self.with(|state, now| state.queues.attend(now))
+    pub(crate) fn note_request(&self) -> bool {
+        self.update(|state, now| state.queues.note_request(now))
     }
 
     /// Registers a client's stream. `ended` is cancelled if the client does not read its answers.
-    pub(crate) fn client(&self, ended: CancellationToken) -> (ClientId, OutboxStream<Answer>) {
-        let (send, stream) = outbox(CLIENT_ITEMS, QUEUE_BYTES, ended);
-        let mut state = self.look();
+    pub(crate) fn register_client(&self, ended: CancellationToken) -> (ClientId, OutboxStream<Answer>) {
+        let (send, stream) = outbox(MAX_CLIENT_ANSWERS, QUEUE_BYTES, ended);
+        let mut state = self.lock();
         let id = state.id();
         state.clients.insert(id, send);
         (id, stream)
@@ -122,8 +122,8 @@ impl Desk {
 
     /// Submits a client's task.
     pub(crate) fn submit(&self, client: ClientId, submission: Submission) {
-        self.with(|state, now| {
-            state.queues.attend(now);
+        self.update(|state, now| {
+            state.queues.note_request(now);
             state.queues.submit(client, submission, now);
         });
     }
@@ -131,22 +131,22 @@ impl Desk {
     /// Submits a task that does not come from a client, without switching the nodes to frequent heartbeats. Nodes and the web page submit
     /// tasks all the time, so the heartbeats would never slow down.
     pub(crate) fn submit_unattended(&self, client: ClientId, submission: Submission) {
-        self.with(|state, now| state.queues.submit(client, submission, now));
+        self.update(|state, now| state.queues.submit(client, submission, now));
     }
 
     /// Cancels a client's request.
     pub(crate) fn cancel(&self, client: ClientId, request: u64) {
-        self.with(|state, _| state.queues.cancel(client, request));
+        self.update(|state, _| state.queues.cancel(client, request));
     }
 
     /// Answers an invalid request.
     pub(crate) fn reject(&self, client: ClientId, request: u64, failure: Failure) {
-        self.look().answer(client, request, Err(failure), false);
+        self.lock().answer(client, request, Err(failure), false);
     }
 
     /// Removes a client whose stream ended.
     pub(crate) fn client_gone(&self, client: ClientId) {
-        self.with(|state, _| {
+        self.update(|state, _| {
             state.clients.remove(&client);
             state.queues.client_gone(client);
         });
@@ -154,16 +154,16 @@ impl Desk {
 
     /// Registers a node's stream. `ended` is cancelled if the node does not read, or when a newer stream
     /// replaces this one.
-    pub(crate) fn node(
+    pub(crate) fn register_node(
         &self,
         hello: Hello,
         ended: CancellationToken,
     ) -> Result<(SessionId, OutboxStream<ToNode>), Failure> {
         // The bytes of tasks are counted in their queue and only shared here.
-        let (send, stream) = outbox(NODE_ITEMS, QUEUE_BYTES * 4, ended.clone());
+        let (send, stream) = outbox(MAX_NODE_MESSAGES, QUEUE_BYTES * 4, ended.clone());
         let report = hello.report.unwrap_or_default();
         let (node, leading) = (report.id, report.leading);
-        let id = self.with(|state, now| -> Result<SessionId, Failure> {
+        let id = self.update(|state, now| -> Result<SessionId, Failure> {
             let id = state.id();
             let older = state.nodes.hello(id, report, state.queues.heartbeat_interval(), now)?;
             if let Some(older) = older {
@@ -176,7 +176,7 @@ impl Desk {
             };
             send.push(ToNode { kind: Some(to_node::Kind::Welcome(welcome)) }, 0);
             send.push(ToNode { kind: Some(to_node::Kind::Directory(state.nodes.directory())) }, 0);
-            state.tell_where(node);
+            state.broadcast_address(node);
             state.sessions.insert(id, (send, ended));
             state.queues.connected(id, node, now);
             state.queues.heartbeat(id, leading, &[], now);
@@ -191,12 +191,14 @@ impl Desk {
             Some(from_node::Kind::Done(done)) => Some(done.lease),
             _ => None,
         };
-        self.after(result.map(|lease| (session, lease)), |state, now| state.heard(session, message, now))
+        self.update_for_result(result.map(|lease| (session, lease)), |state, now| {
+            state.heard(session, message, now)
+        })
     }
 
     /// Removes a node whose stream ended.
     pub(crate) fn node_gone(&self, session: SessionId) {
-        self.with(|state, now| {
+        self.update(|state, now| {
             state.nodes.gone(session);
             state.end_session(session, now);
         });
@@ -204,22 +206,26 @@ impl Desk {
 
     /// Forgets all nodes after a recovery. Nodes of the former epoch learn of the recovery when they say hello again.
     pub(crate) fn begin_epoch(&self) {
-        self.with(|state, now| {
+        self.update(|state, now| {
             let sessions: Vec<SessionId> = state.sessions.keys().copied().collect();
             sessions.into_iter().for_each(|session| state.end_session(session, now));
-            (state.nodes, state.access_of) = (Nodes::new(now), 0);
+            (state.nodes, state.access_term) = (Nodes::new(now), 0);
             state.queues.begin_epoch();
         });
     }
 
-    fn with<T>(&self, call: impl FnOnce(&mut State, Instant) -> T) -> T {
-        self.after(None, call)
+    fn update<T>(&self, call: impl FnOnce(&mut DispatcherState, Instant) -> T) -> T {
+        self.update_for_result(None, call)
     }
 
     /// Calls the queues and sends the resulting messages. `result` is the session and the lease if the call
     /// delivers a node's result.
-    fn after<T>(&self, result: Option<(SessionId, u64)>, call: impl FnOnce(&mut State, Instant) -> T) -> T {
-        let mut state = self.look();
+    fn update_for_result<T>(
+        &self,
+        result: Option<(SessionId, u64)>,
+        call: impl FnOnce(&mut DispatcherState, Instant) -> T,
+    ) -> T {
+        let mut state = self.lock();
         // Read under the lock, so that time never runs backwards for the queues.
         let now = Instant::now();
         let was_idle = state.queues.is_idle();
@@ -239,7 +245,7 @@ impl Desk {
     }
 }
 
-impl State {
+impl DispatcherState {
     fn id(&mut self) -> u64 {
         self.next += 1;
         self.next
@@ -267,15 +273,15 @@ impl State {
                     // The leader's settings are current. An invalid token admits no guest.
                     self.guests.let_in(beat.guest_token.parse().ok());
                     // A former leader may not know yet that it was replaced.
-                    if beat.access.is_some() && report.term >= self.access_of {
-                        self.access_of = report.term;
+                    if beat.access.is_some() && report.term >= self.access_term {
+                        self.access_term = report.term;
                         self.access.send_replace(beat.access);
                     }
                 }
                 queues.heartbeat(session, report.leading, &beat.leases, now);
                 let node = report.id;
                 if self.nodes.heartbeat(session, report, now) {
-                    self.tell_where(node);
+                    self.broadcast_address(node);
                 }
             }
             Some(from_node::Kind::Hello(_)) => return Err(Failure::new(v1::Code::Invalid, "a second hello")),
@@ -296,7 +302,7 @@ impl State {
     }
 
     /// Sends this node's address to all nodes. Each has received the other addresses since its session began.
-    fn tell_where(&self, node: u64) {
+    fn broadcast_address(&self, node: u64) {
         let directory = Directory { peers: self.nodes.address(node).into_iter().collect() };
         for (outbox, _) in self.sessions.values() {
             outbox.push(ToNode { kind: Some(to_node::Kind::Directory(directory.clone())) }, 0);
@@ -367,18 +373,19 @@ mod tests {
     /// Clients that do not read their answers cannot fill the memory together: the client with the most unread bytes is disconnected.
     #[tokio::test]
     async fn answers_that_nobody_reads() {
-        let desk = Desk::new(1, 1, Bounds::default(), None, Guests::default(), watch::Sender::new(None));
+        let dispatcher =
+            Dispatcher::new(1, 1, Bounds::default(), None, Guests::default(), watch::Sender::new(None));
         let ended = [(); 3].map(|()| CancellationToken::new());
         let (clients, mut streams): (Vec<ClientId>, Vec<_>) =
-            ended.iter().map(|ended| desk.client(ended.clone())).unzip();
+            ended.iter().map(|ended| dispatcher.register_client(ended.clone())).unzip();
         let third = UNREAD_BYTES / 3;
         for (client, bytes) in clients.into_iter().zip([third, third + 3, third]) {
             assert!(!ended.iter().any(CancellationToken::is_cancelled));
-            desk.look().answer(client, 1, Ok(vec![0; bytes].into()), false);
+            dispatcher.lock().answer(client, 1, Ok(vec![0; bytes].into()), false);
         }
         assert_eq!(ended.each_ref().map(CancellationToken::is_cancelled), [false, true, false]);
         assert!(streams[1].next().await.is_none());
         assert_eq!(streams[2].next().await.unwrap().outcome.len(), third);
-        assert_eq!(desk.look().unread, 2 * third);
+        assert_eq!(dispatcher.lock().unread, 2 * third);
     }
 }

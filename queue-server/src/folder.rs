@@ -14,7 +14,7 @@ use gossamer_world::{World, small_file};
 const FORMAT: u32 = 1;
 
 /// File with the epochs of recoveries that are ignored, one per line.
-const IGNORED: &str = "ignored";
+const IGNORED_FILE: &str = "ignored";
 
 /// Why the folder cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -105,7 +105,7 @@ impl Folder {
 
     /// Reads the epochs of the ignored recoveries. Returns none if the file is unreadable: the queue server can start without them.
     pub(crate) fn ignored(&self) -> Vec<u64> {
-        let text = self.read(IGNORED).unwrap_or_else(|error| {
+        let text = self.read(IGNORED_FILE).unwrap_or_else(|error| {
             tracing::warn!(%error, "it is not known which recoveries are ignored");
             None
         });
@@ -115,7 +115,7 @@ impl Folder {
     /// Stores the epochs of the ignored recoveries.
     pub(crate) fn write_ignored(&self, epochs: &[u64]) -> Result<(), FolderError> {
         let text: String = epochs.iter().map(|epoch| format!("{epoch}\n")).collect();
-        self.write(IGNORED, text.as_bytes())
+        self.write(IGNORED_FILE, text.as_bytes())
     }
 
     fn check_format(&self) -> Result<(), FolderError> {

@@ -20,7 +20,7 @@ use crate::folder::{Cluster, Folder, FolderError};
 const STORAGE_ID_BYTES: usize = 16;
 
 /// The reply to a node that wants to enter.
-pub(crate) enum Entry {
+pub(crate) enum EnterDecision {
     /// The queue server answers by itself.
     Answer(EnterAnswer),
     /// The leader has to decide.
@@ -98,7 +98,7 @@ impl Founding {
         match self.cluster() {
             Some(ours) if ours.id == *id && ours.epoch == epoch => {
                 if !self.known_durably.load(Relaxed) {
-                    self.keep(ours).await?;
+                    self.persist(ours).await?;
                 }
                 Ok(false)
             }
@@ -107,7 +107,7 @@ impl Founding {
                 format!("the cluster was recovered: its epoch is {}, this member's {epoch}", ours.epoch),
             )),
             Some(ours) if ours.id == *id => {
-                self.keep(Cluster { epoch, ..ours }).await?;
+                self.persist(Cluster { epoch, ..ours }).await?;
                 Ok(true)
             }
             Some(ours) => Err(other_cluster(&ours, id, name)),
@@ -120,54 +120,54 @@ impl Founding {
             }
             None => {
                 let cluster = Cluster { id: id.clone(), name: name.to_owned(), founder: None, epoch };
-                self.keep(cluster).await?;
+                self.persist(cluster).await?;
                 Ok(false)
             }
         }
     }
 
     /// Handles a node that wants to become a member.
-    pub(crate) async fn enter(&self, request: &EnterRequest) -> Result<Entry, Failure> {
+    pub(crate) async fn enter(&self, request: &EnterRequest) -> Result<EnterDecision, Failure> {
         if request.storage_id.len() != STORAGE_ID_BYTES {
             return Err(Failure::new(Code::Invalid, "a storage id has 16 bytes"));
         }
         let _writing = self.writing.lock().await;
-        let Some(ours) = self.cluster() else { return self.enter_nothing(request).await };
+        let Some(ours) = self.cluster() else { return self.enter_without_cluster(request).await };
         if !request.cluster_id.is_empty() && request.cluster_id != ours.id {
             return Err(other_cluster(&ours, &request.cluster_id, ""));
         }
         let founder = ours.founder.as_ref() == Some(&request.storage_id);
         if founder && request.cluster_id.is_empty() {
-            Ok(Entry::Answer(granted(ours)))
+            Ok(EnterDecision::Answer(granted(ours)))
         } else {
-            Ok(Entry::Ask)
+            Ok(EnterDecision::Ask)
         }
     }
 
     /// Handles a node that wants to become a member while this queue server has no cluster.
-    async fn enter_nothing(&self, request: &EnterRequest) -> Result<Entry, Failure> {
+    async fn enter_without_cluster(&self, request: &EnterRequest) -> Result<EnterDecision, Failure> {
         if !request.cluster_id.is_empty() {
-            return Ok(Entry::Answer(come_again(200, "a member of its cluster")));
+            return Ok(EnterDecision::Answer(retry_later(200, "a member of its cluster")));
         }
         let Some((name, id)) = &self.may_found else {
-            return Ok(Entry::Answer(come_again(200, "a member of the cluster")));
+            return Ok(EnterDecision::Answer(retry_later(200, "a member of the cluster")));
         };
         let left = self.listening_until.saturating_duration_since(Instant::now());
         if !left.is_zero() {
             let ms = left.as_millis() as u64 + 1;
-            return Ok(Entry::Answer(come_again(
+            return Ok(EnterDecision::Answer(retry_later(
                 ms,
                 "members of an existing cluster, which may be out there",
             )));
         }
         let id = Bytes::copy_from_slice(&id.unwrap_or_else(|| self.world.random.id()));
         let cluster = Cluster { id, name: name.clone(), founder: Some(request.storage_id.clone()), epoch: 0 };
-        self.keep(cluster.clone()).await?;
-        Ok(Entry::Answer(granted(cluster)))
+        self.persist(cluster.clone()).await?;
+        Ok(EnterDecision::Answer(granted(cluster)))
     }
 
     /// Writes the cluster to disk, and only then publishes it.
-    async fn keep(&self, cluster: Cluster) -> Result<(), Failure> {
+    async fn persist(&self, cluster: Cluster) -> Result<(), Failure> {
         let (folder, kept) = (self.folder.clone(), cluster.clone());
         let written: Result<(), FolderError> =
             self.world.blocking.run(move || folder.write_cluster(&kept)).await;
@@ -186,7 +186,7 @@ impl Founding {
 }
 
 /// Returns an answer that asks the node to retry after `ms` milliseconds.
-pub(crate) fn come_again(ms: u64, waiting_for: &str) -> EnterAnswer {
+pub(crate) fn retry_later(ms: u64, waiting_for: &str) -> EnterAnswer {
     EnterAnswer { retry_after_ms: ms, waiting_for: waiting_for.to_owned(), ..EnterAnswer::default() }
 }
 

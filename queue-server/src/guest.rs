@@ -7,7 +7,7 @@ use gossamer_proto::v1::{Code, Failure, Task, task};
 use prost::Message;
 
 /// Returns the requester, as defined in [`rights`](gossamer_proto::rights).
-pub(crate) fn by<T>(request: &tonic::Request<T>) -> u64 {
+pub(crate) fn requester<T>(request: &tonic::Request<T>) -> u64 {
     request.extensions().get::<Origin>().map_or(MEMBER, |origin| origin.by)
 }
 

@@ -1,11 +1,13 @@
 //! The queue server, which connects clients with nodes. It holds tasks and relays bytes that it never reads.
 //!
 //! # Layout
-//! - [`queue`]: both queues as a pure state machine; `desk`: one lock around it, and the outboxes of all streams
-//! - `door`: the gRPC service for clients; `work`: the gRPC service for nodes; `outbox`: messages that wait to be sent on a stream
+//! - [`queue`]: both queues as a pure state machine; `dispatcher`: one lock around it, and the outboxes of all streams
+//! - `client_service`: the gRPC service for clients; `node_service`: the gRPC service for nodes
+//! - `outbox`: messages that wait to be sent on a stream
 //! - `nodes`: what nodes have reported; `clock`: what their clocks show; `voters`: what is remembered of voters
-//! - `found`: which cluster this is, and who may found it; `recoveries`: whether the queue server follows a recovery; `apart`: the queue
-//!   servers of members that were refused because of a recovery; `recent`: addresses that are listed in descriptions for some time
+//! - `founding`: which cluster this is, and who may found it; `recoveries`: whether the queue server follows a recovery
+//! - `refused_members`: the queue servers of members that were refused because of a recovery
+//! - `recent`: addresses that are listed in descriptions for some time
 //! - `guest`: what clients of other clusters may do; `token`: adopts the new token when the old one was replaced
 //! - `folder`: what is kept on disk; `server`: the state that all services share
 //! - `http`: the port for monitors and for this machine's web page (from another crate); `ready`: whether reads and writes work;
@@ -57,23 +59,23 @@ pub use http::{Pages, Peer, SAMPLE_EVERY, Sample};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
-use crate::client_service::ClientDoor;
-use crate::dispatcher::Desk;
+use crate::client_service::ClientService;
+use crate::dispatcher::Dispatcher;
 use crate::folder::Folder;
 use crate::founding::Founding;
-use crate::node_service::NodeDoor;
-use crate::recent::Recent;
+use crate::node_service::NodeService;
+use crate::recent::RecentAddresses;
 use crate::recoveries::Recoveries;
-use crate::refused_members::Apart;
+use crate::refused_members::RefusedMembers;
 use crate::server::Server;
 use crate::voters::Voters;
 
 /// How often deadlines, leases and silent nodes are checked while there is work: well under [`gossamer_proto::limits::SILENCE`].
-const TICK: Duration = Duration::from_millis(20);
+const TICK_INTERVAL: Duration = Duration::from_millis(20);
 /// How long connections get to end when the queue server stops.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
 /// How long descriptions list a client after its last unencrypted request. The warning should end soon after the client was upgraded.
-const UNENCRYPTED_NAMED: Duration = Duration::from_secs(3600);
+const UNENCRYPTED_WARNING_TIME: Duration = Duration::from_secs(3600);
 
 /// Why a queue server stopped.
 #[derive(Debug, thiserror::Error)]
@@ -120,7 +122,7 @@ async fn open_and_serve(
     let guests = Guests::default();
     let (trust, told) = (grpc.trust().clone(), config.access.subscribe());
     let server = Arc::new(Server {
-        desk: Desk::new(
+        dispatcher: Dispatcher::new(
             config.world.random.number(),
             config.highest,
             config.bounds,
@@ -138,8 +140,8 @@ async fn open_and_serve(
         )?,
         voters,
         recoveries,
-        apart: Apart::new(),
-        unencrypted: Recent::new(UNENCRYPTED_NAMED),
+        refused_members: RefusedMembers::new(),
+        unencrypted: RecentAddresses::new(UNENCRYPTED_WARNING_TIME),
         insecure: config.insecure,
         metrics: config.metrics,
         pages: config.pages,
@@ -150,8 +152,8 @@ async fn open_and_serve(
     tracing::info!(addr = %grpc.addr(), "queue server");
     let serve = async {
         let services = grpc_server(STANDING_KEEP_ALIVE)
-            .add_service(ClientDoor::service(server.clone()))
-            .add_service(NodeDoor::service(server.clone()));
+            .add_service(ClientService::service(server.clone()))
+            .add_service(NodeService::service(server.clone()));
         let grpc = async {
             let stop = shutdown.cancelled();
             let served =
@@ -169,10 +171,10 @@ async fn open_and_serve(
     let ended = tokio::select! {
         result = Box::pin(serve) => result,
         () = tick(&server) => Ok(()),
-        () = server.voters.keep() => Ok(()),
+        () = server.voters.write_changes() => Ok(()),
         () = token::follow(&trust, told) => Ok(()),
         () = ready::wait(&server, &config.standing) => Ok(()),
-        () = Box::pin(http::show(&server)) => Ok(()),
+        () = Box::pin(http::send_samples(&server)) => Ok(()),
         () = after_grace(&shutdown) => Ok(()),
     };
     // The time is limited, so that a hanging disk does not delay the stop. Facts that are not written are lost, but no node is suspected
@@ -183,12 +185,12 @@ async fn open_and_serve(
 
 /// Drives the timeouts of the queues. Never returns.
 async fn tick(server: &Server) {
-    let mut every = interval(TICK);
+    let mut every = interval(TICK_INTERVAL);
     every.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         every.tick().await;
-        server.desk.tick();
-        server.desk.busy().await;
+        server.dispatcher.tick();
+        server.dispatcher.wait_until_busy().await;
     }
 }
 

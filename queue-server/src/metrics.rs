@@ -9,11 +9,11 @@ use gossamer_proto::outage::{best_informed, is_heard, leader, replicas};
 use gossamer_proto::v1::{Description, NodeReport};
 
 use crate::queue::Queue;
-use crate::ready::Ready;
+use crate::ready::Readiness;
 use crate::server::Server;
 
 /// Maximum length of a version in a label, because a node could report any text.
-const VERSION_SHOWN: usize = 64;
+const MAX_VERSION_CHARS: usize = 64;
 
 /// Renders the whole page. Metrics from other components in the same process come first.
 pub(crate) fn render(server: &Server) -> String {
@@ -45,8 +45,8 @@ impl Page {
 }
 
 fn queues(page: &mut Page, server: &Server) {
-    let state = server.desk.look();
-    let (leader, read) = (state.queues.standing(Queue::Leader), state.queues.standing(Queue::Read));
+    let state = server.dispatcher.lock();
+    let (leader, read) = (state.queues.stats(Queue::Leader), state.queues.stats(Queue::Read));
     let counts = state.queues.counts();
     let connected = state.nodes.connected() as u64;
     drop(state);
@@ -86,7 +86,7 @@ fn queues(page: &mut Page, server: &Server) {
 }
 
 fn cluster(page: &mut Page, description: &Description) {
-    let ready = Ready::of(description);
+    let ready = Readiness::of(description);
     let sample = |what: &str, works: bool| (format!("{{operation=\"{what}\"}}"), u8::from(works));
     let samples = [sample("read", ready.reads.is_ok()), sample("write", ready.writes.is_ok())];
     page.family("cluster_ready", "gauge", "Whether files can be read and written.", &samples);
@@ -166,6 +166,6 @@ fn nodes(page: &mut Page, description: &Description) {
 
 /// Escapes a text for use as the value of a label.
 fn escaped(text: &str) -> String {
-    let shown = text.chars().take(VERSION_SHOWN).filter(|letter| !letter.is_control());
+    let shown = text.chars().take(MAX_VERSION_CHARS).filter(|letter| !letter.is_control());
     shown.collect::<String>().replace('\\', "\\\\").replace('"', "\\\"")
 }

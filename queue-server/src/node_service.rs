@@ -19,7 +19,7 @@ use prost::Message;
 use tokio::time::{Instant, timeout};
 use tonic::{Response, Status, Streaming};
 
-use crate::founding::{Entry, come_again};
+use crate::founding::{EnterDecision, retry_later};
 use crate::guest;
 use crate::outbox::OutboxStream;
 use crate::queue::{ClientId, Queue, Submission};
@@ -29,11 +29,11 @@ use crate::server::Server;
 const NO_LEADER_RETRY_MS: u64 = 300;
 
 /// Implements the gRPC service for nodes.
-pub(crate) struct NodeDoor(pub(crate) Arc<Server>);
+pub(crate) struct NodeService(pub(crate) Arc<Server>);
 
-impl NodeDoor {
+impl NodeService {
     pub(crate) fn service(server: Arc<Server>) -> WorkServer<Self> {
-        WorkServer::new(NodeDoor(server))
+        WorkServer::new(NodeService(server))
             .max_decoding_message_size(MESSAGE_BYTES)
             .max_encoding_message_size(MESSAGE_BYTES)
     }
@@ -42,7 +42,7 @@ impl NodeDoor {
     async fn check_member(&self, hello: &Hello) -> Result<(), Failure> {
         let checked = self.check_epoch(hello).await;
         if checked.is_err() && self.0.founding.cluster().is_some_and(|ours| ours.id == hello.cluster_id) {
-            self.0.apart.refused(hello, Instant::now());
+            self.0.refused_members.refused(hello, Instant::now());
         }
         checked
     }
@@ -56,18 +56,18 @@ impl NodeDoor {
         }
         if ours.is_some_and(|ours| count(hello.epoch) > count(ours.epoch)) {
             let is_led = outage::leader(&self.0.describe()).is_some();
-            let leaderless = self.0.desk.look().nodes.leaderless(Instant::now());
+            let leaderless = self.0.dispatcher.lock().nodes.leaderless(Instant::now());
             self.0.recoveries.check(hello.epoch, is_led, leaderless).await?;
         }
         if founding.heard_member(&hello.cluster_id, &hello.cluster_name, hello.epoch).await? {
-            self.0.desk.begin_epoch();
+            self.0.dispatcher.begin_epoch();
         }
         Ok(())
     }
 }
 
 #[tonic::async_trait]
-impl Work for NodeDoor {
+impl Work for NodeService {
     type StealStream = OutboxStream<ToNode>;
 
     async fn enter(&self, request: tonic::Request<EnterRequest>) -> Result<Response<EnterAnswer>, Status> {
@@ -76,13 +76,19 @@ impl Work for NodeDoor {
         let key = request.extensions().get::<Origin>().and_then(|origin| origin.key);
         let (source, request) = (Source::of(&request), request.into_inner());
         if request.node_id != 0 {
-            let state = self.0.desk.look();
+            let state = self.0.dispatcher.lock();
             let (id, interval) = (request.node_id, state.queues.heartbeat_interval());
-            state.nodes.elsewhere(id, &request.storage_id, &request.process, interval, Instant::now())?;
+            state.nodes.refuse_if_copy(
+                id,
+                &request.storage_id,
+                &request.process,
+                interval,
+                Instant::now(),
+            )?;
         }
         let answer = match self.0.founding.enter(&request).await? {
-            Entry::Answer(answer) => answer,
-            Entry::Ask => ask_leader(&self.0, source, request, key).await?,
+            EnterDecision::Answer(answer) => answer,
+            EnterDecision::Ask => ask_leader(&self.0, source, request, key).await?,
         };
         Ok(Response::new(answer))
     }
@@ -105,11 +111,11 @@ impl Work for NodeDoor {
         let ended = self.0.shutdown.child_token();
         let (epoch, takes_part) = (hello.epoch, takes_part(&hello));
         let voter = hello.report.as_ref().and_then(|report| KnownVoter::of(report, epoch));
-        let (session, out) = self.0.desk.node(hello, ended.clone())?;
+        let (session, out) = self.0.dispatcher.register_node(hello, ended.clone())?;
         if takes_part && self.0.founding.cluster().is_some_and(|ours| ours.epoch != epoch) {
             // The queue server has followed a recovery since the hello was checked. That ended the sessions of the former epoch, but may
             // have missed this one.
-            self.0.desk.node_gone(session);
+            self.0.dispatcher.node_gone(session);
             return Err(Failure::new(Code::Unavailable, "the cluster was recovered meanwhile").into());
         }
         let server = self.0.clone();
@@ -121,12 +127,12 @@ impl Work for NodeDoor {
                 {
                     server.voters.heard(voter);
                 }
-                if let Err(failure) = server.desk.heard(session, message) {
+                if let Err(failure) = server.dispatcher.heard(session, message) {
                     tracing::warn!(session, failure.message, "a node breaks the protocol");
                     break;
                 }
             }
-            server.desk.node_gone(session);
+            server.dispatcher.node_gone(session);
         });
         Ok(Response::new(out))
     }
@@ -138,7 +144,7 @@ fn takes_part(hello: &Hello) -> bool {
 }
 
 fn members_only<T>(request: &tonic::Request<T>) -> Result<(), Failure> {
-    match guest::by(request) {
+    match guest::requester(request) {
         MEMBER => Ok(()),
         _ => Err(Failure::new(Code::Refused, "only machines with the cluster's own token can be nodes")),
     }
@@ -174,14 +180,14 @@ async fn ask_leader(
     };
     let task = Bytes::from(Task { kind: Some(task::Kind::Join(join)) }.encode_to_vec());
     let ended = server.shutdown.child_token();
-    let (client, mut answers) = server.desk.client(ended.clone());
+    let (client, mut answers) = server.dispatcher.register_client(ended.clone());
     // Removes the client from the queues however this call ends, even if the caller drops it.
-    let _leave = Leave(server, client);
+    let _guard = ClientGuard(server, client);
     // Shorter than the caller's own timeout, so that the caller learns the reason.
     let deadline = Instant::now() + RPC * 3 / 4;
     let (queue, exclude) = (Queue::Leader, Vec::new());
     let submission = Submission { request: 1, source, by: MEMBER, queue, task, deadline, exclude, prefer: 0 };
-    server.desk.submit_unattended(client, submission);
+    server.dispatcher.submit_unattended(client, submission);
     let answer = ended.run_until_cancelled(answers.next()).await.flatten();
     let answer = answer.ok_or_else(|| Failure::new(Code::Unavailable, "the queue server stops"))?;
     match answer.failure {
@@ -215,14 +221,14 @@ fn wait_or_fail(failure: Failure) -> Result<EnterAnswer, Failure> {
         return Err(failure);
     }
     let waiting_for = format!("a leader: {}", failure.message);
-    Ok(come_again(failure.retry_after_ms.max(NO_LEADER_RETRY_MS), &waiting_for))
+    Ok(retry_later(failure.retry_after_ms.max(NO_LEADER_RETRY_MS), &waiting_for))
 }
 
 /// Removes a client from the queues when dropped.
-struct Leave<'a>(&'a Server, ClientId);
+struct ClientGuard<'a>(&'a Server, ClientId);
 
-impl Drop for Leave<'_> {
+impl Drop for ClientGuard<'_> {
     fn drop(&mut self) {
-        self.0.desk.client_gone(self.1);
+        self.0.dispatcher.client_gone(self.1);
     }
 }

@@ -12,7 +12,7 @@ use crate::clock::Clock;
 use crate::queue::{HeartbeatInterval, SessionId};
 
 /// Maximum number of nodes that are remembered. Beyond it, the node that has been silent for longest is dropped.
-const REMEMBERED: usize = 256;
+const MAX_NODES: usize = 256;
 
 struct Node {
     report: NodeReport,
@@ -55,7 +55,7 @@ impl Nodes {
         interval: HeartbeatInterval,
         now: Instant,
     ) -> Result<Option<SessionId>, Failure> {
-        self.elsewhere(report.id, &report.storage_id, &report.process, interval, now)?;
+        self.refuse_if_copy(report.id, &report.storage_id, &report.process, interval, now)?;
         if self.nodes.get(&report.id).is_some_and(|node| node.lives(interval, now)) {
             // The node has reached this queue server by another address. If the older session were ended, the two would keep replacing each
             // other. If the older one has broken unnoticed, it will count as silent in a moment.
@@ -74,7 +74,7 @@ impl Nodes {
 
     /// Refuses a process that uses the id of a node while another process of that node is running: its folder is a copy.
     /// The refusal includes a time to wait, because a process that was just killed will be silent in a moment.
-    pub(crate) fn elsewhere(
+    pub(crate) fn refuse_if_copy(
         &self,
         id: u64,
         storage_id: &Bytes,
@@ -141,7 +141,7 @@ impl Nodes {
     /// Returns the state of all nodes.
     pub(crate) fn states(&self, now: Instant) -> Vec<NodeState> {
         let state = |node: &Node| NodeState {
-            report: Some(NodeReport { unix_ms: node.clock.shows(node.heard), ..node.report.clone() }),
+            report: Some(NodeReport { unix_ms: node.clock.unix_ms_at(node.heard), ..node.report.clone() }),
             age_ms: now.saturating_duration_since(node.heard).as_millis() as u64,
             // A barred node connects only to report that it is barred, so it must not be counted as a working one.
             connected: node.session.is_some() && node.report.barred == 0,
@@ -160,7 +160,7 @@ impl Nodes {
     }
 
     fn forget(&mut self) {
-        while self.nodes.len() > REMEMBERED {
+        while self.nodes.len() > MAX_NODES {
             let gone = self.nodes.iter().filter(|(_, node)| node.session.is_none());
             let Some(id) = gone.min_by_key(|(_, node)| node.heard).map(|(id, _)| *id) else { return };
             self.nodes.remove(&id);

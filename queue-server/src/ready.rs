@@ -12,19 +12,19 @@ use tokio::sync::watch;
 use crate::server::Server;
 
 /// How often a queue server that has just started checks whether files can be read.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Whether reads and writes work, with the reason if they do not.
-pub(crate) struct Ready {
+pub(crate) struct Readiness {
     pub(crate) reads: Result<(), String>,
     pub(crate) writes: Result<(), String>,
 }
 
-impl Ready {
-    pub(crate) fn of(description: &Description) -> Ready {
+impl Readiness {
+    pub(crate) fn of(description: &Description) -> Readiness {
         let reads = Outage::of(description).map_or(Ok(()), |outage| Err(outage.to_string()));
         let writes = reads.clone().and_then(|()| no_room(description).map_or(Ok(()), Err));
-        Ready { reads, writes }
+        Readiness { reads, writes }
     }
 
     /// Returns the status code for monitors that look only at that: OK only if both reads and
@@ -37,7 +37,7 @@ impl Ready {
     }
 }
 
-impl fmt::Display for Ready {
+impl fmt::Display for Readiness {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (what, works) in [("reads", &self.reads), ("writes", &self.writes)] {
             match works {
@@ -53,7 +53,7 @@ impl fmt::Display for Ready {
 pub(crate) async fn wait(server: &Server, into: &watch::Sender<Standing>) {
     while let Some(outage) = Outage::of(&server.describe()) {
         into.send_replace(Standing::Leaderless(format!("a leader: {outage}")));
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     into.send_replace(Standing::Whole);
     std::future::pending().await

@@ -19,7 +19,7 @@ use tokio::sync::Mutex;
 use crate::folder::Folder;
 
 /// Maximum number of ignored recoveries that are remembered. The oldest is dropped first.
-const IGNORED: usize = 64;
+const MAX_IGNORED: usize = 64;
 
 /// Decides which recoveries are followed, and remembers the ignored ones.
 pub(crate) struct Recoveries {
@@ -65,7 +65,7 @@ impl Recoveries {
             return false;
         }
         ignored.push(epoch);
-        let too_many = ignored.len().saturating_sub(IGNORED);
+        let too_many = ignored.len().saturating_sub(MAX_IGNORED);
         ignored.drain(..too_many);
         let (folder, epochs) = (self.folder.clone(), ignored.clone());
         tracing::warn!(epoch, "the cluster was recovered without its majority, which goes on");

@@ -6,22 +6,22 @@ use std::time::Duration;
 use gossamer_proto::v1::Hello;
 use tokio::time::Instant;
 
-use crate::recent::{ADDRESSES, Recent};
+use crate::recent::{MAX_ADDRESSES, RecentAddresses};
 
 /// How long a refused member is remembered: three times the longest pause before it says hello again.
-const REMEMBERED: Duration = Duration::from_secs(90);
+const RETENTION_TIME: Duration = Duration::from_secs(90);
 
 /// The queue servers that recently refused members have reported.
-pub(crate) struct Apart(Recent);
+pub(crate) struct RefusedMembers(RecentAddresses);
 
-impl Apart {
+impl RefusedMembers {
     pub(crate) fn new() -> Self {
-        Apart(Recent::new(REMEMBERED))
+        RefusedMembers(RecentAddresses::new(RETENTION_TIME))
     }
 
     /// Remembers the queue servers that this member reports.
     pub(crate) fn refused(&self, hello: &Hello, now: Instant) {
-        let told = hello.report.iter().flat_map(|report| &report.queue_servers).take(ADDRESSES);
+        let told = hello.report.iter().flat_map(|report| &report.queue_servers).take(MAX_ADDRESSES);
         told.for_each(|addr| self.0.saw(addr.clone(), now));
     }
 

@@ -12,24 +12,24 @@ use tonic::Status;
 use tonic::metadata::MetadataMap;
 
 use crate::config::Metrics;
-use crate::dispatcher::Desk;
+use crate::dispatcher::Dispatcher;
 use crate::founding::Founding;
 use crate::http::Pages;
 use crate::queue::Queue;
-use crate::recent::Recent;
+use crate::recent::RecentAddresses;
 use crate::recoveries::Recoveries;
-use crate::refused_members::Apart;
+use crate::refused_members::RefusedMembers;
 use crate::voters::Voters;
 
 /// The shared state of a running queue server.
 pub(crate) struct Server {
-    pub(crate) desk: Desk,
+    pub(crate) dispatcher: Dispatcher,
     pub(crate) founding: Founding,
     pub(crate) voters: Voters,
     pub(crate) recoveries: Recoveries,
-    pub(crate) apart: Apart,
+    pub(crate) refused_members: RefusedMembers,
     /// Clients that have a token, but do not encrypt.
-    pub(crate) unencrypted: Recent,
+    pub(crate) unencrypted: RecentAddresses,
     /// Whether the cluster admits any client on the network.
     pub(crate) insecure: bool,
     /// More lines for `/metrics`.
@@ -63,7 +63,7 @@ impl Server {
     pub(crate) fn describe(&self) -> Description {
         let cluster = self.founding.cluster();
         let queue = self.queue_state();
-        let state = self.desk.look();
+        let state = self.dispatcher.lock();
         let epoch = cluster.as_ref().map_or(0, |cluster| cluster.epoch);
         Description {
             cluster_id: cluster.as_ref().map(|cluster| cluster.id.clone()).unwrap_or_default(),
@@ -75,17 +75,17 @@ impl Server {
             epoch,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             judges_recoveries: true,
-            apart: self.apart.queue_servers(Instant::now()),
+            apart: self.refused_members.queue_servers(Instant::now()),
             unencrypted_clients: self.unencrypted.addresses(Instant::now()),
         }
     }
 
     fn queue_state(&self) -> QueueState {
-        let state = self.desk.look();
-        let (leader, read) = (state.queues.standing(Queue::Leader), state.queues.standing(Queue::Read));
+        let state = self.dispatcher.lock();
+        let (leader, read) = (state.queues.stats(Queue::Leader), state.queues.stats(Queue::Read));
         let counts = state.queues.counts();
         QueueState {
-            boot_nonce: self.desk.boot_nonce(),
+            boot_nonce: self.dispatcher.boot_nonce(),
             leader_queued: leader.queued,
             read_queued: read.queued,
             leader_leased: leader.leased,

@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use crate::server::Server;
 
 /// Longest body of a request, in bytes.
-const BODY_BYTES: usize = 4096;
+const MAX_BODY_BYTES: usize = 4096;
 
 /// Status, type and text of an answer.
 pub(crate) type Answer = (StatusCode, &'static str, String);
@@ -57,15 +57,15 @@ struct Son {
 
 /// The address of a broker in a request.
 #[derive(Deserialize)]
-struct Place {
+struct BrokerAddress {
     node_ip: String,
     node_port: u16,
 }
 
 #[derive(Deserialize)]
 struct Link {
-    father: Place,
-    son: Place,
+    father: BrokerAddress,
+    son: BrokerAddress,
 }
 
 #[derive(Deserialize)]
@@ -74,7 +74,7 @@ struct Down {
     down_id: String,
 }
 
-impl Place {
+impl BrokerAddress {
     fn id(&self) -> String {
         format!("{}:{}", self.node_ip, self.node_port)
     }
@@ -94,12 +94,12 @@ pub(crate) async fn answer(server: &Server, path: &str, request: Request<Incomin
             Ok(json) => (StatusCode::OK, "application/json", json),
             Err(error) => text(StatusCode::INTERNAL_SERVER_ERROR, error),
         },
-        (&Method::GET, "/broker") => match nodes.least("") {
+        (&Method::GET, "/broker") => match nodes.least_loaded("") {
             Some(broker) => text(StatusCode::OK, broker),
             None => text(StatusCode::NOT_FOUND, "No available broker!"),
         },
         (&Method::POST, "/node/register") => match read(request).await {
-            Ok(place) => nodes.register(&place),
+            Ok(broker_address) => nodes.register(&broker_address),
             Err(refused) => refused,
         },
         (&Method::POST, "/node/confirm") => match read(request).await {
@@ -117,7 +117,7 @@ pub(crate) async fn answer(server: &Server, path: &str, request: Request<Incomin
 async fn read<T: for<'de> Deserialize<'de>>(request: Request<Incoming>) -> Result<T, Answer> {
     let bad = |error: &dyn std::fmt::Display| text(StatusCode::BAD_REQUEST, error);
     // A connection that has served a page has no time limit any more, so the body needs its own.
-    let body = timeout(STALL, Limited::new(request.into_body(), BODY_BYTES).collect()).await;
+    let body = timeout(STALL, Limited::new(request.into_body(), MAX_BODY_BYTES).collect()).await;
     let late = |_| text(StatusCode::REQUEST_TIMEOUT, "the request did not arrive in time");
     let body = body.map_err(late)?.map_err(|error| bad(&error))?;
     serde_json::from_slice(&body.to_bytes()).map_err(|error| bad(&error))
@@ -164,10 +164,10 @@ impl Nodes {
         Network { count: tree.len(), tree }
     }
 
-    /// The MQTT address of the connected broker with the fewest clients, other than `asks`.
-    fn least(&self, asks: &str) -> Option<String> {
+    /// The MQTT address of the connected broker with the fewest clients, other than `except`.
+    fn least_loaded(&self, except: &str) -> Option<String> {
         let there = self.0.iter().filter(|node| node.connected).filter_map(|node| node.report.as_ref());
-        let reached = there.filter(|report| !report.mqtt_addr.is_empty() && report.mqtt_addr != asks);
+        let reached = there.filter(|report| !report.mqtt_addr.is_empty() && report.mqtt_addr != except);
         reached.min_by_key(|report| report.mqtt_clients).map(|report| report.mqtt_addr.clone())
     }
 
@@ -179,8 +179,8 @@ impl Nodes {
     }
 
     /// Names the father of a new broker.
-    fn register(&self, place: &Place) -> Answer {
-        match self.least(&place.id()) {
+    fn register(&self, broker_address: &BrokerAddress) -> Answer {
+        match self.least_loaded(&broker_address.id()) {
             Some(father) => text(StatusCode::OK, father),
             None => text(StatusCode::CONFLICT, "there is no broker that takes sons"),
         }

@@ -20,7 +20,7 @@ pub(crate) async fn follow(trust: &Trust, mut told: watch::Receiver<Option<Acces
         while told.changed().await.is_ok() {
             let access = told.borrow_and_update().clone();
             if let Some(access) = access {
-                take_later(credentials, &access);
+                adopt_if_newer(credentials, &access);
             }
         }
     }
@@ -28,7 +28,7 @@ pub(crate) async fn follow(trust: &Trust, mut told: watch::Receiver<Option<Acces
 }
 
 /// Adopts token and keys if `access` lists the current token as a former one.
-fn take_later(credentials: &Credentials, access: &Access) {
+fn adopt_if_newer(credentials: &Credentials, access: &Access) {
     let own = credentials.token();
     if access.tokens(&own).iter().skip(1).any(|former| *former == own) {
         access.take(credentials);
@@ -55,7 +55,7 @@ mod tests {
             (vec![&third, &second, &first], &fourth),
         ] {
             let secrets = told.iter().map(|token| token.secret().to_vec().into()).collect();
-            take_later(&credentials, &Access { secrets, ..Access::default() });
+            adopt_if_newer(&credentials, &Access { secrets, ..Access::default() });
             assert_eq!(credentials.token(), *current);
         }
     }

@@ -42,7 +42,7 @@ impl Voters {
     /// Notes what a voter reports in a session.
     pub(crate) fn heard(&self, voter: KnownVoter) {
         let news = self.known().note(voter);
-        self.tell(news);
+        self.mark_pending(news);
     }
 
     /// Adds what a node remembers, and returns everything that is now known.
@@ -51,12 +51,12 @@ impl Voters {
             let mut known = self.known();
             (known.merge(theirs), known.clone())
         };
-        self.tell(news);
+        self.mark_pending(news);
         all
     }
 
     /// Writes changes to the folder as they come. Never returns.
-    pub(crate) async fn keep(&self) {
+    pub(crate) async fn write_changes(&self) {
         let mut news = self.news.subscribe();
         loop {
             // The sender lives as long as `self`.
@@ -84,12 +84,12 @@ impl Voters {
         let written = self.world.blocking.run(write).await;
         if let Err(error) = &written {
             tracing::warn!(%error, "what is known of voters cannot be kept");
-            self.tell(news);
+            self.mark_pending(news);
         }
         written.is_ok()
     }
 
-    fn tell(&self, news: News) {
+    fn mark_pending(&self, news: News) {
         self.news.send_if_modified(|waiting| {
             let is_more = news > *waiting;
             *waiting = news.max(*waiting);

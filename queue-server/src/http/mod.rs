@@ -28,35 +28,36 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
-use crate::ready::Ready;
+use crate::ready::Readiness;
 use crate::server::Server;
 use crate::{metrics, supervisor};
 
 pub use pages::{Pages, Peer};
-pub(crate) use sample::show;
+pub(crate) use sample::send_samples;
 pub use sample::{SAMPLE_EVERY, Sample};
 
 /// Maximum number of concurrent connections that belong to monitors or have not sent a request yet.
-const CONNECTIONS: usize = 64;
-/// Maximum share of [`CONNECTIONS`] that one address may have.
-const CONNECTIONS_OF_ONE: usize = 48;
+const MAX_CONNECTIONS: usize = 64;
+/// Maximum share of [`MAX_CONNECTIONS`] that one address may have.
+const MAX_CONNECTIONS_PER_ADDRESS: usize = 48;
 /// Maximum size of a request's head in bytes. Content of files is read in pieces of this size, too.
-const HEAD_BYTES: usize = 64 << 10;
+const MAX_HEAD_BYTES: usize = 64 << 10;
 
 /// What the requests of one connection share.
-struct Asked<'a> {
+struct ConnectionContext<'a> {
     server: &'a Server,
     peer: Peer,
     seats: &'a Seats,
     /// Set by the first request for a page; `None` if there was no seat.
     seat: OnceLock<Option<Seat>>,
     /// Signals that the connection got a seat, and so may stay open.
-    lasts: &'a Notify,
+    got_seat: &'a Notify,
 }
 
 /// Serves requests until shutdown.
 pub(crate) async fn serve(server: Arc<Server>, bound: Bound) {
-    let (places, shutdown) = (Places::new(CONNECTIONS, CONNECTIONS_OF_ONE), server.shutdown.clone());
+    let (places, shutdown) =
+        (Places::new(MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS), server.shutdown.clone());
     let seats = Seats::new(PAGE_CONNECTIONS, PAGE_CONNECTIONS_OF_ONE);
     loop {
         let next = async {
@@ -72,13 +73,13 @@ pub(crate) async fn serve(server: Arc<Server>, bound: Bound) {
 
 /// Serves a connection within the limits for monitors, until it asks for a page.
 async fn connection(server: Arc<Server>, accepted: Accepted, mut place: Place, seats: Seats) {
-    let lasts = Notify::new();
-    let mut serving = Box::pin(requests(&server, accepted, &seats, &lasts));
+    let got_seat = Notify::new();
+    let mut serving = Box::pin(requests(&server, accepted, &seats, &got_seat));
     let beginning = async {
         tokio::select! {
             biased;
             () = &mut serving => false,
-            () = lasts.notified() => true,
+            () = got_seat.notified() => true,
         }
     };
     let goes_on = place.hold(timeout(STALL, beginning)).await;
@@ -88,50 +89,58 @@ async fn connection(server: Arc<Server>, accepted: Accepted, mut place: Place, s
     }
 }
 
-async fn requests(server: &Server, accepted: Accepted, seats: &Seats, lasts: &Notify) {
+async fn requests(server: &Server, accepted: Accepted, seats: &Seats, got_seat: &Notify) {
     let addr = accepted.from();
     let mut stream = Outside::new(accepted.into_stream());
     let Ok(is_encrypted) = stream.begins_with_tls().await else { return };
-    let asked = Asked { server, peer: Peer { addr, is_encrypted }, seats, seat: OnceLock::new(), lasts };
+    let context = ConnectionContext {
+        server,
+        peer: Peer { addr, is_encrypted },
+        seats,
+        seat: OnceLock::new(),
+        got_seat,
+    };
     if !is_encrypted {
-        return serve_on(&asked, stream).await;
+        return serve_on(&context, stream).await;
     }
     let Some(certificate) = &server.certificate else { return };
     let acceptor = certificate.acceptor().await;
     match Box::pin(acceptor.accept(stream)).await {
-        Ok(stream) => Box::pin(serve_on(&asked, stream)).await,
+        Ok(stream) => Box::pin(serve_on(&context, stream)).await,
         Err(error) => tracing::debug!(%addr, %error, "a browser or monitor did not get through TLS"),
     }
 }
 
-async fn serve_on(asked: &Asked<'_>, stream: impl AsyncRead + AsyncWrite + Unpin + Send) {
+async fn serve_on(context: &ConnectionContext<'_>, stream: impl AsyncRead + AsyncWrite + Unpin + Send) {
     let service =
-        service_fn(move |request| async move { Ok::<_, Infallible>(Box::pin(answer(asked, request)).await) });
+        service_fn(
+            move |request| async move { Ok::<_, Infallible>(Box::pin(answer(context, request)).await) },
+        );
     let mut connection = http1::Builder::new();
-    connection.timer(TokioTimer::new()).max_buf_size(HEAD_BYTES);
+    connection.timer(TokioTimer::new()).max_buf_size(MAX_HEAD_BYTES);
     // A failed answer only matters to the client.
     if let Err(error) = connection.serve_connection(TokioIo::new(stream), service).await {
         tracing::debug!(%error, "an HTTP connection has ended");
     }
 }
 
-async fn answer(asked: &Asked<'_>, request: Request<Incoming>) -> Response<Body> {
-    let server = asked.server;
+async fn answer(context: &ConnectionContext<'_>, request: Request<Incoming>) -> Response<Body> {
+    let server = context.server;
     let path = request.uri().path().to_owned();
     let (status, kind, text) = match path.as_str() {
         "/healthz" => (StatusCode::OK, "text/plain", "ok\n".to_owned()),
         "/readyz" => {
-            let ready = Ready::of(&server.describe());
+            let ready = Readiness::of(&server.describe());
             (ready.status(), "text/plain", ready.to_string())
         }
         "/metrics" => (StatusCode::OK, "text/plain; version=0.0.4", metrics::render(server)),
         "/parked" => (StatusCode::OK, "text/plain", parked(server)),
         path => match &server.pages {
             Some(pages) if !supervisor::knows(path) => {
-                let seat = asked.seat.get_or_init(|| asked.seats.take(asked.peer.addr.ip()));
+                let seat = context.seat.get_or_init(|| context.seats.take(context.peer.addr.ip()));
                 if seat.is_some() {
-                    asked.lasts.notify_one();
-                    return pages.answer(request, asked.peer).await;
+                    context.got_seat.notify_one();
+                    return pages.answer(request, context.peer).await;
                 }
                 let json = r#"{"error": "this machine has too many connections; try again", "kind": "busy"}"#;
                 (StatusCode::SERVICE_UNAVAILABLE, "application/json", json.to_owned())
@@ -148,5 +157,5 @@ async fn answer(asked: &Asked<'_>, request: Request<Incoming>) -> Response<Body>
 }
 
 fn parked(server: &Server) -> String {
-    server.desk.look().queues.parked().fold(String::new(), |text, line| text + line + "\n")
+    server.dispatcher.lock().queues.parked().fold(String::new(), |text, line| text + line + "\n")
 }

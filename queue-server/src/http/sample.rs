@@ -20,7 +20,7 @@ use crate::server::Server;
 /// Time between two samples.
 pub const SAMPLE_EVERY: Duration = Duration::from_secs(10);
 /// How long a test read may take, including retries.
-const WITHIN: Duration = Duration::from_secs(5);
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The state of the cluster at one moment.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ pub struct Sample {
 }
 
 /// Sends samples to the page, if there is one. Never returns.
-pub(crate) async fn show(server: &Server) {
+pub(crate) async fn send_samples(server: &Server) {
     let Some(pages) = &server.pages else { return pending().await };
     // The first sample is delayed: a read right after the start would only measure how long the nodes take to connect.
     let mut every = interval_at(Instant::now() + SAMPLE_EVERY, SAMPLE_EVERY);
@@ -49,7 +49,7 @@ pub(crate) async fn show(server: &Server) {
 /// Measures how long a small read takes, retrying it as clients do.
 async fn time_read(server: &Server) -> Option<Duration> {
     let began = Instant::now();
-    let deadline = began + WITHIN;
+    let deadline = began + READ_TIMEOUT;
     while Instant::now() < deadline {
         if is_answered(server, deadline).await {
             return Some(began.elapsed());
@@ -63,13 +63,13 @@ async fn is_answered(server: &Server, deadline: Instant) -> bool {
     let list = task::Kind::List(List { limit: 1, ..List::default() });
     let task = Bytes::from(Task { kind: Some(list) }.encode_to_vec());
     let ended = server.shutdown.child_token();
-    let (client, mut answers) = server.desk.client(ended.clone());
+    let (client, mut answers) = server.dispatcher.register_client(ended.clone());
     let (source, exclude) = (Source::from(IpAddr::from(Ipv4Addr::LOCALHOST)), Vec::new());
     let submission =
         Submission { request: 1, source, by: MEMBER, queue: Queue::Read, task, deadline, exclude, prefer: 0 };
-    server.desk.submit_unattended(client, submission);
+    server.dispatcher.submit_unattended(client, submission);
     let answer = ended.run_until_cancelled(answers.next()).await.flatten();
-    server.desk.client_gone(client);
+    server.dispatcher.client_gone(client);
     let outcome = answer.and_then(|answer| Outcome::decode(answer.outcome).ok());
     matches!(outcome.and_then(|outcome| outcome.kind), Some(outcome::Kind::Listing(_)))
 }

@@ -9,12 +9,12 @@ use super::task::Task;
 use super::{Effect, Queue, Queues, SessionId, TaskId};
 
 /// Pause before a task is tried again if none of the nodes with free credits may take it. Meanwhile it does not block other tasks.
-const LOOK_AGAIN: Duration = Duration::from_millis(20);
+const SET_ASIDE_TIME: Duration = Duration::from_millis(20);
 /// How many tasks that no free node may take keep their places in the line instead of being set aside. Otherwise a node that works through
 /// a backlog would never have a free credit when they are tried again.
-const PASSED_OVER: usize = 32;
+const MAX_PASSED_OVER: usize = 32;
 /// After this many refusals the leader is as good a choice as other nodes: it has everything, and the others may be new.
-const NEWCOMERS: u32 = 2;
+const REFUSALS_BEFORE_LEADER: u32 = 2;
 
 /// Preference for a node that could serve a read, best first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,11 +76,11 @@ impl Queues {
                     );
                 }
                 Choice::Wait if task.submission.exclude.is_empty() || !is_any_free => break,
-                Choice::Wait if passed_over.len() < PASSED_OVER => {
+                Choice::Wait if passed_over.len() < MAX_PASSED_OVER => {
                     self.read.waiting.remove(&id);
                     passed_over.push(id);
                 }
-                Choice::Wait => self.set_aside(id, now + LOOK_AGAIN),
+                Choice::Wait => self.set_aside(id, now + SET_ASIDE_TIME),
             }
         }
         self.read.waiting.extend(passed_over);
@@ -192,7 +192,7 @@ impl Queues {
 fn rank(task: &Task, member: &Member) -> Rank {
     if task.refused_by == Some(member.node) {
         Rank::RefusedIt
-    } else if member.leads() && task.refusals < NEWCOMERS {
+    } else if member.leads() && task.refusals < REFUSALS_BEFORE_LEADER {
         Rank::Leader
     } else {
         Rank::Other

@@ -40,7 +40,7 @@ impl HeartbeatInterval {
 
 impl Queues {
     /// Switches the nodes to frequent heartbeats because of a request. Returns whether the heartbeats were frequent already.
-    pub fn attend(&mut self, now: Instant) -> bool {
+    pub fn note_request(&mut self, now: Instant) -> bool {
         let were = self.heartbeats.every == BEAT;
         self.heartbeats.asked = now;
         self.set_heartbeats(BEAT, now);
@@ -57,7 +57,7 @@ impl Queues {
         self.heartbeats.is_live(member.heard, now)
     }
 
-    pub(super) fn calm_down(&mut self, now: Instant) {
+    pub(super) fn slow_down_heartbeats(&mut self, now: Instant) {
         if self.tasks.is_empty() && now.saturating_duration_since(self.heartbeats.asked) > CALM_AFTER {
             self.set_heartbeats(CALM_BEAT, now);
         }

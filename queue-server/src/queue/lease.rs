@@ -6,14 +6,14 @@ use gossamer_proto::v1::{Code, Failure};
 use gossamer_world::known_bug::{self, KnownBug};
 use tokio::time::{Duration, Instant};
 
-use super::{Effect, PARKED_REMEMBERED, Queue, Queues, SessionId, TaskId};
+use super::{Effect, MAX_PARKED, Queue, Queues, SessionId, TaskId};
 
 /// Number of refusals after which the task fails. With the pauses below, this takes about six seconds.
-const REFUSALS: u32 = 64;
+const MAX_REFUSALS: u32 = 64;
 /// Pause after the second refusal. It doubles after each further one.
 const FIRST_PAUSE: Duration = Duration::from_millis(5);
 /// Longest pause between attempts.
-const LONGEST_PAUSE: Duration = Duration::from_millis(100);
+const MAX_PAUSE: Duration = Duration::from_millis(100);
 
 /// The right of one session to answer one task.
 #[derive(Debug)]
@@ -97,18 +97,15 @@ impl Queues {
         let refusals = task.refusals;
         if !task.leases.is_empty() {
             // The other node of a hedged read is still working on it.
-        } else if refusals >= REFUSALS {
+        } else if refusals >= MAX_REFUSALS {
             let text = format!("refused {refusals} times, last because: {}", why.message);
-            self.fail(
-                id,
-                Failure::new(Code::Unavailable, text).retry_after(LONGEST_PAUSE.as_millis() as u64),
-            );
+            self.fail(id, Failure::new(Code::Unavailable, text).retry_after(MAX_PAUSE.as_millis() as u64));
         } else if refusals == 1 {
             let queue = task.submission.queue;
             self.line_mut(queue).waiting.insert(id);
         } else {
             let doubled = FIRST_PAUSE * (1 << (refusals - 2).min(5));
-            self.set_aside(id, now + doubled.min(LONGEST_PAUSE));
+            self.set_aside(id, now + doubled.min(MAX_PAUSE));
         }
         self.deliver(now);
     }
@@ -131,7 +128,7 @@ impl Queues {
         let text = format!("{queue:?} task {id} of {length} bytes: delivered {lost} times without an answer");
         tracing::warn!("parked: {text}");
         self.counts.parked += 1;
-        if self.parked.len() == PARKED_REMEMBERED {
+        if self.parked.len() == MAX_PARKED {
             self.parked.pop_front();
         }
         self.parked.push_back(text);

@@ -60,7 +60,7 @@ impl Line {
 
     /// The tasks of the source that has to make room for `submission`. `None` if no source has more than the submitter would have.
     /// Sources are compared by the limit that is reached: the number of tasks, or their bytes.
-    pub(super) fn greediest(&self, submission: &Submission, bounds: Bounds) -> Option<&BTreeSet<TaskId>> {
+    pub(super) fn largest_share(&self, submission: &Submission, bounds: Bounds) -> Option<&BTreeSet<TaskId>> {
         let counts_items = self.items >= bounds.items;
         let size = |share: &Share| if counts_items { share.tasks.len() } else { share.bytes };
         let own = self.sources.get(&submission.source).map_or(0, size);

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 /// Number of answers that are remembered: enough for a steady median, few enough to follow a change
 /// within moments.
-const REMEMBERED: usize = 64;
+const WINDOW_ANSWERS: usize = 64;
 /// No read counts as slow below this time, because a hedge would cost more than waiting.
-const SHORTEST: Duration = Duration::from_millis(50);
+const MIN_HEDGE_DELAY: Duration = Duration::from_millis(50);
 
 /// Service times of the most recent reads.
 #[derive(Debug, Default)]
@@ -19,12 +19,12 @@ pub(super) struct ServiceTimes {
 
 impl ServiceTimes {
     pub(super) fn add(&mut self, took: Duration) {
-        if self.recent.len() < REMEMBERED {
+        if self.recent.len() < WINDOW_ANSWERS {
             self.recent.push(took);
         } else {
             self.recent[self.next] = took;
         }
-        self.next = (self.next + 1) % REMEMBERED;
+        self.next = (self.next + 1) % WINDOW_ANSWERS;
         self.slow = None;
     }
 
@@ -36,7 +36,7 @@ impl ServiceTimes {
         let mut sorted = self.recent.clone();
         sorted.sort_unstable();
         let median = sorted.get(sorted.len() / 2).copied().unwrap_or_default();
-        let slow = (median * 2).max(SHORTEST);
+        let slow = (median * 2).max(MIN_HEDGE_DELAY);
         self.slow = Some(slow);
         slow
     }
@@ -50,14 +50,14 @@ mod tests {
     #[test]
     fn follows_the_recent() {
         let mut times = ServiceTimes::default();
-        assert_eq!(times.slow(), SHORTEST);
-        for _ in 0..REMEMBERED {
+        assert_eq!(times.slow(), MIN_HEDGE_DELAY);
+        for _ in 0..WINDOW_ANSWERS {
             times.add(Duration::from_millis(100));
         }
         assert_eq!(times.slow(), Duration::from_millis(200));
-        for _ in 0..REMEMBERED {
+        for _ in 0..WINDOW_ANSWERS {
             times.add(Duration::from_millis(1));
         }
-        assert_eq!(times.slow(), SHORTEST);
+        assert_eq!(times.slow(), MIN_HEDGE_DELAY);
     }
 }

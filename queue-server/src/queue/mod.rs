@@ -49,7 +49,7 @@ pub type SessionId = u64;
 pub(crate) type TaskId = u64;
 
 /// Number of parked tasks that are kept for people to look at.
-const PARKED_REMEMBERED: usize = 100;
+const MAX_PARKED: usize = 100;
 
 /// One of the two queues.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -149,7 +149,7 @@ pub struct Counts {
 
 /// Current state of one queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Standing {
+pub struct QueueStats {
     /// Number of tasks without a lease.
     pub queued: u64,
     /// Number of leases.
@@ -216,7 +216,7 @@ impl Queues {
     /// Registers a node's session.
     pub fn connected(&mut self, session: SessionId, node: u64, now: Instant) {
         // A new session starts with frequent heartbeats.
-        self.attend(now);
+        self.note_request(now);
         let turn = self.turn();
         self.members.insert(session, Member::new(node, turn, now));
     }
@@ -309,13 +309,13 @@ impl Queues {
     }
 
     /// Returns the current state of a queue.
-    pub fn standing(&self, queue: Queue) -> Standing {
+    pub fn stats(&self, queue: Queue) -> QueueStats {
         let line = self.line(queue);
         let aside = self
             .aside
             .iter()
             .filter(|(_, id)| self.tasks.get(id).is_some_and(|t| t.submission.queue == queue));
-        Standing {
+        QueueStats {
             queued: (line.waiting.len() + aside.count()) as u64,
             leased: line.leased,
             bytes: line.bytes as u64,

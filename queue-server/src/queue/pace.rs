@@ -3,11 +3,11 @@
 use tokio::time::{Duration, Instant};
 
 /// Interval after which the measurement starts again, so that a slow node can show whether it has become faster.
-const MEASURED_TIME: Duration = Duration::from_secs(10);
+const MEASUREMENT_PERIOD: Duration = Duration::from_secs(10);
 /// Number of answers needed before a node is judged.
-const JUDGED_ANSWERS: u32 = 8;
+const MIN_ANSWERS: u32 = 8;
 /// Answers faster than this never count as slow.
-const QUICK_READ: Duration = Duration::from_millis(5);
+const MIN_SLOW_READ_TIME: Duration = Duration::from_millis(5);
 
 /// Moving average of one node's answer times.
 #[derive(Debug)]
@@ -25,13 +25,13 @@ impl Pace {
     /// Notes how long a read took. The average falls quickly and rises slowly, because a single read may have asked for more
     /// than others, or may have been the first after a pause.
     pub(super) fn note(&mut self, took: Duration, now: Instant) {
-        if now.saturating_duration_since(self.began) >= MEASURED_TIME {
+        if now.saturating_duration_since(self.began) >= MEASUREMENT_PERIOD {
             *self = Pace::new(now);
         }
         self.average = match self.answers {
             0 => took,
             _ if took < self.average => (self.average + took) / 2,
-            _ => (self.average * 7 + took.min(self.average * 2 + QUICK_READ / 5)) / 8,
+            _ => (self.average * 7 + took.min(self.average * 2 + MIN_SLOW_READ_TIME / 5)) / 8,
         };
         self.answers = self.answers.saturating_add(1);
     }
@@ -39,13 +39,13 @@ impl Pace {
     /// Returns the average, if there were enough answers recently.
     pub(super) fn known(&self, now: Instant) -> Option<Duration> {
         let judged =
-            self.answers >= JUDGED_ANSWERS && now.saturating_duration_since(self.began) < MEASURED_TIME;
+            self.answers >= MIN_ANSWERS && now.saturating_duration_since(self.began) < MEASUREMENT_PERIOD;
         judged.then_some(self.average)
     }
 
     /// Returns whether reads take several times as long as on the fastest node that could serve them.
     pub(super) fn is_slow(&self, quickest: Duration, now: Instant) -> bool {
-        self.known(now).is_some_and(|average| average > QUICK_READ.max(quickest * 4))
+        self.known(now).is_some_and(|average| average > MIN_SLOW_READ_TIME.max(quickest * 4))
     }
 }
 
@@ -68,11 +68,11 @@ mod tests {
             });
         }
         let mut pace = Pace::new(now);
-        (0..JUDGED_ANSWERS - 1).for_each(|_| pace.note(500 * MS, now));
+        (0..MIN_ANSWERS - 1).for_each(|_| pace.note(500 * MS, now));
         assert_eq!(pace.known(now), None);
         pace.note(500 * MS, now);
         assert!(pace.is_slow(100 * MS, now) && !pace.is_slow(200 * MS, now));
-        let later = now + MEASURED_TIME;
+        let later = now + MEASUREMENT_PERIOD;
         assert_eq!(pace.known(later), None);
         pace.note(MS, later);
         assert_eq!(pace.known(later), None);

@@ -66,7 +66,7 @@ impl Queues {
             let name = if submission.queue == Queue::Leader { "leader" } else { "read" };
             let full =
                 Failure::new(Code::Full, format!("the {name} queue is full")).retry_after(FULL_RETRY_MS);
-            match self.gives_way(submission) {
+            match self.task_to_evict(submission) {
                 Some(other) => self.fail(other, full),
                 None => return Err(full),
             }
@@ -75,8 +75,8 @@ impl Queues {
     }
 
     /// The task that has to make room for `submission`, if any: the newest unleased task of the source with the largest share.
-    fn gives_way(&self, submission: &Submission) -> Option<TaskId> {
-        let tasks = self.line(submission.queue).greediest(submission, self.bounds)?;
+    fn task_to_evict(&self, submission: &Submission) -> Option<TaskId> {
+        let tasks = self.line(submission.queue).largest_share(submission, self.bounds)?;
         let has_lease = |id: &TaskId| self.tasks.get(id).is_some_and(|task| !task.leases.is_empty());
         tasks.iter().rev().find(|id| !has_lease(id)).copied()
     }

@@ -22,7 +22,7 @@ impl Queues {
         }
         self.deliver(now);
         self.hedge_slow(now);
-        self.calm_down(now);
+        self.slow_down_heartbeats(now);
     }
 
     /// Removes a task whose deadline has passed. Returns whether it did.

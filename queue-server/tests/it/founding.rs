@@ -6,17 +6,17 @@ use gossamer_proto::v1::*;
 use prost::Message;
 use tokio::time::{Duration, Instant, sleep};
 
-use crate::wire::{CLUSTER, Node, Running};
+use crate::wire::{CLUSTER, Node, TestServer};
 
 /// Only one storage id may found the cluster, also after a restart. All other nodes wait for a leader.
 #[tokio::test]
 async fn one_founder() {
     let dir = tempfile::tempdir().unwrap();
-    let server = Running::start(dir.path(), Duration::ZERO).await;
+    let server = TestServer::start(dir.path(), Duration::ZERO).await;
     let grant = server.enter(1, Bytes::new()).await.unwrap();
     assert!(grant.found && grant.cluster_id.len() == 16 && grant.node_id == 1);
     server.stop().await;
-    let server = Running::start(dir.path(), Duration::ZERO).await;
+    let server = TestServer::start(dir.path(), Duration::ZERO).await;
     assert_eq!(server.enter(1, Bytes::new()).await.unwrap(), grant);
     let other = server.enter(2, Bytes::new()).await.unwrap();
     assert!(!other.found && other.retry_after_ms > 0 && other.waiting_for.contains("leader"), "{other:?}");
@@ -28,13 +28,13 @@ async fn one_founder() {
 #[tokio::test]
 async fn adopts() {
     let dir = tempfile::tempdir().unwrap();
-    let server = Running::start(dir.path(), Duration::from_secs(600)).await;
+    let server = TestServer::start(dir.path(), Duration::from_secs(600)).await;
     let answer = server.enter(1, Bytes::new()).await.unwrap();
     assert!(!answer.found && answer.retry_after_ms > 0);
     server.node(4, 4, CLUSTER).await.unwrap();
     server.stop().await;
-    let server = Running::start(dir.path(), Duration::ZERO).await;
-    let description = server.door().describe(DescribeRequest::default()).await.unwrap().into_inner();
+    let server = TestServer::start(dir.path(), Duration::ZERO).await;
+    let description = server.grpc_client().describe(DescribeRequest::default()).await.unwrap().into_inner();
     assert_eq!((description.cluster_id, &description.cluster_name[..]), (CLUSTER, "theirs"));
     assert!(!server.enter(1, Bytes::new()).await.unwrap().found);
     let refused = server.node(5, 5, Bytes::from_static(&[8; 16])).await.err().unwrap();
@@ -50,7 +50,7 @@ async fn adopts() {
 #[tokio::test]
 async fn joins_through_the_leader() {
     let dir = tempfile::tempdir().unwrap();
-    let server = Running::start(dir.path(), Duration::ZERO).await;
+    let server = TestServer::start(dir.path(), Duration::ZERO).await;
     let mut leader = server.node(1, 1, CLUSTER).await.unwrap();
     leader.credit(Queue::LeaderQueue, 1, 1).await;
     let serve = async {
@@ -72,10 +72,13 @@ async fn joins_through_the_leader() {
 }
 
 /// How long the queue servers of these tests must have had no leader before they follow a recovery.
-const LEADERLESS: Duration = Duration::from_millis(500);
+const LEADERLESS_TIME: Duration = Duration::from_millis(500);
 
-async fn start(dir: &std::path::Path) -> Running {
-    Running::start_with(dir, |config| (config.grace, config.leaderless) = (Duration::ZERO, LEADERLESS)).await
+async fn start(dir: &std::path::Path) -> TestServer {
+    TestServer::start_with(dir, |config| {
+        (config.grace, config.leaderless) = (Duration::ZERO, LEADERLESS_TIME)
+    })
+    .await
 }
 
 fn report(id: u64, leading: bool) -> NodeReport {
@@ -83,9 +86,9 @@ fn report(id: u64, leading: bool) -> NodeReport {
 }
 
 /// Lets node 3 ask for a session until the queue server follows its recovery.
-async fn followed(server: &Running, epoch: u64) -> Node {
+async fn followed(server: &TestServer, epoch: u64) -> Node {
     loop {
-        match server.node_since(report(3, true), CLUSTER, epoch).await {
+        match server.node_in_epoch(report(3, true), CLUSTER, epoch).await {
             Ok(node) => return node,
             Err(status) => assert_eq!(Failure::from(status).code(), Code::Unavailable),
         }
@@ -101,17 +104,17 @@ async fn recovered() {
     let begun = Instant::now();
     let server = start(dir.path()).await;
     let (first, second) = (epoch::next(0, 1 << 40), epoch::next(0, 2 << 40));
-    let mut other = server.node_saying(report(2, false), CLUSTER).await.unwrap();
+    let mut other = server.node_reporting(report(2, false), CLUSTER).await.unwrap();
     let _recovered = followed(&server, first).await;
-    assert!(begun.elapsed() >= LEADERLESS, "the others might have elected a leader");
+    assert!(begun.elapsed() >= LEADERLESS_TIME, "the others might have elected a leader");
     while other.next().await.is_some() {}
-    assert!(server.node_saying(report(2, false), CLUSTER).await.is_err(), "it is of before");
-    assert!(server.node_since(report(4, false), CLUSTER, second).await.is_err(), "it was recovered apart");
+    assert!(server.node_reporting(report(2, false), CLUSTER).await.is_err(), "it is of before");
+    assert!(server.node_in_epoch(report(4, false), CLUSTER, second).await.is_err(), "it was recovered apart");
     let barred = NodeReport { barred: Barred::Diverged as i32, ..report(2, false) };
-    server.node_saying(barred, CLUSTER).await.unwrap();
+    server.node_reporting(barred, CLUSTER).await.unwrap();
     server.stop().await;
     let server = start(dir.path()).await;
-    assert!(server.node_saying(report(2, false), CLUSTER).await.is_err());
+    assert!(server.node_reporting(report(2, false), CLUSTER).await.is_err());
     followed(&server, epoch::next(first, 0)).await;
     server.stop().await;
 }
@@ -122,7 +125,7 @@ async fn recovered_with_an_earlier_term() {
     let dir = tempfile::tempdir().unwrap();
     let server = start(dir.path()).await;
     let mut client = server.client().await;
-    let mut former = server.node_saying(report(2, false), CLUSTER).await.unwrap();
+    let mut former = server.node_reporting(report(2, false), CLUSTER).await.unwrap();
     former.credit(Queue::LeaderQueue, 1, 9).await;
     client.ask(1, Queue::LeaderQueue, b"task").await;
     let lease = former.assigned().await.lease;
@@ -142,24 +145,25 @@ async fn recovered_without_the_majority() {
     let dir = tempfile::tempdir().unwrap();
     let (apart, later) = (epoch::next(0, 1 << 40), epoch::next(0, 2 << 40));
     let server = start(dir.path()).await;
-    let leader = server.node_saying(report(1, true), CLUSTER).await.unwrap();
+    let leader = server.node_reporting(report(1, true), CLUSTER).await.unwrap();
     let beats = leader.beats();
-    let refuses = async |server: &Running| {
+    let refuses = async |server: &TestServer| {
         let queue_servers = vec!["10.0.0.3:4068".to_owned()];
         let report = NodeReport { queue_servers: queue_servers.clone(), ..report(3, true) };
-        let refused = server.node_since(report, CLUSTER, apart).await.err().unwrap();
+        let refused = server.node_in_epoch(report, CLUSTER, apart).await.err().unwrap();
         assert_eq!(Failure::from(refused).code(), Code::Refused);
         // Clients learn from this where the other cluster answers.
-        let description = server.door().describe(DescribeRequest::default()).await.unwrap().into_inner();
+        let description =
+            server.grpc_client().describe(DescribeRequest::default()).await.unwrap().into_inner();
         assert_eq!(description.apart, queue_servers);
     };
     refuses(&server).await;
     drop((leader, beats));
     server.stop().await;
     let server = start(dir.path()).await;
-    sleep(LEADERLESS).await;
+    sleep(LEADERLESS_TIME).await;
     refuses(&server).await;
-    server.node_saying(report(1, false), CLUSTER).await.unwrap();
+    server.node_reporting(report(1, false), CLUSTER).await.unwrap();
     followed(&server, later).await;
     server.stop().await;
 }

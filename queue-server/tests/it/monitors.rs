@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gossamer_proto::v1::NodeReport;
 use tokio::time::{Duration, sleep};
 
-use crate::wire::{CLUSTER, Running};
+use crate::wire::{CLUSTER, TestServer};
 
 /// The report of node `id`, one of three voters; node 1 leads.
 fn voter(id: u64) -> NodeReport {
@@ -62,15 +62,15 @@ fn samples(answer: &str) -> BTreeMap<String, f64> {
 #[tokio::test]
 async fn ready_and_not() {
     let dir = tempfile::tempdir().unwrap();
-    let server = Running::start(dir.path(), Duration::ZERO).await;
+    let server = TestServer::start(dir.path(), Duration::ZERO).await;
     let founding = server.http_get("/readyz").await;
     assert!(founding.starts_with("HTTP/1.1 503"), "{founding}");
     assert!(founding.ends_with("reads: no: there is no cluster yet: start a node\nwrites: no: there is no cluster yet: start a node\n"));
 
-    let leader = server.node_saying(voter(1), CLUSTER).await.unwrap();
+    let leader = server.node_reporting(voter(1), CLUSTER).await.unwrap();
     // This follower hears no leader itself. If it did, the other nodes might merely be out of reach of this queue server.
     let follower = NodeReport { leader: 0, ..voter(2) };
-    let second = server.node_saying(follower, CLUSTER).await.unwrap();
+    let second = server.node_reporting(follower, CLUSTER).await.unwrap();
     let (leaders_beats, _beats) = (leader.beats(), second.beats());
     let ready = server.http_get("/readyz").await;
     assert!(
@@ -118,9 +118,9 @@ async fn ready_and_not() {
 #[tokio::test]
 async fn a_full_disk() {
     let dir = tempfile::tempdir().unwrap();
-    let server = Running::start(dir.path(), Duration::ZERO).await;
+    let server = TestServer::start(dir.path(), Duration::ZERO).await;
     let report = NodeReport { disk_free_bytes: 1000, ..voter(1) };
-    let leader = server.node_saying(report, CLUSTER).await.unwrap();
+    let leader = server.node_reporting(report, CLUSTER).await.unwrap();
     let _beats = leader.beats();
     let answer = server.http_get("/readyz").await;
     assert!(answer.starts_with("HTTP/1.1 503"), "{answer}");

@@ -11,19 +11,19 @@ use tokio::time::{Duration, Instant};
 const CLIENT: u64 = 9;
 
 /// The queues and a clock that the test advances.
-pub(crate) struct Scene {
+pub(crate) struct Scenario {
     pub(crate) queues: Queues,
     pub(crate) now: Instant,
 }
 
-impl Scene {
+impl Scenario {
     pub(crate) fn new() -> Self {
-        Scene::bounded(Bounds::default())
+        Scenario::bounded(Bounds::default())
     }
 
     fn bounded(bounds: Bounds) -> Self {
         let now = Instant::now();
-        Scene { queues: Queues::new(1, bounds, now), now }
+        Scenario { queues: Queues::new(1, bounds, now), now }
     }
 
     /// Connects a node with read credits; its session has the same id as the node.
@@ -101,138 +101,138 @@ impl Scene {
 /// When a stream breaks, its tasks are queued again at once, oldest first, ahead of those that are still waiting.
 #[test]
 fn broken_stream() {
-    let mut scene = Scene::new();
-    scene.queues.connected(1, 1, scene.now);
-    scene.queues.offer_leading(1, 2, 1, scene.now);
+    let mut scenario = Scenario::new();
+    scenario.queues.connected(1, 1, scenario.now);
+    scenario.queues.offer_leading(1, 2, 1, scenario.now);
     for request in 0..3 {
-        scene.submit(request, Queue::Leader, &[]);
+        scenario.submit(request, Queue::Leader, &[]);
     }
-    scene.assigned();
-    scene.queues.disconnected(1, scene.now);
-    scene.queues.connected(2, 2, scene.now);
-    scene.queues.offer_leading(2, 8, 2, scene.now);
-    let leases: Vec<u64> = scene.assigned().into_iter().map(|(_, lease)| lease).collect();
+    scenario.assigned();
+    scenario.queues.disconnected(1, scenario.now);
+    scenario.queues.connected(2, 2, scenario.now);
+    scenario.queues.offer_leading(2, 8, 2, scenario.now);
+    let leases: Vec<u64> = scenario.assigned().into_iter().map(|(_, lease)| lease).collect();
     for lease in leases {
-        scene.queues.done(2, lease, Bytes::new(), scene.now);
+        scenario.queues.done(2, lease, Bytes::new(), scenario.now);
     }
-    assert_eq!(scene.answered(), [(0, None), (1, None), (2, None)]);
-    assert_eq!(scene.queues.counts().redelivered, 2);
+    assert_eq!(scenario.answered(), [(0, None), (1, None), (2, None)]);
+    assert_eq!(scenario.queues.counts().redelivered, 2);
 }
 
 /// A leader with a higher term revokes the leases of the one before, whose answers then count as late. Credits from a lower
 /// term are ignored.
 #[test]
 fn terms() {
-    let mut scene = Scene::new();
-    scene.queues.connected(1, 1, scene.now);
-    scene.queues.connected(2, 2, scene.now);
-    scene.queues.offer_leading(1, 8, 5, scene.now);
-    scene.submit(0, Queue::Leader, &[]);
-    let old = scene.assigned()[0].1;
-    scene.queues.offer_leading(2, 8, 6, scene.now);
-    let effects = scene.queues.take_effects();
+    let mut scenario = Scenario::new();
+    scenario.queues.connected(1, 1, scenario.now);
+    scenario.queues.connected(2, 2, scenario.now);
+    scenario.queues.offer_leading(1, 8, 5, scenario.now);
+    scenario.submit(0, Queue::Leader, &[]);
+    let old = scenario.assigned()[0].1;
+    scenario.queues.offer_leading(2, 8, 6, scenario.now);
+    let effects = scenario.queues.take_effects();
     assert!(matches!(effects[0], Effect::Revoke { session: 1, lease } if lease == old), "{effects:?}");
     let Effect::Assign { session: 2, lease, .. } = effects[1] else { panic!("{effects:?}") };
-    scene.queues.done(1, old, Bytes::new(), scene.now);
-    assert_eq!((scene.answered(), scene.queues.counts().late), (vec![], 1));
-    scene.queues.done(2, lease, Bytes::new(), scene.now);
-    assert_eq!(scene.answered(), [(0, None)]);
-    scene.queues.withdraw(2, Queue::Leader, scene.now);
-    scene.queues.offer_leading(1, 8, 5, scene.now);
-    scene.submit(1, Queue::Leader, &[]);
-    assert_eq!(scene.assigned(), []);
+    scenario.queues.done(1, old, Bytes::new(), scenario.now);
+    assert_eq!((scenario.answered(), scenario.queues.counts().late), (vec![], 1));
+    scenario.queues.done(2, lease, Bytes::new(), scenario.now);
+    assert_eq!(scenario.answered(), [(0, None)]);
+    scenario.queues.withdraw(2, Queue::Leader, scenario.now);
+    scenario.queues.offer_leading(1, 8, 5, scenario.now);
+    scenario.submit(1, Queue::Leader, &[]);
+    assert_eq!(scenario.assigned(), []);
 }
 
 /// A lease lasts as long as heartbeats name it. If a heartbeat leaves it out, it ends, and the task is delivered again.
 #[test]
 fn lease_ends_unless_named() {
-    let mut scene = Scene::new();
-    scene.queues.connected(1, 1, scene.now);
-    scene.queues.offer_leading(1, 2, 1, scene.now);
-    scene.submit(0, Queue::Leader, &[]);
-    let lease = scene.assigned()[0].1;
-    scene.pass(LEASE * 3, &[(1, &[lease])]);
-    assert_eq!(scene.assigned(), []);
-    scene.pass(LEASE + Duration::from_millis(20), &[(1, &[])]);
-    assert_eq!(scene.assigned().len(), 1);
+    let mut scenario = Scenario::new();
+    scenario.queues.connected(1, 1, scenario.now);
+    scenario.queues.offer_leading(1, 2, 1, scenario.now);
+    scenario.submit(0, Queue::Leader, &[]);
+    let lease = scenario.assigned()[0].1;
+    scenario.pass(LEASE * 3, &[(1, &[lease])]);
+    assert_eq!(scenario.assigned(), []);
+    scenario.pass(LEASE + Duration::from_millis(20), &[(1, &[])]);
+    assert_eq!(scenario.assigned().len(), 1);
 }
 
 /// A lease that no heartbeat has named yet lasts while the node sends heartbeats, because the task may still be on a slow link. But it does
 /// not last forever.
 #[test]
 fn a_task_on_its_way() {
-    let mut scene = Scene::new();
-    scene.queues.connected(1, 1, scene.now);
-    scene.queues.offer_leading(1, 3, 1, scene.now);
-    scene.submit(0, Queue::Leader, &[]);
-    let lease = scene.assigned()[0].1;
-    scene.pass(LEASE * 3, &[(1, &[])]);
-    assert_eq!(scene.assigned(), [], "its node beats");
-    scene.pass(ARRIVAL, &[(1, &[])]);
-    let again = scene.assigned();
+    let mut scenario = Scenario::new();
+    scenario.queues.connected(1, 1, scenario.now);
+    scenario.queues.offer_leading(1, 3, 1, scenario.now);
+    scenario.submit(0, Queue::Leader, &[]);
+    let lease = scenario.assigned()[0].1;
+    scenario.pass(LEASE * 3, &[(1, &[])]);
+    assert_eq!(scenario.assigned(), [], "its node beats");
+    scenario.pass(ARRIVAL, &[(1, &[])]);
+    let again = scenario.assigned();
     assert!(again.len() == 1 && again[0].1 != lease, "{again:?}");
-    scene.pass(LEASE * 2, &[]);
-    assert_eq!(scene.queues.counts().redelivered, 2, "its node is silent");
+    scenario.pass(LEASE * 2, &[]);
+    assert_eq!(scenario.queues.counts().redelivered, 2, "its node is silent");
 }
 
 /// A lease lasts while answers to other tasks arrive, because its own answer may be queued behind them on a slow link. When the node falls
 /// silent, the lease ends.
 #[test]
 fn an_answer_on_its_way() {
-    let mut scene = Scene::new();
-    scene.queues.connected(1, 1, scene.now);
-    scene.queues.offer_leading(1, 5, 1, scene.now);
-    (0..5).for_each(|request| scene.submit(request, Queue::Leader, &[]));
-    let leases: Vec<u64> = scene.assigned().into_iter().map(|(_, lease)| lease).collect();
-    scene.queues.heartbeat(1, true, &leases, scene.now);
+    let mut scenario = Scenario::new();
+    scenario.queues.connected(1, 1, scenario.now);
+    scenario.queues.offer_leading(1, 5, 1, scenario.now);
+    (0..5).for_each(|request| scenario.submit(request, Queue::Leader, &[]));
+    let leases: Vec<u64> = scenario.assigned().into_iter().map(|(_, lease)| lease).collect();
+    scenario.queues.heartbeat(1, true, &leases, scenario.now);
     for lease in &leases[..4] {
-        scene.pass(LEASE / 2, &[]);
-        scene.queues.done(1, *lease, Bytes::new(), scene.now);
+        scenario.pass(LEASE / 2, &[]);
+        scenario.queues.done(1, *lease, Bytes::new(), scenario.now);
     }
-    assert_eq!(scene.queues.counts().redelivered, 0);
-    scene.pass(LEASE * 2, &[]);
-    assert_eq!(scene.queues.counts().redelivered, 1);
+    assert_eq!(scenario.queues.counts().redelivered, 0);
+    scenario.pass(LEASE * 2, &[]);
+    assert_eq!(scenario.queues.counts().redelivered, 1);
 }
 
 /// A task that is lost [`DELIVERIES`] times is parked, and its client is told.
 #[test]
 fn parked() {
-    let mut scene = Scene::new();
-    scene.submit(0, Queue::Read, &[]);
+    let mut scenario = Scenario::new();
+    scenario.submit(0, Queue::Read, &[]);
     for node in 1..=u64::from(DELIVERIES) {
-        assert_eq!(scene.answered(), []);
-        scene.reader(node, 1);
-        scene.queues.disconnected(node, scene.now);
+        assert_eq!(scenario.answered(), []);
+        scenario.reader(node, 1);
+        scenario.queues.disconnected(node, scenario.now);
     }
-    assert_eq!(scene.answered(), [(0, Some(Code::Parked))]);
-    assert_eq!((scene.queues.counts().parked, scene.queues.parked().count()), (1, 1));
+    assert_eq!(scenario.answered(), [(0, Some(Code::Parked))]);
+    assert_eq!((scenario.queues.counts().parked, scenario.queues.parked().count()), (1, 1));
 }
 
 /// The answer to a change is marked as in doubt if an earlier delivery was lost, because that node may still carry it out.
 /// Reads change nothing and are never in doubt.
 #[test]
 fn in_doubt() {
-    let mut scene = Scene::new();
+    let mut scenario = Scenario::new();
     let mut doubts = Vec::new();
     for (queue, lose) in [(Queue::Leader, true), (Queue::Leader, false), (Queue::Read, true)] {
         for session in 1..=if lose { 2 } else { 1 } {
-            scene.queues.connected(session, session, scene.now);
-            scene.queues.offer_reads(session, 1, scene.now);
-            scene.queues.offer_leading(session, 1, session, scene.now);
+            scenario.queues.connected(session, session, scenario.now);
+            scenario.queues.offer_reads(session, 1, scenario.now);
+            scenario.queues.offer_leading(session, 1, session, scenario.now);
             if session == 1 {
-                scene.submit(0, queue, &[]);
+                scenario.submit(0, queue, &[]);
             }
             if lose {
-                scene.queues.disconnected(1, scene.now);
+                scenario.queues.disconnected(1, scenario.now);
             }
         }
-        let (session, lease) = *scene.assigned().last().unwrap();
-        scene.queues.done(session, lease, Bytes::new(), scene.now);
-        doubts.extend(scene.queues.take_effects().into_iter().filter_map(|effect| match effect {
+        let (session, lease) = *scenario.assigned().last().unwrap();
+        scenario.queues.done(session, lease, Bytes::new(), scenario.now);
+        doubts.extend(scenario.queues.take_effects().into_iter().filter_map(|effect| match effect {
             Effect::Answer { in_doubt, .. } => Some(in_doubt),
             _ => None,
         }));
-        scene = Scene::new();
+        scenario = Scenario::new();
     }
     assert_eq!(doubts, [true, false, false]);
 }
@@ -241,29 +241,29 @@ fn in_doubt() {
 /// is given up in the end.
 #[test]
 fn refusals() {
-    let mut scene = Scene::new();
-    scene.reader(1, 60);
-    scene.reader(2, 60);
-    scene.submit(0, Queue::Read, &[]);
-    let (session, lease) = scene.assigned()[0];
-    scene.refuse(session, lease);
-    let (other, lease) = scene.assigned()[0];
+    let mut scenario = Scenario::new();
+    scenario.reader(1, 60);
+    scenario.reader(2, 60);
+    scenario.submit(0, Queue::Read, &[]);
+    let (session, lease) = scenario.assigned()[0];
+    scenario.refuse(session, lease);
+    let (other, lease) = scenario.assigned()[0];
     assert_ne!(session, other);
-    scene.refuse(other, lease);
-    assert_eq!(scene.assigned(), [], "from the second refusal on there is a pause");
+    scenario.refuse(other, lease);
+    assert_eq!(scenario.assigned(), [], "from the second refusal on there is a pause");
     let code = 'given_up: loop {
-        scene.pass(Duration::from_millis(10), &[(1, &[]), (2, &[])]);
-        for effect in scene.queues.take_effects() {
+        scenario.pass(Duration::from_millis(10), &[(1, &[]), (2, &[])]);
+        for effect in scenario.queues.take_effects() {
             match effect {
-                Effect::Assign { session, lease, .. } => scene.refuse(session, lease),
+                Effect::Assign { session, lease, .. } => scenario.refuse(session, lease),
                 Effect::Answer { answer, .. } => break 'given_up answer.unwrap_err().code(),
                 Effect::Revoke { .. } => panic!("a refused lease is over already"),
                 Effect::HeartbeatInterval { .. } => panic!("nothing is calm while a task waits"),
             }
         }
     };
-    assert_eq!((code, scene.queues.counts().refused), (Code::Unavailable, 64));
-    assert_eq!(scene.queues.counts().parked, 0);
+    assert_eq!((code, scenario.queues.counts().refused), (Code::Unavailable, 64));
+    assert_eq!(scenario.queues.counts().parked, 0);
 }
 
 /// A queue that reaches either of its limits answers FULL with a time to wait. Leased tasks count towards the limits, so
@@ -271,21 +271,21 @@ fn refusals() {
 #[test]
 fn full() {
     for bounds in [Bounds { items: 2, bytes: 1000 }, Bounds { items: 1000, bytes: 8 }] {
-        let mut scene = Scene::bounded(bounds);
-        scene.reader(1, 1);
-        scene.submit(0, Queue::Read, &[]);
-        scene.submit(1, Queue::Read, &[]);
-        scene.queues.take_effects();
-        scene.submit(2, Queue::Read, &[]);
-        match &scene.queues.take_effects()[..] {
+        let mut scenario = Scenario::bounded(bounds);
+        scenario.reader(1, 1);
+        scenario.submit(0, Queue::Read, &[]);
+        scenario.submit(1, Queue::Read, &[]);
+        scenario.queues.take_effects();
+        scenario.submit(2, Queue::Read, &[]);
+        match &scenario.queues.take_effects()[..] {
             [Effect::Answer { request: 2, answer: Err(failure), .. }] => {
                 assert_eq!(failure.code(), Code::Full);
                 assert!(failure.retry_after_ms > 0);
             }
             other => panic!("{other:?}"),
         }
-        scene.submit(3, Queue::Leader, &[]);
-        assert_eq!(scene.answered(), [], "the other queue has room");
+        scenario.submit(3, Queue::Leader, &[]);
+        assert_eq!(scenario.answered(), [], "the other queue has room");
     }
 }
 
@@ -294,22 +294,22 @@ fn full() {
 #[test]
 fn equal_shares() {
     for bounds in [Bounds { items: 12, bytes: 1000 }, Bounds { items: 1000, bytes: 48 }] {
-        let mut scene = Scene::bounded(bounds);
-        scene.reader(1, 2);
-        (0..12).for_each(|request| scene.submit_from(1, request, Queue::Read, &[]));
-        assert_eq!(scene.answered(), [], "one alone may have everything");
+        let mut scenario = Scenario::bounded(bounds);
+        scenario.reader(1, 2);
+        (0..12).for_each(|request| scenario.submit_from(1, request, Queue::Read, &[]));
+        assert_eq!(scenario.answered(), [], "one alone may have everything");
         let full = |requests: &[u64]| -> Vec<_> {
             requests.iter().map(|request| (*request, Some(Code::Full))).collect()
         };
-        (20..27).for_each(|request| scene.submit_from(2, request, Queue::Read, &[]));
-        assert_eq!(scene.answered(), full(&[11, 10, 9, 8, 7, 6, 26]));
-        (30..35).for_each(|request| scene.submit_from(3, request, Queue::Read, &[]));
-        let mut answered = scene.answered();
+        (20..27).for_each(|request| scenario.submit_from(2, request, Queue::Read, &[]));
+        assert_eq!(scenario.answered(), full(&[11, 10, 9, 8, 7, 6, 26]));
+        (30..35).for_each(|request| scenario.submit_from(3, request, Queue::Read, &[]));
+        let mut answered = scenario.answered();
         assert_eq!(answered.pop(), full(&[34]).pop());
         answered.sort_unstable_by_key(|(request, _)| *request);
         assert_eq!(answered, full(&[4, 5, 24, 25]));
-        scene.submit_from(1, 12, Queue::Read, &[]);
-        assert_eq!(scene.answered(), full(&[12]));
+        scenario.submit_from(1, 12, Queue::Read, &[]);
+        assert_eq!(scenario.answered(), full(&[12]));
     }
 }
 
@@ -317,31 +317,31 @@ fn equal_shares() {
 /// UNKNOWN.
 #[test]
 fn deadlines() {
-    let mut scene = Scene::new();
-    scene.queues.connected(1, 1, scene.now);
-    scene.queues.offer_leading(1, 1, 1, scene.now);
-    scene.submit(0, Queue::Leader, &[]);
-    scene.submit(1, Queue::Leader, &[]);
-    let lease = scene.assigned()[0].1;
-    scene.now += Duration::from_secs(59);
-    scene.queues.heartbeat(1, true, &[lease], scene.now);
-    scene.now += Duration::from_secs(1);
-    scene.queues.tick(scene.now);
-    assert_eq!(scene.answered(), [(0, Some(Code::Unknown)), (1, Some(Code::Deadline))]);
+    let mut scenario = Scenario::new();
+    scenario.queues.connected(1, 1, scenario.now);
+    scenario.queues.offer_leading(1, 1, 1, scenario.now);
+    scenario.submit(0, Queue::Leader, &[]);
+    scenario.submit(1, Queue::Leader, &[]);
+    let lease = scenario.assigned()[0].1;
+    scenario.now += Duration::from_secs(59);
+    scenario.queues.heartbeat(1, true, &[lease], scenario.now);
+    scenario.now += Duration::from_secs(1);
+    scenario.queues.tick(scenario.now);
+    assert_eq!(scenario.answered(), [(0, Some(Code::Unknown)), (1, Some(Code::Deadline))]);
 }
 
 /// Tasks that were cancelled, or whose client has left, are neither delivered nor answered.
 #[test]
 fn cancelled() {
-    let mut scene = Scene::new();
+    let mut scenario = Scenario::new();
     for request in 0..3 {
-        scene.submit(request, Queue::Read, &[]);
+        scenario.submit(request, Queue::Read, &[]);
     }
-    scene.queues.cancel(CLIENT, 1);
-    scene.reader(1, 1);
-    scene.queues.client_gone(CLIENT);
-    scene.queues.offer_reads(1, 8, scene.now);
-    assert_eq!(scene.queues.standing(Queue::Read).bytes, 0);
-    let effects = scene.queues.take_effects();
+    scenario.queues.cancel(CLIENT, 1);
+    scenario.reader(1, 1);
+    scenario.queues.client_gone(CLIENT);
+    scenario.queues.offer_reads(1, 8, scenario.now);
+    assert_eq!(scenario.queues.stats(Queue::Read).bytes, 0);
+    let effects = scenario.queues.take_effects();
     assert!(matches!(effects[..], [Effect::Assign { .. }, Effect::Revoke { .. }]), "{effects:?}");
 }

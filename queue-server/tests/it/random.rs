@@ -123,13 +123,10 @@ fn history(seed: u64) {
         }
         watcher.see(queues.take_effects());
         for queue in [Queue::Leader, Queue::Read] {
-            let standing = queues.standing(queue);
-            assert!(
-                standing.queued <= BOUNDS.items as u64 && standing.bytes <= BOUNDS.bytes as u64,
-                "{standing:?}"
-            );
+            let stats = queues.stats(queue);
+            assert!(stats.queued <= BOUNDS.items as u64 && stats.bytes <= BOUNDS.bytes as u64, "{stats:?}");
         }
-        let held = queues.standing(Queue::Leader).bytes + queues.standing(Queue::Read).bytes;
+        let held = queues.stats(Queue::Leader).bytes + queues.stats(Queue::Read).bytes;
         assert_eq!(held, watcher.open.len() as u64 * 8, "a task was lost or held too long");
     }
     now += Duration::from_secs(5);
@@ -137,8 +134,8 @@ fn history(seed: u64) {
     watcher.see(queues.take_effects());
     assert!(watcher.open.is_empty(), "never answered: {:?}", watcher.open);
     for queue in [Queue::Leader, Queue::Read] {
-        let standing = queues.standing(queue);
-        assert_eq!((standing.queued, standing.leased, standing.bytes), (0, 0, 0));
+        let stats = queues.stats(queue);
+        assert_eq!((stats.queued, stats.leased, stats.bytes), (0, 0, 0));
     }
 }
 

@@ -5,11 +5,11 @@ use gossamer_proto::v1::*;
 use gossamer_queue_server::queue::Bounds;
 use tokio::time::{Duration, sleep};
 
-use crate::wire::{CLUSTER, Running};
+use crate::wire::{CLUSTER, TestServer};
 
-async fn start() -> (tempfile::TempDir, Running) {
+async fn start() -> (tempfile::TempDir, TestServer) {
     let dir = tempfile::tempdir().unwrap();
-    let running = Running::start(dir.path(), Duration::ZERO).await;
+    let running = TestServer::start(dir.path(), Duration::ZERO).await;
     (dir, running)
 }
 
@@ -66,8 +66,14 @@ async fn silent_node_rests() {
     let mut client = server.client().await;
     client.ask(1, Queue::ReadQueue, b"read").await;
     let queued = loop {
-        let state =
-            server.door().describe(DescribeRequest::default()).await.unwrap().into_inner().queue.unwrap();
+        let state = server
+            .grpc_client()
+            .describe(DescribeRequest::default())
+            .await
+            .unwrap()
+            .into_inner()
+            .queue
+            .unwrap();
         if state.read_queued + state.read_leased > 0 {
             break (state.read_queued, state.read_leased);
         }
@@ -106,7 +112,7 @@ async fn two_leaders() {
 async fn full_queue() {
     let dir = tempfile::tempdir().unwrap();
     let server =
-        Running::start_with(dir.path(), |config| config.bounds = Bounds { items: 1, bytes: 100 }).await;
+        TestServer::start_with(dir.path(), |config| config.bounds = Bounds { items: 1, bytes: 100 }).await;
     let mut client = server.client().await;
     client.ask(1, Queue::LeaderQueue, b"first").await;
     client.ask(2, Queue::LeaderQueue, b"second").await;
@@ -129,13 +135,13 @@ async fn one_process_per_node() {
         control_addr: "10.0.0.1:4168".to_owned(),
         ..NodeReport::default()
     };
-    let first = server.node_saying(process(1), CLUSTER).await.unwrap();
+    let first = server.node_reporting(process(1), CLUSTER).await.unwrap();
     let beats = first.beats();
-    let refused = Failure::from(server.node_saying(process(2), CLUSTER).await.err().unwrap());
+    let refused = Failure::from(server.node_reporting(process(2), CLUSTER).await.err().unwrap());
     assert_eq!(refused.code(), Code::Refused);
     assert!(refused.message.contains("10.0.0.1:4168") && refused.retry_after_ms > 0, "{refused:?}");
     drop(beats);
-    server.successor_saying(process(2)).await;
+    server.successor_reporting(process(2)).await;
     server.stop().await;
 }
 
@@ -151,7 +157,7 @@ async fn one_session_per_node() {
     let second = server.node(1, 1, CLUSTER).await.err().unwrap();
     assert_eq!(Failure::from(second).code(), Code::Unavailable);
     drop(beats);
-    let mut newer = server.successor_saying(older.report.clone()).await;
+    let mut newer = server.successor_reporting(older.report.clone()).await;
     assert_eq!(older.next().await, None);
     newer.credit(Queue::ReadQueue, 1, 0).await;
     let client = server.client().await;

@@ -4,7 +4,7 @@ use gossamer_proto::v1::NodeReport;
 use serde_json::Value;
 use tokio::time::Duration;
 
-use crate::wire::{CLUSTER, Running};
+use crate::wire::{CLUSTER, TestServer};
 
 fn broker(id: u64, clients: u64) -> NodeReport {
     NodeReport {
@@ -25,10 +25,10 @@ fn broker(id: u64, clients: u64) -> NodeReport {
 #[tokio::test]
 async fn of_two_brokers() {
     let dir = tempfile::tempdir().unwrap();
-    let server = Running::start(dir.path(), Duration::ZERO).await;
+    let server = TestServer::start(dir.path(), Duration::ZERO).await;
     assert!(server.http_get("/broker").await.starts_with("HTTP/1.1 404"));
-    let _leader = server.node_saying(broker(1, 7), CLUSTER).await.unwrap();
-    let other = server.node_saying(broker(2, 3), CLUSTER).await.unwrap();
+    let _leader = server.node_reporting(broker(1, 7), CLUSTER).await.unwrap();
+    let other = server.node_reporting(broker(2, 3), CLUSTER).await.unwrap();
     assert!(server.http_get("/broker").await.ends_with("\r\n\r\n10.0.0.2:1883"));
     let answer = server.http_get("/jtree").await;
     let json: Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap();

@@ -6,7 +6,7 @@ use gossamer_proto::known_voters::FILE;
 use gossamer_proto::v1::*;
 use tokio::time::{Duration, sleep};
 
-use crate::wire::{CLUSTER, Running, soon};
+use crate::wire::{CLUSTER, TestServer, with_timeout};
 
 fn voter(id: u64, run: u64, term: u64) -> NodeReport {
     NodeReport {
@@ -21,8 +21,8 @@ fn voter(id: u64, run: u64, term: u64) -> NodeReport {
     }
 }
 
-async fn start(dir: &Path) -> Running {
-    Running::start(dir, Duration::ZERO).await
+async fn start(dir: &Path) -> TestServer {
+    TestServer::start(dir, Duration::ZERO).await
 }
 
 /// A vote is remembered across a loss of power, whether the voter or another node reported it. Nodes that do not vote are not remembered,
@@ -31,12 +31,12 @@ async fn start(dir: &Path) -> Running {
 async fn promises_are_remembered() {
     let (dir, off) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let server = start(dir.path()).await;
-    let _replica = server.node_saying(voter(9, 1, 1), CLUSTER).await.unwrap();
-    let mut node = server.node_saying(voter(2, 5, 7), CLUSTER).await.unwrap();
+    let _replica = server.node_reporting(voter(9, 1, 1), CLUSTER).await.unwrap();
+    let mut node = server.node_reporting(voter(2, 5, 7), CLUSTER).await.unwrap();
     node.report = voter(2, 5, 8);
     let _beats = node.beats();
     let copy = NodeReport { process: vec![99; 16].into(), ..voter(2, 6, 9) };
-    assert!(server.node_saying(copy, CLUSTER).await.is_err());
+    assert!(server.node_reporting(copy, CLUSTER).await.is_err());
     // What is on the disk now is what a loss of power leaves.
     let written = async {
         loop {
@@ -49,7 +49,7 @@ async fn promises_are_remembered() {
             sleep(Duration::from_millis(5)).await;
         }
     };
-    let known = soon(written).await;
+    let known = with_timeout(written).await;
     assert_eq!(known.voters.iter().map(|voter| (voter.node_id, voter.run)).collect::<Vec<_>>(), [(2, 5)]);
 
     std::fs::write(off.path().join(FILE), known.to_file()).unwrap();

@@ -24,18 +24,18 @@ use tonic::{Status, Streaming};
 pub(crate) const CLUSTER: Bytes = Bytes::from_static(&[7; 16]);
 
 /// Fails a test that would otherwise hang.
-pub(crate) async fn soon<T>(what: impl Future<Output = T>) -> T {
+pub(crate) async fn with_timeout<T>(what: impl Future<Output = T>) -> T {
     timeout(Duration::from_secs(20), what).await.expect("nothing came")
 }
 
-pub(crate) struct Running {
+pub(crate) struct TestServer {
     pub(crate) grpc: String,
     pub(crate) http: String,
     shutdown: CancellationToken,
     task: JoinHandle<Result<(), RunError>>,
 }
 
-impl Running {
+impl TestServer {
     pub(crate) async fn start(dir: &Path, grace: Duration) -> Self {
         Self::start_with(dir, |config| config.grace = grace).await
     }
@@ -50,58 +50,58 @@ impl Running {
         set(&mut config);
         let (grpc_addr, http_addr) = (grpc.addr().to_string(), http.addr().to_string());
         let task = tokio::spawn(run(config, grpc, Some(http), shutdown.clone()));
-        Running { grpc: grpc_addr, http: http_addr, shutdown, task }
+        TestServer { grpc: grpc_addr, http: http_addr, shutdown, task }
     }
 
     pub(crate) async fn stop(self) {
         self.shutdown.cancel();
-        soon(self.task).await.unwrap().unwrap();
+        with_timeout(self.task).await.unwrap().unwrap();
     }
 
     fn channel(&self) -> Channel {
         Channels::new(&World::real(), Trust::Loopback).grpc(&self.grpc).unwrap()
     }
 
-    pub(crate) fn door(&self) -> DoorClient<Channel> {
+    pub(crate) fn grpc_client(&self) -> DoorClient<Channel> {
         DoorClient::new(self.channel())
     }
 
     pub(crate) async fn enter(&self, storage: u8, cluster_id: Bytes) -> Result<EnterAnswer, Status> {
         let storage_id = Bytes::from(vec![storage; 16]);
         let request = EnterRequest { storage_id, cluster_id, ..EnterRequest::default() };
-        Ok(soon(WorkClient::new(self.channel()).enter(request)).await?.into_inner())
+        Ok(with_timeout(WorkClient::new(self.channel()).enter(request)).await?.into_inner())
     }
 
     /// Sends `known` to the queue server, and returns all that it then remembers of voters.
     pub(crate) async fn recall(&self, known: KnownVoters) -> KnownVoters {
         let mut work = WorkClient::new(self.channel());
-        soon(work.recall(known)).await.unwrap().into_inner()
+        with_timeout(work.recall(known)).await.unwrap().into_inner()
     }
 
     pub(crate) async fn node(&self, id: u64, storage: u8, cluster: Bytes) -> Result<Node, Status> {
         let report = NodeReport { id, storage_id: vec![storage; 16].into(), ..NodeReport::default() };
-        self.node_saying(report, cluster).await
+        self.node_reporting(report, cluster).await
     }
 
-    pub(crate) async fn node_saying(&self, report: NodeReport, cluster: Bytes) -> Result<Node, Status> {
-        self.node_since(report, cluster, 0).await
+    pub(crate) async fn node_reporting(&self, report: NodeReport, cluster: Bytes) -> Result<Node, Status> {
+        self.node_in_epoch(report, cluster, 0).await
     }
 
-    /// Starts a session like `node_saying`, as soon as a former process of this node counts as silent.
-    pub(crate) async fn successor_saying(&self, report: NodeReport) -> Node {
+    /// Starts a session like `node_reporting`, as soon as a former process of this node counts as silent.
+    pub(crate) async fn successor_reporting(&self, report: NodeReport) -> Node {
         let accepted = async {
             loop {
-                match self.node_saying(report.clone(), CLUSTER).await {
+                match self.node_reporting(report.clone(), CLUSTER).await {
                     Ok(node) => return node,
                     Err(_) => sleep(BEAT).await,
                 }
             }
         };
-        soon(Box::pin(accepted)).await
+        with_timeout(Box::pin(accepted)).await
     }
 
     /// Starts the session of a node whose cluster is in this epoch. Each recovery begins a new one.
-    pub(crate) async fn node_since(
+    pub(crate) async fn node_in_epoch(
         &self,
         report: NodeReport,
         cluster_id: Bytes,
@@ -113,7 +113,7 @@ impl Running {
         let report = report.unwrap_or_default();
         send.send(FromNode { kind: Some(from_node::Kind::Hello(hello)) }).await.unwrap();
         let mut work = WorkClient::new(self.channel());
-        let stream = soon(work.steal(ReceiverStream::new(receive))).await?.into_inner();
+        let stream = with_timeout(work.steal(ReceiverStream::new(receive))).await?.into_inner();
         let mut node = Node { send, stream, report };
         assert!(matches!(node.next().await, Some(to_node::Kind::Welcome(_))));
         assert!(matches!(node.next().await, Some(to_node::Kind::Directory(_))));
@@ -122,7 +122,8 @@ impl Running {
 
     pub(crate) async fn client(&self) -> Client {
         let (send, receive) = mpsc::channel(64);
-        let stream = soon(self.door().submit(ReceiverStream::new(receive))).await.unwrap().into_inner();
+        let stream =
+            with_timeout(self.grpc_client().submit(ReceiverStream::new(receive))).await.unwrap().into_inner();
         Client { send, stream }
     }
 
@@ -143,7 +144,7 @@ impl Running {
         let mut stream = tokio::net::TcpStream::connect(&self.http).await.unwrap();
         stream.write_all(request.as_bytes()).await.unwrap();
         let mut text = String::new();
-        soon(stream.read_to_string(&mut text)).await.unwrap();
+        with_timeout(stream.read_to_string(&mut text)).await.unwrap();
         text
     }
 }
@@ -192,7 +193,7 @@ impl Node {
 
     /// The next message; `None` when the stream has ended.
     pub(crate) async fn next(&mut self) -> Option<to_node::Kind> {
-        soon(self.stream.message()).await.ok().flatten().and_then(|message| message.kind)
+        with_timeout(self.stream.message()).await.ok().flatten().and_then(|message| message.kind)
     }
 
     /// The next task; directories are skipped. The node sends heartbeats meanwhile, because a silent node gets no task.
@@ -226,6 +227,6 @@ impl Client {
     }
 
     pub(crate) async fn answer(&mut self) -> Answer {
-        soon(self.stream.message()).await.unwrap().expect("the stream goes on")
+        with_timeout(self.stream.message()).await.unwrap().expect("the stream goes on")
     }
 }
