@@ -15,13 +15,13 @@ use tokio::time::Instant;
 
 use crate::counters::{Count, Counters};
 use crate::event::{Ignored, Received};
-use crate::found::{Finds, Found, Heard};
+use crate::found::{Found, Heard, ServerTable};
 use crate::lan::Interface;
 use crate::packet::{Key, Nonce, Packet, Refused};
-use crate::recent::Recent;
+use crate::recent::RecentMap;
 
 /// Rounds without a good answer after which a census asks for all clusters.
-const PATIENT_ROUNDS: u32 = 3;
+const ROUNDS_BEFORE_CENSUS: u32 = 3;
 
 /// Both sides of the protocol: asks and answers.
 pub struct Exchange {
@@ -33,29 +33,29 @@ pub struct Exchange {
     keys: Vec<Key>,
     announce: Option<u16>,
     /// The requests and censuses that this process has sent, and the interface of each.
-    asked: Recent<Nonce, Asked>,
+    asked: RecentMap<Nonce, SentQuery>,
     /// Nonces that were seen before, so that a replayed datagram is ignored.
-    seen: Recent<Nonce, ()>,
+    seen: RecentMap<Nonce, ()>,
     /// For each answer that this process has sent: the challenge that a confirmation has to repeat, and the address that may send it.
-    challenges: Recent<Nonce, SocketAddrV4>,
+    challenges: RecentMap<Nonce, SocketAddrV4>,
     /// Sources answered in the last second. Only machines that hold the token get into this table.
-    answered: Recent<SocketAddrV4, ()>,
+    answered: RecentMap<SocketAddrV4, ()>,
     /// Sources whose census was answered in the last second.
-    censused: Recent<SocketAddrV4, ()>,
-    second: Second,
-    finds: Finds,
+    censused: RecentMap<SocketAddrV4, ()>,
+    census_limit: CensusRateLimit,
+    servers: ServerTable,
     unanswered_rounds: u32,
 }
 
 #[derive(PartialEq, Eq)]
-struct Asked {
+struct SentQuery {
     interface: Interface,
     census: bool,
 }
 
 /// Answers to censuses in the current second.
 #[derive(Default)]
-struct Second {
+struct CensusRateLimit {
     began: Option<Instant>,
     answers: u32,
 }
@@ -84,13 +84,13 @@ impl Exchange {
             keys: token.iter().map(Key::new).collect(),
             token,
             announce: announce.filter(|port| *port != 0),
-            asked: Recent::new(DISCOVERY_ASKED, DISCOVERY_ANSWER),
-            seen: Recent::new(DISCOVERY_NONCES, Duration::MAX),
-            challenges: Recent::new(DISCOVERY_CHALLENGES, DISCOVERY_ANSWER),
-            answered: Recent::new(DISCOVERY_SOURCES, DISCOVERY_SECOND),
-            censused: Recent::new(DISCOVERY_SOURCES, DISCOVERY_SECOND),
-            second: Second::default(),
-            finds: Finds::new(keep),
+            asked: RecentMap::new(DISCOVERY_ASKED, DISCOVERY_ANSWER),
+            seen: RecentMap::new(DISCOVERY_NONCES, Duration::MAX),
+            challenges: RecentMap::new(DISCOVERY_CHALLENGES, DISCOVERY_ANSWER),
+            answered: RecentMap::new(DISCOVERY_SOURCES, DISCOVERY_SECOND),
+            censused: RecentMap::new(DISCOVERY_SOURCES, DISCOVERY_SECOND),
+            census_limit: CensusRateLimit::default(),
+            servers: ServerTable::new(keep),
             unanswered_rounds: 0,
         }
     }
@@ -104,10 +104,10 @@ impl Exchange {
 
     /// Begins a round of asking. Returns whether to broadcast a request, and whether to broadcast a census.
     pub fn round(&mut self) -> (bool, bool) {
-        let patient = self.unanswered_rounds < PATIENT_ROUNDS;
+        let patient = self.unanswered_rounds < ROUNDS_BEFORE_CENSUS;
         self.unanswered_rounds = self.unanswered_rounds.saturating_add(1);
         let request = self.token.is_some();
-        (request, !request || (self.finds.is_lonely() && !patient))
+        (request, !request || (self.servers.has_no_queue_server() && !patient))
     }
 
     /// A request to broadcast on one interface; `None` without a token. It has a nonce of its own, because another
@@ -125,7 +125,7 @@ impl Exchange {
 
     fn ask(&mut self, interface: &Interface, census: bool, now: Instant) -> Nonce {
         let nonce = self.random.id();
-        self.asked.insert(nonce, Asked { interface: interface.clone(), census }, now);
+        self.asked.insert(nonce, SentQuery { interface: interface.clone(), census }, now);
         // A late replay of this datagram is not answered either.
         self.seen.insert(nonce, (), now);
         nonce
@@ -134,14 +134,15 @@ impl Exchange {
     /// Handles a datagram that arrived on an interface.
     pub fn hear(&mut self, interface: &Interface, from: SocketAddrV4, bytes: &[u8], now: Instant) -> Outcome {
         let mut reply = None;
-        let received = self.judge(interface, from, bytes, now, &mut reply).unwrap_or_else(Received::Ignored);
+        let received =
+            self.process(interface, from, bytes, now, &mut reply).unwrap_or_else(Received::Ignored);
         if let Some(count) = count(&received) {
             self.counters.add(count);
         }
         Outcome { received, reply }
     }
 
-    fn judge(
+    fn process(
         &mut self,
         interface: &Interface,
         from: SocketAddrV4,
@@ -159,7 +160,7 @@ impl Exchange {
         })?;
         match packet {
             Packet::Request { nonce, serves } => {
-                let answer = self.requested(nonce, from, now)?;
+                let answer = self.handle_request(nonce, from, now)?;
                 *reply = answer.as_ref().and_then(|answer| answer.seal(self.keys.get(key)));
                 let answered = answer.is_some();
                 Ok(Received::Request { answered, serves })
@@ -180,7 +181,7 @@ impl Exchange {
                 self.challenges.take(&challenge, now);
                 Ok(Received::Confirm { queue_server: self.learn(from, port, now)? })
             }
-            Packet::Census { nonce } => self.counted(nonce, from, now, reply),
+            Packet::Census { nonce } => self.handle_census(nonce, from, now, reply),
             Packet::CensusAnswer { nonce, cluster, port, name } => {
                 self.asked_for(&nonce, interface, true, now)?;
                 self.foreign(cluster, name, SocketAddrV4::new(*from.ip(), port), now)
@@ -190,16 +191,16 @@ impl Exchange {
 
     /// Reads a datagram. Also returns the index of the key that it was sealed with.
     fn open(&self, bytes: &[u8]) -> Result<(Packet, usize), Refused> {
-        let (mut place, mut opened) = (0, Packet::open(bytes, self.keys.first()));
-        while opened == Err(Refused::Proof) && place + 1 < self.keys.len() {
-            place += 1;
-            opened = Packet::open(bytes, self.keys.get(place));
+        let (mut index, mut opened) = (0, Packet::open(bytes, self.keys.first()));
+        while opened == Err(Refused::Proof) && index + 1 < self.keys.len() {
+            index += 1;
+            opened = Packet::open(bytes, self.keys.get(index));
         }
-        opened.map(|packet| (packet, place))
+        opened.map(|packet| (packet, index))
     }
 
     /// Handles a request from a machine of the cluster. Returns the answer, if there is one.
-    fn requested(
+    fn handle_request(
         &mut self,
         nonce: Nonce,
         from: SocketAddrV4,
@@ -218,7 +219,7 @@ impl Exchange {
 
     /// Handles a census. A source whose request was just answered gets no answer to its census. But a census never suppresses the answer to
     /// a request, because anybody can send a census with a forged address.
-    fn counted(
+    fn handle_census(
         &mut self,
         nonce: Nonce,
         from: SocketAddrV4,
@@ -230,10 +231,11 @@ impl Exchange {
             return Ok(Received::Census { answered: false });
         };
         let just_answered = self.answered.get(&source(from), now).is_some();
-        if just_answered || !self.second.admits(now) || !self.censused.insert_new(source(from), (), now) {
+        if just_answered || !self.census_limit.admits(now) || !self.censused.insert_new(source(from), (), now)
+        {
             return Err(Ignored::Limited);
         }
-        self.second.answers += 1;
+        self.census_limit.answers += 1;
         let answer =
             Packet::CensusAnswer { nonce, cluster: *token.cluster(), port, name: token.name().to_owned() };
         *reply = answer.seal(None);
@@ -251,17 +253,21 @@ impl Exchange {
             return Err(Ignored::OwnCluster);
         }
         let heard = Heard { name, cluster, queue_server };
-        if self.finds.foreign(heard.clone(), now) { Ok(Received::Foreign(heard)) } else { Err(Ignored::Full) }
+        if self.servers.foreign(heard.clone(), now) {
+            Ok(Received::Foreign(heard))
+        } else {
+            Err(Ignored::Full)
+        }
     }
 
     /// Forgets queue servers that have been silent for too long, or are not on the link of any of `interfaces`.
     pub fn forget(&mut self, interfaces: &[Interface], now: Instant) {
-        self.finds.forget(interfaces, now);
+        self.servers.forget(interfaces, now);
     }
 
     /// The queue servers that are known now.
     pub fn found(&self) -> Found {
-        self.finds.found()
+        self.servers.found()
     }
 
     fn key(&self) -> Option<&Key> {
@@ -294,14 +300,14 @@ impl Exchange {
     /// Notes a queue server. Its address is the one that the datagram came from, so nothing in the datagram can point elsewhere.
     fn learn(&mut self, from: SocketAddrV4, port: u16, now: Instant) -> Result<SocketAddrV4, Ignored> {
         let addr = SocketAddrV4::new(*from.ip(), port);
-        if self.finds.queue_server(addr, now) { Ok(addr) } else { Err(Ignored::Full) }
+        if self.servers.queue_server(addr, now) { Ok(addr) } else { Err(Ignored::Full) }
     }
 }
 
-impl Second {
+impl CensusRateLimit {
     fn admits(&mut self, now: Instant) -> bool {
         if self.began.is_none_or(|began| now - began >= DISCOVERY_SECOND) {
-            *self = Second { began: Some(now), answers: 0 };
+            *self = CensusRateLimit { began: Some(now), answers: 0 };
         }
         self.answers < DISCOVERY_CENSUS_ANSWERS
     }

@@ -12,9 +12,9 @@ use crate::found::{Found, Heard};
 use crate::running::prepare;
 
 /// How long to wait for more answers after the first one. On the same LAN they arrive within this time.
-const GRACE: Duration = Duration::from_millis(20);
+const MORE_ANSWERS_WAIT: Duration = Duration::from_millis(20);
 /// How long to wait for the token's own cluster before answers of other clusters end the search.
-const SILENCE: Duration = Duration::from_secs(2);
+const OWN_CLUSTER_WAIT: Duration = Duration::from_secs(2);
 
 /// Why no queue server was found.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
@@ -40,7 +40,7 @@ pub async fn find(config: Config, patience: Duration) -> Result<Vec<SocketAddrV4
     let (handle, running) = prepare(config);
     let mut found = handle.found();
     let wait = async {
-        let silent = start + SILENCE.min(patience);
+        let silent = start + OWN_CLUSTER_WAIT.min(patience);
         let is_ours = |heard: &Heard| of_key == Some(heard.cluster);
         let heard = |found: &Found| !found.queue_servers.is_empty() || found.foreign.iter().any(is_ours);
         let mut answered = timeout_at(silent, found.wait_for(heard)).await.is_ok();
@@ -49,7 +49,7 @@ pub async fn find(config: Config, patience: Duration) -> Result<Vec<SocketAddrV4
             answered = timeout_at(start + patience, found.wait_for(heard)).await.is_ok();
         }
         if answered {
-            sleep(GRACE).await;
+            sleep(MORE_ANSWERS_WAIT).await;
         }
         let Found { mut queue_servers, foreign } = found.borrow().clone();
         let (ours, foreign): (Vec<_>, Vec<_>) = foreign.into_iter().partition(is_ours);

@@ -39,17 +39,17 @@ impl fmt::Display for Heard {
 }
 
 /// The known queue servers, and when each was last heard.
-pub(crate) struct Finds {
+pub(crate) struct ServerTable {
     keep: Duration,
     /// Each key begins with whether the address is on loopback, which sorts last.
     queue_servers: BTreeMap<(bool, SocketAddrV4), Instant>,
     foreign: BTreeMap<Heard, Instant>,
 }
 
-impl Finds {
+impl ServerTable {
     /// Remembers what is heard for `keep`.
     pub(crate) fn new(keep: Duration) -> Self {
-        Finds { keep, queue_servers: BTreeMap::new(), foreign: BTreeMap::new() }
+        ServerTable { keep, queue_servers: BTreeMap::new(), foreign: BTreeMap::new() }
     }
 
     /// Notes a queue server that has proved itself. `false` if there is no room for it.
@@ -63,7 +63,7 @@ impl Finds {
     }
 
     /// Whether no queue server of the token's cluster is known.
-    pub(crate) fn is_lonely(&self) -> bool {
+    pub(crate) fn has_no_queue_server(&self) -> bool {
         self.queue_servers.is_empty()
     }
 

@@ -14,18 +14,18 @@ use crate::counters::Count;
 use crate::event::What;
 use crate::lan::{Datagrams, Interface, Lan, Opened, Purpose};
 use crate::packet::BROADCAST_BYTES;
-use crate::shared::Shared;
+use crate::shared::SharedExchange;
 
 /// Time limit for sending. A datagram that the kernel has not accepted by then is dropped, like any other lost datagram.
-const SEND: Duration = Duration::from_millis(100);
-/// Pause after a failed receive; it doubles up to [`PAUSE_MAX`].
-const PAUSE: Duration = Duration::from_millis(10);
-const PAUSE_MAX: Duration = Duration::from_secs(1);
+const SEND_TIMEOUT: Duration = Duration::from_millis(100);
+/// Pause after a failed receive; it doubles up to [`MAX_PAUSE`].
+const FIRST_PAUSE: Duration = Duration::from_millis(10);
+const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 /// The sockets on all interfaces.
 pub(crate) struct Links {
     lan: Arc<dyn Lan>,
-    shared: Arc<Shared>,
+    shared: Arc<SharedExchange>,
     /// The port to listen on, if any.
     listen: Option<u16>,
     port: u16,
@@ -47,7 +47,7 @@ struct Talk {
 }
 
 impl Links {
-    pub(crate) fn new(config: &Config, shared: Arc<Shared>) -> Self {
+    pub(crate) fn new(config: &Config, shared: Arc<SharedExchange>) -> Self {
         let listen = config.listen.then_some(config.port);
         Links { lan: config.lan.clone(), shared, listen, port: config.port, links: Vec::new() }
     }
@@ -67,7 +67,7 @@ impl Links {
             }
         };
         for gone in self.links.extract_if(.., |link| !interfaces.contains(&link.interface)) {
-            self.shared.tell(&gone.interface, || What::Gone);
+            self.shared.report(&gone.interface, || What::Gone);
         }
         let mut news = false;
         for interface in &interfaces {
@@ -108,14 +108,14 @@ impl Links {
         if send(&self.shared, interface, &*talk.socket, &datagram, to).await {
             self.shared.counters.add(Count::Sent);
             self.shared
-                .tell(interface, || if census { What::AskedAnybody(to) } else { What::AskedCluster(to) });
+                .report(interface, || if census { What::AskedAnybody(to) } else { What::AskedCluster(to) });
         }
     }
 }
 
 impl Link {
     /// Opens the sockets that are not open: at first, and again if one could not be opened or its reader has ended.
-    fn open(&mut self, lan: &dyn Lan, shared: &Arc<Shared>, listen: Option<u16>, port: u16) {
+    fn open(&mut self, lan: &dyn Lan, shared: &Arc<SharedExchange>, listen: Option<u16>, port: u16) {
         if self.talk.as_ref().is_none_or(|talk| talk.reader.is_finished()) {
             self.listener = None;
             self.talk = self.try_open(lan, shared, Purpose::Talk, port).map(|(opened, broadcast)| {
@@ -138,7 +138,7 @@ impl Link {
     fn try_open(
         &mut self,
         lan: &dyn Lan,
-        shared: &Shared,
+        shared: &SharedExchange,
         purpose: Purpose,
         port: u16,
     ) -> Option<(Opened, SocketAddrV4)> {
@@ -146,7 +146,7 @@ impl Link {
             Ok(opened) => {
                 let broadcast = SocketAddrV4::new(opened.broadcast, port);
                 let not_device = opened.not_device.as_ref().map(io::Error::to_string);
-                shared.tell(&self.interface, || What::Opened { purpose, broadcast, not_device });
+                shared.report(&self.interface, || What::Opened { purpose, broadcast, not_device });
                 self.failure = None;
                 Some((opened, broadcast))
             }
@@ -155,7 +155,7 @@ impl Link {
                 // Opening is tried every second, but the error is reported once.
                 if self.failure.as_ref() != Some(&failure) {
                     tracing::warn!(interface = %self.interface, ?purpose, %error, "cannot open a socket for discovery");
-                    shared.tell(&self.interface, || failure.clone());
+                    shared.report(&self.interface, || failure.clone());
                     self.failure = Some(failure);
                 }
                 None
@@ -165,7 +165,7 @@ impl Link {
 
     fn read(
         &self,
-        shared: &Arc<Shared>,
+        shared: &Arc<SharedExchange>,
         socket: Arc<dyn Datagrams>,
         answers: Arc<dyn Datagrams>,
     ) -> AbortOnDropHandle<()> {
@@ -175,42 +175,42 @@ impl Link {
 
 /// Receives and answers datagrams. Never returns, not even after an error.
 async fn read(
-    shared: Arc<Shared>,
+    shared: Arc<SharedExchange>,
     interface: Interface,
     socket: Arc<dyn Datagrams>,
     answers: Arc<dyn Datagrams>,
 ) {
     // One byte more than the longest datagram, so that a longer one is recognized.
     let mut buffer = [0; BROADCAST_BYTES + 1];
-    let mut pause = PAUSE;
+    let mut pause = FIRST_PAUSE;
     loop {
         match socket.recv_from(&mut buffer).await {
             Ok((length, from)) => {
-                pause = PAUSE;
+                pause = FIRST_PAUSE;
                 if let Some(reply) = shared.hear(&interface, from, &buffer[..length]) {
                     send(&shared, &interface, &*answers, &reply, from).await;
                 }
             }
             Err(error) => {
                 shared.counters.add(Count::ReceiveFailed);
-                shared.tell(&interface, || What::NotReceived { why: error.to_string() });
+                shared.report(&interface, || What::NotReceived { why: error.to_string() });
                 sleep(pause).await;
-                pause = (pause * 2).min(PAUSE_MAX);
+                pause = (pause * 2).min(MAX_PAUSE);
             }
         }
     }
 }
 
 async fn send(
-    shared: &Shared,
+    shared: &SharedExchange,
     interface: &Interface,
     socket: &dyn Datagrams,
     datagram: &[u8],
     to: SocketAddrV4,
 ) -> bool {
-    let sent = timeout(SEND, socket.send_to(datagram, to)).await;
+    let sent = timeout(SEND_TIMEOUT, socket.send_to(datagram, to)).await;
     let Err(error) = sent.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) else { return true };
     shared.counters.add(Count::SendFailed);
-    shared.tell(interface, || What::NotSent { to, why: error.to_string() });
+    shared.report(interface, || What::NotSent { to, why: error.to_string() });
     false
 }

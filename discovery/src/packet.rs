@@ -140,7 +140,7 @@ impl Packet {
         }
         match (*kind, bytes.len()) {
             (1, BROADCAST_BYTES) | (2, ANSWER_BYTES) | (3, CONFIRM_BYTES) => {
-                prove(bytes, key.ok_or(Refused::Proof)?)?;
+                check_proof(bytes, key.ok_or(Refused::Proof)?)?;
             }
             (4 | 5, BROADCAST_BYTES) => {}
             _ => return Err(Refused::Malformed),
@@ -155,9 +155,9 @@ fn head(bytes: &mut Vec<u8>, kind: u8, nonce: &Nonce) {
 }
 
 /// Checks the proof. `blake3::Hash` compares in constant time.
-fn prove(bytes: &[u8], key: &Key) -> Result<(), Refused> {
-    let (said, proof) = bytes.split_last_chunk::<PROOF_BYTES>().ok_or(Refused::Malformed)?;
-    if blake3::keyed_hash(&key.0, said) == blake3::Hash::from_bytes(*proof) {
+fn check_proof(bytes: &[u8], key: &Key) -> Result<(), Refused> {
+    let (signed, proof) = bytes.split_last_chunk::<PROOF_BYTES>().ok_or(Refused::Malformed)?;
+    if blake3::keyed_hash(&key.0, signed) == blake3::Hash::from_bytes(*proof) {
         Ok(())
     } else {
         Err(Refused::Proof)

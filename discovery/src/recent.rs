@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// A map that forgets its oldest entries.
-pub(crate) struct Recent<K, V> {
+pub(crate) struct RecentMap<K, V> {
     capacity: usize,
     age: Duration,
     next: u64,
@@ -16,14 +16,14 @@ pub(crate) struct Recent<K, V> {
 
 struct Entry<V> {
     at: Instant,
-    place: u64,
+    sequence: u64,
     value: V,
 }
 
-impl<K: Ord + Copy, V> Recent<K, V> {
+impl<K: Ord + Copy, V> RecentMap<K, V> {
     /// Holds `capacity` entries, each for `age`.
     pub(crate) fn new(capacity: usize, age: Duration) -> Self {
-        Recent { capacity, age, next: 0, entries: BTreeMap::new(), order: BTreeMap::new() }
+        RecentMap { capacity, age, next: 0, entries: BTreeMap::new(), order: BTreeMap::new() }
     }
 
     /// Remembers `value`. If there is no room, drops the oldest entry.
@@ -32,7 +32,7 @@ impl<K: Ord + Copy, V> Recent<K, V> {
         while self.entries.len() >= self.capacity {
             self.drop_oldest();
         }
-        self.entries.insert(key, Entry { at: now, place: self.next, value });
+        self.entries.insert(key, Entry { at: now, sequence: self.next, value });
         self.order.insert(self.next, key);
         self.next += 1;
     }
@@ -55,7 +55,7 @@ impl<K: Ord + Copy, V> Recent<K, V> {
     /// Removes and returns the value that is remembered for `key`.
     pub(crate) fn take(&mut self, key: &K, now: Instant) -> Option<V> {
         let entry = self.entries.remove(key)?;
-        self.order.remove(&entry.place);
+        self.order.remove(&entry.sequence);
         (now - entry.at < self.age).then_some(entry.value)
     }
 
@@ -90,7 +90,7 @@ mod tests {
     fn forgets() {
         let now = Instant::now();
         let second = Duration::from_secs(1);
-        let mut recent = Recent::new(2, second);
+        let mut recent = RecentMap::new(2, second);
         for key in 1..=3 {
             recent.insert(key, (), now);
         }

@@ -13,23 +13,23 @@ use crate::counters::{Count, Counters};
 use crate::found::Found;
 use crate::links::Links;
 use crate::schedule::Schedule;
-use crate::shared::Shared;
+use crate::shared::SharedExchange;
 
 /// Controls discovery, for its owner. Cheap to clone; harmless after discovery has ended.
 #[derive(Clone)]
 pub struct Handle {
-    shared: Arc<Shared>,
+    shared: Arc<SharedExchange>,
 }
 
 /// Discovery, ready to run.
 pub struct Running {
     config: Config,
-    shared: Arc<Shared>,
+    shared: Arc<SharedExchange>,
 }
 
 /// Discovery with its handle. Nothing happens before [`Running::run`].
 pub fn prepare(config: Config) -> (Handle, Running) {
-    let shared = Arc::new(Shared::new(&config));
+    let shared = Arc::new(SharedExchange::new(&config));
     (Handle { shared: shared.clone() }, Running { config, shared })
 }
 

@@ -15,9 +15,9 @@ use crate::lan::Interface;
 
 /// A queue server is forgotten when it has been silent for this many of the longest pauses. With the jitter, these are
 /// at least three rounds.
-const PAUSES_KEPT: u32 = 4;
+const PAUSES_UNTIL_FORGOTTEN: u32 = 4;
 
-pub(crate) struct Shared {
+pub(crate) struct SharedExchange {
     exchange: Mutex<Exchange>,
     pub(crate) counters: Arc<Counters>,
     pub(crate) found: watch::Sender<Found>,
@@ -25,7 +25,7 @@ pub(crate) struct Shared {
     events: Option<mpsc::Sender<Event>>,
 }
 
-impl Shared {
+impl SharedExchange {
     pub(crate) fn new(config: &Config) -> Self {
         let counters = Arc::new(Counters::default());
         let exchange = Exchange::new(
@@ -33,9 +33,9 @@ impl Shared {
             counters.clone(),
             config.token.clone(),
             config.announce,
-            config.last * PAUSES_KEPT,
+            config.last * PAUSES_UNTIL_FORGOTTEN,
         );
-        Shared {
+        SharedExchange {
             exchange: Mutex::new(exchange),
             counters,
             found: watch::Sender::new(Found::default()),
@@ -70,7 +70,7 @@ impl Shared {
         {
             self.hurry.notify_one();
         }
-        self.tell(interface, || What::Received { from, received: outcome.received });
+        self.report(interface, || What::Received { from, received: outcome.received });
         outcome.reply
     }
 
@@ -97,10 +97,10 @@ impl Shared {
     }
 
     /// Reports what happened, if there is a receiver and it keeps up.
-    pub(crate) fn tell(&self, interface: &Interface, what: impl FnOnce() -> What) {
+    pub(crate) fn report(&self, interface: &Interface, what: impl FnOnce() -> What) {
         let events = self.events.as_ref().and_then(|events| events.try_reserve().ok());
-        if let Some(place) = events {
-            place.send(Event { interface: interface.clone(), what: what() });
+        if let Some(permit) = events {
+            permit.send(Event { interface: interface.clone(), what: what() });
         }
     }
 }

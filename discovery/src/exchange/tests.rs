@@ -6,7 +6,7 @@ use rand::{Rng, SeedableRng};
 
 use super::*;
 
-const KEEP: Duration = Duration::from_secs(75);
+const RETENTION_TIME: Duration = Duration::from_secs(75);
 
 fn lan() -> Interface {
     Interface { name: "lan".to_owned(), index: 2, address: [10, 0, 0, 1].into(), prefix: 16 }
@@ -17,7 +17,7 @@ fn token(name: &str) -> Token {
 }
 
 fn exchange(token: &Token, announce: Option<u16>) -> Exchange {
-    Exchange::new(Arc::new(random::Kernel), Arc::default(), Some(token.clone()), announce, KEEP)
+    Exchange::new(Arc::new(random::Kernel), Arc::default(), Some(token.clone()), announce, RETENTION_TIME)
 }
 
 fn at(last: u16, port: u16) -> SocketAddrV4 {
@@ -234,9 +234,9 @@ fn forgets() {
         a.hear(&lan(), at(last, 4000), &answer, now);
         a.found().queue_servers.len()
     };
-    assert_eq!((hear(&mut a, 1, now), hear(&mut a, 2, now + KEEP / 2)), (1, 2));
-    a.forget(&[lan()], now + KEEP);
+    assert_eq!((hear(&mut a, 1, now), hear(&mut a, 2, now + RETENTION_TIME / 2)), (1, 2));
+    a.forget(&[lan()], now + RETENTION_TIME);
     assert_eq!(a.found().queue_servers, [at(2, 7000)]);
-    a.forget(&[Interface { address: [10, 1, 0, 1].into(), ..lan() }], now + KEEP);
+    a.forget(&[Interface { address: [10, 1, 0, 1].into(), ..lan() }], now + RETENTION_TIME);
     assert_eq!(a.found(), Found::default());
 }

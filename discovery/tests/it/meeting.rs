@@ -10,9 +10,9 @@ use gossamer_world::World;
 use gossamer_world::random::Kernel;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use crate::memory::{Air, Machine, interface};
+use crate::memory::{Machine, MemoryLan, interface};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 fn token(name: &str) -> Token {
     Token::draw(name, &Kernel).unwrap()
@@ -45,9 +45,9 @@ async fn until_found(handle: &Handle, queue_servers: &[&str]) {
 /// is alone. A person with a key finds the cluster of that key.
 #[tokio::test(start_paused = true)]
 async fn two_clusters() {
-    let air = Air::default();
+    let lan = MemoryLan::default();
     let (red, blue) = (token("red"), token("blue"));
-    let machine = |last| air.machine(&[interface("lan", [10, 0, 0, last])]);
+    let machine = |last| lan.machine(&[interface("lan", [10, 0, 0, last])]);
     let (red_1, _one) = start(config(&machine(1), Some(&red), Some(7001)));
     let (red_2, _two) = start(config(&machine(2), Some(&red), Some(7002)));
     let (node, _three) = start(config(&machine(3), Some(&red), None));
@@ -65,15 +65,15 @@ async fn two_clusters() {
     let heard = census(config(&machine(5), None, None), Duration::from_millis(100)).await;
     assert_eq!(names(&heard), all);
     let of_red = ["10.0.0.1:7001".parse().unwrap(), "10.0.0.2:7002".parse().unwrap()];
-    assert_eq!(find(config(&machine(6), Some(&red), None), PATIENCE).await.unwrap(), of_red);
+    assert_eq!(find(config(&machine(6), Some(&red), None), TIMEOUT).await.unwrap(), of_red);
     let anna = red.for_client("anna", &Kernel).unwrap();
-    assert_eq!(find(config(&machine(9), Some(&anna), None), PATIENCE).await.unwrap(), of_red);
-    match find(config(&machine(7), Some(&token("green")), None), PATIENCE).await {
+    assert_eq!(find(config(&machine(9), Some(&anna), None), TIMEOUT).await.unwrap(), of_red);
+    match find(config(&machine(7), Some(&token("green")), None), TIMEOUT).await {
         Err(FindError::Foreign(heard)) => assert_eq!(names(&heard), all),
         other => panic!("{other:?}"),
     }
-    let elsewhere = air.machine(&[interface("else", [10, 0, 0, 8])]);
-    assert_eq!(find(config(&elsewhere, Some(&red), None), PATIENCE).await, Err(FindError::Nobody));
+    let elsewhere = lan.machine(&[interface("else", [10, 0, 0, 8])]);
+    assert_eq!(find(config(&elsewhere, Some(&red), None), TIMEOUT).await, Err(FindError::Nobody));
 
     // The addresses stay for as long as the node runs, because it never stops asking.
     tokio::time::sleep(Duration::from_secs(3600)).await;
@@ -87,8 +87,8 @@ async fn two_clusters() {
 /// have long reduced their requests. One that has gone is forgotten.
 #[tokio::test(start_paused = true)]
 async fn late_and_gone() {
-    let (air, token) = (Air::default(), token("lab"));
-    let machine = |last| air.machine(&[interface("lan", [10, 0, 0, last])]);
+    let (lan, token) = (MemoryLan::default(), token("lab"));
+    let machine = |last| lan.machine(&[interface("lan", [10, 0, 0, last])]);
     let (node, _one) = start(config(&machine(1), Some(&token), None));
     tokio::time::sleep(Duration::from_secs(600)).await;
     let mut stop = Vec::new();
@@ -110,8 +110,8 @@ async fn late_and_gone() {
 /// new ones are found. When it disappears, no address is left, but discovery keeps running.
 #[tokio::test(start_paused = true)]
 async fn renumbered() {
-    let (air, token) = (Air::default(), token("lab"));
-    let (one, two) = (air.machine(&[]), air.machine(&[interface("lan", [10, 0, 0, 2])]));
+    let (lan, token) = (MemoryLan::default(), token("lab"));
+    let (one, two) = (lan.machine(&[]), lan.machine(&[interface("lan", [10, 0, 0, 2])]));
     let (node, _one) = start(config(&one, Some(&token), None));
     let (_server, _two) = start(config(&two, Some(&token), Some(7002)));
     tokio::time::sleep(Duration::from_secs(600)).await;
@@ -133,11 +133,11 @@ async fn renumbered() {
 /// Many errors in a row while receiving do not end a listener: it recovers.
 #[tokio::test(start_paused = true)]
 async fn receive_errors() {
-    let (air, token) = (Air::default(), token("lab"));
-    let machine = |last| air.machine(&[interface("lan", [10, 0, 0, last])]);
+    let (lan, token) = (MemoryLan::default(), token("lab"));
+    let machine = |last| lan.machine(&[interface("lan", [10, 0, 0, last])]);
     let (server, _one) = start(config(&machine(1), Some(&token), Some(7001)));
     tokio::time::sleep(Duration::from_secs(5)).await;
-    air.fail_receives(500);
+    lan.fail_receives(500);
     let found = find(config(&machine(2), Some(&token), None), Duration::from_secs(1000)).await;
     assert_eq!(found, Ok(vec!["10.0.0.1:7001".parse().unwrap()]));
     assert!(server.count(Count::ReceiveFailed) >= 500);
@@ -146,8 +146,8 @@ async fn receive_errors() {
 /// Events are explained in readable lines. If nothing reads that channel, discovery goes on.
 #[tokio::test(start_paused = true)]
 async fn explained() {
-    let (air, red) = (Air::default(), token("red"));
-    let machine = |last| air.machine(&[interface("lan", [10, 0, 0, last])]);
+    let (lan, red) = (MemoryLan::default(), token("red"));
+    let machine = |last| lan.machine(&[interface("lan", [10, 0, 0, last])]);
     let (_red, _one) = start(config(&machine(1), Some(&red), Some(7001)));
     let (_blue, _two) = start(config(&machine(2), Some(&token("blue")), Some(7002)));
     let (events, mut told) = tokio::sync::mpsc::channel(64);

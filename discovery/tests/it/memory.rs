@@ -13,10 +13,10 @@ type Datagram = (Vec<u8>, SocketAddrV4);
 
 /// The state that all machines share.
 #[derive(Clone, Default)]
-pub(crate) struct Air(Arc<Mutex<State>>);
+pub(crate) struct MemoryLan(Arc<Mutex<LanState>>);
 
 #[derive(Default)]
-struct State {
+struct LanState {
     next: u16,
     sockets: BTreeMap<u16, Socket>,
 }
@@ -31,14 +31,14 @@ struct Socket {
 /// One machine, whose interfaces a test can change.
 #[derive(Clone)]
 pub(crate) struct Machine {
-    air: Air,
+    lan: MemoryLan,
     interfaces: Arc<Mutex<Vec<Interface>>>,
 }
 
-impl Air {
+impl MemoryLan {
     /// A machine with these interfaces; each is named after the segment that it is on.
     pub(crate) fn machine(&self, interfaces: &[Interface]) -> Machine {
-        Machine { air: self.clone(), interfaces: Arc::new(Mutex::new(interfaces.to_vec())) }
+        Machine { lan: self.clone(), interfaces: Arc::new(Mutex::new(interfaces.to_vec())) }
     }
 
     /// Makes the next receives of every socket fail, this many times.
@@ -69,7 +69,7 @@ impl Lan for Machine {
     }
 
     fn open(&self, interface: &Interface, purpose: Purpose) -> io::Result<Opened> {
-        let mut state = self.air.0.lock().unwrap();
+        let mut state = self.lan.0.lock().unwrap();
         let number = 40_000 + state.next;
         state.next += 1;
         let (inbox, received) = mpsc::channel(1024);
@@ -81,20 +81,20 @@ impl Lan for Machine {
         let addr = SocketAddrV4::new(interface.address, port);
         state.sockets.insert(number, Socket { segment, addr, listens, inbox });
         let received = tokio::sync::Mutex::new(received);
-        let socket = Box::new(Plugged { air: self.air.clone(), number, segment, addr, received });
+        let socket = Box::new(MemorySocket { lan: self.lan.clone(), number, segment, addr, received });
         Ok(Opened { socket, broadcast: Ipv4Addr::BROADCAST, not_device: None })
     }
 }
 
-struct Plugged {
-    air: Air,
+struct MemorySocket {
+    lan: MemoryLan,
     number: u16,
     segment: &'static str,
     addr: SocketAddrV4,
     received: tokio::sync::Mutex<mpsc::Receiver<io::Result<Datagram>>>,
 }
 
-impl Datagrams for Plugged {
+impl Datagrams for MemorySocket {
     fn recv_from<'a>(&'a self, into: &'a mut [u8]) -> BoxFuture<'a, io::Result<(usize, SocketAddrV4)>> {
         Box::pin(async move {
             let received = self.received.lock().await.recv().await;
@@ -107,7 +107,7 @@ impl Datagrams for Plugged {
 
     fn send_to<'a>(&'a self, datagram: &'a [u8], to: SocketAddrV4) -> BoxFuture<'a, io::Result<()>> {
         Box::pin(async move {
-            let state = self.air.0.lock().unwrap();
+            let state = self.lan.0.lock().unwrap();
             for socket in state.sockets.values().filter(|socket| socket.segment == self.segment) {
                 let by_all = to.ip().is_broadcast() && socket.listens && socket.addr.port() == to.port();
                 if by_all || socket.addr == to {
@@ -120,8 +120,8 @@ impl Datagrams for Plugged {
     }
 }
 
-impl Drop for Plugged {
+impl Drop for MemorySocket {
     fn drop(&mut self) {
-        self.air.0.lock().unwrap().sockets.remove(&self.number);
+        self.lan.0.lock().unwrap().sockets.remove(&self.number);
     }
 }
