@@ -24,7 +24,8 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::address::refused;
 use crate::{
-    CLUSTERS, Found, MemberPort, NAME_HELD, PublishError, Registry, RegistryError, Sealed, Surroundings,
+    CLUSTERS, MemberPort, NAME_HELD, PublishError, Registry, RegistryError, SealedRecord, StoredRecord,
+    Surroundings,
 };
 
 /// What the address of such a registry begins with.
@@ -32,13 +33,13 @@ pub(crate) const SCHEME: &str = "drip://";
 /// What the keys of clusters begin with.
 const PREFIX: &str = "cluster/";
 /// Time limit for a whole call, as with Redis.
-const CALL: Duration = Duration::from_secs(4);
+const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 /// Maximum number of attempts to write a record while others write the same key.
-const TRIES: usize = 5;
+const MAX_WRITE_ATTEMPTS: usize = 5;
 /// How often members are polled for changes, and how often a machine searches for itself among them.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Pause before a member starts again after a failure.
-const AGAIN: Duration = Duration::from_secs(1);
+const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 /// A registry without a server; see the module.
 pub struct Drip {
@@ -71,7 +72,7 @@ impl Drip {
         let member = port.map(|MemberPort { bound, certificate }| {
             // Members call each other without TLS: some may have no certificate, and none knows who signs those of the others.
             let config = Config { world, dir, key: key.drip(), tls: Tls::optional(certificate) };
-            tokio::spawn(take_part(config, bound, places))
+            tokio::spawn(run_member(config, bound, places))
         });
         Ok(Drip {
             shown: url.to_owned(),
@@ -82,13 +83,13 @@ impl Drip {
         })
     }
 
-    async fn within<T>(
+    async fn with_timeout<T>(
         &self,
         call: impl Future<Output = Result<T, ClientError>>,
     ) -> Result<T, RegistryError> {
-        match timeout(CALL, call).await {
+        match timeout(CALL_TIMEOUT, call).await {
             Ok(answer) => answer.map_err(|error| self.unusable(&error)),
-            Err(_) => Err(self.unusable(&format!("no answer within {CALL:?}"))),
+            Err(_) => Err(self.unusable(&format!("no answer within {CALL_TIMEOUT:?}"))),
         }
     }
 
@@ -96,12 +97,12 @@ impl Drip {
         RegistryError(format!("the registry at {} cannot be used: {why}", self.shown))
     }
 
-    async fn write(&self, record: &Sealed) -> Result<(), PublishError> {
+    async fn write(&self, record: &SealedRecord) -> Result<(), PublishError> {
         let invalid = |error: Invalid| self.unusable(&error);
         let key = Key::new(&format!("{PREFIX}{}", record.name)).map_err(invalid)?;
         let value = Value::new(&format!("\"{}\"", BASE64.encode(&record.bytes))).map_err(invalid)?;
-        for _ in 0..TRIES {
-            let there = self.within(self.client.get(&key)).await?;
+        for _ in 0..MAX_WRITE_ATTEMPTS {
+            let there = self.with_timeout(self.client.get(&key)).await?;
             if let Some((id, epoch)) = there.as_ref().and_then(owner) {
                 if id != hex(&record.cluster) {
                     return Err(PublishError::Taken { name: record.name.clone(), other: id });
@@ -118,7 +119,7 @@ impl Drip {
                     put => put.map(|_| true),
                 }
             };
-            if self.within(put).await? {
+            if self.with_timeout(put).await? {
                 return Ok(());
             }
         }
@@ -128,13 +129,17 @@ impl Drip {
 
 impl Registry for Drip {
     /// Ignores `_announce`: the other clusters poll, and notice a change within a second or two.
-    fn publish<'a>(&'a self, record: &'a Sealed, _announce: bool) -> BoxFuture<'a, Result<(), PublishError>> {
+    fn publish<'a>(
+        &'a self,
+        record: &'a SealedRecord,
+        _announce: bool,
+    ) -> BoxFuture<'a, Result<(), PublishError>> {
         Box::pin(self.write(record))
     }
 
-    fn read(&self) -> BoxFuture<'_, Result<Vec<Found>, RegistryError>> {
+    fn read(&self) -> BoxFuture<'_, Result<Vec<StoredRecord>, RegistryError>> {
         Box::pin(async {
-            let entries = self.within(self.client.list(PREFIX)).await?;
+            let entries = self.with_timeout(self.client.list(PREFIX)).await?;
             Ok(entries.into_iter().filter_map(found).take(CLUSTERS).collect())
         })
     }
@@ -150,12 +155,12 @@ fn sealed(entry: &Entry) -> Option<Vec<u8>> {
     BASE64.decode(text.as_bytes()).ok()
 }
 
-fn found(entry: Entry) -> Option<Found> {
+fn found(entry: Entry) -> Option<StoredRecord> {
     // A key that does not end in a valid name cannot belong to a cluster.
     let name = entry.key.as_str().strip_prefix(PREFIX).filter(|name| token::check_name(name).is_ok())?;
     // A value that is no record is replaced by one that the reader refuses.
     let sealed = Bytes::from(sealed(&entry).unwrap_or_else(|| b"?".to_vec()));
-    Some(Found { name: name.to_owned(), sealed, age: Some(Duration::from_millis(entry.age_ms)) })
+    Some(StoredRecord { name: name.to_owned(), sealed, age: Some(Duration::from_millis(entry.age_ms)) })
 }
 
 /// Cluster id and epoch of the record in an entry, parsed as in `redis/publish.lua`. None if it is no record, or never expires.
@@ -179,12 +184,12 @@ async fn watch(client: Arc<Client>, announced: Arc<Notify>) {
         {
             announced.notify_one();
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Runs the member of this machine, and restarts it after a failure. Never returns.
-async fn take_part(config: Config, listener: Arc<Bound>, places: Vec<Place>) {
+async fn run_member(config: Config, listener: Arc<Bound>, places: Vec<Place>) {
     let mut failures = 0;
     loop {
         let ended = match Node::open(config.clone()).await {
@@ -205,7 +210,7 @@ async fn take_part(config: Config, listener: Arc<Bound>, places: Vec<Place>) {
         {
             tracing::warn!("this machine is no member of the registry: {error}");
         }
-        sleep(AGAIN).await;
+        sleep(RESTART_DELAY).await;
     }
 }
 
@@ -218,18 +223,18 @@ async fn link(config: &Config, node: &Node, places: &[Place]) {
         let here = join_all(members.iter().map(Client::state)).await;
         let at = here.iter().position(|here| here.as_ref().is_ok_and(|here| here.status.node == own));
         if let Some(at) = at {
-            node.link(beside(places, at));
+            node.link(ring_neighbours(places, at));
             return std::future::pending().await;
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 /// The two members before and the two after position `at`, treating the list as a ring.
-fn beside(places: &[Place], at: usize) -> impl Iterator<Item = Place> {
+fn ring_neighbours(places: &[Place], at: usize) -> impl Iterator<Item = Place> {
     let count = places.len();
-    let beside = [1, 2, 2 * count - 1, 2 * count - 2].map(|step| (at + step) % count);
-    beside.into_iter().filter(move |other| *other != at).map(|other| places[other].clone())
+    let ring_neighbours = [1, 2, 2 * count - 1, 2 * count - 2].map(|step| (at + step) % count);
+    ring_neighbours.into_iter().filter(move |other| *other != at).map(|other| places[other].clone())
 }
 
 #[cfg(test)]
@@ -245,7 +250,7 @@ mod tests {
     fn ring() {
         for count in 1..8 {
             let places: Vec<Place> = (1..=count).map(|host| format!("h{host}").parse().unwrap()).collect();
-            let linked = |at: usize| beside(&places, at).collect::<Vec<_>>();
+            let linked = |at: usize| ring_neighbours(&places, at).collect::<Vec<_>>();
             for at in 0..count {
                 assert!(!linked(at).contains(&places[at]));
                 let others = (0..count).filter(|other| linked(*other).contains(&places[at]));

@@ -7,14 +7,14 @@ use gossamer_proto::token::{ID_BYTES, NameError, Token};
 pub struct RegistryKey([u8; 32]);
 
 /// Minimum length of a secret in bytes. 128 bits in base64 are longer than this.
-const SECRET_BYTES: usize = 16;
+const MIN_SECRET_BYTES: usize = 16;
 
 /// Why something is no valid key.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum KeyError {
     /// The secret is so short that it can be guessed.
     #[error(
-        "a registry key has at least {SECRET_BYTES} letters; `head -c 32 /dev/urandom | base64 > registry.key` makes a good one"
+        "a registry key has at least {MIN_SECRET_BYTES} letters; `head -c 32 /dev/urandom | base64 > registry.key` makes a good one"
     )]
     Short,
     /// The text is not what [`RegistryKey::hex`] writes.
@@ -27,7 +27,7 @@ impl RegistryKey {
     pub fn of_secret(secret: &str) -> Result<Self, KeyError> {
         let secret = secret.trim();
         match secret.len() {
-            ..SECRET_BYTES => Err(KeyError::Short),
+            ..MIN_SECRET_BYTES => Err(KeyError::Short),
             _ => Ok(RegistryKey(blake3::derive_key("gossamer 2026-12 registry key", secret.as_bytes()))),
         }
     }

@@ -10,11 +10,11 @@ use tokio::time::Instant;
 
 use crate::key::RegistryKey;
 use crate::record::{Record, RecordError};
-use crate::{CLUSTERS, Found, NAME_HELD, TIME_TO_LIVE};
+use crate::{CLUSTERS, NAME_HELD, StoredRecord, TIME_TO_LIVE};
 
 /// A cluster that was silent for [`NAME_HELD`] is forgotten only after it has also been missing from a readable registry for this long.
 /// When a registry comes back, running clusters reappear in it within seconds.
-const LACKED: Duration = Duration::from_secs(60);
+const MISSING_GRACE: Duration = Duration::from_secs(60);
 
 /// A cluster, as it was last heard of.
 #[derive(Clone, Debug)]
@@ -26,7 +26,7 @@ pub struct Neighbour {
     age: Duration,
     read: Instant,
     /// Since when the cluster has been missing from the registry.
-    lacked: Option<Instant>,
+    missing_since: Option<Instant>,
 }
 
 impl Neighbour {
@@ -47,14 +47,14 @@ pub struct Known(BTreeMap<String, Neighbour>);
 
 impl Known {
     /// Merges the records that were read from a registry. Returns the names of those that are refused, and why.
-    pub fn hear(&mut self, found: Vec<Found>, key: &RegistryKey) -> Vec<(String, RecordError)> {
+    pub fn hear(&mut self, found: Vec<StoredRecord>, key: &RegistryKey) -> Vec<(String, RecordError)> {
         for neighbour in self.0.values_mut() {
             let is_there = found.iter().any(|found| found.name == neighbour.record.name);
-            neighbour.lacked =
-                if is_there { None } else { neighbour.lacked.or_else(|| Some(Instant::now())) };
+            neighbour.missing_since =
+                if is_there { None } else { neighbour.missing_since.or_else(|| Some(Instant::now())) };
         }
         let mut refused = Vec::new();
-        for Found { name, sealed, age } in found {
+        for StoredRecord { name, sealed, age } in found {
             match Record::open(&sealed, key) {
                 Ok(record) if record.name != name => {
                     refused.push((name, RecordError::Content("another cluster's name")));
@@ -63,8 +63,10 @@ impl Known {
                 Err(error) => refused.push((name, error)),
             }
         }
-        let is_lacked = |since: Instant| since.elapsed() >= LACKED;
-        self.0.retain(|_, other| other.age() < NAME_HELD || !other.lacked.is_some_and(is_lacked));
+        let is_missing_too_long = |since: Instant| since.elapsed() >= MISSING_GRACE;
+        self.0.retain(|_, other| {
+            other.age() < NAME_HELD || !other.missing_since.is_some_and(is_missing_too_long)
+        });
         while self.0.len() > CLUSTERS {
             let oldest = self.0.values().max_by_key(|neighbour| neighbour.age());
             let Some(name) = oldest.map(|neighbour| neighbour.record.name.clone()) else { break };
@@ -80,11 +82,11 @@ impl Known {
             return;
         }
         // If the registry cannot say how old a record is, the cluster counts as alive only once its record has changed.
-        let unsaid = if known.is_some() { Duration::ZERO } else { TIME_TO_LIVE };
-        let age = age.unwrap_or(unsaid);
+        let assumed_age = if known.is_some() { Duration::ZERO } else { TIME_TO_LIVE };
+        let age = age.unwrap_or(assumed_age);
         self.0.insert(
             record.name.clone(),
-            Neighbour { record, sealed, age, read: Instant::now(), lacked: None },
+            Neighbour { record, sealed, age, read: Instant::now(), missing_since: None },
         );
     }
 
@@ -112,7 +114,11 @@ impl Known {
         let clusters = KnownClusters::decode(file).unwrap_or_default().clusters;
         let found = clusters.into_iter().filter_map(|KnownCluster { sealed, heard_ms }| {
             let name = Record::open(&sealed, key).ok()?.name;
-            Some(Found { name, sealed, age: Some(Duration::from_millis(now_ms.saturating_sub(heard_ms))) })
+            Some(StoredRecord {
+                name,
+                sealed,
+                age: Some(Duration::from_millis(now_ms.saturating_sub(heard_ms))),
+            })
         });
         let mut known = Known::default();
         known.hear(found.collect(), key);
@@ -124,7 +130,7 @@ impl Known {
 mod tests {
     use super::*;
 
-    fn found(name: &str, cluster: u8, epoch: u64, beat: u64, age: Option<Duration>) -> Found {
+    fn found(name: &str, cluster: u8, epoch: u64, beat: u64, age: Option<Duration>) -> StoredRecord {
         let record = Record {
             name: name.to_owned(),
             cluster: [cluster; 16],
@@ -133,7 +139,7 @@ mod tests {
             queues: vec!["h:1".to_owned()],
             insecure: true,
         };
-        Found { name: name.to_owned(), sealed: record.seal(&RegistryKey::open()).bytes, age }
+        StoredRecord { name: name.to_owned(), sealed: record.seal(&RegistryKey::open()).bytes, age }
     }
 
     /// An old copy neither replaces the known record nor makes it younger. A newer record does, and so does one of another cluster with
@@ -165,7 +171,7 @@ mod tests {
         let mut known = Known::decode(Bytes::from(known.encode(1_000_000_000)), 1_000_000_000, &key);
         known.hear(Vec::new(), &key);
         assert!(known.get("b").is_some());
-        tokio::time::advance(LACKED).await;
+        tokio::time::advance(MISSING_GRACE).await;
         known.hear(Vec::new(), &key);
         assert!(known.get("b").is_none());
     }
@@ -176,7 +182,7 @@ mod tests {
         let (key, mut known) = (RegistryKey::open(), Known::default());
         let mut misnamed = found("c", 3, 1, 1, None);
         misnamed.name = "d".to_owned();
-        let garbage = Found { name: "e".to_owned(), sealed: Bytes::from_static(b"?"), age: None };
+        let garbage = StoredRecord { name: "e".to_owned(), sealed: Bytes::from_static(b"?"), age: None };
         let age = Some(Duration::from_secs(2));
         let refused = known.hear(vec![found("b", 1, 5, 7, age), misnamed, garbage], &key);
         assert_eq!(refused.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), ["d", "e"]);

@@ -52,7 +52,7 @@ pub const CLUSTERS: usize = 256;
 
 /// A record as it is stored in a registry.
 #[derive(Clone, Debug)]
-pub struct Found {
+pub struct StoredRecord {
     /// The name of the cluster that it should belong to.
     pub name: String,
     /// The record, cut off one byte after [`record::RECORD_BYTES`].
@@ -91,16 +91,20 @@ pub struct RegistryError(pub String);
 /// A directory of clusters.
 pub trait Registry: Send + Sync {
     /// Writes this cluster's record, and checks in the same step whose record is there. With `announce`, other clusters are told at once.
-    fn publish<'a>(&'a self, record: &'a Sealed, announce: bool) -> BoxFuture<'a, Result<(), PublishError>>;
+    fn publish<'a>(
+        &'a self,
+        record: &'a SealedRecord,
+        announce: bool,
+    ) -> BoxFuture<'a, Result<(), PublishError>>;
     /// All records, at most [`CLUSTERS`].
-    fn read(&self) -> BoxFuture<'_, Result<Vec<Found>, RegistryError>>;
+    fn read(&self) -> BoxFuture<'_, Result<Vec<StoredRecord>, RegistryError>>;
     /// Waits until a cluster announces a change. It may also return without one.
     fn changed(&self) -> BoxFuture<'_, ()>;
 }
 
 /// A sealed record, to be written to a registry.
 #[derive(Clone, Debug)]
-pub struct Sealed {
+pub struct SealedRecord {
     /// The cluster's name.
     pub name: String,
     /// Its id.

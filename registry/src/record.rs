@@ -14,7 +14,7 @@ use gossamer_proto::token::{self, ID_BYTES};
 use gossamer_proto::v1::ClusterRecord;
 use prost::Message;
 
-use crate::Sealed;
+use crate::SealedRecord;
 use crate::key::RegistryKey;
 
 /// Longest sealed record, in bytes.
@@ -24,7 +24,7 @@ const SEAL_BYTES: usize = 32;
 /// Maximum number of queue servers in one record.
 pub const QUEUES: usize = 16;
 /// Longest address in bytes: a host name of DNS and a port.
-const ADDRESS_BYTES: usize = 262;
+const MAX_ADDRESS_BYTES: usize = 262;
 
 /// The record of a cluster: where it is reached, and which leader wrote the record.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,7 +65,7 @@ pub enum RecordError {
 
 impl Record {
     /// Seals the record with the key.
-    pub fn seal(&self, key: &RegistryKey) -> Sealed {
+    pub fn seal(&self, key: &RegistryKey) -> SealedRecord {
         let id = hex(&self.cluster);
         let mut bytes = BytesMut::new();
         bytes.put_slice(format!("gossamer {VERSION} {id} {:020}\n", self.epoch).as_bytes());
@@ -73,7 +73,7 @@ impl Record {
         let seal = key.seal(&bytes);
         bytes.put_slice(seal.as_bytes());
         let (name, cluster, epoch) = (self.name.clone(), self.cluster, self.epoch);
-        Sealed { name, cluster, epoch, bytes: bytes.freeze() }
+        SealedRecord { name, cluster, epoch, bytes: bytes.freeze() }
     }
 
     /// Reads a record, if it was sealed with the same key. `sealed` may come from anybody.
@@ -130,7 +130,7 @@ fn is_address(text: &str) -> bool {
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b".-_:[]%".contains(&byte);
     let port =
         text.rsplit_once(':').and_then(|(host, port)| port.parse::<u16>().ok().filter(|_| !host.is_empty()));
-    text.len() <= ADDRESS_BYTES && port.is_some() && text.bytes().all(plain)
+    text.len() <= MAX_ADDRESS_BYTES && port.is_some() && text.bytes().all(plain)
 }
 
 #[cfg(test)]

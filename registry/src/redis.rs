@@ -17,19 +17,21 @@ use socket2::TcpKeepalive;
 use tokio::sync::Notify;
 use tokio_util::task::AbortOnDropHandle;
 
-use self::connection::{Connected, Connection};
+use self::connection::{ConnectedServer, Connection};
 use crate::record::RECORD_BYTES;
-use crate::{CLUSTERS, Found, NAME_HELD, PublishError, Registry, RegistryError, Sealed, address};
+use crate::{
+    CLUSTERS, NAME_HELD, PublishError, Registry, RegistryError, SealedRecord, StoredRecord, address,
+};
 
 const CHANNEL: &str = "gossamer:clusters";
 /// Time limit for one answer, and for making a connection.
-const ANSWER: Duration = Duration::from_secs(1);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time limit for a whole call: a frozen Redis must not hold up its callers.
-const CALL: Duration = Duration::from_secs(4);
+const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 /// Number of keys that one step of a scan looks at.
-const SCANNED: usize = 1000;
+const KEYS_PER_SCAN: usize = 1000;
 /// Pause between two attempts to listen to announcements.
-const LISTEN_AGAIN: Duration = Duration::from_secs(5);
+const RESUBSCRIBE_DELAY: Duration = Duration::from_secs(5);
 
 /// A registry in Redis; see the module.
 pub struct Redis {
@@ -53,17 +55,20 @@ impl Redis {
         Ok(Redis { shown, connection, publish, announced, _listening: listening })
     }
 
-    async fn within<T>(&self, call: impl Future<Output = Result<T, RedisError>>) -> Result<T, RegistryError> {
-        let why = match tokio::time::timeout(CALL, call).await {
+    async fn with_timeout<T>(
+        &self,
+        call: impl Future<Output = Result<T, RedisError>>,
+    ) -> Result<T, RegistryError> {
+        let why = match tokio::time::timeout(CALL_TIMEOUT, call).await {
             Ok(Ok(answer)) => return Ok(answer),
-            Ok(Err(error)) => word(&error),
-            Err(_) => format!("no answer within {CALL:?}"),
+            Ok(Err(error)) => describe(&error),
+            Err(_) => format!("no answer within {CALL_TIMEOUT:?}"),
         };
         Err(RegistryError(format!("the registry at {} cannot be used: {why}", self.shown)))
     }
 
-    async fn write(&self, record: &Sealed, announce: bool) -> Result<(), PublishError> {
-        let write = |connected: Arc<Connected>| async move {
+    async fn write(&self, record: &SealedRecord, announce: bool) -> Result<(), PublishError> {
+        let write = |connected: Arc<ConnectedServer>| async move {
             let mut call = self.publish.key(format!("{}{}", connected.key, record.name));
             call.arg(hex(&record.cluster))
                 .arg(format!("{:020}", record.epoch))
@@ -74,7 +79,7 @@ impl Redis {
                 .arg(CHANNEL);
             call.invoke_async(&mut connected.connection.clone()).await
         };
-        let (what, other): (String, String) = self.within(self.connection.call(write)).await?;
+        let (what, other): (String, String) = self.with_timeout(self.connection.call(write)).await?;
         match what.as_str() {
             "taken" => Err(PublishError::Taken {
                 name: record.name.clone(),
@@ -95,20 +100,24 @@ pub(crate) fn client(url: &str) -> Result<redis::Client, RegistryError> {
         return Err(refused("it begins with none of redis://, rediss://, unix://, drip://"));
     }
     // A connection whose other end has silently vanished is given up within seconds.
-    let keep_alive = TcpKeepalive::new().with_time(ANSWER * 5).with_interval(ANSWER).with_retries(3);
-    let tcp = TcpSettings::default().set_nodelay(true).set_keepalive(keep_alive).set_user_timeout(ANSWER * 8);
-    let place = url.into_connection_info().map_err(|error| refused(&word(&error)))?.set_tcp_settings(tcp);
+    let keep_alive =
+        TcpKeepalive::new().with_time(ANSWER_TIMEOUT * 5).with_interval(ANSWER_TIMEOUT).with_retries(3);
+    let tcp = TcpSettings::default()
+        .set_nodelay(true)
+        .set_keepalive(keep_alive)
+        .set_user_timeout(ANSWER_TIMEOUT * 8);
+    let info = url.into_connection_info().map_err(|error| refused(&describe(&error)))?.set_tcp_settings(tcp);
     // Redis before 7.2 knows neither names of client libraries nor the right to set one.
-    let settings = place.redis_settings().clone().set_skip_set_lib_name();
-    redis::Client::open(place.set_redis_settings(settings)).map_err(|error| refused(&word(&error)))
+    let settings = info.redis_settings().clone().set_skip_set_lib_name();
+    redis::Client::open(info.set_redis_settings(settings)).map_err(|error| refused(&describe(&error)))
 }
 
-impl Connected {
+impl ConnectedServer {
     async fn names(&self) -> Result<Vec<String>, RedisError> {
         let (mut names, mut cursor) = (Vec::new(), 0_u64);
         loop {
             let mut scan = redis::cmd("SCAN");
-            scan.arg(cursor).arg("MATCH").arg(format!("{}*", self.key)).arg("COUNT").arg(SCANNED);
+            scan.arg(cursor).arg("MATCH").arg(format!("{}*", self.key)).arg("COUNT").arg(KEYS_PER_SCAN);
             let (next, keys): (u64, Vec<Vec<u8>>) = scan.query_async(&mut self.connection.clone()).await?;
             // A key that does not end in a valid name cannot belong to a cluster.
             let name = |key: Vec<u8>| String::from_utf8(key).ok()?.strip_prefix(self.key).map(str::to_owned);
@@ -124,7 +133,7 @@ impl Connected {
     }
 
     /// Reads one record; `None` if it has gone meanwhile.
-    async fn one(&self, name: String) -> Result<Option<Found>, RedisError> {
+    async fn read_record(&self, name: String) -> Result<Option<StoredRecord>, RedisError> {
         let mut connection = self.connection.clone();
         let key = format!("{}{name}", self.key);
         // Reading one byte more than a record may have detects a value that is too long without loading all of it.
@@ -138,20 +147,25 @@ impl Connected {
         };
         let left: i64 = redis::cmd("PTTL").arg(&key).query_async(&mut connection).await?;
         let age = u64::try_from(left).ok().map(|left| NAME_HELD.saturating_sub(Duration::from_millis(left)));
-        Ok(Some(Found { name, sealed: Bytes::from(sealed), age }).filter(|found| !found.sealed.is_empty()))
+        Ok(Some(StoredRecord { name, sealed: Bytes::from(sealed), age })
+            .filter(|found| !found.sealed.is_empty()))
     }
 }
 
 impl Registry for Redis {
-    fn publish<'a>(&'a self, record: &'a Sealed, announce: bool) -> BoxFuture<'a, Result<(), PublishError>> {
+    fn publish<'a>(
+        &'a self,
+        record: &'a SealedRecord,
+        announce: bool,
+    ) -> BoxFuture<'a, Result<(), PublishError>> {
         Box::pin(self.write(record, announce))
     }
 
-    fn read(&self) -> BoxFuture<'_, Result<Vec<Found>, RegistryError>> {
-        Box::pin(self.within(self.connection.call(|connected| async move {
+    fn read(&self) -> BoxFuture<'_, Result<Vec<StoredRecord>, RegistryError>> {
+        Box::pin(self.with_timeout(self.connection.call(|connected| async move {
             let names = connected.names().await?;
             // All requests run concurrently on one connection.
-            let records = names.into_iter().map(|name| connected.one(name));
+            let records = names.into_iter().map(|name| connected.read_record(name));
             let records = futures_util::future::join_all(records).await;
             records.into_iter().filter_map(Result::transpose).collect()
         })))
@@ -170,25 +184,25 @@ async fn listen(client: redis::Client, announced: Arc<Notify>) {
             listener.subscribe(CHANNEL).await?;
             Ok::<_, RedisError>(listener)
         };
-        if let Ok(Ok(mut listener)) = tokio::time::timeout(CALL, subscribed).await {
+        if let Ok(Ok(mut listener)) = tokio::time::timeout(CALL_TIMEOUT, subscribed).await {
             let mut messages = listener.on_message();
             while messages.next().await.is_some() {
                 announced.notify_one();
             }
         }
-        tokio::time::sleep(LISTEN_AGAIN).await;
+        tokio::time::sleep(RESUBSCRIBE_DELAY).await;
     }
 }
 
 /// Describes an error for the user.
-fn word(error: &RedisError) -> String {
+fn describe(error: &RedisError) -> String {
     match error.kind() {
         ErrorKind::AuthenticationFailed => "it refuses user or password".to_owned(),
         _ if error.code() == Some("NOAUTH") => "it wants a password".to_owned(),
         _ if error.code() == Some("READONLY") => {
             "it is a replica, and only the primary takes records".to_owned()
         }
-        _ if error.is_timeout() => format!("no answer within {ANSWER:?}"),
+        _ if error.is_timeout() => format!("no answer within {ANSWER_TIMEOUT:?}"),
         _ => error.to_string(),
     }
 }

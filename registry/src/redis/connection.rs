@@ -7,20 +7,20 @@ use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Client, ConnectionAddr, ConnectionInfo, RedisError};
 use tokio::sync::Mutex;
 
-use super::ANSWER;
+use super::ANSWER_TIMEOUT;
 
 /// Prefix of the keys of all clusters.
-const KEY: &str = "gossamer:cluster:";
+const KEY_PREFIX: &str = "gossamer:cluster:";
 /// The prefix in a Redis Cluster, which shards keys by their hash. Only the part between the braces is hashed, so all our keys are on one
 /// server.
-const KEY_TOGETHER: &str = "gossamer:{cluster}:";
+const SHARDED_KEY_PREFIX: &str = "gossamer:{cluster}:";
 /// Two keys with different hashes, to detect a Redis Cluster: it refuses a command that names both.
-const APART: [&str; 2] = ["gossamer:cluster:", "gossamer:clusters"];
+const CROSS_SLOT_KEYS: [&str; 2] = ["gossamer:cluster:", "gossamer:clusters"];
 /// Maximum number of redirections to another server that are followed.
-const REDIRECTIONS: usize = 3;
+const MAX_REDIRECTIONS: usize = 3;
 
 /// A connected server, and the prefix of our keys there.
-pub(super) struct Connected {
+pub(super) struct ConnectedServer {
     pub(super) connection: MultiplexedConnection,
     pub(super) key: &'static str,
 }
@@ -29,19 +29,19 @@ pub(super) struct Connected {
 pub(super) struct Connection {
     client: Client,
     config: AsyncConnectionConfig,
-    current: Mutex<Option<Arc<Connected>>>,
+    current: Mutex<Option<Arc<ConnectedServer>>>,
 }
 
 impl Connection {
     pub(super) fn new(client: Client) -> Self {
         let config = AsyncConnectionConfig::new()
-            .set_connection_timeout(Some(ANSWER))
-            .set_response_timeout(Some(ANSWER));
+            .set_connection_timeout(Some(ANSWER_TIMEOUT))
+            .set_response_timeout(Some(ANSWER_TIMEOUT));
         Connection { client, config, current: Mutex::default() }
     }
 
     /// Makes a call. If it fails on an existing connection, repeats it once on a new one. The caller limits the time.
-    pub(super) async fn call<T, F>(&self, call: impl Fn(Arc<Connected>) -> F) -> Result<T, RedisError>
+    pub(super) async fn call<T, F>(&self, call: impl Fn(Arc<ConnectedServer>) -> F) -> Result<T, RedisError>
     where
         F: Future<Output = Result<T, RedisError>>,
     {
@@ -59,7 +59,7 @@ impl Connection {
         }
     }
 
-    async fn connected(&self) -> Result<(Arc<Connected>, bool), RedisError> {
+    async fn connected(&self) -> Result<(Arc<ConnectedServer>, bool), RedisError> {
         let mut current = self.current.lock().await;
         if let Some(connected) = &*current {
             return Ok((connected.clone(), false));
@@ -69,35 +69,37 @@ impl Connection {
         Ok((connected, true))
     }
 
-    async fn connect(&self) -> Result<Connected, RedisError> {
+    async fn connect(&self) -> Result<ConnectedServer, RedisError> {
         let mut connection = self.client.get_multiplexed_async_connection_with_config(&self.config).await?;
-        let mut apart = redis::cmd("EVAL");
-        apart.arg("return 1").arg(APART.len()).arg(&APART);
-        match apart.exec_async(&mut connection).await {
-            Ok(()) => return Ok(Connected { connection, key: KEY }),
+        let mut probe = redis::cmd("EVAL");
+        probe.arg("return 1").arg(CROSS_SLOT_KEYS.len()).arg(&CROSS_SLOT_KEYS);
+        match probe.exec_async(&mut connection).await {
+            Ok(()) => return Ok(ConnectedServer { connection, key: KEY_PREFIX }),
             Err(error) if error.code() == Some("CROSSSLOT") => {}
             Err(error) => return Err(error),
         }
         let mut redirections = 0;
         loop {
-            let asked = redis::cmd("PTTL").arg(KEY_TOGETHER).exec_async(&mut connection).await;
-            let Err(error) = asked else { return Ok(Connected { connection, key: KEY_TOGETHER }) };
-            let place =
-                error.redirect_node().and_then(|(at, _)| elsewhere(self.client.get_connection_info(), at));
-            let Some(place) = place.filter(|_| redirections < REDIRECTIONS) else { return Err(error) };
+            let asked = redis::cmd("PTTL").arg(SHARDED_KEY_PREFIX).exec_async(&mut connection).await;
+            let Err(error) = asked else {
+                return Ok(ConnectedServer { connection, key: SHARDED_KEY_PREFIX });
+            };
+            let info =
+                error.redirect_node().and_then(|(at, _)| redirected(self.client.get_connection_info(), at));
+            let Some(info) = info.filter(|_| redirections < MAX_REDIRECTIONS) else { return Err(error) };
             redirections += 1;
             connection =
-                Client::open(place)?.get_multiplexed_async_connection_with_config(&self.config).await?;
+                Client::open(info)?.get_multiplexed_async_connection_with_config(&self.config).await?;
         }
     }
 }
 
-/// The server at `host:port`, or only `:port`, with the other connection settings of `place`.
-fn elsewhere(place: &ConnectionInfo, at: &str) -> Option<ConnectionInfo> {
+/// The server at `host:port`, or only `:port`, with the other connection settings of `info`.
+fn redirected(info: &ConnectionInfo, at: &str) -> Option<ConnectionInfo> {
     let (host, port) = at.rsplit_once(':')?;
     let (host, port) = (host.trim_matches(['[', ']']), port.parse().ok()?);
     let named = |same: &str| if host.is_empty() { same.to_owned() } else { host.to_owned() };
-    let addr = match place.addr() {
+    let addr = match info.addr() {
         ConnectionAddr::Tcp(same, _) => ConnectionAddr::Tcp(named(same), port),
         ConnectionAddr::TcpTls { host: same, insecure, tls_params, .. } => ConnectionAddr::TcpTls {
             host: named(same),
@@ -107,5 +109,5 @@ fn elsewhere(place: &ConnectionInfo, at: &str) -> Option<ConnectionInfo> {
         },
         _ => return None,
     };
-    Some(place.clone().set_addr(addr))
+    Some(info.clone().set_addr(addr))
 }

@@ -13,7 +13,7 @@ use gossamer_world::World;
 use crate::open;
 use crate::server::{Server, is_installed};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 fn record(cluster: u8, epoch: u64, beat: u64) -> Record {
     Record {
@@ -32,7 +32,7 @@ async fn publish(registry: &dyn Registry, record: &Record) -> Result<(), Publish
     let began = Instant::now();
     loop {
         match registry.publish(&record.seal(&RegistryKey::open()), true).await {
-            Err(PublishError::Registry(_)) if began.elapsed() < PATIENCE => {
+            Err(PublishError::Registry(_)) if began.elapsed() < TIMEOUT => {
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
             published => return published,
@@ -45,7 +45,7 @@ async fn read(registry: &dyn Registry) -> Option<(Record, Duration)> {
     let began = Instant::now();
     let found = loop {
         match registry.read().await {
-            Err(_) if began.elapsed() < PATIENCE => tokio::time::sleep(Duration::from_millis(50)).await,
+            Err(_) if began.elapsed() < TIMEOUT => tokio::time::sleep(Duration::from_millis(50)).await,
             found => break found.unwrap(),
         }
     };
@@ -62,12 +62,12 @@ async fn behaves(one: &dyn Registry, other: &dyn Registry) {
     let arrives = |expected: Record| async move {
         let began = Instant::now();
         while read(other).await.is_none_or(|(found, _)| found != expected) {
-            assert!(began.elapsed() < PATIENCE, "waited for {expected:?}");
+            assert!(began.elapsed() < TIMEOUT, "waited for {expected:?}");
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
     arrives(record(1, 5, 1)).await;
-    assert!(read(other).await.unwrap().1 < PATIENCE);
+    assert!(read(other).await.unwrap().1 < TIMEOUT);
     let taken = publish(other, &record(2, 9, 1)).await.unwrap_err();
     assert!(matches!(&taken, PublishError::Taken { other, .. } if *other == "01".repeat(16)), "{taken}");
     assert!(matches!(publish(other, &record(1, 4, 9)).await, Err(PublishError::Later)));
@@ -82,7 +82,7 @@ async fn behaves(one: &dyn Registry, other: &dyn Registry) {
             beat += 1;
         }
     };
-    tokio::time::timeout(PATIENCE, heard).await.expect("changes are noticed");
+    tokio::time::timeout(TIMEOUT, heard).await.expect("changes are noticed");
 }
 
 #[tokio::test]

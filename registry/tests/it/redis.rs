@@ -60,17 +60,17 @@ async fn user_and_password() {
     let registry = open(&format!("redis://gossamer:right@127.0.0.1:{}/1", server.port));
     let refused =
         |why: Result<(), String>| assert!(why.clone().unwrap_err().contains("refuses user"), "{why:?}");
-    let _: () = server.tell(&documented_user("wrong"));
+    let _: () = server.run_command(&documented_user("wrong"));
     refused(publish(&*registry, "lab").await);
     refused(publish(&*registry, "lab").await);
-    let _: () = server.tell(&documented_user("right"));
+    let _: () = server.run_command(&documented_user("right"));
     assert_eq!(publish(&*registry, "lab").await, Ok(()));
     assert_eq!(names(&*registry).await, ["lab"]);
 
     server.restart();
     refused(publish(&*registry, "lab").await);
     assert!(registry.read().await.is_err());
-    let _: () = server.tell(&documented_user("right"));
+    let _: () = server.run_command(&documented_user("right"));
     assert_eq!(publish(&*registry, "lab").await, Ok(()));
     // The subscription for changes was refused as well, and must recover by itself.
     let heard = async {
@@ -103,14 +103,14 @@ async fn failover() {
         }
     });
     assert_eq!(publish(&*registry, "lab").await, Ok(()));
-    let kept: bool = old.tell("EXISTS gossamer:cluster:lab");
+    let kept: bool = old.run_command("EXISTS gossamer:cluster:lab");
     assert!(kept, "under the name that every version knows");
-    let _: () = old.tell(&format!("REPLICAOF 127.0.0.1 {}", new.port));
+    let _: () = old.run_command(&format!("REPLICAOF 127.0.0.1 {}", new.port));
     let error = publish(&*registry, "lab").await.unwrap_err();
     assert!(error.contains("it is a replica"), "{error}");
     primary.store(new.port, Ordering::Relaxed);
     assert_eq!(publish(&*registry, "lab").await, Ok(()));
-    let moved: bool = new.tell("EXISTS gossamer:cluster:lab");
+    let moved: bool = new.run_command("EXISTS gossamer:cluster:lab");
     assert!(moved);
 }
 
@@ -122,14 +122,14 @@ async fn shared_out() {
     }
     let servers = [(); 3].map(|()| Server::start(&["--cluster-enabled", "yes"]));
     for (server, slots) in servers.iter().zip(["0 5000", "5001 11000", "11001 16383"]) {
-        let _: () = server.tell(&format!("CLUSTER ADDSLOTSRANGE {slots}"));
-        let _: () = servers[0].tell(&format!("CLUSTER MEET 127.0.0.1 {}", server.port));
+        let _: () = server.run_command(&format!("CLUSTER ADDSLOTSRANGE {slots}"));
+        let _: () = servers[0].run_command(&format!("CLUSTER MEET 127.0.0.1 {}", server.port));
     }
     for server in &servers {
         wait("the servers to know each other", || {
-            server.tell::<String>("CLUSTER INFO").contains("cluster_state:ok").then_some(())
+            server.run_command::<String>("CLUSTER INFO").contains("cluster_state:ok").then_some(())
         });
-        let _: () = server.tell(&documented_user("right"));
+        let _: () = server.run_command(&documented_user("right"));
     }
     let registry = |server: &Server| open(&format!("redis://gossamer:right@127.0.0.1:{}", server.port));
     let registries = servers.each_ref().map(registry);

@@ -44,7 +44,7 @@ impl Server {
 
     /// Runs a command as administrator.
     #[track_caller]
-    pub(crate) fn tell<T: FromRedisValue>(&self, command: &str) -> T {
+    pub(crate) fn run_command<T: FromRedisValue>(&self, command: &str) -> T {
         let mut words = command.split_whitespace();
         let mut telling = redis::cmd(words.next().unwrap());
         words.for_each(|word| _ = telling.arg(word));
