@@ -20,16 +20,16 @@ use tokio::time::{Instant, timeout};
 use crate::member::Status;
 use crate::sign::{Call, Receiver, Signer};
 use crate::tls::Tls;
-use crate::wire::Sent;
+use crate::wire::HttpCall;
 
 /// The port of a node, if an address has none.
 pub const PORT: u16 = 4072;
 /// Time limit for making a connection.
-const CONNECT: Duration = Duration::from_secs(1);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long an idle connection is kept. The server keeps it for longer.
-const IDLE: Duration = Duration::from_secs(20);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Longest answer that is read, in bytes.
-const ANSWER_BYTES: usize = 4 << 20;
+const MAX_ANSWER_BYTES: usize = 4 << 20;
 
 /// Where a node is reached: `http://host:port`, or `https://`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -82,7 +82,7 @@ pub enum CallError {
 
 /// The answer to `GET /state`.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct Here {
+pub struct StateReport {
     /// The state of the node.
     #[serde(flatten)]
     pub status: Status,
@@ -99,14 +99,14 @@ pub(crate) struct Answer {
 
 /// The node's last answer to `GET /state`, and when it came.
 #[derive(Clone, Copy)]
-struct Known {
-    here: Here,
+struct CachedState {
+    here: StateReport,
     at: Instant,
     /// The node may have restarted since.
     is_stale: bool,
 }
 
-struct Idle {
+struct IdleConnection {
     sender: SendRequest<Full<Bytes>>,
     since: Instant,
 }
@@ -117,8 +117,8 @@ pub(crate) struct Caller {
     place: Place,
     tls: Tls,
     signer: Arc<Signer>,
-    known: Mutex<Option<Known>>,
-    idle: Mutex<Vec<Idle>>,
+    known: Mutex<Option<CachedState>>,
+    idle: Mutex<Vec<IdleConnection>>,
 }
 
 /// Ignores poisoning: a panic leaves no guarded value half changed.
@@ -141,7 +141,7 @@ impl Caller {
     }
 
     /// Makes the next call ask first which node is there, and in which run.
-    pub(crate) fn doubt(&self) {
+    pub(crate) fn mark_stale(&self) {
         if let Some(known) = lock(&self.known).as_mut() {
             known.is_stale = true;
         }
@@ -151,43 +151,49 @@ impl Caller {
     pub(crate) async fn find(&self, limit: Duration) -> Result<Status, CallError> {
         let known = *lock(&self.known);
         match known {
-            Some(Known { here, is_stale: false, .. }) => Ok(here.status),
-            _ => Ok(self.look(limit).await?.status),
+            Some(CachedState { here, is_stale: false, .. }) => Ok(here.status),
+            _ => Ok(self.fetch_state(limit).await?.status),
         }
     }
 
     /// Asks which node is there, and in which run.
-    pub(crate) async fn look(&self, limit: Duration) -> Result<Here, CallError> {
-        let answer = self.within(limit, &Sent::new(Method::GET, "/state", Vec::new()), None).await?;
-        let here: Option<Here> = serde_json::from_slice(&answer.body).ok();
+    pub(crate) async fn fetch_state(&self, limit: Duration) -> Result<StateReport, CallError> {
+        let answer =
+            self.exchange_within(limit, &HttpCall::new(Method::GET, "/state", Vec::new()), None).await?;
+        let here: Option<StateReport> = serde_json::from_slice(&answer.body).ok();
         let here = here.filter(|_| answer.status == StatusCode::OK);
         let here = here.ok_or_else(|| CallError::Strange(self.place.clone()))?;
-        *lock(&self.known) = Some(Known { here, at: Instant::now(), is_stale: false });
+        *lock(&self.known) = Some(CachedState { here, at: Instant::now(), is_stale: false });
         Ok(here)
     }
 
     /// Makes a call, signed for the node's last known run. If the node has restarted since, it refuses the call with 401.
-    pub(crate) async fn call(&self, sent: &Sent, limit: Duration) -> Result<Answer, CallError> {
+    pub(crate) async fn call(&self, sent: &HttpCall, limit: Duration) -> Result<Answer, CallError> {
         self.find(limit).await?;
         let token = self.token(sent);
-        self.within(limit, sent, token).await
+        self.exchange_within(limit, sent, token).await
     }
 
     /// A token for one call to the node's last known run.
-    pub(crate) fn token(&self, sent: &Sent) -> Option<String> {
-        let Known { here, at, .. } = (*lock(&self.known))?;
+    pub(crate) fn token(&self, sent: &HttpCall) -> Option<String> {
+        let CachedState { here, at, .. } = (*lock(&self.known))?;
         let to = Receiver { run: here.status.run, age: Duration::from_millis(here.age_ms) + at.elapsed() };
-        let Sent { method, path, headers, body } = sent;
+        let HttpCall { method, path, headers, body } = sent;
         let call = Call { method: method.as_str(), path, headers, body };
         Some(self.signer.sign(to, &call, self.world.clock.unix_ms()))
     }
 
-    async fn within(&self, limit: Duration, sent: &Sent, token: Option<String>) -> Result<Answer, CallError> {
+    async fn exchange_within(
+        &self,
+        limit: Duration,
+        sent: &HttpCall,
+        token: Option<String>,
+    ) -> Result<Answer, CallError> {
         let answered = timeout(limit, self.exchange(self.request(sent, token)?)).await;
         answered.unwrap_or_else(|_| Err(CallError::Silent(self.place.clone(), limit)))
     }
 
-    fn request(&self, sent: &Sent, token: Option<String>) -> Result<Request<Full<Bytes>>, CallError> {
+    fn request(&self, sent: &HttpCall, token: Option<String>) -> Result<Request<Full<Bytes>>, CallError> {
         let mut request =
             Request::builder().method(&sent.method).uri(&sent.path).header(HOST, &self.place.addr);
         if let Some(token) = token {
@@ -229,9 +235,9 @@ impl Caller {
                 },
             };
             let status = response.status();
-            let body = Limited::new(response.into_body(), ANSWER_BYTES).collect().await;
+            let body = Limited::new(response.into_body(), MAX_ANSWER_BYTES).collect().await;
             let body = body.map_err(|error| broken(&error))?.to_bytes();
-            lock(&self.idle).push(Idle { sender, since: Instant::now() });
+            lock(&self.idle).push(IdleConnection { sender, since: Instant::now() });
             return Ok(Answer { status, body });
         }
     }
@@ -239,20 +245,21 @@ impl Caller {
     /// The idle connection that was used last, if there is one. Closes those that have been idle for too long.
     fn take_idle(&self) -> Option<SendRequest<Full<Bytes>>> {
         let mut idle = lock(&self.idle);
-        idle.retain(|idle| idle.since.elapsed() < IDLE && !idle.sender.is_closed());
+        idle.retain(|idle| idle.since.elapsed() < IDLE_TIMEOUT && !idle.sender.is_closed());
         idle.pop().map(|idle| idle.sender)
     }
 
     async fn connect(&self) -> Result<SendRequest<Full<Bytes>>, CallError> {
         let failed = |error: &dyn fmt::Display| CallError::Connect(self.place.clone(), error.to_string());
-        let connected = timeout(CONNECT, async {
+        let connected = timeout(CONNECT_TIMEOUT, async {
             let stream = self.world.network.connect(&self.place.addr).await?;
             match self.place.is_encrypted {
                 true => self.tls.connect(self.place.host(), stream).await,
                 false => Ok(Box::new(stream) as crate::tls::Io),
             }
         });
-        let stream = connected.await.map_err(|_| failed(&format!("no connection within {CONNECT:?}")))?;
+        let stream =
+            connected.await.map_err(|_| failed(&format!("no connection within {CONNECT_TIMEOUT:?}")))?;
         let stream = stream.map_err(|error| failed(&error))?;
         let (sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(|error| failed(&error))?;

@@ -13,19 +13,19 @@ pub use hyper::Method;
 use hyper::StatusCode;
 use serde::{Deserialize, Serialize};
 
-use crate::call::{Answer, CallError, Caller, Here, Place};
+use crate::call::{Answer, CallError, Caller, Place, StateReport};
 use crate::entry::{Entry, If, Key, Value, Version};
 use crate::id::NodeId;
-use crate::member::{REQUEST_MS, State, Status};
+use crate::member::{REQUEST_TIMEOUT_MS, State, Status};
 use crate::path;
 use crate::sign::{self, Signer};
 use crate::tls::Tls;
-use crate::wire::{Delete, Put, Refused, Sent, Written, json};
+use crate::wire::{Delete, HttpCall, Put, Refused, Written, json};
 
 /// Time limit for a read.
-const ANSWER: Duration = Duration::from_secs(2);
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time limit for a write. It is longer than the node's own, so that the node's answer arrives first.
-const WRITE: Duration = Duration::from_millis(REQUEST_MS + 2000);
+const WRITE_TIMEOUT: Duration = Duration::from_millis(REQUEST_TIMEOUT_MS + 2000);
 
 /// Why something was not read or written.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -50,7 +50,7 @@ fn there(version: &Option<Version>) -> &'static str {
 
 impl ClientError {
     /// Whether the call may be repeated at another node, without the risk that it takes effect twice.
-    fn is_for_others(&self) -> bool {
+    fn may_retry_elsewhere(&self) -> bool {
         match self {
             ClientError::Call(error) => matches!(error, CallError::Connect(..) | CallError::Strange(_)),
             ClientError::Refused(_, status, _) => *status == StatusCode::SERVICE_UNAVAILABLE,
@@ -94,21 +94,21 @@ impl Client {
     }
 
     /// The state of the first node that answers.
-    pub async fn state(&self) -> Result<Here, ClientError> {
+    pub async fn state(&self) -> Result<StateReport, ClientError> {
         self.first_state(|_| true).await
     }
 
     /// The state of the first active node, or else of the first node that answers. Further reads go to the same node, because a node that
     /// is not active also answers reads, but may lack entries that the others have.
-    pub async fn active_state(&self) -> Result<Here, ClientError> {
+    pub async fn active_state(&self) -> Result<StateReport, ClientError> {
         self.first_state(|here| here.status.state == State::Active).await
     }
 
     /// The state of the first node that `is_wanted`, or else of the first node that answers.
-    async fn first_state(&self, is_wanted: fn(&Here) -> bool) -> Result<Here, ClientError> {
+    async fn first_state(&self, is_wanted: fn(&StateReport) -> bool) -> Result<StateReport, ClientError> {
         let (mut found, mut last) = (None, None);
         for (at, caller) in self.callers() {
-            match caller.look(ANSWER).await {
+            match caller.fetch_state(READ_TIMEOUT).await {
                 Ok(here) if is_wanted(&here) => {
                     found = Some((at, here));
                     break;
@@ -161,12 +161,12 @@ impl Client {
         only_if: If,
     ) -> Result<Version, ClientError> {
         let body = json(&Put { value: Some(value), ttl_ms, only_if });
-        self.write(&Sent::new(Method::PUT, at(key), body)).await
+        self.write(&HttpCall::new(Method::PUT, at(key), body)).await
     }
 
     /// Deletes a key. None if there is no value.
     pub async fn remove(&self, key: &Key, only_if: If) -> Result<Option<Version>, ClientError> {
-        match self.write(&Sent::new(Method::DELETE, at(key), json(&Delete { only_if }))).await {
+        match self.write(&HttpCall::new(Method::DELETE, at(key), json(&Delete { only_if }))).await {
             Err(ClientError::Refused(_, StatusCode::NOT_FOUND, _)) => Ok(None),
             written => written.map(Some),
         }
@@ -175,16 +175,16 @@ impl Client {
     /// The value of the header `Authorization` with which somebody else can make one call to the first node.
     pub async fn sign(&self, method: Method, path: &str, body: &[u8]) -> Result<String, ClientError> {
         let caller = self.callers.first().ok_or(ClientError::NoNode)?;
-        caller.look(ANSWER).await?;
-        let token = caller.token(&Sent::new(method, path, body.to_vec()));
+        caller.fetch_state(READ_TIMEOUT).await?;
+        let token = caller.token(&HttpCall::new(method, path, body.to_vec()));
         Ok(token.ok_or_else(|| CallError::Strange(caller.place().clone()))?)
     }
 
     async fn read<T: for<'a> Deserialize<'a>>(&self, path: &str) -> Result<T, ClientError> {
-        let sent = Sent::new(Method::GET, path, Vec::new());
+        let sent = HttpCall::new(Method::GET, path, Vec::new());
         let mut last = None;
         for (at, caller) in self.callers() {
-            match ask(caller, &sent, ANSWER).await {
+            match ask(caller, &sent, READ_TIMEOUT).await {
                 Err(
                     error @ (ClientError::Call(_)
                     | ClientError::Refused(_, StatusCode::SERVICE_UNAVAILABLE, _)),
@@ -200,20 +200,20 @@ impl Client {
         Err(last.unwrap_or(ClientError::NoNode))
     }
 
-    async fn write(&self, sent: &Sent) -> Result<Version, ClientError> {
+    async fn write(&self, sent: &HttpCall) -> Result<Version, ClientError> {
         let mut last = None;
         for (at, caller) in self.callers() {
             // A frozen node should fail here, before it receives a write that it might carry out much later.
-            if let Err(error) = caller.find(ANSWER).await {
+            if let Err(error) = caller.find(READ_TIMEOUT).await {
                 last = Some(error.into());
                 continue;
             }
-            match ask::<Written>(caller, sent, WRITE).await {
+            match ask::<Written>(caller, sent, WRITE_TIMEOUT).await {
                 Ok(Written { version }) => {
                     self.first.store(at, Ordering::Relaxed);
                     return Ok(version);
                 }
-                Err(error) if error.is_for_others() => last = Some(error),
+                Err(error) if error.may_retry_elsewhere() => last = Some(error),
                 Err(error) => return Err(error),
             }
         }
@@ -227,16 +227,16 @@ fn at(key: &Key) -> String {
 
 async fn ask<T: for<'a> Deserialize<'a>>(
     caller: &Caller,
-    sent: &Sent,
+    sent: &HttpCall,
     limit: Duration,
 ) -> Result<T, ClientError> {
     let mut answer = caller.call(sent, limit).await;
     if matches!(&answer, Ok(Answer { status: StatusCode::UNAUTHORIZED, .. })) {
         // The node has restarted since it was last asked, or its machine was suspended.
-        caller.look(ANSWER).await?;
+        caller.fetch_state(READ_TIMEOUT).await?;
         answer = caller.call(sent, limit).await;
     }
-    let Answer { status, body } = answer.inspect_err(|_| caller.doubt())?;
+    let Answer { status, body } = answer.inspect_err(|_| caller.mark_stale())?;
     if status == StatusCode::OK {
         return serde_json::from_slice(&body).map_err(|_| CallError::Strange(caller.place().clone()).into());
     }

@@ -10,9 +10,9 @@ use serde_json::value::RawValue;
 use crate::id::NodeId;
 
 /// Maximum length of a key in bytes.
-pub const KEY_BYTES: usize = 256;
+pub const MAX_KEY_BYTES: usize = 256;
 /// Maximum length of a value in bytes, as JSON without white space.
-pub const VALUE_BYTES: usize = 16 << 10;
+pub const MAX_VALUE_BYTES: usize = 16 << 10;
 /// The greatest clock of a version: the greatest number that every JSON parser keeps exactly.
 pub const CLOCK_MAX: u64 = (1 << 53) - 1;
 /// How long a deleted key is remembered, in milliseconds: 7 days.
@@ -22,10 +22,10 @@ pub const TOMBSTONE_MS: u64 = 7 * 24 * 3600 * 1000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Invalid {
     /// The key is empty or too long.
-    #[error("a key has 1 to {KEY_BYTES} bytes")]
+    #[error("a key has 1 to {MAX_KEY_BYTES} bytes")]
     Key,
     /// The value is too long.
-    #[error("a value has at most {VALUE_BYTES} bytes")]
+    #[error("a value has at most {MAX_VALUE_BYTES} bytes")]
     ValueLength,
     /// The value is not JSON.
     #[error("the value is not JSON")]
@@ -35,14 +35,14 @@ pub enum Invalid {
     Clock,
 }
 
-/// The name of an entry: any text of 1 to [`KEY_BYTES`] bytes. Clones share it.
+/// The name of an entry: any text of 1 to [`MAX_KEY_BYTES`] bytes. Clones share it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Key(Arc<str>);
 
 impl Key {
     /// Checks the length.
     pub fn new(text: &str) -> Result<Self, Invalid> {
-        if text.is_empty() || text.len() > KEY_BYTES {
+        if text.is_empty() || text.len() > MAX_KEY_BYTES {
             return Err(Invalid::Key);
         }
         Ok(Key(text.into()))
@@ -82,7 +82,7 @@ impl Value {
     pub fn new(json: &str) -> Result<Self, Invalid> {
         let checked: &RawValue = serde_json::from_str(json).map_err(|_| Invalid::Value)?;
         let compact = without_white_space(checked.get());
-        if compact.len() > VALUE_BYTES {
+        if compact.len() > MAX_VALUE_BYTES {
             return Err(Invalid::ValueLength);
         }
         Ok(Value(compact.into()))

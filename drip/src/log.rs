@@ -30,12 +30,12 @@ use tokio::sync::{mpsc, oneshot};
 use crate::entry::Entry;
 use crate::id::NodeId;
 use crate::member::Entries;
-use file::Book;
+use file::LogFile;
 
 /// The version of the log that this program writes and reads.
 const FORMAT: u32 = 1;
 /// Maximum number of saves that share one sync, and of those that wait for the next one.
-const SAVES: usize = 1024;
+const MAX_BATCH_SAVES: usize = 1024;
 
 /// Why a folder cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -63,7 +63,7 @@ pub enum SaveError {
 }
 
 /// An opened folder: its content, and the log for further entries.
-pub struct Opened {
+pub struct OpenedFolder {
     /// Saves further entries.
     pub log: Log,
     /// The node's id, a new one for a new folder.
@@ -85,13 +85,13 @@ struct Save {
 
 impl Log {
     /// Opens the folder or creates it.
-    pub async fn open(world: &World, dir: &Path) -> Result<Opened, OpenError> {
+    pub async fn open(world: &World, dir: &Path) -> Result<OpenedFolder, OpenError> {
         let (in_world, in_dir) = (world.clone(), dir.to_owned());
-        let (book, counter) = world.blocking.run(move || Book::open(in_world, in_dir)).await?;
-        let (node, entries) = (book.node(), book.entries());
-        let (log, saves) = mpsc::channel(SAVES);
-        tokio::spawn(write(book, saves, world.blocking));
-        Ok(Opened { log: Log(log), node, counter, entries })
+        let (log_file, counter) = world.blocking.run(move || LogFile::open(in_world, in_dir)).await?;
+        let (node, entries) = (log_file.node(), log_file.entries());
+        let (log, saves) = mpsc::channel(MAX_BATCH_SAVES);
+        tokio::spawn(write(log_file, saves, world.blocking));
+        Ok(OpenedFolder { log: Log(log), node, counter, entries })
     }
 
     /// Returns once these entries, and those of all earlier calls, are on disk.
@@ -103,16 +103,16 @@ impl Log {
 }
 
 /// Writes pending saves in batches until the log is dropped or the disk fails.
-async fn write(mut book: Book, mut saves: mpsc::Receiver<Save>, blocking: Blocking) {
+async fn write(mut log_file: LogFile, mut saves: mpsc::Receiver<Save>, blocking: Blocking) {
     let mut batch = Vec::new();
-    while saves.recv_many(&mut batch, SAVES).await > 0 {
+    while saves.recv_many(&mut batch, MAX_BATCH_SAVES).await > 0 {
         let taken = std::mem::take(&mut batch);
         let saving = move || {
-            let saved = book.save(taken.iter().flat_map(|save| save.entries.iter()));
-            (book, taken, saved)
+            let saved = log_file.save(taken.iter().flat_map(|save| save.entries.iter()));
+            (log_file, taken, saved)
         };
         let (back, taken, saved) = blocking.run(saving).await;
-        book = back;
+        log_file = back;
         let result = match &saved {
             Ok(()) => Ok(()),
             Err(error) if is_full(error) => Err(SaveError::Full),
@@ -123,7 +123,10 @@ async fn write(mut book: Book, mut saves: mpsc::Receiver<Save>, blocking: Blocki
             let _ = save.done.send(result);
         }
         if let (Err(SaveError::Failed), Err(error)) = (result, saved) {
-            tracing::error!("{}: {error}; nothing more is saved until the next start", book.dir.display());
+            tracing::error!(
+                "{}: {error}; nothing more is saved until the next start",
+                log_file.dir.display()
+            );
             return;
         }
     }

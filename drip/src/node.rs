@@ -19,10 +19,10 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::call::{Here, Place, lock};
+use crate::call::{Place, StateReport, lock};
 use crate::entry::{Entry, If, Key, Value};
 use crate::id::{NodeId, Run};
-use crate::log::{Log, OpenError, Opened, SaveError};
+use crate::log::{Log, OpenError, OpenedFolder, SaveError};
 use crate::member::{Action, Event, Member, Now, Outcome, Timer, Write};
 use crate::send::{Peer, Peers};
 use crate::serve;
@@ -30,11 +30,11 @@ use crate::sign::{self, Gate, Signer};
 use crate::tls::Tls;
 
 /// How often the state machine gets a tick.
-const BEAT: Duration = Duration::from_secs(1);
+const TICK_INTERVAL: Duration = Duration::from_secs(1);
 /// Time limit for telling the peers that this node stops, and for the last entries to be saved.
-const STOP: Duration = Duration::from_secs(1);
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 /// Longest page of entries as JSON, in bytes, unless a single one is longer.
-const PAGE_BYTES: usize = 1 << 20;
+const MAX_PAGE_BYTES: usize = 1 << 20;
 
 /// What a node needs.
 #[derive(Clone)]
@@ -51,9 +51,9 @@ pub struct Config {
 
 /// A node. Cheap to clone; clones are the same node.
 #[derive(Clone)]
-pub struct Node(Arc<Shared>);
+pub struct Node(Arc<NodeInner>);
 
-struct Shared {
+struct NodeInner {
     config: Config,
     /// When the run began.
     began: Instant,
@@ -83,12 +83,12 @@ enum Step {
 impl Node {
     /// Opens the folder of a node, or begins a new one. Must be called within a tokio runtime.
     pub async fn open(config: Config) -> Result<Node, OpenError> {
-        let Opened { log, node, counter, entries } = Log::open(&config.world, &config.dir).await?;
+        let OpenedFolder { log, node, counter, entries } = Log::open(&config.world, &config.dir).await?;
         let run = Run(u128::from_le_bytes(config.world.random.id()));
         let now = Now { ms: 0, unix_ms: config.world.clock.unix_ms() };
         // The shift leaves 1024 call numbers for each message counter, far more than a run needs.
         let signer = Arc::new(Signer::new(config.key.clone(), node, counter << 10));
-        Ok(Node(Arc::new(Shared {
+        Ok(Node(Arc::new(NodeInner {
             began: Instant::now(),
             member: Mutex::new(Member::new(node, run, counter, entries, now)),
             log,
@@ -114,16 +114,16 @@ impl Node {
             () = self.beat() => Ok(()),
         };
         // Peers that miss this message notice the broken connections.
-        _ = timeout(STOP, self.0.peers.leave()).await;
+        _ = timeout(STOP_TIMEOUT, self.0.peers.leave()).await;
         self.0.stopped.cancel();
         self.0.tasks.close();
-        _ = timeout(STOP, self.0.tasks.wait()).await;
+        _ = timeout(STOP_TIMEOUT, self.0.tasks.wait()).await;
         ended
     }
 
     /// Sends ticks to the state machine. Never returns.
     async fn beat(&self) {
-        let mut ticks = interval(BEAT);
+        let mut ticks = interval(TICK_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
@@ -136,16 +136,16 @@ impl Node {
         let Config { world, tls, .. } = &self.0.config;
         for place in places {
             if let Some((peer, messages)) = self.0.peers.add(world, tls, place) {
-                self.spawn(peer.clone().greet(self.clone()));
+                self.spawn(peer.clone().send_heartbeats(self.clone()));
                 self.spawn(peer.forward(self.clone(), messages));
             }
         }
     }
 
     /// This node's status and uptime.
-    pub fn here(&self) -> Here {
+    pub fn here(&self) -> StateReport {
         let status = lock(&self.0.member).status();
-        Here { status, age_ms: self.age().as_millis() as u64 }
+        StateReport { status, age_ms: self.age().as_millis() as u64 }
     }
 
     /// An entry, as it is known here. None if there is no value.
@@ -159,7 +159,7 @@ impl Node {
         let fits = |entry: &Entry| {
             let is_first = bytes == 0;
             bytes += entry.json_bytes_max();
-            is_first || bytes <= PAGE_BYTES
+            is_first || bytes <= MAX_PAGE_BYTES
         };
         let member = lock(&self.0.member);
         member.list(self.now(), prefix).filter(|entry| entry.key.as_str() > after).take_while(fits).collect()

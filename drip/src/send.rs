@@ -11,22 +11,22 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::call::{Answer, CallError, Caller, Place, lock};
 use crate::id::NodeId;
-use crate::member::{Event, Message, PEERS, Status, Transaction};
+use crate::member::{Event, MAX_PEERS, Message, Status, Transaction};
 use crate::node::Node;
 use crate::sign::Signer;
 use crate::tls::Tls;
 use crate::wire::Said;
 
 /// How often a peer gets a heartbeat.
-const BEAT: Duration = Duration::from_secs(1);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the node calls a peer that does not answer.
-const LOOK: Duration = Duration::from_millis(250);
+const RECONNECT_INTERVAL: Duration = Duration::from_millis(250);
 /// A peer that does not answer a call for this long is lost.
-const SILENCE: Duration = Duration::from_secs(1);
+const CALL_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum number of calls to a peer at a time. With a single one, each message would take a round trip.
-const CALLS: usize = 8;
+const MAX_CONCURRENT_CALLS: usize = 8;
 /// Maximum number of messages that wait for a peer. A peer with more does not keep up, and counts as lost.
-const MESSAGES: usize = 4096;
+const MAX_QUEUED_MESSAGES: usize = 4096;
 
 /// The peers of a node.
 pub(crate) struct Peers {
@@ -39,7 +39,7 @@ impl Peers {
         Peers { signer, all: Mutex::default() }
     }
 
-    /// Adds a peer; none if it is there already, or if there are [`PEERS`]. The returned receiver has to be passed to [`Peer::forward`].
+    /// Adds a peer, unless it is there already or there are [`MAX_PEERS`]. The returned receiver has to be passed to [`Peer::forward`].
     pub(crate) fn add(
         &self,
         world: &World,
@@ -47,10 +47,10 @@ impl Peers {
         place: Place,
     ) -> Option<(Arc<Peer>, mpsc::Receiver<Message>)> {
         let mut all = lock(&self.all);
-        if all.len() >= PEERS || all.iter().any(|peer| *peer.caller.place() == place) {
+        if all.len() >= MAX_PEERS || all.iter().any(|peer| *peer.caller.place() == place) {
             return None;
         }
-        let (messages, waiting) = mpsc::channel(MESSAGES);
+        let (messages, waiting) = mpsc::channel(MAX_QUEUED_MESSAGES);
         let caller = Caller::new(world.clone(), place, tls.clone(), self.signer.clone());
         let peer = Arc::new(Peer { caller, own: self.signer.id(), messages, call: Notify::new() });
         all.push(peer.clone());
@@ -72,7 +72,7 @@ impl Peers {
     }
 
     /// Immediately calls the peers whose ids are still unknown: one of them may just have called this node.
-    pub(crate) fn look(&self) {
+    pub(crate) fn call_unknown(&self) {
         self.all().iter().filter(|peer| peer.id().is_none()).for_each(|peer| peer.call.notify_one());
     }
 
@@ -89,7 +89,7 @@ pub(crate) struct Peer {
     /// The id of this node.
     own: NodeId,
     messages: mpsc::Sender<Message>,
-    /// Wakes [`Peer::greet`].
+    /// Wakes [`Peer::send_heartbeats`].
     call: Notify,
 }
 
@@ -109,11 +109,11 @@ impl Peer {
     }
 
     async fn say(&self, said: &Said) -> Result<Answer, CallError> {
-        self.caller.call(&said.encode(self.own), SILENCE).await
+        self.caller.call(&said.encode(self.own), CALL_TIMEOUT).await
     }
 
     /// Sends a heartbeat each second, and tells the state machine whether the peer answers.
-    pub(crate) async fn greet(self: Arc<Self>, node: Node) {
+    pub(crate) async fn send_heartbeats(self: Arc<Self>, node: Node) {
         let mut heard: Option<NodeId> = None;
         loop {
             let began = Instant::now();
@@ -125,10 +125,10 @@ impl Peer {
             match status {
                 Some(status) => _ = node.on(Event::Heard(status)),
                 // The peer may have restarted, or another node may be there now. The next call finds out.
-                None => self.caller.doubt(),
+                None => self.caller.mark_stale(),
             }
             heard = answers;
-            let next = began + if heard.is_some() { BEAT } else { LOOK };
+            let next = began + if heard.is_some() { HEARTBEAT_INTERVAL } else { RECONNECT_INTERVAL };
             tokio::select! {
                 () = sleep_until(next) => {}
                 () = self.call.notified() => {}
@@ -138,7 +138,7 @@ impl Peer {
 
     /// One heartbeat. None if the peer does not answer, does not know this node yet, or is this node itself.
     async fn beat(&self, node: &Node, is_new: bool) -> Option<Status> {
-        self.caller.find(SILENCE).await.ok()?;
+        self.caller.find(CALL_TIMEOUT).await.ok()?;
         let id = self.id()?;
         if is_new && self.say(&Said::Active).await.ok()?.status != StatusCode::OK {
             return None;
@@ -151,16 +151,16 @@ impl Peer {
     /// Sends the messages of the state machine, several at a time. They may overtake each other, but the message that ends a sync waits for
     /// all earlier ones.
     pub(crate) async fn forward(self: Arc<Self>, node: Node, mut messages: mpsc::Receiver<Message>) {
-        let room = Arc::new(Semaphore::new(CALLS));
+        let permits = Arc::new(Semaphore::new(MAX_CONCURRENT_CALLS));
         while let Some(message) = messages.recv().await {
             if matches!(message, Message::Commit { transaction: Transaction::Sync { complete: true }, .. }) {
-                _ = room.acquire_many(CALLS as u32).await;
+                _ = permits.acquire_many(MAX_CONCURRENT_CALLS as u32).await;
             }
-            let Ok(place) = room.clone().acquire_owned().await else { return };
+            let Ok(permit) = permits.clone().acquire_owned().await else { return };
             let (peer, to) = (self.clone(), node.clone());
             node.spawn(async move {
                 peer.deliver(&to, message).await;
-                drop(place);
+                drop(permit);
             });
         }
     }
@@ -184,7 +184,7 @@ impl Peer {
                     }
                     Err(error) => tracing::debug!("{error}"),
                 }
-                self.caller.doubt();
+                self.caller.mark_stale();
                 node.on(Event::Lost(id));
             }
         }

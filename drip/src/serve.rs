@@ -32,55 +32,57 @@ use crate::member::{Event, Message, Outcome};
 use crate::node::Node;
 use crate::path;
 use crate::sign::{Call, Unproven};
-use crate::wire::{BODY_BYTES, Delete, PeerRoute, Put, Refusal, Refused, Route, Said, Written, json, parsed};
+use crate::wire::{
+    Delete, MAX_BODY_BYTES, PeerRoute, Put, Refusal, Refused, Route, Said, Written, json, parsed,
+};
 
 /// Maximum number of connections, and of those from one address.
-const CONNECTIONS: usize = 512;
-const CONNECTIONS_FROM: usize = 128;
+const MAX_CONNECTIONS: usize = 512;
+const MAX_CONNECTIONS_PER_ADDRESS: usize = 128;
 /// How long a connection may be idle. Callers close their idle connections sooner.
-const IDLE: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Longest request line and headers, in bytes: they are in memory before the token is checked.
-const HEAD_BYTES: usize = 16 << 10;
+const MAX_HEAD_BYTES: usize = 16 << 10;
 /// Time limit for receiving a body, and for the TLS handshake at a node with a certificate.
-const ARRIVAL: Duration = Duration::from_secs(10);
+const RECEIVE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Bytes of a body beyond its limit that are read and dropped, so that the client gets to read why it is refused.
-const DROPPED_BYTES: usize = 1 << 20;
+const MAX_DISCARDED_BYTES: usize = 1 << 20;
 
 /// Serves connections. Never ends.
 pub(crate) async fn serve(node: &Node, bound: &Bound) {
-    let (room, from) = (Arc::new(Semaphore::new(CONNECTIONS)), Arc::new(Mutex::new(HashMap::new())));
+    let (permits, from) = (Arc::new(Semaphore::new(MAX_CONNECTIONS)), Arc::new(Mutex::new(HashMap::new())));
     loop {
-        let Ok(place) = room.clone().acquire_owned().await else { return };
+        let Ok(permit) = permits.clone().acquire_owned().await else { return };
         let accepted = bound.accept_plain().await;
-        let Some(visit) = Visit::begin(&from, accepted.from().ip()) else { continue };
+        let Some(slot) = AddressSlot::begin(&from, accepted.from().ip()) else { continue };
         let served = node.clone();
         node.spawn(async move {
             connection(served, accepted).await;
-            drop((place, visit));
+            drop((permit, slot));
         });
     }
 }
 
 /// Counts one connection towards the limit of its address until it is dropped.
-struct Visit {
+struct AddressSlot {
     from: IpAddr,
     all: Arc<Mutex<HashMap<IpAddr, usize>>>,
 }
 
-impl Visit {
+impl AddressSlot {
     /// None if the address has too many connections.
-    fn begin(all: &Arc<Mutex<HashMap<IpAddr, usize>>>, from: IpAddr) -> Option<Visit> {
+    fn begin(all: &Arc<Mutex<HashMap<IpAddr, usize>>>, from: IpAddr) -> Option<AddressSlot> {
         let mut counts = lock(all);
         let count = counts.entry(from).or_default();
-        if *count >= CONNECTIONS_FROM {
+        if *count >= MAX_CONNECTIONS_PER_ADDRESS {
             return None;
         }
         *count += 1;
-        Some(Visit { from, all: all.clone() })
+        Some(AddressSlot { from, all: all.clone() })
     }
 }
 
-impl Drop for Visit {
+impl Drop for AddressSlot {
     fn drop(&mut self) {
         let mut counts = lock(&self.all);
         if let Some(count) = counts.get_mut(&self.from) {
@@ -94,7 +96,7 @@ impl Drop for Visit {
 
 async fn connection(node: Node, accepted: Accepted) {
     let from = accepted.from();
-    let stream = match timeout(ARRIVAL, node.tls().accept(accepted.into_stream())).await {
+    let stream = match timeout(RECEIVE_TIMEOUT, node.tls().accept(accepted.into_stream())).await {
         Ok(Ok(stream)) => stream,
         Ok(Err(error)) => return tracing::debug!(%from, %error, "no TLS connection"),
         Err(_) => return,
@@ -105,8 +107,8 @@ async fn connection(node: Node, accepted: Accepted) {
     });
     let served = http1::Builder::new()
         .timer(TokioTimer::new())
-        .header_read_timeout(IDLE)
-        .max_buf_size(HEAD_BYTES)
+        .header_read_timeout(IDLE_TIMEOUT)
+        .max_buf_size(MAX_HEAD_BYTES)
         .serve_connection(TokioIo::new(stream), service)
         .await;
     if let Err(error) = served {
@@ -140,7 +142,7 @@ fn done(body: &impl Serialize) -> Answered {
 
 async fn answer(node: &Node, request: Request<Incoming>) -> Answered {
     let (head, body) = request.into_parts();
-    let body = whole(body).await?;
+    let body = read_body(body).await?;
     if !body.is_empty() && !is_json(&head.headers) {
         let error = "the body has to be JSON, with the header `Content-Type: application/json`";
         return Err(Refusal::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, error));
@@ -184,26 +186,27 @@ async fn answer(node: &Node, request: Request<Incoming>) -> Answered {
 }
 
 /// Reads a body. One that is too long is refused.
-async fn whole(mut body: Incoming) -> Result<Vec<u8>, Refusal> {
+async fn read_body(mut body: Incoming) -> Result<Vec<u8>, Refusal> {
     let (mut read, mut length) = (Vec::new(), 0);
     let reading = async {
         while let Some(frame) = body.frame().await {
             let frame = frame.map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, error))?;
             let data = frame.into_data().unwrap_or_default();
             length += data.len();
-            if length <= BODY_BYTES {
+            if length <= MAX_BODY_BYTES {
                 read.extend_from_slice(&data);
-            } else if length > BODY_BYTES + DROPPED_BYTES {
+            } else if length > MAX_BODY_BYTES + MAX_DISCARDED_BYTES {
                 break;
             }
         }
         Ok::<_, Refusal>(())
     };
-    let late =
-        |_| Refusal::new(StatusCode::REQUEST_TIMEOUT, format!("the body did not end within {ARRIVAL:?}"));
-    timeout(ARRIVAL, reading).await.map_err(late)??;
-    if length > BODY_BYTES {
-        let error = format!("a body has at most {BODY_BYTES} bytes");
+    let late = |_| {
+        Refusal::new(StatusCode::REQUEST_TIMEOUT, format!("the body did not end within {RECEIVE_TIMEOUT:?}"))
+    };
+    timeout(RECEIVE_TIMEOUT, reading).await.map_err(late)??;
+    if length > MAX_BODY_BYTES {
+        let error = format!("a body has at most {MAX_BODY_BYTES} bytes");
         return Err(Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, error));
     }
     Ok(read)
@@ -218,7 +221,7 @@ fn is_json(headers: &HeaderMap) -> bool {
 async fn peer(node: &Node, from: NodeId, route: PeerRoute<'_>, headers: &HeaderMap, body: &[u8]) -> Answered {
     let Some(peer) = node.peers().find(from) else {
         // A peer that has just started may call before this node has asked for its id.
-        node.peers().look();
+        node.peers().call_unknown();
         let error = format!("{from} is not a configured peer of this node");
         return Err(Refusal::new(StatusCode::FORBIDDEN, error));
     };

@@ -5,7 +5,7 @@
 //!
 //! # Invariants
 //! - No token is accepted twice. The memory for that is bounded, because a token also states the age of the receiver's run, and is valid
-//!   only while the real age is within [`GOOD`] of that. No wall clock is used.
+//!   only while the real age is within [`MAX_AGE_SKEW`] of that. No wall clock is used.
 //!
 //! # What it does not guarantee
 //! - Secrecy of calls, or that an answer comes from the receiver: that takes TLS.
@@ -23,13 +23,13 @@ use serde::{Deserialize, Serialize};
 use crate::id::{NodeId, Run};
 
 /// How much the age of a run in a token may differ from the real one.
-pub const GOOD: Duration = Duration::from_secs(600);
+pub const MAX_AGE_SKEW: Duration = Duration::from_secs(600);
 /// A call number is refused if the sender has used one that is higher by this much. So calls may be reordered, but only within this window.
-const NUMBERS: u64 = 1024;
+const REPLAY_WINDOW: u64 = 1024;
 /// Maximum number of senders whose numbers are remembered.
-const SENDERS: usize = 65_536;
+const MAX_SENDERS: usize = 65_536;
 /// Longest token in bytes.
-const TOKEN_BYTES: usize = 2048;
+const MAX_TOKEN_BYTES: usize = 2048;
 /// The word before the token in the header `Authorization`.
 const SCHEME: &str = "JWT";
 
@@ -183,7 +183,7 @@ pub enum Unproven {
     #[error("the token is for another call: method, path, a DRiP header or the body differ")]
     Sum,
     /// The token is too old, or its sender is wrong about the age of this run.
-    #[error("the token is older than {} minutes", GOOD.as_secs() / 60)]
+    #[error("the token is older than {} minutes", MAX_AGE_SKEW.as_secs() / 60)]
     Late,
     /// The token was used before.
     #[error("the token was used before")]
@@ -203,7 +203,7 @@ pub struct Gate {
 
 #[derive(Debug, Default)]
 struct Sender {
-    /// The call numbers that the sender has used, within [`NUMBERS`] of the highest.
+    /// The call numbers that the sender has used, within [`REPLAY_WINDOW`] of the highest.
     used: BTreeSet<u64>,
     /// The age of this run at the sender's last call.
     heard: Duration,
@@ -212,13 +212,13 @@ struct Sender {
 impl Sender {
     fn is_forgotten(&self, age: Duration) -> bool {
         // A token stays valid for at most this long, which happens if its sender overestimated the age of the run.
-        age.saturating_sub(self.heard) > 2 * GOOD
+        age.saturating_sub(self.heard) > 2 * MAX_AGE_SKEW
     }
 
     /// Uses a number, if it is still free.
     fn take(&mut self, number: u64) -> bool {
         let highest = self.used.last().map_or(number, |last| number.max(*last));
-        let is_past = |number: u64| highest - number >= NUMBERS;
+        let is_past = |number: u64| highest - number >= REPLAY_WINDOW;
         if is_past(number) || !self.used.insert(number) {
             return false;
         }
@@ -245,7 +245,7 @@ impl Gate {
         let text =
             std::str::from_utf8(authorization.ok_or(Unproven::Missing)?).map_err(|_| Unproven::Form)?;
         let (scheme, token) = text.split_once(' ').ok_or(Unproven::Form)?;
-        if !scheme.eq_ignore_ascii_case(SCHEME) || token.len() > TOKEN_BYTES {
+        if !scheme.eq_ignore_ascii_case(SCHEME) || token.len() > MAX_TOKEN_BYTES {
             return Err(Unproven::Form);
         }
         let (said, proof) = token.rsplit_once('.').ok_or(Unproven::Form)?;
@@ -263,12 +263,12 @@ impl Gate {
         if claims.sum != call.sum() {
             return Err(Unproven::Sum);
         }
-        if Duration::from_millis(claims.age_ms).abs_diff(age) > GOOD {
+        if Duration::from_millis(claims.age_ms).abs_diff(age) > MAX_AGE_SKEW {
             return Err(Unproven::Late);
         }
-        if self.senders.len() >= SENDERS && !self.senders.contains_key(&claims.iss) {
+        if self.senders.len() >= MAX_SENDERS && !self.senders.contains_key(&claims.iss) {
             self.senders.retain(|_, sender| !sender.is_forgotten(age));
-            if self.senders.len() >= SENDERS {
+            if self.senders.len() >= MAX_SENDERS {
                 return Err(Unproven::Busy);
             }
         }
@@ -307,7 +307,7 @@ mod tests {
         ] {
             assert_eq!(admit(&token, &other, age), Err(Unproven::Sum), "{other:?}");
         }
-        assert_eq!(admit(&token, &call, age + GOOD * 2), Err(Unproven::Late));
+        assert_eq!(admit(&token, &call, age + MAX_AGE_SKEW * 2), Err(Unproven::Late));
         assert_eq!(admit(&token, &call, age), Ok(ID));
         assert_eq!(admit(&token, &call, age), Err(Unproven::Replay));
         let stranger = Signer::new(Key::new(&[8; 32]), ID, 2);
@@ -323,8 +323,8 @@ mod tests {
     #[test]
     fn numbers() {
         let mut sender = Sender::default();
-        assert!([5, 3, 4, NUMBERS + 4].into_iter().all(|number| sender.take(number)));
-        assert!([5, 4, 3, 0, NUMBERS + 4].into_iter().all(|number| !sender.take(number)));
+        assert!([5, 3, 4, REPLAY_WINDOW + 4].into_iter().all(|number| sender.take(number)));
+        assert!([5, 4, 3, 0, REPLAY_WINDOW + 4].into_iter().all(|number| !sender.take(number)));
         assert!(sender.take(6) && sender.take(u64::MAX) && !sender.take(7));
         assert_eq!(sender.used.len(), 1);
     }

@@ -12,20 +12,20 @@ use crate::id::{Digest, NodeId};
 /// Number of buckets.
 pub const BUCKETS: usize = 256;
 /// Maximum number of entries, deleted ones included.
-pub const ENTRIES: usize = 16_384;
+pub const MAX_ENTRIES: usize = 16_384;
 /// Maximum length of all keys and values, in bytes.
-pub const BYTES: usize = 16 << 20;
+pub const MAX_BYTES: usize = 16 << 20;
 
 /// How long an expired version is remembered, in milliseconds: longer than copies of it can be in transit.
-const GONE_MS: u64 = 60_000;
+const EXPIRED_RETENTION_MS: u64 = 60_000;
 
 /// The newest entry of each key. Times are milliseconds on a clock that never goes back.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Store {
-    entries: BTreeMap<Key, Held>,
+    entries: BTreeMap<Key, StoredEntry>,
     /// When entries expire, earliest first.
     ends: BTreeSet<(u64, Key)>,
-    /// Versions that have expired here, at most [`ENTRIES`]. While they are remembered, copies that still arrive do not count as new.
+    /// Versions that have expired here, at most [`MAX_ENTRIES`]. While they are remembered, copies that still arrive do not count as new.
     /// Otherwise nodes would pass these copies on for ever.
     gone: BTreeSet<(Key, Version)>,
     /// When the versions in `gone` are forgotten, earliest first.
@@ -36,7 +36,7 @@ pub struct Store {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Held {
+struct StoredEntry {
     /// The entry with the age that it had on arrival.
     entry: Entry,
     came_ms: u64,
@@ -51,11 +51,11 @@ impl Store {
         {
             if let Some(Entry { key, version, .. }) = self.remove(&key) {
                 self.gone.insert((key.clone(), version));
-                self.forgotten.push_back((now_ms.saturating_add(GONE_MS), key, version));
+                self.forgotten.push_back((now_ms.saturating_add(EXPIRED_RETENTION_MS), key, version));
             }
         }
         let is_over = |(end_ms, ..): &(u64, Key, Version)| *end_ms <= now_ms;
-        while self.forgotten.len() > ENTRIES || self.forgotten.front().is_some_and(is_over) {
+        while self.forgotten.len() > MAX_ENTRIES || self.forgotten.front().is_some_and(is_over) {
             let Some((_, key, version)) = self.forgotten.pop_front() else { return };
             self.gone.remove(&(key, version));
         }
@@ -63,7 +63,7 @@ impl Store {
 
     /// The entry of a key with its current age, even if it is a deleted one.
     pub fn get(&self, now_ms: u64, key: &Key) -> Option<Entry> {
-        self.entries.get(key).and_then(|held| held.at(now_ms))
+        self.entries.get(key).and_then(|stored_entry| stored_entry.at(now_ms))
     }
 
     /// All entries whose keys begin with `prefix`, in order, including deleted ones.
@@ -71,12 +71,12 @@ impl Store {
         let from: Bound<Key> = Key::new(prefix).map_or(Bound::Unbounded, Bound::Included);
         let found = self.entries.range::<Key, _>((from, Bound::Unbounded));
         let found = found.take_while(move |(key, _)| key.as_str().starts_with(prefix));
-        found.filter_map(move |(_, held)| held.at(now_ms))
+        found.filter_map(move |(_, stored_entry)| stored_entry.at(now_ms))
     }
 
     /// The version of a key.
     pub fn version(&self, key: &Key) -> Option<Version> {
-        self.entries.get(key).map(|held| held.entry.version)
+        self.entries.get(key).map(|stored_entry| stored_entry.entry.version)
     }
 
     /// The greatest version of a key that is stored or has expired recently.
@@ -90,26 +90,26 @@ impl Store {
     pub fn is_new(&self, entry: &Entry) -> bool {
         let stored = self.entries.get(&entry.key);
         let is_gone = entry.left_ms() == Some(0) || self.gone.contains(&(entry.key.clone(), entry.version));
-        !is_gone && stored.is_none_or(|held| held.entry.rank() < entry.rank())
+        !is_gone && stored.is_none_or(|stored_entry| stored_entry.entry.rank() < entry.rank())
     }
 
     /// Whether an entry fits within the limits multiplied by `times`.
     pub fn has_room(&self, entry: &Entry, times: usize) -> bool {
-        let replaced = self.entries.get(&entry.key).map(|held| size(&held.entry));
+        let replaced = self.entries.get(&entry.key).map(|stored_entry| size(&stored_entry.entry));
         let entries = self.entries.len() + usize::from(replaced.is_none());
         let bytes = self.bytes - replaced.unwrap_or(0) + size(entry);
-        entries <= ENTRIES * times && bytes <= BYTES * times
+        entries <= MAX_ENTRIES * times && bytes <= MAX_BYTES * times
     }
 
     /// Stores an entry, and returns the one that it replaces.
     pub fn put(&mut self, now_ms: u64, entry: Entry) -> Option<Entry> {
         let replaced = self.remove(&entry.key);
-        self.mix(&entry);
+        self.toggle_in_digest(&entry);
         self.bytes += size(&entry);
         if let Some(left_ms) = entry.left_ms() {
             self.ends.insert((now_ms.saturating_add(left_ms), entry.key.clone()));
         }
-        self.entries.insert(entry.key.clone(), Held { entry, came_ms: now_ms });
+        self.entries.insert(entry.key.clone(), StoredEntry { entry, came_ms: now_ms });
         replaced
     }
 
@@ -131,13 +131,13 @@ impl Store {
             None => true,
         };
         let differing: BTreeSet<u8> = (0..=u8::MAX).filter(|bucket| differs(*bucket)).collect();
-        let held = self.entries.iter().filter(move |(key, _)| differing.contains(&bucket(key)));
-        held.filter_map(move |(_, held)| held.at(now_ms))
+        let stored_entry = self.entries.iter().filter(move |(key, _)| differing.contains(&bucket(key)));
+        stored_entry.filter_map(move |(_, stored_entry)| stored_entry.at(now_ms))
     }
 
     fn remove(&mut self, key: &Key) -> Option<Entry> {
-        let Held { entry, came_ms } = self.entries.remove(key)?;
-        self.mix(&entry);
+        let StoredEntry { entry, came_ms } = self.entries.remove(key)?;
+        self.toggle_in_digest(&entry);
         self.bytes -= size(&entry);
         if let Some(left_ms) = entry.left_ms() {
             self.ends.remove(&(came_ms.saturating_add(left_ms), entry.key.clone()));
@@ -146,7 +146,7 @@ impl Store {
     }
 
     /// Adds an entry to the digest of its bucket, or takes it out again.
-    fn mix(&mut self, entry: &Entry) {
+    fn toggle_in_digest(&mut self, entry: &Entry) {
         let bucket = bucket(&entry.key);
         let digest = self.buckets.entry(bucket).or_default();
         digest.0 ^= hash(entry);
@@ -156,7 +156,7 @@ impl Store {
     }
 }
 
-impl Held {
+impl StoredEntry {
     /// The entry with its age at this time; none if it has expired.
     fn at(&self, now_ms: u64) -> Option<Entry> {
         Some(self.entry.later(now_ms.saturating_sub(self.came_ms))).filter(|entry| entry.left_ms() != Some(0))

@@ -43,8 +43,8 @@ pub(crate) trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 
 impl Tls {
-    /// With a certificate of its `own`, a node is reached by `https://` only. `authorities` are the certificates, in PEM, that sign those of
-    /// the others.
+    /// With a certificate of its `own`, a node is reached by `https://` only. `authorities` are the certificates, in PEM, that sign
+    /// those of the others.
     pub fn new(own: Option<Arc<Certificate>>, authorities: Option<&[u8]>) -> Result<Self, TlsError> {
         Ok(Tls { own, is_optional: false, connector: authorities.map(connector).transpose()? })
     }

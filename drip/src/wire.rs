@@ -6,20 +6,20 @@ use serde::{Deserialize, Serialize};
 
 use crate::entry::{Entry, If, Value, Version};
 use crate::id::{Digest, NodeId};
-use crate::member::{Flood, Message, Status, Transaction};
+use crate::member::{FloodId, Message, Status, Transaction};
 use crate::store::BUCKETS;
 
 /// Longest body of a call, in bytes.
-pub const BODY_BYTES: usize = 64 << 10;
+pub const MAX_BODY_BYTES: usize = 64 << 10;
 
-const NODE: &str = "drip-node-id";
-const COUNTER: &str = "drip-node-counter";
+const NODE_HEADER: &str = "drip-node-id";
+const COUNTER_HEADER: &str = "drip-node-counter";
 /// In the drafts, a writer may restart its counter, and says so in this header. Our counters never go back, so nodes send `false` and do
 /// not read it.
-const RESET: &str = "drip-node-counter-reset";
-const TRANSACTION: &str = "drip-transaction-type";
-const COMPLETE: &str = "drip-sync-complete";
-const HOPS: &str = "drip-hops";
+const RESET_HEADER: &str = "drip-node-counter-reset";
+const TRANSACTION_HEADER: &str = "drip-transaction-type";
+const COMPLETE_HEADER: &str = "drip-sync-complete";
+const HOPS_HEADER: &str = "drip-hops";
 
 /// The refusal of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,7 +43,7 @@ impl Refusal {
 
 /// The HTTP request of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Sent {
+pub struct HttpCall {
     /// The method.
     pub method: Method,
     /// The path, with its query.
@@ -54,10 +54,10 @@ pub struct Sent {
     pub body: Vec<u8>,
 }
 
-impl Sent {
+impl HttpCall {
     /// A call without headers.
     pub fn new(method: Method, path: impl Into<String>, body: Vec<u8>) -> Self {
-        Sent { method, path: path.into(), headers: HeaderMap::new(), body }
+        HttpCall { method, path: path.into(), headers: HeaderMap::new(), body }
     }
 }
 
@@ -144,8 +144,8 @@ struct Buckets {
 
 impl Said {
     /// Encodes this as an HTTP request from the node `from`.
-    pub fn encode(&self, from: NodeId) -> Sent {
-        let post = |path: String, body| Sent::new(Method::POST, path, body);
+    pub fn encode(&self, from: NodeId) -> HttpCall {
+        let post = |path: String, body| HttpCall::new(Method::POST, path, body);
         match self {
             Said::Heartbeat(status) => post(format!("/heartbeat/node/{from}"), json(status)),
             Said::Active => post(format!("/node/{from}/active"), Vec::new()),
@@ -170,7 +170,7 @@ impl Said {
                 let body = buckets
                     .as_ref()
                     .map_or_else(Vec::new, |buckets| json(&Buckets { buckets: buckets.to_vec() }));
-                Sent::new(Method::PUT, format!("/sync/node/{from}"), body)
+                HttpCall::new(Method::PUT, format!("/sync/node/{from}"), body)
             }
         }
     }
@@ -227,20 +227,23 @@ impl Said {
 }
 
 /// Adds the headers that identify a message.
-fn name(headers: &mut HeaderMap, flood: Flood, hops: Option<u32>, transaction: Option<Transaction>) {
+fn name(headers: &mut HeaderMap, flood: FloodId, hops: Option<u32>, transaction: Option<Transaction>) {
     let id =
         HeaderValue::from_str(&flood.node.to_string()).expect("hexadecimal digits are allowed in headers");
-    headers.insert(NODE, id);
-    headers.insert(COUNTER, flood.counter.into());
-    headers.insert(RESET, HeaderValue::from_static("false"));
+    headers.insert(NODE_HEADER, id);
+    headers.insert(COUNTER_HEADER, flood.counter.into());
+    headers.insert(RESET_HEADER, HeaderValue::from_static("false"));
     if let Some(hops) = hops {
-        headers.insert(HOPS, hops.into());
+        headers.insert(HOPS_HEADER, hops.into());
     }
     match transaction {
-        Some(Transaction::Update) => _ = headers.insert(TRANSACTION, HeaderValue::from_static("update")),
+        Some(Transaction::Update) => {
+            _ = headers.insert(TRANSACTION_HEADER, HeaderValue::from_static("update"))
+        }
         Some(Transaction::Sync { complete }) => {
-            headers.insert(TRANSACTION, HeaderValue::from_static("sync"));
-            headers.insert(COMPLETE, HeaderValue::from_static(if complete { "true" } else { "false" }));
+            headers.insert(TRANSACTION_HEADER, HeaderValue::from_static("sync"));
+            headers
+                .insert(COMPLETE_HEADER, HeaderValue::from_static(if complete { "true" } else { "false" }));
         }
         None => {}
     }
@@ -261,25 +264,27 @@ fn number<T: std::str::FromStr>(headers: &HeaderMap, name: &str) -> Result<Optio
     header(headers, name)?.map(|value| value.parse().map_err(wrong)).transpose()
 }
 
-fn flood(headers: &HeaderMap) -> Result<Flood, Refusal> {
+fn flood(headers: &HeaderMap) -> Result<FloodId, Refusal> {
     let missing = |name: &str| Refusal::bad(format!("the header {name} is missing"));
-    let node = number(headers, NODE)?.ok_or_else(|| missing(NODE))?;
-    let counter = number(headers, COUNTER)?.ok_or_else(|| missing(COUNTER))?;
-    Ok(Flood { node, counter })
+    let node = number(headers, NODE_HEADER)?.ok_or_else(|| missing(NODE_HEADER))?;
+    let counter = number(headers, COUNTER_HEADER)?.ok_or_else(|| missing(COUNTER_HEADER))?;
+    Ok(FloodId { node, counter })
 }
 
 /// The number of relays so far. Nodes that know only the drafts do not send it.
 fn hops(headers: &HeaderMap) -> Result<u32, Refusal> {
-    Ok(number(headers, HOPS)?.unwrap_or(0))
+    Ok(number(headers, HOPS_HEADER)?.unwrap_or(0))
 }
 
 fn transaction(headers: &HeaderMap) -> Result<Transaction, Refusal> {
-    match (header(headers, TRANSACTION)?, header(headers, COMPLETE)?) {
+    match (header(headers, TRANSACTION_HEADER)?, header(headers, COMPLETE_HEADER)?) {
         (None | Some("update"), _) => Ok(Transaction::Update),
         (Some("sync"), None | Some("false")) => Ok(Transaction::Sync { complete: false }),
         (Some("sync"), Some("true")) => Ok(Transaction::Sync { complete: true }),
-        (Some("sync"), _) => Err(Refusal::bad(format!("the header {COMPLETE} is neither true nor false"))),
-        _ => Err(Refusal::bad(format!("the header {TRANSACTION} is neither update nor sync"))),
+        (Some("sync"), _) => {
+            Err(Refusal::bad(format!("the header {COMPLETE_HEADER} is neither true nor false")))
+        }
+        _ => Err(Refusal::bad(format!("the header {TRANSACTION_HEADER} is neither update nor sync"))),
     }
 }
 

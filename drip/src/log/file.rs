@@ -14,9 +14,9 @@ use crate::entry::{Entry, Key};
 use crate::id::NodeId;
 
 /// The next log while it is written.
-const NEW: &str = "log.new";
+const NEW_LOG_FILE: &str = "log.new";
 /// How many counters are reserved for each run: enough for a hundred messages a second during a year.
-const COUNTERS: u64 = 1 << 32;
+const COUNTERS_PER_RUN: u64 = 1 << 32;
 /// The log is rewritten when it has doubled in length and grown by this many bytes more.
 const GROWTH_BYTES: u64 = 1 << 20;
 
@@ -44,7 +44,7 @@ struct Saved {
 }
 
 /// The open log of a locked folder.
-pub(super) struct Book {
+pub(super) struct LogFile {
     world: World,
     pub(super) dir: PathBuf,
     start: Start,
@@ -54,11 +54,11 @@ pub(super) struct Book {
     /// Where the next line begins.
     end: u64,
     /// The length at which the log is rewritten.
-    full: u64,
+    rewrite_at: u64,
     _lock: Box<dyn Lock>,
 }
 
-impl Book {
+impl LogFile {
     /// Opens the folder or creates it. Also returns the first counter of this run.
     pub(super) fn open(world: World, dir: PathBuf) -> Result<(Self, u64), OpenError> {
         let refused = |error| OpenError::Io(dir.clone(), error);
@@ -85,10 +85,10 @@ impl Book {
             Start { format: FORMAT, id, counter: 0 }
         });
         let counter = start.counter;
-        start.counter += COUNTERS;
+        start.counter += COUNTERS_PER_RUN;
         let (file, end) = write(&world, &dir, start, &mut saved).map_err(refused)?;
-        let full = 2 * end + GROWTH_BYTES;
-        Ok((Book { world, dir, start, saved, file, end, full, _lock: lock }, counter))
+        let rewrite_at = 2 * end + GROWTH_BYTES;
+        Ok((LogFile { world, dir, start, saved, file, end, rewrite_at, _lock: lock }, counter))
     }
 
     pub(super) fn node(&self) -> NodeId {
@@ -121,17 +121,17 @@ impl Book {
         self.file.sync_data().map_err(io::Error::other)?;
         self.end += lines.len() as u64;
         added.into_iter().for_each(|added| keep(&mut self.saved, added, unix_ms));
-        if self.end < self.full {
+        if self.end < self.rewrite_at {
             return Ok(());
         }
         match write(&self.world, &self.dir, self.start, &mut self.saved) {
             Ok((file, end)) => (self.file, self.end) = (file, end),
             // There is no space for a second log, so the present one keeps growing. The unfinished second one is removed. If that fails,
             // the next attempt overwrites it.
-            Err(error) if is_full(&error) => drop(self.world.files.remove(&self.dir.join(NEW))),
+            Err(error) if is_full(&error) => drop(self.world.files.remove(&self.dir.join(NEW_LOG_FILE))),
             Err(error) => return Err(error),
         }
-        self.full = 2 * self.end + GROWTH_BYTES;
+        self.rewrite_at = 2 * self.end + GROWTH_BYTES;
         Ok(())
     }
 }
@@ -162,7 +162,7 @@ fn write(
     saved.retain(|_, saved| saved.at(unix_ms).left_ms() != Some(0));
     let entries = saved.values().cloned().map(Line::Entry);
     let lines = lines(std::iter::once(Line::Node(start)).chain(entries))?;
-    let new = dir.join(NEW);
+    let new = dir.join(NEW_LOG_FILE);
     let file = world.files.open(&new, Mode::CreateOrWrite)?;
     file.set_len(0)?;
     file.write_all_at(&lines, 0)?;

@@ -55,7 +55,7 @@ pub enum Outcome {
     Busy,
     /// 503: this node is not active. Nothing was written.
     NotActive,
-    /// 503: nothing was written within [`super::REQUEST_MS`].
+    /// 503: nothing was written within [`super::REQUEST_TIMEOUT_MS`].
     Late,
     /// 504: the commit was sent, but no other node has confirmed it. It may or may not have been stored.
     Unknown,

@@ -1,12 +1,12 @@
 //! Handles commits: the greatest version of a key is kept, and is passed on to all other peers once.
 
-use super::{Action, Entries, Flood, Member, Message, Now, Transaction};
+use super::{Action, Entries, FloodId, Member, Message, Now, Transaction};
 use crate::entry::Entry;
 use crate::id::NodeId;
 
 /// Committed entries may take this multiple of the space that votes allow, because concurrent votes, and meshes that merge, do not know
 /// each other's entries.
-const EXCESS: usize = 2;
+const COMMIT_LIMIT_FACTOR: usize = 2;
 
 impl Member {
     /// A peer has sent entries. Those that are new here go on to the other peers as `onward` says.
@@ -15,7 +15,7 @@ impl Member {
         now: Now,
         from: NodeId,
         entries: &Entries,
-        onward: Option<(Flood, u32)>,
+        onward: Option<(FloodId, u32)>,
         out: &mut Vec<Action>,
     ) {
         let news = entries.iter().filter(|entry| self.store_new(now, entry, out)).cloned();
@@ -34,7 +34,7 @@ impl Member {
 
     /// Stores an entry if it is greater than what is there.
     fn store_new(&mut self, now: Now, entry: &Entry, out: &mut Vec<Action>) -> bool {
-        if !self.store.is_new(entry) || !self.store.has_room(entry, EXCESS) {
+        if !self.store.is_new(entry) || !self.store.has_room(entry, COMMIT_LIMIT_FACTOR) {
             return false;
         }
         let replaced = self.store.put(now.ms, entry.clone());

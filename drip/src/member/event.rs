@@ -28,7 +28,7 @@ pub enum Event {
         /// The entries of the commit.
         entries: Entries,
     },
-    /// A client writes. The answer is an [`super::Action::Answer`] with the same `request`, within [`super::REQUEST_MS`].
+    /// A client writes. The answer is an [`super::Action::Answer`] with the same `request`, within [`super::REQUEST_TIMEOUT_MS`].
     Write(Write),
     /// The time of an [`super::Action::Wake`] has come.
     Woke(Timer),

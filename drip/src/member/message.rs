@@ -37,7 +37,7 @@ pub enum State {
 
 /// The unique id of a message that spreads through the mesh: `DRiP-Node-ID` and `DRiP-Node-Counter`. Relays and answers keep the id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Flood {
+pub struct FloodId {
     /// The writer.
     pub node: NodeId,
     /// Counts the writer's messages.
@@ -62,7 +62,7 @@ pub enum Message {
     /// `POST /voting`: may this be written?
     Voting {
         /// Identifies the vote.
-        flood: Flood,
+        flood: FloodId,
         /// Relays so far.
         hops: u32,
         /// What is to be written.
@@ -71,19 +71,19 @@ pub enum Message {
     /// `POST /votingphase/node/:id/response/yes` or `/no`: the answer to a vote.
     Answer {
         /// Identifies the vote.
-        flood: Flood,
+        flood: FloodId,
         /// Whether it may be written.
         yes: bool,
     },
     /// `POST /commit`: store these.
     Commit {
         /// Identifies the update, or the answer to a sync.
-        flood: Flood,
+        flood: FloodId,
         /// Relays so far.
         hops: u32,
         /// Why they are sent.
         transaction: Transaction,
-        /// The entries: at most [`super::COMMIT_BYTES`] as JSON, unless there is only one.
+        /// The entries: at most [`super::MAX_COMMIT_BYTES`] as JSON, unless there is only one.
         entries: Entries,
     },
     /// `PUT /sync/node/:id`: send what differs.

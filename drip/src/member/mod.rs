@@ -36,16 +36,16 @@ use crate::id::{NodeId, Run};
 use crate::store::Store;
 use peers::Peer;
 use votes::Vote;
-use writes::Desk;
+use writes::WriteQueue;
 
 pub use action::{Action, Outcome};
 pub use event::{Event, Timer, Write};
-pub use message::{Entries, Flood, Message, State, Status, Transaction};
-pub use peers::PEERS;
-pub use writes::{REQUEST_MS, VOTE_MS, WRITES};
+pub use message::{Entries, FloodId, Message, State, Status, Transaction};
+pub use peers::MAX_PEERS;
+pub use writes::{MAX_WAITING_WRITES, REQUEST_TIMEOUT_MS, VOTE_MS};
 
 /// Maximum length of the entries of a commit as JSON, in bytes: what fits in a body of 64 KiB.
-pub const COMMIT_BYTES: usize = 60 << 10;
+pub const MAX_COMMIT_BYTES: usize = 60 << 10;
 
 /// The current time on both clocks.
 #[derive(Clone, Copy, Debug, Default)]
@@ -69,9 +69,9 @@ pub struct Member {
     /// Whether a peer has sent all its entries since this node last had no peers.
     is_active: bool,
     /// The votes of others.
-    votes: BTreeMap<Flood, Vote>,
+    votes: BTreeMap<FloodId, Vote>,
     /// The pending writes of clients, by key.
-    desks: BTreeMap<Key, Desk>,
+    write_queues: BTreeMap<Key, WriteQueue>,
     /// The versions that this node has committed and no other one has confirmed. They are not on disk yet, so a crash may lose them.
     unconfirmed: BTreeMap<Key, Version>,
 }
@@ -93,7 +93,7 @@ impl Member {
             peers: BTreeMap::new(),
             is_active: false,
             votes: BTreeMap::new(),
-            desks: BTreeMap::new(),
+            write_queues: BTreeMap::new(),
             unconfirmed: BTreeMap::new(),
         }
     }
@@ -171,9 +171,9 @@ impl Member {
     }
 
     /// Allocates the id for the next message of this node.
-    fn next_flood(&mut self) -> Flood {
+    fn next_flood(&mut self) -> FloodId {
         self.counter += 1;
-        Flood { node: self.node, counter: self.counter - 1 }
+        FloodId { node: self.node, counter: self.counter - 1 }
     }
 
     /// Sends a message to all peers except one.

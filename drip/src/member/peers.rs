@@ -1,13 +1,13 @@
 //! Tracks the peers that answer, and fetches the entries that this node lacks from them.
 
-use super::{Action, COMMIT_BYTES, Entries, Member, Message, Now, State, Status, Transaction};
+use super::{Action, Entries, MAX_COMMIT_BYTES, Member, Message, Now, State, Status, Transaction};
 use crate::entry::Entry;
 use crate::id::{Digest, NodeId};
 
 /// Maximum number of peers.
-pub const PEERS: usize = 16;
+pub const MAX_PEERS: usize = 16;
 /// How long a peer may take to complete a sync, in milliseconds. Then it is asked again.
-const SYNC_MS: u64 = 10_000;
+const SYNC_TIMEOUT_MS: u64 = 10_000;
 
 /// A peer that answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -39,7 +39,7 @@ impl Member {
             let is_due = differs && known.differed && known.asked_ms.is_none();
             (known.status, known.differed) = (status, differs);
             is_due
-        } else if peer != self.node && self.peers.len() < PEERS {
+        } else if peer != self.node && self.peers.len() < MAX_PEERS {
             let new = Peer { status, differed: false, asked_ms: None, is_complete: false, is_late: false };
             self.peers.insert(peer, new);
             true
@@ -49,22 +49,23 @@ impl Member {
         if is_due {
             self.ask_for_differing(now, peer, out);
         }
-        self.judge_state();
+        self.update_state();
     }
 
     /// Handles a lost peer. Its missing answers to votes count as no.
     pub(super) fn lost(&mut self, peer: NodeId, out: &mut Vec<Action>) {
         if self.peers.remove(&peer).is_some() {
-            self.miss_in_votes(peer, out);
-            self.miss_in_writes(peer, out);
+            self.fail_relayed_votes(peer, out);
+            self.fail_own_votes(peer, out);
             self.is_active &= !self.peers.is_empty();
-            self.judge_state();
+            self.update_state();
         }
     }
 
     /// Repeats the syncs that have timed out.
     pub(super) fn ask_late_peers(&mut self, now: Now, out: &mut Vec<Action>) {
-        let is_late = |peer: &Peer| peer.asked_ms.is_some_and(|asked_ms| now.ms >= asked_ms + SYNC_MS);
+        let is_late =
+            |peer: &Peer| peer.asked_ms.is_some_and(|asked_ms| now.ms >= asked_ms + SYNC_TIMEOUT_MS);
         let late = self.peers.iter_mut().filter(|(_, peer)| is_late(peer));
         let late: Vec<NodeId> = late
             .map(|(id, peer)| {
@@ -73,7 +74,7 @@ impl Member {
             })
             .collect();
         late.into_iter().for_each(|peer| self.ask_for_differing(now, peer, out));
-        self.judge_state();
+        self.update_state();
     }
 
     fn ask_for_differing(&mut self, now: Now, to: NodeId, out: &mut Vec<Action>) {
@@ -87,13 +88,13 @@ impl Member {
     pub(super) fn synced(&mut self, from: NodeId) {
         if let Some(peer) = self.peers.get_mut(&from) {
             (peer.asked_ms, peer.is_complete, peer.differed) = (None, true, false);
-            self.judge_state();
+            self.update_state();
         }
     }
 
     /// Becomes active once an active peer has sent all its entries. Any peer will do if no sync from an active peer is still expected.
     /// Otherwise the nodes of a mesh that all start together would wait for each other.
-    fn judge_state(&mut self) {
+    fn update_state(&mut self) {
         let is_active = |peer: &Peer| peer.status.state == State::Active;
         let mut complete = self.peers.values().filter(|peer| peer.is_complete).peekable();
         let mut others = self.peers.values().filter(|peer| !peer.is_complete);
@@ -113,7 +114,7 @@ impl Member {
         let (mut batch, mut bytes) = (Vec::new(), 0);
         for entry in differing {
             let more = entry.json_bytes_max();
-            if bytes + more > COMMIT_BYTES {
+            if bytes + more > MAX_COMMIT_BYTES {
                 self.send_batch(to, std::mem::take(&mut batch).into(), false, out);
                 bytes = 0;
             }

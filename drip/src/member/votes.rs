@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::{Action, Flood, Member, Message, Now, Transaction};
+use super::{Action, FloodId, Member, Message, Now, Transaction};
 use crate::entry::{Entry, Key, Version};
 use crate::id::NodeId;
 
 /// Maximum number of relays between a writer and a node.
-const HOPS: u32 = 1000;
+const MAX_HOPS: u32 = 1000;
 /// Maximum number of votes that are remembered.
-const VOTES: usize = 4096;
+const MAX_VOTES: usize = 4096;
 /// How long a vote is remembered, in milliseconds.
-const REMEMBERED_MS: u64 = 60_000;
+const VOTE_RETENTION_MS: u64 = 60_000;
 
 /// A vote of another node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -32,7 +32,7 @@ impl Member {
         &mut self,
         now: Now,
         from: NodeId,
-        flood: Flood,
+        flood: FloodId,
         hops: u32,
         entry: Entry,
         out: &mut Vec<Action>,
@@ -46,8 +46,8 @@ impl Member {
             // The peer that asked first relies on this node's answer, so it gets none before the other peers have answered.
             return vote.answer.into_iter().for_each(|yes| answer(from, flood, yes, out));
         }
-        let is_remembered = self.votes.len() < VOTES;
-        let may = is_remembered && hops <= HOPS && self.may_follow(now, from, flood.node, &entry, out);
+        let is_remembered = self.votes.len() < MAX_VOTES;
+        let may = is_remembered && hops <= MAX_HOPS && self.agrees_to(now, from, flood.node, &entry, out);
         let others = self.peers.keys().copied().filter(|peer| may && *peer != from);
         let missing: BTreeSet<NodeId> = others.collect();
         let found = (!may || missing.is_empty()).then_some(may);
@@ -65,7 +65,7 @@ impl Member {
 
     /// Returns whether this node agrees to an entry: it has no newer version, it has room, and no vote of its own has priority. If it has a
     /// newer version, sends that to the peer that asked.
-    fn may_follow(
+    fn agrees_to(
         &mut self,
         now: Now,
         from: NodeId,
@@ -84,7 +84,7 @@ impl Member {
     }
 
     /// A peer has answered the vote of another node.
-    pub(super) fn relay_answer(&mut self, from: NodeId, flood: Flood, yes: bool, out: &mut Vec<Action>) {
+    pub(super) fn relay_answer(&mut self, from: NodeId, flood: FloodId, yes: bool, out: &mut Vec<Action>) {
         let Some(vote) = self.votes.get_mut(&flood) else { return };
         if vote.missing.remove(&from) && (!yes || vote.missing.is_empty()) {
             self.conclude(flood, yes, out);
@@ -92,13 +92,13 @@ impl Member {
     }
 
     /// Answers no to each vote for which the answer of this lost peer is missing, because it might have been a no.
-    pub(super) fn miss_in_votes(&mut self, peer: NodeId, out: &mut Vec<Action>) {
+    pub(super) fn fail_relayed_votes(&mut self, peer: NodeId, out: &mut Vec<Action>) {
         let asked = self.votes.iter().filter(|(_, vote)| vote.missing.contains(&peer));
-        let asked: Vec<Flood> = asked.map(|(flood, _)| *flood).collect();
+        let asked: Vec<FloodId> = asked.map(|(flood, _)| *flood).collect();
         asked.into_iter().for_each(|flood| self.conclude(flood, false, out));
     }
 
-    fn conclude(&mut self, flood: Flood, yes: bool, out: &mut Vec<Action>) {
+    fn conclude(&mut self, flood: FloodId, yes: bool, out: &mut Vec<Action>) {
         let Some(vote) = self.votes.get_mut(&flood) else { return };
         // A newer version may have come since the others were asked.
         let yes = yes && self.store.version(&vote.key) <= vote.base;
@@ -109,17 +109,17 @@ impl Member {
 
     /// Forgets old votes. Their writers have given up long ago.
     pub(super) fn forget_votes(&mut self, now: Now) {
-        self.votes.retain(|_, vote| now.ms.saturating_sub(vote.came_ms) < REMEMBERED_MS);
+        self.votes.retain(|_, vote| now.ms.saturating_sub(vote.came_ms) < VOTE_RETENTION_MS);
     }
 
     /// Forgets all answered votes early, other than those in `except`. For tests that search all states: votes that no peer will ask for
     /// again would make equal states look different.
     #[doc(hidden)]
-    pub fn forget_answered(&mut self, except: &BTreeSet<Flood>) {
+    pub fn forget_answered(&mut self, except: &BTreeSet<FloodId>) {
         self.votes.retain(|flood, vote| vote.answer.is_none() || except.contains(flood));
     }
 }
 
-fn answer(to: NodeId, flood: Flood, yes: bool, out: &mut Vec<Action>) {
+fn answer(to: NodeId, flood: FloodId, yes: bool, out: &mut Vec<Action>) {
     out.push(Action::Send { to, message: Message::Answer { flood, yes } });
 }

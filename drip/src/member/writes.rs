@@ -7,19 +7,19 @@ use crate::entry::{CLOCK_MAX, Entry, If, Key, Version};
 use crate::id::NodeId;
 
 /// How long a client waits for its write at most, in milliseconds.
-pub const REQUEST_MS: u64 = 30_000;
+pub const REQUEST_TIMEOUT_MS: u64 = 30_000;
 /// How long a vote takes at most, in milliseconds.
 pub const VOTE_MS: u64 = 10_000;
 /// Maximum number of writes that wait at a node.
-pub const WRITES: usize = 1024;
+pub const MAX_WAITING_WRITES: usize = 1024;
 /// Maximum back-off after the first failed vote, in milliseconds.
-const REST_MS: u64 = 400;
+const FIRST_BACKOFF_MS: u64 = 400;
 /// Maximum back-off after further failed votes, in milliseconds.
-const LONG_REST_MS: u64 = 800;
+const LATER_BACKOFF_MS: u64 = 800;
 
 /// The writes of one key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Desk {
+pub(super) struct WriteQueue {
     /// The first write is in progress, and the others wait for it.
     waiting: VecDeque<Write>,
     phase: Phase,
@@ -31,7 +31,7 @@ pub(super) struct Desk {
 enum Phase {
     /// The next vote begins with [`Timer::Retry`].
     #[default]
-    Resting,
+    BackingOff,
     /// A vote is running. Only in this phase can the write block the votes of others.
     Asking {
         counter: u64,
@@ -47,16 +47,16 @@ impl Member {
     /// A client writes.
     pub(super) fn write(&mut self, now: Now, write: Write, out: &mut Vec<Action>) {
         let (key, request) = (write.key.clone(), write.request);
-        let waiting: usize = self.desks.values().map(|desk| desk.waiting.len()).sum();
-        if !self.is_active || waiting >= WRITES {
+        let waiting: usize = self.write_queues.values().map(|queue| queue.waiting.len()).sum();
+        if !self.is_active || waiting >= MAX_WAITING_WRITES {
             let outcome = if self.is_active { Outcome::Busy } else { Outcome::NotActive };
             return out.push(Action::Answer { request, outcome });
         }
         let timer = Timer::RequestEnds(key.clone(), request);
-        out.push(Action::Wake { timer, min_ms: REQUEST_MS, max_ms: REQUEST_MS });
-        let desk = self.desks.entry(key.clone()).or_default();
-        desk.waiting.push_back(write);
-        if desk.waiting.len() == 1 {
+        out.push(Action::Wake { timer, min_ms: REQUEST_TIMEOUT_MS, max_ms: REQUEST_TIMEOUT_MS });
+        let queue = self.write_queues.entry(key.clone()).or_default();
+        queue.waiting.push_back(write);
+        if queue.waiting.len() == 1 {
             self.ask(now, &key, out);
         }
     }
@@ -64,8 +64,8 @@ impl Member {
     /// Begins a vote for the first write that can still succeed.
     fn ask(&mut self, now: Now, key: &Key, out: &mut Vec<Action>) {
         let entry = loop {
-            let Some(write) = self.desks.get(key).and_then(|desk| desk.waiting.front()) else {
-                self.desks.remove(key);
+            let Some(write) = self.write_queues.get(key).and_then(|queue| queue.waiting.front()) else {
+                self.write_queues.remove(key);
                 return;
             };
             match self.propose(now, write) {
@@ -74,12 +74,12 @@ impl Member {
             }
         };
         if !self.is_active {
-            return self.rest(key, out);
+            return self.back_off(key, out);
         }
         let flood = self.next_flood();
         let missing = self.peers.keys().copied().collect();
-        if let Some(desk) = self.desks.get_mut(key) {
-            desk.phase = Phase::Asking { counter: flood.counter, entry: entry.clone(), missing };
+        if let Some(queue) = self.write_queues.get_mut(key) {
+            queue.phase = Phase::Asking { counter: flood.counter, entry: entry.clone(), missing };
         }
         self.send_to_others(None, &Message::Voting { flood, hops: 0, entry }, out);
         let timer = Timer::VoteEnds(key.clone(), flood.counter);
@@ -118,7 +118,7 @@ impl Member {
         yes: bool,
         out: &mut Vec<Action>,
     ) {
-        let asking = self.desks.iter_mut().find_map(|(key, desk)| match &mut desk.phase {
+        let asking = self.write_queues.iter_mut().find_map(|(key, queue)| match &mut queue.phase {
             Phase::Asking { counter: own, missing, .. } if *own == counter => Some((key.clone(), missing)),
             _ => None,
         });
@@ -127,7 +127,7 @@ impl Member {
             return;
         }
         if !yes {
-            self.rest(&key, out);
+            self.back_off(&key, out);
         } else if missing.is_empty() {
             self.commit(now, &key, out);
         }
@@ -135,9 +135,9 @@ impl Member {
 
     /// Stores the entry to which all nodes have agreed, in memory only. It is saved to disk once another node has it, too.
     fn commit(&mut self, now: Now, key: &Key, out: &mut Vec<Action>) {
-        let Some(desk) = self.desks.get_mut(key) else { return };
-        let Phase::Asking { entry, .. } = std::mem::take(&mut desk.phase) else { return };
-        desk.phase = Phase::Committed(entry.version);
+        let Some(queue) = self.write_queues.get_mut(key) else { return };
+        let Phase::Asking { entry, .. } = std::mem::take(&mut queue.phase) else { return };
+        queue.phase = Phase::Committed(entry.version);
         self.unconfirmed.insert(key.clone(), entry.version);
         self.store.put(now.ms, entry.clone());
         // The commit gets a new counter. With that of the vote, it would look like a copy of the vote.
@@ -156,7 +156,7 @@ impl Member {
             // If another entry has replaced this one, it came from another node and is saved already.
             let own = self.store.get(now.ms, key).filter(|stored| stored.version == *version);
             out.extend(own.map(|own| Action::Save([own].into())));
-            if self.desks.get(key).is_some_and(|desk| desk.phase == Phase::Committed(*version)) {
+            if self.write_queues.get(key).is_some_and(|queue| queue.phase == Phase::Committed(*version)) {
                 self.answer_first(key, Outcome::Written(*version), out);
                 self.ask(now, key, out);
             }
@@ -165,10 +165,10 @@ impl Member {
 
     /// A newer version has come from elsewhere, and is stored.
     pub(super) fn overtaken(&mut self, now: Now, by: &Entry, out: &mut Vec<Action>) {
-        let own = match self.desks.get(&by.key).map(|desk| &desk.phase) {
+        let own = match self.write_queues.get(&by.key).map(|queue| &queue.phase) {
             Some(Phase::Committed(own)) => Some(*own),
-            Some(Phase::Asking { .. }) => return self.rest(&by.key, out),
-            Some(Phase::Resting) | None => None,
+            Some(Phase::Asking { .. }) => return self.back_off(&by.key, out),
+            Some(Phase::BackingOff) | None => None,
         };
         if by.base > own && own.is_some() {
             // `by` is based on a version that is later than this node's write and has not arrived here yet. The confirmation of this node's
@@ -195,59 +195,58 @@ impl Member {
         writer: NodeId,
         out: &mut Vec<Action>,
     ) -> bool {
-        if let Some(Phase::Asking { entry, .. }) = self.desks.get(key).map(|desk| &desk.phase) {
-            if order(entry.base, self.node) > order(base, writer) {
+        if let Some(Phase::Asking { entry, .. }) = self.write_queues.get(key).map(|queue| &queue.phase) {
+            if priority(entry.base, self.node) > priority(base, writer) {
                 return false;
             }
-            self.rest(key, out);
+            self.back_off(key, out);
         }
         true
     }
 
     /// Gives up each vote for which the answer of this lost peer is missing, because it might have been a no.
-    pub(super) fn miss_in_writes(&mut self, peer: NodeId, out: &mut Vec<Action>) {
-        let has_asked =
-            |desk: &Desk| matches!(&desk.phase, Phase::Asking { missing, .. } if missing.contains(&peer));
-        let asked = self.desks.iter().filter(|(_, desk)| has_asked(desk));
+    pub(super) fn fail_own_votes(&mut self, peer: NodeId, out: &mut Vec<Action>) {
+        let has_asked = |queue: &WriteQueue| matches!(&queue.phase, Phase::Asking { missing, .. } if missing.contains(&peer));
+        let asked = self.write_queues.iter().filter(|(_, queue)| has_asked(queue));
         let asked: Vec<Key> = asked.map(|(key, _)| key.clone()).collect();
-        asked.iter().for_each(|key| self.rest(key, out));
+        asked.iter().for_each(|key| self.back_off(key, out));
     }
 
     /// Gives up a vote that has taken too long.
     pub(super) fn end_vote(&mut self, key: &Key, ended: u64, out: &mut Vec<Action>) {
-        let phase = self.desks.get(key).map(|desk| &desk.phase);
+        let phase = self.write_queues.get(key).map(|queue| &queue.phase);
         if matches!(phase, Some(Phase::Asking { counter, .. }) if *counter == ended) {
-            self.rest(key, out);
+            self.back_off(key, out);
         }
     }
 
     /// Gives up the running vote, if any, and begins another one after a random time.
-    fn rest(&mut self, key: &Key, out: &mut Vec<Action>) {
-        let Some(desk) = self.desks.get_mut(key) else { return };
-        desk.phase = Phase::Resting;
-        let max_ms = if desk.has_failed { LONG_REST_MS } else { REST_MS };
-        desk.has_failed = true;
+    fn back_off(&mut self, key: &Key, out: &mut Vec<Action>) {
+        let Some(queue) = self.write_queues.get_mut(key) else { return };
+        queue.phase = Phase::BackingOff;
+        let max_ms = if queue.has_failed { LATER_BACKOFF_MS } else { FIRST_BACKOFF_MS };
+        queue.has_failed = true;
         out.push(Action::Wake { timer: Timer::Retry(key.clone()), min_ms: 0, max_ms });
     }
 
     /// Begins another vote after a back-off.
     pub(super) fn retry(&mut self, now: Now, key: &Key, out: &mut Vec<Action>) {
-        if self.desks.get(key).is_some_and(|desk| desk.phase == Phase::Resting) {
+        if self.write_queues.get(key).is_some_and(|queue| queue.phase == Phase::BackingOff) {
             self.ask(now, key, out);
         }
     }
 
     /// Handles the timeout of a client's request.
     pub(super) fn end_request(&mut self, now: Now, key: &Key, ended: u64, out: &mut Vec<Action>) {
-        let Some(desk) = self.desks.get_mut(key) else { return };
-        match desk.waiting.iter().position(|write| write.request == ended) {
+        let Some(queue) = self.write_queues.get_mut(key) else { return };
+        match queue.waiting.iter().position(|write| write.request == ended) {
             Some(0) => {
-                let is_sent = matches!(desk.phase, Phase::Committed(_));
+                let is_sent = matches!(queue.phase, Phase::Committed(_));
                 self.answer_first(key, if is_sent { Outcome::Unknown } else { Outcome::Late }, out);
                 self.ask(now, key, out);
             }
             Some(place) => {
-                desk.waiting.remove(place);
+                queue.waiting.remove(place);
                 out.push(Action::Answer { request: ended, outcome: Outcome::Late });
             }
             None => {}
@@ -256,16 +255,16 @@ impl Member {
 
     /// Answers the first write and makes room for the next one.
     fn answer_first(&mut self, key: &Key, outcome: Outcome, out: &mut Vec<Action>) {
-        let Some(desk) = self.desks.get_mut(key) else { return };
-        (desk.phase, desk.has_failed) = (Phase::Resting, false);
-        let first = desk.waiting.pop_front();
+        let Some(queue) = self.write_queues.get_mut(key) else { return };
+        (queue.phase, queue.has_failed) = (Phase::BackingOff, false);
+        let first = queue.waiting.pop_front();
         out.extend(first.map(|write| Action::Answer { request: write.request, outcome }));
     }
 }
 
 /// The priority of a vote: of two, the greater one wins. A vote on a newer version is greater. On the same version a hash decides, which
 /// changes from version to version, so that no node always wins.
-fn order(base: Option<Version>, writer: NodeId) -> (Option<Version>, [u8; 32]) {
+fn priority(base: Option<Version>, writer: NodeId) -> (Option<Version>, [u8; 32]) {
     let mut hasher = blake3::Hasher::new();
     hasher.update(&base.map_or(0, |base| base.clock).to_le_bytes());
     hasher.update(&writer.0.to_le_bytes());

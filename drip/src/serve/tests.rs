@@ -9,15 +9,15 @@ use tokio_util::sync::CancellationToken;
 use super::*;
 use crate::call::{Caller, Place};
 use crate::entry::{Entry, Value, Version};
-use crate::member::{Flood, State, Transaction};
+use crate::member::{FloodId, State, Transaction};
 use crate::node::Config;
 use crate::sign::{self, Signer};
 use crate::tls::Tls;
-use crate::wire::Sent;
+use crate::wire::HttpCall;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-struct Served {
+struct TestNode {
     node: Node,
     place: Place,
     shutdown: CancellationToken,
@@ -28,7 +28,7 @@ fn secret() -> sign::Key {
     sign::Key::new(&[7; 32])
 }
 
-async fn start() -> Served {
+async fn start() -> TestNode {
     let dir = tempfile::tempdir().unwrap();
     let (world, path) = (World::real(), dir.path().to_owned());
     let bound = Bound::bind(&world, ([127, 0, 0, 1], 0).into(), &Trust::Loopback).await.unwrap();
@@ -36,7 +36,7 @@ async fn start() -> Served {
     let node = Node::open(Config { world, dir: path, key: secret(), tls: Tls::default() }).await.unwrap();
     let shutdown = CancellationToken::new();
     tokio::spawn(node.clone().run(Arc::new(bound), shutdown.clone()));
-    Served { node, place, shutdown, _dir: dir }
+    TestNode { node, place, shutdown, _dir: dir }
 }
 
 async fn wait(what: &str, is_so: impl Fn() -> bool) {
@@ -45,7 +45,7 @@ async fn wait(what: &str, is_so: impl Fn() -> bool) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout(PATIENCE, waited).await.unwrap_or_else(|_| panic!("waited for {what}"));
+    timeout(TIMEOUT, waited).await.unwrap_or_else(|_| panic!("waited for {what}"));
 }
 
 /// Sends a request with exactly this head. Returns the status of the answer.
@@ -68,7 +68,7 @@ async fn refusals() {
     let (here, behind, peer) = (start().await, start().await, start().await);
     here.node.link([behind.place.clone(), peer.place.clone()]);
     behind.node.link([here.place.clone()]);
-    let is_active = |served: &Served| served.node.here().status.state == State::Active;
+    let is_active = |served: &TestNode| served.node.here().status.state == State::Active;
     wait("both to be active", || is_active(&here) && is_active(&behind)).await;
     let id = peer.node.here().status.node;
     wait("the id of the peer", || here.node.peers().find(id).is_some()).await;
@@ -89,26 +89,26 @@ async fn refusals() {
         ttl_ms: None,
         age_ms: 0,
     };
-    let (flood, transaction) = (Flood { node: id, counter: 1 }, Transaction::Update);
+    let (flood, transaction) = (FloodId { node: id, counter: 1 }, Transaction::Update);
     let commit = Message::Commit { flood, hops: 0, transaction, entries: [entry].into() };
     let commit = Said::Message(commit).encode(id);
-    let with = |body: &[u8]| Sent { body: body.to_vec(), ..commit.clone() };
-    let nameless = Sent { headers: HeaderMap::new(), ..commit.clone() };
-    let other_path = Sent { path: format!("/sync/node/{}", NodeId(1)), ..with(b"") };
+    let with = |body: &[u8]| HttpCall { body: body.to_vec(), ..commit.clone() };
+    let nameless = HttpCall { headers: HeaderMap::new(), ..commit.clone() };
+    let other_path = HttpCall { path: format!("/sync/node/{}", NodeId(1)), ..with(b"") };
     for (caller, sent, status) in [
         (&as_stranger, &commit, 401),
         (&as_client, &commit, 403),
-        (&as_peer, &with(&[b' '; BODY_BYTES + 1]), 413),
+        (&as_peer, &with(&[b' '; MAX_BODY_BYTES + 1]), 413),
         (&as_peer, &with(b"[{]"), 400),
         (&as_peer, &with(b"{\"key\":\"a\"}"), 400),
         (&as_peer, &nameless, 400),
         (&as_peer, &other_path, 400),
-        (&as_client, &Sent::new(Method::PUT, "/keys/a", b"{}".to_vec()), 400),
-        (&as_client, &Sent::new(Method::PUT, "/keys/%zz", b"{\"value\":1}".to_vec()), 400),
-        (&as_client, &Sent::new(Method::DELETE, "/keys/a", Vec::new()), 404),
-        (&as_client, &Sent::new(Method::GET, "/nothing", Vec::new()), 404),
+        (&as_client, &HttpCall::new(Method::PUT, "/keys/a", b"{}".to_vec()), 400),
+        (&as_client, &HttpCall::new(Method::PUT, "/keys/%zz", b"{\"value\":1}".to_vec()), 400),
+        (&as_client, &HttpCall::new(Method::DELETE, "/keys/a", Vec::new()), 404),
+        (&as_client, &HttpCall::new(Method::GET, "/nothing", Vec::new()), 404),
     ] {
-        let answer = caller.call(sent, PATIENCE).await.unwrap();
+        let answer = caller.call(sent, TIMEOUT).await.unwrap();
         assert_eq!(answer.status, status, "{} {}: {:?}", sent.method, sent.path, answer.body);
         assert!(answer.body.starts_with(b"{\"error\":"), "{:?}", answer.body);
     }
@@ -127,7 +127,7 @@ async fn refusals() {
     assert_eq!(here.node.here().status.digest, before);
     assert_eq!(behind.node.here().status.digest, before);
 
-    assert_eq!(as_peer.call(&commit, PATIENCE).await.unwrap().status, 200);
+    assert_eq!(as_peer.call(&commit, TIMEOUT).await.unwrap().status, 200);
     assert_ne!(here.node.here().status.digest, before);
     wait("the entry to be passed on", || behind.node.here().status.digest != before).await;
 }
@@ -138,7 +138,7 @@ async fn two_nodes() {
     let (one, other) = (start().await, start().await);
     one.node.link([other.place.clone()]);
     other.node.link([one.place.clone()]);
-    let is_active = |served: &Served| served.node.here().status.state == State::Active;
+    let is_active = |served: &TestNode| served.node.here().status.state == State::Active;
     wait("both to be active", || is_active(&one) && is_active(&other)).await;
     let client = crate::client::Client::new(&World::real(), secret(), &Tls::default(), [one.place.clone()]);
     let (key, value) = (Key::new("a b/ü").unwrap(), Value::new("{\"x\":1.0}").unwrap());
@@ -166,12 +166,12 @@ async fn active_first() {
     let (alone, one, other) = (start().await, start().await, start().await);
     one.node.link([other.place.clone()]);
     other.node.link([one.place.clone()]);
-    let is_active = |served: &Served| served.node.here().status.state == State::Active;
+    let is_active = |served: &TestNode| served.node.here().status.state == State::Active;
     wait("both to be active", || is_active(&one) && is_active(&other)).await;
     let (key, value) = (Key::new("a").unwrap(), Value::new("1").unwrap());
     let written = one.node.write(key.clone(), Some(value), None, If::Any).await;
     assert!(matches!(written, Outcome::Written(_)), "{written:?}");
-    let client = |places: &[&Served]| {
+    let client = |places: &[&TestNode]| {
         let places = places.iter().map(|served| served.place.clone());
         crate::client::Client::new(&World::real(), secret(), &Tls::default(), places)
     };

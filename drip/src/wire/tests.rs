@@ -14,7 +14,7 @@ fn entry(value: Option<&str>) -> Entry {
 }
 
 /// The sender's call, as the receiver understands it.
-fn received(sent: &Sent) -> Result<Said, Refusal> {
+fn received(sent: &HttpCall) -> Result<Said, Refusal> {
     let Some(Route::Peer(route)) = Route::of(&sent.method, &sent.path) else { panic!("{}", sent.path) };
     Said::decode(route, &sent.headers, &sent.body, FROM)
 }
@@ -22,7 +22,7 @@ fn received(sent: &Sent) -> Result<Said, Refusal> {
 /// Every call of a peer is decoded as it was encoded.
 #[test]
 fn there_and_back() {
-    let flood = Flood { node: NodeId(9), counter: u64::MAX };
+    let flood = FloodId { node: NodeId(9), counter: u64::MAX };
     let commit = |transaction, entries: Vec<Entry>| Message::Commit {
         flood,
         hops: 3,
@@ -46,7 +46,7 @@ fn there_and_back() {
     );
     for said in all {
         let sent = said.encode(FROM);
-        assert!(sent.body.len() <= BODY_BYTES);
+        assert!(sent.body.len() <= MAX_BODY_BYTES);
         assert_eq!(received(&sent), Ok(said));
     }
 }
@@ -55,8 +55,8 @@ fn there_and_back() {
 #[test]
 fn wrong() {
     let vote =
-        Said::Message(Message::Answer { flood: Flood { node: FROM, counter: 1 }, yes: true }).encode(FROM);
-    let changed = |change: &dyn Fn(&mut Sent)| {
+        Said::Message(Message::Answer { flood: FloodId { node: FROM, counter: 1 }, yes: true }).encode(FROM);
+    let changed = |change: &dyn Fn(&mut HttpCall)| {
         let mut sent = vote.clone();
         change(&mut sent);
         received(&sent).unwrap_err().error
@@ -65,12 +65,13 @@ fn wrong() {
         changed(&|sent| sent.path = format!("/node/{}/response/yes", NodeId(1))).contains("another node")
     );
     assert!(changed(&|sent| sent.path = "/node/x/response/yes".to_owned()).contains("hexadecimal"));
-    assert!(changed(&|sent| _ = sent.headers.remove(COUNTER)).contains("missing"));
+    assert!(changed(&|sent| _ = sent.headers.remove(COUNTER_HEADER)).contains("missing"));
     assert!(
-        changed(&|sent| _ = sent.headers.insert(COUNTER, HeaderValue::from_static("-1"))).contains("number")
+        changed(&|sent| _ = sent.headers.insert(COUNTER_HEADER, HeaderValue::from_static("-1")))
+            .contains("number")
     );
-    assert!(changed(&|sent| _ = sent.headers.append(COUNTER, 2_u64.into())).contains("twice"));
-    let commit = |body: &str| Sent { path: "/commit".to_owned(), body: body.into(), ..vote.clone() };
+    assert!(changed(&|sent| _ = sent.headers.append(COUNTER_HEADER, 2_u64.into())).contains("twice"));
+    let commit = |body: &str| HttpCall { path: "/commit".to_owned(), body: body.into(), ..vote.clone() };
     let version = format!("[1,\"{FROM}\"]");
     for (body, why) in [
         ("", "EOF"),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use gossamer_drip::entry::{
-    CLOCK_MAX, Entry, If, Invalid, KEY_BYTES, Key, TOMBSTONE_MS, VALUE_BYTES, Value, Version,
+    CLOCK_MAX, Entry, If, Invalid, Key, MAX_KEY_BYTES, MAX_VALUE_BYTES, TOMBSTONE_MS, Value, Version,
 };
 use gossamer_drip::id::NodeId;
 use gossamer_drip::store::Store;
@@ -30,7 +30,7 @@ fn entries_travel_as_json() {
 
 #[test]
 fn bad_entries_are_refused() {
-    let long = "x".repeat(KEY_BYTES + 1);
+    let long = "x".repeat(MAX_KEY_BYTES + 1);
     for json in [
         format!(r#"{{"key":"a","version":[7,"{NODE}"]}}"#),
         format!(r#"{{"key":"","value":1,"version":[7,"{NODE}"]}}"#),
@@ -52,8 +52,8 @@ fn values_are_one_line_of_json() {
     );
     assert_eq!(Value::new("{\"a\":"), Err(Invalid::Value));
     let text = |length| format!("  \"{}\"", "x".repeat(length));
-    assert!(Value::new(&text(VALUE_BYTES - 2)).is_ok());
-    assert_eq!(Value::new(&text(VALUE_BYTES - 1)), Err(Invalid::ValueLength));
+    assert!(Value::new(&text(MAX_VALUE_BYTES - 2)).is_ok());
+    assert_eq!(Value::new(&text(MAX_VALUE_BYTES - 1)), Err(Invalid::ValueLength));
 }
 
 #[test]

@@ -28,11 +28,11 @@ struct Case {
 
 const TRIANGLE: &[(usize, usize)] = &[(0, 1), (0, 2), (1, 2)];
 const LINE: &[(usize, usize)] = &[(0, 1), (1, 2)];
-const NOTHING: Budget = Budget { early: 0, copies: 0, cuts: 0, crashes: 0 };
-const TWO: Case = Case {
+const NO_FAULTS: Budget = Budget { early: 0, copies: 0, cuts: 0, crashes: 0 };
+const TWO_WRITERS: Case = Case {
     links: TRIANGLE,
     writers: &[0, 1],
-    budget: Budget { early: 1, ..NOTHING },
+    budget: Budget { early: 1, ..NO_FAULTS },
     may_fork: false,
     mistake: None,
 };
@@ -61,47 +61,52 @@ fn holds(case: Case) {
 
 #[test]
 fn two_writers() {
-    holds(TWO);
+    holds(TWO_WRITERS);
 }
 
 #[test]
 fn three_writers() {
-    holds(Case { writers: &[0, 1, 2], budget: NOTHING, ..TWO });
+    holds(Case { writers: &[0, 1, 2], budget: NO_FAULTS, ..TWO_WRITERS });
 }
 
 #[test]
 fn a_copied_message_and_a_lost_link() {
-    holds(Case { budget: Budget { copies: 1, cuts: 1, ..NOTHING }, ..TWO });
+    holds(Case { budget: Budget { copies: 1, cuts: 1, ..NO_FAULTS }, ..TWO_WRITERS });
 }
 
 #[test]
 fn a_crash() {
-    holds(Case { budget: Budget { crashes: 1, ..NOTHING }, may_fork: true, ..TWO });
+    holds(Case { budget: Budget { crashes: 1, ..NO_FAULTS }, may_fork: true, ..TWO_WRITERS });
 }
 
 #[test]
 fn a_split_and_a_crash() {
-    holds(Case { links: LINE, budget: Budget { cuts: 1, crashes: 1, ..NOTHING }, may_fork: true, ..TWO });
+    holds(Case {
+        links: LINE,
+        budget: Budget { cuts: 1, crashes: 1, ..NO_FAULTS },
+        may_fork: true,
+        ..TWO_WRITERS
+    });
 }
 
 /// A node that has not found out the answer yet must not say yes when it is asked again.
 #[test]
 fn yes_to_a_repeated_question_is_a_mistake() {
-    let budget = Budget { copies: 1, ..NOTHING };
-    let found = search(Case { budget, mistake: Some(Mistake::YesWhenRepeated), ..TWO });
+    let budget = Budget { copies: 1, ..NO_FAULTS };
+    let found = search(Case { budget, mistake: Some(Mistake::YesWhenRepeated), ..TWO_WRITERS });
     assert!(found.is_err_and(|error| error.contains("two values")));
 }
 
 #[test]
 fn yes_for_a_lost_peer_is_a_mistake() {
-    let budget = Budget { cuts: 1, ..NOTHING };
-    let found = search(Case { budget, mistake: Some(Mistake::YesForTheLost), ..TWO });
+    let budget = Budget { cuts: 1, ..NO_FAULTS };
+    let found = search(Case { budget, mistake: Some(Mistake::YesForTheLost), ..TWO_WRITERS });
     assert!(found.is_err_and(|error| error.contains("two values")));
 }
 
 /// Two writers that both say no to each other could do so for ever.
 #[test]
 fn no_to_each_other_is_a_mistake() {
-    let found = search(Case { mistake: Some(Mistake::NoToEachOther), ..TWO });
+    let found = search(Case { mistake: Some(Mistake::NoToEachOther), ..TWO_WRITERS });
     assert!(found.is_err_and(|error| error.contains("nobody has written")));
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use gossamer_drip::entry::{Entry, Key, Value, Version};
 use gossamer_drip::id::NodeId;
-use gossamer_drip::log::{Log, OpenError, Opened, SaveError};
+use gossamer_drip::log::{Log, OpenError, OpenedFolder, SaveError};
 use gossamer_world::memory::Memory;
 use gossamer_world::{Blocking, World};
 use rand::rngs::SmallRng;
@@ -14,7 +14,7 @@ use rand::{Rng, SeedableRng};
 
 const DIR: &str = "/drip";
 
-async fn open(memory: &Memory) -> Result<Opened, OpenError> {
+async fn open(memory: &Memory) -> Result<OpenedFolder, OpenError> {
     let world = World { files: Arc::new(memory.clone()), blocking: Blocking::Inline, ..World::real() };
     Log::open(&world, Path::new(DIR)).await
 }

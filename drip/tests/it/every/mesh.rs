@@ -6,7 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use gossamer_drip::entry::{Entry, If, Key, Value, Version};
 use gossamer_drip::id::{NodeId, Run};
 use gossamer_drip::member::{
-    Action, Event, Flood, Member, Message, Now, Outcome, State, Timer, Transaction, Write,
+    Action, Event, FloodId, Member, Message, Now, Outcome, State, Timer, Transaction, Write,
 };
 
 use super::{Case, Mistake};
@@ -18,10 +18,10 @@ const NOW: Now = Now { ms: 0, unix_ms: 0 };
 const LATER: Now = Now { ms: 60_000, unix_ms: 0 };
 
 /// Enough rounds for a difference to be synced over two links: a difference counts only from the second heartbeat on.
-const HEARTBEATS: usize = 6;
+const HEARTBEAT_ROUNDS: usize = 6;
 
 /// The first counter of a restarted node: above all that it had used.
-const BACK: u64 = 1000;
+const COUNTER_AFTER_RESTART: u64 = 1000;
 
 /// How often each of these may still happen.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -38,7 +38,7 @@ pub(super) struct Budget {
 
 /// An event on its way to a node.
 #[derive(Clone, PartialEq, Eq, Hash)]
-struct Letter {
+struct Envelope {
     from: usize,
     to: usize,
     event: Event,
@@ -51,11 +51,11 @@ pub(super) struct Mesh {
     members: Vec<Option<Member>>,
     links: BTreeSet<(usize, usize)>,
     /// The events in transit, sorted by their hash, so that the order in which they were sent makes no difference.
-    letters: Vec<(u64, Letter)>,
+    in_transit: Vec<(u64, Envelope)>,
     /// The nodes that have not begun to write.
     writers: BTreeSet<usize>,
     /// The nodes that will repeat their vote.
-    resting: BTreeSet<usize>,
+    backing_off: BTreeSet<usize>,
     answers: BTreeMap<usize, Outcome>,
     /// What was committed, with the version that it replaces.
     commits: BTreeSet<(Option<Version>, Version)>,
@@ -65,7 +65,7 @@ pub(super) struct Mesh {
     /// How many more rounds may end without a commit: each fault can make the running votes fail.
     failures: u8,
     /// The votes that nodes were asked for, with the asking node and the asked one. Only a [`Mistake`] needs them.
-    pub(super) asked: BTreeSet<(usize, usize, Flood)>,
+    pub(super) asked: BTreeSet<(usize, usize, FloodId)>,
     mistake: Option<Mistake>,
 }
 
@@ -76,9 +76,9 @@ impl Mesh {
         let mut mesh = Mesh {
             members: (0..3).map(member).collect(),
             links: case.links.iter().copied().collect(),
-            letters: Vec::new(),
+            in_transit: Vec::new(),
             writers: BTreeSet::new(),
-            resting: BTreeSet::new(),
+            backing_off: BTreeSet::new(),
             answers: BTreeMap::new(),
             commits: BTreeSet::new(),
             budget: case.budget,
@@ -98,14 +98,14 @@ impl Mesh {
         let ways = self.links.clone().into_iter().flat_map(|(one, other)| [(one, other), (other, one)]);
         let ways: Vec<(usize, usize)> = ways.collect();
         ways.iter().for_each(|(node, peer)| self.handle(*node, Event::Lost(id(*peer))));
-        for _ in 0..HEARTBEATS {
+        for _ in 0..HEARTBEAT_ROUNDS {
             for (node, peer) in &ways {
                 if let Some(status) = self.members[*peer].as_ref().map(Member::status) {
                     self.handle(*node, Event::Heard(status));
                 }
             }
-            while let Some((_, letter)) = self.letters.pop() {
-                self.deliver(letter);
+            while let Some((_, envelope)) = self.in_transit.pop() {
+                self.deliver(envelope);
             }
         }
     }
@@ -113,19 +113,19 @@ impl Mesh {
     /// All states that can follow, or what is wrong with one of them.
     pub(super) fn steps(&self, case: &Case) -> Result<Vec<Mesh>, String> {
         let mut steps = Vec::new();
-        for (place, (_, letter)) in self.letters.iter().enumerate() {
+        for (at, (_, envelope)) in self.in_transit.iter().enumerate() {
             let mut arrived = self.clone();
-            arrived.letters.remove(place);
-            if !matches!(letter.event, Event::Lost(_)) && !self.is_linked(letter.from, letter.to) {
+            arrived.in_transit.remove(at);
+            if !matches!(envelope.event, Event::Lost(_)) && !self.is_linked(envelope.from, envelope.to) {
                 // The message may have been lost with its link.
                 steps.push(arrived.clone());
             }
-            arrived.deliver(letter.clone());
+            arrived.deliver(envelope.clone());
             steps.push(arrived);
-            if self.budget.copies > 0 && matches!(letter.event, Event::Received { .. }) {
+            if self.budget.copies > 0 && matches!(envelope.event, Event::Received { .. }) {
                 let mut copied = self.clone();
                 copied.budget.copies -= 1;
-                copied.deliver(letter.clone());
+                copied.deliver(envelope.clone());
                 steps.push(copied);
             }
         }
@@ -135,11 +135,11 @@ impl Mesh {
             mesh.handle(*node, write(*node));
             steps.push(mesh);
         }
-        let is_quiet = self.letters.is_empty();
+        let is_quiet = self.in_transit.is_empty();
         let may_vote = |node: &&usize| (is_quiet || self.budget.early > 0) && self.is_active(**node);
-        for node in self.resting.iter().filter(may_vote) {
+        for node in self.backing_off.iter().filter(may_vote) {
             let mut mesh = self.clone();
-            mesh.resting.remove(node);
+            mesh.backing_off.remove(node);
             mesh.budget.early -= u8::from(!is_quiet);
             mesh.handle(*node, Event::Woke(Timer::Retry(key())));
             steps.push(mesh);
@@ -166,9 +166,9 @@ impl Mesh {
         mesh.budget.crashes -= 1;
         mesh.failures += 1;
         mesh.members[node] = None;
-        mesh.letters.retain(|(_, letter)| letter.to != node);
+        mesh.in_transit.retain(|(_, envelope)| envelope.to != node);
         mesh.writers.remove(&node);
-        mesh.resting.remove(&node);
+        mesh.backing_off.remove(&node);
         let links = self.links.iter().copied().filter(|(one, other)| [*one, *other].contains(&node));
         links.for_each(|link| mesh.lose_link(link));
         mesh
@@ -178,7 +178,7 @@ impl Mesh {
         self.links.remove(&(one, other));
         for (from, to) in [(one, other), (other, one)] {
             if self.members[to].is_some() {
-                self.post(Letter { from, to, event: Event::Lost(id(from)) });
+                self.post(Envelope { from, to, event: Event::Lost(id(from)) });
             }
         }
     }
@@ -196,7 +196,7 @@ impl Mesh {
         if written.iter().collect::<BTreeSet<_>>().len() < written.len() {
             return Err(format!("two values on one version were confirmed: {:?}", self.commits));
         }
-        if !was_quiet && self.letters.is_empty() {
+        if !was_quiet && self.in_transit.is_empty() {
             if self.commits.len() == self.commits_before {
                 let failures = self.failures.checked_sub(1);
                 self.failures = failures.ok_or("all have voted, and nobody has written")?;
@@ -222,7 +222,9 @@ impl Mesh {
             mesh.links = case.links.iter().copied().collect();
             // A dead node may have been the only link between the others. It comes back with an empty disk.
             for (node, member) in mesh.members.iter_mut().enumerate() {
-                member.get_or_insert_with(|| Member::new(id(node), Run(1), BACK, Vec::new(), NOW));
+                member.get_or_insert_with(|| {
+                    Member::new(id(node), Run(1), COUNTER_AFTER_RESTART, Vec::new(), NOW)
+                });
             }
             mesh.connect();
         }
@@ -242,10 +244,10 @@ impl Mesh {
         self.links.contains(&(one.min(other), one.max(other)))
     }
 
-    fn post(&mut self, letter: Letter) {
-        let hash = hash(&letter);
-        let place = self.letters.partition_point(|(other, _)| *other < hash);
-        self.letters.insert(place, (hash, letter));
+    fn post(&mut self, envelope: Envelope) {
+        let hash = hash(&envelope);
+        let at = self.in_transit.partition_point(|(other, _)| *other < hash);
+        self.in_transit.insert(at, (hash, envelope));
     }
 
     /// Sends a message, which is lost if there is no link.
@@ -254,11 +256,11 @@ impl Mesh {
             if let Some(mistake) = self.mistake {
                 mistake.sent(self, from, to, &message);
             }
-            self.post(Letter { from, to, event: Event::Received { from: id(from), message } });
+            self.post(Envelope { from, to, event: Event::Received { from: id(from), message } });
         }
     }
 
-    fn deliver(&mut self, Letter { from, to, event }: Letter) {
+    fn deliver(&mut self, Envelope { from, to, event }: Envelope) {
         if self.members[to].is_none() {
             return;
         }
@@ -270,40 +272,40 @@ impl Mesh {
             self.handle(to, event);
         }
         if let Some(entries) = stored.filter(|_| self.is_linked(from, to)) {
-            self.post(Letter { from: to, to: from, event: Event::Confirmed { entries } });
+            self.post(Envelope { from: to, to: from, event: Event::Confirmed { entries } });
         }
     }
 
     /// Delivers all events that have the same effect whenever they arrive, so that their orders need not be searched.
     fn settle(&mut self) {
-        while let Some(place) = self.letters.iter().position(|(_, letter)| self.is_settled(letter)) {
-            let (_, letter) = self.letters.remove(place);
-            self.deliver(letter);
+        while let Some(at) = self.in_transit.iter().position(|(_, envelope)| self.is_settled(envelope)) {
+            let (_, envelope) = self.in_transit.remove(at);
+            self.deliver(envelope);
         }
         // The answer to a vote is remembered only while a message in transit still asks for it.
-        let question = |(_, letter): &(u64, Letter)| match letter.event {
+        let question = |(_, envelope): &(u64, Envelope)| match envelope.event {
             Event::Received { message: Message::Voting { flood, .. }, .. } => Some(flood),
             _ => None,
         };
-        let questions: BTreeSet<Flood> = self.letters.iter().filter_map(question).collect();
+        let questions: BTreeSet<FloodId> = self.in_transit.iter().filter_map(question).collect();
         self.members.iter_mut().flatten().for_each(|member| member.forget_answered(&questions));
-        if self.letters.is_empty() {
+        if self.in_transit.is_empty() {
             // However much time passes, no node does anything by itself.
             for member in self.members.iter_mut().flatten() {
                 assert!(member.on(LATER, Event::Beat).is_empty());
             }
         }
         // Each node writes once, so there is nothing left to repeat.
-        self.resting.retain(|node| !self.answers.contains_key(node));
+        self.backing_off.retain(|node| !self.answers.contains_key(node));
     }
 
     /// Whether it makes no difference when this event arrives.
-    fn is_settled(&self, letter: &Letter) -> bool {
-        let Some(member) = &self.members[letter.to] else { return true };
+    fn is_settled(&self, envelope: &Envelope) -> bool {
+        let Some(member) = &self.members[envelope.to] else { return true };
         let mut after = member.clone();
-        let actions = after.on(NOW, letter.event.clone());
+        let actions = after.on(NOW, envelope.event.clone());
         let is_same = after == *member;
-        match &letter.event {
+        match &envelope.event {
             // If there is no answer now, there may be one later.
             Event::Received { message: Message::Voting { .. }, .. } => is_same && !actions.is_empty(),
             // A yes that is not the last one is only counted, unless its sender may be lost first.
@@ -313,7 +315,7 @@ impl Mesh {
             // A relay that gets a no answers no, whatever came before. But at the writer the timing matters: its vote may block others
             // until then.
             Event::Received { message: Message::Answer { flood, .. }, .. } => {
-                is_same || flood.node != id(letter.to)
+                is_same || flood.node != id(envelope.to)
             }
             Event::Received { message: Message::Commit { .. }, .. } | Event::Confirmed { .. } => is_same,
             _ => false,
@@ -322,8 +324,8 @@ impl Mesh {
 
     /// Whether a peer may still be lost.
     fn may_lose(&self) -> bool {
-        let is_loss = |(_, letter): &(u64, Letter)| matches!(letter.event, Event::Lost(_));
-        self.budget.cuts > 0 || self.budget.crashes > 0 || self.letters.iter().any(is_loss)
+        let is_loss = |(_, envelope): &(u64, Envelope)| matches!(envelope.event, Event::Lost(_));
+        self.budget.cuts > 0 || self.budget.crashes > 0 || self.in_transit.iter().any(is_loss)
     }
 
     /// The actions that a node would take for `event`. Changes nothing.
@@ -345,7 +347,7 @@ impl Mesh {
                     self.send(node, index(to), message);
                 }
                 Action::Wake { timer: Timer::Retry(_), .. } => {
-                    self.resting.insert(node);
+                    self.backing_off.insert(node);
                 }
                 Action::Answer { outcome, .. } => {
                     self.answers.insert(node, outcome);

@@ -12,7 +12,7 @@ use rand::{Rng, SeedableRng};
 const SECOND_MS: u64 = 1000;
 
 #[allow(clippy::large_enum_variant, reason = "nearly all are events of members")]
-enum Happening {
+enum Scheduled {
     Beat,
     Heartbeat { from: usize },
     Member(Event),
@@ -32,7 +32,7 @@ pub(super) struct Mesh {
     pub(super) random: SmallRng,
     now_ms: u64,
     /// Scheduled events by time and sequence number, each with its node and that node's run.
-    due: BTreeMap<(u64, u64), (usize, u64, Happening)>,
+    due: BTreeMap<(u64, u64), (usize, u64, Scheduled)>,
     planned: u64,
     nodes: Vec<Node>,
     /// The links that do not work.
@@ -69,7 +69,7 @@ impl Mesh {
             let entries = state.disk.values().map(|(saved_ms, entry)| entry.later(now.ms - saved_ms));
             let (run, counter) = (Run(state.run.into()), state.run << 32);
             state.member = Some(Member::new(id(node), run, counter, entries.collect(), now));
-            self.plan(0, node, Happening::Beat);
+            self.plan(0, node, Scheduled::Beat);
         }
     }
 
@@ -113,8 +113,8 @@ impl Mesh {
 
     /// Whether no message is in transit.
     pub(super) fn is_quiet(&self) -> bool {
-        let is_message = |(_, _, happening): &(usize, u64, Happening)| {
-            matches!(happening, Happening::Member(Event::Received { .. }))
+        let is_message = |(_, _, scheduled): &(usize, u64, Scheduled)| {
+            matches!(scheduled, Scheduled::Member(Event::Received { .. }))
         };
         !self.due.values().any(is_message)
     }
@@ -122,21 +122,21 @@ impl Mesh {
     pub(super) fn pass(&mut self, time_ms: u64) {
         let until_ms = self.now_ms + time_ms;
         while let Some(next) = self.due.first_entry().filter(|next| next.key().0 <= until_ms) {
-            let ((when_ms, _), (node, run, happening)) = next.remove_entry();
+            let ((when_ms, _), (node, run, scheduled)) = next.remove_entry();
             self.now_ms = when_ms;
             if self.nodes[node].run != run || self.nodes[node].member.is_none() {
-                if let Happening::Member(Event::Received { from, .. }) = happening {
-                    self.plan(SECOND_MS, index(from), Happening::Member(Event::Lost(id(node))));
+                if let Scheduled::Member(Event::Received { from, .. }) = scheduled {
+                    self.plan(SECOND_MS, index(from), Scheduled::Member(Event::Lost(id(node))));
                 }
                 continue;
             }
-            match happening {
-                Happening::Beat => self.beat(node),
-                Happening::Heartbeat { from } => {
+            match scheduled {
+                Scheduled::Beat => self.beat(node),
+                Scheduled::Heartbeat { from } => {
                     let (delay_ms, status) = (self.delay_ms(), self.status(node));
-                    self.plan(delay_ms, from, Happening::Member(Event::Heard(status)));
+                    self.plan(delay_ms, from, Scheduled::Member(Event::Heard(status)));
                 }
-                Happening::Member(event) => self.happen(node, event),
+                Scheduled::Member(event) => self.happen(node, event),
             }
         }
         self.now_ms = until_ms;
@@ -147,12 +147,12 @@ impl Mesh {
         for peer in (0..self.nodes.len()).filter(|peer| *peer != node) {
             if self.reaches(node, peer) {
                 let delay_ms = self.delay_ms();
-                self.plan(delay_ms, peer, Happening::Heartbeat { from: node });
+                self.plan(delay_ms, peer, Scheduled::Heartbeat { from: node });
             } else {
-                self.plan(SECOND_MS, node, Happening::Member(Event::Lost(id(peer))));
+                self.plan(SECOND_MS, node, Scheduled::Member(Event::Lost(id(peer))));
             }
         }
-        self.plan(SECOND_MS, node, Happening::Beat);
+        self.plan(SECOND_MS, node, Scheduled::Beat);
     }
 
     fn happen(&mut self, node: usize, event: Event) {
@@ -169,7 +169,7 @@ impl Mesh {
         }
         if let Some((from, entries)) = stored {
             let delay_ms = self.delay_ms();
-            self.plan(delay_ms, index(from), Happening::Member(Event::Confirmed { entries }));
+            self.plan(delay_ms, index(from), Scheduled::Member(Event::Confirmed { entries }));
         }
     }
 
@@ -177,9 +177,9 @@ impl Mesh {
         match action {
             Action::Send { to, message } if self.reaches(node, index(to)) => {
                 let (delay_ms, from) = (self.delay_ms(), id(node));
-                self.plan(delay_ms, index(to), Happening::Member(Event::Received { from, message }));
+                self.plan(delay_ms, index(to), Scheduled::Member(Event::Received { from, message }));
             }
-            Action::Send { to, .. } => self.plan(SECOND_MS, node, Happening::Member(Event::Lost(to))),
+            Action::Send { to, .. } => self.plan(SECOND_MS, node, Scheduled::Member(Event::Lost(to))),
             Action::Save(entries) => {
                 let saved = entries.iter().map(|entry| (entry.key.clone(), (self.now_ms, entry.clone())));
                 self.nodes[node].disk.extend(saved);
@@ -189,15 +189,15 @@ impl Mesh {
             }
             Action::Wake { timer, min_ms, max_ms } => {
                 let after_ms = self.random.random_range(min_ms..=max_ms);
-                self.plan(after_ms, node, Happening::Member(Event::Woke(timer)));
+                self.plan(after_ms, node, Scheduled::Member(Event::Woke(timer)));
             }
             Action::Warn { .. } => {}
         }
     }
 
-    fn plan(&mut self, after_ms: u64, node: usize, happening: Happening) {
+    fn plan(&mut self, after_ms: u64, node: usize, scheduled: Scheduled) {
         self.planned += 1;
-        self.due.insert((self.now_ms + after_ms, self.planned), (node, self.nodes[node].run, happening));
+        self.due.insert((self.now_ms + after_ms, self.planned), (node, self.nodes[node].run, scheduled));
     }
 
     fn reaches(&self, from: usize, to: usize) -> bool {
