@@ -15,7 +15,7 @@ use crate::files::{File, Files, Lock, Mode, Space};
 use crate::write_back::start_write_back;
 
 /// Cached data is dropped in units of this many bytes, a multiple of every page size.
-const DROPPED: u64 = 64 << 10;
+const DROP_UNIT_BYTES: u64 = 64 << 10;
 
 /// The kernel's file systems.
 pub struct Disk;
@@ -175,7 +175,8 @@ impl File for Handle {
 
     fn drop_cached(&self, offset: u64, length: u64) {
         // The kernel keeps pages that are only partly in the range, so the range is extended to whole pages.
-        let (from, to) = (offset / DROPPED * DROPPED, (offset + length).next_multiple_of(DROPPED));
+        let (from, to) =
+            (offset / DROP_UNIT_BYTES * DROP_UNIT_BYTES, (offset + length).next_multiple_of(DROP_UNIT_BYTES));
         let length = std::num::NonZeroU64::new(to - from);
         // If this fails, the next read comes from memory, and damage on the disk is found later.
         let _ = rustix::fs::fadvise(&self.0, from, length, rustix::fs::Advice::DontNeed);

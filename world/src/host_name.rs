@@ -7,13 +7,13 @@ use crate::{World, small_file};
 /// The file in which Linux exposes the name.
 const FILE: &str = "/proc/sys/kernel/hostname";
 /// Maximum length in characters, as on Linux.
-const CHARACTERS: usize = 64;
+const MAX_CHARS: usize = 64;
 
 impl World {
     /// The name of this machine, without control characters; empty if it is unavailable. Blocks for a moment.
     pub fn host_name(&self) -> String {
         let name = small_file::read(self, Path::new(FILE)).ok().flatten().unwrap_or_default();
-        name.trim().chars().filter(|character| !character.is_control()).take(CHARACTERS).collect()
+        name.trim().chars().filter(|character| !character.is_control()).take(MAX_CHARS).collect()
     }
 }
 

@@ -10,7 +10,7 @@ use tokio::net::TcpStream;
 use crate::network::SendingKey;
 
 /// Exists while the kernel module `tls` is loaded. Checked first, because trying the socket option as root would load the module.
-const STATISTICS: &str = "/proc/net/tls_stat";
+const TLS_STAT_FILE: &str = "/proc/net/tls_stat";
 
 /// Hands the key to the kernel, and returns whether it was accepted. If not, the connection keeps sending bytes as they are written.
 pub(crate) fn encrypt(stream: &TcpStream, key: &SendingKey) -> bool {
@@ -19,7 +19,7 @@ pub(crate) fn encrypt(stream: &TcpStream, key: &SendingKey) -> bool {
     let (version, cipher) = (libc::TLS_1_3_VERSION.to_ne_bytes(), libc::TLS_CIPHER_AES_GCM_128.to_ne_bytes());
     let info = [&version, &cipher, iv, &key.key, salt, &key.sequence.to_be_bytes()].concat();
     debug_assert_eq!(info.len(), size_of::<libc::tls12_crypto_info_aes_gcm_128>());
-    Path::new(STATISTICS).exists()
+    Path::new(TLS_STAT_FILE).exists()
         && set_option(stream, libc::SOL_TCP, libc::TCP_ULP, b"tls").is_ok()
         && set_option(stream, libc::SOL_TLS, libc::TLS_TX, &info).is_ok()
 }

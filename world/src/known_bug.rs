@@ -36,18 +36,18 @@ impl KnownBug {
 }
 
 #[cfg(feature = "known-bugs")]
-static BACK: std::sync::OnceLock<KnownBug> = std::sync::OnceLock::new();
+static ACTIVE_BUG: std::sync::OnceLock<KnownBug> = std::sync::OnceLock::new();
 
 /// Puts a bug back. Has no effect if one is back already.
 #[cfg(feature = "known-bugs")]
 pub fn bring_back(bug: KnownBug) {
-    BACK.get_or_init(|| bug);
+    ACTIVE_BUG.get_or_init(|| bug);
 }
 
 /// Whether this bug is back.
 #[cfg(feature = "known-bugs")]
 pub fn is_back(bug: KnownBug) -> bool {
-    BACK.get() == Some(&bug)
+    ACTIVE_BUG.get() == Some(&bug)
 }
 
 /// Always `false`: without the feature, no bug can be put back.

@@ -44,7 +44,7 @@ struct Machine {
 
 /// The result of a sync that did not fail.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Synced {
+enum SyncOutcome {
     Durable,
     /// The sync reported success, but made nothing durable.
     Lie,
@@ -226,7 +226,7 @@ impl Machine {
     }
 
     /// Counts a sync, and applies the fault that is due.
-    fn sync(&self, path: &Path) -> io::Result<Synced> {
+    fn sync(&self, path: &Path) -> io::Result<SyncOutcome> {
         locked(&self.events).syncs += 1;
         let due = self.due();
         let lies = self.lies.load(Ordering::SeqCst);
@@ -236,7 +236,7 @@ impl Machine {
         } else if lies {
             locked(&self.events).lies += 1;
         }
-        due.map(|()| if lies { Synced::Lie } else { Synced::Durable })
+        due.map(|()| if lies { SyncOutcome::Lie } else { SyncOutcome::Durable })
     }
 
     fn due(&self) -> io::Result<()> {
@@ -306,8 +306,8 @@ impl Files for Memory {
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
         self.0.powered()?;
         match self.0.sync(path)? {
-            Synced::Durable => self.0.tree()?.sync(path),
-            Synced::Lie => Ok(()),
+            SyncOutcome::Durable => self.0.tree()?.sync(path),
+            SyncOutcome::Lie => Ok(()),
         }
     }
 

@@ -152,7 +152,7 @@ pub trait Listener: Send + Sync {
 
 /// Bytes that the kernel accepts for a connection beyond those in transit: enough that a link never waits for the program.
 #[cfg(target_os = "linux")]
-const UNSENT_BYTES: u32 = 1 << 20;
+const MAX_UNSENT_BYTES: u32 = 1 << 20;
 
 /// The kernel's TCP.
 pub struct Tcp;
@@ -194,7 +194,7 @@ async fn look_up(addr: &str) -> io::Result<Vec<SocketAddr>> {
 }
 
 /// How long an address may be silent before the next one of the host is tried, too. Callers give up after a second.
-const NEXT_ADDRESS: Duration = Duration::from_millis(250);
+const NEXT_ADDRESS_DELAY: Duration = Duration::from_millis(250);
 
 /// Connects to the first of these addresses of a host that answers. Many hosts have one that is silent: a firewall that lets only IPv4
 /// through, for example, drops what is sent to their IPv6 addresses. If all of them refuse, the error is that of the last one.
@@ -210,7 +210,7 @@ where
     loop {
         let ended = if let Some(addr) = left.next() {
             attempts.push(connect(addr));
-            timeout(NEXT_ADDRESS, attempts.next()).await
+            timeout(NEXT_ADDRESS_DELAY, attempts.next()).await
         } else {
             Ok(attempts.next().await)
         };
@@ -263,7 +263,7 @@ const BACKLOG: u32 = 1024;
 fn prepare(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     #[cfg(target_os = "linux")]
-    socket2::SockRef::from(stream).set_tcp_notsent_lowat(UNSENT_BYTES)?;
+    socket2::SockRef::from(stream).set_tcp_notsent_lowat(MAX_UNSENT_BYTES)?;
     Ok(())
 }
 
@@ -321,7 +321,7 @@ mod tests {
         let silent = listener.local_addr().unwrap();
         // Linux stops answering when too many connections wait to be accepted.
         let mut waiting = Vec::new();
-        while let Ok(Ok(stream)) = timeout(NEXT_ADDRESS, TcpStream::connect(silent)).await {
+        while let Ok(Ok(stream)) = timeout(NEXT_ADDRESS_DELAY, TcpStream::connect(silent)).await {
             waiting.push(stream);
         }
         let other = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();

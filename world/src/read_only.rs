@@ -15,13 +15,13 @@ use crate::files::{File, Files, Lock, Mode, Space};
 pub struct ReadOnly;
 
 #[cfg(target_os = "linux")]
-const NO_TRACE: OFlags = OFlags::NOATIME;
+const NO_ATIME: OFlags = OFlags::NOATIME;
 #[cfg(not(target_os = "linux"))]
-const NO_TRACE: OFlags = OFlags::empty();
+const NO_ATIME: OFlags = OFlags::empty();
 
 fn open(path: &Path, flags: OFlags) -> io::Result<fs::File> {
     let flags = flags | OFlags::RDONLY | OFlags::CLOEXEC;
-    let opened = match rustix::fs::open(path, flags | NO_TRACE, rustix::fs::Mode::empty()) {
+    let opened = match rustix::fs::open(path, flags | NO_ATIME, rustix::fs::Mode::empty()) {
         // The file belongs to another user.
         Err(rustix::io::Errno::PERM) => rustix::fs::open(path, flags, rustix::fs::Mode::empty()),
         opened => opened,

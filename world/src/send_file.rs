@@ -29,7 +29,7 @@ pub(crate) async fn send_file(
         };
         match blocking.run(send).await {
             Ok(0) if length > 0 => return Err(io::ErrorKind::UnexpectedEof.into()),
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => room(stream).await?,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => wait_writable(stream).await?,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             sent => return sent,
         }
@@ -38,7 +38,7 @@ pub(crate) async fn send_file(
 
 /// Waits until the kernel accepts more data. Also polls the socket directly: tokio still considers it writable, because it does not know of
 /// the `sendfile` call that has just filled it.
-async fn room(stream: &TcpStream) -> io::Result<()> {
+async fn wait_writable(stream: &TcpStream) -> io::Result<()> {
     let has_room = || match poll(&mut [PollFd::new(stream, PollFlags::OUT)], Some(&Timespec::default()))? {
         0 => Err(io::ErrorKind::WouldBlock.into()),
         _ => Ok(()),

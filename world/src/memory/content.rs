@@ -11,12 +11,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use rustix::io::Errno;
 
 /// Bytes that a disk writes as a unit.
-const SECTOR: u64 = 512;
-/// Bytes that are stored together: as many sectors as [`Before::sectors`] has bits.
-const PAGE: u64 = 8 * SECTOR;
+const SECTOR_BYTES: u64 = 512;
+/// Bytes that are stored together: as many sectors as [`OldSectors::sectors`] has bits.
+const PAGE_BYTES: u64 = 8 * SECTOR_BYTES;
 
 /// A page is shared with copies of the file until one of them writes to it.
-type Page = Arc<[u8; PAGE as usize]>;
+type Page = Arc<[u8; PAGE_BYTES as usize]>;
 
 /// What a power loss does to sectors that were written but not synced.
 #[derive(Clone, Copy)]
@@ -31,9 +31,9 @@ pub(super) struct Content {
     pages: BTreeMap<u64, Page>,
     length: u64,
     /// For each page that was changed since the last sync, what it held then.
-    before: BTreeMap<u64, Before>,
+    before: BTreeMap<u64, OldSectors>,
     /// The durable content of sectors whose sync failed. The page cache has their new content and considers it clean.
-    lost: BTreeMap<u64, Before>,
+    lost: BTreeMap<u64, OldSectors>,
     synced_length: u64,
     /// Sectors that cannot be read until they are written as a whole.
     unreadable: BTreeSet<u64>,
@@ -43,7 +43,7 @@ pub(super) struct Content {
 
 /// The former content of some sectors of a page.
 #[derive(Clone, Default)]
-struct Before {
+struct OldSectors {
     /// The sectors, as bits; bit 0 is the first one.
     sectors: u8,
     /// A page with the bytes of these sectors; its other bytes have no meaning. `None` if the sectors hold only zeros.
@@ -74,7 +74,7 @@ impl Content {
 
     pub(super) fn read(&self, into: &mut [u8], offset: u64) -> io::Result<usize> {
         let length = (into.len() as u64).min(self.length.saturating_sub(offset));
-        let touched = offset / SECTOR..(offset + length).div_ceil(SECTOR);
+        let touched = offset / SECTOR_BYTES..(offset + length).div_ceil(SECTOR_BYTES);
         if length > 0 && self.unreadable.range(touched).next().is_some() {
             return Err(Errno::IO.into());
         }
@@ -91,7 +91,10 @@ impl Content {
     /// Fails if only a part of an unreadable sector would be written, because the kernel reads the rest first.
     pub(super) fn write(&mut self, from: &[u8], offset: u64) -> io::Result<()> {
         let end = offset + from.len() as u64;
-        let (whole, touched) = (offset.div_ceil(SECTOR)..end / SECTOR, offset / SECTOR..end.div_ceil(SECTOR));
+        let (whole, touched) = (
+            offset.div_ceil(SECTOR_BYTES)..end / SECTOR_BYTES,
+            offset / SECTOR_BYTES..end.div_ceil(SECTOR_BYTES),
+        );
         if !from.is_empty() && self.unreadable.range(touched).any(|sector| !whole.contains(sector)) {
             return Err(Errno::IO.into());
         }
@@ -105,10 +108,11 @@ impl Content {
 
     pub(super) fn set_len(&mut self, length: u64) {
         if length < self.length {
-            self.unreadable.retain(|sector| *sector < length.div_ceil(SECTOR));
-            let cut: Vec<u64> = self.pages.range(length / PAGE..).map(|(number, _)| *number).collect();
+            self.unreadable.retain(|sector| *sector < length.div_ceil(SECTOR_BYTES));
+            let cut: Vec<u64> = self.pages.range(length / PAGE_BYTES..).map(|(number, _)| *number).collect();
             for number in cut {
-                let gone = length.saturating_sub(number * PAGE).min(PAGE) as usize..PAGE as usize;
+                let gone =
+                    length.saturating_sub(number * PAGE_BYTES).min(PAGE_BYTES) as usize..PAGE_BYTES as usize;
                 self.change(number, sectors(&gone))[gone.clone()].fill(0);
                 if gone.start == 0 {
                     self.pages.remove(&number);
@@ -137,10 +141,10 @@ impl Content {
         for (number, before) in before.chain(std::mem::take(&mut self.lost)) {
             let is_lost = |sector: &usize| match unsynced {
                 Unsynced::Lost => true,
-                Unsynced::Torn(seed) => !kept(seed, number * (PAGE / SECTOR) + *sector as u64),
+                Unsynced::Torn(seed) => !kept(seed, number * (PAGE_BYTES / SECTOR_BYTES) + *sector as u64),
             };
             for sector in bits(before.sectors).filter(is_lost) {
-                lost += SECTOR;
+                lost += SECTOR_BYTES;
                 let page = self.pages.entry(number).or_insert_with(zeros);
                 copy(page, before.page.as_ref(), sector);
             }
@@ -159,10 +163,10 @@ impl Content {
         if offset >= self.length {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
-        let (number, within) = (offset / PAGE, (offset % PAGE) as usize);
+        let (number, within) = (offset / PAGE_BYTES, (offset % PAGE_BYTES) as usize);
         Arc::make_mut(self.pages.entry(number).or_insert_with(zeros))[within] ^= mask;
         for unsynced in [&mut self.before, &mut self.lost] {
-            if let Some(Before { page: Some(page), .. }) = unsynced.get_mut(&number) {
+            if let Some(OldSectors { page: Some(page), .. }) = unsynced.get_mut(&number) {
                 Arc::make_mut(page)[within] ^= mask;
             }
         }
@@ -174,12 +178,12 @@ impl Content {
         if offset >= self.length {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
-        self.unreadable.insert(offset / SECTOR);
+        self.unreadable.insert(offset / SECTOR_BYTES);
         Ok(())
     }
 
     /// Returns a page in order to write `sectors` of it. Remembers what those held at the last sync.
-    fn change(&mut self, number: u64, sectors: u8) -> &mut [u8; PAGE as usize] {
+    fn change(&mut self, number: u64, sectors: u8) -> &mut [u8; PAGE_BYTES as usize] {
         let before = self.before.entry(number).or_default();
         let clean = sectors & !before.sectors;
         // For sectors whose sync failed, this keeps what they held before that sync.
@@ -209,7 +213,7 @@ impl Drop for Content {
     }
 }
 
-impl Before {
+impl OldSectors {
     /// Adds sectors that are not recorded yet, with their content in the page `from`.
     fn keep(&mut self, sectors: u8, from: Option<&Page>) {
         self.sectors |= sectors;
@@ -222,11 +226,11 @@ impl Before {
 }
 
 fn zeros() -> Page {
-    Arc::new([0; PAGE as usize])
+    Arc::new([0; PAGE_BYTES as usize])
 }
 
 fn copy(into: &mut Page, from: Option<&Page>, sector: usize) {
-    let range = sector * SECTOR as usize..(sector + 1) * SECTOR as usize;
+    let range = sector * SECTOR_BYTES as usize..(sector + 1) * SECTOR_BYTES as usize;
     let into = Arc::make_mut(into);
     match from {
         Some(from) => into[range.clone()].copy_from_slice(&from[range]),
@@ -241,16 +245,16 @@ fn bits(sectors: u8) -> impl Iterator<Item = usize> {
 
 /// The sectors that a range within a page touches.
 fn sectors(within: &Range<usize>) -> u8 {
-    let (first, end) = (within.start / SECTOR as usize, within.end.div_ceil(SECTOR as usize));
+    let (first, end) = (within.start / SECTOR_BYTES as usize, within.end.div_ceil(SECTOR_BYTES as usize));
     (((1u16 << end) - 1) & !((1u16 << first) - 1)) as u8
 }
 
 /// Splits a range of bytes by page: page number, range within the page, part of the whole range.
 fn pieces(offset: u64, length: u64) -> impl Iterator<Item = (u64, Range<usize>, Range<usize>)> {
     let end = offset + length;
-    (offset / PAGE..end.div_ceil(PAGE)).filter(move |_| length > 0).map(move |number| {
-        let (from, to) = (offset.max(number * PAGE), end.min((number + 1) * PAGE));
-        let start = (from % PAGE) as usize;
+    (offset / PAGE_BYTES..end.div_ceil(PAGE_BYTES)).filter(move |_| length > 0).map(move |number| {
+        let (from, to) = (offset.max(number * PAGE_BYTES), end.min((number + 1) * PAGE_BYTES));
+        let start = (from % PAGE_BYTES) as usize;
         (number, start..start + (to - from) as usize, (from - offset) as usize..(to - offset) as usize)
     })
 }

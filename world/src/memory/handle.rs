@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use super::content::Content;
-use super::{Machine, Synced, locked};
+use super::{Machine, SyncOutcome, locked};
 use crate::files::{File, Lock};
 
 /// A lock on a path.
@@ -98,8 +98,8 @@ impl File for Handle {
         let synced = self.machine.sync(&self.path);
         let mut content = self.reading()?;
         match synced {
-            Ok(Synced::Durable) => content.sync(),
-            Ok(Synced::Lie) => {}
+            Ok(SyncOutcome::Durable) => content.sync(),
+            Ok(SyncOutcome::Lie) => {}
             Err(_) => content.fail_sync(),
         }
         synced.map(|_| ())

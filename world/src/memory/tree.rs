@@ -23,7 +23,7 @@ pub(super) struct Dir {
 
 /// What was lost in a power failure: bytes of files that still exist, and names.
 #[derive(Default)]
-pub(super) struct Lost {
+pub(super) struct PowerLossDamage {
     pub(super) bytes: u64,
     pub(super) names: u64,
 }
@@ -120,9 +120,9 @@ impl Tree {
         }
     }
 
-    pub(super) fn lose_power(&mut self, unsynced: Unsynced) -> Lost {
+    pub(super) fn lose_power(&mut self, unsynced: Unsynced) -> PowerLossDamage {
         self.locks.clear();
-        let mut lost = Lost::default();
+        let mut lost = PowerLossDamage::default();
         let mut dirs = vec![self.root.clone()];
         while let Some(dir) = dirs.pop() {
             let mut dir = locked(&dir);

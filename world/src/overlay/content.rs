@@ -9,7 +9,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 use crate::files::{File, Files, Mode};
 
 /// Bytes that are compared at a time, and written if they differ.
-const PIECE: usize = 64 << 10;
+const PIECE_BYTES: usize = 64 << 10;
 
 /// Scratch space for written data: unlinked files, which are gone with the process.
 pub(super) struct Scratch {
@@ -142,20 +142,20 @@ impl Handle {
         change(&mut self.content.changes.write().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn look<T>(&self, look: impl FnOnce(&Changes) -> io::Result<T>) -> io::Result<T> {
-        look(&self.content.changes.read().unwrap_or_else(PoisonError::into_inner))
+    fn inspect<T>(&self, inspect: impl FnOnce(&Changes) -> io::Result<T>) -> io::Result<T> {
+        inspect(&self.content.changes.read().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
 impl File for Handle {
     fn read_at(&self, into: &mut [u8], offset: u64) -> io::Result<usize> {
-        self.look(|changes| self.read(changes, into, offset))
+        self.inspect(|changes| self.read(changes, into, offset))
     }
 
     /// Reads directly from the file below if nothing was written over the range, which is as quick as without an overlay.
     fn read_new(&self, length: usize, offset: u64) -> io::Result<Vec<u8>> {
         let end = offset + length as u64;
-        self.look(|changes| match &self.below {
+        self.inspect(|changes| match &self.below {
             Some(below) if changes.source(offset, end) == (Source::Below, end) => {
                 below.read_new(length, offset)
             }
@@ -169,7 +169,7 @@ impl File for Handle {
 
     fn write_all_at(&self, from: &[u8], offset: u64) -> io::Result<()> {
         self.change(|changes| {
-            for (piece, at) in from.chunks(PIECE).zip((offset..).step_by(PIECE)) {
+            for (piece, at) in from.chunks(PIECE_BYTES).zip((offset..).step_by(PIECE_BYTES)) {
                 self.write(changes, piece, at)?;
                 changes.length = changes.length.max(at + piece.len() as u64);
             }
@@ -203,6 +203,6 @@ impl File for Handle {
     }
 
     fn len(&self) -> io::Result<u64> {
-        self.look(|changes| Ok(changes.length))
+        self.inspect(|changes| Ok(changes.length))
     }
 }
