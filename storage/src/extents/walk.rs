@@ -47,6 +47,16 @@ impl Listing {
     }
 }
 
+/// The result of searching one page of the index.
+struct IndexPage {
+    /// The rows that point into the extent.
+    found: Records,
+    /// Number of rows that were read.
+    rows: usize,
+    /// The last row that was read; `None` at the end of the index.
+    last: Option<Hash>,
+}
+
 impl Chunks {
     /// Returns the extents from this number on, with their lengths in bytes.
     pub(crate) fn extents_from(&self, number: u64) -> Vec<(u64, u64)> {
@@ -104,11 +114,10 @@ impl Chunks {
     }
 
     fn list_rows(&self, listing: &mut Listing, after: Option<Hash>) -> Result<u64, BackendError> {
-        let (page, next) = self.page_into(listing.number, after.as_ref())?;
-        let read = page.len() as u64 * ROW_BYTES;
-        listing.found.extend(page);
-        listing.next = next.map_or(ListingCursor::End, |last| ListingCursor::Row(Some(last)));
-        Ok(read)
+        let IndexPage { found, rows, last } = self.page_into(listing.number, after.as_ref())?;
+        listing.found.extend(found);
+        listing.next = last.map_or(ListingCursor::End, |last| ListingCursor::Row(Some(last)));
+        Ok(rows as u64 * ROW_BYTES)
     }
 
     /// Checks a chunk of this extent by [`Chunks::get_from_disk`]. Returns the number of bytes read, or 0 if the chunk has moved or gone.
@@ -151,7 +160,7 @@ impl Chunks {
     pub(super) fn rows_into(&self, number: u64) -> Result<Records, BackendError> {
         let (mut found, mut after) = (Vec::new(), None);
         loop {
-            let (page, next) = self.page_into(number, after.as_ref())?;
+            let IndexPage { found: page, last: next, .. } = self.page_into(number, after.as_ref())?;
             found.extend(page);
             if next.is_none() {
                 return Ok(found);
@@ -160,10 +169,10 @@ impl Chunks {
         }
     }
 
-    /// Searches the next page of index rows. Returns those that point into an extent, and the last row searched, or `None` at the end.
-    fn page_into(&self, number: u64, after: Option<&Hash>) -> Result<(Records, Option<Hash>), BackendError> {
+    /// Searches the next page of index rows for those that point into an extent.
+    fn page_into(&self, number: u64, after: Option<&Hash>) -> Result<IndexPage, BackendError> {
         let page = self.page(b'L', after, PAGE_ROWS)?;
-        let last = page.last().map(|(last, _)| *last);
+        let (rows, last) = (page.len(), page.last().map(|(last, _)| *last));
         let mut found = Vec::new();
         for (hash, value) in page {
             let at = rows::read_location(&value)?;
@@ -171,6 +180,6 @@ impl Chunks {
                 found.push((hash, at));
             }
         }
-        Ok((found, last))
+        Ok(IndexPage { found, rows, last })
     }
 }

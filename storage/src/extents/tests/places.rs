@@ -78,7 +78,7 @@ fn listed(chunks: &Chunks, extent: u64) -> (Vec<Hash>, u64) {
 }
 
 /// Chunks are listed in the order on the disk. In a closed extent they are found by their headers, for each of which the disk reads a page,
-/// and in the active one by index rows of 64 bytes. Chunks whose headers are damaged or cannot be read are listed, too.
+/// and in the active one by reading all index rows, of 64 bytes each. Chunks whose headers are damaged or cannot be read are listed, too.
 #[test]
 fn listings() {
     let fixture = Fixture::new();
@@ -86,7 +86,7 @@ fn listings() {
     let hashes: Vec<Hash> = (0..150).map(|seed| put(&chunks, seed, 100)).collect();
     // Each record takes 152 bytes, so 106 fit into an extent.
     assert_eq!(listed(&chunks, 1), (hashes[..106].to_vec(), 106 * 4096));
-    assert_eq!(listed(&chunks, 2), (hashes[106..].to_vec(), 44 * 64));
+    assert_eq!(listed(&chunks, 2), (hashes[106..].to_vec(), 150 * 64));
     fixture.damage(hashes[70].as_bytes());
     assert_eq!(listed(&chunks, 1).0, hashes[..106]);
     fixture.faults.bad_block.store(2, Ordering::Relaxed);
