@@ -209,8 +209,8 @@ impl Chunks {
     }
 
     /// Locks the index. The lock is held while a transaction that references or dereferences chunks is computed, and until it is written.
-    /// It is not reentrant: its holder may call only `reference`, `dereference`, `collected`, `get`, `has`, `sync` and the counters. The
-    /// other methods take the lock themselves.
+    /// It is not reentrant: its holder may call only `put_small`, `reference`, `dereference`, `collected`, `has`, `sync` and the counters.
+    /// The other methods take the lock themselves; `get` does so when it finds a damaged record.
     pub fn lock(&self) -> IndexGuard<'_> {
         self.index.take()
     }
