@@ -1,5 +1,6 @@
 //! `AddKey`, `GrantKey` and `EndKey`: the keys of people and programs, and their rights. The requester's own rights were checked before.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -86,7 +87,7 @@ pub(super) fn grant(
         return Ok(Applied::Invalid);
     }
     let clients = &draft.access().clients;
-    let others = clients.grants();
+    let all_grants = clients.grants();
     let (number, mut key) = match clients.named(&grant.name) {
         Some((number, key)) => (number, ClientKey::clone(key)),
         None if is_for_guests => {
@@ -95,13 +96,15 @@ pub(super) fn grant(
         }
         None => return Ok(Applied::NotFound),
     };
-    if others + added.len() > GRANTS {
-        return Ok(Applied::Invalid);
-    }
     let is_revoked = |scope: &str| {
         rights::scopes_of(scope).any(|outer| grant.revoked.iter().any(|revoked| revoked == outer))
     };
     let gone: Vec<String> = key.grants.keys().filter(|scope| is_revoked(scope)).cloned().collect();
+    let is_new = |scope: &str| !key.grants.contains_key(scope) || is_revoked(scope);
+    let new: BTreeSet<&str> = added.iter().map(|(scope, _)| *scope).filter(|scope| is_new(scope)).collect();
+    if all_grants - gone.len() + new.len() > GRANTS {
+        return Ok(Applied::Invalid);
+    }
     for scope in gone {
         draft.remove(client_key::grant_key(number, &scope))?;
         key.grants.remove(&scope);

@@ -138,6 +138,10 @@ fn grants_are_bounded() {
         (grant("ben", &[("photos/", Rights::READ)], &[]), Applied::Invalid),
         (grant("ben", &[], &["trips/"]), Applied::Configured),
         (grant("ben", &[("photos/", Rights::READ)], &[]), Applied::Configured),
+        // At the limit, a key can still get more rights in a scope that it has, or exchange a scope for another.
+        (grant("ben", &[("photos/", Rights::WRITE)], &[]), Applied::Configured),
+        (grant("ben", &one, &["photos/"]), Applied::Configured),
+        (grant("ben", &[("photos/", Rights::READ), one[0]], &["trips/"]), Applied::Invalid),
     ] {
         assert_eq!(store.apply(0, kind.clone()), expected, "{kind:?}");
     }
