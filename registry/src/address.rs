@@ -64,6 +64,10 @@ fn escaped(user: &str) -> String {
 /// An address without its password, so that it may be shown. The address need not be valid.
 pub fn without_password(url: &str) -> String {
     let (scheme, rest) = url.split_once("://").map_or(("", url), |(scheme, rest)| (scheme, rest));
+    // The address of a socket has its password in the query, and no user before the path.
+    if rest.starts_with('/') {
+        return url.split('?').next().unwrap_or_default().to_owned();
+    }
     // Everything before the last @ is user and password.
     let (user, place) = rest.rsplit_once('@').map_or((None, rest), |(user, place)| (Some(user), place));
     let place = place.split('?').next().unwrap_or_default();
@@ -116,6 +120,7 @@ mod tests {
         for (url, shown) in [
             ("redis://h", "redis://h"),
             ("unix:///run/redis.sock?pass=p&user=u", "unix:///run/redis.sock"),
+            ("unix:///run/redis.sock?pass=secret@x", "unix:///run/redis.sock"),
             ("redis://u:p@h:1/2", "redis://u:***@h:1/2"),
             ("rediss://:p%40@h", "rediss://:***@h"),
             ("redis://u:a@b@h/1", "redis://u:***@h/1"),
