@@ -23,7 +23,7 @@ use crate::call::{Place, StateReport, lock};
 use crate::entry::{Entry, If, Key, Value};
 use crate::id::{NodeId, Run};
 use crate::log::{Log, OpenError, OpenedFolder, SaveError};
-use crate::member::{Action, Event, Member, Now, Outcome, Timer, Write};
+use crate::member::{Action, Entries, Event, Member, Now, Outcome, Timer, Write};
 use crate::send::{Peer, Peers};
 use crate::serve;
 use crate::sign::{self, Gate, Signer};
@@ -202,6 +202,19 @@ impl Node {
         }
         drop(member);
         (!steps.is_empty()).then(|| self.0.tasks.spawn(self.clone().save(steps)))
+    }
+
+    /// Returns once the entries of a commit that this node has handled are on its disk, or greater ones. An entry that was not new may have
+    /// come by another way a moment before, and its save may still be running, or may have failed.
+    pub(crate) async fn make_durable(&self, entries: Entries) -> Result<(), SaveError> {
+        let has_no_room = {
+            let member = lock(&self.0.member);
+            entries.iter().any(|entry| member.lacks(entry))
+        };
+        if has_no_room {
+            return Err(SaveError::Full);
+        }
+        self.clone().save(vec![Step::Save(entries)]).await
     }
 
     async fn save(self, steps: Vec<Step>) -> Result<(), SaveError> {

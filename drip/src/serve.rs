@@ -230,20 +230,26 @@ async fn peer(node: &Node, from: NodeId, route: PeerRoute<'_>, headers: &HeaderM
         Said::Active => peer.hurry(),
         Said::Inactive => _ = node.on(Event::Lost(from)),
         Said::Message(message) => {
-            let waits = matches!(message, Message::Commit { .. });
+            let committed =
+                if let Message::Commit { entries, .. } = &message { Some(entries.clone()) } else { None };
             let saving = node.on(Event::Received { from, message });
-            if let Some(saving) = saving.filter(|_| waits) {
-                saving.await.unwrap_or(Err(SaveError::Failed)).map_err(|error| {
-                    let status = match error {
-                        SaveError::Full => StatusCode::INSUFFICIENT_STORAGE,
-                        SaveError::Failed => StatusCode::INTERNAL_SERVER_ERROR,
-                    };
-                    Refusal::new(status, error)
-                })?;
+            if let Some(entries) = committed {
+                if let Some(saving) = saving {
+                    saving.await.unwrap_or(Err(SaveError::Failed)).map_err(unsaved)?;
+                }
+                node.make_durable(entries).await.map_err(unsaved)?;
             }
         }
     }
     Ok((StatusCode::OK, b"{}".to_vec()))
+}
+
+fn unsaved(error: SaveError) -> Refusal {
+    let status = match error {
+        SaveError::Full => StatusCode::INSUFFICIENT_STORAGE,
+        SaveError::Failed => StatusCode::INTERNAL_SERVER_ERROR,
+    };
+    Refusal::new(status, error)
 }
 
 /// A client's call about one key.

@@ -101,10 +101,13 @@ impl LogFile {
         self.saved.values().map(|saved| saved.at(unix_ms)).collect()
     }
 
-    /// Adds entries durably.
+    /// Adds entries durably. Those that the log has already, or has greater ones of, cost no write.
     pub(super) fn save<'a>(&mut self, entries: impl Iterator<Item = &'a Entry>) -> io::Result<()> {
         let unix_ms = self.world.clock.unix_ms();
-        let added: Vec<Saved> = entries.map(|entry| Saved { unix_ms, entry: entry.clone() }).collect();
+        let added: Vec<Saved> = entries
+            .map(|entry| Saved { unix_ms, entry: entry.clone() })
+            .filter(|new| is_new(&self.saved, new, unix_ms))
+            .collect();
         if added.is_empty() {
             return Ok(());
         }
@@ -142,11 +145,15 @@ impl Saved {
     }
 }
 
-/// Keeps an entry, unless it has expired or an unexpired entry of at least its rank is there.
-fn keep(saved: &mut BTreeMap<Key, Saved>, new: Saved, unix_ms: u64) {
+/// False if an entry has expired, or if an unexpired entry of at least its rank is there.
+fn is_new(saved: &BTreeMap<Key, Saved>, new: &Saved, unix_ms: u64) -> bool {
     let is_gone = |saved: &Saved| saved.at(unix_ms).left_ms() == Some(0);
     let there = saved.get(&new.entry.key).filter(|there| !is_gone(there));
-    if !is_gone(&new) && there.is_none_or(|there| there.entry.rank() < new.entry.rank()) {
+    !is_gone(new) && there.is_none_or(|there| there.entry.rank() < new.entry.rank())
+}
+
+fn keep(saved: &mut BTreeMap<Key, Saved>, new: Saved, unix_ms: u64) {
+    if is_new(saved, &new, unix_ms) {
         saved.insert(new.entry.key.clone(), new);
     }
 }

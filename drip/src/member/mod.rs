@@ -160,6 +160,11 @@ impl Member {
         self.store.get(now.ms, key)
     }
 
+    /// Whether a commit of this entry would be new here.
+    pub fn lacks(&self, entry: &Entry) -> bool {
+        self.store.is_new(entry)
+    }
+
     /// The entries with a value whose keys begin with `prefix`, in their order.
     pub fn list<'a>(&'a self, now: Now, prefix: &'a str) -> impl Iterator<Item = Entry> + 'a {
         self.store.list(now.ms, prefix).filter(|entry| entry.value.is_some())

@@ -21,7 +21,7 @@ struct TestNode {
     node: Node,
     place: Place,
     shutdown: CancellationToken,
-    _dir: tempfile::TempDir,
+    dir: tempfile::TempDir,
 }
 
 fn secret() -> sign::Key {
@@ -36,7 +36,7 @@ async fn start() -> TestNode {
     let node = Node::open(Config { world, dir: path, key: secret(), tls: Tls::default() }).await.unwrap();
     let shutdown = CancellationToken::new();
     tokio::spawn(node.clone().run(Arc::new(bound), shutdown.clone()));
-    TestNode { node, place, shutdown, _dir: dir }
+    TestNode { node, place, shutdown, dir }
 }
 
 async fn wait(what: &str, is_so: impl Fn() -> bool) {
@@ -130,6 +130,32 @@ async fn refusals() {
     assert_eq!(as_peer.call(&commit, TIMEOUT).await.unwrap().status, 200);
     assert_ne!(here.node.here().status.digest, before);
     wait("the entry to be passed on", || behind.node.here().status.digest != before).await;
+}
+
+/// A node confirms a commit only when the entry is on its disk, even if it has the entry in memory already.
+#[tokio::test]
+async fn second_copy_of_a_commit() {
+    let (here, peer) = (start().await, start().await);
+    here.node.link([peer.place.clone()]);
+    let id = peer.node.here().status.node;
+    wait("the id of the peer", || here.node.peers().find(id).is_some()).await;
+    let (key, value) = (Key::new("copied").unwrap(), Some(Value::new("7").unwrap()));
+    let entry =
+        Entry { key, value, version: Version { clock: 1, node: id }, base: None, ttl_ms: None, age_ms: 0 };
+    let (flood, transaction) = (FloodId { node: id, counter: 1 }, Transaction::Update);
+    let message = Message::Commit { flood, hops: 0, transaction, entries: [entry].into() };
+    // The save of the first copy never runs.
+    here.node.on(Event::Received { from: id, message: message.clone() }).unwrap().abort();
+    let log = || std::fs::read_to_string(here.dir.path().join("log")).unwrap();
+    assert!(!log().contains("copied"));
+
+    let signer = Arc::new(Signer::new(secret(), id, 1));
+    let as_peer = Caller::new(World::real(), here.place.clone(), Tls::default(), signer);
+    let commit = Said::Message(message).encode(id);
+    for _ in 0..2 {
+        assert_eq!(as_peer.call(&commit, TIMEOUT).await.unwrap().status, 200);
+        assert_eq!(log().matches("copied").count(), 1);
+    }
 }
 
 /// A write is confirmed by the other node and can be read there. A node that stops tells the other one, which then accepts no writes.
