@@ -1,6 +1,6 @@
 //! A node's life: open, enter, start, run, stop.
 
-mod aside;
+mod barred_node;
 mod begin;
 mod error;
 mod judge;
@@ -37,13 +37,13 @@ use crate::identity::Member;
 use crate::neighbours::Neighbours;
 use crate::net::own_address::OwnAddress;
 use crate::net::peers::Peers;
-use crate::net::told::Told;
+use crate::net::reported_queues::Told;
 use crate::report::Reporter;
 use crate::storage::open::{self, Storage};
 use crate::storage::scrub;
 use crate::tree::Tree;
 use crate::{raft, write};
-use aside::{Aside, Ended, suspend};
+use barred_node::{Aside, Ended, suspend};
 pub use error::RunError;
 use judge::Judge;
 pub use judge::Lacks;

@@ -28,7 +28,7 @@ use crate::agreement::Agreement;
 use crate::agreement::others::Others;
 use crate::net::own_address::OwnAddress;
 use crate::net::peers::Peers;
-use crate::net::told::Told;
+use crate::net::reported_queues::Told;
 use crate::raft::{self, View};
 use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::nodes::Nodes;

@@ -1,11 +1,11 @@
 //! The data port: uploads by HTTP/1.1, reads by [`gossamer_proto::read`], and changes of files by [`gossamer_proto::changes`].
 //!
 //! # Layout
-//! - `server`: connections, routes; `http`: requests; `places`: who may connect when many want to; `refusal`: errors as answers
+//! - `server`: connections, routes; `http`: requests; `slots`: who may connect when many want to; `refusal`: errors as answers
 //! - `have`, `receive`, `suspect`: what each route does; `frames`: chunks in the body of an upload
 //! - `forward`: sends the chunks of an upload on to the other nodes
 //! - `read`: sends chunks to readers; [`watch`]: sends changes to watchers
-//! - [`ticket`]: permission to send or read chunks; `brought`: who has brought which of them
+//! - [`ticket`]: permission to send or read chunks; `sent_chunks`: who has brought which of them
 //!
 //! # Invariants
 //! - No chunk is stored that does not match its hash.
@@ -20,18 +20,18 @@
 //! # What it does not guarantee
 //! - A stored chunk is not necessarily on disk: the seal syncs it.
 
-mod brought;
 mod forward;
 mod frames;
 #[doc(hidden)]
 pub mod fuzz;
 mod have;
 mod http;
-mod places;
 mod read;
 mod receive;
 mod refusal;
+mod sent_chunks;
 mod server;
+mod slots;
 mod suspect;
 pub mod ticket;
 pub mod watch;

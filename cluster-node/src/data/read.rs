@@ -10,8 +10,8 @@ use gossamer_world::Stream;
 use tokio::io::AsyncWriteExt;
 
 use super::Port;
-use super::places::Place;
 use super::refusal::Refusal;
+use super::slots::Place;
 use super::ticket::{Grant, TicketError};
 use crate::storage::extents::{ChunkError, Chunks, Payload, is_damage};
 

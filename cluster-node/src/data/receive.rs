@@ -12,12 +12,12 @@ use gossamer_world::Stream;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::Port;
-use super::brought::Bringer;
 use super::forward::{Route, SHARED};
 use super::frames::{Frames, HEADER_BYTES, Header};
 use super::http::Http;
-use super::places::Place;
 use super::refusal::Refusal;
+use super::sent_chunks::Bringer;
+use super::slots::Place;
 use super::ticket::{Grant, TicketError};
 use crate::storage::extents::Purpose;
 

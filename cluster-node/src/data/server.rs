@@ -15,8 +15,8 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::http::{Head, Http};
-use super::places::{Place, Places};
 use super::refusal::Refusal;
+use super::slots::{Place, Places};
 use super::{Port, have, read, receive, suspect, watch};
 
 /// Accepts connections until shutdown, then waits a while for requests in progress.

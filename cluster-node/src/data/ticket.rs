@@ -3,7 +3,7 @@
 //! A ticket is `kind | subject | expiry | MAC`, opaque to its bearer. The MAC is keyed BLAKE3 with a key drawn
 //! when the process starts, so only the node that issued a ticket can check it, and a restart voids all tickets.
 //!
-//! The module `brought` remembers who has sent which chunks.
+//! The module `sent_chunks` remembers who has sent which chunks.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use gossamer_proto::hash::Hash;
@@ -12,7 +12,7 @@ use gossamer_proto::unhex;
 use gossamer_world::World;
 use tokio::time::{Duration, Instant};
 
-use super::brought::{self, Bringer, Brought};
+use super::sent_chunks::{self, Bringer, Brought};
 
 /// What a ticket permits.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -151,12 +151,12 @@ impl Tickets {
 
     /// Remembers that a chunk was brought.
     pub(super) fn note(&self, bringer: Bringer, chunk: &Hash) {
-        self.brought.note(brought::mark(&self.key, bringer, chunk));
+        self.brought.note(sent_chunks::mark(&self.key, bringer, chunk));
     }
 
     /// Whether a client's key has brought a chunk, or another node has received it with this upload.
     pub(crate) fn has_come(&self, key: u64, upload_id: [u8; 16], chunk: &Hash) -> bool {
-        let by = |bringer| self.brought.has(brought::mark(&self.key, bringer, chunk));
+        let by = |bringer| self.brought.has(sent_chunks::mark(&self.key, bringer, chunk));
         by(Bringer::Key(key)) || by(Bringer::Upload(upload_id))
     }
 

@@ -20,8 +20,8 @@ use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep_until};
 
 use super::Port;
-use super::places::Place;
 use super::refusal::Refusal;
+use super::slots::Place;
 use super::ticket::{Grant, TicketError};
 use crate::raft;
 use crate::storage::changes::piece::Piece;

@@ -3,9 +3,9 @@
 //! # Layout
 //! - [`peers`]: addresses of the other nodes, and connections to them; [`own_address`]: where others reach this node
 //! - [`service`]: the port for small calls between nodes
-//! - [`told`]: queue servers that other nodes report
+//! - [`reported_queues`]: queue servers that other nodes report
 
 pub mod own_address;
 pub mod peers;
+pub mod reported_queues;
 pub mod service;
-pub mod told;

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use tokio::sync::watch;
 
-use super::told::TOLD_BY_NODE;
+use super::reported_queues::TOLD_BY_NODE;
 
 /// The addresses of this node. Always current. Cheap to clone.
 #[derive(Clone)]

@@ -21,7 +21,7 @@ use crate::folder::Folder;
 use crate::identity::{Former, Member};
 use crate::neighbours::{self, Neighbours};
 use crate::net::peers::{Cluster, Peers};
-use crate::net::told::Told;
+use crate::net::reported_queues::Told;
 use crate::report::Reporter;
 use crate::storage::open::Storage;
 use crate::storage::scrub;

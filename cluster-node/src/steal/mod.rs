@@ -48,7 +48,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::agreement::others::Others;
 use crate::net::peers::Peers;
-use crate::net::told::Told;
+use crate::net::reported_queues::Told;
 use crate::raft::View;
 
 /// What the sessions need.

@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - this file: begins and ends the work on each subscription, wakes it when there are changes, and saves its progress in the log
-//! - [`mark`]: the progress of a subscription; [`work`]: passes its changes on; [`source`]: gets them from the feed
+//! - [`tracker`]: the progress of a subscription; [`work`]: passes its changes on; [`source`]: gets them from the feed
 //! - [`hook`]: posts changes to a URL; [`mirror`]: makes the same changes in another cluster
 //! - [`change`]: adds, ends and lists subscriptions
 //!
@@ -16,9 +16,9 @@
 
 mod change;
 mod hook;
-mod mark;
 mod mirror;
 mod source;
+mod tracker;
 mod work;
 
 use std::collections::BTreeMap;
@@ -37,9 +37,9 @@ use super::Lead;
 use crate::storage::catalogue::Applied;
 pub(super) use change::{change, list};
 use hook::{Hook, Poster};
-use mark::Mark;
 use mirror::Mirror;
 use source::Source;
+use tracker::Mark;
 use work::{Room, Work};
 
 /// How often the leader looks for subscriptions that were added or ended.

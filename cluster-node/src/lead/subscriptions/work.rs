@@ -17,7 +17,7 @@ use gossamer_world::network::BoxFuture;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::mark::Mark;
+use super::tracker::Mark;
 
 /// Pause after the first failure. It doubles with each further one.
 const PAUSE_MIN: Duration = Duration::from_secs(1);

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use gossamer_cluster_node::agreement::others::Others;
 use gossamer_cluster_node::net::peers::{Cluster, Peers};
-use gossamer_cluster_node::net::told::Told;
+use gossamer_cluster_node::net::reported_queues::Told;
 use gossamer_cluster_node::raft::View;
 use gossamer_cluster_node::steal::{self, Claim};
 use gossamer_cluster_node::storage::position::Position;

@@ -19,7 +19,7 @@ use crate::enter::{Door, EnterError};
 use crate::folder::{Folder, FolderError};
 use crate::identity::Member;
 use crate::net::peers::{Cluster, Peers};
-use crate::net::told::Told;
+use crate::net::reported_queues::Told;
 use crate::raft::{View, promised};
 use crate::steal;
 use crate::storage::open::Storage;
