@@ -21,14 +21,14 @@ use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::access::Access;
 
 /// Pause between two attempts to catch up with a leader.
-const PAUSE: Duration = Duration::from_millis(250);
+const BARRIER_RETRY_PAUSE: Duration = Duration::from_millis(250);
 
 /// How the log lists this node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Listed {
+pub enum MemberStatus {
     /// As a member, with everything that the log should have about it.
     #[default]
-    Whole,
+    Complete,
     /// As a member, but not with the present key of its machine.
     WithoutKey,
     /// As a node that was removed.
@@ -44,24 +44,24 @@ pub struct Config {
     /// The credentials by which this process recognizes others. None in a cluster without a token.
     pub credentials: Option<Credentials>,
     /// Receives how the log lists this node.
-    pub listed: watch::Sender<Listed>,
+    pub member_status: watch::Sender<MemberStatus>,
     /// Receives the keys and secrets by which the members recognize each other.
     pub access: watch::Sender<Option<v1::Access>>,
 }
 
 /// Follows until shutdown.
 pub async fn run(config: Config, shutdown: CancellationToken) {
-    let follow = async { tokio::join!(config.list(), config.tell()) };
+    let follow = async { tokio::join!(config.publish_status(), config.publish_access()) };
     shutdown.run_until_cancelled(follow).await;
 }
 
 impl Config {
-    async fn list(&self) {
+    async fn publish_status(&self) {
         let mut changes = self.catalogue.access_changes();
         loop {
             changes.mark_unchanged();
-            self.listed.send_if_modified(|known| {
-                let now = self.listed_as(*known);
+            self.member_status.send_if_modified(|known| {
+                let now = self.status_in_log(*known);
                 std::mem::replace(known, now) != now
             });
             if changes.changed().await.is_err() {
@@ -70,11 +70,11 @@ impl Config {
         }
     }
 
-    async fn tell(&self) {
+    async fn publish_access(&self) {
         let Some(credentials) = &self.credentials else { return };
         tokio::select! {
             () = self.catch_up() => {}
-            () = self.know_by_own_log(credentials) => {}
+            () = self.accept_machines_in_own_log(credentials) => {}
         }
         let mut changes = self.catalogue.access_changes();
         loop {
@@ -96,14 +96,14 @@ impl Config {
 
     async fn catch_up(&self) {
         while self.raft.barrier(RPC).await.is_err() {
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(BARRIER_RETRY_PAUSE).await;
         }
     }
 
     /// Never ends. If this node knows no machines, because it is new or has lost the file that lists them, it accepts those in its own log
     /// until it has caught up. Otherwise, if the token has just been replaced, the node would refuse the others and never learn the new
     /// token.
-    async fn know_by_own_log(&self, credentials: &Credentials) {
+    async fn accept_machines_in_own_log(&self, credentials: &Credentials) {
         let mut changes = self.catalogue.access_changes();
         if credentials.machines().is_empty() {
             loop {
@@ -120,7 +120,7 @@ impl Config {
     }
 
     /// How the log lists this node; `before` while the catalogue is being replaced.
-    fn listed_as(&self, before: Listed) -> Listed {
+    fn status_in_log(&self, before: MemberStatus) -> MemberStatus {
         let Some(access) = self.catalogue.access() else { return before };
         let node = self.raft.id();
         let has_key = match &self.credentials {
@@ -130,9 +130,9 @@ impl Config {
             _ => true,
         };
         match has_key {
-            _ if access.removed.contains(&node) => Listed::Removed,
-            true => Listed::Whole,
-            false => Listed::WithoutKey,
+            _ if access.removed.contains(&node) => MemberStatus::Removed,
+            true => MemberStatus::Complete,
+            false => MemberStatus::WithoutKey,
         }
     }
 }

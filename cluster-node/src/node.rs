@@ -24,29 +24,29 @@ use gossamer_world::network::BoxFuture;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::access::Listed;
+use crate::access::MemberStatus;
 use crate::agreement::Agreement;
 use crate::agreement::others::Others;
 use crate::barred::{Barred, State};
 use crate::config::Config;
 use crate::data::ticket::Tickets;
-use crate::enter::Door;
-use crate::enter::recall::Memory;
+use crate::enter::AdmissionClient;
+use crate::enter::recall::VoterMemory;
 use crate::folder::{Folder, FolderError};
 use crate::identity::Member;
 use crate::neighbours::Neighbours;
 use crate::net::own_address::OwnAddress;
 use crate::net::peers::Peers;
-use crate::net::reported_queues::Told;
+use crate::net::reported_queues::ReportedQueues;
 use crate::report::Reporter;
 use crate::storage::open::{self, Storage};
 use crate::storage::scrub;
 use crate::tree::Tree;
 use crate::{raft, write};
-use barred_node::{Aside, Ended, suspend};
+use barred_node::{BarredNode, RunEnd, suspend};
 pub use error::RunError;
-use judge::Judge;
 pub use judge::Lacks;
+use judge::SetBackDetector;
 
 /// Runs a node in `folder` on two bound ports until shutdown or failure. A node that is barred, or becomes barred, releases the ports and
 /// only reports why. If it may take part again, it binds them again.
@@ -60,7 +60,7 @@ pub fn run(
     Box::pin(async move {
         let ports = [&control, &data].map(|bound| (bound.addr(), bound.trust().clone()));
         let (mut control, mut data) = (control, data);
-        while let Ended::Back =
+        while let RunEnd::Restart =
             Box::pin(live(config.clone(), &mut folder, control, data, shutdown.clone())).await?
         {
             let [first, second] = &ports;
@@ -82,12 +82,12 @@ async fn live(
     control: Bound,
     data: Bound,
     shutdown: CancellationToken,
-) -> Result<Ended, RunError> {
+) -> Result<RunEnd, RunError> {
     let channels = Channels::new(&config.world, config.trust.clone());
     let own_address = OwnAddress::new(config.advertise.clone(), control.addr().port(), data.addr().port())
         .with_queues(config.own_queues.clone());
     let process = Bytes::copy_from_slice(&config.world.random.id());
-    let door = Door {
+    let admission = AdmissionClient {
         channels: channels.clone(),
         queues: config.queues.clone(),
         identity: folder.identity().clone(),
@@ -95,19 +95,22 @@ async fn live(
         own_address: own_address.clone(),
         capacity: config.children,
         highest: folder.format().highest(),
-        memory: Arc::new(Memory::open(&config.world, folder.dir()).await),
+        memory: Arc::new(VoterMemory::open(&config.world, folder.dir()).await),
         shutdown: shutdown.clone(),
     };
     if recover::is_ordered(folder) {
         drop((control, data));
-        recover::recover(&config, folder, || Box::pin(recover::is_led(&door))).await?;
-        return Ok(Ended::Back);
+        recover::recover(&config, folder, || Box::pin(recover::is_led(&admission))).await?;
+        return Ok(RunEnd::Restart);
     }
-    let aside =
-        |member: &Member| Aside { config: config.clone(), door: door.clone(), member: member.clone() };
+    let as_barred = |member: &Member| BarredNode {
+        config: config.clone(),
+        admission: admission.clone(),
+        member: member.clone(),
+    };
     if let (Some(barred), Some(member)) = (folder.barred().cloned(), &folder.identity().member) {
         drop((control, data));
-        return aside(member).stay(folder, &barred).await;
+        return as_barred(member).stay(folder, &barred).await;
     }
     if folder.barred().is_some() {
         // The node has given up its former place in the cluster, and a crash came before the folder was unbarred.
@@ -115,35 +118,39 @@ async fn live(
     }
     let storage = open::storage(&config, folder).await?;
     // If the log was set aside, the node has a new identity.
-    let door = Door { identity: folder.identity().clone(), ..door };
-    let aside =
-        |member: &Member| Aside { config: config.clone(), door: door.clone(), member: member.clone() };
+    let admission = AdmissionClient { identity: folder.identity().clone(), ..admission };
+    let as_barred = |member: &Member| BarredNode {
+        config: config.clone(),
+        admission: admission.clone(),
+        member: member.clone(),
+    };
     let member = match folder.identity().member.clone() {
         Some(member) => {
-            let judge = Judge::new(folder, &storage, &member, &door);
-            if let Some(lacks) = begin::begin(&config, &storage, &member, &door, &judge).await? {
+            let detector = SetBackDetector::new(folder, &storage, &member, &admission);
+            if let Some(lacks) = begin::begin(&config, &storage, &member, &admission, &detector).await? {
                 drop((control, data));
                 let barred = suspend(&config, folder, &storage, lacks).await?;
-                drop(judge);
+                drop(detector);
                 let closed = close(&config, storage, folder.dir()).await;
-                distrusted_unless(closed, folder)?;
-                return aside(&member).stay(folder, &barred).await;
+                distrust_unless_closed(closed, folder)?;
+                return as_barred(&member).stay(folder, &barred).await;
             }
             member
         }
         None => {
             config.standing.send_replace(Standing::Leaderless("a cluster that takes it in".to_owned()));
-            let member = door.enter().await?;
+            let member = admission.enter().await?;
             folder.enter(member.clone())?;
             member
         }
     };
     tracing::info!(node = member.node_id, cluster = member.cluster_name, "in the cluster");
     config.member.send_replace(Some(member.clone()));
-    let aside = aside(&member);
-    let node = match Box::pin(Node::start(config.clone(), folder, storage, member, channels, door)).await {
+    let as_barred = as_barred(&member);
+    let node = match Box::pin(Node::start(config.clone(), folder, storage, member, channels, admission)).await
+    {
         Ok(node) => node,
-        Err(error) => return Err(noted(error, folder)),
+        Err(error) => return Err(distrust_if_needed(error, folder)),
     };
     if let Err(error) = Box::pin(node.serve(control, data, shutdown)).await {
         // This comes first, because a node must still be barred after a restart once it has told others so.
@@ -161,25 +168,25 @@ async fn live(
             }
             error => {
                 // This comes first, because closing the files may hang on a failing disk, or end the process.
-                let error = noted(error, folder);
+                let error = distrust_if_needed(error, folder);
                 node.end_raft().await;
                 return Err(error);
             }
         };
         node.end_raft().await;
-        distrusted_unless(node.close(folder.dir()).await, folder)?;
-        return aside.stay(folder, &barred).await;
+        distrust_unless_closed(node.close(folder.dir()).await, folder)?;
+        return as_barred.stay(folder, &barred).await;
     }
     node.end_raft().await;
     match node.close(folder.dir()).await {
-        Ok(()) => Ok(Ended::Stopped),
-        Err(error) => Err(noted(error, folder)),
+        Ok(()) => Ok(RunEnd::Stopped),
+        Err(error) => Err(distrust_if_needed(error, folder)),
     }
 }
 
 /// Notes an error that may have come from the catalogue or from a sync, so that the next start builds the catalogue anew. Returns the
 /// error.
-fn noted(error: RunError, folder: &mut Folder) -> RunError {
+fn distrust_if_needed(error: RunError, folder: &mut Folder) -> RunError {
     if let RunError::Failed(_) | RunError::Raft(_) | RunError::Close(_) = error
         && let Err(error) = folder.distrust()
     {
@@ -189,7 +196,7 @@ fn noted(error: RunError, folder: &mut Folder) -> RunError {
 }
 
 /// Notes if closing the files has failed. That does not end a node that takes no part, because its next start can build them anew.
-fn distrusted_unless(closed: Result<(), RunError>, folder: &mut Folder) -> Result<(), FolderError> {
+fn distrust_unless_closed(closed: Result<(), RunError>, folder: &mut Folder) -> Result<(), FolderError> {
     let Err(error) = closed else { return Ok(()) };
     tracing::warn!(%error, "not all that can be built anew was kept");
     folder.distrust()
@@ -209,7 +216,7 @@ struct Node {
     member: Member,
     channels: Channels,
     peers: Peers,
-    told: Told,
+    reported: ReportedQueues,
     agreement: Agreement,
     others: Others,
     raft: raft::Handle,
@@ -224,10 +231,10 @@ struct Node {
     neighbours: Neighbours,
     tree: Tree,
     own_address: OwnAddress,
-    door: Door,
-    judge: Judge,
+    admission: AdmissionClient,
+    detector: SetBackDetector,
     /// How the log lists this node.
-    listed: watch::Sender<Listed>,
+    member_status: watch::Sender<MemberStatus>,
     /// The epoch in which this node is to go on alone, once it was told to.
     recovery: watch::Sender<Option<u64>>,
 }

@@ -28,7 +28,7 @@ use crate::agreement::Agreement;
 use crate::agreement::others::Others;
 use crate::net::own_address::OwnAddress;
 use crate::net::peers::Peers;
-use crate::net::reported_queues::Told;
+use crate::net::reported_queues::ReportedQueues;
 use crate::raft::{self, View};
 use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::nodes::Nodes;
@@ -71,21 +71,21 @@ pub struct Sources {
     /// Which level the queue servers know.
     pub others: Others,
     /// The queue servers that nodes have reported. Those of removed nodes are dropped here.
-    pub told: Told,
+    pub reported: ReportedQueues,
     /// The MQTT broker of this machine, if it has one.
     pub broker: Option<Broker>,
 }
 
 /// A leader sends at least five heartbeats in this time.
-const FOLLOWED: Duration = Duration::from_millis(500);
+const LEADER_SILENCE_TIMEOUT: Duration = Duration::from_millis(500);
 /// How often the members and the free space of the disk are read. Both change slowly, and reading them takes time.
-const ASK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a report is used again. There may be many queue servers, and each gets heartbeats of its own.
-const FRESH: Duration = Duration::from_millis(BEAT.as_millis() as u64 / 2);
+const MAX_REPORT_AGE: Duration = Duration::from_millis(BEAT.as_millis() as u64 / 2);
 
 /// Values that are not read anew for each report.
 #[derive(Clone, Default)]
-struct Asked {
+struct CachedValues {
     members: BTreeSet<u64>,
     /// The log position of the membership that held when the members were read.
     under: Option<Position>,
@@ -93,22 +93,22 @@ struct Asked {
 }
 
 /// A value that may take long to read, because a disk hangs or a snapshot replaces the catalogue.
-type Coming<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+type PendingRead<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 /// The members, and the log position of the membership under which they were read.
 type Members = (Option<Position>, BTreeSet<u64>);
 
 /// Makes the reports of a node. Cheap to clone; clones share the latest one.
 #[derive(Clone)]
-pub struct Reporter(Arc<Shared>);
+pub struct Reporter(Arc<ReporterInner>);
 
-struct Shared {
+struct ReporterInner {
     sources: Sources,
-    made: Mutex<Made>,
+    state: Mutex<ReporterState>,
     latest: watch::Sender<NodeReport>,
 }
 
-struct Made {
-    asked: Asked,
+struct ReporterState {
+    cached: CachedValues,
     /// When the latest report was made.
     at: Instant,
 }
@@ -119,10 +119,10 @@ impl Reporter {
         let under = sources.view.borrow().membership_at;
         // If members or space cannot be read, the first report has none.
         let members = sources.catalogue.nodes().map(|nodes| sources.learn(&nodes)).unwrap_or_default();
-        let asked = Asked { members, under, disk: sources.disk() };
-        let latest = watch::Sender::new(sources.report(&NodeReport::default(), &asked));
-        let made = Mutex::new(Made { asked, at: Instant::now() });
-        Reporter(Arc::new(Shared { sources, made, latest }))
+        let cached = CachedValues { members, under, disk: sources.disk() };
+        let latest = watch::Sender::new(sources.report(&NodeReport::default(), &cached));
+        let state = Mutex::new(ReporterState { cached, at: Instant::now() });
+        Reporter(Arc::new(ReporterInner { sources, state, latest }))
     }
 
     /// The latest report. [`Reporter::renew`] brings it up to date.
@@ -138,34 +138,34 @@ impl Reporter {
 
     /// Makes the report anew, unless that was done a moment ago.
     pub fn renew(&self) {
-        let made = self.made();
-        if made.at.elapsed() >= FRESH {
-            self.make(made);
+        let state = self.state();
+        if state.at.elapsed() >= MAX_REPORT_AGE {
+            self.make(state);
         }
     }
 
-    fn made(&self) -> MutexGuard<'_, Made> {
+    fn state(&self) -> MutexGuard<'_, ReporterState> {
         // Every change leaves it valid.
-        self.0.made.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Makes a report with the values that were read now. `None` keeps the former one.
     fn learn(&self, members: Option<Members>, disk: Option<Space>) {
-        let mut made = self.made();
+        let mut state = self.state();
         if let Some((under, members)) = members {
-            (made.asked.under, made.asked.members) = (under, members);
+            (state.cached.under, state.cached.members) = (under, members);
         }
         if let Some(disk) = disk {
-            made.asked.disk = disk;
+            state.cached.disk = disk;
         }
-        self.make(made);
+        self.make(state);
     }
 
     /// Makes a report. Holds the lock until it is published, so that it cannot replace a later one.
-    fn make(&self, mut made: MutexGuard<'_, Made>) {
-        let Shared { sources, latest, .. } = &*self.0;
-        let report = sources.report(&latest.borrow(), &made.asked);
-        made.at = Instant::now();
+    fn make(&self, mut state: MutexGuard<'_, ReporterState>) {
+        let ReporterInner { sources, latest, .. } = &*self.0;
+        let report = sources.report(&latest.borrow(), &state.cached);
+        state.at = Instant::now();
         latest.send_if_modified(|known| {
             // Tasks wait only for the level. They read everything else when they need it.
             let has_risen = known.level != report.level;
@@ -178,11 +178,11 @@ impl Reporter {
 impl Sources {
     /// Returns the ids of the members, and forgets what removed nodes have reported.
     fn learn(&self, nodes: &Nodes) -> BTreeSet<u64> {
-        self.told.forget(&nodes.retired.keys().copied().collect());
+        self.reported.forget(&nodes.retired.keys().copied().collect());
         nodes.members.iter().map(|member| member.id).collect()
     }
 
-    fn members(&self) -> Coming<Members> {
+    fn members(&self) -> PendingRead<Members> {
         let sources = self.clone();
         Box::pin(async move {
             let under = sources.view.borrow().membership_at;
@@ -195,13 +195,13 @@ impl Sources {
         self.world.files.space(&self.dir).unwrap_or_default()
     }
 
-    fn disk_soon(&self) -> Coming<Space> {
+    fn disk_soon(&self) -> PendingRead<Space> {
         let (sources, blocking) = (self.clone(), self.world.blocking);
         Box::pin(blocking.run(move || sources.disk()))
     }
 
     /// The present report. If the node has moved since the report `before`, `moves` is one higher.
-    fn report(&self, before: &NodeReport, asked: &Asked) -> NodeReport {
+    fn report(&self, before: &NodeReport, cached: &CachedValues) -> NodeReport {
         let view = self.view.borrow().clone();
         let role = if view.leader == Some(view.id) {
             Role::Leader
@@ -224,9 +224,9 @@ impl Sources {
         let (parent, depth) = self.tree.standing();
         // Only voters report this list. It is as long as the cluster, so from all nodes it would be most of the traffic to queue servers.
         let further = match view.voters.contains(&view.id) {
-            true if asked.under == view.membership_at => {
+            true if cached.under == view.membership_at => {
                 let served: BTreeSet<u64> = view.voters.iter().chain(&view.replicas).copied().collect();
-                asked.members.difference(&served).copied().collect()
+                cached.members.difference(&served).copied().collect()
             }
             // `members` is older than the membership. A node that was just removed would still be in it, and so in the list.
             true => before.further.clone(),
@@ -262,8 +262,8 @@ impl Sources {
             writes_served: self.led.load(Ordering::Relaxed),
             files: self.catalogue.file_count(),
             voter_target: self.catalogue.setting(Setting::Voters),
-            disk_free_bytes: asked.disk.free,
-            disk_total_bytes: asked.disk.total,
+            disk_free_bytes: cached.disk.free,
+            disk_total_bytes: cached.disk.total,
             unix_ms: self.world.clock.unix_ms(),
             missing_bytes: healing.missing_bytes,
             fetched_chunks: healing.fetched,
@@ -303,7 +303,8 @@ impl Sources {
 impl Sources {
     /// The leader, as long as this node hears from it. Raft goes on naming the last leader if there is no majority to elect another one.
     fn followed(&self, view: &View) -> Option<u64> {
-        let is_heard = |leader: &u64| *leader == view.id || self.peers.has_followed_within(FOLLOWED);
+        let is_heard =
+            |leader: &u64| *leader == view.id || self.peers.has_followed_within(LEADER_SILENCE_TIMEOUT);
         view.leader.filter(is_heard)
     }
 
@@ -321,9 +322,9 @@ impl Sources {
 }
 
 /// Takes a value that is read within the time of a heartbeat. If it takes longer, a later call returns it.
-async fn take<T>(coming: &mut Option<Coming<T>>) -> Option<T> {
-    let answer = timeout(BEAT, coming.as_mut()?).await.ok()?;
-    *coming = None;
+async fn take<T>(pending: &mut Option<PendingRead<T>>) -> Option<T> {
+    let answer = timeout(BEAT, pending.as_mut()?).await.ok()?;
+    *pending = None;
     Some(answer)
 }
 
@@ -332,20 +333,20 @@ pub async fn run(reporter: Reporter, shutdown: CancellationToken) {
     let sources = &reporter.0.sources;
     let (mut view, mut level) = (sources.view.clone(), sources.catalogue.access_changes());
     let (mut members, mut disk) = (None, None);
-    let mut asked_at = Instant::now();
+    let mut polled_at = Instant::now();
     loop {
         tokio::select! {
             () = shutdown.cancelled() => return,
             changed = view.changed() => if changed.is_err() { return },
             changed = level.changed() => if changed.is_err() { return },
-            () = sleep(ASK_EVERY) => {}
+            () = sleep(POLL_INTERVAL) => {}
         }
-        let is_due = asked_at.elapsed() >= ASK_EVERY;
-        if is_due || reporter.made().asked.under != view.borrow().membership_at {
+        let is_due = polled_at.elapsed() >= POLL_INTERVAL;
+        if is_due || reporter.state().cached.under != view.borrow().membership_at {
             members.get_or_insert_with(|| sources.members());
         }
         if is_due {
-            asked_at = Instant::now();
+            polled_at = Instant::now();
             disk.get_or_insert_with(|| sources.disk_soon());
         }
         let (members, disk) = tokio::join!(take(&mut members), take(&mut disk));

@@ -12,7 +12,7 @@ use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::client_keys::{ClientKeys, Missing};
 
 /// Number of keys that a message names as those that may help.
-const NAMED: usize = 3;
+const MAX_NAMED_KEYS: usize = 3;
 
 /// Returns the refusal if the requester `by` may not do this. Names that it may not read are left out of the answer later, where the task
 /// is carried out.
@@ -128,7 +128,7 @@ pub(crate) fn text(clients: &ClientKeys, by: u64, missing: &Missing) -> String {
     let mut grantors = vec!["The token".to_owned()];
     // Only a key that owns everything decides about guests.
     let decided = if name == GUESTS_NAME { EVERYTHING } else { folder };
-    grantors.extend(clients.owners(decided).take(NAMED).map(|owner| format!("the key {owner}")));
+    grantors.extend(clients.owners(decided).take(MAX_NAMED_KEYS).map(|owner| format!("the key {owner}")));
     let all = if scope.is_empty() { "everything".to_owned() } else { scope.clone() };
     format!(
         "{who} may not {rights} {all}. {} can grant it: gossamer key grant {name}{}",

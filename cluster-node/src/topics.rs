@@ -31,7 +31,7 @@ use crate::storage::catalogue::client_keys::{ClientKey, ClientKeys};
 use crate::storage::changes::Changes;
 
 /// Clients of the store that are kept: one for each key that stores files, and that of this machine. Each has connections of its own.
-const STORING: usize = 64;
+const MAX_STORE_CLIENTS: usize = 64;
 
 /// See the module.
 pub(crate) struct Topics {
@@ -53,15 +53,15 @@ pub(crate) async fn run(broker: Broker, topics: Topics, shutdown: CancellationTo
 
 async fn stay(broker: Broker, cluster: Arc<dyn Cluster>, shutdown: CancellationToken) {
     broker.join(Some(cluster));
-    let _joined = Joined(broker);
+    let _joined = LeaveOnDrop(broker);
     shutdown.cancelled().await;
 }
 
 /// Takes a broker out of the cluster when this is dropped, also if the node has failed and aborts its tasks. Otherwise, the broker would
 /// keep the catalogue open.
-struct Joined(Broker);
+struct LeaveOnDrop(Broker);
 
-impl Drop for Joined {
+impl Drop for LeaveOnDrop {
     fn drop(&mut self) {
         self.0.join(None);
     }
@@ -110,7 +110,7 @@ impl Topics {
             ..gossamer_client::Config::new(self.config.world.clone(), queues)
         };
         let client = Client::new(config).map_err(|error| error.to_string())?;
-        if storing.len() >= STORING {
+        if storing.len() >= MAX_STORE_CLIENTS {
             storing.pop_last();
         }
         storing.insert(by, client.clone());

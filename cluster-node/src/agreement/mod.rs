@@ -19,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 use crate::folder::{Folder, Program};
 
 /// How often the node notes for how long its program has run. Time since the last note is lost at a stop.
-const NOTED_MINUTES: u64 = 10;
+const SAVE_INTERVAL_MINUTES: u64 = 10;
 
 /// This node's agreement. Cheap to clone; clones share it.
 #[derive(Clone)]
@@ -66,11 +66,11 @@ impl Agreement {
 
     /// Counts how long the program runs, until shutdown.
     pub async fn count(self, shutdown: CancellationToken) {
-        let pause = Duration::from_secs(NOTED_MINUTES * 60);
+        let pause = Duration::from_secs(SAVE_INTERVAL_MINUTES * 60);
         while self.program().is_on_trial()
             && shutdown.run_until_cancelled(tokio::time::sleep(pause)).await.is_some()
         {
-            if let Err(error) = self.change(|program| program.and_ran(NOTED_MINUTES)).await {
+            if let Err(error) = self.change(|program| program.and_ran(SAVE_INTERVAL_MINUTES)).await {
                 tracing::warn!(%error, "the running time of the program could not be saved; the node agrees to the next level later");
             }
         }

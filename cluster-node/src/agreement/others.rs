@@ -9,19 +9,19 @@ use gossamer_proto::level;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::net::peers::Since;
+use crate::net::peers::ReportVersion;
 
 /// How long a queue server counts after its session has ended: longer than a machine takes to restart. Otherwise the level would rise in
 /// the first moment in which an older queue server is away, and shut it out.
-const AWAY: Duration = Duration::from_secs(300);
+const RESTART_GRACE_PERIOD: Duration = Duration::from_secs(300);
 
 /// What is known of the others. Cheap to clone; clones share it.
 #[derive(Clone, Default)]
-pub struct Others(Arc<watch::Sender<Known>>);
+pub struct Others(Arc<watch::Sender<ReportedLevels>>);
 
 #[derive(Default)]
-struct Known {
-    nodes: BTreeMap<u64, (Since, u32)>,
+struct ReportedLevels {
+    nodes: BTreeMap<u64, (ReportVersion, u32)>,
     /// By address.
     queue_servers: BTreeMap<String, QueueServer>,
 }
@@ -36,11 +36,11 @@ struct QueueServer {
 impl QueueServer {
     /// Whether it has to know a level before the cluster rises to it.
     fn counts(&self) -> bool {
-        self.left.is_none_or(|left| left.elapsed() < AWAY)
+        self.left.is_none_or(|left| left.elapsed() < RESTART_GRACE_PERIOD)
     }
 }
 
-impl Known {
+impl ReportedLevels {
     fn connected(&self) -> impl Iterator<Item = &QueueServer> {
         self.queue_servers.values().filter(|server| server.left.is_none())
     }
@@ -53,35 +53,35 @@ impl Known {
 impl Others {
     /// Notes to which level a node agrees, unless a later report of this node is known. An older queue server passes on the same report
     /// without the level.
-    pub(crate) fn learn(&self, node: u64, agrees: u32, since: Since) {
+    pub(crate) fn learn(&self, node: u64, agrees: u32, version: ReportVersion) {
         self.0.send_if_modified(|known| {
-            let word = known.nodes.entry(node).or_default();
-            *word = (*word).max((since, agrees));
+            let latest = known.nodes.entry(node).or_default();
+            *latest = (*latest).max((version, agrees));
             // Tasks wait only for queue servers here, not for nodes.
             false
         });
     }
 
     /// Notes the level that a queue server knows, when a session begins.
-    pub(crate) fn met(&self, queue_server: &str, level: u32) {
+    pub(crate) fn session_began(&self, queue_server: &str, level: u32) {
         self.0.send_modify(|known| {
             known.queue_servers.insert(queue_server.to_owned(), QueueServer { level, left: None });
         });
     }
 
     /// Whether there is a session with a queue server. Without any, it is not known which levels they know.
-    pub(crate) fn has_met_queue_server(&self) -> bool {
+    pub(crate) fn has_session(&self) -> bool {
         self.0.borrow().connected().next().is_some()
     }
 
     /// Waits until there is a session with a queue server.
-    pub(crate) async fn meet_queue_server(&self) {
+    pub(crate) async fn wait_for_session(&self) {
         // The sender lives as long as `self`, so this cannot fail.
         let _ = self.0.subscribe().wait_for(|known| known.connected().next().is_some()).await;
     }
 
     /// Notes that the session with a queue server has ended.
-    pub(crate) fn left(&self, queue_server: &str) {
+    pub(crate) fn session_ended(&self, queue_server: &str) {
         self.0.send_modify(|known| {
             known.queue_servers.retain(|_, server| server.counts());
             if let Some(server) = known.queue_servers.get_mut(queue_server) {
@@ -91,7 +91,7 @@ impl Others {
     }
 
     /// Returns the highest level that all connected queue servers know.
-    pub(crate) fn connected_know(&self) -> u32 {
+    pub(crate) fn level_of_connected(&self) -> u32 {
         lowest(self.0.borrow().connected().map(|server| server.level))
     }
 
@@ -124,30 +124,30 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn all_have_to_agree() {
         let others = Others::default();
-        let since = |run, moves| Since { run, moves };
+        let version = |run, moves| ReportVersion { run, moves };
         assert_eq!(others.agree([]), u32::MAX);
-        others.learn(2, 2, since(4, 1));
-        others.learn(2, 0, since(4, 1));
-        others.learn(2, 1, since(4, 0));
-        others.learn(3, 3, since(1, 0));
+        others.learn(2, 2, version(4, 1));
+        others.learn(2, 0, version(4, 1));
+        others.learn(2, 1, version(4, 0));
+        others.learn(3, 3, version(1, 0));
         assert_eq!((others.agree([2, 3]), others.agree([3]), others.agree([2, 3, 4])), (2, 3, 1));
-        others.learn(3, 1, since(2, 0));
+        others.learn(3, 1, version(2, 0));
         assert_eq!(others.agree([2, 3]), 1, "an older program runs there now");
-        others.learn(3, 2, since(3, 0));
-        others.met("a:1", 2);
-        others.met("b:1", 0);
-        assert_eq!((others.agree([2, 3]), others.connected_know()), (1, 1));
+        others.learn(3, 2, version(3, 0));
+        others.session_began("a:1", 2);
+        others.session_began("b:1", 0);
+        assert_eq!((others.agree([2, 3]), others.level_of_connected()), (1, 1));
         assert_eq!(
             (others.older_queue_servers(1), others.older_queue_servers(2)),
             (vec![], vec!["b:1".to_owned()])
         );
-        others.left("b:1");
-        assert_eq!((others.agree([2, 3]), others.connected_know()), (1, 2));
-        others.met("b:1", 2);
+        others.session_ended("b:1");
+        assert_eq!((others.agree([2, 3]), others.level_of_connected()), (1, 2));
+        others.session_began("b:1", 2);
         assert_eq!(others.agree([2, 3]), 2, "a newer program runs there now");
-        others.met("b:1", 0);
-        others.left("b:1");
-        tokio::time::advance(AWAY).await;
+        others.session_began("b:1", 0);
+        others.session_ended("b:1");
+        tokio::time::advance(RESTART_GRACE_PERIOD).await;
         assert_eq!((others.agree([2, 3]), others.older_queue_servers(2)), (2, vec![]));
     }
 }

@@ -29,7 +29,7 @@ use gossamer_proto::limits::{
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Duration, Instant, sleep};
 
-use self::target::{State, Target};
+use self::target::{ForwardTarget, TargetState};
 use super::Config;
 use crate::net::peers::{Address, Peers};
 use crate::raft::View;
@@ -37,47 +37,48 @@ use crate::raft::View;
 /// An upload whose first part has no more chunks than this sends them directly to all others.
 const DIRECT_CHUNKS: usize = 2;
 /// Number of bytes that may wait for a node while no majority has them.
-const HURRIED_BYTES: usize = 2 * CHUNK_BYTES;
+const QUEUE_BYTES_BEFORE_MAJORITY: usize = 2 * CHUNK_BYTES;
 /// Longest time that a chunk waits if no node keeps up. A client can be made to wait, but not so long that it gives up.
-const WAIT_MAX: Duration = FORWARD_WAIT.saturating_mul(8);
+const MAX_WAIT: Duration = FORWARD_WAIT.saturating_mul(8);
 /// Number of nodes to which the chunks of an upload are sent at the same time.
-const AT_ONCE: usize = 2;
+const PARALLEL_TARGETS: usize = 2;
 
 /// Forwards the uploads that arrive at this node. Cheap to clone.
 #[derive(Clone)]
-pub(crate) struct Forwards(Arc<Shared>);
+pub(crate) struct Forwards(Arc<ForwardsInner>);
 
 type UploadId = [u8; 16];
 
 /// Id used for the streams that all uploads share.
-pub(super) const SHARED: UploadId = [0; 16];
+pub(super) const SHARED_STREAM_ID: UploadId = [0; 16];
 
-struct Shared {
-    to: Nodes,
+struct ForwardsInner {
+    to: NodeLinks,
     view: watch::Receiver<View>,
     /// Limits the bytes in all queues. Beyond it, chunks are not forwarded, so that receiving can continue.
     room: Arc<Semaphore>,
     routes: Mutex<BTreeMap<UploadId, (Instant, Arc<Route>)>>,
-    straight: Arc<Straight>,
+    direct: Arc<DirectStreams>,
 }
 
 /// Streams for the first chunks of all uploads, one per node.
 #[derive(Default)]
-struct Straight(Mutex<BTreeMap<u64, Arc<Target>>>);
+struct DirectStreams(Mutex<BTreeMap<u64, Arc<ForwardTarget>>>);
 
-impl Straight {
+impl DirectStreams {
     /// Returns the stream to this node, after opening a new one if it broke.
-    fn target(&self, to: &Nodes, node: u64) -> Arc<Target> {
+    fn target(&self, to: &NodeLinks, node: u64) -> Arc<ForwardTarget> {
         let mut targets = self.0.lock().expect("nothing panics while holding it");
         targets.retain(|_, target| !target.has_ended());
-        let begin = || Arc::new(Target::begin(to.clone(), node, SHARED, FORWARD_QUEUE_BYTES));
+        let begin =
+            || Arc::new(ForwardTarget::begin(to.clone(), node, SHARED_STREAM_ID, FORWARD_QUEUE_BYTES));
         targets.entry(node).or_insert_with(begin).clone()
     }
 }
 
 /// What is needed to reach other nodes.
 #[derive(Clone)]
-pub(super) struct Nodes {
+pub(super) struct NodeLinks {
     pub(super) channels: Channels,
     pub(super) peers: Peers,
     links: Arc<Mutex<BTreeMap<u64, Arc<Link>>>>,
@@ -98,7 +99,7 @@ impl Link {
     }
 }
 
-impl Nodes {
+impl NodeLinks {
     pub(super) fn link(&self, node: u64) -> Arc<Link> {
         self.links.lock().expect("nothing panics while holding it").entry(node).or_default().clone()
     }
@@ -108,10 +109,10 @@ impl Forwards {
     /// Creates the forwarding state, without any uploads.
     pub(crate) fn new(config: &Config) -> Self {
         let (channels, peers) = (config.channels.clone(), config.peers.clone());
-        let to = Nodes { channels, peers, links: Arc::default() };
+        let to = NodeLinks { channels, peers, links: Arc::default() };
         let room = Arc::new(Semaphore::new(RECEIVE_BYTES / 2));
-        let (routes, straight) = (Mutex::default(), Arc::default());
-        Forwards(Arc::new(Shared { to, view: config.view.clone(), room, routes, straight }))
+        let (routes, direct) = (Mutex::default(), Arc::default());
+        Forwards(Arc::new(ForwardsInner { to, view: config.view.clone(), room, routes, direct }))
     }
 
     /// Returns the route of an upload. It is created when the first chunks arrive, which have `bytes` in total, and is kept until the
@@ -154,7 +155,7 @@ impl Forwards {
         others.sort_by_key(is_client);
         // A frame cannot name more nodes. The others fetch what they lack.
         others.truncate(usize::from(u8::MAX));
-        let straight_chunks =
+        let direct_chunks =
             if bytes < ((DIRECT_CHUNKS + 1) * CHUNK_BYTES) as u64 { DIRECT_CHUNKS } else { 0 };
         Route {
             upload_id,
@@ -162,10 +163,10 @@ impl Forwards {
             others,
             voters: view.voters,
             targets: Mutex::default(),
-            straight: self.0.straight.clone(),
-            straight_chunks,
+            direct: self.0.direct.clone(),
+            direct_chunks,
             passed: AtomicUsize::new(0),
-            places: Arc::new(Semaphore::new(FORWARDS)),
+            permits: Arc::new(Semaphore::new(FORWARDS)),
             room: self.0.room.clone(),
         }
     }
@@ -173,7 +174,7 @@ impl Forwards {
 
 /// Removes the routes of uploads that have been idle for [`STALL`], until none is left. Each has a task for every node, which waits for
 /// chunks and takes some KiB.
-async fn forget_idle(shared: Weak<Shared>) {
+async fn forget_idle(shared: Weak<ForwardsInner>) {
     loop {
         sleep(STALL).await;
         let Some(shared) = shared.upgrade() else { return };
@@ -195,18 +196,18 @@ fn is_at(node: &Address, machine: IpAddr) -> bool {
 /// How the chunks of one upload are forwarded from this node.
 pub(crate) struct Route {
     upload_id: UploadId,
-    to: Nodes,
+    to: NodeLinks,
     others: Vec<u64>,
     voters: Vec<u64>,
     /// Nodes that were sent something on a separate stream for this upload.
-    targets: Mutex<BTreeMap<u64, Arc<Target>>>,
-    straight: Arc<Straight>,
+    targets: Mutex<BTreeMap<u64, Arc<ForwardTarget>>>,
+    direct: Arc<DirectStreams>,
     /// Number of chunks that go directly to all nodes.
-    straight_chunks: usize,
+    direct_chunks: usize,
     /// Number of chunks forwarded so far.
     passed: AtomicUsize,
     /// Permits for chunks being forwarded.
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
     room: Arc<Semaphore>,
 }
 
@@ -228,10 +229,10 @@ impl Route {
         if lack.is_empty() {
             return;
         }
-        let place = self.places.clone().acquire_owned().await.expect("it is never closed");
+        let slot = self.permits.clone().acquire_owned().await.expect("it is never closed");
         tokio::spawn(async move {
             self.pass(hash, &bytes, lack).await;
-            drop((place, memory));
+            drop((slot, memory));
         });
     }
 
@@ -239,24 +240,24 @@ impl Route {
     async fn pass(&self, hash: Hash, bytes: &Bytes, mut lack: Vec<u64>) {
         // All other nodes lack the chunk only if it came from the client.
         let is_early = lack.len() == self.others.len()
-            && self.passed.fetch_add(1, Ordering::Relaxed) < self.straight_chunks;
+            && self.passed.fetch_add(1, Ordering::Relaxed) < self.direct_chunks;
         if is_early {
-            return self.pass_straight(hash, bytes, lack).await;
+            return self.pass_directly(hash, bytes, lack).await;
         }
-        let (room, began) = (self.room_for(&lack), Instant::now());
+        let (room, began) = (self.queue_bytes_for(&lack), Instant::now());
         loop {
-            let ways = self.ways(&mut lack, room);
-            if ways.iter().any(|(target, onward)| target.offer(hash, bytes, onward, &self.room)) {
+            let next_hops = self.next_hops(&mut lack, room);
+            if next_hops.iter().any(|(target, onward)| target.offer(hash, bytes, onward, &self.room)) {
                 return;
             }
-            if ways.is_empty() {
+            if next_hops.is_empty() {
                 break;
             }
             // A majority has the chunk or cannot get it in time.
-            if room == FORWARD_QUEUE_BYTES || began.elapsed() > WAIT_MAX {
+            if room == FORWARD_QUEUE_BYTES || began.elapsed() > MAX_WAIT {
                 return;
             }
-            let waits = ways.iter().map(|(target, onward)| target.wait(hash, bytes, onward, &self.room));
+            let waits = next_hops.iter().map(|(target, onward)| target.wait(hash, bytes, onward, &self.room));
             if waits.collect::<FuturesUnordered<_>>().any(|taken| async move { taken }).await {
                 return;
             }
@@ -269,15 +270,15 @@ impl Route {
 
     /// Sends a chunk to all nodes in `lack` on the streams that all uploads share. If these are full, waits until a majority of the voters
     /// has accepted the chunk, because the others have to fetch it.
-    async fn pass_straight(&self, hash: Hash, bytes: &Bytes, lack: Vec<u64>) {
+    async fn pass_directly(&self, hash: Hash, bytes: &Bytes, lack: Vec<u64>) {
         let mut lacking = lack.iter().filter(|node| self.voters.contains(node)).count();
         let mut full = Vec::new();
         for node in lack {
-            let target = self.straight.target(&self.to, node);
+            let target = self.direct.target(&self.to, node);
             if target.offer(hash, bytes, &[], &self.room) {
                 target.catch_up();
                 lacking -= usize::from(self.voters.contains(&node));
-            } else if self.voters.contains(&node) && target.state() == State::KeepsUp {
+            } else if self.voters.contains(&node) && target.state() == TargetState::KeepsUp {
                 full.push(target);
             }
         }
@@ -292,27 +293,28 @@ impl Route {
 
     /// Returns how many bytes may wait for each node. These are few while no majority of the voters has the chunk, because a long queue
     /// would delay the commit, for which the client waits. After that, they are so many that nothing has to wait.
-    fn room_for(&self, lack: &[u64]) -> usize {
+    fn queue_bytes_for(&self, lack: &[u64]) -> usize {
         let lacking = self.voters.iter().filter(|voter| lack.contains(voter)).count();
         let is_safe = (self.voters.len() - lacking) * 2 > self.voters.len();
-        if is_safe { FORWARD_QUEUE_BYTES } else { HURRIED_BYTES }
+        if is_safe { FORWARD_QUEUE_BYTES } else { QUEUE_BYTES_BEFORE_MAJORITY }
     }
 
     /// Returns the nodes to which a chunk may be sent, each with the nodes that would then still lack it. Chooses the first nodes that
     /// keep up or, if none does, the first that are behind. Moves the other nodes to the end of `lack`.
-    fn ways(&self, lack: &mut [u64], room: usize) -> Vec<(Arc<Target>, Vec<u64>)> {
+    fn next_hops(&self, lack: &mut [u64], room: usize) -> Vec<(Arc<ForwardTarget>, Vec<u64>)> {
         lack.sort_by_cached_key(|node| self.target(*node, room).state());
         let targets: Vec<_> = lack.iter().map(|node| self.target(*node, room)).collect();
-        let best = targets.first().map_or(State::Lost, |target| target.state());
-        let able = targets.into_iter().take_while(|target| target.state() == best && best != State::Lost);
-        let ways = able.take(AT_ONCE).enumerate();
-        ways.map(|(at, target)| (target, [&lack[..at], &lack[at + 1..]].concat())).collect()
+        let best = targets.first().map_or(TargetState::Lost, |target| target.state());
+        let able =
+            targets.into_iter().take_while(|target| target.state() == best && best != TargetState::Lost);
+        let next_hops = able.take(PARALLEL_TARGETS).enumerate();
+        next_hops.map(|(at, target)| (target, [&lack[..at], &lack[at + 1..]].concat())).collect()
     }
 
     /// Returns the upload's stream to this node. `room` is the size of its queue if it is created now.
-    fn target(&self, node: u64, room: usize) -> Arc<Target> {
+    fn target(&self, node: u64, room: usize) -> Arc<ForwardTarget> {
         let mut targets = self.targets.lock().expect("nothing panics while holding it");
-        let begin = || Arc::new(Target::begin(self.to.clone(), node, self.upload_id, room));
+        let begin = || Arc::new(ForwardTarget::begin(self.to.clone(), node, self.upload_id, room));
         targets.entry(node).or_insert_with(begin).clone()
     }
 }

@@ -17,7 +17,7 @@ use super::http::Http;
 pub(crate) const HEADER_BYTES: usize = 4 + Hash::BYTES;
 
 /// Marks a chunk that is to be forwarded.
-const ONWARD: u32 = 1 << 31;
+const ONWARD_FLAG: u32 = 1 << 31;
 
 /// Header of a frame: describes the chunk that follows.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,7 +33,7 @@ pub(crate) struct Header {
 impl Header {
     /// Encodes the header as it precedes the bytes of the chunk.
     pub(crate) fn encode(&self) -> Bytes {
-        let mark = if self.onward.is_empty() { 0 } else { ONWARD };
+        let mark = if self.onward.is_empty() { 0 } else { ONWARD_FLAG };
         let mut header = BytesMut::with_capacity(HEADER_BYTES + 1 + 8 * self.onward.len());
         header.put_u32_le(self.length as u32 | mark);
         header.put_slice(self.hash.as_bytes());
@@ -79,11 +79,11 @@ impl<S: AsyncRead + Unpin> Frames<'_, S> {
         self.fill(&mut rest).await?;
         let mut header = &header[..];
         let marked = header.get_u32_le();
-        let length = (marked & !ONWARD) as usize;
+        let length = (marked & !ONWARD_FLAG) as usize;
         match (length, Hash::try_from(header)) {
             (0, _) => Err(FrameError::Empty),
             (1..=CHUNK_BYTES, Ok(hash)) => {
-                let onward = if marked & ONWARD == 0 { Vec::new() } else { self.onward().await? };
+                let onward = if marked & ONWARD_FLAG == 0 { Vec::new() } else { self.onward().await? };
                 Ok(Some(Header { length, hash, onward }))
             }
             _ => Err(FrameError::TooLong(length)),
@@ -100,8 +100,8 @@ impl<S: AsyncRead + Unpin> Frames<'_, S> {
     }
 
     /// Waits until bytes arrive that follow a header.
-    pub(crate) async fn begun(&mut self) -> Result<(), FrameError> {
-        if within(self.0.arrives()).await? { Ok(()) } else { Err(FrameError::Truncated) }
+    pub(crate) async fn wait_for_bytes(&mut self) -> Result<(), FrameError> {
+        if within(self.0.wait_for_body()).await? { Ok(()) } else { Err(FrameError::Truncated) }
     }
 
     /// Returns the bytes that follow a header.
@@ -151,7 +151,7 @@ mod tests {
         let mut frames = Frames(&mut http);
         let mut chunks = Vec::new();
         while let Some(header) = frames.header().await? {
-            frames.begun().await?;
+            frames.wait_for_bytes().await?;
             let bytes = frames.bytes(&header).await?;
             assert_eq!(bytes.len(), header.length);
             chunks.push(bytes);

@@ -19,11 +19,11 @@ pub(super) async fn handle(port: &Port, ticket: &str, http: &mut Http<Stream>) -
     if matches!(grant, Grant::Read { .. } | Grant::Watch { .. }) {
         return Err(TicketError::Other.into());
     }
-    let body = http.whole(HAVE_HASHES * Hash::BYTES).await?;
+    let body = http.read_body(HAVE_HASHES * Hash::BYTES).await?;
     let hashes = Hash::list(&body)?;
     let tickets = port.config.tickets.clone();
     let may_know = move |hash: &Hash| match grant {
-        Grant::Bring { upload_id, key } => tickets.has_come(key, upload_id, hash),
+        Grant::Bring { upload_id, key } => tickets.was_sent(key, upload_id, hash),
         _ => true,
     };
     Ok(port.chunks(move |chunks| held(chunks, &hashes, may_know)).await?)

@@ -17,13 +17,13 @@ use tokio::time::timeout;
 use super::refusal::Refusal;
 
 /// Maximum length of what comes before a body, or after it, in bytes.
-const HEAD_BYTES: usize = 8 << 10;
+const MAX_HEAD_BYTES: usize = 8 << 10;
 /// Maximum number of headers. Our programs send three.
-const HEADERS: usize = 32;
+const MAX_HEADERS: usize = 32;
 /// Number of bytes that are read ahead at a time.
-const AHEAD_BYTES: usize = 4 << 10;
+const READ_AHEAD_BYTES: usize = 4 << 10;
 /// How much of a body that is not wanted is still read, in bytes: more than our clients send in one.
-const DRAIN_BYTES: u64 = 40 * CHUNK_BYTES as u64;
+const MAX_DRAIN_BYTES: u64 = 40 * CHUNK_BYTES as u64;
 const LINE_END: &[u8] = b"\r\n";
 
 /// A connection on which one request comes after the other.
@@ -31,12 +31,12 @@ pub(super) struct Http<S> {
     stream: S,
     /// What has been read, but not asked for.
     ahead: BytesMut,
-    left: Left,
+    left: Remaining,
 }
 
 /// The part of a body that has not been read yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Left {
+enum Remaining {
     /// This number of bytes.
     Bytes(u64),
     /// This number of bytes of a piece, and then perhaps further pieces.
@@ -51,14 +51,14 @@ pub(super) struct Head {
     /// Hexadecimal, and empty if there is none.
     pub(super) ticket: String,
     /// Whether the client may send another request.
-    pub(super) goes_on: bool,
-    body: Left,
+    pub(super) keep_alive: bool,
+    body: Remaining,
 }
 
 impl Head {
     /// The head at the beginning of `bytes`, and its length; none if it is not complete.
     fn parse(bytes: &[u8]) -> io::Result<Option<(Head, usize)>> {
-        let mut headers = [httparse::EMPTY_HEADER; HEADERS];
+        let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
         let mut request = httparse::Request::new(&mut headers);
         let Status::Complete(length) = request.parse(bytes).map_err(invalid)? else { return Ok(None) };
         let value = |name: &str| {
@@ -66,16 +66,16 @@ impl Head {
             header.map_or(Ok(""), |header| std::str::from_utf8(header.value).map_err(invalid))
         };
         let body = match (value("transfer-encoding")?, value("content-length")?) {
-            ("", "") => Left::Bytes(0),
-            ("", length) => Left::Bytes(length.parse().map_err(invalid)?),
-            (pieces, "") if pieces.eq_ignore_ascii_case("chunked") => Left::Pieces(0),
+            ("", "") => Remaining::Bytes(0),
+            ("", length) => Remaining::Bytes(length.parse().map_err(invalid)?),
+            (pieces, "") if pieces.eq_ignore_ascii_case("chunked") => Remaining::Pieces(0),
             _ => return Err(invalid("the length of the body is not clear")),
         };
         let head = Head {
             method: request.method.unwrap_or_default().to_owned(),
             path: request.path.unwrap_or_default().to_owned(),
             ticket: value(TICKET_HEADER)?.to_owned(),
-            goes_on: request.version == Some(1) && !value("connection")?.eq_ignore_ascii_case("close"),
+            keep_alive: request.version == Some(1) && !value("connection")?.eq_ignore_ascii_case("close"),
             body,
         };
         Ok(Some((head, length)))
@@ -88,7 +88,7 @@ fn invalid(why: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Erro
 
 impl<S: AsyncRead + Unpin> Http<S> {
     pub(super) fn new(stream: S) -> Self {
-        Http { stream, ahead: BytesMut::new(), left: Left::Bytes(0) }
+        Http { stream, ahead: BytesMut::new(), left: Remaining::Bytes(0) }
     }
 
     /// Waits for the next request. Its body has to be read before the request after it. None at the end of the connection.
@@ -99,11 +99,11 @@ impl<S: AsyncRead + Unpin> Http<S> {
                 self.left = head.body;
                 return Ok(Some(head));
             }
-            match self.more().await {
+            match self.read_ahead().await {
                 Err(error) if error.kind() == ErrorKind::UnexpectedEof && self.ahead.is_empty() => {
                     return Ok(None);
                 }
-                more => more?,
+                read_ahead => read_ahead?,
             }
         }
     }
@@ -111,16 +111,16 @@ impl<S: AsyncRead + Unpin> Http<S> {
     /// The length of the body, if the client has said it. Only before any of it is read.
     pub(super) fn length(&self) -> Option<u64> {
         match self.left {
-            Left::Bytes(length) => Some(length),
-            Left::Pieces(_) => None,
+            Remaining::Bytes(length) => Some(length),
+            Remaining::Pieces(_) => None,
         }
     }
 
     /// Waits until more of the body has arrived. Returns false at its end.
-    pub(super) async fn arrives(&mut self) -> io::Result<bool> {
+    pub(super) async fn wait_for_body(&mut self) -> io::Result<bool> {
         let left = self.left().await?;
         if left > 0 && self.ahead.is_empty() {
-            self.more().await?;
+            self.read_ahead().await?;
         }
         Ok(left > 0)
     }
@@ -132,8 +132,8 @@ impl<S: AsyncRead + Unpin> Http<S> {
             return Ok(0);
         }
         // Few bytes are read together with those that follow.
-        if most < AHEAD_BYTES && self.ahead.is_empty() {
-            self.more().await?;
+        if most < READ_AHEAD_BYTES && self.ahead.is_empty() {
+            self.read_ahead().await?;
         }
         let read = if self.ahead.is_empty() {
             not_ended(self.stream.read_buf(&mut into.limit(most)).await?)?
@@ -143,13 +143,13 @@ impl<S: AsyncRead + Unpin> Http<S> {
             self.ahead.advance(read);
             read
         };
-        let (Left::Bytes(left) | Left::Pieces(left)) = &mut self.left;
+        let (Remaining::Bytes(left) | Remaining::Pieces(left)) = &mut self.left;
         *left -= read as u64;
         Ok(read)
     }
 
     /// Reads the whole of a small body.
-    pub(super) async fn whole(&mut self, limit: usize) -> Result<Bytes, Refusal> {
+    pub(super) async fn read_body(&mut self, limit: usize) -> Result<Bytes, Refusal> {
         let mut body = BytesMut::new().limit(limit + 1);
         let read = async {
             while self.read(&mut body).await? > 0 {}
@@ -165,17 +165,17 @@ impl<S: AsyncRead + Unpin> Http<S> {
 
     /// How many bytes can be read before the next piece, if there is one. 0 at the end of the body.
     async fn left(&mut self) -> io::Result<u64> {
-        if self.left == Left::Pieces(0) {
+        if self.left == Remaining::Pieces(0) {
             self.next_piece().await?;
         }
-        let (Left::Bytes(left) | Left::Pieces(left)) = self.left;
+        let (Remaining::Bytes(left) | Remaining::Pieces(left)) = self.left;
         Ok(left)
     }
 
     /// Reads what is between two pieces. A piece without bytes is the last one, and headers may follow.
     async fn next_piece(&mut self) -> io::Result<()> {
         while self.ahead.len() < LINE_END.len() {
-            self.more().await?;
+            self.read_ahead().await?;
         }
         if self.ahead.starts_with(LINE_END) {
             self.ahead.advance(LINE_END.len());
@@ -187,26 +187,26 @@ impl<S: AsyncRead + Unpin> Http<S> {
                     self.ahead.advance(end);
                     break length;
                 }
-                Status::Partial => self.more().await?,
+                Status::Partial => self.read_ahead().await?,
             }
         };
-        self.left = Left::Pieces(length);
-        while self.left == Left::Pieces(0) {
-            let mut headers = [httparse::EMPTY_HEADER; HEADERS];
+        self.left = Remaining::Pieces(length);
+        while self.left == Remaining::Pieces(0) {
+            let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
             match httparse::parse_headers(&self.ahead, &mut headers).map_err(invalid)? {
                 Status::Complete((end, _)) => {
                     self.ahead.advance(end);
-                    self.left = Left::Bytes(0);
+                    self.left = Remaining::Bytes(0);
                 }
-                Status::Partial => self.more().await?,
+                Status::Partial => self.read_ahead().await?,
             }
         }
         Ok(())
     }
 
     /// Reads ahead.
-    async fn more(&mut self) -> io::Result<()> {
-        let most = AHEAD_BYTES.min(HEAD_BYTES - self.ahead.len());
+    async fn read_ahead(&mut self) -> io::Result<()> {
+        let most = READ_AHEAD_BYTES.min(MAX_HEAD_BYTES - self.ahead.len());
         if most == 0 {
             return Err(invalid("a header is too long"));
         }
@@ -230,10 +230,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Http<S> {
         .await
     }
 
-    /// Reads and discards what the client still sends, so that it can read the answer: closing a connection that has unread bytes resets it.
-    /// Bounded in bytes and time.
+    /// Reads and discards what the client still sends, so that it can read the answer: closing a connection that has unread bytes resets
+    /// it. Bounded in bytes and time.
     pub(super) async fn drain(self) {
-        let mut rest = self.stream.take(DRAIN_BYTES);
+        let mut rest = self.stream.take(MAX_DRAIN_BYTES);
         let _ = timeout(STALL / 10, tokio::io::copy(&mut rest, &mut tokio::io::sink())).await;
     }
 }

@@ -48,7 +48,7 @@ pub(crate) use frames::Header;
 pub(crate) use have::held;
 
 use self::forward::Forwards;
-use self::watch::{Current, Watchers};
+use self::watch::{FreshnessCheck, Watchers};
 use crate::storage::catalogue::Catalogue;
 use crate::storage::changes::Changes;
 use crate::storage::extents::Chunks;
@@ -73,7 +73,7 @@ pub struct Config {
     /// The catalogue, which says whose changes a watcher may see.
     pub catalogue: Arc<Catalogue>,
     /// Tells whether this node has everything that the cluster has.
-    pub current: Arc<dyn Current>,
+    pub current: Arc<dyn FreshnessCheck>,
     /// The MQTT broker of this machine, if it has one.
     pub broker: Option<gossamer_broker::Broker>,
 }

@@ -11,7 +11,7 @@ use tokio::io::AsyncWriteExt;
 
 use super::Port;
 use super::refusal::Refusal;
-use super::slots::Place;
+use super::slots::Slot;
 use super::ticket::{Grant, TicketError};
 use crate::storage::extents::{ChunkError, Chunks, Payload, is_damage};
 
@@ -21,14 +21,14 @@ const PIECE_BYTES: usize = 64 << 10;
 
 /// Answers one request after the other until the client closes the connection or is silent for [`STALL`](gossamer_proto::limits::STALL).
 /// Closes the connection after the current request if its place is needed: the client connects again and takes its turn.
-pub(super) async fn serve(port: &Port, mut stream: Stream, place: &Place) -> io::Result<()> {
+pub(super) async fn serve(port: &Port, mut stream: Stream, slot: &Slot) -> io::Result<()> {
     loop {
         let question = tokio::select! {
             question = within_stall(Question::receive(&mut stream)) => question?,
-            () = place.told_to_leave() => return Ok(()),
+            () = slot.told_to_leave() => return Ok(()),
         };
         let Some(question) = question else { return Ok(()) };
-        place.begin();
+        slot.begin();
         match find(port, question).await {
             Ok(found) => answer(port, &mut stream, found).await?,
             Err(refusal) => {
@@ -37,7 +37,7 @@ pub(super) async fn serve(port: &Port, mut stream: Stream, place: &Place) -> io:
             }
         }
         within_stall(stream.flush()).await?;
-        if !place.end() {
+        if !slot.end() {
             return Ok(());
         }
     }

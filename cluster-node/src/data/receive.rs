@@ -12,12 +12,12 @@ use gossamer_world::Stream;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::Port;
-use super::forward::{Route, SHARED};
+use super::forward::{Route, SHARED_STREAM_ID};
 use super::frames::{Frames, HEADER_BYTES, Header};
 use super::http::Http;
 use super::refusal::Refusal;
-use super::sent_chunks::Bringer;
-use super::slots::Place;
+use super::sent_chunks::ChunkSender;
+use super::slots::Slot;
 use super::ticket::{Grant, TicketError};
 use crate::storage::extents::Purpose;
 
@@ -28,30 +28,30 @@ const OVERHEAD_BYTES: usize = 4096;
 pub(super) async fn handle(
     port: &Arc<Port>,
     from: IpAddr,
-    place: &Place,
+    slot: &Slot,
     ticket: &str,
     http: &mut Http<Stream>,
 ) -> Result<Bytes, Refusal> {
-    let (upload_id, client, bringer) = match port.config.tickets.check_hex(ticket)? {
+    let (upload_id, client, sender) = match port.config.tickets.check_hex(ticket)? {
         Grant::Upload { upload_id } => (upload_id, Some(from), None),
-        Grant::Bring { upload_id, key } => (upload_id, Some(from), Some(Bringer::Key(key))),
+        Grant::Bring { upload_id, key } => (upload_id, Some(from), Some(ChunkSender::Key(key))),
         // All small files share this id, so it does not tell which upload has sent a chunk.
-        Grant::Receive { upload_id: SHARED } => (SHARED, None, None),
-        Grant::Receive { upload_id } => (upload_id, None, Some(Bringer::Upload(upload_id))),
+        Grant::Receive { upload_id: SHARED_STREAM_ID } => (SHARED_STREAM_ID, None, None),
+        Grant::Receive { upload_id } => (upload_id, None, Some(ChunkSender::Upload(upload_id))),
         Grant::Read { .. } | Grant::Watch { .. } => return Err(TicketError::Other.into()),
     };
     let route = port.forwards.route(upload_id, client, http.length().unwrap_or(u64::MAX));
-    take(port, place, &mut Frames(http), &route, (client.is_some(), bringer)).await?;
+    take(port, slot, &mut Frames(http), &route, (client.is_some(), sender)).await?;
     Ok(Bytes::new())
 }
 
 /// Takes one chunk after the other. A few are being stored while the next one arrives.
 async fn take(
     port: &Arc<Port>,
-    place: &Place,
+    slot: &Slot,
     frames: &mut Frames<'_, Stream>,
     route: &Arc<Route>,
-    (of_client, bringer): (bool, Option<Bringer>),
+    (of_client, sender): (bool, Option<ChunkSender>),
 ) -> Result<(), Refusal> {
     // The stores continue when this is dropped: if the sender dies, a chunk that arrived whole may be the only copy.
     let mut stores = FuturesUnordered::new();
@@ -61,9 +61,9 @@ async fn take(
         } else {
             port.config.chunks.arriving().note();
         }
-        frames.begun().await?;
+        frames.wait_for_bytes().await?;
         let cost = (header.length + HEADER_BYTES + OVERHEAD_BYTES) as u32;
-        let arriving = place.arriving().acquire_many(cost).await.expect("it is never closed");
+        let arriving = slot.arriving().acquire_many(cost).await.expect("it is never closed");
         // The memory for a chunk is taken at once. If many chunks had a part of theirs and waited for the rest, none could be finished.
         let room = port.room.clone().acquire_many_owned(cost).await.expect("it is never closed");
         let bytes = frames.bytes(&header).await?;
@@ -72,7 +72,7 @@ async fn take(
         if stores.len() == STORES {
             finished(stores.next().await)?;
         }
-        stores.push(tokio::spawn(store(port.clone(), route.clone(), (header, bringer), bytes, room)));
+        stores.push(tokio::spawn(store(port.clone(), route.clone(), (header, sender), bytes, room)));
     }
     while !stores.is_empty() {
         finished(stores.next().await)?;
@@ -92,7 +92,7 @@ fn finished(store: Option<Result<Result<(), Refusal>, tokio::task::JoinError>>) 
 async fn store(
     port: Arc<Port>,
     route: Arc<Route>,
-    (header, bringer): (Header, Option<Bringer>),
+    (header, sender): (Header, Option<ChunkSender>),
     bytes: Bytes,
     room: OwnedSemaphorePermit,
 ) -> Result<(), Refusal> {
@@ -116,8 +116,8 @@ async fn store(
     };
     let ((), stored) = tokio::join!(pass, put);
     port.config.chunks.arriving().came();
-    if let (Ok(()), Some(bringer)) = (&stored, bringer) {
-        port.config.tickets.note(bringer, &hash);
+    if let (Ok(()), Some(sender)) = (&stored, sender) {
+        port.config.tickets.note(sender, &hash);
     }
     stored
 }

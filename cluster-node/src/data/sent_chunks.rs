@@ -12,11 +12,11 @@ use std::sync::{Mutex, MutexGuard};
 use gossamer_proto::hash::Hash;
 
 /// Number of chunks in one half of what is remembered: at least the last 256 GiB of large files, in at most 8 MiB for both halves.
-const HALF: usize = 1 << 18;
+const CHUNKS_PER_HALF: usize = 1 << 18;
 
 /// The sender of a chunk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Bringer {
+pub(super) enum ChunkSender {
     /// An upload. Other nodes know only its id.
     Upload([u8; 16]),
     /// A client, by the number of its key.
@@ -25,7 +25,7 @@ pub(super) enum Bringer {
 
 /// The chunks that were sent lately.
 #[derive(Default)]
-pub(super) struct Brought(Mutex<Halves>);
+pub(super) struct SentChunks(Mutex<Halves>);
 
 #[derive(Default)]
 struct Halves {
@@ -33,10 +33,10 @@ struct Halves {
     before: BTreeSet<u64>,
 }
 
-impl Brought {
+impl SentChunks {
     pub(super) fn note(&self, mark: u64) {
         let mut halves = self.halves();
-        if halves.now.len() >= HALF {
+        if halves.now.len() >= CHUNKS_PER_HALF {
             halves.before = std::mem::take(&mut halves.now);
         }
         halves.now.insert(mark);
@@ -54,11 +54,11 @@ impl Brought {
 
 /// A short hash of a chunk and its sender. Because `key` is secret, an attacker cannot search for a chunk that has the same hash as
 /// another.
-pub(super) fn mark(key: &[u8; 32], bringer: Bringer, chunk: &Hash) -> u64 {
+pub(super) fn mark(key: &[u8; 32], sender: ChunkSender, chunk: &Hash) -> u64 {
     let mut hasher = blake3::Hasher::new_keyed(key);
-    match bringer {
-        Bringer::Upload(id) => hasher.update(b"upload").update(&id),
-        Bringer::Key(number) => hasher.update(b"key").update(&number.to_be_bytes()),
+    match sender {
+        ChunkSender::Upload(id) => hasher.update(b"upload").update(&id),
+        ChunkSender::Key(number) => hasher.update(b"key").update(&number.to_be_bytes()),
     };
     let digest = hasher.update(chunk.as_bytes()).finalize();
     let mut mark = [0; 8];
@@ -73,14 +73,14 @@ mod tests {
     /// A chunk counts only for its own sender. It is remembered at least until as many others have come as fit into one half.
     #[test]
     fn remembered() {
-        let (brought, chunk) = (Brought::default(), Hash::of(b"chunk"));
-        let of = |bringer| mark(&[7; 32], bringer, &chunk);
-        let [key, upload] = [Bringer::Key(7), Bringer::Upload([7; 16])].map(of);
-        brought.note(key);
-        assert!(brought.has(key) && !brought.has(upload) && !brought.has(of(Bringer::Key(8))));
-        (0..HALF as u64).for_each(|other| brought.note(other));
-        assert!(brought.has(key));
-        (0..HALF as u64).for_each(|other| brought.note(HALF as u64 + other));
-        assert!(!brought.has(key));
+        let (sent, chunk) = (SentChunks::default(), Hash::of(b"chunk"));
+        let of = |sender| mark(&[7; 32], sender, &chunk);
+        let [key, upload] = [ChunkSender::Key(7), ChunkSender::Upload([7; 16])].map(of);
+        sent.note(key);
+        assert!(sent.has(key) && !sent.has(upload) && !sent.has(of(ChunkSender::Key(8))));
+        (0..CHUNKS_PER_HALF as u64).for_each(|other| sent.note(other));
+        assert!(sent.has(key));
+        (0..CHUNKS_PER_HALF as u64).for_each(|other| sent.note(CHUNKS_PER_HALF as u64 + other));
+        assert!(!sent.has(key));
     }
 }

@@ -16,12 +16,12 @@ use tokio_util::task::TaskTracker;
 
 use super::http::{Head, Http};
 use super::refusal::Refusal;
-use super::slots::{Place, Places};
+use super::slots::{Slot, Slots};
 use super::{Port, have, read, receive, suspect, watch};
 
 /// Accepts connections until shutdown, then waits a while for requests in progress.
 pub(super) async fn serve(bound: Bound, port: Arc<Port>, shutdown: CancellationToken) {
-    let (places, tracker) = (Places::new(&shutdown), TaskTracker::new());
+    let (pool, tracker) = (Slots::new(&shutdown), TaskTracker::new());
     while let Some(accepted) = shutdown.run_until_cancelled(bound.accept()).await {
         if accepted.protocol() == Protocol::Topics {
             // The broker has places of its own. Without one, this ends the connection.
@@ -30,13 +30,13 @@ pub(super) async fn serve(bound: Bound, port: Arc<Port>, shutdown: CancellationT
             }
             continue;
         }
-        let (port, places, source) = (port.clone(), places.clone(), accepted.source());
+        let (port, pool, source) = (port.clone(), pool.clone(), accepted.source());
         tracker.spawn(async move {
-            let Some(place) = places.enter(source).await else { return };
-            let place = Arc::new(place);
+            let Some(slot) = pool.enter(source).await else { return };
+            let slot = Arc::new(slot);
             tokio::select! {
-                () = connection(accepted, port, place.clone()) => {}
-                () = place.overdue() => {}
+                () = connection(accepted, port, slot.clone()) => {}
+                () = slot.overdue() => {}
             }
         });
     }
@@ -45,14 +45,14 @@ pub(super) async fn serve(bound: Bound, port: Arc<Port>, shutdown: CancellationT
 }
 
 /// Answers requests until the client closes the connection, or the place is needed.
-async fn connection(accepted: Accepted, port: Arc<Port>, place: Arc<Place>) {
+async fn connection(accepted: Accepted, port: Arc<Port>, slot: Arc<Slot>) {
     let (from, by) = (accepted.from(), accepted.by());
     let served = match accepted.protocol() {
         Protocol::Http | Protocol::Links => {
-            http(&port, from.ip(), Http::new(accepted.into_stream()), &place).await
+            http(&port, from.ip(), Http::new(accepted.into_stream()), &slot).await
         }
-        Protocol::Read => read::serve(&port, accepted.into_stream(), &place).await,
-        Protocol::Changes => watch::serve(&port, by, accepted.into_stream(), &place).await,
+        Protocol::Read => read::serve(&port, accepted.into_stream(), &slot).await,
+        Protocol::Changes => watch::serve(&port, by, accepted.into_stream(), &slot).await,
         Protocol::Topics => return,
     };
     if let Err(error) = served {
@@ -61,16 +61,16 @@ async fn connection(accepted: Accepted, port: Arc<Port>, place: Arc<Place>) {
 }
 
 /// Answers one request after the other, as [`read::serve`] does.
-async fn http(port: &Arc<Port>, from: IpAddr, mut http: Http<Stream>, place: &Place) -> io::Result<()> {
+async fn http(port: &Arc<Port>, from: IpAddr, mut http: Http<Stream>, slot: &Slot) -> io::Result<()> {
     loop {
         let head = tokio::select! {
             head = within_stall(http.next()) => head?,
-            () = place.told_to_leave() => return Ok(()),
+            () = slot.told_to_leave() => return Ok(()),
         };
         let Some(head) = head else { return Ok(()) };
-        place.begin();
-        let served = route(port, from, place, &head, &mut http).await;
-        let is_last = !place.end() || !head.goes_on;
+        slot.begin();
+        let served = route(port, from, slot, &head, &mut http).await;
+        let is_last = !slot.end() || !head.keep_alive;
         match served {
             Ok(answer) => http.answer(StatusCode::OK, &answer, is_last).await?,
             Err(refusal) => {
@@ -90,13 +90,13 @@ async fn http(port: &Arc<Port>, from: IpAddr, mut http: Http<Stream>, place: &Pl
 async fn route(
     port: &Arc<Port>,
     from: IpAddr,
-    place: &Place,
+    slot: &Slot,
     head: &Head,
     http: &mut Http<Stream>,
 ) -> Result<Bytes, Refusal> {
     match (&*head.method, &*head.path) {
         ("POST", "/have") => have::handle(port, &head.ticket, http).await,
-        ("POST", "/upload") => receive::handle(port, from, place, &head.ticket, http).await,
+        ("POST", "/upload") => receive::handle(port, from, slot, &head.ticket, http).await,
         ("POST", "/suspect") => suspect::handle(port, &head.ticket, http).await,
         _ => Err(Refusal::Route),
     }

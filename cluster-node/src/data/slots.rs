@@ -9,7 +9,7 @@
 //! Several clients may be behind one address. They take turns in the same way, except that no request is aborted.
 //!
 //! # Invariants
-//! - At most [`DATA_CONNECTIONS`] connections have a place, and at most [`WAITING`] wait for one.
+//! - At most [`DATA_CONNECTIONS`] connections have a place, and at most [`MAX_WAITING_CONNECTIONS`] wait for one.
 //! - No place is free while a connection waits.
 //!
 //! # What it does not guarantee
@@ -26,25 +26,25 @@ use tokio_util::sync::CancellationToken;
 
 /// Maximum number of connections that wait for a place. If another one comes, the source with the most waiting connections loses its last
 /// one.
-const WAITING: usize = DATA_CONNECTIONS;
+const MAX_WAITING_CONNECTIONS: usize = DATA_CONNECTIONS;
 /// A source with more places than this has its longest request aborted after [`STOP`] when others wait.
-const GREEDY: usize = DATA_CONNECTIONS / 4;
+const GREEDY_ABOVE_SLOTS: usize = DATA_CONNECTIONS / 4;
 /// Bytes of chunks that may be arriving from one source: three quarters of the half of [`RECEIVE_BYTES`] that is for receiving, so that a
 /// source with a slow link leaves room for others. A client sends a dozen chunks at a time. Those of two clients fit, because a client that
 /// has to wait for [`STALL`] breaks its connection.
-const ARRIVING_BYTES: usize = RECEIVE_BYTES / 8 * 3;
+const MAX_ARRIVING_BYTES: usize = RECEIVE_BYTES / 8 * 3;
 
 /// The places. Cheap to clone.
 #[derive(Clone)]
-pub(super) struct Places(Arc<Shared>);
+pub(super) struct Slots(Arc<SlotsInner>);
 
-struct Shared {
-    state: Mutex<State>,
+struct SlotsInner {
+    state: Mutex<SlotTable>,
     shutdown: CancellationToken,
 }
 
 #[derive(Default)]
-struct State {
+struct SlotTable {
     shares: BTreeMap<Source, Share>,
     /// Number of connections that have a place.
     taken: usize,
@@ -56,7 +56,7 @@ struct State {
 struct Share {
     connections: BTreeMap<u64, Connection>,
     /// Those without a place, oldest first.
-    waiting: VecDeque<(u64, oneshot::Sender<Place>)>,
+    waiting: VecDeque<(u64, oneshot::Sender<Slot>)>,
     arriving: Arc<Semaphore>,
 }
 
@@ -71,20 +71,20 @@ struct Connection {
     hurry: CancellationToken,
 }
 
-impl Places {
+impl Slots {
     /// Free places. At `shutdown` every connection is told to end.
     pub(super) fn new(shutdown: &CancellationToken) -> Self {
-        Places(Arc::new(Shared { state: Mutex::default(), shutdown: shutdown.clone() }))
+        Slots(Arc::new(SlotsInner { state: Mutex::default(), shutdown: shutdown.clone() }))
     }
 
     /// Waits for a place. `None` if the connection has to be closed: at shutdown, if none is free for [`STALL`], or if too many wait.
-    pub(super) async fn enter(&self, source: Source) -> Option<Place> {
-        let place = self.line_up(source);
-        self.0.shutdown.run_until_cancelled(timeout(STALL, place)).await?.ok()?.ok()
+    pub(super) async fn enter(&self, source: Source) -> Option<Slot> {
+        let slot = self.enqueue(source);
+        self.0.shutdown.run_until_cancelled(timeout(STALL, slot)).await?.ok()?.ok()
     }
 
-    fn line_up(&self, source: Source) -> oneshot::Receiver<Place> {
-        let (turn, place) = oneshot::channel();
+    fn enqueue(&self, source: Source) -> oneshot::Receiver<Slot> {
+        let (turn, slot) = oneshot::channel();
         let mut state = self.state();
         state.wait(source, turn);
         let granted = state.grant(self);
@@ -93,37 +93,37 @@ impl Places {
         }
         drop(state);
         hand_out(granted);
-        place
+        slot
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, SlotTable> {
         self.0.state.lock().expect("nothing panics while holding it")
     }
 }
 
 /// Places, each with the connection that gets it.
-type Granted = Vec<(oneshot::Sender<Place>, Place)>;
+type Grants = Vec<(oneshot::Sender<Slot>, Slot)>;
 
 /// Must not be called while the state is locked: if a connection has gone, its place is dropped here, and goes to the next one.
-fn hand_out(granted: Granted) {
-    for (turn, place) in granted {
-        let _ = turn.send(place);
+fn hand_out(granted: Grants) {
+    for (turn, slot) in granted {
+        let _ = turn.send(slot);
     }
 }
 
-impl State {
+impl SlotTable {
     fn event(&mut self) -> u64 {
         self.events += 1;
         self.events
     }
 
-    fn wait(&mut self, source: Source, turn: oneshot::Sender<Place>) {
+    fn wait(&mut self, source: Source, turn: oneshot::Sender<Slot>) {
         for share in self.shares.values_mut() {
             // Connections that have given up must not push out those that still wait.
             share.waiting.retain(|(_, turn)| !turn.is_closed());
         }
         let waiting: usize = self.shares.values().map(|share| share.waiting.len()).sum();
-        if waiting >= WAITING
+        if waiting >= MAX_WAITING_CONNECTIONS
             && let Some(most) = self.shares.values_mut().max_by_key(|share| share.waiting.len())
         {
             most.waiting.pop_back();
@@ -133,7 +133,7 @@ impl State {
     }
 
     /// Gives free places to connections that wait, first to the source that has the fewest.
-    fn grant(&mut self, places: &Places) -> Granted {
+    fn grant(&mut self, pool: &Slots) -> Grants {
         let mut granted = Vec::new();
         while self.taken < DATA_CONNECTIONS {
             let waiting = self.shares.iter_mut().filter(|(_, share)| !share.waiting.is_empty());
@@ -144,10 +144,10 @@ impl State {
             if turn.is_closed() {
                 continue;
             }
-            let hurry = places.0.shutdown.child_token();
+            let hurry = pool.0.shutdown.child_token();
             let leave = hurry.child_token();
-            let place = Place {
-                places: places.clone(),
+            let slot = Slot {
+                pool: pool.clone(),
                 source: *source,
                 number,
                 leave: leave.clone(),
@@ -158,7 +158,7 @@ impl State {
             let connection = Connection { is_idle: false, since: number, is_leaving: false, leave, hurry };
             share.connections.insert(number, connection);
             self.taken += 1;
-            granted.push((turn, place));
+            granted.push((turn, slot));
         }
         self.shares.retain(|_, share| !share.connections.is_empty() || !share.waiting.is_empty());
         granted
@@ -176,7 +176,7 @@ impl State {
         }
         let others = self.shares.iter_mut().filter(|(other, _)| **other != source).map(|(_, share)| share);
         if let Some(most) = others.max_by_key(|share| share.size())
-            && most.size() > GREEDY.max(own)
+            && most.size() > GREEDY_ABOVE_SLOTS.max(own)
             && let Some(busy) = most.longest(false)
         {
             busy.is_leaving = true;
@@ -197,14 +197,14 @@ impl State {
         waiting > all.filter(|connection| connection.is_leaving && connection.is_idle).count()
     }
 
-    fn connection(&mut self, place: &Place) -> Option<&mut Connection> {
-        self.shares.get_mut(&place.source)?.connections.get_mut(&place.number)
+    fn connection(&mut self, slot: &Slot) -> Option<&mut Connection> {
+        self.shares.get_mut(&slot.source)?.connections.get_mut(&slot.number)
     }
 }
 
 impl Share {
     fn new() -> Self {
-        let arriving = Arc::new(Semaphore::new(ARRIVING_BYTES));
+        let arriving = Arc::new(Semaphore::new(MAX_ARRIVING_BYTES));
         Share { connections: BTreeMap::new(), waiting: VecDeque::new(), arriving }
     }
 
@@ -221,8 +221,8 @@ impl Share {
 }
 
 /// The place of one connection. It is free again when this is dropped.
-pub(super) struct Place {
-    places: Places,
+pub(super) struct Slot {
+    pool: Slots,
     source: Source,
     number: u64,
     leave: CancellationToken,
@@ -230,10 +230,10 @@ pub(super) struct Place {
     arriving: Arc<Semaphore>,
 }
 
-impl Place {
+impl Slot {
     /// Notes that a request begins.
     pub(super) fn begin(&self) {
-        let mut state = self.places.state();
+        let mut state = self.pool.state();
         let since = state.event();
         if let Some(connection) = state.connection(self) {
             (connection.is_idle, connection.since) = (false, since);
@@ -242,7 +242,7 @@ impl Place {
 
     /// Notes that a request has ended. Returns whether the connection may stay for another one.
     pub(super) fn end(&self) -> bool {
-        let mut state = self.places.state();
+        let mut state = self.pool.state();
         let (since, gives_way) = (state.event(), state.gives_way(self.source));
         let Some(connection) = state.connection(self) else { return false };
         (connection.is_idle, connection.since) = (true, since);
@@ -267,14 +267,14 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for Slot {
     fn drop(&mut self) {
-        let mut state = self.places.state();
+        let mut state = self.pool.state();
         if let Some(share) = state.shares.get_mut(&self.source) {
             share.connections.remove(&self.number);
         }
         state.taken -= 1;
-        let granted = state.grant(&self.places);
+        let granted = state.grant(&self.pool);
         drop(state);
         hand_out(granted);
     }
@@ -302,21 +302,21 @@ mod tests {
     async fn equal_shares() {
         for sources in 1..8u8 {
             let mut random = SmallRng::seed_from_u64(sources.into());
-            let places = Places::new(&CancellationToken::new());
+            let pool = Slots::new(&CancellationToken::new());
             let mut held = Vec::new();
             for number in 0..12 * DATA_CONNECTIONS {
                 let from = if number < DATA_CONNECTIONS { 0 } else { random.random_range(0..sources) };
-                let mut entering = pin!(places.enter(source(from)));
+                let mut entering = pin!(pool.enter(source(from)));
                 let entered = match entering.as_mut().now_or_never() {
                     Some(entered) => entered,
                     None => {
-                        held.retain(|(_, place): &(u8, Place)| !place.leave.is_cancelled());
+                        held.retain(|(_, slot): &(u8, Slot)| !slot.leave.is_cancelled());
                         entering.await
                     }
                 };
-                let place = entered.expect("an idle connection makes room");
-                assert!(place.end(), "nobody waits");
-                held.push((from, place));
+                let slot = entered.expect("an idle connection makes room");
+                assert!(slot.end(), "nobody waits");
+                held.push((from, slot));
                 assert!(held.len() <= DATA_CONNECTIONS);
             }
             for from in 0..sources {
@@ -330,12 +330,12 @@ mod tests {
     /// All connections of a source share its memory for arriving chunks, and another source has its own.
     #[tokio::test]
     async fn arriving_by_source() {
-        let places = Places::new(&CancellationToken::new());
-        let slow = places.enter(source(1)).await.unwrap();
-        let _all = slow.arriving().try_acquire_many(ARRIVING_BYTES as u32).unwrap();
+        let pool = Slots::new(&CancellationToken::new());
+        let slow = pool.enter(source(1)).await.unwrap();
+        let _all = slow.arriving().try_acquire_many(MAX_ARRIVING_BYTES as u32).unwrap();
         for (from, has_room) in [(1, false), (2, true)] {
-            let place = places.enter(source(from)).await.unwrap();
-            assert_eq!(place.arriving().try_acquire().is_ok(), has_room);
+            let slot = pool.enter(source(from)).await.unwrap();
+            assert_eq!(slot.arriving().try_acquire().is_ok(), has_room);
         }
     }
 
@@ -343,17 +343,17 @@ mod tests {
     /// source has to hurry, but not for another client of the same source.
     #[tokio::test]
     async fn busy() {
-        let places = Places::new(&CancellationToken::new());
+        let pool = Slots::new(&CancellationToken::new());
         let mut held = Vec::new();
         for _ in 0..DATA_CONNECTIONS {
-            held.push(places.enter(source(1)).await.unwrap());
+            held.push(pool.enter(source(1)).await.unwrap());
         }
-        let mut same = pin!(places.enter(source(1)));
+        let mut same = pin!(pool.enter(source(1)));
         assert!(same.as_mut().now_or_never().is_none());
-        assert!(!held.iter().any(|place| place.leave.is_cancelled()));
-        let mut other = pin!(places.enter(source(2)));
+        assert!(!held.iter().any(|slot| slot.leave.is_cancelled()));
+        let mut other = pin!(pool.enter(source(2)));
         assert!(other.as_mut().now_or_never().is_none());
-        let hurrying: Vec<bool> = held.iter().map(|place| place.hurry.is_cancelled()).collect();
+        let hurrying: Vec<bool> = held.iter().map(|slot| slot.hurry.is_cancelled()).collect();
         assert!(hurrying[0] && !hurrying[1..].contains(&true));
 
         assert_eq!([1, 2, 3].map(|at| held[at].end()), [false, false, true], "two are waiting");
@@ -366,13 +366,13 @@ mod tests {
     /// However many connections have given up waiting, the line has room for others.
     #[tokio::test]
     async fn given_up() {
-        let places = Places::new(&CancellationToken::new());
+        let pool = Slots::new(&CancellationToken::new());
         let mut held = Vec::new();
         for _ in 0..DATA_CONNECTIONS {
-            held.push(places.enter(source(1)).await.unwrap());
+            held.push(pool.enter(source(1)).await.unwrap());
         }
-        (0..WAITING).for_each(|_| drop(places.line_up(source(2))));
-        let mut waiting = [places.line_up(source(2)), places.line_up(source(2))];
+        (0..MAX_WAITING_CONNECTIONS).for_each(|_| drop(pool.enqueue(source(2))));
+        let mut waiting = [pool.enqueue(source(2)), pool.enqueue(source(2))];
         assert!(waiting.iter_mut().all(|turn| matches!(turn.try_recv(), Err(TryRecvError::Empty))));
     }
 }

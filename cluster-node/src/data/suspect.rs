@@ -13,7 +13,7 @@ use super::refusal::Refusal;
 /// Any valid ticket is accepted: a client that may read or write here may also report a damaged chunk.
 pub(super) async fn handle(port: &Port, ticket: &str, http: &mut Http<Stream>) -> Result<Bytes, Refusal> {
     port.config.tickets.check_hex(ticket)?;
-    let body = http.whole(Hash::BYTES).await?;
+    let body = http.read_body(Hash::BYTES).await?;
     let hash = Hash::try_from(&body[..])?;
     tracing::warn!(%hash, "a chunk is suspected");
     port.chunks(move |chunks| chunks.suspect(&hash)).await?;

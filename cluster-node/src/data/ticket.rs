@@ -12,7 +12,7 @@ use gossamer_proto::unhex;
 use gossamer_world::World;
 use tokio::time::{Duration, Instant};
 
-use super::sent_chunks::{self, Bringer, Brought};
+use super::sent_chunks::{self, ChunkSender, SentChunks};
 
 /// What a ticket permits.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,14 +65,14 @@ pub enum TicketError {
 pub struct Tickets {
     key: [u8; 32],
     start: Instant,
-    brought: Brought,
+    sent: SentChunks,
 }
 
-const UPLOAD: u8 = 1;
-const RECEIVE: u8 = 2;
-const READ: u8 = 3;
-const BRING: u8 = 4;
-const WATCH: u8 = 5;
+const UPLOAD_KIND: u8 = 1;
+const RECEIVE_KIND: u8 = 2;
+const READ_KIND: u8 = 3;
+const BRING_KIND: u8 = 4;
+const WATCH_KIND: u8 = 5;
 /// Length of the signed part: kind, subject (padded with zeros), expiry.
 const SIGNED_BYTES: usize = 1 + 32 + 8;
 const MAC_BYTES: usize = 32;
@@ -82,7 +82,7 @@ impl Tickets {
     pub fn new(world: &World) -> Self {
         let mut key = [0; 32];
         world.random.fill(&mut key);
-        Tickets { key, start: Instant::now(), brought: Brought::default() }
+        Tickets { key, start: Instant::now(), sent: SentChunks::default() }
     }
 
     /// Issues a ticket that is valid for [`TICKET`] from now.
@@ -91,24 +91,24 @@ impl Tickets {
         let kind = match grant {
             Grant::Upload { upload_id } => {
                 subject[..16].copy_from_slice(upload_id);
-                UPLOAD
+                UPLOAD_KIND
             }
             Grant::Bring { upload_id, key } => {
                 subject[..16].copy_from_slice(upload_id);
                 subject[16..24].copy_from_slice(&key.to_be_bytes());
-                BRING
+                BRING_KIND
             }
             Grant::Receive { upload_id } => {
                 subject[..16].copy_from_slice(upload_id);
-                RECEIVE
+                RECEIVE_KIND
             }
             Grant::Read { list } => {
                 subject = *list.as_bytes();
-                READ
+                READ_KIND
             }
             Grant::Watch { prefix } => {
                 subject = *prefix.as_bytes();
-                WATCH
+                WATCH_KIND
             }
         };
         let expiry = self.start.elapsed() + TICKET;
@@ -137,11 +137,11 @@ impl Tickets {
         }
         let upload_id = *subject.first_chunk().ok_or(TicketError::Forged)?;
         match *kind {
-            UPLOAD => Ok(Grant::Upload { upload_id }),
-            RECEIVE => Ok(Grant::Receive { upload_id }),
-            READ => Ok(Grant::Read { list: Hash::from(*subject) }),
-            WATCH => Ok(Grant::Watch { prefix: Hash::from(*subject) }),
-            BRING => {
+            UPLOAD_KIND => Ok(Grant::Upload { upload_id }),
+            RECEIVE_KIND => Ok(Grant::Receive { upload_id }),
+            READ_KIND => Ok(Grant::Read { list: Hash::from(*subject) }),
+            WATCH_KIND => Ok(Grant::Watch { prefix: Hash::from(*subject) }),
+            BRING_KIND => {
                 let key = subject[16..].first_chunk().ok_or(TicketError::Forged)?;
                 Ok(Grant::Bring { upload_id, key: u64::from_be_bytes(*key) })
             }
@@ -150,14 +150,14 @@ impl Tickets {
     }
 
     /// Remembers that a chunk was brought.
-    pub(super) fn note(&self, bringer: Bringer, chunk: &Hash) {
-        self.brought.note(sent_chunks::mark(&self.key, bringer, chunk));
+    pub(super) fn note(&self, sender: ChunkSender, chunk: &Hash) {
+        self.sent.note(sent_chunks::mark(&self.key, sender, chunk));
     }
 
     /// Whether a client's key has brought a chunk, or another node has received it with this upload.
-    pub(crate) fn has_come(&self, key: u64, upload_id: [u8; 16], chunk: &Hash) -> bool {
-        let by = |bringer| self.brought.has(sent_chunks::mark(&self.key, bringer, chunk));
-        by(Bringer::Key(key)) || by(Bringer::Upload(upload_id))
+    pub(crate) fn was_sent(&self, key: u64, upload_id: [u8; 16], chunk: &Hash) -> bool {
+        let by = |sender| self.sent.has(sent_chunks::mark(&self.key, sender, chunk));
+        by(ChunkSender::Key(key)) || by(ChunkSender::Upload(upload_id))
     }
 
     /// Checks a ticket in the hexadecimal form that headers carry.
@@ -206,7 +206,7 @@ mod tests {
         let tickets = Tickets::new(&World::real());
         let ticket = tickets.issue(&Grant::Upload { upload_id: [1; 16] });
         // The same node at a later time.
-        let later = |by| Tickets { key: tickets.key, start: tickets.start - by, brought: Brought::default() };
+        let later = |by| Tickets { key: tickets.key, start: tickets.start - by, sent: SentChunks::default() };
         assert!(later(TICKET / 2).check(&ticket).is_ok());
         assert_eq!(later(TICKET + Duration::from_secs(1)).check(&ticket), Err(TicketError::Expired));
     }

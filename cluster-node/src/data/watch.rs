@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::Port;
 use super::refusal::Refusal;
-use super::slots::Place;
+use super::slots::Slot;
 use super::ticket::{Grant, TicketError};
 use crate::raft;
 use crate::storage::changes::piece::Piece;
@@ -30,13 +30,13 @@ use crate::storage::changes::piece::Piece;
 const WRITE_BYTES: usize = 64 << 10;
 
 /// Tells whether a node has everything that its cluster has acknowledged. A trait, so that tests need no Raft.
-pub trait Current: Send + Sync {
+pub trait FreshnessCheck: Send + Sync {
     /// Resolves with `true` once the node has applied everything that was acknowledged before the call, or with `false` if it cannot find
     /// out.
     fn is_current(&self) -> BoxFuture<'_, bool>;
 }
 
-impl Current for raft::Handle {
+impl FreshnessCheck for raft::Handle {
     fn is_current(&self) -> BoxFuture<'_, bool> {
         Box::pin(async { self.barrier(RPC).await.is_ok() })
     }
@@ -44,19 +44,19 @@ impl Current for raft::Handle {
 
 /// The watchers of a node.
 pub(super) struct Watchers {
-    places: Semaphore,
+    permits: Semaphore,
     /// When the node was last known to be current. One question serves all watchers.
     current: Mutex<Option<Instant>>,
 }
 
 impl Watchers {
     pub(super) fn new(most: usize) -> Self {
-        Watchers { places: Semaphore::new(most), current: Mutex::default() }
+        Watchers { permits: Semaphore::new(most), current: Mutex::default() }
     }
 
     /// Whether the node has all recently acknowledged changes. A node that is cut off from its cluster must not tell watchers that nothing
     /// has changed.
-    async fn are_current(&self, node: &dyn Current) -> bool {
+    async fn are_current(&self, node: &dyn FreshnessCheck) -> bool {
         let mut current = self.current.lock().await;
         let is_recent = |at: Instant| at.elapsed() < WATCH_BEAT / 2;
         if !current.is_some_and(is_recent) {
@@ -68,12 +68,12 @@ impl Watchers {
 
 /// Sends changes until the client closes the connection, the feed no longer reaches back to where the client is, or the place is needed.
 /// The client then goes on elsewhere.
-pub(super) async fn serve(port: &Port, by: u64, mut stream: Stream, place: &Place) -> io::Result<()> {
+pub(super) async fn serve(port: &Port, by: u64, mut stream: Stream, slot: &Slot) -> io::Result<()> {
     let question = within_stall(Question::receive(&mut stream)).await?;
     match admit(port, &question) {
         Ok(_admitted) => tokio::select! {
             ended = follow(port, by, &mut stream, question) => ended,
-            () = place.told_to_leave() => Ok(()),
+            () = slot.told_to_leave() => Ok(()),
         },
         Err(refusal) => {
             tracing::debug!(%refusal, "refused");
@@ -87,14 +87,14 @@ fn admit<'a>(port: &'a Port, question: &Question) -> Result<SemaphorePermit<'a>,
     if port.config.tickets.check(&question.ticket)? != (Grant::Watch { prefix }) {
         return Err(TicketError::Other.into());
     }
-    port.watchers.places.try_acquire().map_err(|_| Refusal::Watchers)
+    port.watchers.permits.try_acquire().map_err(|_| Refusal::Watchers)
 }
 
 async fn follow(port: &Port, by: u64, stream: &mut Stream, question: Question) -> io::Result<()> {
     let Question { prefix, mut after, .. } = question;
     let mut latest = port.config.changes.latest();
     // The first message comes at once, and tells the client that it was admitted.
-    let mut beat = Instant::now();
+    let mut next_heartbeat = Instant::now();
     loop {
         let known = *latest.borrow_and_update();
         let (feed, wanted) = (port.config.changes.clone(), prefix.clone());
@@ -107,7 +107,7 @@ async fn follow(port: &Port, by: u64, stream: &mut Stream, question: Question) -
             return send(stream, &changes::refusal("this node no longer has all changes since then")).await;
         };
         after = piece.last;
-        let (has_news, is_due) = (!piece.changes.is_empty(), beat <= Instant::now());
+        let (has_news, is_due) = (!piece.changes.is_empty(), next_heartbeat <= Instant::now());
         if has_news || is_due && port.watchers.are_current(&*port.config.current).await {
             let message = changes::message(&piece.changes, after);
             // A slow client keeps one copy in memory, not two.
@@ -115,7 +115,7 @@ async fn follow(port: &Port, by: u64, stream: &mut Stream, question: Question) -
             send(stream, &message).await?;
         }
         if has_news || is_due {
-            beat = Instant::now() + WATCH_BEAT;
+            next_heartbeat = Instant::now() + WATCH_BEAT;
         }
         // More changes are known already, so the next piece follows at once. Otherwise new changes wait for a moment, so that several leave
         // together.
@@ -130,7 +130,7 @@ async fn follow(port: &Port, by: u64, stream: &mut Stream, question: Question) -
                 }
                 sleep_until(gathered).await;
             }
-            () = sleep_until(beat) => {}
+            () = sleep_until(next_heartbeat) => {}
             // The client has nothing more to say, so this is the end of the connection.
             _ = stream.read_u8() => return Ok(()),
         }

@@ -23,13 +23,13 @@ use gossamer_proto::v1::{
     Barred, DescribeRequest, Description, KnownVoter, KnownVoters, LogId, NodeReport, NodeState,
 };
 
-use super::{Client, Door};
+use super::{AdmissionClient, Client};
 use crate::identity::Member;
 use crate::storage::position::Position;
 
-impl Door {
+impl AdmissionClient {
     /// Succeeds if one of these queue servers hears all voters and they need this node. An error names what this node waits for.
-    pub(super) async fn is_missed(
+    pub(super) async fn check_needed(
         &self,
         clients: &mut BTreeMap<String, Client>,
         member: &Member,

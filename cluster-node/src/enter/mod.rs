@@ -31,8 +31,8 @@ use tonic::transport::Channel;
 
 use crate::identity::{Identity, Member};
 use crate::net::own_address::OwnAddress;
-pub use member::{Expelled, Led};
-use recall::Memory;
+pub use member::{Expulsion, LeaderSearch};
+use recall::VoterMemory;
 
 /// Why a node cannot enter, or cannot stay.
 #[derive(Debug, thiserror::Error)]
@@ -46,11 +46,11 @@ pub enum EnterError {
 }
 
 /// Pause between two rounds of questions.
-const PAUSE: Duration = Duration::from_millis(200);
+const ROUND_PAUSE: Duration = Duration::from_millis(200);
 
 /// What a node needs to ask queue servers for admission.
 #[derive(Clone)]
-pub struct Door {
+pub struct AdmissionClient {
     /// Makes the connections.
     pub channels: Channels,
     /// The known queue servers.
@@ -66,7 +66,7 @@ pub struct Door {
     /// The highest level that this node knows.
     pub highest: u32,
     /// The facts that are remembered of the voters.
-    pub memory: Arc<Memory>,
+    pub memory: Arc<VoterMemory>,
     /// Ends all waiting.
     pub shutdown: CancellationToken,
 }
@@ -101,7 +101,7 @@ pub(crate) fn removed(node: u64) -> String {
     )
 }
 
-impl Door {
+impl AdmissionClient {
     fn request(&self, member: Option<&Member>) -> EnterRequest {
         EnterRequest {
             storage_id: Bytes::copy_from_slice(&self.identity.storage_id),
@@ -183,7 +183,7 @@ impl Door {
         tokio::select! {
             () = self.shutdown.cancelled() => {}
             () = changed => {}
-            () = tokio::time::sleep(PAUSE) => {}
+            () = tokio::time::sleep(ROUND_PAUSE) => {}
         }
     }
 }

@@ -9,11 +9,11 @@ use futures_util::stream::FuturesUnordered;
 use gossamer_proto::v1::EnterAnswer;
 use tokio::time::Instant;
 
-use super::member::LOOK_FOR_LEADER;
-use super::{Client, Door, EnterError, EnterReply, PAUSE};
+use super::member::LEADER_SEARCH_TIMEOUT;
+use super::{AdmissionClient, Client, EnterError, EnterReply, ROUND_PAUSE};
 use crate::identity::Member;
 
-impl Door {
+impl AdmissionClient {
     /// Asks the queue servers again and again, without end: the machines of a cluster may be started in any order.
     pub async fn enter(&self) -> Result<Member, EnterError> {
         // Without a token, any queue server may let a node found the cluster. With one, only one machine's queue server may.
@@ -118,11 +118,11 @@ impl Door {
             let own = self.own_address.control();
             let others: Vec<&String> = said.keys().filter(|queue| !is_here(queue, &own)).collect();
             let is_former = !others.is_empty() && others.into_iter().all(|queue| strangers.contains(queue));
-            if said.values().all(Result::is_err) || is_former && began.elapsed() > LOOK_FOR_LEADER {
+            if said.values().all(Result::is_err) || is_former && began.elapsed() > LEADER_SEARCH_TIMEOUT {
                 let refusals: BTreeSet<String> = said.into_values().filter_map(Result::err).collect();
                 return Err(EnterError::Refused(refusals.into_iter().collect::<Vec<_>>().join("; ")));
             }
-            asked.push(self.ask_newcomer(&mut clients, queue, PAUSE));
+            asked.push(self.ask_newcomer(&mut clients, queue, ROUND_PAUSE));
         }
     }
 

@@ -22,19 +22,19 @@ use gossamer_world::World;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use super::{Client, Door, PAUSE};
+use super::{AdmissionClient, Client, ROUND_PAUSE};
 use crate::folder::{read_bytes, replace, replace_unsynced};
 use crate::identity::Member;
 
 /// File with what was remembered of this node when it went on with an older copy of its folder.
-const FORGIVEN: &str = "forgiven";
+const FORGIVEN_FILE: &str = "forgiven";
 /// File with the epochs of recoveries that took place while this cluster had a majority, one a line.
-const IGNORED: &str = "ignored";
+const IGNORED_FILE: &str = "ignored";
 /// Number of such epochs that are kept, the latest ones.
-const IGNORED_KEPT: usize = 64;
+const MAX_IGNORED_EPOCHS: usize = 64;
 
 /// The node's copy, in memory and in the file `voters` of its folder.
-pub struct Memory {
+pub struct VoterMemory {
     world: World,
     dir: PathBuf,
     known: watch::Sender<KnownVoters>,
@@ -43,20 +43,20 @@ pub struct Memory {
     ignored: Mutex<Vec<u64>>,
 }
 
-impl Memory {
+impl VoterMemory {
     /// Reads the copy from the folder. A file that cannot be read counts as empty.
-    pub async fn open(world: &World, dir: &Path) -> Memory {
+    pub async fn open(world: &World, dir: &Path) -> VoterMemory {
         let (in_world, in_dir) = (world.clone(), dir.to_owned());
         let open = move || {
             let read = |name| read_bytes(&in_world, &in_dir.join(name), FILE_BYTES).ok().flatten();
-            let known = [FILE, FORGIVEN]
+            let known = [FILE, FORGIVEN_FILE]
                 .map(|name| read(name).and_then(|file| KnownVoters::of_file(&file)).unwrap_or_default());
-            let ignored = String::from_utf8(read(IGNORED).unwrap_or_default()).unwrap_or_default();
+            let ignored = String::from_utf8(read(IGNORED_FILE).unwrap_or_default()).unwrap_or_default();
             (known, ignored.lines().filter_map(|epoch| epoch.parse().ok()).collect::<Vec<u64>>())
         };
         let ([known, forgiven], ignored) = world.blocking.run(open).await;
         let (known, writing, ignored) = (watch::Sender::new(known), Mutex::default(), Mutex::new(ignored));
-        Memory { world: world.clone(), dir: dir.to_owned(), known, forgiven, writing, ignored }
+        VoterMemory { world: world.clone(), dir: dir.to_owned(), known, forgiven, writing, ignored }
     }
 
     /// Whether this is the epoch of a recovery that took place while this node's own leader had a majority.
@@ -73,11 +73,11 @@ impl Memory {
         let write = move || {
             let mut ignored = memory.ignored.lock().unwrap_or_else(PoisonError::into_inner);
             ignored.push(epoch);
-            let too_many = ignored.len().saturating_sub(IGNORED_KEPT);
+            let too_many = ignored.len().saturating_sub(MAX_IGNORED_EPOCHS);
             ignored.drain(..too_many);
             let text: String = ignored.iter().map(|epoch| format!("{epoch}\n")).collect();
             drop(ignored);
-            replace(&memory.world, &memory.dir, IGNORED, text)
+            replace(&memory.world, &memory.dir, IGNORED_FILE, text)
         };
         tracing::warn!(epoch, "the cluster was recovered without its majority, which goes on");
         if let Err(error) = self.world.blocking.run(write).await {
@@ -104,7 +104,7 @@ impl Memory {
     pub fn forgive(&self, storage_id: &[u8]) -> io::Result<u64> {
         let Some(known) = self.known.borrow().of(storage_id).cloned() else { return Ok(0) };
         let run = known.run;
-        replace(&self.world, &self.dir, FORGIVEN, KnownVoters { voters: vec![known] }.to_file())?;
+        replace(&self.world, &self.dir, FORGIVEN_FILE, KnownVoters { voters: vec![known] }.to_file())?;
         Ok(run)
     }
 
@@ -137,7 +137,7 @@ impl Memory {
     }
 }
 
-impl Door {
+impl AdmissionClient {
     /// Asks every queue server again and again what it remembers, without end. `silent` counts those that were asked and have not answered.
     pub async fn consult(&self, member: &Member, silent: &watch::Sender<usize>) -> Infallible {
         let mut clients = BTreeMap::new();
@@ -175,7 +175,7 @@ impl Door {
             if is_heard && std::mem::take(&mut is_silent) {
                 silent.send_modify(|silent| *silent -= 1);
             }
-            sleep(if is_silent { PAUSE } else { CALM_BEAT }).await;
+            sleep(if is_silent { ROUND_PAUSE } else { CALM_BEAT }).await;
         }
     }
 

@@ -9,7 +9,7 @@
 use super::{EnterReply, removed};
 
 /// What a member knows by itself.
-pub(super) struct Own {
+pub(super) struct OwnKnowledge {
     pub(super) node: u64,
     /// Its log says that it was removed.
     pub(super) is_removed: bool,
@@ -18,9 +18,9 @@ pub(super) struct Own {
 }
 
 /// Returns why the member has to stop, if so: `asked` queue servers were asked, and these have answered.
-pub(super) fn why(said: &[EnterReply], asked: usize, own: &Own) -> Option<String> {
+pub(super) fn why(replies: &[EnterReply], asked: usize, own: &OwnKnowledge) -> Option<String> {
     let (mut expelled, mut is_refused) = (Vec::new(), false);
-    for reply in said {
+    for reply in replies {
         match reply {
             EnterReply::In(_) => return None,
             EnterReply::Expelled(why) => expelled.push(why),
@@ -49,10 +49,10 @@ mod tests {
         let expelled = || EnterReply::Expelled("unknown".to_owned());
         let (own, other) =
             (|| EnterReply::Wait("a leader".to_owned()), || EnterReply::Stranger(String::new()));
-        let stops = |said: &[EnterReply], is_removed, is_leaderless| {
-            why(said, 3, &Own { node: 7, is_removed, is_leaderless })
+        let stops = |replies: &[EnterReply], is_removed, is_leaderless| {
+            why(replies, 3, &OwnKnowledge { node: 7, is_removed, is_leaderless })
         };
-        for (said, removed, [by_log, by_time]) in [
+        for (replies, removed, [by_log, by_time]) in [
             (vec![own(), expelled()], true, [true, true]),
             (vec![own(), other()], true, [false, true]),
             (vec![own(), expelled()], false, [false, false]),
@@ -60,8 +60,8 @@ mod tests {
             (vec![own(), other(), other()], false, [false, false]),
             (vec![expelled(), expelled(), EnterReply::In(EnterAnswer::default())], true, [false, false]),
         ] {
-            let found = [false, true].map(|is_leaderless| stops(&said, removed, is_leaderless).is_some());
-            assert_eq!(found, [by_log, by_time], "{removed}, {}", said.len());
+            let found = [false, true].map(|is_leaderless| stops(&replies, removed, is_leaderless).is_some());
+            assert_eq!(found, [by_log, by_time], "{removed}, {}", replies.len());
         }
         assert!(stops(&[expelled()], true, false).unwrap().starts_with("node 7 was removed"));
     }

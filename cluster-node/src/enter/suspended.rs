@@ -22,14 +22,14 @@ use gossamer_world::World;
 use tokio::time::{Instant, sleep};
 
 use super::member::Verdict;
-use super::{Client, Door, EnterError, EnterReply, shut_out};
+use super::{AdmissionClient, Client, EnterError, EnterReply, shut_out};
 use crate::folder::{read, replace};
 use crate::identity::Member;
 use crate::storage::position::Position;
 
 const FILE: &str = "successor";
 /// How often the node asks whether it may come back.
-const ASK_EVERY: Duration = Duration::from_secs(1);
+const ASK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The new identity of a suspended node, and what a leader must hold before the node gets it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,9 +44,9 @@ pub struct Successor {
 
 /// How a node ceases to be suspended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Return {
+pub enum ReturnOutcome {
     /// A leader has admitted the successor, and holds what the copy holds.
-    Anew,
+    AsNewNode,
     /// The node goes on with the copy. No other node has more, or the one that does needs this vote.
     WithCopy,
     /// The node stays barred, because a leader lacks something that the copy holds.
@@ -89,7 +89,7 @@ fn numbers(text: &str) -> Option<Vec<u64>> {
     text.split_whitespace().map(|number| number.parse().ok()).collect()
 }
 
-impl Door {
+impl AdmissionClient {
     /// Returns once it is decided how the node goes on. Until then it calls `say` with what the node waits for. Fails if the member was
     /// removed meanwhile, or was told to stop.
     pub async fn come_back(
@@ -97,14 +97,14 @@ impl Door {
         member: &Member,
         successor: &Successor,
         say: impl Fn(&str),
-    ) -> Result<Return, EnterError> {
+    ) -> Result<ReturnOutcome, EnterError> {
         let (began, mut clients) = (Instant::now(), BTreeMap::new());
         let mut said = String::new();
         loop {
             let queues: Vec<String> = self.queues.borrow().iter().take(SERVED).cloned().collect();
             let answers = self.round(&mut clients, member, queues.clone()).await?;
             // Its copy of the log may be from before its removal.
-            let own = shut_out::Own {
+            let own = shut_out::OwnKnowledge {
                 node: member.node_id,
                 is_removed: false,
                 is_leaderless: began.elapsed() > LEADERLESS,
@@ -119,13 +119,16 @@ impl Door {
             let returned = async {
                 match verdict {
                     Verdict::In => {
-                        self.succeeded(&mut clients, member, successor, &queues, member.epoch).await
+                        self.admit_successor(&mut clients, member, successor, &queues, member.epoch).await
                     }
-                    Verdict::Since(epoch) => {
-                        self.succeeded(&mut clients, member, successor, &queues, epoch).await
+                    Verdict::LaterEpoch(epoch) => {
+                        self.admit_successor(&mut clients, member, successor, &queues, epoch).await
                     }
                     Verdict::Elsewhere(why) => Err(format!("the end of another process: {why}")),
-                    _ => self.is_missed(&mut clients, member, &queues).await.map(|()| Return::WithCopy),
+                    _ => self
+                        .check_needed(&mut clients, member, &queues)
+                        .await
+                        .map(|()| ReturnOutcome::WithCopy),
                 }
             };
             match self.shutdown.run_until_cancelled(returned).await.ok_or(EnterError::Stopped)? {
@@ -137,7 +140,7 @@ impl Door {
                 }
                 Err(_) => {}
             }
-            if self.shutdown.run_until_cancelled(sleep(ASK_EVERY)).await.is_none() {
+            if self.shutdown.run_until_cancelled(sleep(ASK_INTERVAL)).await.is_none() {
                 return Err(EnterError::Stopped);
             }
         }
@@ -145,14 +148,14 @@ impl Door {
 
     /// Asks the leader of this epoch to admit the successor, through one queue server after the other. An error names what this node waits
     /// for.
-    async fn succeeded(
+    async fn admit_successor(
         &self,
         clients: &mut BTreeMap<String, Client>,
         member: &Member,
         successor: &Successor,
         queues: &[String],
         epoch: u64,
-    ) -> Result<Return, String> {
+    ) -> Result<ReturnOutcome, String> {
         let mut waiting_for = "a leader".to_owned();
         for queue in queues {
             let Ok(client) = self.client(clients, queue, Some(member)) else { continue };
@@ -171,9 +174,9 @@ impl Door {
                 }
                 _ => continue,
             }
-            match self.ask(client, queue.clone(), self.succession(member, successor)).await {
-                EnterReply::In(answer) if answer.holds => return Ok(Return::Anew),
-                EnterReply::Lacked(why) => return Ok(Return::Diverged(why)),
+            match self.ask(client, queue.clone(), self.successor_request(member, successor)).await {
+                EnterReply::In(answer) if answer.holds => return Ok(ReturnOutcome::AsNewNode),
+                EnterReply::Lacked(why) => return Ok(ReturnOutcome::Diverged(why)),
                 EnterReply::Wait(not_yet) => waiting_for = not_yet,
                 _ => {}
             }
@@ -181,7 +184,7 @@ impl Door {
         Err(waiting_for)
     }
 
-    fn succession(&self, member: &Member, successor: &Successor) -> EnterRequest {
+    fn successor_request(&self, member: &Member, successor: &Successor) -> EnterRequest {
         EnterRequest {
             storage_id: Bytes::copy_from_slice(&successor.storage_id),
             set_back: true,

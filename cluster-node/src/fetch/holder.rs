@@ -13,9 +13,9 @@ use hyper::Request;
 use crate::net::peers::Peers;
 
 /// Requests that run concurrently to a node that accepts only a few chunks per request.
-const QUESTIONS: usize = 8;
+const PARALLEL_REQUESTS: usize = 8;
 /// A fetch stops at this many bytes, in case the node sends large chunks where small ones were expected.
-const ANSWER_BYTES: usize = PART_CHUNKS * CHUNK_BYTES;
+const MAX_FETCH_BYTES: usize = PART_CHUNKS * CHUNK_BYTES;
 
 /// Why a chunk was not fetched.
 #[derive(Debug, thiserror::Error)]
@@ -46,7 +46,7 @@ pub enum FetchError {
 
 /// Result of a fetch.
 #[derive(Debug, Default)]
-pub struct Fetched {
+pub struct FetchOutcome {
     /// Chunks whose hashes have been checked.
     pub chunks: Vec<(Hash, Bytes)>,
     /// Why chunks are missing, as far as it is known.
@@ -55,7 +55,7 @@ pub struct Fetched {
 
 /// Asks `node` for these chunks: `Peer.Offer` for a ticket, then its data port. Takes at most HAVE_HASHES chunks, and at most PART_CHUNKS
 /// unless they are small. Every step has a deadline. Hashes are computed on the calling task; a chunk takes about half a millisecond.
-pub async fn fetch(channels: &Channels, peers: &Peers, node: u64, hashes: &[Hash]) -> Fetched {
+pub async fn fetch(channels: &Channels, peers: &Peers, node: u64, hashes: &[Hash]) -> FetchOutcome {
     let holder = Holder { channels, peers, node };
     let offer = match holder.offer(hashes).await {
         Ok(offer) => offer,
@@ -70,22 +70,22 @@ pub async fn fetch(channels: &Channels, peers: &Peers, node: u64, hashes: &[Hash
     // Either the node refuses lists of this length, or a chunk was freed after the offer. Each shorter list needs a ticket of its own, and
     // so a new offer, which leaves out freed chunks.
     let groups: Vec<_> = offer.held.chunks(together).map(|group| holder.ask(group)).collect();
-    let mut answers = stream::iter(groups).buffer_unordered(QUESTIONS);
-    let (mut all, mut bytes) = (Fetched::default(), 0);
-    while let Some(Fetched { chunks, failure }) = answers.next().await {
+    let mut answers = stream::iter(groups).buffer_unordered(PARALLEL_REQUESTS);
+    let (mut all, mut bytes) = (FetchOutcome::default(), 0);
+    while let Some(FetchOutcome { chunks, failure }) = answers.next().await {
         bytes += chunks.iter().map(|(_, data)| data.len()).sum::<usize>();
         all.chunks.extend(chunks);
         all.failure = failure.or(all.failure);
-        if bytes >= ANSWER_BYTES || matches!(all.failure, Some(FetchError::Unreachable { .. })) {
+        if bytes >= MAX_FETCH_BYTES || matches!(all.failure, Some(FetchError::Unreachable { .. })) {
             break;
         }
     }
     all
 }
 
-impl From<FetchError> for Fetched {
+impl From<FetchError> for FetchOutcome {
     fn from(failure: FetchError) -> Self {
-        Fetched { chunks: Vec::new(), failure: Some(failure) }
+        FetchOutcome { chunks: Vec::new(), failure: Some(failure) }
     }
 }
 
@@ -131,7 +131,7 @@ impl Holder<'_> {
         if offer.held.is_empty() { Err(FetchError::NotHeld { node: self.node }) } else { Ok(offer) }
     }
 
-    async fn ask(&self, hashes: &[Hash]) -> Fetched {
+    async fn ask(&self, hashes: &[Hash]) -> FetchOutcome {
         match self.offer(hashes).await {
             Ok(offer) => self.read(&offer).await.unwrap_or_default(),
             Err(failure) => failure.into(),
@@ -139,7 +139,7 @@ impl Holder<'_> {
     }
 
     /// Reads everything that was offered in one request. None if a chunk has gone since the offer; then nothing was sent.
-    async fn read(&self, offer: &Offer) -> Option<Fetched> {
+    async fn read(&self, offer: &Offer) -> Option<FetchOutcome> {
         let Offer { ticket, data_addr, held, .. } = offer;
         let question = Question { ticket: ticket.clone(), list: Hash::join(held), wanted: 0..held.len() };
         let mut answer = match self.channels.read(data_addr, &question).await {
@@ -147,7 +147,7 @@ impl Holder<'_> {
             Err(ReadError::Gone(_)) => return None,
             Err(ReadError::Broken(why)) => return Some(self.unreachable(why).into()),
         };
-        let (mut fetched, mut bytes) = (Fetched::default(), 0);
+        let (mut fetched, mut bytes) = (FetchOutcome::default(), 0);
         for hash in held {
             match answer.next(|_| ()).await {
                 Ok(chunk) if Hash::of(&chunk) == *hash => {
@@ -165,7 +165,7 @@ impl Holder<'_> {
                     break;
                 }
             }
-            if bytes >= ANSWER_BYTES {
+            if bytes >= MAX_FETCH_BYTES {
                 break;
             }
         }

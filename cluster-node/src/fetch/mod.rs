@@ -10,6 +10,6 @@ mod nodes;
 mod store;
 
 pub(crate) use holder::held;
-pub use holder::{FetchError, Fetched, fetch};
-pub use nodes::Nodes;
+pub use holder::{FetchError, FetchOutcome, fetch};
+pub use nodes::RepairSource;
 pub(crate) use store::Fetcher;

@@ -12,35 +12,35 @@ use gossamer_proto::hash::Hash;
 use gossamer_world::network::BoxFuture;
 use tokio::time::Instant;
 
-use super::holder::{FetchError, Fetched, fetch};
+use super::holder::{FetchError, FetchOutcome, fetch};
 use crate::net::peers::Peers;
 use crate::storage::repair::Source;
 use crate::tree::Tree;
 use turns::Turns;
 
 /// How long only the parent is asked although it has none of the chunks: it may be fetching them itself.
-const PATIENCE: Duration = Duration::from_secs(3);
+const PARENT_ONLY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Asks the parent first if this node gets everything from it, then the other nodes one after the other.
-pub struct Nodes {
+pub struct RepairSource {
     channels: Channels,
     peers: Peers,
     tree: Tree,
     /// Since when the parent has had none of the requested chunks.
-    in_vain: Mutex<Option<Instant>>,
+    parent_empty_since: Mutex<Option<Instant>>,
     turns: Turns,
 }
 
-impl Nodes {
+impl RepairSource {
     /// Creates a source that fetches from the nodes that `peers` knows.
     pub fn new(channels: Channels, peers: Peers, tree: Tree) -> Self {
-        Nodes { channels, peers, tree, in_vain: Mutex::default(), turns: Turns::default() }
+        RepairSource { channels, peers, tree, parent_empty_since: Mutex::default(), turns: Turns::default() }
     }
 
     /// Returns the nodes to ask, in order.
     fn order(&self, parent: Option<u64>) -> Vec<u64> {
         if let Some(parent) = parent
-            && locked(&self.in_vain).is_none_or(|since| since.elapsed() < PATIENCE)
+            && locked(&self.parent_empty_since).is_none_or(|since| since.elapsed() < PARENT_ONLY_TIMEOUT)
         {
             return vec![parent];
         }
@@ -50,13 +50,13 @@ impl Nodes {
         parent.into_iter().chain(nodes).collect()
     }
 
-    async fn ask(&self, node: u64, hashes: &[Hash]) -> Fetched {
-        let asking = self.turns.ask(node);
+    async fn ask(&self, node: u64, hashes: &[Hash]) -> FetchOutcome {
+        let request = self.turns.ask(node);
         let fetched = fetch(&self.channels, &self.peers, node, hashes).await;
         if let Some(error) = &fetched.failure {
             tracing::debug!(%error, "not all chunks could be fetched");
             if matches!(error, FetchError::Unreachable { .. }) {
-                asking.in_vain();
+                request.note_no_answer();
             }
         }
         fetched
@@ -64,12 +64,12 @@ impl Nodes {
 
     /// Notes whether the parent had any of the chunks.
     fn note(&self, had: bool) {
-        let mut since = locked(&self.in_vain);
+        let mut since = locked(&self.parent_empty_since);
         *since = if had { None } else { since.or_else(|| Some(Instant::now())) };
     }
 }
 
-impl Source for Nodes {
+impl Source for RepairSource {
     fn fetch(&self, hashes: Vec<Hash>) -> BoxFuture<'_, Vec<(Hash, Bytes)>> {
         Box::pin(async move {
             let mut wanted: BTreeSet<Hash> = hashes.into_iter().collect();
@@ -80,7 +80,7 @@ impl Source for Nodes {
                     break;
                 }
                 let asked: Vec<Hash> = wanted.iter().copied().collect();
-                let Fetched { chunks, .. } = self.ask(node, &asked).await;
+                let FetchOutcome { chunks, .. } = self.ask(node, &asked).await;
                 if Some(node) == parent {
                     self.note(!chunks.is_empty());
                 }

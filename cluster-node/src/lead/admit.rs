@@ -13,13 +13,13 @@ use super::Lead;
 use super::membership::remove;
 use super::tasks::failed;
 use crate::enter::removed;
-use crate::net::peers::{Address, Since};
+use crate::net::peers::{Address, ReportVersion};
 use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Applied;
 use crate::storage::position::Position;
 
 /// How long a member may take to answer a call: half as long as a starting member waits for the answer to its own question.
-const REACH_WAIT: Duration = Duration::from_millis(500);
+const REACH_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Gives a newcomer its id out of the log, and makes it a replica of the leader's own, if there is room.
 pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
@@ -31,7 +31,7 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
         Ok(level) => level,
         Err(error) => return unavailable(error.to_string()),
     };
-    if let Some(refused) = refuses_older_program(level, join.level, lead.others.connected_know()) {
+    if let Some(refused) = refuses_older_program(level, join.level, lead.others.level_of_connected()) {
         return refused;
     }
     if join.set_back
@@ -42,7 +42,7 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
     let machine_key = if level >= level::MACHINE_KEYS { join.machine_key } else { Bytes::new() };
     let admit =
         v1::Admit { storage_id: join.storage_id, capacity: join.capacity, machine_key, ..Default::default() };
-    let before = known(lead, &admit).await;
+    let before = recorded_admission(lead, &admit).await;
     let is_new = before.is_none();
     let admitted = match before {
         Some((before, true)) => Ok(before),
@@ -54,7 +54,7 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
     drop(admitting);
     // A raise whose outcome was unknown may have been applied just before the admission.
     if let Some(refused) =
-        refuses_older_program(lead.catalogue.level(), join.level, lead.others.connected_know())
+        refuses_older_program(lead.catalogue.level(), join.level, lead.others.level_of_connected())
     {
         return refused;
     }
@@ -76,7 +76,7 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
     };
     let address = Address { control: join.control_addr, data: join.data_addr };
     // This counts as the oldest address of the node, so any address that the node itself reports replaces it.
-    lead.peers.learn(node_id, address, Since::default());
+    lead.peers.learn(node_id, address, ReportVersion::default());
     let view = lead.view.borrow().clone();
     // A newcomer does not listen yet. Any other node becomes a replica only if this leader can reach it: some nodes can be reached only by
     // their parent.
@@ -118,7 +118,7 @@ fn refuses_older_program(level: u32, known: u32, passed_on: u32) -> Option<Answe
 
 /// Whether a member can be called. One that is starting cannot, and soon stops waiting for the answer to its join.
 async fn listens(lead: &Lead, node: u64) -> bool {
-    timeout(REACH_WAIT, lead.peers.reach(node)).await.is_ok_and(|reached| reached.is_ok())
+    timeout(REACH_TIMEOUT, lead.peers.reach(node)).await.is_ok_and(|reached| reached.is_ok())
 }
 
 /// Returns the refusal if a node must not give up its folder, in which `holding` is the last entry that counts. It may give the folder up
@@ -137,7 +137,7 @@ async fn refuses_older_copy(lead: &Lead, holding: Option<Position>) -> Option<An
 /// Returns what the log already says about the node with this folder, and whether that is up to date. If it is, no new entry is needed:
 /// members ask every few seconds whether they still are members, and a newcomer asks through several queue servers. None if the log does
 /// not know the folder, or the catalogue cannot be read.
-async fn known(lead: &Lead, admit: &v1::Admit) -> Option<(Applied, bool)> {
+async fn recorded_admission(lead: &Lead, admit: &v1::Admit) -> Option<(Applied, bool)> {
     let (catalogue, admit) = (lead.catalogue.clone(), admit.clone());
     let look = move || {
         let members = catalogue.members().ok()?;

@@ -18,11 +18,11 @@ use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::nodes::Nodes;
 
 /// How often the leader checks whether the level can rise. This costs nothing while the leader itself does not agree to a higher one.
-const LOOK_EVERY: Duration = Duration::from_secs(2);
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Pause before the first check. While the log does not name the leader as a member, or not all have agreed, each further pause is a
-/// quarter longer, up to [`LOOK_EVERY`]. So the level of a new cluster rises before other nodes join, or soon after. Otherwise, a node that
-/// joins and is lost would keep the level from rising until it is removed.
+/// quarter longer, up to [`CHECK_INTERVAL`]. So the level of a new cluster rises before other nodes join, or soon after. Otherwise, a node
+/// that joins and is lost would keep the level from rising until it is removed.
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 
 /// Checks until shutdown.
@@ -30,11 +30,11 @@ pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
     let mut pause = FIRST_PAUSE;
     while shutdown.run_until_cancelled(wait(&lead, pause)).await.is_some() {
         let Some(term) = lead.leading_term() else { continue };
-        match look(&lead, term).await {
-            Ok(Looked::TooEarly) => pause = (pause * 5 / 4).min(LOOK_EVERY),
-            Ok(Looked::Done) => pause = LOOK_EVERY,
+        match check(&lead, term).await {
+            Ok(CheckOutcome::TooEarly) => pause = (pause * 5 / 4).min(CHECK_INTERVAL),
+            Ok(CheckOutcome::Done) => pause = CHECK_INTERVAL,
             Err(error) => {
-                pause = LOOK_EVERY;
+                pause = CHECK_INTERVAL;
                 tracing::warn!(%error, "the level of the cluster did not rise");
             }
         }
@@ -43,12 +43,12 @@ pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
 
 /// Waits until this node leads and has a session with a queue server, and then for `pause`.
 async fn wait(lead: &Lead, pause: Duration) {
-    lead.others.meet_queue_server().await;
+    lead.others.wait_for_session().await;
     lead.pause(pause).await;
 }
 
 /// The result of a check.
-enum Looked {
+enum CheckOutcome {
     /// The leader does not know yet which nodes take part, or whether all agree.
     TooEarly,
     /// The level has risen, or cannot rise for now.
@@ -57,36 +57,36 @@ enum Looked {
 
 /// Raises the level if all agree. No node is admitted between the last read of the members and the raise, because one with an older program
 /// could not read the log from there on.
-async fn look(lead: &Lead, term: u64) -> Result<Looked, ProposeError> {
+async fn check(lead: &Lead, term: u64) -> Result<CheckOutcome, ProposeError> {
     let present = lead.catalogue.level();
     let own = lead.agreement.agrees(present);
     if own <= present {
-        return Ok(Looked::Done);
+        return Ok(CheckOutcome::Done);
     }
     let asked = members(lead).await?;
-    if !asked.contains(&lead.raft.id()) || !lead.others.has_met_queue_server() {
-        return Ok(Looked::TooEarly);
+    if !asked.contains(&lead.raft.id()) || !lead.others.has_session() {
+        return Ok(CheckOutcome::TooEarly);
     }
     let others = asked.iter().copied().filter(|node| *node != lead.raft.id());
     let asks_nobody = known_bug::is_back(KnownBug::NewBeforeLevel);
     let next = if asks_nobody { own } else { lead.others.agree(others).min(own) };
     if next <= present {
-        return Ok(Looked::TooEarly);
+        return Ok(CheckOutcome::TooEarly);
     }
     // A member may have been restarted with an older program a moment ago.
     let reports = lead.reports(&asked).await;
     if !asks_nobody && reports.iter().any(|report| report.agrees < next) {
-        return Ok(Looked::Done);
+        return Ok(CheckOutcome::Done);
     }
     let _nobody_enters = lead.admitting.write().await;
     lead.raft.barrier(RPC).await.map_err(refused)?;
     if members(lead).await? != asked || lead.agreement.agrees(present) < next {
-        return Ok(Looked::Done);
+        return Ok(CheckOutcome::Done);
     }
     tracing::info!(level = next, "all nodes agree: the level of the cluster rises");
     let founding = lead.agreement.is_first_program() && reports.iter().all(|report| report.first_program);
     lead.raft.raise(v1::Raise { level: next, members: asked, founding }, term).await?;
-    Ok(Looked::Done)
+    Ok(CheckOutcome::Done)
 }
 
 /// All nodes that were not removed. The founder is missing until the log says which folder has its id.
@@ -111,10 +111,11 @@ pub(super) async fn decide(lead: &Lead, wish: &str) -> Answer {
         Err(error) => return unavailable(error.to_string()),
     };
     let asked = members.into_iter().map(|node| async move { (node, ask(lead, node, wish).await) });
-    let answers: BTreeMap<u64, Asked> = futures_util::future::join_all(asked).await.into_iter().collect();
+    let answers: BTreeMap<u64, SaveOutcome> =
+        futures_util::future::join_all(asked).await.into_iter().collect();
     let voters = lead.view.borrow().voters.clone();
     let count = |answer| voters.iter().filter(|voter| answers.get(voter) == Some(&answer)).count();
-    if count(Asked::Kept) * 2 > voters.len() - count(Asked::Older) {
+    if count(SaveOutcome::Saved) * 2 > voters.len() - count(SaveOutcome::Older) {
         return Answer::Done(outcome::Kind::Configured(v1::Configured {}));
     }
     unavailable("too few voters answer")
@@ -122,9 +123,9 @@ pub(super) async fn decide(lead: &Lead, wish: &str) -> Answer {
 
 /// What a node did with a decision.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Asked {
+enum SaveOutcome {
     /// It is on the node's disk.
-    Kept,
+    Saved,
     /// The node's program is one that knows no levels.
     Older,
     /// The node did not answer, or could not write.
@@ -132,15 +133,19 @@ enum Asked {
 }
 
 /// Asks one node, which may be this one.
-async fn ask(lead: &Lead, node: u64, wish: Wish) -> Asked {
+async fn ask(lead: &Lead, node: u64, wish: Wish) -> SaveOutcome {
     if node == lead.raft.id() {
-        return if lead.agreement.decide(wish).await.is_ok() { Asked::Kept } else { Asked::Failed };
+        return if lead.agreement.decide(wish).await.is_ok() {
+            SaveOutcome::Saved
+        } else {
+            SaveOutcome::Failed
+        };
     }
-    let Some(channel) = lead.peers.channel(node) else { return Asked::Failed };
+    let Some(channel) = lead.peers.channel(node) else { return SaveOutcome::Failed };
     let mut client = PeerClient::with_interceptor(channel, lead.peers.target(node));
     match timeout(RPC, client.level(v1::LevelRequest { wish: wish.name().to_owned() })).await {
-        Ok(Ok(_)) => Asked::Kept,
-        Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => Asked::Older,
-        Ok(Err(_)) | Err(_) => Asked::Failed,
+        Ok(Ok(_)) => SaveOutcome::Saved,
+        Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => SaveOutcome::Older,
+        Ok(Err(_)) | Err(_) => SaveOutcome::Failed,
     }
 }

@@ -16,15 +16,15 @@ use tokio_util::sync::CancellationToken;
 use super::Lead;
 
 /// Shortest time between trials while files are written. A trial then takes a fiftieth of a link of 100 Mbit/s.
-const TRY_EVERY: Duration = Duration::from_millis(500);
+const MIN_TRIAL_INTERVAL: Duration = Duration::from_millis(500);
 /// After a trial that was not quick, the leader waits this many times as long as the trial took: whatever made it slow is busy enough.
 const REST_FACTOR: u32 = 8;
 /// Time between trials while no files are written, so that a slow leader has handed over before the next write.
-const TRY_IDLE: Duration = Duration::from_secs(20);
+const IDLE_TRIAL_INTERVAL: Duration = Duration::from_secs(20);
 /// Pause before the next trial when one was not quick.
-const TRY_AGAIN: Duration = Duration::from_millis(20);
+const TRIAL_RETRY_PAUSE: Duration = Duration::from_millis(20);
 /// Number of trials after which the leader is judged, if none of them was quick.
-const TRIALS: usize = 5;
+const TRIALS_PER_VERDICT: usize = 5;
 
 /// Time that one node took to fetch the same bytes from the leader and from another node.
 #[derive(Clone, Copy)]
@@ -36,17 +36,19 @@ struct Trial {
 
 /// Tests the leader's link until shutdown.
 pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
-    shutdown.run_until_cancelled(look(lead)).await;
+    shutdown.run_until_cancelled(monitor(lead)).await;
 }
 
-async fn look(lead: Lead) {
+async fn monitor(lead: Lead) {
     let (mut view, mut turn, mut took) = (lead.view.clone(), 0, Duration::ZERO);
     // An error means that Raft has ended.
     while view.wait_for(|view| view.leading).await.is_ok() {
         let (tried, written) = (Instant::now(), view.borrow().last_log_index);
-        sleep((took * REST_FACTOR).clamp(TRY_EVERY, TRY_IDLE)).await;
+        sleep((took * REST_FACTOR).clamp(MIN_TRIAL_INTERVAL, IDLE_TRIAL_INTERVAL)).await;
         // Fails only when Raft has ended.
-        let _ = timeout_at(tried + TRY_IDLE, lead.raft.applied(written.map_or(0, |index| index + 1))).await;
+        let _ =
+            timeout_at(tried + IDLE_TRIAL_INTERVAL, lead.raft.applied(written.map_or(0, |index| index + 1)))
+                .await;
         let (others, began) = (others(&lead), Instant::now());
         let slow = others.len() > 1 && is_slow(&lead, &others, &mut turn).await;
         took = began.elapsed();
@@ -71,7 +73,7 @@ async fn is_slow(lead: &Lead, others: &[u64], turn: &mut usize) -> bool {
     let times = 2 * (others.len() + lead.view.borrow().replicas.len() + 1) as u32;
     let mut trials = Vec::new();
     // Some trials fail while a voter is gone, possibly for a long time.
-    for _ in 0..2 * TRIALS {
+    for _ in 0..2 * TRIALS_PER_VERDICT {
         *turn += 1;
         let (judge, rival) = (others[*turn % others.len()], others[(*turn + 1) % others.len()]);
         match compare(lead, judge, rival, times).await {
@@ -79,10 +81,10 @@ async fn is_slow(lead: &Lead, others: &[u64], turn: &mut usize) -> bool {
             Some(_) => return false,
             None => {}
         }
-        if trials.len() == TRIALS {
+        if trials.len() == TRIALS_PER_VERDICT {
             return is_slower(&trials, times);
         }
-        sleep(TRY_AGAIN).await;
+        sleep(TRIAL_RETRY_PAUSE).await;
     }
     false
 }

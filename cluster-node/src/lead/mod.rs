@@ -44,7 +44,7 @@ use crate::storage::changes::Changes;
 use crate::storage::extents::Chunks;
 use crate::tree::Tree;
 use crate::write;
-pub use subscriptions::Board;
+pub use subscriptions::ProgressTable;
 
 /// Everything that the leader's tasks need. Cheap to clone.
 #[derive(Clone)]
@@ -72,7 +72,7 @@ pub struct Lead {
     /// The feed of changes.
     pub changes: Arc<Changes>,
     /// The progress of hooks and mirrors.
-    pub subscriptions: Arc<Board>,
+    pub subscriptions: Arc<ProgressTable>,
     /// Addresses of the other nodes.
     pub peers: Peers,
     /// This node's own report.

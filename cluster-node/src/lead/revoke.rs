@@ -8,12 +8,12 @@ use tokio_util::sync::CancellationToken;
 use super::{Lead, keys, token};
 
 /// How often the leader looks, if any key has a date or a removed machine knows the token.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Looks until shutdown.
 pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
     let mut changes = lead.catalogue.access_changes();
-    while shutdown.run_until_cancelled(lead.pause(LOOK_EVERY)).await.is_some() {
+    while shutdown.run_until_cancelled(lead.pause(CHECK_INTERVAL)).await.is_some() {
         changes.mark_unchanged();
         if let Some(term) = lead.leading_term() {
             token::after_removal(&lead, term).await;

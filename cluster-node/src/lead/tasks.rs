@@ -51,7 +51,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         return refused;
     }
     // Large futures are boxed. Otherwise the future of every small put would be as large as they are.
-    match signed(lead, claim) {
+    match with_requester(lead, claim) {
         task::Kind::OpenWrite(open) => Box::pin(lead.write.open(open, claim.by, term)).await,
         task::Kind::Put(put) => lead.write.put(put, term).await,
         task::Kind::CommitWrite(commit) => Box::pin(lead.write.commit(commit, term, claim.deadline)).await,
@@ -97,7 +97,7 @@ async fn refusal(lead: &Lead, claim: &Claim) -> Option<Answer> {
 
 /// Returns the task with the requester in its operation, whatever the client wrote there. At levels without keys, every requester counts as
 /// a member.
-fn signed(lead: &Lead, claim: &Claim) -> task::Kind {
+fn with_requester(lead: &Lead, claim: &Claim) -> task::Kind {
     let mut task = claim.task.clone();
     if let Some(operation) = operation::of(&mut task) {
         let has_keys = || lead.catalogue.level() >= level::CLIENT_KEYS;

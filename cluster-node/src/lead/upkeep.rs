@@ -12,10 +12,10 @@ use crate::raft::ProposeError;
 use crate::storage::catalogue::Applied;
 
 /// Shortest and longest time between two looks. It is a fiftieth of the time after which the first entry may be due.
-const LOOK_EVERY: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(2));
+const CHECK_INTERVAL_RANGE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(2));
 /// Interval between Collects when the disk is nearly full: the space of deleted files is needed soon, but each
 /// Collect may force running uploads to resend chunks.
-const COLLECT_WHEN_LOW: Duration = Duration::from_secs(10);
+const LOW_SPACE_COLLECT_INTERVAL: Duration = Duration::from_secs(10);
 /// The second Collect after a chunk's last protection frees it, so this many Collects after the last change free all unreferenced chunks.
 const COLLECTS_AFTER_CHANGE: u32 = 3;
 
@@ -23,7 +23,7 @@ const COLLECTS_AFTER_CHANGE: u32 = 3;
 pub async fn run(lead: Lead, shutdown: CancellationToken) {
     let mut upkeep = Upkeep::begin(0);
     let first = lead.config.expire_every.min(lead.config.collect_every);
-    let pause = (first / 50).clamp(LOOK_EVERY.0, LOOK_EVERY.1);
+    let pause = (first / 50).clamp(CHECK_INTERVAL_RANGE.0, CHECK_INTERVAL_RANGE.1);
     loop {
         tokio::select! {
             () = shutdown.cancelled() => return,
@@ -35,7 +35,7 @@ pub async fn run(lead: Lead, shutdown: CancellationToken) {
             // would forget operations and free chunks that are only a minute old.
             upkeep = Upkeep::begin(term);
         }
-        if let Err(error) = upkeep.look(&lead, term).await {
+        if let Err(error) = upkeep.propose_due(&lead, term).await {
             tracing::debug!(%error, "upkeep failed, and is tried again");
         }
     }
@@ -57,7 +57,7 @@ impl Upkeep {
         Upkeep { term, expired: now, collected: now, collected_at: None, idle_collects: 0 }
     }
 
-    async fn look(&mut self, lead: &Lead, term: u64) -> Result<(), ProposeError> {
+    async fn propose_due(&mut self, lead: &Lead, term: u64) -> Result<(), ProposeError> {
         let (generation, remembered) = lead.catalogue.operations();
         if remembered > 0 && self.expired.elapsed() >= lead.config.expire_every {
             let kind = command::Kind::Expire(v1::Expire { generation: generation + 1 });
@@ -68,8 +68,11 @@ impl Upkeep {
         }
         let report = lead.report.borrow().clone();
         let low = report.disk_free_bytes < lead.config.reserve_bytes.saturating_mul(2);
-        let pause =
-            if low { COLLECT_WHEN_LOW.min(lead.config.collect_every) } else { lead.config.collect_every };
+        let pause = if low {
+            LOW_SPACE_COLLECT_INTERVAL.min(lead.config.collect_every)
+        } else {
+            lead.config.collect_every
+        };
         if self.collected.elapsed() >= pause {
             self.collected = Instant::now();
             let changed = lead.catalogue.applied().at.map(|at| at.index) != self.collected_at;

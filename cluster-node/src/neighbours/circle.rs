@@ -16,15 +16,15 @@ use tokio::time::timeout;
 use super::Neighbours;
 
 /// How long a cluster may take to say which mirrors it keeps.
-const ANSWER: Duration = Duration::from_secs(5);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of places to visit. If there are more, the mirror is refused, because the check would take too long.
-const PLACES: usize = 64;
+const MAX_DESTINATIONS: usize = 64;
 
 /// Follows the mirrors from where `to` leads. Fails if they lead back to the prefix.
 pub(crate) async fn check(neighbours: &Neighbours, prefix: &str, to: &v1::Mirror) -> Result<(), String> {
     let own = &neighbours.0.config.cluster_name;
     let (mut next, mut seen) = (vec![(to.cluster.clone(), to.prefix.clone())], BTreeSet::new());
-    let mut asked: BTreeMap<String, Vec<Led>> = BTreeMap::new();
+    let mut asked: BTreeMap<String, Vec<MirrorRoute>> = BTreeMap::new();
     while let Some((cluster, place)) = next.pop() {
         if cluster == *own && overlap(&place, prefix) {
             return Err(format!(
@@ -35,8 +35,10 @@ pub(crate) async fn check(neighbours: &Neighbours, prefix: &str, to: &v1::Mirror
         if !seen.insert((cluster.clone(), place.clone())) {
             continue;
         }
-        if seen.len() > PLACES {
-            return Err(format!("files would be mirrored on to more than {PLACES} places, and perhaps back"));
+        if seen.len() > MAX_DESTINATIONS {
+            return Err(format!(
+                "files would be mirrored on to more than {MAX_DESTINATIONS} places, and perhaps back"
+            ));
         }
         let mirrors = match asked.remove(&cluster) {
             Some(mirrors) => mirrors,
@@ -51,25 +53,27 @@ pub(crate) async fn check(neighbours: &Neighbours, prefix: &str, to: &v1::Mirror
 }
 
 /// A prefix, and the cluster and prefix to which it is mirrored.
-type Led = (String, (String, String));
+type MirrorRoute = (String, (String, String));
 
-async fn own_mirrors(neighbours: &Neighbours) -> Result<Vec<Led>, String> {
+async fn own_mirrors(neighbours: &Neighbours) -> Result<Vec<MirrorRoute>, String> {
     let catalogue = neighbours.0.config.catalogue.clone();
     let read = neighbours.0.config.world.blocking.run(move || catalogue.subscriptions()).await;
     let all = read.map_err(|error| error.to_string())?;
-    let led = |(one, _): (v1::Subscription, v1::Progress)| match one.target {
+    let route = |(one, _): (v1::Subscription, v1::Progress)| match one.target {
         Some(subscription::Target::Mirror(to)) => Some((one.prefix, (to.cluster, to.prefix))),
         _ => None,
     };
-    Ok(all.into_iter().filter_map(led).collect())
+    Ok(all.into_iter().filter_map(route).collect())
 }
 
-async fn mirrors(neighbours: &Neighbours, cluster: &str) -> Vec<Led> {
+async fn mirrors(neighbours: &Neighbours, cluster: &str) -> Vec<MirrorRoute> {
     let Ok(client) = neighbours.guest(cluster) else { return Vec::new() };
-    let Ok(Ok(all)) = timeout(ANSWER, Box::pin(client.subscriptions())).await else { return Vec::new() };
-    let led = |one: gossamer_client::Subscription| match one.target {
+    let Ok(Ok(all)) = timeout(ANSWER_TIMEOUT, Box::pin(client.subscriptions())).await else {
+        return Vec::new();
+    };
+    let route = |one: gossamer_client::Subscription| match one.target {
         Target::Mirror { cluster, prefix } => Some((one.prefix, (cluster, prefix))),
         Target::Hook { .. } => None,
     };
-    all.into_iter().filter_map(led).collect()
+    all.into_iter().filter_map(route).collect()
 }

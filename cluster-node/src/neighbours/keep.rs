@@ -15,17 +15,17 @@ use super::{Neighbours, lock};
 use crate::folder;
 
 /// Shortest time between two looks at the registry.
-const LOOK: Duration = Duration::from_millis(250);
+const MIN_READ_INTERVAL: Duration = Duration::from_millis(250);
 /// How often the node looks for copies that no client asks about any more.
-const FORGET: Duration = Duration::from_secs(5);
+const IDLE_COPY_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// How often the known clusters are written to their file while no address changes.
-const KEEP: Duration = Duration::from_secs(30);
+const SAVE_INTERVAL: Duration = Duration::from_secs(30);
 /// Name of the file in the node's folder.
 const FILE: &str = "neighbours";
 /// Name of the folder inside the node's folder in which this machine keeps its data as a member of the registry.
-const MEMBER: &str = "drip";
+const MEMBER_DIR: &str = "drip";
 /// Largest size that the file can have, in bytes.
-const FILE_BYTES: usize = gossamer_registry::CLUSTERS * gossamer_registry::record::RECORD_BYTES * 2;
+const MAX_FILE_BYTES: usize = gossamer_registry::CLUSTERS * gossamer_registry::record::RECORD_BYTES * 2;
 
 /// The registry where clusters find each other, and the secret that they share.
 pub(super) type Settings = [String; 2];
@@ -54,7 +54,7 @@ async fn changed(neighbours: &Neighbours, followed: &Settings) {
             Ok(()) = changes.changed() => {}
             // A node that does not lead any more ends all copies.
             Ok(()) = view.changed() => {}
-            () = sleep(FORGET) => {}
+            () = sleep(IDLE_COPY_CHECK_INTERVAL) => {}
         }
         neighbours.forget_idle();
     }
@@ -67,7 +67,7 @@ async fn follow(neighbours: &Neighbours, settings: &Settings) {
         Ok(follower) => follower,
         Err(problem) => {
             *lock(&neighbours.0.problem) = problem;
-            lock(&neighbours.0.looked).clone_from(settings);
+            lock(&neighbours.0.last_settings).clone_from(settings);
             return std::future::pending().await;
         }
     };
@@ -77,15 +77,15 @@ async fn follow(neighbours: &Neighbours, settings: &Settings) {
     loop {
         let problem = follower.turn(neighbours).await;
         *lock(&neighbours.0.problem) = problem;
-        lock(&neighbours.0.looked).clone_from(settings);
+        lock(&neighbours.0.last_settings).clone_from(settings);
         // However often changes are announced, the registry is read no more often than this.
-        sleep(LOOK).await;
+        sleep(MIN_READ_INTERVAL).await;
         tokio::select! {
             () = follower.registry.changed() => follower.read = None,
             Ok(()) = view.changed() => {}
             Ok(()) = queues.changed() => {}
             Ok(()) = host.changed() => {}
-            () = sleep(REFRESH - LOOK) => {}
+            () = sleep(REFRESH - MIN_READ_INTERVAL) => {}
         }
     }
 }
@@ -108,7 +108,7 @@ async fn begin(neighbours: &Neighbours, [url, _]: &Settings) -> Result<Follower,
     let surroundings = Surroundings {
         world: config.world.clone(),
         key: key.clone(),
-        dir: config.dir.join(MEMBER),
+        dir: config.dir.join(MEMBER_DIR),
         port: config.drip.clone(),
     };
     let registry = open(url, surroundings).map_err(|error| error.to_string())?;
@@ -120,14 +120,14 @@ async fn begin(neighbours: &Neighbours, [url, _]: &Settings) -> Result<Follower,
         read: None,
         kept: None,
         refused: Vec::new(),
-        unwritten: String::new(),
-        unread: String::new(),
-        said: String::new(),
+        write_error: String::new(),
+        read_error: String::new(),
+        logged: String::new(),
     })
 }
 
 /// What this cluster's record said when it was last written.
-struct Written {
+struct LastWrite {
     when: Instant,
     term: u64,
     queues: Vec<String>,
@@ -136,7 +136,7 @@ struct Written {
 struct Follower {
     registry: Box<dyn Registry>,
     key: RegistryKey,
-    written: Option<Written>,
+    written: Option<LastWrite>,
     beat: u64,
     /// When the registry was last read; None if it has changed since.
     read: Option<Instant>,
@@ -145,10 +145,10 @@ struct Follower {
     /// Clusters whose records were rejected, so that each rejection is reported once.
     refused: Vec<String>,
     /// Why the last write and the last read failed; empty if they succeeded.
-    unwritten: String,
-    unread: String,
+    write_error: String,
+    read_error: String,
     /// The last problem that was logged. A problem is logged only when it changes.
-    said: String,
+    logged: String,
 }
 
 impl Follower {
@@ -163,24 +163,24 @@ impl Follower {
             self.write(neighbours).await;
         } else {
             // A node that leads later, or a cluster that gets its name back, then writes at once.
-            (self.written, self.unwritten) = (None, String::new());
+            (self.written, self.write_error) = (None, String::new());
         }
-        let mut problems = vec![self.unread.as_str(), taken.as_str(), self.unwritten.as_str()];
+        let mut problems = vec![self.read_error.as_str(), taken.as_str(), self.write_error.as_str()];
         problems.retain(|problem| !problem.is_empty());
         problems.dedup();
         let problem = problems.join("; ");
-        if problem != self.said {
+        if problem != self.logged {
             if !problem.is_empty() {
                 tracing::warn!("{problem}");
             }
-            self.said.clone_from(&problem);
+            self.logged.clone_from(&problem);
         }
         problem
     }
 
     async fn write(&mut self, neighbours: &Neighbours) {
         let record = neighbours.own(self.beat + 1);
-        let is_new = |written: &Written| written.term != record.epoch || written.queues != record.queues;
+        let is_new = |written: &LastWrite| written.term != record.epoch || written.queues != record.queues;
         let announce = self.written.as_ref().is_none_or(is_new);
         if !announce && self.written.as_ref().is_some_and(|written| written.when.elapsed() < REFRESH) {
             return;
@@ -189,8 +189,8 @@ impl Follower {
         self.beat = record.beat.max(neighbours.now_ms());
         let record = gossamer_registry::Record { beat: self.beat, ..record };
         let published = self.registry.publish(&record.seal(&self.key), announce).await;
-        self.written = Some(Written { when: Instant::now(), term: record.epoch, queues: record.queues });
-        self.unwritten = match published {
+        self.written = Some(LastWrite { when: Instant::now(), term: record.epoch, queues: record.queues });
+        self.write_error = match published {
             // Another node leads, and this one will soon learn of it.
             Ok(()) | Err(PublishError::Later) => String::new(),
             Err(error) => error.to_string(),
@@ -202,7 +202,7 @@ impl Follower {
         let found = match self.registry.read().await {
             Ok(found) => found,
             Err(error) => {
-                self.unread = format!("{error}; what is known of other clusters may be out of date");
+                self.read_error = format!("{error}; what is known of other clusters may be out of date");
                 return;
             }
         };
@@ -213,9 +213,9 @@ impl Follower {
             }
         }
         self.refused = refused.into_iter().map(|(name, _)| name).collect();
-        self.unread.clear();
+        self.read_error.clear();
         let places = lock(&neighbours.0.known).all().map(|other| other.record.queues.clone()).collect();
-        if self.kept.as_ref().is_none_or(|(when, kept)| when.elapsed() >= KEEP || *kept != places) {
+        if self.kept.as_ref().is_none_or(|(when, kept)| when.elapsed() >= SAVE_INTERVAL || *kept != places) {
             neighbours.keep().await;
             self.kept = Some((Instant::now(), places));
         }
@@ -262,7 +262,7 @@ impl Neighbours {
     async fn kept(&self, key: &RegistryKey) -> Known {
         let (world, path) = (self.0.config.world.clone(), self.0.config.dir.join(FILE));
         let read =
-            self.0.config.world.blocking.run(move || folder::read_bytes(&world, &path, FILE_BYTES)).await;
+            self.0.config.world.blocking.run(move || folder::read_bytes(&world, &path, MAX_FILE_BYTES)).await;
         let file = read.ok().flatten().unwrap_or_default();
         Known::decode(Bytes::from(file), self.now_ms(), key)
     }

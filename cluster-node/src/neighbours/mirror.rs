@@ -24,11 +24,11 @@ use gossamer_proto::v1::{self, FileRecord, SendFile};
 use gossamer_world::network::BoxFuture;
 use tokio::sync::Mutex;
 
-use super::send::{Files, Moved, store};
+use super::send::{CopyProgress, Files, store};
 use super::{Neighbours, circle};
 
 /// Files that are compared or copied side by side. Large ones wait for their share of the memory for all copies.
-const AT_ONCE: usize = 16;
+const PARALLEL_FILES: usize = 16;
 
 /// A folder of this cluster, and its place in another one.
 pub(crate) struct Mirror {
@@ -112,7 +112,7 @@ impl Mirror {
         let (gone, present) = self.neighbours.0.config.world.blocking.run(sort).await;
         for names in [present, gone] {
             let each = names.into_iter().map(|name| self.equal(there, name));
-            stream::iter(each).buffer_unordered(AT_ONCE).try_collect::<()>().await?;
+            stream::iter(each).buffer_unordered(PARALLEL_FILES).try_collect::<()>().await?;
         }
         Ok(())
     }
@@ -151,7 +151,7 @@ impl Mirror {
         let condition = found.map_or(Condition::IfAbsent, Condition::IfVersion);
         let (cluster, condition) = (self.to.cluster.clone(), Some(condition.into()));
         let send = SendFile { name, cluster, to, condition, ..SendFile::default() };
-        let moved = Moved::new();
+        let moved = CopyProgress::new();
         let stored = Box::pin(store(&self.neighbours, &self.files, there, record, &send, &moved)).await;
         stored.map(drop).map_err(|failure| failure.message)
     }

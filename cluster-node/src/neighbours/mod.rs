@@ -42,7 +42,7 @@ use crate::storage::catalogue::Catalogue;
 use gossamer_proto::setting::TextSetting;
 
 /// Number of ping ids that are remembered: those of some minutes, even at hundreds of pings a second.
-const PINGS: usize = 65_536;
+const MAX_REMEMBERED_PINGS: usize = 65_536;
 
 /// What the node needs to know other clusters.
 #[derive(Clone)]
@@ -75,22 +75,22 @@ pub struct Config {
 
 /// The other clusters. Cheap to clone; clones share what they know.
 #[derive(Clone)]
-pub struct Neighbours(Arc<Shared>);
+pub struct Neighbours(Arc<NeighboursInner>);
 
-struct Shared {
+struct NeighboursInner {
     config: Config,
     known: Mutex<Known>,
     /// Why the registry cannot be used. Empty if it can, or if none is set.
     problem: Mutex<String>,
     /// Ids of pings that arrived here, newest last.
     pings: Mutex<VecDeque<Bytes>>,
-    sending: Mutex<BTreeMap<Bytes, send::Sending>>,
+    sending: Mutex<BTreeMap<Bytes, send::RunningCopy>>,
     /// Memory for the files being copied, in MiB.
     room: Semaphore,
     /// Copies that succeeded recently, newest last.
     sent: Mutex<VecDeque<(Bytes, v1::FileSending)>>,
     /// The settings with which a registry was last asked.
-    looked: Mutex<keep::Settings>,
+    last_settings: Mutex<keep::Settings>,
 }
 
 /// Ignores poisoning: a panic leaves no guarded value half changed.
@@ -102,8 +102,18 @@ impl Neighbours {
     /// Starts without knowing any other cluster.
     pub fn new(config: Config) -> Self {
         let (known, problem, pings, sending) = Default::default();
-        let (room, sent, looked) = (Semaphore::new(send::ROOM_MIB), Mutex::default(), Mutex::default());
-        Neighbours(Arc::new(Shared { config, known, problem, pings, sending, sent, room, looked }))
+        let (room, sent, last_settings) =
+            (Semaphore::new(send::COPY_MEMORY_MIB), Mutex::default(), Mutex::default());
+        Neighbours(Arc::new(NeighboursInner {
+            config,
+            known,
+            problem,
+            pings,
+            sending,
+            sent,
+            room,
+            last_settings,
+        }))
     }
 
     /// Follows the registry until shutdown.
@@ -114,7 +124,7 @@ impl Neighbours {
     /// Lists all known clusters, this one first. None if this node has not read the registry yet; another node may have.
     pub(crate) fn list(&self) -> Option<v1::Neighbours> {
         let registry = gossamer_registry::without_password(&self.text(TextSetting::Registry));
-        if !registry.is_empty() && *lock(&self.0.looked) != keep::settings(self) {
+        if !registry.is_empty() && *lock(&self.0.last_settings) != keep::settings(self) {
             return None;
         }
         let key = self.key();

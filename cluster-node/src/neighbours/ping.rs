@@ -12,7 +12,7 @@ use gossamer_registry::Neighbour;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::{Neighbours, PINGS, lock};
+use super::{MAX_REMEMBERED_PINGS, Neighbours, lock};
 use crate::net::peers::Peers;
 use crate::raft::View;
 use crate::steal::answer::{Answer, definite};
@@ -21,7 +21,7 @@ use crate::tree::Tree;
 /// A node or a cluster that does not answer within this time counts as absent.
 const ABSENT_AFTER: Duration = Duration::from_secs(2);
 /// Part of the deadline that is reserved for the answer.
-const ANSWER: Duration = Duration::from_millis(50);
+const ANSWER_MARGIN: Duration = Duration::from_millis(50);
 
 /// The nodes of this cluster, as its leader reaches them.
 pub(crate) struct Nodes<'a> {
@@ -63,7 +63,7 @@ pub(crate) async fn ping(
     };
     let ping_begins = ping.visited.is_empty();
     // The nodes and the other clusters are asked at the same time.
-    let deadline = deadline.checked_sub(ANSWER).unwrap_or(deadline);
+    let deadline = deadline.checked_sub(ANSWER_MARGIN).unwrap_or(deadline);
     let (nodes, onward) =
         tokio::join!(nodes.ping(&view, deadline), neighbours.pass(&own, ping, others, deadline));
     let pong = ClusterPong {
@@ -115,7 +115,7 @@ impl Neighbours {
         if pings.contains(id) {
             return false;
         }
-        if pings.len() == PINGS {
+        if pings.len() == MAX_REMEMBERED_PINGS {
             pings.pop_front();
         }
         pings.push_back(Bytes::copy_from_slice(id));

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::stored::Stored;
+use super::stored::StoredFile;
 use super::{Neighbours, lock};
 use crate::raft;
 use crate::rights;
@@ -22,23 +22,23 @@ use crate::steal::answer::{Answer, definite};
 use crate::storage::extents::Chunks;
 
 /// How long one request waits for the copy to end.
-const WAIT: Duration = Duration::from_millis(400);
+const ANSWER_WAIT: Duration = Duration::from_millis(400);
 /// A copy ends when no client has asked about it for this long.
-const IDLE: Duration = Duration::from_secs(20);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Largest number of copies at a time. Most of them wait.
-const AT_A_TIME: usize = 1024;
+const MAX_COPIES: usize = 1024;
 /// Memory that one copy may use, however large its file is, in bytes.
-const LARGEST_BYTES: u64 = 64 << 20;
+const MAX_BYTES_PER_COPY: u64 = 64 << 20;
 /// Memory that all copies together may use, in MiB.
-pub(super) const ROOM_MIB: usize = 192;
+pub(super) const COPY_MEMORY_MIB: usize = 192;
 
-type Ended = Option<Result<FileSending, Failure>>;
+type CopyOutcome = Option<Result<FileSending, Failure>>;
 
 /// A copy in progress.
-pub(super) struct Sending {
+pub(super) struct RunningCopy {
     asked: Instant,
-    moved: Arc<Moved>,
-    ended: watch::Receiver<Ended>,
+    moved: Arc<CopyProgress>,
+    ended: watch::Receiver<CopyOutcome>,
     _task: AbortOnDropHandle<()>,
 }
 
@@ -66,25 +66,25 @@ pub(crate) async fn send(
         return Answer::Done(outcome::Kind::FileSending(sent));
     }
     let Some((moved, mut ended)) = neighbours.sending(files, send, by) else {
-        let full = Failure::new(Code::Full, format!("{AT_A_TIME} files are being copied to other clusters"));
+        let full = Failure::new(Code::Full, format!("{MAX_COPIES} files are being copied to other clusters"));
         return Answer::Refused(full.retry_after(500));
     };
-    let patience = deadline.min(Instant::now() + WAIT);
-    let through = tokio::time::timeout_at(patience, ended.wait_for(Option::is_some)).await;
-    let through = match through {
-        Ok(Ok(through)) => through.clone(),
+    let wait_until = deadline.min(Instant::now() + ANSWER_WAIT);
+    let result = tokio::time::timeout_at(wait_until, ended.wait_for(Option::is_some)).await;
+    let result = match result {
+        Ok(Ok(result)) => result.clone(),
         // The copy's task ended without a result.
         Ok(Err(_)) => Some(Err(Failure::new(Code::Unavailable, "the copy was interrupted"))),
         Err(_) => None,
     };
-    if let Some(ended) = &through {
+    if let Some(ended) = &result {
         // A failed copy starts again if the client repeats its request. A successful one is remembered, because the answer may get lost.
         lock(&neighbours.0.sending).remove(&id);
         if let Ok(sent) = ended {
             neighbours.remember(id, sent.clone());
         }
     }
-    Answer::Done(match through {
+    Answer::Done(match result {
         None => outcome::Kind::FileSending(moved.so_far()),
         Some(Ok(sent)) => outcome::Kind::FileSending(sent),
         Some(Err(failure)) if failure.is_retryable() => {
@@ -103,24 +103,29 @@ impl Neighbours {
 
     fn remember(&self, id: Bytes, sending: FileSending) {
         let mut sent = lock(&self.0.sent);
-        if sent.len() == AT_A_TIME {
+        if sent.len() == MAX_COPIES {
             sent.pop_front();
         }
         sent.push_back((Bytes::copy_from_slice(&id), sending));
     }
 
     /// Returns the copy in progress, or starts it. None if there are too many.
-    fn sending(&self, files: Files, send: SendFile, by: u64) -> Option<(Arc<Moved>, watch::Receiver<Ended>)> {
+    fn sending(
+        &self,
+        files: Files,
+        send: SendFile,
+        by: u64,
+    ) -> Option<(Arc<CopyProgress>, watch::Receiver<CopyOutcome>)> {
         let mut sending = lock(&self.0.sending);
         if let Some(known) = sending.get_mut(&send.id) {
             known.asked = Instant::now();
             return Some((known.moved.clone(), known.ended.clone()));
         }
-        if sending.len() >= AT_A_TIME {
+        if sending.len() >= MAX_COPIES {
             return None;
         }
         let (end, ended) = watch::channel(None);
-        let (id, moved) = (Bytes::copy_from_slice(&send.id), Arc::new(Moved::new()));
+        let (id, moved) = (Bytes::copy_from_slice(&send.id), Arc::new(CopyProgress::new()));
         let (neighbours, heard) = (self.clone(), moved.clone());
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
             let (catalogue, asked) = (&neighbours.0.config.catalogue, task::Kind::SendFile(send.clone()));
@@ -133,7 +138,7 @@ impl Neighbours {
             end.send_replace(Some(copied));
         }));
         let known =
-            Sending { asked: Instant::now(), moved: moved.clone(), ended: ended.clone(), _task: task };
+            RunningCopy { asked: Instant::now(), moved: moved.clone(), ended: ended.clone(), _task: task };
         sending.insert(id, known);
         Some((moved, ended))
     }
@@ -141,7 +146,7 @@ impl Neighbours {
     /// Ends copies that no client asks about, and all copies if another node leads now.
     pub(super) fn forget_idle(&self) {
         let leads = self.0.config.view.borrow().leading;
-        lock(&self.0.sending).retain(|_, sending| leads && sending.asked.elapsed() < IDLE);
+        lock(&self.0.sending).retain(|_, sending| leads && sending.asked.elapsed() < IDLE_TIMEOUT);
     }
 }
 
@@ -149,7 +154,7 @@ async fn copy(
     neighbours: &Neighbours,
     files: &Files,
     send: &SendFile,
-    moved: &Moved,
+    moved: &CopyProgress,
 ) -> Result<FileSending, Failure> {
     let to = neighbours.others().into_iter().find(|other| other.record.name == send.cluster);
     let to = to.ok_or_else(|| Failure::new(Code::Refused, neighbours.unknown(&send.cluster)))?;
@@ -176,11 +181,11 @@ pub(super) async fn store(
     there: &Client,
     record: &FileRecord,
     send: &SendFile,
-    moved: &Moved,
+    moved: &CopyProgress,
 ) -> Result<Put, Failure> {
     moved.size.store(record.size, Ordering::Relaxed);
     // Small files are copied side by side, large ones two or three at a time, as each uses up to 64 MiB of memory.
-    let room = mib(record.size.min(LARGEST_BYTES)) + 1;
+    let room = mib(record.size.min(MAX_BYTES_PER_COPY)) + 1;
     let _room = neighbours.0.room.acquire_many(room).await.map_err(|_| stopping())?;
     moved.queued.store(false, Ordering::Relaxed);
     let options = PutOptions {
@@ -191,7 +196,7 @@ pub(super) async fn store(
     let put = if name::is_folder(&send.name) {
         there.put_folder(&send.to, options).await.map_err(failed)?
     } else {
-        let source = Stored::new(neighbours.0.config.world.clone(), files.chunks.clone(), record).await;
+        let source = StoredFile::new(neighbours.0.config.world.clone(), files.chunks.clone(), record).await;
         let source =
             source.map_err(|error| Failure::new(Code::Internal, format!("{}: {error}", send.name)))?;
         there.put(&send.to, source, options, moved).await.map_err(failed)?
@@ -241,7 +246,7 @@ fn failure(kind: Kind, message: &str) -> Failure {
 }
 
 /// Progress of a copy.
-pub(super) struct Moved {
+pub(super) struct CopyProgress {
     size: AtomicU64,
     bytes: AtomicU64,
     /// Whether the copy still waits for others.
@@ -249,10 +254,10 @@ pub(super) struct Moved {
     waiting: Mutex<String>,
 }
 
-impl Moved {
+impl CopyProgress {
     pub(super) fn new() -> Self {
         let (size, bytes, waiting) = (AtomicU64::new(0), AtomicU64::new(0), Mutex::default());
-        Moved { size, bytes, queued: AtomicBool::new(true), waiting }
+        CopyProgress { size, bytes, queued: AtomicBool::new(true), waiting }
     }
 
     fn so_far(&self) -> FileSending {
@@ -262,7 +267,7 @@ impl Moved {
     }
 }
 
-impl Progress for Moved {
+impl Progress for CopyProgress {
     fn total(&self, _bytes: Option<u64>) {}
 
     fn moved(&self, bytes: u64) {

@@ -15,10 +15,10 @@ use tokio::time::{Duration, Instant};
 use crate::storage::extents::{ChunkError, Chunks};
 
 /// Pause between two checks whether a missing chunk has arrived.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Reads one chunk after the other from this node's extents and checks each against its hash.
-pub(super) struct Stored {
+pub(super) struct StoredFile {
     world: World,
     chunks: Arc<Chunks>,
     hashes: Vec<Hash>,
@@ -26,7 +26,7 @@ pub(super) struct Stored {
     next: usize,
 }
 
-impl Stored {
+impl StoredFile {
     /// Creates a source for a file as recorded in the catalogue.
     pub(super) async fn new(
         world: World,
@@ -35,7 +35,7 @@ impl Stored {
     ) -> Result<Self, SourceError> {
         let damaged = |_| SourceError::Changed("the record of the file is damaged");
         let hashes = Hash::list(&record.chunks).map_err(damaged)?;
-        let mut stored = Stored { world, chunks, hashes, size: record.size, next: 0 };
+        let mut stored = StoredFile { world, chunks, hashes, size: record.size, next: 0 };
         if record.depth == 1 {
             let mut named = Vec::new();
             for list in std::mem::take(&mut stored.hashes) {
@@ -63,13 +63,13 @@ impl Stored {
                         "it was changed or removed while it was copied; try again",
                     ));
                 }
-                (None, _) => tokio::time::sleep(LOOK).await,
+                (None, _) => tokio::time::sleep(POLL_INTERVAL).await,
             }
         }
     }
 }
 
-impl Source for Stored {
+impl Source for StoredFile {
     fn length(&self) -> Option<u64> {
         Some(self.size)
     }

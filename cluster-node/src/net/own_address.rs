@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use tokio::sync::watch;
 
-use super::reported_queues::TOLD_BY_NODE;
+use super::reported_queues::MAX_QUEUES_PER_NODE;
 
 /// The addresses of this node. Always current. Cheap to clone.
 #[derive(Clone)]
@@ -44,7 +44,7 @@ impl OwnAddress {
             |queue: &&String| queue.parse::<SocketAddr>().is_ok_and(|addr| !is_elsewhere(addr.ip()));
         let clear: Vec<String> = self.queues.iter().filter(is_clear).cloned().collect();
         let mut outside = outside(&clear, &self.host.borrow());
-        outside.truncate(TOLD_BY_NODE);
+        outside.truncate(MAX_QUEUES_PER_NODE);
         outside
     }
 

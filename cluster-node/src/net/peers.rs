@@ -35,7 +35,7 @@ pub struct Address {
 /// Version of a node's address, as counted by the node itself. If two queue servers report different addresses, the one
 /// with the later version is right.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Since {
+pub struct ReportVersion {
     /// Counts the starts of the node's folder.
     pub run: u64,
     /// Counts the changes of address since that start.
@@ -73,7 +73,7 @@ pub struct Peers {
 
 struct Peer {
     address: Address,
-    since: Since,
+    version: ReportVersion,
     lanes: BTreeMap<Lane, Channel>,
 }
 
@@ -127,13 +127,13 @@ impl Peers {
     }
 
     /// Notes the address of node `id`, unless a later one is known. A changed address drops the connections to the old one.
-    pub fn learn(&self, id: u64, address: Address, since: Since) {
+    pub fn learn(&self, id: u64, address: Address, version: ReportVersion) {
         let mut known = self.write();
         match known.get_mut(&id) {
-            Some(peer) if peer.since > since => {}
-            Some(peer) if peer.address == address => peer.since = since,
+            Some(peer) if peer.version > version => {}
+            Some(peer) if peer.address == address => peer.version = version,
             _ => {
-                known.insert(id, Peer { address, since, lanes: BTreeMap::new() });
+                known.insert(id, Peer { address, version, lanes: BTreeMap::new() });
             }
         }
     }

@@ -60,7 +60,7 @@ pub struct Service {
 }
 
 /// How long a node looks for a leader before it agrees to go on alone: twice as long as an election takes.
-const LEADERLESS: Duration = Duration::from_secs(1);
+const LEADER_SEARCH_TIMEOUT: Duration = Duration::from_secs(1);
 
 type Answer<T> = Result<Response<T>, Status>;
 
@@ -135,12 +135,12 @@ impl Peer for Service {
 
     async fn compare(&self, request: Request<v1::CompareRequest>) -> Answer<v1::CompareAnswer> {
         let v1::CompareRequest { nodes, times } = request.into_inner();
-        let (mut micros, mut patience) = (Vec::new(), SAMPLE);
+        let (mut micros, mut limit) = (Vec::new(), SAMPLE);
         for node in nodes.into_iter().take(2) {
-            let took = self.sample_from(node, patience).await.unwrap_or_default();
+            let took = self.sample_from(node, limit).await.unwrap_or_default();
             micros.push(took.as_micros() as u64);
             if times > 0 {
-                patience = took.saturating_mul(times).clamp(SAMPLE_QUICK * 2, SAMPLE);
+                limit = took.saturating_mul(times).clamp(SAMPLE_QUICK * 2, SAMPLE);
             }
         }
         Ok(Response::new(v1::CompareAnswer { micros }))
@@ -182,7 +182,7 @@ impl Peer for Service {
         ));
         tokio::spawn(async move {
             while let Some(progress) = from_verify.recv().await {
-                if to_client.send(Ok(verified(progress))).await.is_err() {
+                if to_client.send(Ok(progress_to_wire(progress))).await.is_err() {
                     return;
                 }
             }
@@ -195,7 +195,7 @@ impl Service {
     /// Makes this node go on alone in an epoch after `last`, which is returned. Refuses if a leader still has a majority.
     async fn go_on_alone(&self, last: u64) -> Result<u64, Status> {
         // A node that lags has a leader, too.
-        match self.raft.barrier(LEADERLESS).await {
+        match self.raft.barrier(LEADER_SEARCH_TIMEOUT).await {
             Err(BarrierError::NoLeader) => {}
             Err(error @ BarrierError::Stopped(_)) => return Err(internal(error)),
             Ok(_) | Err(BarrierError::Late) => {
@@ -211,13 +211,13 @@ impl Service {
         Ok(epoch)
     }
 
-    /// Returns how long the node takes to send a sample, at most `patience`. None if it does not answer.
-    async fn sample_from(&self, node: u64, patience: Duration) -> Option<Duration> {
+    /// Returns how long the node takes to send a sample, at most `limit`. None if it does not answer.
+    async fn sample_from(&self, node: u64, limit: Duration) -> Option<Duration> {
         // Connects first, because the time for that is not part of the measurement.
         tokio::time::timeout(SAMPLE, self.peers.reach(node)).await.ok()?.ok()?;
         let mut peer = PeerClient::with_interceptor(self.peers.channel(node)?, self.peers.target(node));
         let began = tokio::time::Instant::now();
-        if let Ok(answer) = tokio::time::timeout(patience, peer.sample(v1::SampleRequest {})).await {
+        if let Ok(answer) = tokio::time::timeout(limit, peer.sample(v1::SampleRequest {})).await {
             answer.ok()?;
         }
         Some(began.elapsed())
@@ -239,7 +239,7 @@ impl Service {
     }
 }
 
-fn verified(progress: verify::Progress) -> v1::VerifyProgress {
+fn progress_to_wire(progress: verify::Progress) -> v1::VerifyProgress {
     let bad = progress.bad.into_iter().map(|bad| v1::BadChunk {
         hash: Bytes::copy_from_slice(bad.hash.as_bytes()),
         reason: bad.reason.to_owned(),

@@ -14,22 +14,22 @@ use super::{Lacks, RunError};
 use crate::agreement::others::Others;
 use crate::barred::{Barred, State};
 use crate::config::Config;
-use crate::enter::suspended::{Return, Successor};
-use crate::enter::{Door, EnterError};
+use crate::enter::suspended::{ReturnOutcome, Successor};
+use crate::enter::{AdmissionClient, EnterError};
 use crate::folder::{Folder, FolderError};
 use crate::identity::Member;
 use crate::net::peers::{Cluster, Peers};
-use crate::net::reported_queues::Told;
+use crate::net::reported_queues::ReportedQueues;
 use crate::raft::{View, promised};
 use crate::steal;
 use crate::storage::open::Storage;
 
 /// How a node ended if it did not fail.
-pub(super) enum Ended {
+pub(super) enum RunEnd {
     /// The node was told to stop.
     Stopped,
     /// The node begins again as its folder now says: as a new node, with its older copy, or as one that has diverged.
-    Back,
+    Restart,
 }
 
 /// Bars a folder that was set back, or whose cluster was recovered without it. Notes the identity under which the node may come back, and
@@ -57,29 +57,29 @@ pub(super) async fn suspend(
 }
 
 /// A node that takes no part.
-pub(super) struct Aside {
+pub(super) struct BarredNode {
     pub(super) config: Config,
-    pub(super) door: Door,
+    pub(super) admission: AdmissionClient,
     pub(super) member: Member,
 }
 
-impl Aside {
+impl BarredNode {
     /// Takes no part until shutdown, or until the folder may be used again.
-    pub(super) async fn stay(self, folder: &mut Folder, barred: &Barred) -> Result<Ended, RunError> {
-        let Aside { config, door, member } = &self;
+    pub(super) async fn stay(self, folder: &mut Folder, barred: &Barred) -> Result<RunEnd, RunError> {
+        let BarredNode { config, admission, member } = &self;
         let dir = folder.dir();
         let successor = match barred.state {
             State::Suspended => {
                 Successor::read(&config.world, dir).map_err(|error| FolderError::Io(dir.to_owned(), error))?
             }
             State::Diverged => None,
-            State::Recovering => return Ok(Ended::Back),
+            State::Recovering => return Ok(RunEnd::Restart),
         };
         if successor.is_none() && barred.state == State::Suspended {
             // Without the file `successor` the node would wait for ever.
             let why = format!("nobody knows any more what this older copy holds; {}", barred.why);
             folder.bar(Barred { state: State::Diverged, why })?;
-            return Ok(Ended::Back);
+            return Ok(RunEnd::Restart);
         }
         let lacks = "its return to the cluster, see `gossamer status`";
         config.standing.send_replace(Standing::Behind(lacks.to_owned()));
@@ -90,46 +90,46 @@ impl Aside {
             "this node takes no part in its cluster, and leaves its files as they are; {barred}"
         );
         let Some(successor) = successor else {
-            self.tell(&report, door.shutdown.clone()).await;
-            return Ok(Ended::Stopped);
+            self.tell(&report, admission.shutdown.clone()).await;
+            return Ok(RunEnd::Stopped);
         };
-        let over = door.shutdown.child_token();
+        let over = admission.shutdown.child_token();
         let say = |waiting_for: &str| report.send_modify(|report| report.barred_why = waiting_for.to_owned());
         let come_back = async {
-            let came_back = door.come_back(member, &successor, say).await;
+            let came_back = admission.come_back(member, &successor, say).await;
             over.cancel();
             came_back
         };
         // These sessions end before those of the new node begin.
         let (came_back, ()) = tokio::join!(come_back, self.tell(&report, over.clone()));
         match came_back {
-            Ok(Return::Anew) => {
+            Ok(ReturnOutcome::AsNewNode) => {
                 folder.succeed(successor.storage_id)?;
                 tracing::info!(former = member.node_id, "the older copy is given up: this is a new node");
-                Ok(Ended::Back)
+                Ok(RunEnd::Restart)
             }
-            Ok(Return::WithCopy) => {
-                let forgiven = door.memory.forgive(&folder.identity().storage_id);
+            Ok(ReturnOutcome::WithCopy) => {
+                let forgiven = admission.memory.forgive(&folder.identity().storage_id);
                 let known_run = forgiven.map_err(|error| FolderError::Io(folder.dir().to_owned(), error))?;
                 folder.resume(known_run)?;
                 tracing::warn!(
                     node = member.node_id,
                     "all voters are there, and too few have later copies: going on with this one"
                 );
-                Ok(Ended::Back)
+                Ok(RunEnd::Restart)
             }
-            Ok(Return::Diverged(why)) => {
+            Ok(ReturnOutcome::Diverged(why)) => {
                 folder.bar(Barred { state: State::Diverged, why })?;
-                Ok(Ended::Back)
+                Ok(RunEnd::Restart)
             }
-            Err(EnterError::Stopped) => Ok(Ended::Stopped),
+            Err(EnterError::Stopped) => Ok(RunEnd::Stopped),
             Err(error) => Err(error.into()),
         }
     }
 
     fn report(&self, folder: &Folder, barred: &Barred, successor: Option<&Successor>) -> NodeReport {
-        let Aside { config, door, member } = self;
-        let own_address = &door.own_address;
+        let BarredNode { config, admission, member } = self;
+        let own_address = &admission.own_address;
         NodeReport {
             id: member.node_id,
             control_addr: own_address.control(),
@@ -140,7 +140,7 @@ impl Aside {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             storage_id: Bytes::copy_from_slice(&folder.identity().storage_id),
             run: folder.identity().run,
-            process: door.process.clone(),
+            process: admission.process.clone(),
             host_name: config.world.host_name(),
             barred: barred.state.report() as i32,
             barred_why: if successor.is_some() { String::new() } else { barred.why.clone() },
@@ -152,8 +152,8 @@ impl Aside {
 
     /// Reports to the queue servers until shutdown. The folder stays locked and unchanged.
     async fn tell(&self, report: &watch::Sender<NodeReport>, shutdown: CancellationToken) {
-        let Aside { config, door, member } = self;
-        let channels = door.channels.clone();
+        let BarredNode { config, admission, member } = self;
+        let channels = admission.channels.clone();
         let cluster = Cluster { id: member.cluster_id.clone(), epoch: member.epoch };
         // The node offers no credits, so it gets no tasks.
         let (leader_claims, _no_tasks) = mpsc::channel(1);
@@ -166,7 +166,7 @@ impl Aside {
             cluster_id: member.cluster_id.clone(),
             cluster_name: member.cluster_name.clone(),
             peers: Peers::new(channels, cluster),
-            told: Told::new(config.told.clone()),
+            reported: ReportedQueues::new(config.told.clone()),
             others: Others::default(),
             view: view.subscribe(),
             report: report.subscribe(),

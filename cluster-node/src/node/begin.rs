@@ -17,60 +17,60 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use super::RunError;
-use super::judge::{Judge, Lacks};
+use super::judge::{Lacks, SetBackDetector};
 use crate::config::Config;
-use crate::enter::{Door, EnterError, Led};
+use crate::enter::{AdmissionClient, EnterError, LeaderSearch};
 use crate::identity::Member;
 use crate::raft::promised;
 use crate::storage::open::Storage;
 
 /// Number of terms for each second. A node whose folder and clock were both set back draws a former term again once in this many times.
-const TERMS: u64 = 65_536;
+const TERMS_PER_SECOND: u64 = 65_536;
 /// How long queue servers have to report what they remember if the cluster has a leader. One more node is not urgent then.
-const GRACE: Duration = Duration::from_millis(300);
+const RECALL_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// Returns what the folder lacks if it was set back. The node must then not take part.
 pub(super) async fn begin(
     config: &Config,
     storage: &Storage,
     member: &Member,
-    door: &Door,
-    judge: &Judge,
+    admission: &AdmissionClient,
+    detector: &SetBackDetector,
 ) -> Result<Option<Lacks>, RunError> {
     let unreadable = |error: io::Error| RunError::Failed(format!("the log: {error}"));
     let vote = promised::vote(&storage.log).map_err(unreadable)?;
     // A log without entries belongs to a founder that has yet to write the first one, or to a replica. Neither has led a term.
     let vote = vote.filter(|_| storage.log.indexes().end > 0);
-    let now = config.world.clock.unix_ms() / 1000 * TERMS;
-    let forgiven = door.memory.forgiven_term(&door.identity.storage_id);
+    let now = config.world.clock.unix_ms() / 1000 * TERMS_PER_SECOND;
+    let forgiven = admission.memory.forgiven_term(&admission.identity.storage_id);
     let silent = watch::Sender::default();
     let is_removed = storage.catalogue.has_removed(member.node_id);
     let admitted = async {
-        let led = door.admits(member, is_removed).await?;
-        if led == Led::ByOwn {
+        let led = admission.admits(member, is_removed).await?;
+        if led == LeaderSearch::OwnEpoch {
             // Queue servers that answer later tell the running node.
-            let _ = timeout(GRACE, silent.subscribe().wait_for(|silent: &usize| *silent == 0)).await;
+            let _ = timeout(RECALL_TIMEOUT, silent.subscribe().wait_for(|silent: &usize| *silent == 0)).await;
         }
         Ok::<_, EnterError>(led)
     };
     let led = tokio::select! {
         biased;
         led = admitted => led?,
-        never = door.consult(member, &silent) => match never {},
+        never = admission.consult(member, &silent) => match never {},
     };
-    if let Led::Since(epoch) = led {
+    if let LeaderSearch::LaterEpoch(epoch) = led {
         return Ok(Some(Lacks::Recovery(epoch)));
     }
-    if let Some(lacks) = judge.lacks().await {
+    if let Some(lacks) = detector.lacks().await {
         return Ok(Some(lacks));
     }
-    if let (Some(vote), Led::ByNobody) = (vote, led) {
+    if let (Some(vote), LeaderSearch::NoLeader) = (vote, led) {
         let voters =
             promised::voters(&storage.log, &storage.catalogue.applied()).await.map_err(unreadable)?;
         // A replica never leads, and with a later term it would only disturb the leader that it finds.
         if voters.contains(&member.node_id) {
             let later = now.max(vote.term.max(forgiven) + 1);
-            let term = later + config.world.random.number() % TERMS;
+            let term = later + config.world.random.number() % TERMS_PER_SECOND;
             promised::begin_with(&storage.log, member.node_id, term).await.map_err(unreadable)?;
         }
     }

@@ -20,8 +20,8 @@ use gossamer_proto::v1::{KnownVoter, VoteState};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use crate::enter::Door;
-use crate::enter::recall::Memory;
+use crate::enter::AdmissionClient;
+use crate::enter::recall::VoterMemory;
 use crate::folder::Folder;
 use crate::identity::Member;
 use crate::raft::{self, promised};
@@ -59,18 +59,23 @@ impl fmt::Display for Lacks {
 
 /// Compares the folder with what others remember.
 #[derive(Clone)]
-pub(super) struct Judge {
+pub(super) struct SetBackDetector {
     storage: Storage,
-    memory: Arc<Memory>,
+    memory: Arc<VoterMemory>,
     storage_id: [u8; 16],
     epoch: u64,
 }
 
-impl Judge {
-    pub(super) fn new(folder: &Folder, storage: &Storage, member: &Member, door: &Door) -> Self {
-        Judge {
+impl SetBackDetector {
+    pub(super) fn new(
+        folder: &Folder,
+        storage: &Storage,
+        member: &Member,
+        admission: &AdmissionClient,
+    ) -> Self {
+        SetBackDetector {
             storage: storage.clone(),
-            memory: door.memory.clone(),
+            memory: admission.memory.clone(),
             storage_id: folder.identity().storage_id,
             epoch: member.epoch,
         }
@@ -107,7 +112,12 @@ impl Judge {
     }
 
     /// Resolves when others remember more of the running node than it has. Never resolves after the first read barrier.
-    pub(super) async fn set_back(&self, raft: &raft::Handle, door: &Door, member: &Member) -> Lacks {
+    pub(super) async fn set_back(
+        &self,
+        raft: &raft::Handle,
+        admission: &AdmissionClient,
+        member: &Member,
+    ) -> Lacks {
         let taken_along = async {
             while raft.barrier(RPC).await.is_err() {
                 sleep(BEAT).await;
@@ -118,7 +128,7 @@ impl Judge {
             biased;
             lacks = self.found() => return lacks,
             () = taken_along => {}
-            never = door.consult(member, &silent) => match never {},
+            never = admission.consult(member, &silent) => match never {},
         }
         std::future::pending().await
     }

@@ -46,7 +46,7 @@ impl Node {
             raft: self.raft.clone(),
             catalogue: self.storage.catalogue.clone(),
             credentials,
-            listed: self.listed.clone(),
+            member_status: self.member_status.clone(),
             access: self.config.access.clone(),
         }
     }
@@ -99,7 +99,7 @@ impl Node {
             cluster_id: self.member.cluster_id.clone(),
             cluster_name: self.member.cluster_name.clone(),
             peers: self.peers.clone(),
-            told: self.told.clone(),
+            reported: self.reported.clone(),
             others: self.others.clone(),
             view: self.raft.view(),
             report: self.reporter.latest(),

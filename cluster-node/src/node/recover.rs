@@ -24,7 +24,7 @@ use tokio::sync::watch;
 use super::{RunError, close};
 use crate::barred::{BEFORE, Barred, State};
 use crate::config::Config;
-use crate::enter::{Door, EnterError, Led};
+use crate::enter::{AdmissionClient, EnterError, LeaderSearch};
 use crate::folder::Folder;
 use crate::raft::{alone, promised};
 use crate::storage::log::{self, Log};
@@ -32,7 +32,7 @@ use crate::storage::open;
 use crate::storage::snapshot::Snapshots;
 
 /// This word follows the epoch in the file `recover` once the folder has changed for good.
-const CHANGED: &str = "changed";
+const CHANGED_MARKER: &str = "changed";
 
 /// Resolves with the new epoch when the node is told to go on alone.
 pub(super) async fn ordered(order: &watch::Sender<Option<u64>>) -> u64 {
@@ -55,9 +55,9 @@ pub(super) fn is_ordered(folder: &Folder) -> bool {
 }
 
 /// Whether a leader answers the node, in its own epoch or in a later one.
-pub(super) async fn is_led(door: &Door) -> Result<bool, EnterError> {
-    match &door.identity.member {
-        Some(member) => Ok(door.admits(member, false).await? != Led::ByNobody),
+pub(super) async fn is_led(admission: &AdmissionClient) -> Result<bool, EnterError> {
+    match &admission.identity.member {
+        Some(member) => Ok(admission.admits(member, false).await? != LeaderSearch::NoLeader),
         None => Ok(false),
     }
 }
@@ -66,7 +66,7 @@ pub(super) async fn is_led(door: &Door) -> Result<bool, EnterError> {
 fn order(why: &str) -> Option<(u64, bool)> {
     match why.split_once(' ') {
         None => Some((why.parse().ok()?, false)),
-        Some((epoch, CHANGED)) => Some((epoch.parse().ok()?, true)),
+        Some((epoch, CHANGED_MARKER)) => Some((epoch.parse().ok()?, true)),
         Some(_) => None,
     }
 }
@@ -100,7 +100,7 @@ pub(super) async fn recover<'a>(
         tracing::warn!(node, epoch, "this node goes on alone, as the only voter, with all that it has");
         let storage = open::as_it_is(config, folder).await?;
         let storage_id = folder.identity().storage_id;
-        let why = format!("{epoch} {CHANGED}");
+        let why = format!("{epoch} {CHANGED_MARKER}");
         let decide = || folder.bar(Barred { state: State::Recovering, why }).map_err(io::Error::other);
         alone::go_on_alone(&config.world, &dir, storage_id, node, &storage, decide).await.map_err(failed)?;
         close(config, storage, &dir).await?;
@@ -215,7 +215,7 @@ mod tests {
         assert_eq!(storage.log.indexes(), 0..3);
         close(&config, storage, dir.path()).await.unwrap();
 
-        folder.bar(Barred { state: State::Recovering, why: format!("{epoch} {CHANGED}") }).unwrap();
+        folder.bar(Barred { state: State::Recovering, why: format!("{epoch} {CHANGED_MARKER}") }).unwrap();
         recover(&config, &mut folder, led(true)).await.unwrap();
         assert_eq!(folder.barred().unwrap().state, State::Diverged);
         assert_eq!(folder.identity().member.as_ref().unwrap().epoch, 0);

@@ -14,14 +14,14 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::{Lacks, Node, RunError, recover, standing};
-use crate::enter::{EnterError, Expelled};
+use crate::enter::{EnterError, Expulsion};
 use crate::raft::BarrierError;
 use crate::storage::kv::backend::Backend;
 use crate::storage::{collect, repair, scrub, watchdog};
 use crate::{access, data, fetch, lead, read, report, steal, topics};
 
 /// Number of queue servers that may hand out all offered credits at the same time.
-const FULL_QUEUES: usize = 4;
+const MAX_BUSY_QUEUE_SERVERS: usize = 4;
 
 impl Node {
     /// Serves until shutdown or failure; at shutdown leadership is handed over first, so that no client waits for an election.
@@ -38,14 +38,16 @@ impl Node {
             biased;
             // This comes first, because Raft fails for the same reason.
             found = self.raft.diverged() => Err(RunError::Diverged(found)),
-            lacks = self.judge.set_back(&self.raft, &self.door, &self.member) => Err(RunError::SetBack(lacks)),
+            lacks = self.detector.set_back(&self.raft, &self.admission, &self.member) => {
+                Err(RunError::SetBack(lacks))
+            }
             epoch = recover::ordered(&self.recovery) => Err(RunError::Recovery(epoch)),
             failed = self.failed() => Err(RunError::Failed(failed)),
             panicked = panicked(&mut work) => Err(RunError::Failed(panicked)),
             () = shutdown.cancelled() => Ok(()),
             expelled = self.expelled() => Err(match expelled {
-                Expelled::Refused(why) => EnterError::Refused(why).into(),
-                Expelled::Since(epoch) => RunError::SetBack(Lacks::Recovery(epoch)),
+                Expulsion::Refused(why) => EnterError::Refused(why).into(),
+                Expulsion::LaterEpoch(epoch) => RunError::SetBack(Lacks::Recovery(epoch)),
             }),
             ended = server.as_mut() => match ended {
                 Ok(()) => Err(RunError::Failed("the gRPC server ended by itself".to_owned())),
@@ -80,10 +82,11 @@ impl Node {
         data: Bound,
         stop: &CancellationToken,
     ) -> impl Future<Output = Result<(), tonic::transport::Error>> + use<> {
-        // Each queue server may hand out all the credits that it was offered. With more than [`FULL_QUEUES`] of them, the channel is the
-        // limit.
-        let (leader_claims, leader_tasks) = mpsc::channel(limits::LEADER_CREDITS as usize * FULL_QUEUES);
-        let (read_claims, read_tasks) = mpsc::channel(limits::READ_CREDITS as usize * FULL_QUEUES);
+        // Each queue server may hand out all the credits that it was offered. With more than [`MAX_BUSY_QUEUE_SERVERS`] of them, the
+        // channel is the limit.
+        let (leader_claims, leader_tasks) =
+            mpsc::channel(limits::LEADER_CREDITS as usize * MAX_BUSY_QUEUE_SERVERS);
+        let (read_claims, read_tasks) = mpsc::channel(limits::READ_CREDITS as usize * MAX_BUSY_QUEUE_SERVERS);
         work.spawn(report::run(self.reporter.clone(), stop.clone()));
         let data = data.with_guests(self.guests.clone()).with_plain_chunks(self.plain_chunks());
         work.spawn(data::run(data, self.data_config(), stop.clone()));
@@ -97,7 +100,7 @@ impl Node {
         if self.config.neighbours {
             work.spawn(self.neighbours.clone().run(stop.clone()));
         }
-        let others = fetch::Nodes::new(self.channels.clone(), self.peers.clone(), self.tree.clone());
+        let others = fetch::RepairSource::new(self.channels.clone(), self.peers.clone(), self.tree.clone());
         let (world, chunks) = (self.config.world.clone(), self.storage.chunks.clone());
         work.spawn(repair::run(world, chunks, Arc::new(others), stop.clone()));
         work.spawn(self.tree.clone().run(stop.clone()));
@@ -132,19 +135,19 @@ impl Node {
     }
 
     /// Resolves when this node must not go on as a member.
-    async fn expelled(&self) -> Expelled {
+    async fn expelled(&self) -> Expulsion {
         let view = self.raft.view();
         loop {
             let leads = || view.borrow().leading;
-            let expelled = self.door.expelled(&self.member, leads, self.listed.subscribe()).await;
-            let Expelled::Since(epoch) = expelled else { return expelled };
+            let expelled = self.admission.expelled(&self.member, leads, self.member_status.subscribe()).await;
+            let Expulsion::LaterEpoch(epoch) = expelled else { return expelled };
             // The queue servers that were asked may know only the recovered nodes.
             match self.raft.barrier(limits::RPC).await {
                 Err(BarrierError::NoLeader) => return expelled,
                 // The node ends for that reason.
                 Err(BarrierError::Stopped(_)) => return std::future::pending().await,
                 // A node that lags has a leader, too.
-                Ok(_) | Err(BarrierError::Late) => self.door.memory.ignore(epoch).await,
+                Ok(_) | Err(BarrierError::Late) => self.admission.memory.ignore(epoch).await,
             }
         }
     }

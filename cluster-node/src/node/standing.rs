@@ -11,7 +11,7 @@ use crate::raft::{self, BarrierError, View};
 use crate::storage::open::Storage;
 
 /// How often missing chunks are counted.
-const COUNT_EVERY: Duration = Duration::from_secs(1);
+const COUNT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Keeps `into` up to date until `stop`.
 pub(super) async fn run(
@@ -37,7 +37,7 @@ async fn follow(raft: &raft::Handle, storage: &Storage, into: &watch::Sender<Sta
     storage.chunks.replayed();
     loop {
         into.send_replace(standing(&raft.view().borrow(), storage.chunks.missing_count()));
-        tokio::time::sleep(COUNT_EVERY).await;
+        tokio::time::sleep(COUNT_INTERVAL).await;
     }
 }
 

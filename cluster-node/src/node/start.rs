@@ -10,18 +10,18 @@ use gossamer_proto::trust::Guests;
 use gossamer_proto::v1::NodeReport;
 use tokio::sync::watch;
 
-use super::judge::Judge;
+use super::judge::SetBackDetector;
 use super::{Node, RunError};
 use crate::agreement::Agreement;
 use crate::agreement::others::Others;
 use crate::config::Config;
 use crate::data::ticket::Tickets;
-use crate::enter::Door;
+use crate::enter::AdmissionClient;
 use crate::folder::Folder;
 use crate::identity::{Former, Member};
 use crate::neighbours::{self, Neighbours};
 use crate::net::peers::{Cluster, Peers};
-use crate::net::reported_queues::Told;
+use crate::net::reported_queues::ReportedQueues;
 use crate::report::Reporter;
 use crate::storage::open::Storage;
 use crate::storage::scrub;
@@ -35,10 +35,10 @@ impl Node {
         storage: Storage,
         member: Member,
         channels: Channels,
-        door: Door,
+        admission: AdmissionClient,
     ) -> Result<Self, RunError> {
-        let own_address = door.own_address.clone();
-        let judge = Judge::new(folder, &storage, &member, &door);
+        let own_address = admission.own_address.clone();
+        let detector = SetBackDetector::new(folder, &storage, &member, &admission);
         let peers =
             Peers::new(channels.clone(), Cluster { id: member.cluster_id.clone(), epoch: member.epoch });
         let raft = raft::start(raft::Config {
@@ -84,7 +84,7 @@ impl Node {
             reserve_bytes: config.reserve_bytes,
         });
         let (served, led) = (Arc::<AtomicU64>::default(), Arc::<AtomicU64>::default());
-        let told = Told::new(config.told.clone());
+        let reported = ReportedQueues::new(config.told.clone());
         let (agreement, others) = (Agreement::new(&config.world, folder), Others::default());
         let scrub = scrub::Scrub {
             world: config.world.clone(),
@@ -106,7 +106,7 @@ impl Node {
                 storage_id: Bytes::copy_from_slice(&folder.identity().storage_id),
                 replaces: folder.identity().replaces.iter().map(Former::report).collect(),
                 run: folder.identity().run,
-                process: door.process.clone(),
+                process: admission.process.clone(),
                 reserve_bytes: config.reserve_bytes,
                 knows: level::in_message(folder.format().highest()),
                 page_port: config.page.map_or(0, |(port, _)| port.into()),
@@ -124,7 +124,7 @@ impl Node {
             scrub: scrub.progress.clone(),
             tree: tree.clone(),
             peers: peers.clone(),
-            told: told.clone(),
+            reported: reported.clone(),
             agreement: agreement.clone(),
             others: others.clone(),
             broker: config.broker.clone(),
@@ -151,7 +151,7 @@ impl Node {
             member,
             channels,
             peers,
-            told,
+            reported,
             agreement,
             others,
             raft,
@@ -166,9 +166,9 @@ impl Node {
             neighbours,
             tree,
             own_address,
-            door,
-            judge,
-            listed: watch::Sender::default(),
+            admission,
+            detector,
+            member_status: watch::Sender::default(),
             recovery: watch::Sender::default(),
         })
     }

@@ -25,7 +25,7 @@ use crate::storage::position::Position;
 use crate::storage::refill::Refill;
 
 /// The snapshot's index is a multiple of this.
-const JUMP: u64 = 10_000_000_000;
+const INDEX_STEP: u64 = 10_000_000_000;
 
 /// Applies the log and builds the snapshot, for `node` with the folder `dir`. Raft must not run meanwhile. `decide` is called before the
 /// first change that cannot be taken back: until then only the catalogue differs, which can be built anew.
@@ -44,7 +44,7 @@ pub async fn go_on_alone(
     };
     let terms = world.blocking.run(open).await?;
     let end = storage.log.indexes().end;
-    let is_beyond = |at: Position| at.index >= end.max(JUMP) && at.index.is_multiple_of(JUMP);
+    let is_beyond = |at: Position| at.index >= end.max(INDEX_STEP) && at.index.is_multiple_of(INDEX_STEP);
     if !storage.catalogue.applied().at.is_some_and(is_beyond) {
         apply_all(world, storage, &terms).await?;
         decide()?;
@@ -68,9 +68,9 @@ pub async fn go_on_alone(
     Ok(())
 }
 
-/// Returns a multiple of [`JUMP`] that is at least half of [`JUMP`] beyond `index`.
+/// Returns a multiple of [`INDEX_STEP`] that is at least half of [`INDEX_STEP`] beyond `index`.
 fn after(index: u64) -> u64 {
-    ((index + JUMP / 2) / JUMP + 1) * JUMP
+    ((index + INDEX_STEP / 2) / INDEX_STEP + 1) * INDEX_STEP
 }
 
 /// Applies the whole log, committed or not.

@@ -53,15 +53,15 @@ impl fmt::Display for Diverged {
 
 /// Compares what leaders send with what is committed on this node. Clones share the finding.
 #[derive(Clone)]
-pub(super) struct Guard {
+pub(super) struct DivergenceGuard {
     pub(super) terms: Arc<Terms>,
     log: Log,
     found: watch::Sender<Option<Diverged>>,
 }
 
-impl Guard {
+impl DivergenceGuard {
     pub(super) fn new(terms: Arc<Terms>, log: Log) -> Self {
-        Guard { terms, log, found: watch::Sender::new(None) }
+        DivergenceGuard { terms, log, found: watch::Sender::new(None) }
     }
 
     /// Fails if the request shows that its sender, a leader, lacks a committed entry. Once that has happened, every later call fails.
@@ -163,7 +163,7 @@ mod tests {
     }
 
     /// Entries 0 to 9, written by node 1 in term 1, are committed on this node, which has voted in term 4.
-    async fn guard(dir: &std::path::Path) -> Guard {
+    async fn guard(dir: &std::path::Path) -> DivergenceGuard {
         let world = World::real();
         let config = log::Config { segment_bytes: 1 << 20, cache_bytes: 1 << 20 };
         let log = Log::open(&world, &dir.join("log"), config).await.unwrap();
@@ -172,7 +172,7 @@ mod tests {
         log.save_vote(convert::from_vote(vote(4, 2)).encode_to_vec().into()).await.unwrap();
         let terms = Arc::new(Terms::open(&world, dir, [7; 16]));
         terms.note((0..10).map(|index| at(1, 1, index)));
-        Guard::new(terms, log)
+        DivergenceGuard::new(terms, log)
     }
 
     /// A former leader may lack anything, because openraft tells it that it was replaced. If the current leader lacks a committed entry,
@@ -198,7 +198,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let guard = guard(dir.path()).await;
         let (last, sender) = (at(5, 3, 500), vote(5, 3));
-        let told = |starts| History::told(starts, last);
+        let told = |starts| History::from_wire(starts, last);
         guard.snapshot(sender, last, None).unwrap();
         guard.snapshot(sender, last, told(vec![at(1, 1, 0), at(5, 3, 10)]).as_ref()).unwrap();
         let found = guard.snapshot(sender, last, told(vec![at(1, 1, 0), at(5, 3, 9)]).as_ref()).unwrap_err();

@@ -35,50 +35,50 @@ use crate::net::peers::Peers;
 
 /// Time between the elections of two voters that have both found the leader dead: enough for the first one to win on disks that sync
 /// within a few milliseconds.
-const TURN: Duration = Duration::from_millis(30);
+const ELECTION_STAGGER: Duration = Duration::from_millis(30);
 /// Pause before a voter asks for votes again. If the first election is still going on, another one would only delay it.
-const ASK_AGAIN: Duration = Duration::from_millis(60);
+const ELECTION_RETRY_PAUSE: Duration = Duration::from_millis(60);
 /// Number of times that a voter asks. After that, openraft's own timeout has expired.
-const ASKS: u32 = 4;
+const ELECTION_ATTEMPTS: u32 = 4;
 /// Pause before a voter connects to the leader's port again: a process that ends may accept connections for some milliseconds after it has
 /// closed others.
-const LOOK_AGAIN: Duration = Duration::from_millis(10);
+const PROBE_PAUSE: Duration = Duration::from_millis(10);
 /// Number of times that a voter connects to the leader's port.
-const LOOKS: u32 = 20;
+const PROBE_ATTEMPTS: u32 = 20;
 /// First pause before a voter asks a leader again which process it is. A node that has just started does not know the leader's address yet.
-const LEARN_AGAIN: Duration = Duration::from_millis(50);
+const FIRST_IDENTIFY_PAUSE: Duration = Duration::from_millis(50);
 /// Longest such pause, for a voter that cannot connect to its leader.
-const LEARN_SELDOM: Duration = Duration::from_secs(2);
+const MAX_IDENTIFY_PAUSE: Duration = Duration::from_secs(2);
 /// Shortest time between two signals that this node follows, however many entries it accepts.
-const TELL_EVERY: Duration = Duration::from_millis(HEARTBEAT_MS / 2);
+const MIN_NOTIFY_INTERVAL: Duration = Duration::from_millis(HEARTBEAT_MS / 2);
 
 /// What the node's gRPC service notices. Clones share it.
 #[derive(Clone, Default)]
-pub(super) struct Signs(Arc<Noticed>);
+pub(super) struct LeaderSignals(Arc<SignalsInner>);
 
 #[derive(Default)]
-struct Noticed {
+struct SignalsInner {
     /// An append stream has ended that carried more than a heartbeat.
     broken: Notify,
     /// A candidate was refused.
     refused: Notify,
-    followed: Mutex<Followed>,
+    followed: Mutex<LastAppend>,
     /// This node accepts heartbeats or entries.
     follows: Notify,
 }
 
 /// When this node last accepted heartbeats or entries.
 #[derive(Clone, Copy, Default)]
-struct Followed {
+struct LastAppend {
     at: Option<Instant>,
     /// When `follows` was last notified.
-    told: Option<Instant>,
+    notified_at: Option<Instant>,
 }
 
-impl Signs {
+impl LeaderSignals {
     /// Watches one append stream to this node, until the result is dropped together with the stream.
-    pub(super) fn appends(&self) -> Appends {
-        Appends { signs: self.clone(), requests: 0, is_over: false }
+    pub(super) fn appends(&self) -> AppendStreamWatch {
+        AppendStreamWatch { signals: self.clone(), requests: 0, is_over: false }
     }
 
     /// Notes that this node has accepted a heartbeat or entries.
@@ -86,8 +86,8 @@ impl Signs {
         let now = Instant::now();
         let mut followed = self.0.followed.lock().expect("nothing panics while holding it");
         followed.at = Some(now);
-        if followed.told.is_none_or(|told| now >= told + TELL_EVERY) {
-            followed.told = Some(now);
+        if followed.notified_at.is_none_or(|notified_at| now >= notified_at + MIN_NOTIFY_INTERVAL) {
+            followed.notified_at = Some(now);
             self.0.follows.notify_one();
         }
     }
@@ -109,14 +109,14 @@ impl Signs {
 }
 
 /// An append stream to this node.
-pub(super) struct Appends {
-    signs: Signs,
+pub(super) struct AppendStreamWatch {
+    signals: LeaderSignals,
     requests: u64,
     /// The sender has ended the stream; the connection did not break.
     is_over: bool,
 }
 
-impl Appends {
+impl AppendStreamWatch {
     /// Notes that another request has come, or that the sender has ended the stream.
     pub(super) fn note(&mut self, has_come: bool) {
         self.requests += u64::from(has_come);
@@ -124,12 +124,12 @@ impl Appends {
     }
 }
 
-impl Drop for Appends {
+impl Drop for AppendStreamWatch {
     fn drop(&mut self) {
         // openraft opens a stream for each heartbeat, and ends it after that single request.
         let is_heartbeat = self.is_over && self.requests <= 1;
         if !is_heartbeat {
-            self.signs.0.broken.notify_one();
+            self.signals.0.broken.notify_one();
         }
     }
 }
@@ -146,7 +146,7 @@ struct Process {
 pub(super) struct Voter {
     pub(super) raft: Raft,
     pub(super) peers: Peers,
-    pub(super) signs: Signs,
+    pub(super) signals: LeaderSignals,
 }
 
 impl Voter {
@@ -161,7 +161,7 @@ impl Voter {
                 view.wait_for(is_other).await.is_ok()
             };
             tokio::select! {
-                never = self.succeed(&now) => match never {},
+                never = self.replace_when_dead(&now) => match never {},
                 goes_on = replaced => if !goes_on { return },
             }
         }
@@ -169,16 +169,16 @@ impl Voter {
 
     /// Waits until the leader is dead, then takes part in the election of the next one. The caller drops this future as soon as the leader
     /// or the term has changed.
-    async fn succeed(&self, now: &View) -> Infallible {
+    async fn replace_when_dead(&self, now: &View) -> Infallible {
         let is_voter = now.voters.contains(&now.id);
         let Some(leader) = now.leader.filter(|leader| is_voter && *leader != now.id) else {
             return std::future::pending().await;
         };
         let process = self.process(leader).await;
         // Candidates that were refused in earlier elections do not count.
-        let _ = self.signs.0.refused.notified().now_or_never();
+        let _ = self.signals.0.refused.notified().now_or_never();
         loop {
-            self.signs.0.broken.notified().await;
+            self.signals.0.broken.notified().await;
             if is_dead(&self.peers, leader, &process).await {
                 tracing::info!(leader, "the leader's process has ended");
                 self.elect(leader, now).await;
@@ -188,14 +188,14 @@ impl Voter {
 
     /// Asks the leader which process it is, until it answers.
     async fn process(&self, leader: u64) -> Process {
-        let mut pause = LEARN_AGAIN;
+        let mut pause = FIRST_IDENTIFY_PAUSE;
         loop {
             // As long as the address is not known, looking again costs nothing.
             if let Some(address) = self.peers.of(leader) {
                 if let Some(report) = self.peers.report(leader, StateRequest::default()).await {
                     return Process { address: address.control, run: report.run };
                 }
-                pause = (pause * 2).min(LEARN_SELDOM);
+                pause = (pause * 2).min(MAX_IDENTIFY_PAUSE);
             }
             sleep(pause).await;
         }
@@ -212,19 +212,21 @@ impl Voter {
         }
         // A candidate that this voter has refused will hardly win: its log is shorter, or it found out first that the leader is dead. So
         // this voter need not wait for it any longer.
-        let _ = timeout(TURN * turn(&now.voters, leader, now.id), self.signs.0.refused.notified()).await;
-        for _ in 0..ASKS {
+        let _ =
+            timeout(ELECTION_STAGGER * turn(&now.voters, leader, now.id), self.signals.0.refused.notified())
+                .await;
+        for _ in 0..ELECTION_ATTEMPTS {
             if view::current(&self.raft).term != now.term || self.raft.trigger().elect(true).await.is_err() {
                 return;
             }
-            sleep(ASK_AGAIN).await;
+            sleep(ELECTION_RETRY_PAUSE).await;
         }
     }
 }
 
 /// Returns whether it is certain that this process has ended.
 async fn is_dead(peers: &Peers, leader: u64, process: &Process) -> bool {
-    for _ in 0..LOOKS {
+    for _ in 0..PROBE_ATTEMPTS {
         match peers.probe(&process.address).await {
             Err(ConnectError::Io(_, error)) if error.kind() == io::ErrorKind::ConnectionRefused => {
                 // At an address that the leader has left, a refusal shows nothing.
@@ -233,7 +235,7 @@ async fn is_dead(peers: &Peers, leader: u64, process: &Process) -> bool {
                 }
                 break;
             }
-            Err(ConnectError::Io(..)) => sleep(LOOK_AGAIN).await,
+            Err(ConnectError::Io(..)) => sleep(PROBE_PAUSE).await,
             _ => break,
         }
     }
@@ -256,7 +258,7 @@ mod tests {
     use tokio::task::JoinHandle;
 
     use super::*;
-    use crate::net::peers::{Address, Cluster, Since};
+    use crate::net::peers::{Address, Cluster, ReportVersion};
 
     /// Each voter has a turn of its own, whichever node has led.
     #[test]
@@ -271,12 +273,12 @@ mod tests {
     /// heartbeat. Streams with only heartbeats end all the time.
     #[test]
     fn which_streams_count() {
-        let signs = Signs::default();
+        let signals = LeaderSignals::default();
         let is_noticed = |noted: &[bool]| {
-            let mut appends = signs.appends();
+            let mut appends = signals.appends();
             noted.iter().for_each(|has_come| appends.note(*has_come));
             drop(appends);
-            signs.0.broken.notified().now_or_never().is_some()
+            signals.0.broken.notified().now_or_never().is_some()
         };
         assert!(!is_noticed(&[true, false]));
         assert!(is_noticed(&[true, true, false]));
@@ -297,7 +299,7 @@ mod tests {
         let peers = Peers::new(Channels::new(&World::real(), Trust::Loopback), Cluster::default());
         let learn = |address: &str| {
             let address = Address { control: address.to_owned(), data: address.to_owned() };
-            peers.learn(2, address, Since::default());
+            peers.learn(2, address, ReportVersion::default());
         };
         let (address, listening) = closing().await;
         learn(&address);

@@ -16,36 +16,37 @@ use tokio_util::sync::CancellationToken;
 
 use super::Handle;
 use super::convert::from_position;
-use super::handle::Shared;
+use super::handle::HandleInner;
 use super::types::{LogId, Types, Vote};
-use super::wire::send_append::{self, Pace};
+use super::wire::send_append::{self, AnswerTimeout};
 use super::wire::send_snapshot::{self, Parts};
 use crate::net::peers::Lane;
 use crate::storage::position::Position;
 
 /// How long a snapshot transfer continues to a node that is no longer a child. A gigabyte takes less than this at 20 Mbit/s.
-const LINGER: Duration = Duration::from_secs(600);
+const SNAPSHOT_GRACE_PERIOD: Duration = Duration::from_secs(600);
 /// Reason given when the node was removed.
-const REMOVED: &str = "it was removed from the cluster";
+const REMOVED_REASON: &str = "it was removed from the cluster";
 /// Reason given when there is no leader's vote to send.
-const NO_VOTE: &str = "it leads itself, or raft has ended";
+const NO_VOTE_REASON: &str = "it leads itself, or raft has ended";
 
 impl Handle {
     /// Sends `node`, which has applied everything up to `from`, all later entries as they are applied here, until `over` is cancelled. A
-    /// snapshot transfer that has begun continues for [`LINGER`], because the next parent would have to start again. Returns why it ended.
+    /// snapshot transfer that has begun continues for [`SNAPSHOT_GRACE_PERIOD`], because the next parent would have to start again. Returns
+    /// why it ended.
     pub async fn feed(&self, node: u64, from: Option<Position>, over: &CancellationToken) -> String {
         let fed = async {
             let known = self.shared.network.link(node, Lane::Log).check_knows(self.level()).await;
             known.map_err(|error| error.to_string())?;
             if self.shared.store.has_removed(node) {
-                return Err(REMOVED.to_owned());
+                return Err(REMOVED_REASON.to_owned());
             }
             let too_long = async {
                 over.cancelled().await;
-                tokio::time::sleep(LINGER).await;
+                tokio::time::sleep(SNAPSHOT_GRACE_PERIOD).await;
             };
             let from = tokio::select! {
-                near = self.bring_near(node, from.map(from_position)) => near?,
+                near = self.send_snapshot_if_needed(node, from.map(from_position)) => near?,
                 () = too_long => return Err("another may send the snapshot faster".to_owned()),
             };
             over.run_until_cancelled(self.feed_entries(node, from)).await.unwrap_or(Ok(()))
@@ -54,15 +55,15 @@ impl Handle {
     }
 
     /// Sends a snapshot if the log no longer has the entries that the node needs. Returns the last entry that the node then holds.
-    async fn bring_near(&self, node: u64, from: Option<LogId>) -> Result<Option<LogId>, String> {
+    async fn send_snapshot_if_needed(&self, node: u64, from: Option<LogId>) -> Result<Option<LogId>, String> {
         if next(from) >= self.shared.log.indexes().start {
             return Ok(from);
         }
-        let Shared { world, snapshots, guard, .. } = &*self.shared;
+        let HandleInner { world, snapshots, guard, .. } = &*self.shared;
         let snapshot =
             snapshots.current().ok_or("the log does not go back so far, and there is no snapshot")?;
         let at = snapshot.meta.at;
-        let vote = self.leaders_vote(node).await.ok_or(NO_VOTE)?;
+        let vote = self.leaders_vote(node).await.ok_or(NO_VOTE_REASON)?;
         let client = self.shared.network.link(node, Lane::Snapshots).client(Lane::Snapshots);
         let client = client.map_err(|error| error.to_string())?;
         let parts = Parts::new(world.clone(), snapshots.clone(), snapshot, guard.terms.clone());
@@ -73,10 +74,10 @@ impl Handle {
 
     async fn feed_entries(&self, node: u64, from: Option<LogId>) -> Result<(), String> {
         let link = self.shared.network.link(node, Lane::Log);
-        let pace = Pace::of(node, Lane::Log, &RPCOption::new(RPC), &self.shared.peers);
+        let answer_timeout = AnswerTimeout::of(node, Lane::Log, &RPCOption::new(RPC), &self.shared.peers);
         let requests = Box::pin(self.applied_after(from, node));
         let reads = self.shared.network.reads.clone();
-        let answers = send_append::pipeline(|| link.client(Lane::Log), requests, pace, reads).await;
+        let answers = send_append::pipeline(|| link.client(Lane::Log), requests, answer_timeout, reads).await;
         let mut answers = answers.map_err(|error| error.to_string())?;
         while let Some(answer) = answers.next().await {
             answer.map_err(|error| error.to_string())?.map_err(|refused| refused.to_string())?;

@@ -11,11 +11,11 @@ use tokio::time::timeout;
 use super::{Handle, view};
 
 /// How long a leader waits until another node leads.
-const HAND_OVER: Duration = Duration::from_secs(2);
+const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a successor may take to ask for votes before the next one is told to take over.
-const BEGIN: Duration = Duration::from_millis(100);
+const CAMPAIGN_TIMEOUT: Duration = Duration::from_millis(100);
 /// How long voters may take to say whether they lack chunks. Writes go on meanwhile.
-const ANSWER: Duration = Duration::from_millis(250);
+const REPORT_TIMEOUT: Duration = Duration::from_millis(250);
 
 impl Handle {
     /// Hands leadership to the voter that is most fit to lead. Returns when another node leads, or when none did within
@@ -44,14 +44,14 @@ impl Handle {
                     return;
                 }
                 // The successor asks this node, too, for its vote in the next term.
-                if timeout(BEGIN, view.wait_for(|view| view.term > now.term)).await.is_ok() {
+                if timeout(CAMPAIGN_TIMEOUT, view.wait_for(|view| view.term > now.term)).await.is_ok() {
                     break;
                 }
                 tracing::info!(successor, "this voter does not take over leadership; trying the next one");
             }
             let _ = view.wait_for(|view| view.term > now.term && view.leader.is_some()).await;
         };
-        if timeout(HAND_OVER, moved).await.is_err() {
+        if timeout(HAND_OVER_TIMEOUT, moved).await.is_err() {
             tracing::warn!(successors = ?order, "leadership was not taken over in time");
         }
     }
@@ -61,7 +61,7 @@ impl Handle {
         let others = nodes.iter().copied().filter(|node| *node != self.id());
         let asked = others.map(|node| async move {
             let report = self.shared.peers.report(node, StateRequest::default());
-            let report = timeout(ANSWER, report).await.ok()??;
+            let report = timeout(REPORT_TIMEOUT, report).await.ok()??;
             (report.missing_chunks == 0).then_some(node)
         });
         join_all(asked).await.into_iter().flatten().collect()

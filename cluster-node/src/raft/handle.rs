@@ -18,10 +18,10 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 
 use super::convert::to_position;
-use super::diverged::{Diverged, Guard};
-use super::failover::Signs;
-use super::promised::Confirmed;
-use super::question::Questions;
+use super::diverged::{Diverged, DivergenceGuard};
+use super::failover::LeaderSignals;
+use super::promised::ConfirmedTracker;
+use super::question::ReadIndexStreams;
 use super::relay::Relay;
 use super::store::log_store::LogStore;
 use super::types::{Leader, Proposal, Raft, Types};
@@ -77,10 +77,10 @@ pub enum BarrierError {
 /// This node's Raft. Cheap to clone. When the last clone is gone, the background tasks end.
 #[derive(Clone)]
 pub struct Handle {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<HandleInner>,
 }
 
-pub(super) struct Shared {
+pub(super) struct HandleInner {
     pub(super) id: u64,
     pub(super) raft: Raft,
     pub(super) world: World,
@@ -88,15 +88,15 @@ pub(super) struct Shared {
     pub(super) dir: PathBuf,
     pub(super) log: Log,
     pub(super) store: LogStore,
-    pub(super) guard: Guard,
+    pub(super) guard: DivergenceGuard,
     pub(super) refill: Arc<Refill>,
     pub(super) snapshots: Arc<Snapshots>,
     pub(super) peers: Peers,
     pub(super) network: Network,
-    pub(super) questions: Questions,
+    pub(super) questions: ReadIndexStreams,
     pub(super) relay: Relay,
-    pub(super) confirmed: Confirmed,
-    pub(super) signs: Signs,
+    pub(super) confirmed: ConfirmedTracker,
+    pub(super) signals: LeaderSignals,
     /// The node that this one asks for read barriers instead of the leader.
     pub(super) upstream: watch::Sender<Option<u64>>,
     pub(super) view: watch::Receiver<View>,
@@ -211,8 +211,9 @@ impl Handle {
 
     /// The service that other nodes call, for this node's gRPC server.
     pub fn service(&self) -> Service {
-        let Shared { raft, world, dir, snapshots, refill, guard, peers, signs, store, shutdown, .. } =
-            &*self.shared;
+        let HandleInner {
+            raft, world, dir, snapshots, refill, guard, peers, signals, store, shutdown, ..
+        } = &*self.shared;
         Service {
             raft: raft.clone(),
             world: world.clone(),
@@ -222,7 +223,7 @@ impl Handle {
             guard: guard.clone(),
             peers: peers.clone(),
             highest: store.highest(),
-            signs: signs.clone(),
+            signals: signals.clone(),
             receiving: Arc::new(Semaphore::new(1)),
             shutdown: shutdown.clone(),
         }

@@ -113,26 +113,26 @@ pub async fn holds(log: &Log, own: Option<Position>, entry: Position) -> io::Res
 /// Finds the last entry that is both committed and on disk. An entry that is committed now is on disk a moment later. So each look confirms
 /// what the one before has seen, even under a constant stream of entries.
 #[derive(Default)]
-pub(super) struct Confirmed(Mutex<Looked>);
+pub(super) struct ConfirmedTracker(Mutex<TrackerState>);
 
 #[derive(Default)]
-struct Looked {
+struct TrackerState {
     confirmed: Option<Position>,
     committed: Option<Position>,
 }
 
-impl Confirmed {
+impl ConfirmedTracker {
     /// The entry `flushed` is on disk, with all entries before it. The leader that wrote it had every committed entry that is not later in
     /// Raft's order. So these are on disk here, too.
-    fn look(&self, flushed: Option<Position>, committed: Option<Position>) -> Option<Position> {
-        let mut looked = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        for candidate in [looked.committed, committed] {
+    fn update(&self, flushed: Option<Position>, committed: Option<Position>) -> Option<Position> {
+        let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        for candidate in [state.committed, committed] {
             if candidate <= flushed {
-                looked.confirmed = looked.confirmed.max(candidate);
+                state.confirmed = state.confirmed.max(candidate);
             }
         }
-        looked.committed = committed;
-        looked.confirmed
+        state.committed = committed;
+        state.confirmed
     }
 }
 
@@ -167,7 +167,7 @@ impl Handle {
         let raft = &self.shared.raft;
         let flushed = raft.watch_log_progress().get().and_then(|flushed| flushed.last_log_id);
         let committed = raft.watch_commit_progress().get();
-        self.shared.confirmed.look(flushed.map(to_position), committed.map(to_position))
+        self.shared.confirmed.update(flushed.map(to_position), committed.map(to_position))
     }
 }
 
@@ -271,12 +271,12 @@ mod tests {
     #[test]
     fn committed_and_flushed() {
         let at = |term, index| Some(Position { term, node: 1, index });
-        let confirmed = Confirmed::default();
-        assert_eq!(confirmed.look(None, None), None);
-        assert_eq!(confirmed.look(at(1, 4), at(1, 6)), None);
-        assert_eq!(confirmed.look(at(1, 7), at(1, 9)), at(1, 6));
-        assert_eq!(confirmed.look(at(1, 12), at(2, 10)), at(1, 9));
-        assert_eq!(confirmed.look(at(2, 8), at(2, 10)), at(1, 9));
-        assert_eq!(confirmed.look(at(2, 10), at(2, 10)), at(2, 10));
+        let confirmed = ConfirmedTracker::default();
+        assert_eq!(confirmed.update(None, None), None);
+        assert_eq!(confirmed.update(at(1, 4), at(1, 6)), None);
+        assert_eq!(confirmed.update(at(1, 7), at(1, 9)), at(1, 6));
+        assert_eq!(confirmed.update(at(1, 12), at(2, 10)), at(1, 9));
+        assert_eq!(confirmed.update(at(2, 8), at(2, 10)), at(1, 9));
+        assert_eq!(confirmed.update(at(2, 10), at(2, 10)), at(2, 10));
     }
 }

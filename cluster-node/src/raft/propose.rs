@@ -37,12 +37,12 @@ impl Propose for Handle {
 /// Handle to the task that fills batches. The task ends when all handles are dropped.
 #[derive(Clone)]
 pub struct Proposer {
-    queue: mpsc::Sender<Waiting>,
+    queue: mpsc::Sender<QueuedCommand>,
     /// Held for reading while a change of a file is proposed, and for writing during a change of the voters.
     gate: Arc<RwLock<()>>,
 }
 
-struct Waiting {
+struct QueuedCommand {
     command: v1::Command,
     term: u64,
     answer: oneshot::Sender<Result<Applied, ProposeError>>,
@@ -60,7 +60,7 @@ impl Proposer {
     /// Proposes a command in this term, together with other waiting commands.
     pub async fn propose(&self, command: v1::Command, term: u64) -> Result<Applied, ProposeError> {
         let (answer, applied) = oneshot::channel();
-        if self.queue.send(Waiting { command, term, answer }).await.is_err() {
+        if self.queue.send(QueuedCommand { command, term, answer }).await.is_err() {
             // The proposer task has ended, so the command was not proposed.
             return Err(ProposeError::NotLeader { leader: None });
         }
@@ -78,7 +78,7 @@ impl Proposer {
     }
 }
 
-async fn run(world: World, propose: Arc<dyn Propose>, mut queue: mpsc::Receiver<Waiting>) {
+async fn run(world: World, propose: Arc<dyn Propose>, mut queue: mpsc::Receiver<QueuedCommand>) {
     let under_way = Arc::new(Semaphore::new(BATCHES));
     let mut waiting = VecDeque::new();
     loop {
@@ -89,7 +89,7 @@ async fn run(world: World, propose: Arc<dyn Propose>, mut queue: mpsc::Receiver<
             }
         }
         // Waits for a free slot before it takes the batch, so that commands that arrive meanwhile are included.
-        let place = under_way.clone().acquire_owned().await.expect("it is never closed");
+        let slot = under_way.clone().acquire_owned().await.expect("it is never closed");
         while waiting.len() < LEADER_CREDITS as usize
             && let Ok(next) = queue.try_recv()
         {
@@ -99,14 +99,14 @@ async fn run(world: World, propose: Arc<dyn Propose>, mut queue: mpsc::Receiver<
         let (propose, now_ms) = (propose.clone(), world.clock.unix_ms());
         tokio::spawn(async move {
             send(&*propose, batch, term, now_ms).await;
-            drop(place);
+            drop(slot);
         });
     }
 }
 
 /// Takes the first waiting command and all later ones that may be in the same batch: same term, different names, and
 /// within the limits. The others stay in order.
-fn fill(waiting: &mut VecDeque<Waiting>) -> (Vec<Waiting>, u64) {
+fn fill(waiting: &mut VecDeque<QueuedCommand>) -> (Vec<QueuedCommand>, u64) {
     let term = waiting.front().map_or(0, |first| first.term);
     let (mut batch, mut rest) = (Vec::new(), VecDeque::new());
     let (mut names, mut bytes) = (BTreeSet::new(), 0);
@@ -128,7 +128,7 @@ fn fill(waiting: &mut VecDeque<Waiting>) -> (Vec<Waiting>, u64) {
 
 /// Reserves the names that a command affects. Returns false and reserves nothing if one of them is taken.
 fn reserve(names: &mut BTreeSet<String>, command: &v1::Command) -> bool {
-    let mine = named(command);
+    let mine = affected_names(command);
     if mine.iter().any(|name| names.contains(*name)) {
         return false;
     }
@@ -137,7 +137,7 @@ fn reserve(names: &mut BTreeSet<String>, command: &v1::Command) -> bool {
 }
 
 /// Returns the names of the files that a command affects.
-fn named(command: &v1::Command) -> Vec<&str> {
+fn affected_names(command: &v1::Command) -> Vec<&str> {
     match &command.kind {
         Some(command::Kind::Put(put)) => vec![&put.name],
         Some(command::Kind::Commit(commit)) => vec![&commit.name],
@@ -149,7 +149,7 @@ fn named(command: &v1::Command) -> Vec<&str> {
 
 /// Proposes a batch, and sends each caller the result of its command. The commands are applied even if their callers
 /// are gone. Refuses commands of a later level, which older programs would not apply.
-async fn send(propose: &dyn Propose, batch: Vec<Waiting>, term: u64, now_ms: u64) {
+async fn send(propose: &dyn Propose, batch: Vec<QueuedCommand>, term: u64, now_ms: u64) {
     let level = propose.level();
     let (batch, later): (Vec<_>, Vec<_>) =
         batch.into_iter().partition(|next| level::allows(level, &next.command));
@@ -265,7 +265,7 @@ mod tests {
         assert!(batches.len() <= BATCHES + 6, "{} batches are no group commit", batches.len());
         assert!(batches.iter().any(|(batch, _)| batch.commands.len() == BATCH_OPERATIONS));
         for (batch, term) in &*batches {
-            let names: BTreeSet<_> = batch.commands.iter().flat_map(named).collect();
+            let names: BTreeSet<_> = batch.commands.iter().flat_map(affected_names).collect();
             assert_eq!(names.len(), batch.commands.len(), "a name twice");
             assert!(batch.commands.len() <= BATCH_OPERATIONS && batch.now_ms > 0);
             assert!(batch.commands.iter().map(Message::encoded_len).sum::<usize>() <= APPEND_BYTES);

@@ -17,19 +17,19 @@ use tonic::Streaming;
 use crate::net::peers::Peers;
 
 /// Number of idle streams that are kept. Reads use one at a time.
-const IDLE: usize = 2;
+const MAX_IDLE_STREAMS: usize = 2;
 
 /// The idle streams to one node.
 #[derive(Default)]
-pub(super) struct Questions(Mutex<Vec<Line>>);
+pub(super) struct ReadIndexStreams(Mutex<Vec<ReadIndexStream>>);
 
-struct Line {
+struct ReadIndexStream {
     node: u64,
     questions: mpsc::Sender<ReadIndexRequest>,
     answers: Streaming<ReadIndexAnswer>,
 }
 
-impl Questions {
+impl ReadIndexStreams {
     /// Returns the answer of `node`. None if it cannot be asked or does not answer within [`RPC`].
     pub(super) async fn ask(
         &self,
@@ -38,40 +38,40 @@ impl Questions {
         question: ReadIndexRequest,
     ) -> Option<ReadIndexAnswer> {
         let asked = async {
-            let mut line = match self.take(node) {
-                Some(line) => {
-                    line.questions.send(question).await.ok()?;
-                    line
+            let mut stream = match self.take(node) {
+                Some(stream) => {
+                    stream.questions.send(question).await.ok()?;
+                    stream
                 }
-                None => Line::open(peers, node, question).await?,
+                None => ReadIndexStream::open(peers, node, question).await?,
             };
-            let answer = line.answers.message().await.ok()??;
-            self.put(line);
+            let answer = stream.answers.message().await.ok()??;
+            self.put(stream);
             Some(answer)
         };
         tokio::time::timeout(RPC, asked).await.ok().flatten()
     }
 
     /// Takes an idle stream to `node`. Drops streams to other nodes, which are of no use any more.
-    fn take(&self, node: u64) -> Option<Line> {
+    fn take(&self, node: u64) -> Option<ReadIndexStream> {
         let mut idle = self.idle();
-        idle.retain(|line| line.node == node);
+        idle.retain(|stream| stream.node == node);
         idle.pop()
     }
 
-    fn put(&self, line: Line) {
+    fn put(&self, stream: ReadIndexStream) {
         let mut idle = self.idle();
-        if idle.len() < IDLE {
-            idle.push(line);
+        if idle.len() < MAX_IDLE_STREAMS {
+            idle.push(stream);
         }
     }
 
-    fn idle(&self) -> MutexGuard<'_, Vec<Line>> {
+    fn idle(&self) -> MutexGuard<'_, Vec<ReadIndexStream>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Line {
+impl ReadIndexStream {
     /// Opens a stream that already carries its first request.
     async fn open(peers: &Peers, node: u64, question: ReadIndexRequest) -> Option<Self> {
         let channel = peers.channel(node)?;
@@ -79,6 +79,6 @@ impl Line {
         let (questions, outgoing) = mpsc::channel(1);
         questions.try_send(question).ok()?;
         let answers = client.read_index(ReceiverStream::new(outgoing)).await.ok()?.into_inner();
-        Some(Line { node, questions, answers })
+        Some(ReadIndexStream { node, questions, answers })
     }
 }

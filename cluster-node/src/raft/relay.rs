@@ -7,7 +7,7 @@ use tokio::sync::Mutex;
 use super::BarrierError;
 use crate::storage::position::Position;
 
-type Confirmed = Result<Position, BarrierError>;
+type ReadIndexResult = Result<Position, BarrierError>;
 
 /// Sends one request at a time. Its answer serves callers that came before the request was sent, and none that came later.
 #[derive(Default)]
@@ -15,12 +15,12 @@ pub(super) struct Relay {
     /// Number of requests sent so far.
     asked: AtomicU64,
     /// The last answer and the number of its request. Locked while a request is in progress.
-    last: Mutex<Option<(u64, Confirmed)>>,
+    last: Mutex<Option<(u64, ReadIndexResult)>>,
 }
 
 impl Relay {
     /// Returns the answer to a request that is sent after this call began, either by `ask` or by another caller.
-    pub(super) async fn answer(&self, ask: impl Future<Output = Confirmed>) -> Confirmed {
+    pub(super) async fn answer(&self, ask: impl Future<Output = ReadIndexResult>) -> ReadIndexResult {
         let before = self.asked.load(Ordering::SeqCst);
         let mut last = self.last.lock().await;
         if let Some((number, answer)) = &*last

@@ -12,11 +12,11 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::diverged::Guard;
-use super::failover::{self, Signs};
-use super::handle::{Handle, Shared};
-use super::promised::Confirmed;
-use super::question::Questions;
+use super::diverged::DivergenceGuard;
+use super::failover::{self, LeaderSignals};
+use super::handle::{Handle, HandleInner};
+use super::promised::ConfirmedTracker;
+use super::question::ReadIndexStreams;
 use super::relay::Relay;
 use super::store::compact::{self, Floor};
 use super::store::log_store::LogStore;
@@ -24,7 +24,7 @@ use super::store::state_machine::StateMachine;
 use super::terms::Terms;
 use super::ticks;
 use super::types::Raft;
-use super::view::{self, Followers};
+use super::view::{self, ViewChannels};
 use super::wire::network::Network;
 use crate::net::peers::Peers;
 use crate::storage::catalogue::Catalogue;
@@ -172,7 +172,7 @@ pub async fn start(config: Config) -> Result<Handle, StartError> {
     let unreadable = |error: std::io::Error| StartError::Storage(error.to_string());
     let (in_world, in_dir) = (world.clone(), dir.clone());
     let terms = Arc::new(world.blocking.run(move || Terms::open(&in_world, &in_dir, storage_id)).await);
-    let guard = Guard::new(terms.clone(), log.clone());
+    let guard = DivergenceGuard::new(terms.clone(), log.clone());
     let network = Network {
         world: world.clone(),
         peers: peers.clone(),
@@ -217,20 +217,20 @@ pub async fn start(config: Config) -> Result<Handle, StartError> {
     let (view_sender, view) = watch::channel(now);
     let ended = CancellationToken::new();
     let upstream = watch::Sender::new(None);
-    let followers = Followers {
+    let channels = ViewChannels {
         upstream: upstream.subscribe(),
         view: view_sender,
         applied: applied_sender,
         ended: ended.clone().drop_guard(),
     };
-    tokio::spawn(view::follow(raft.clone(), followers, witness));
+    tokio::spawn(view::follow(raft.clone(), channels, witness));
     let writing = TaskTracker::new();
     writing.spawn(terms.keep(shutdown.clone()));
     writing.close();
-    let signs = Signs::default();
-    let ticking = ticks::run(raft.clone(), signs.clone(), view.clone());
+    let signals = LeaderSignals::default();
+    let ticking = ticks::run(raft.clone(), signals.clone(), view.clone());
     tokio::spawn(shutdown.clone().run_until_cancelled_owned(ticking));
-    let voter = failover::Voter { raft: raft.clone(), peers: peers.clone(), signs: signs.clone() };
+    let voter = failover::Voter { raft: raft.clone(), peers: peers.clone(), signals: signals.clone() };
     tokio::spawn(shutdown.clone().run_until_cancelled_owned(voter.run(view.clone())));
     tokio::spawn(shutdown.clone().run_until_cancelled_owned(compact::run(
         raft.clone(),
@@ -241,7 +241,7 @@ pub async fn start(config: Config) -> Result<Handle, StartError> {
         compaction,
         floor,
     )));
-    let shared = Shared {
+    let shared = HandleInner {
         id,
         raft,
         world,
@@ -253,10 +253,10 @@ pub async fn start(config: Config) -> Result<Handle, StartError> {
         snapshots,
         peers,
         network,
-        questions: Questions::default(),
+        questions: ReadIndexStreams::default(),
         relay: Relay::default(),
-        confirmed: Confirmed::default(),
-        signs,
+        confirmed: ConfirmedTracker::default(),
+        signals,
         upstream,
         view,
         applied,

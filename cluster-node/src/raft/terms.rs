@@ -8,7 +8,7 @@
 //! - Only committed entries are recorded, so what is known of them never changes.
 //!
 //! # What it does not guarantee
-//! - The history may not go back to the first entry: older programs kept no such file, and beyond [`STARTS`] leaders the oldest are
+//! - The history may not go back to the first entry: older programs kept no such file, and beyond [`MAX_LEADERS`] leaders the oldest are
 //!   dropped.
 
 use std::io;
@@ -28,9 +28,9 @@ use crate::storage::position::Position;
 
 const FILE: &str = "terms";
 /// Number of leaders that are remembered.
-const STARTS: usize = 1024;
+const MAX_LEADERS: usize = 1024;
 /// Largest size of the file in bytes: a line holds three numbers and two spaces, and there are a first and a last line.
-const FILE_BYTES: usize = (STARTS + 2) * 64;
+const MAX_FILE_BYTES: usize = (MAX_LEADERS + 2) * 64;
 
 /// The history of the committed entries from some index on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -47,14 +47,14 @@ fn leader(at: Position) -> (u64, u64) {
 
 impl History {
     /// Decodes the history that another node reports for its log, which ends with `last`. None if it is missing or invalid.
-    pub(super) fn told(starts: Vec<Position>, last: Position) -> Option<History> {
+    pub(super) fn from_wire(starts: Vec<Position>, last: Position) -> Option<History> {
         let in_order = starts.windows(2).all(|pair| {
             let [one, next] = pair else { return false };
             one.index < next.index && leader(*one) < leader(*next)
         });
         let ends_so =
             starts.last().is_some_and(|start| start.index <= last.index && leader(*start) == leader(last));
-        (in_order && ends_so && starts.len() <= STARTS).then_some(History { starts, last: Some(last) })
+        (in_order && ends_so && starts.len() <= MAX_LEADERS).then_some(History { starts, last: Some(last) })
     }
 
     /// Returns the history up to this entry, to be sent to another node.
@@ -94,7 +94,7 @@ impl History {
             Some(last) if at.index == last.index + 1 => {}
             _ => self.starts.clear(),
         }
-        if self.starts.len() >= STARTS {
+        if self.starts.len() >= MAX_LEADERS {
             self.starts.remove(0);
         }
         self.starts.push(at);
@@ -122,7 +122,7 @@ impl History {
                 starts.push(*start);
             }
         }
-        starts.drain(..starts.len().saturating_sub(STARTS));
+        starts.drain(..starts.len().saturating_sub(MAX_LEADERS));
         *self = History { starts, last: Some(own) };
     }
 
@@ -159,7 +159,7 @@ pub(super) struct Terms {
 impl Terms {
     /// Reads the history from `dir`. A file that cannot be read counts as none. Blocks.
     pub(super) fn open(world: &World, dir: &Path, storage_id: [u8; 16]) -> Terms {
-        let bytes = read_bytes(world, &dir.join(FILE), FILE_BYTES).ok().flatten().unwrap_or_default();
+        let bytes = read_bytes(world, &dir.join(FILE), MAX_FILE_BYTES).ok().flatten().unwrap_or_default();
         let history = std::str::from_utf8(&bytes).ok().and_then(|text| History::decode(text, &storage_id));
         let history = Mutex::new(history.unwrap_or_default());
         Terms { world: world.clone(), dir: dir.to_owned(), storage_id, history, changed: Notify::new() }
@@ -290,10 +290,10 @@ mod tests {
             assert_eq!(own.lacking(other), Some(lacks), "{other:?}");
         }
         // The other node makes the same comparison.
-        let told = History::told(vec![at(1, 1, 0), at(5, 3, 9)], at(5, 3, 50)).unwrap();
+        let told = History::from_wire(vec![at(1, 1, 0), at(5, 3, 9)], at(5, 3, 50)).unwrap();
         assert_eq!(told.lacking(at(4, 1, 11)), Some(at(5, 3, 11)));
         assert_eq!(told.lacking(at(1, 1, 8)), None);
-        let short = History::told(vec![at(5, 3, 30)], at(5, 3, 50)).unwrap();
+        let short = History::from_wire(vec![at(5, 3, 30)], at(5, 3, 50)).unwrap();
         assert_eq!(short.lacking(at(4, 1, 11)), None, "it does not go back so far");
     }
 
@@ -303,7 +303,7 @@ mod tests {
         for starts in
             [vec![], vec![at(2, 1, 5), at(1, 1, 7)], vec![at(1, 1, 5), at(2, 1, 5)], vec![at(1, 1, 90)]]
         {
-            assert_eq!(History::told(starts, at(2, 1, 50)), None);
+            assert_eq!(History::from_wire(starts, at(2, 1, 50)), None);
         }
         let (own, id) = (history(), [7; 16]);
         let text = own.encode(&id);
@@ -321,13 +321,13 @@ mod tests {
         own.note(at(7, 2, 40));
         assert_eq!(own.starts, [at(7, 2, 40)], "nothing is known of what is between");
         own.note(at(8, 1, 41));
-        let told = History::told(vec![at(4, 1, 10), at(6, 3, 20), at(7, 2, 39)], at(7, 2, 40)).unwrap();
+        let told = History::from_wire(vec![at(4, 1, 10), at(6, 3, 20), at(7, 2, 39)], at(7, 2, 40)).unwrap();
         own.learn(&told);
         assert_eq!(own.starts, [at(4, 1, 10), at(6, 3, 20), at(7, 2, 39), at(8, 1, 41)]);
         assert_eq!((own.last, own.at(38)), (Some(at(8, 1, 41)), Some(at(6, 3, 38))));
         // A snapshot from a leader that was replaced meanwhile is not installed.
         let before = own.clone();
-        own.learn(&History::told(vec![at(5, 2, 30)], at(5, 2, 41)).unwrap());
+        own.learn(&History::from_wire(vec![at(5, 2, 30)], at(5, 2, 41)).unwrap());
         assert_eq!(own, before);
     }
 }

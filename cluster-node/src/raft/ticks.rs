@@ -17,24 +17,24 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::failover::Signs;
+use super::failover::LeaderSignals;
 use super::types::Raft;
 use super::view::View;
 
-const HEARTBEAT: Duration = Duration::from_millis(HEARTBEAT_MS);
-/// Interval between the heartbeats of a leader without changes, after one that a quorum has answered within [`HEARTBEAT`].
-const CALM_HEARTBEAT: Duration = Duration::from_millis(HEARTBEAT_MS * 2);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(HEARTBEAT_MS);
+/// Interval between the heartbeats of a leader without changes, after one that a quorum has answered within [`HEARTBEAT_INTERVAL`].
+const IDLE_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(HEARTBEAT_MS * 2);
 /// How long the timer rests after a follower has heard its leader.
-const REST: Duration = Duration::from_millis(HEARTBEAT_MS * 5 / 2);
+const TIMER_PAUSE: Duration = Duration::from_millis(HEARTBEAT_MS * 5 / 2);
 
 // The lease of a leader that is known to be dead does not delay an election: openraft first checks a fifth of a heartbeat after the rest.
 const _: () = assert!(HEARTBEAT_MS * 5 / 2 + HEARTBEAT_MS / 5 < ELECTION_MIN_MS);
 // While the next heartbeat is in time, the timer of a follower does not run.
-const _: () = assert!(CALM_HEARTBEAT.as_millis() < REST.as_millis());
+const _: () = assert!(IDLE_HEARTBEAT_INTERVAL.as_millis() < TIMER_PAUSE.as_millis());
 
 /// What a node needs the timer for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Part {
+enum TimerRole {
     /// For heartbeats. A quorum has just answered the last ones.
     Leader,
     /// For the election after the leader has fallen silent.
@@ -45,47 +45,47 @@ enum Part {
     Other,
 }
 
-impl Part {
+impl TimerRole {
     fn of(view: &View) -> Self {
         // While the voters change, the former ones may still have to elect a leader.
         let has_no_vote = view.membership_at.is_some() && !view.voters.contains(&view.id);
         match view.leader {
-            _ if view.leading => Part::Leader,
-            _ if has_no_vote => Part::Replica,
+            _ if view.leading => TimerRole::Leader,
+            _ if has_no_vote => TimerRole::Replica,
             // openraft elects the only voter at once, even while the leader that it replaces still sends heartbeats.
-            Some(leader) if leader != view.id && view.voters != [view.id] => Part::Follower,
-            _ => Part::Other,
+            Some(leader) if leader != view.id && view.voters != [view.id] => TimerRole::Follower,
+            _ => TimerRole::Other,
         }
     }
 }
 
 /// Switches the timer off and on until Raft ends.
-pub(super) async fn run(raft: Raft, signs: Signs, mut view: watch::Receiver<View>) {
+pub(super) async fn run(raft: Raft, signals: LeaderSignals, mut view: watch::Receiver<View>) {
     let mut written = None;
     loop {
-        let (part, last, is_alone) = {
+        let (role, last, is_alone) = {
             let view = view.borrow_and_update();
-            (Part::of(&view), Some(view.last_log_index), view.voters == [view.id])
+            (TimerRole::of(&view), Some(view.last_log_index), view.voters == [view.id])
         };
         let is_unchanged = std::mem::replace(&mut written, last) == last;
         let now = Instant::now();
-        let soon = now + HEARTBEAT;
-        let heard = signs.followed().map(|at| at + REST).filter(|until| *until > now);
-        let (rests, next) = match part {
-            Part::Leader => (is_unchanged, Some(soon)),
-            Part::Follower => (heard.is_some(), Some(heard.unwrap_or(soon))),
-            Part::Replica => (true, None),
-            Part::Other => (false, None),
+        let soon = now + HEARTBEAT_INTERVAL;
+        let heard = signals.followed().map(|at| at + TIMER_PAUSE).filter(|until| *until > now);
+        let (is_paused, next) = match role {
+            TimerRole::Leader => (is_unchanged, Some(soon)),
+            TimerRole::Follower => (heard.is_some(), Some(heard.unwrap_or(soon))),
+            TimerRole::Replica => (true, None),
+            TimerRole::Other => (false, None),
         };
-        raft.runtime_config().tick(!rests);
-        let sends = rests && part == Part::Leader;
+        raft.runtime_config().tick(!is_paused);
+        let sends = is_paused && role == TimerRole::Leader;
         if sends && raft.trigger().heartbeat().await.is_err() {
             return;
         }
         let due = async {
             // The only voter has nobody to wait for.
             if sends && (is_alone || is_answered(&raft, now).await) {
-                sleep_until(now + CALM_HEARTBEAT).await;
+                sleep_until(now + IDLE_HEARTBEAT_INTERVAL).await;
             } else {
                 sleep_until(next.unwrap_or(now)).await;
             }
@@ -93,13 +93,13 @@ pub(super) async fn run(raft: Raft, signs: Signs, mut view: watch::Receiver<View
         tokio::select! {
             changed = view.changed() => if changed.is_err() { return },
             // The rest begins anew with each heartbeat, so that it does not end while they come.
-            () = signs.follows(), if part == Part::Follower => {}
+            () = signals.follows(), if role == TimerRole::Follower => {}
             () = due, if next.is_some() => {}
         }
     }
 }
 
-/// Returns whether a quorum answers a heartbeat of this leader within [`HEARTBEAT`]. It was sent at `sent` or later.
+/// Returns whether a quorum answers a heartbeat of this leader within [`HEARTBEAT_INTERVAL`]. It was sent at `sent` or later.
 async fn is_answered(raft: &Raft, sent: Instant) -> bool {
     let mut metrics = raft.metrics();
     let answered = async {
@@ -114,7 +114,7 @@ async fn is_answered(raft: &Raft, sent: Instant) -> bool {
             }
         }
     };
-    timeout_at(sent + HEARTBEAT, answered).await.unwrap_or(false)
+    timeout_at(sent + HEARTBEAT_INTERVAL, answered).await.unwrap_or(false)
 }
 
 #[cfg(test)]
@@ -134,12 +134,12 @@ mod tests {
             membership_at: settled,
             ..View::default()
         };
-        assert!(Part::of(&View { leading: true, ..view(1, Some(1)) }) == Part::Leader);
-        assert!(Part::of(&view(1, Some(1))) == Part::Other);
-        assert!(Part::of(&view(1, None)) == Part::Other);
-        assert!(Part::of(&view(2, Some(1))) == Part::Follower);
-        assert!(Part::of(&View { voters: vec![2], ..view(2, Some(1)) }) == Part::Other);
-        assert!(Part::of(&view(4, None)) == Part::Replica);
-        assert!(Part::of(&View { membership_at: None, ..view(4, None) }) == Part::Other);
+        assert!(TimerRole::of(&View { leading: true, ..view(1, Some(1)) }) == TimerRole::Leader);
+        assert!(TimerRole::of(&view(1, Some(1))) == TimerRole::Other);
+        assert!(TimerRole::of(&view(1, None)) == TimerRole::Other);
+        assert!(TimerRole::of(&view(2, Some(1))) == TimerRole::Follower);
+        assert!(TimerRole::of(&View { voters: vec![2], ..view(2, Some(1)) }) == TimerRole::Other);
+        assert!(TimerRole::of(&view(4, None)) == TimerRole::Replica);
+        assert!(TimerRole::of(&View { membership_at: None, ..view(4, None) }) == TimerRole::Other);
     }
 }

@@ -47,7 +47,7 @@ pub struct View {
 }
 
 /// How long a leader may lead without being acknowledged by a quorum: after that, another may have replaced it.
-const LEASE: Duration = Duration::from_millis(ELECTION_MAX_MS);
+const LEADER_LEASE: Duration = Duration::from_millis(ELECTION_MAX_MS);
 
 /// Returns until when this node may consider itself the leader, as far as is known now. None if it does not lead.
 fn leads_until(metrics: &RaftMetrics<Types>) -> Option<Instant> {
@@ -58,10 +58,10 @@ fn leads_until(metrics: &RaftMetrics<Types>) -> Option<Instant> {
     let configs = metrics.membership_config.membership().get_joint_config();
     if configs.iter().all(|voters| voters.iter().eq([&metrics.id])) {
         // This node alone is the quorum, so no other node acknowledges it.
-        return Some(Instant::now() + LEASE);
+        return Some(Instant::now() + LEADER_LEASE);
     }
     // openraft's instants give only their age.
-    metrics.last_quorum_acked.map(|acked| Instant::now() + LEASE.saturating_sub(acked.elapsed()))
+    metrics.last_quorum_acked.map(|acked| Instant::now() + LEADER_LEASE.saturating_sub(acked.elapsed()))
 }
 
 impl View {
@@ -108,7 +108,7 @@ pub(super) fn current(raft: &Raft) -> View {
 }
 
 /// Channels that are kept up to date with openraft's metrics.
-pub(super) struct Followers {
+pub(super) struct ViewChannels {
     /// The parent in the tree, if the leader does not serve this node.
     pub(super) upstream: watch::Receiver<Option<u64>>,
     pub(super) view: watch::Sender<View>,
@@ -117,9 +117,9 @@ pub(super) struct Followers {
     pub(super) ended: DropGuard,
 }
 
-/// Keeps `followers` up to date; ends when openraft has ended.
-pub(super) async fn follow(raft: Raft, followers: Followers, witness: Option<Arc<dyn Witness>>) {
-    let Followers { mut upstream, view: sender, applied, ended: _ended } = followers;
+/// Keeps `channels` up to date; ends when openraft has ended.
+pub(super) async fn follow(raft: Raft, channels: ViewChannels, witness: Option<Arc<dyn Witness>>) {
+    let ViewChannels { mut upstream, view: sender, applied, ended: _ended } = channels;
     let mut metrics = raft.metrics();
     // This handle would keep the channel open.
     drop(raft);

@@ -31,14 +31,14 @@ impl ReadIndex for raft::Handle {
     }
 }
 
-type Asked = Pin<Box<dyn Future<Output = (Result<Position, BarrierError>, Vec<Claim>)> + Send>>;
+type BarrierInFlight = Pin<Box<dyn Future<Output = (Result<Position, BarrierError>, Vec<Claim>)> + Send>>;
 
 /// Claims that wait for a read barrier.
 pub(super) struct Barriers<R> {
     read_index: Arc<R>,
     gathered: Vec<Claim>,
     /// The barrier in flight.
-    asked: Option<Asked>,
+    asked: Option<BarrierInFlight>,
 }
 
 impl<R: ReadIndex> Barriers<R> {
@@ -59,8 +59,9 @@ impl<R: ReadIndex> Barriers<R> {
         let claims = std::mem::take(&mut self.gathered);
         let read_index = self.read_index.clone();
         self.asked = Some(Box::pin(async move {
-            let patience = claims.iter().map(|claim| claim.deadline).max().unwrap_or_else(Instant::now);
-            let time_left = patience.saturating_duration_since(Instant::now()).min(RPC);
+            let latest_deadline =
+                claims.iter().map(|claim| claim.deadline).max().unwrap_or_else(Instant::now);
+            let time_left = latest_deadline.saturating_duration_since(Instant::now()).min(RPC);
             (read_index.barrier(time_left).await, claims)
         }));
     }
@@ -103,9 +104,9 @@ mod tests {
     type Release = oneshot::Sender<Result<Position, BarrierError>>;
 
     /// Passes each requested barrier to the test, which decides when to release it.
-    struct Hands(mpsc::Sender<Release>);
+    struct ManualBarriers(mpsc::Sender<Release>);
 
-    impl ReadIndex for Hands {
+    impl ReadIndex for ManualBarriers {
         async fn barrier(&self, _time_left: Duration) -> Result<Position, BarrierError> {
             let (release, released) = oneshot::channel();
             self.0.send(release).await.unwrap();
@@ -113,7 +114,7 @@ mod tests {
         }
     }
 
-    struct Table {
+    struct Fixture {
         claims: mpsc::Sender<Claim>,
         asked: mpsc::Receiver<Release>,
         served: mpsc::Receiver<Claim>,
@@ -122,8 +123,8 @@ mod tests {
         shutdown: CancellationToken,
     }
 
-    impl Table {
-        fn lay() -> Self {
+    impl Fixture {
+        fn start() -> Self {
             let (claims, taken) = mpsc::channel(64);
             let (ask, asked) = mpsc::channel(64);
             let (serve, served) = mpsc::channel(64);
@@ -136,9 +137,9 @@ mod tests {
                         .into_iter()
                         .for_each(|claim| serve.try_send(claim).map_err(|_| "no room").unwrap());
                 };
-                take(taken, Barriers::new(Hands(ask)), serve, &stop).await;
+                take(taken, Barriers::new(ManualBarriers(ask)), serve, &stop).await;
             });
-            Table { claims, asked, served, answered, answers, shutdown }
+            Fixture { claims, asked, served, answered, answers, shutdown }
         }
 
         /// Claims tasks with these terms, which tell them apart. `Serve` stands for tasks that need no barrier.
@@ -186,39 +187,39 @@ mod tests {
     /// one. Tasks that need no barrier do not wait.
     #[tokio::test]
     async fn a_barrier_serves_only_what_was_claimed_before() {
-        let mut table = Table::lay();
-        table.read(&[1, 2]);
-        let first = table.asked().await;
-        table.read(&[3]);
-        table.claim(&[6], task::Kind::Serve(v1::Serve::default()));
-        assert_eq!(table.served().await, [6]);
-        assert!(table.asked.try_recv().is_err(), "3 was claimed, and no second barrier is in flight");
+        let mut fixture = Fixture::start();
+        fixture.read(&[1, 2]);
+        let first = fixture.asked().await;
+        fixture.read(&[3]);
+        fixture.claim(&[6], task::Kind::Serve(v1::Serve::default()));
+        assert_eq!(fixture.served().await, [6]);
+        assert!(fixture.asked.try_recv().is_err(), "3 was claimed, and no second barrier is in flight");
 
         first.send(Ok(Position::default())).unwrap();
-        assert_eq!(table.served().await, [1, 2]);
-        let second = table.asked().await;
-        table.read(&[4, 5]);
-        assert!(table.served.try_recv().is_err(), "3 came after the first barrier was asked for");
+        assert_eq!(fixture.served().await, [1, 2]);
+        let second = fixture.asked().await;
+        fixture.read(&[4, 5]);
+        assert!(fixture.served.try_recv().is_err(), "3 came after the first barrier was asked for");
         second.send(Ok(Position::default())).unwrap();
-        assert_eq!(table.served().await, [3]);
-        table.asked().await.send(Ok(Position::default())).unwrap();
-        assert_eq!(table.served().await, [4, 5]);
-        assert!(table.served.try_recv().is_err());
+        assert_eq!(fixture.served().await, [3]);
+        fixture.asked().await.send(Ok(Position::default())).unwrap();
+        assert_eq!(fixture.served().await, [4, 5]);
+        assert!(fixture.served.try_recv().is_err());
     }
 
     /// Claims whose barrier failed, and claims still waiting at shutdown, are given back to the queue.
     #[tokio::test]
     async fn failed_and_unfinished_barriers_give_back() {
-        let mut table = Table::lay();
-        table.read(&[1]);
-        table.asked().await.send(Err(BarrierError::NoLeader)).unwrap();
-        let failure = table.refused(1).await;
+        let mut fixture = Fixture::start();
+        fixture.read(&[1]);
+        fixture.asked().await.send(Err(BarrierError::NoLeader)).unwrap();
+        let failure = fixture.refused(1).await;
         assert_eq!(failure.code(), Code::Unavailable);
 
-        table.read(&[2]);
-        let _never_released = table.asked().await;
-        table.shutdown.cancel();
-        table.refused(2).await;
-        assert!(table.served.recv().await.is_none(), "nothing was served without a barrier");
+        fixture.read(&[2]);
+        let _never_released = fixture.asked().await;
+        fixture.shutdown.cancel();
+        fixture.refused(2).await;
+        assert!(fixture.served.recv().await.is_none(), "nothing was served without a barrier");
     }
 }

@@ -49,14 +49,14 @@ use crate::storage::extents::Chunks;
 
 /// Number of tasks that one thread serves in a row: waking a thread takes longer than reading a small file that is in memory. On a
 /// slow disk the last task waits for the others.
-const GROUP_TASKS: usize = 8;
+const TASKS_PER_GROUP: usize = 8;
 /// Number of groups served at once: enough to keep a disk busy, too few to use up the blocking threads.
-const GROUPS_AT_ONCE: usize = 16;
+const PARALLEL_GROUPS: usize = 16;
 /// How long answers of a group are collected before they are sent together, in one packet that wakes each process on its way once. They
 /// also wait for the task that has begun by then, however slow it is.
-const COLLECT: Duration = Duration::from_micros(500);
+const ANSWER_BATCH_WINDOW: Duration = Duration::from_micros(500);
 /// How long shutdown waits for tasks in progress.
-const GRACE: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What the read tasks need.
 pub struct Config {
@@ -86,11 +86,12 @@ pub struct Config {
 pub async fn run(config: Config, claims: mpsc::Receiver<Claim>, shutdown: CancellationToken) {
     let read_index = config.raft.clone();
     let server = Arc::new(Server::new(config));
-    let desk = Desk { server, at_once: Arc::new(Semaphore::new(GROUPS_AT_ONCE)), tasks: TaskTracker::new() };
-    take(claims, Barriers::new(read_index), |claims| desk.serve(claims), &shutdown).await;
-    desk.tasks.close();
+    let dispatcher =
+        Dispatcher { server, permits: Arc::new(Semaphore::new(PARALLEL_GROUPS)), tasks: TaskTracker::new() };
+    take(claims, Barriers::new(read_index), |claims| dispatcher.serve(claims), &shutdown).await;
+    dispatcher.tasks.close();
     // Tasks that have not finished by then are dropped with the runtime.
-    let _ = tokio::time::timeout(GRACE, desk.tasks.wait()).await;
+    let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, dispatcher.tasks.wait()).await;
 }
 
 /// Takes claims, passes those with a look-up through a barrier, and hands them to `serve`.
@@ -131,21 +132,21 @@ fn looks_up(claim: &Claim) -> bool {
 }
 
 /// Serves claims concurrently. Their number is bounded by the credits that the sessions offer.
-struct Desk {
+struct Dispatcher {
     server: Arc<Server>,
-    at_once: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
     tasks: TaskTracker,
 }
 
-impl Desk {
+impl Dispatcher {
     fn serve(&self, claims: Vec<Claim>) {
         let mut claims = claims.into_iter();
         while claims.len() > 0 {
-            let group: Vec<Claim> = claims.by_ref().take(GROUP_TASKS).collect();
-            let (server, at_once) = (self.server.clone(), self.at_once.clone());
+            let group: Vec<Claim> = claims.by_ref().take(TASKS_PER_GROUP).collect();
+            let (server, permits) = (self.server.clone(), self.permits.clone());
             self.tasks.spawn(async move {
                 // The semaphore is never closed. If it were, the claims would be given back.
-                let Ok(_permit) = at_once.acquire_owned().await else { return };
+                let Ok(_permit) = permits.acquire_owned().await else { return };
                 let blocking = server.world.blocking;
                 blocking.run(move || server.answer(group)).await;
             });
@@ -154,15 +155,15 @@ impl Desk {
 }
 
 /// Answers that are sent together, at the latest when this is dropped. So they are not lost if the next task panics.
-struct Collected(Vec<(Claim, Answer)>);
+struct AnswerBatch(Vec<(Claim, Answer)>);
 
-impl Collected {
+impl AnswerBatch {
     fn send(&mut self) {
         self.0.drain(..).for_each(|(claim, answer)| claim.answer(answer));
     }
 }
 
-impl Drop for Collected {
+impl Drop for AnswerBatch {
     fn drop(&mut self) {
         self.send();
     }
@@ -171,11 +172,11 @@ impl Drop for Collected {
 impl Server {
     /// Serves claims and sends the answers. Blocks.
     fn answer(&self, claims: Vec<Claim>) {
-        let mut answered = Collected(Vec::with_capacity(claims.len()));
+        let mut answered = AnswerBatch(Vec::with_capacity(claims.len()));
         let mut since = Instant::now();
         for claim in claims {
             let now = Instant::now();
-            if now >= since + COLLECT {
+            if now >= since + ANSWER_BATCH_WINDOW {
                 answered.send();
                 since = now;
             }

@@ -17,9 +17,9 @@ use crate::storage::extents::{ChunkError, Chunks};
 use crate::storage::kv::backend::BackendError;
 
 /// Number of chunks of one file that are read and hashed ahead while earlier ones are written.
-const AHEAD: usize = 4;
+const READ_AHEAD_CHUNKS: usize = 4;
 /// Hash of a chunk of zeros, which takes no space in a sparse file.
-static ZEROS: LazyLock<Hash> = LazyLock::new(|| Hash::of(&vec![0; CHUNK_BYTES]));
+static ZERO_CHUNK_HASH: LazyLock<Hash> = LazyLock::new(|| Hash::of(&vec![0; CHUNK_BYTES]));
 
 /// Why a file cannot be recovered.
 #[derive(Debug, thiserror::Error)]
@@ -54,7 +54,7 @@ impl ContentError {
 }
 
 /// A file whose chunks all seem to be present.
-pub struct Whole {
+pub struct CompleteFile {
     /// The file's name, size and attributes.
     pub info: Info,
     /// Approximate disk space in bytes on a file system with sparse files.
@@ -64,7 +64,7 @@ pub struct Whole {
 
 impl Rescue {
     /// Looks up a file and checks that all of its chunks are present.
-    pub async fn find(&self, name: &str) -> Result<Whole, ContentError> {
+    pub async fn find(&self, name: &str) -> Result<CompleteFile, ContentError> {
         let (known, asked) = (self.names.clone(), name.to_owned());
         let record = self.world.blocking.run(move || known.record(&asked)).await?;
         let record = record.ok_or(ContentError::NotFound)?;
@@ -74,8 +74,8 @@ impl Rescue {
         if missing > 0 {
             return Err(ContentError::Missing { missing, all });
         }
-        let zeros = hashes.iter().filter(|hash| **hash == *ZEROS).count() * CHUNK_BYTES;
-        Ok(Whole { bytes: info.size.saturating_sub(zeros as u64), info, hashes })
+        let zeros = hashes.iter().filter(|hash| **hash == *ZERO_CHUNK_HASH).count() * CHUNK_BYTES;
+        Ok(CompleteFile { bytes: info.size.saturating_sub(zeros as u64), info, hashes })
     }
 
     /// Writes a file into `sink`, and checks each chunk against its hash. Writes nothing if a chunk is known to be missing.
@@ -85,7 +85,7 @@ impl Rescue {
         sink: &mut dyn Sink,
         progress: &dyn Progress,
     ) -> Result<Got, ContentError> {
-        let Whole { info, hashes, .. } = self.find(name).await?;
+        let CompleteFile { info, hashes, .. } = self.find(name).await?;
         let all = hashes.len();
         progress.total(Some(info.size));
         if let [] | [_] = hashes[..] {
@@ -117,7 +117,7 @@ impl Rescue {
             }
         };
         let mut pieces =
-            stream::iter(hashes.iter().zip((0..).step_by(CHUNK_BYTES)).map(read)).buffered(AHEAD);
+            stream::iter(hashes.iter().zip((0..).step_by(CHUNK_BYTES)).map(read)).buffered(READ_AHEAD_CHUNKS);
         while let Some(piece) = pieces.next().await {
             let (offset, length, content) = piece?;
             match content {

@@ -21,12 +21,12 @@ use crate::storage::position::Position;
 use crate::storage::snapshot::{SnapshotError, Snapshots};
 
 /// Names that are found only in the data folder of a node.
-const OURS: [&str; 4] = ["identity", "log", "extents", "snapshots"];
+const DATA_FOLDER_NAMES: [&str; 4] = ["identity", "log", "extents", "snapshots"];
 /// Path of the data folder on the disk of a whole machine.
-const USUAL: &str = "var/lib/gossamer";
+const USUAL_DATA_PATH: &str = "var/lib/gossamer";
 
 /// A data folder that can be opened.
-pub(super) struct Found {
+pub(super) struct LockedFolder {
     pub(super) dir: PathBuf,
     /// Gives access to the folder's files as if they could be written.
     world: World,
@@ -36,7 +36,7 @@ pub(super) struct Found {
 }
 
 /// The opened data folder of a node.
-pub(super) struct Dead {
+pub(super) struct DeadFolder {
     pub(super) dir: PathBuf,
     pub(super) world: World,
     pub(super) scratch: PathBuf,
@@ -47,13 +47,13 @@ pub(super) struct Dead {
     _folder: Folder,
 }
 
-impl Found {
+impl LockedFolder {
     /// Checks whether `dir` is a data folder. Writes go into the existing folder `scratch`. Blocks, but only briefly.
-    pub(super) fn look(world: &World, dir: &Path, scratch: &Path) -> Result<Found, RescueError> {
+    pub(super) fn look(world: &World, dir: &Path, scratch: &Path) -> Result<LockedFolder, RescueError> {
         let overlay = Overlay::new(Arc::new(ReadOnly), dir, world.files.clone(), scratch);
         let world = World { files: Arc::new(overlay), ..world.clone() };
         let folder = open_folder(&world, dir)?;
-        Ok(Found { dir: dir.to_owned(), world, scratch: scratch.to_owned(), folder })
+        Ok(LockedFolder { dir: dir.to_owned(), world, scratch: scratch.to_owned(), folder })
     }
 
     /// Returns id and name of the cluster to which the folder belongs, if known.
@@ -66,8 +66,8 @@ impl Found {
     }
 
     /// Opens log, snapshots and chunks.
-    pub(super) async fn open(self) -> Result<Dead, RescueError> {
-        let Found { dir, world, scratch, folder } = self;
+    pub(super) async fn open(self) -> Result<DeadFolder, RescueError> {
+        let LockedFolder { dir, world, scratch, folder } = self;
         let mut journal = Journal::open(&world, &dir.join("log")).await?;
         let (opening, at, index) = (world.clone(), dir.clone(), scratch.join("chunks"));
         let ended_well = folder.ended_well();
@@ -87,11 +87,11 @@ impl Found {
         journal.committed = journal.committed.max(at);
         journal.last = journal.last.max(at);
         let member = folder.identity().member.clone();
-        Ok(Dead { dir, world, scratch, member, journal, snapshots, chunks, _folder: folder })
+        Ok(DeadFolder { dir, world, scratch, member, journal, snapshots, chunks, _folder: folder })
     }
 }
 
-impl Dead {
+impl DeadFolder {
     /// Returns the epoch of the cluster, as far as this node knew.
     pub(super) fn epoch(&self) -> u64 {
         self.member.as_ref().map_or(0, |member| member.epoch)
@@ -133,13 +133,15 @@ fn check(files: &dyn Files, dir: &Path) -> Result<(), RescueError> {
     if names.iter().all(|name| name == "lost+found") {
         return Err(RescueError::Empty(dir.to_owned()));
     }
-    if names.iter().any(|name| OURS.contains(&name.as_str())) {
+    if names.iter().any(|name| DATA_FOLDER_NAMES.contains(&name.as_str())) {
         return Ok(());
     }
     let is_ours = |path: &PathBuf| {
-        files.list(path).is_ok_and(|names| names.iter().any(|name| OURS.contains(&name.as_str())))
+        files
+            .list(path)
+            .is_ok_and(|names| names.iter().any(|name| DATA_FOLDER_NAMES.contains(&name.as_str())))
     };
-    let places = std::iter::once(dir.join(USUAL)).chain(names.iter().map(|name| dir.join(name)));
+    let places = std::iter::once(dir.join(USUAL_DATA_PATH)).chain(names.iter().map(|name| dir.join(name)));
     Err(RescueError::Other { dir: dir.to_owned(), near: places.filter(is_ours).collect() })
 }
 

@@ -111,7 +111,7 @@ impl Journal {
     pub(super) async fn small(&self, hash: &Hash) -> Option<Bytes> {
         for (_, index) in self.places(hash) {
             let entries = self.entries(*index, index + 1).await;
-            let found = entries.iter().flat_map(brought).find(|put| Hash::of(&put.data) == *hash);
+            let found = entries.iter().flat_map(small_files).find(|put| Hash::of(&put.data) == *hash);
             if let Some(put) = found {
                 return Some(put.data.clone());
             }
@@ -120,14 +120,14 @@ impl Journal {
     }
 
     fn places(&self, hash: &Hash) -> &[(u64, u64)] {
-        let begins = beginning(hash);
+        let begins = hash_prefix(hash);
         let from = self.small.partition_point(|(other, _)| *other < begins);
         let length = self.small[from..].partition_point(|(other, _)| *other == begins);
         &self.small[from..from + length]
     }
 }
 
-fn beginning(hash: &Hash) -> u64 {
+fn hash_prefix(hash: &Hash) -> u64 {
     hash.as_bytes().first_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes))
 }
 
@@ -143,7 +143,7 @@ fn decode(bytes: Bytes) -> Option<Entry> {
 }
 
 /// Returns the small files whose content came with an entry.
-fn brought(entry: &Entry) -> impl Iterator<Item = &v1::PutSmall> {
+fn small_files(entry: &Entry) -> impl Iterator<Item = &v1::PutSmall> {
     let commands = match &entry.payload {
         Payload::Batch(batch) => &batch.commands[..],
         Payload::Blank | Payload::Membership(_) | Payload::Raise(_) => &[],
@@ -157,9 +157,9 @@ fn brought(entry: &Entry) -> impl Iterator<Item = &v1::PutSmall> {
 fn keep_small(chunks: &Chunks, entries: &[Entry]) -> Result<Vec<(u64, u64)>, ChunkError> {
     let mut places = Vec::new();
     for entry in entries {
-        for put in brought(entry) {
+        for put in small_files(entry) {
             let hash = Hash::of(&put.data);
-            places.push((beginning(&hash), entry.at.index));
+            places.push((hash_prefix(&hash), entry.at.index));
             if !chunks.has(&hash)? {
                 match chunks.put(hash, &put.data, Purpose::Apply) {
                     // Without space, each chunk is read from the log when it is needed.

@@ -36,11 +36,11 @@ use tokio::sync::mpsc;
 use crate::folder::FolderError;
 use crate::storage::kv::backend::BackendError;
 use crate::storage::position::Position;
-use dead::{Dead, Found};
+use dead::{DeadFolder, LockedFolder};
 use names::Names;
 
 /// Number of pages of names that are read ahead.
-const PAGES: usize = 2;
+const READ_AHEAD_PAGES: usize = 2;
 
 /// Why the folders cannot be rescued.
 #[derive(Debug, thiserror::Error)]
@@ -52,7 +52,7 @@ pub enum RescueError {
     #[error("{0} is empty: is its disk mounted?")]
     Empty(PathBuf),
     /// The folder is not a data folder.
-    #[error("{dir} is not the data folder of a node{}", Near(.near))]
+    #[error("{dir} is not the data folder of a node{}", Suggestions(.near))]
     Other {
         /// The folder.
         dir: PathBuf,
@@ -92,9 +92,9 @@ impl RescueError {
 }
 
 /// Lists the folders that the user may have meant.
-struct Near<'a>(&'a [PathBuf]);
+struct Suggestions<'a>(&'a [PathBuf]);
 
-impl fmt::Display for Near<'_> {
+impl fmt::Display for Suggestions<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let shown: Vec<String> = self.0.iter().map(|path| path.display().to_string()).collect();
         if shown.is_empty() { Ok(()) } else { write!(f, "; {} is", shown.join(", ")) }
@@ -104,7 +104,7 @@ impl fmt::Display for Near<'_> {
 /// Data folders of one cluster, which are read as one.
 pub struct Rescue {
     world: World,
-    folders: Vec<Dead>,
+    folders: Vec<DeadFolder>,
     names: Arc<Names>,
     problems: Vec<(PathBuf, String)>,
 }
@@ -117,7 +117,7 @@ impl Rescue {
             let (outside, dir, scratch) = (world.clone(), dir.clone(), scratch.join(number.to_string()));
             let look = move || {
                 outside.files.create_dir_all(&scratch).map_err(|error| RescueError::io(&scratch, error))?;
-                Found::look(&outside, &dir, &scratch)
+                LockedFolder::look(&outside, &dir, &scratch)
             };
             found.push(world.blocking.run(look).await?);
         }
@@ -143,7 +143,7 @@ impl Rescue {
 
     /// Calls `each` for every file and folder, in the order of names.
     pub async fn each(&self, mut each: impl FnMut(Info)) -> Result<(), BackendError> {
-        let (sender, mut pages) = mpsc::channel(PAGES);
+        let (sender, mut pages) = mpsc::channel(READ_AHEAD_PAGES);
         let names = self.names.clone();
         let list = self.world.blocking.run(move || {
             let mut page = Vec::with_capacity(LIST_PAGE);
@@ -171,7 +171,7 @@ impl Rescue {
     }
 }
 
-fn check_cluster(found: &[Found]) -> Result<(), RescueError> {
+fn check_cluster(found: &[LockedFolder]) -> Result<(), RescueError> {
     let known: Vec<_> = found.iter().filter_map(|found| Some((&found.dir, found.cluster()?))).collect();
     let Some((one, (id, name))) = known.first() else { return Ok(()) };
     match known.iter().find(|(_, (other, _))| other != id) {
@@ -186,8 +186,8 @@ fn check_cluster(found: &[Found]) -> Result<(), RescueError> {
 }
 
 /// Returns the names known to the newest folder. As in an election, a folder that lacks an entry known to be committed comes last.
-async fn newest(folders: &[Dead]) -> Result<(Names, Vec<(PathBuf, String)>), RescueError> {
-    let epoch = folders.iter().map(Dead::epoch).max();
+async fn newest(folders: &[DeadFolder]) -> Result<(Names, Vec<(PathBuf, String)>), RescueError> {
+    let epoch = folders.iter().map(DeadFolder::epoch).max();
     let latest = folders.iter().filter(|folder| Some(folder.epoch()) == epoch);
     let committed: Option<Position> = latest.filter_map(|folder| folder.journal.committed).max();
     if folders.iter().all(|folder| folder.journal.last.is_none()) {

@@ -10,18 +10,18 @@ use gossamer_proto::name::{self, internal};
 use gossamer_proto::v1::{self, command::Kind};
 
 use super::RescueError;
-use super::dead::Dead;
-use super::store::{Unreferenced, copy_store, open_store};
+use super::dead::DeadFolder;
+use super::store::{NoChunkRefs, copy_store, open_store};
 use crate::storage::catalogue::{Catalogue, Entry, Payload};
 use crate::storage::kv::backend::{Backend, BackendError};
 use crate::storage::position::Position;
 use crate::storage::snapshot::Snapshots;
 
 /// Suffix of a file that was replaced or deleted.
-const BEFORE: &str = ".~before";
+const REPLACED_SUFFIX: &str = ".~before";
 
 /// Names with their former records.
-type Replaced = Vec<(String, v1::FileRecord)>;
+type ReplacedFiles = Vec<(String, v1::FileRecord)>;
 
 /// The files that can be recovered, by the names under which they will be written.
 pub(super) struct Names {
@@ -43,7 +43,7 @@ impl Names {
     }
 
     /// Collects the names that a folder knows. Entries up to `committed` are certain.
-    pub(super) async fn of(dead: &Dead, committed: Option<Position>) -> Result<Names, RescueError> {
+    pub(super) async fn of(dead: &DeadFolder, committed: Option<Position>) -> Result<Names, RescueError> {
         let (catalogue, damage) = catalogue(dead).await?;
         let mut names = Names { damage, ..Names::new(catalogue) };
         let certain = committed.max(names.catalogue.applied().at).map_or(0, |at| at.index + 1);
@@ -54,7 +54,7 @@ impl Names {
     }
 
     /// Adds files that were replaced or deleted, and gives each file a name that is possible on disk.
-    pub(super) fn with(mut self, replaced: Replaced) -> Result<Names, BackendError> {
+    pub(super) fn with(mut self, replaced: ReplacedFiles) -> Result<Names, BackendError> {
         let mut known = BTreeSet::new();
         for (name, record) in replaced {
             let now = self.catalogue.file(&name)?;
@@ -68,23 +68,23 @@ impl Names {
     }
 
     /// Applies entries before `end`, in large groups.
-    async fn apply(&mut self, dead: &Dead, end: u64) -> Result<(), RescueError> {
+    async fn apply(&mut self, dead: &DeadFolder, end: u64) -> Result<(), RescueError> {
         self.apply_each(dead, end, |catalogue, entries| catalogue.apply(entries).map(|_| Vec::new()))
             .await
             .map(drop)
     }
 
     /// Applies the remaining entries one by one, and returns the files that they replaced or deleted, in that order.
-    async fn apply_rest(&mut self, dead: &Dead) -> Result<Replaced, RescueError> {
+    async fn apply_rest(&mut self, dead: &DeadFolder) -> Result<ReplacedFiles, RescueError> {
         self.apply_each(dead, dead.journal.end(), apply_one_by_one).await
     }
 
     async fn apply_each(
         &mut self,
-        dead: &Dead,
+        dead: &DeadFolder,
         end: u64,
-        apply: fn(&Catalogue, Vec<Entry>) -> Result<Replaced, BackendError>,
-    ) -> Result<Replaced, RescueError> {
+        apply: fn(&Catalogue, Vec<Entry>) -> Result<ReplacedFiles, BackendError>,
+    ) -> Result<ReplacedFiles, RescueError> {
         let (mut next, end) = (next(&self.catalogue), end.min(dead.journal.end()));
         let mut replaced = Vec::new();
         if next < dead.journal.begins() {
@@ -100,7 +100,7 @@ impl Names {
                 break;
             }
             if self.is_patched {
-                entries = believed(&self.catalogue, entries);
+                entries = assume_membership(&self.catalogue, entries);
             }
             let catalogue = self.catalogue.clone();
             let applied = dead.world.blocking.run(move || apply(&catalogue, entries)).await;
@@ -123,7 +123,7 @@ impl Names {
         let (itself, below) = name.split_at(end);
         for number in 1u64.. {
             let suffix = if number == 1 { String::new() } else { format!("-{number}") };
-            let changed = format!("{itself}{BEFORE}{suffix}");
+            let changed = format!("{itself}{REPLACED_SUFFIX}{suffix}");
             let free = format!("{changed}{below}");
             if !self.is_taken(&changed, &free)? {
                 self.apart.insert(free, record);
@@ -216,7 +216,7 @@ fn is_same(one: &v1::FileRecord, other: &v1::FileRecord) -> bool {
 
 /// Returns the catalogue to which the log is to be applied, and a description of any damage. Uses the catalogue of the snapshot. If
 /// snapshot and log do not yield everything, uses the node's own catalogue, provided that it is undamaged and yields more.
-async fn catalogue(dead: &Dead) -> Result<(Catalogue, Option<String>), RescueError> {
+async fn catalogue(dead: &DeadFolder) -> Result<(Catalogue, Option<String>), RescueError> {
     let (begins, end) = (dead.journal.begins(), dead.journal.end());
     let (snapshots, scratch) = (dead.snapshots.clone(), dead.scratch.clone());
     let of_snapshot = dead.world.blocking.run(move || of_snapshot(snapshots.as_deref(), &scratch)).await;
@@ -249,7 +249,7 @@ fn of_snapshot(
     snapshots: Option<&Snapshots>,
     scratch: &Path,
 ) -> Result<(Catalogue, Option<String>), BackendError> {
-    let open = |name| Catalogue::open(open_store(&scratch.join(name)), Arc::new(Unreferenced));
+    let open = |name| Catalogue::open(open_store(&scratch.join(name)), Arc::new(NoChunkRefs));
     let catalogue = open("catalogue")?;
     match snapshots.map_or(Ok(()), |snapshots| snapshots.restore(&catalogue, false)) {
         Ok(()) => Ok((catalogue, None)),
@@ -259,7 +259,7 @@ fn of_snapshot(
 
 /// Opens a store and checks its rows against their digest.
 fn whole(store: Arc<dyn Backend>) -> Result<Catalogue, BackendError> {
-    let catalogue = Catalogue::open(store, Arc::new(Unreferenced))?;
+    let catalogue = Catalogue::open(store, Arc::new(NoChunkRefs))?;
     if catalogue.is_half_replaced() {
         return Err(BackendError::Replacing);
     }
@@ -273,7 +273,7 @@ fn whole(store: Arc<dyn Backend>) -> Result<Catalogue, BackendError> {
 
 /// The Commit of a large file takes effect only under the membership in which a majority confirmed its chunks. If that membership is
 /// unknown because entries are missing, the current one is assumed.
-fn believed(catalogue: &Catalogue, mut entries: Vec<Entry>) -> Vec<Entry> {
+fn assume_membership(catalogue: &Catalogue, mut entries: Vec<Entry>) -> Vec<Entry> {
     let mut present = catalogue.applied().membership_at;
     if let (None, Some(first)) = (present, entries.first()) {
         let at = Position { index: first.at.index.saturating_sub(1), ..first.at };
@@ -296,7 +296,10 @@ fn believed(catalogue: &Catalogue, mut entries: Vec<Entry>) -> Vec<Entry> {
 }
 
 /// Applies entries one by one, and returns the files that each replaced or deleted.
-pub(super) fn apply_one_by_one(catalogue: &Catalogue, entries: Vec<Entry>) -> Result<Replaced, BackendError> {
+pub(super) fn apply_one_by_one(
+    catalogue: &Catalogue,
+    entries: Vec<Entry>,
+) -> Result<ReplacedFiles, BackendError> {
     let mut replaced = Vec::new();
     for entry in entries {
         let mut before = Vec::new();

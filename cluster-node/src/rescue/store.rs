@@ -20,7 +20,7 @@ use crate::storage::kv::transaction::Transaction;
 use crate::storage::kv::write_behind::WriteBehind;
 
 /// Number of bytes copied at a time.
-const PIECE: u64 = 1 << 20;
+const COPY_BYTES: u64 = 1 << 20;
 
 /// Opens an empty store in `dir`, or in memory if sled cannot use the disk.
 pub(super) fn open_store(dir: &Path) -> Arc<dyn Backend> {
@@ -61,8 +61,8 @@ fn copy_files(files: &dyn Files, from: &Path, to: &Path) -> io::Result<()> {
 fn copy(from: &dyn File, to: &Path) -> io::Result<()> {
     use std::os::unix::fs::FileExt;
     let (to, length) = (fs::File::create_new(to)?, from.len()?);
-    for offset in (0..length).step_by(PIECE as usize) {
-        let piece = from.read_new((length - offset).min(PIECE) as usize, offset)?;
+    for offset in (0..length).step_by(COPY_BYTES as usize) {
+        let piece = from.read_new((length - offset).min(COPY_BYTES) as usize, offset)?;
         to.write_all_at(&piece, offset)?;
     }
     Ok(())
@@ -78,9 +78,9 @@ fn open_sled(dir: &Path) -> Result<Arc<dyn Backend>, BackendError> {
 }
 
 /// Ignores references to chunks. Nothing is freed during a rescue, and the content in log entries has been stored before.
-pub(super) struct Unreferenced;
+pub(super) struct NoChunkRefs;
 
-impl ChunkRefs for Unreferenced {
+impl ChunkRefs for NoChunkRefs {
     fn put(&self, _txn: &mut Transaction<'_>, _chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
         Ok(())
     }

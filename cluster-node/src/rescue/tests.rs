@@ -6,7 +6,7 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::v1::{self, command::Kind};
 
 use super::names::{Names, apply_one_by_one};
-use super::store::Unreferenced;
+use super::store::NoChunkRefs;
 use crate::storage::catalogue::{Catalogue, Entry, Payload};
 use crate::storage::kv::memory::Memory;
 use crate::storage::position::Position;
@@ -34,7 +34,7 @@ fn rename(from: &str, to: &str) -> Kind {
 
 /// Applies the last entries one by one, and returns names and contents.
 fn found(certain: Vec<Entry>, rest: Vec<Entry>) -> Vec<(String, Hash)> {
-    let catalogue = Catalogue::open(Arc::new(Memory::default()), Arc::new(Unreferenced)).unwrap();
+    let catalogue = Catalogue::open(Arc::new(Memory::default()), Arc::new(NoChunkRefs)).unwrap();
     catalogue.apply(certain).unwrap();
     let replaced = apply_one_by_one(&catalogue, rest).unwrap();
     let names = Names::new(catalogue).with(replaced).unwrap();

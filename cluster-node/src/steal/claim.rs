@@ -17,7 +17,7 @@ pub struct Claim {
     pub deadline: Instant,
     /// Leader queue: the term in which the credit was offered. Read queue: 0.
     pub term: u64,
-    right: Right,
+    right: AnswerRight,
 }
 
 /// The end of a lease, on its way to the queue server.
@@ -42,7 +42,7 @@ impl Claim {
         term: u64,
         answers: mpsc::Sender<LeaseEnd>,
     ) -> Self {
-        Self::assigned(task, MEMBER, deadline, term, Right::new(lease, answers))
+        Self::assigned(task, MEMBER, deadline, term, AnswerRight::new(lease, answers))
     }
 
     pub(super) fn assigned(
@@ -50,7 +50,7 @@ impl Claim {
         by: u64,
         deadline: Instant,
         term: u64,
-        right: Right,
+        right: AnswerRight,
     ) -> Self {
         Claim { task, by, deadline, term, right }
     }
@@ -72,15 +72,15 @@ impl Claim {
 }
 
 /// The right to answer one lease once. Separate from [`Claim`] so that a claim can be destructured.
-pub(super) struct Right {
+pub(super) struct AnswerRight {
     lease: u64,
     /// The channel for the answer. None once the answer was sent.
     answers: Option<mpsc::Sender<LeaseEnd>>,
 }
 
-impl Right {
+impl AnswerRight {
     pub(super) fn new(lease: u64, answers: mpsc::Sender<LeaseEnd>) -> Self {
-        Right { lease, answers: Some(answers) }
+        AnswerRight { lease, answers: Some(answers) }
     }
 
     pub(super) fn answer(mut self, answer: Answer) {
@@ -96,7 +96,7 @@ impl Right {
     }
 }
 
-impl Drop for Right {
+impl Drop for AnswerRight {
     fn drop(&mut self) {
         let is_abandoned = std::thread::panicking();
         self.send((!is_abandoned).then(|| unavailable("this node gave the task back")));

@@ -7,26 +7,26 @@ use crate::raft::View;
 
 /// What kinds of tasks this node may take now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Standing {
+pub(super) struct Eligibility {
     /// The term in which the node leads with a quorum, if it does.
     pub(super) leads: Option<u64>,
     /// Whether the node may serve reads: it must be a member and know a leader to ask for read barriers.
     pub(super) reads: bool,
 }
 
-impl Standing {
-    pub(super) const NONE: Self = Standing { leads: None, reads: false };
+impl Eligibility {
+    pub(super) const NONE: Self = Eligibility { leads: None, reads: false };
 
     pub(super) fn of(view: &View) -> Self {
         let member =
             view.voters.contains(&view.id) || view.replicas.contains(&view.id) || view.parent.is_some();
-        Standing { leads: view.leading.then_some(view.term), reads: member && view.leader.is_some() }
+        Eligibility { leads: view.leading.then_some(view.term), reads: member && view.leader.is_some() }
     }
 }
 
 /// Number of unfinished tasks of a queue, and how many more its consumer has room for.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Load {
+pub(super) struct QueueLoad {
     pub(super) unfinished: u32,
     pub(super) room: u32,
 }
@@ -60,13 +60,18 @@ impl Credits {
     }
 
     /// Returns the messages that bring the offer up to date. Empty if it is.
-    pub(super) fn balance(&mut self, standing: Standing, leader: Load, read: Load) -> Vec<Credit> {
-        let mut tell = Vec::new();
-        let leads = standing.leads.map(|term| (term, LEADER_CREDITS.saturating_sub(leader.unfinished)));
-        self.leader.keep(leads, leader.room, &mut tell);
-        let reads = standing.reads.then(|| (0, READ_CREDITS.saturating_sub(read.unfinished)));
-        self.read.keep(reads, read.room, &mut tell);
-        tell
+    pub(super) fn balance(
+        &mut self,
+        eligibility: Eligibility,
+        leader: QueueLoad,
+        read: QueueLoad,
+    ) -> Vec<Credit> {
+        let mut messages = Vec::new();
+        let leads = eligibility.leads.map(|term| (term, LEADER_CREDITS.saturating_sub(leader.unfinished)));
+        self.leader.keep(leads, leader.room, &mut messages);
+        let reads = eligibility.reads.then(|| (0, READ_CREDITS.saturating_sub(read.unfinished)));
+        self.read.keep(reads, read.room, &mut messages);
+        messages
     }
 }
 
@@ -76,20 +81,20 @@ struct Offer {
     term: u64,
     open: u32,
     /// Whether anything was offered since the last withdrawal.
-    standing: bool,
+    is_offered: bool,
 }
 
 impl Offer {
     fn of(queue: Queue) -> Self {
-        Offer { queue, term: 0, open: 0, standing: false }
+        Offer { queue, term: 0, open: 0, is_offered: false }
     }
 
     /// Adjusts the offer to `wanted`: the term and the number of open credits, or None to withdraw. Never offers more than
     /// there is room for: otherwise the leader queue would assign and the node refuse the same task over and over. Adds
     /// credits only when half of them are used up: one message per task would double the number of messages.
-    fn keep(&mut self, wanted: Option<(u64, u32)>, room: u32, tell: &mut Vec<Credit>) {
+    fn keep(&mut self, wanted: Option<(u64, u32)>, room: u32, messages: &mut Vec<Credit>) {
         let Some((term, open)) = wanted else {
-            return self.withdraw(tell);
+            return self.withdraw(messages);
         };
         if term != self.term {
             // The queue server voids the credits of the older term as soon as it sees the new one.
@@ -97,21 +102,21 @@ impl Offer {
             self.open = 0;
         }
         if self.open > open {
-            self.withdraw(tell);
+            self.withdraw(messages);
         }
         let count = open.min(room).saturating_sub(self.open);
         if count > 0 && self.open <= open / 2 {
             self.open += count;
-            self.standing = true;
-            tell.push(Credit { queue: self.queue as i32, count, term, withdraw: false });
+            self.is_offered = true;
+            messages.push(Credit { queue: self.queue as i32, count, term, withdraw: false });
         }
     }
 
-    fn withdraw(&mut self, tell: &mut Vec<Credit>) {
-        if self.standing {
-            self.standing = false;
+    fn withdraw(&mut self, messages: &mut Vec<Credit>) {
+        if self.is_offered {
+            self.is_offered = false;
             self.open = 0;
-            tell.push(Credit { queue: self.queue as i32, count: 0, term: self.term, withdraw: true });
+            messages.push(Credit { queue: self.queue as i32, count: 0, term: self.term, withdraw: true });
         }
     }
 }
@@ -120,8 +125,8 @@ impl Offer {
 mod tests {
     use super::*;
 
-    const IDLE: Load = Load { unfinished: 0, room: 5000 };
-    const READS: Standing = Standing { leads: None, reads: true };
+    const IDLE: QueueLoad = QueueLoad { unfinished: 0, room: 5000 };
+    const READS: Eligibility = Eligibility { leads: None, reads: true };
 
     fn read(count: u32, withdraw: bool) -> Credit {
         Credit { queue: Queue::ReadQueue as i32, count, term: 0, withdraw }
@@ -131,15 +136,15 @@ mod tests {
     #[test]
     fn standing_follows_the_view() {
         let mut view = View { id: 2, term: 4, voters: vec![1], replicas: vec![2], ..View::default() };
-        assert_eq!(Standing::of(&view), Standing::NONE);
+        assert_eq!(Eligibility::of(&view), Eligibility::NONE);
         view.leader = Some(1);
-        assert_eq!(Standing::of(&view), READS);
+        assert_eq!(Eligibility::of(&view), READS);
         view.replicas.clear();
-        assert_eq!(Standing::of(&view), Standing::NONE);
+        assert_eq!(Eligibility::of(&view), Eligibility::NONE);
         view.parent = Some(3);
-        assert_eq!(Standing::of(&view), READS);
+        assert_eq!(Eligibility::of(&view), READS);
         view = View { id: 2, term: 4, voters: vec![2], leader: Some(2), leading: true, ..View::default() };
-        assert_eq!(Standing::of(&view), Standing { leads: Some(4), reads: true });
+        assert_eq!(Eligibility::of(&view), Eligibility { leads: Some(4), reads: true });
     }
 
     /// Credits are replenished when half of them are used. Unfinished tasks and open credits together never exceed the limit.
@@ -153,7 +158,7 @@ mod tests {
         credits.used(Queue::ReadQueue);
         assert_eq!(credits.balance(READS, IDLE, IDLE), [read(READ_CREDITS / 2, false)]);
         (0..READ_CREDITS).for_each(|_| credits.used(Queue::ReadQueue));
-        let full = |unfinished| Load { unfinished, ..IDLE };
+        let full = |unfinished| QueueLoad { unfinished, ..IDLE };
         assert_eq!(credits.balance(READS, IDLE, full(READ_CREDITS)), []);
         assert_eq!(credits.balance(READS, IDLE, full(READ_CREDITS - 1)), [read(1, false)]);
     }
@@ -162,7 +167,7 @@ mod tests {
     #[test]
     fn no_more_than_room() {
         let mut credits = Credits::new();
-        let room = |room| Load { unfinished: 0, room };
+        let room = |room| QueueLoad { unfinished: 0, room };
         assert_eq!(credits.balance(READS, IDLE, room(3)), [read(3, false)]);
         assert_eq!(credits.balance(READS, IDLE, room(0)), []);
         assert_eq!(credits.balance(READS, IDLE, room(9)), [read(6, false)]);
@@ -172,14 +177,14 @@ mod tests {
     #[test]
     fn terms() {
         let mut credits = Credits::new();
-        let leads = |term| Standing { leads: Some(term), reads: false };
+        let leads = |term| Eligibility { leads: Some(term), reads: false };
         let leader =
             |count, term, withdraw| Credit { queue: Queue::LeaderQueue as i32, count, term, withdraw };
         assert_eq!(credits.balance(leads(3), IDLE, IDLE), [leader(LEADER_CREDITS, 3, false)]);
         assert_eq!(credits.balance(leads(5), IDLE, IDLE), [leader(LEADER_CREDITS, 5, false)]);
-        assert_eq!(credits.balance(Standing::NONE, IDLE, IDLE), [leader(0, 5, true)]);
-        assert_eq!(credits.balance(Standing::NONE, IDLE, IDLE), []);
-        let busy = Load { unfinished: 24, ..IDLE };
+        assert_eq!(credits.balance(Eligibility::NONE, IDLE, IDLE), [leader(0, 5, true)]);
+        assert_eq!(credits.balance(Eligibility::NONE, IDLE, IDLE), []);
+        let busy = QueueLoad { unfinished: 24, ..IDLE };
         assert_eq!(credits.balance(leads(5), busy, IDLE), [leader(LEADER_CREDITS - 24, 5, false)]);
     }
 }

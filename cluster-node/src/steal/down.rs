@@ -11,20 +11,24 @@ use tonic::Streaming;
 
 use super::Config;
 use super::answer::{definite, unavailable};
-use super::claim::{Claim, Right};
-use super::stream::{Ended, LEASES, Shared};
-use crate::net::peers::{Address, Since};
+use super::claim::{AnswerRight, Claim};
+use super::stream::{MAX_LEASES, StreamEnd, StreamShared};
+use crate::net::peers::{Address, ReportVersion};
 
 /// Upper bound on a task's deadline, in case a queue server sends nonsense. No client waits longer.
-const LONGEST_WAIT: Duration = Duration::from_secs(3600);
+const MAX_TASK_TIME: Duration = Duration::from_secs(3600);
 
 /// Reads the stream to its end.
-pub(super) async fn run(mut down: Streaming<v1::ToNode>, config: &Config, shared: &Shared) -> Ended {
+pub(super) async fn run(
+    mut down: Streaming<v1::ToNode>,
+    config: &Config,
+    shared: &StreamShared,
+) -> StreamEnd {
     loop {
         let message = match down.message().await {
             Ok(Some(message)) => message,
-            Ok(None) => return Ended::Closed,
-            Err(status) => return Ended::Status(Box::new(status)),
+            Ok(None) => return StreamEnd::Closed,
+            Err(status) => return StreamEnd::Status(Box::new(status)),
         };
         match message.kind {
             Some(to_node::Kind::Assign(assign)) => {
@@ -45,12 +49,12 @@ pub(super) async fn run(mut down: Streaming<v1::ToNode>, config: &Config, shared
 }
 
 /// Starts an assigned task, or gives it back at once.
-fn accept(assign: v1::Assign, config: &Config, shared: &Shared) -> Result<(), Ended> {
+fn accept(assign: v1::Assign, config: &Config, shared: &StreamShared) -> Result<(), StreamEnd> {
     let (lease, queue) = (assign.lease, assign.queue());
     let (term, refusal) = {
         let mut state = shared.state();
-        if state.leases.len() >= LEASES {
-            return Err(Ended::TooMany);
+        if state.leases.len() >= MAX_LEASES {
+            return Err(StreamEnd::TooMany);
         }
         if !state.leases.begin(lease, queue) {
             return Ok(());
@@ -59,7 +63,7 @@ fn accept(assign: v1::Assign, config: &Config, shared: &Shared) -> Result<(), En
         let term = if queue == Queue::LeaderQueue { state.credits.term() } else { 0 };
         (term, refusal(queue, state.leases.unfinished(queue), state.stopping))
     };
-    let right = Right::new(lease, shared.answers.clone());
+    let right = AnswerRight::new(lease, shared.answers.clone());
     if let Some(message) = refusal {
         right.answer(unavailable(message));
         return Ok(());
@@ -68,7 +72,7 @@ fn accept(assign: v1::Assign, config: &Config, shared: &Shared) -> Result<(), En
         right.answer(definite(Code::Invalid, "this node cannot read the task"));
         return Ok(());
     };
-    let wait = Duration::from_millis(assign.time_left_ms).min(LONGEST_WAIT);
+    let wait = Duration::from_millis(assign.time_left_ms).min(MAX_TASK_TIME);
     deliver(Claim::assigned(task, assign.by, Instant::now() + wait, term, right), queue, config);
     Ok(())
 }
@@ -100,10 +104,14 @@ fn learn(directory: v1::Directory, config: &Config) {
     let own = config.view.borrow().id;
     for peer in directory.peers {
         if peer.id != own && peer.id != 0 {
-            let since = Since { run: peer.run, moves: peer.moves };
-            config.peers.learn(peer.id, Address { control: peer.control_addr, data: peer.data_addr }, since);
-            config.others.learn(peer.id, peer.agrees, since);
-            config.told.learn(peer.id, peer.queue_servers, since);
+            let version = ReportVersion { run: peer.run, moves: peer.moves };
+            config.peers.learn(
+                peer.id,
+                Address { control: peer.control_addr, data: peer.data_addr },
+                version,
+            );
+            config.others.learn(peer.id, peer.agrees, version);
+            config.reported.learn(peer.id, peer.queue_servers, version);
         }
     }
 }

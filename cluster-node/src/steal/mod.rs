@@ -48,7 +48,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::agreement::others::Others;
 use crate::net::peers::Peers;
-use crate::net::reported_queues::Told;
+use crate::net::reported_queues::ReportedQueues;
 use crate::raft::View;
 
 /// What the sessions need.
@@ -66,7 +66,7 @@ pub struct Config {
     /// Receives the node addresses in the queue servers' directories.
     pub peers: Peers,
     /// Receives the queue servers that other nodes report in those directories.
-    pub told: Told,
+    pub reported: ReportedQueues,
     /// Receives to which level the other nodes agree, and which level the queue servers know.
     pub others: Others,
     /// Raft's state. Leader credits are offered with the current term while `leading` is set, and withdrawn otherwise. Read

@@ -13,14 +13,14 @@ use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
 use super::Config;
-use super::stream::{self, LEASES, OpenError};
+use super::stream::{self, MAX_LEASES, OpenError};
 
 /// First and longest pause between two attempts.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(50), Duration::from_millis(1000));
+const PAUSE_RANGE: (Duration, Duration) = (Duration::from_millis(50), Duration::from_millis(1000));
 
 /// Longest pause after a queue server has refused the session: it may already have one with this node at another of its addresses. When
 /// that session ends, the node tries again without a pause.
-const REFUSED: Duration = Duration::from_secs(30);
+const MAX_PAUSE_AFTER_REFUSAL: Duration = Duration::from_secs(30);
 
 /// Keeps a stream open to the queue server at `addr` until shutdown. A broken stream is opened again while the queue server is
 /// `wanted`. All sessions share `ends`, which signals the end of any stream.
@@ -32,7 +32,7 @@ pub(super) async fn run(
     shutdown: CancellationToken,
 ) {
     let (mut back_off, mut others) = (BackOff::new(), ends.subscribe());
-    let mut answers = mpsc::channel(LEASES);
+    let mut answers = mpsc::channel(MAX_LEASES);
     while wanted.load(Relaxed) && !shutdown.is_cancelled() {
         others.mark_unchanged();
         let opened = tokio::select! {
@@ -47,11 +47,11 @@ pub(super) async fn run(
                 back_off = BackOff::new();
                 if !known_bug::is_back(KnownBug::LateResultAccepted) {
                     // Answers to leases of an earlier stream must not reach the new one.
-                    answers = mpsc::channel(LEASES);
+                    answers = mpsc::channel(MAX_LEASES);
                 }
-                config.others.met(&addr, stream.level);
+                config.others.session_began(&addr, stream.level);
                 let why = stream.run(&config, &mut answers, &shutdown).await;
-                config.others.left(&addr);
+                config.others.session_ended(&addr);
                 ends.send_replace(());
                 tracing::info!(queue = %addr, %why, "the session with the queue server ended");
             }
@@ -92,15 +92,15 @@ struct BackOff {
 
 impl BackOff {
     fn new() -> Self {
-        BackOff { longest: PAUSES.0 }
+        BackOff { longest: PAUSE_RANGE.0 }
     }
 
     /// Waits before the next attempt. After a refusal, the wait ends early if any other stream ends. Usually that was a session with
     /// another queue server, so the pauses do not start over.
     async fn pause(&mut self, random: &dyn Random, is_refused: bool, others: &mut watch::Receiver<()>) {
-        let pause = self.next(random, if is_refused { REFUSED } else { PAUSES.1 });
+        let pause = self.next(random, if is_refused { MAX_PAUSE_AFTER_REFUSAL } else { PAUSE_RANGE.1 });
         tokio::select! {
-            Ok(()) = others.changed(), if is_refused => self.longest = self.longest.min(PAUSES.1),
+            Ok(()) = others.changed(), if is_refused => self.longest = self.longest.min(PAUSE_RANGE.1),
             () = tokio::time::sleep(pause) => {}
         }
     }
@@ -123,7 +123,7 @@ mod tests {
         let world = gossamer_world::World::real();
         let mut back_off = BackOff::new();
         for longest in [50, 100, 200, 400, 800, 1000, 1000] {
-            let pause = back_off.next(&*world.random, PAUSES.1);
+            let pause = back_off.next(&*world.random, PAUSE_RANGE.1);
             assert!(pause >= Duration::from_millis(longest / 2) && pause <= Duration::from_millis(longest));
         }
     }
@@ -153,6 +153,6 @@ mod tests {
         back_off.pause(&*world.random, true, &mut others).await;
         assert_eq!(broke.elapsed(), Duration::ZERO);
         back_off.pause(&*world.random, true, &mut others).await;
-        assert!(broke.elapsed() <= PAUSES.1 + Duration::from_millis(1), "{:?}", broke.elapsed());
+        assert!(broke.elapsed() <= PAUSE_RANGE.1 + Duration::from_millis(1), "{:?}", broke.elapsed());
     }
 }

@@ -23,13 +23,13 @@ use super::{Config, down, up};
 
 /// Maximum number of leases on one stream in any state. Their answers get as much room, so that sending one never waits. This is twice the
 /// number of credits, because assignments may cross a withdrawal on the wire and are then given back.
-pub(super) const LEASES: usize = 2 * (LEADER_CREDITS + READ_CREDITS) as usize;
+pub(super) const MAX_LEASES: usize = 2 * (LEADER_CREDITS + READ_CREDITS) as usize;
 /// Number of outgoing messages that wait for the connection.
-const UP_MESSAGES: usize = 64;
+const MAX_OUTGOING_MESSAGES: usize = 64;
 /// How long shutdown waits for tasks in progress.
-const GRACE: Duration = Duration::from_millis(1500);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(1500);
 /// How long shutdown then waits until the queue server has read the answers.
-const FLUSH: Duration = Duration::from_millis(500);
+const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Why no stream was opened.
 #[derive(Debug, thiserror::Error)]
@@ -53,7 +53,7 @@ pub(super) enum OpenError {
 
 /// Why a stream ended.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Ended {
+pub(super) enum StreamEnd {
     /// The queue server ended it with an error, or the connection broke.
     #[error("{0}")]
     Status(Box<Status>),
@@ -61,7 +61,7 @@ pub(super) enum Ended {
     #[error("closed by the queue server")]
     Closed,
     /// The queue server assigned more tasks than it can have been offered.
-    #[error("the queue server assigned more than {LEASES} tasks")]
+    #[error("the queue server assigned more than {MAX_LEASES} tasks")]
     TooMany,
     /// The cluster has risen to a level that the queue server does not know.
     #[error("its program is too old for this cluster")]
@@ -72,30 +72,30 @@ pub(super) enum Ended {
 }
 
 /// State that both directions of one stream share.
-pub(super) struct Shared {
-    state: Mutex<State>,
+pub(super) struct StreamShared {
+    state: Mutex<StreamState>,
     /// Interval between heartbeats.
     pub(super) heartbeat_every: watch::Sender<Duration>,
-    /// Channel for the answers to this stream's claims, with room for [`LEASES`].
+    /// Channel for the answers to this stream's claims, with room for [`MAX_LEASES`].
     pub(super) answers: mpsc::Sender<LeaseEnd>,
 }
 
 /// Offers and leases.
-pub(super) struct State {
+pub(super) struct StreamState {
     pub(super) credits: Credits,
     pub(super) leases: Leases,
     /// Whether the node is shutting down and starts no new tasks.
     pub(super) stopping: bool,
 }
 
-impl Shared {
+impl StreamShared {
     /// Locks the state. The guard must not be held across an await.
-    pub(super) fn state(&self) -> MutexGuard<'_, State> {
+    pub(super) fn state(&self) -> MutexGuard<'_, StreamState> {
         self.state.lock().expect("nothing panics while holding it")
     }
 }
 
-/// Channel for the answers to one stream's claims, with room for [`LEASES`].
+/// Channel for the answers to one stream's claims, with room for [`MAX_LEASES`].
 pub(super) type Answers = (mpsc::Sender<LeaseEnd>, mpsc::Receiver<LeaseEnd>);
 
 /// A stream on which the queue server has sent its welcome.
@@ -115,7 +115,7 @@ pub(super) async fn open(config: &Config, addr: &str) -> Result<Stream, OpenErro
     let mut client = WorkClient::with_interceptor(channel.clone(), target.clone())
         .max_decoding_message_size(MESSAGE_BYTES)
         .max_encoding_message_size(MESSAGE_BYTES);
-    let (up, outgoing) = mpsc::channel(UP_MESSAGES);
+    let (up, outgoing) = mpsc::channel(MAX_OUTGOING_MESSAGES);
     // This is the first message, so the channel has room for it.
     let _ = up.try_send(hello(config));
     let welcomed = async {
@@ -183,28 +183,29 @@ impl Stream {
         config: &Config,
         answers: &mut Answers,
         shutdown: &CancellationToken,
-    ) -> Ended {
+    ) -> StreamEnd {
         let (answers, answered) = (answers.0.clone(), &mut answers.1);
-        let state = State { credits: Credits::new(), leases: Leases::default(), stopping: false };
-        let shared = Shared { state: Mutex::new(state), heartbeat_every: watch::Sender::new(BEAT), answers };
+        let state = StreamState { credits: Credits::new(), leases: Leases::default(), stopping: false };
+        let shared =
+            StreamShared { state: Mutex::new(state), heartbeat_every: watch::Sender::new(BEAT), answers };
         let mut down = Box::pin(down::run(self.down, config, &shared));
         let up = up::run(self.up, answered, config, &shared, shutdown);
         let (mut report, level) = (config.report.clone(), self.level);
         let outgrown = async move { report.wait_for(|report| report.level > level).await.is_ok() };
         let grace = async {
             shutdown.cancelled().await;
-            tokio::time::sleep(GRACE).await;
+            tokio::time::sleep(SHUTDOWN_TIMEOUT).await;
         };
         tokio::select! {
             biased;
             why = &mut down => return why,
-            true = outgrown => return Ended::Older,
+            true = outgrown => return StreamEnd::Older,
             () = up => {}
             () = grace => {}
         }
         // The outgoing direction is closed now. The queue server closes its own once it has read everything.
-        let last = tokio::time::timeout(FLUSH, down).await;
-        if shutdown.is_cancelled() { Ended::Shutdown } else { last.unwrap_or(Ended::Closed) }
+        let last = tokio::time::timeout(FLUSH_TIMEOUT, down).await;
+        if shutdown.is_cancelled() { StreamEnd::Shutdown } else { last.unwrap_or(StreamEnd::Closed) }
     }
 }
 

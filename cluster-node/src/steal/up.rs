@@ -12,11 +12,11 @@ use tokio_util::sync::CancellationToken;
 use super::Config;
 use super::answer::Answer;
 use super::claim::{Claim, LeaseEnd};
-use super::credit::{Load, Standing};
-use super::stream::Shared;
+use super::credit::{Eligibility, QueueLoad};
+use super::stream::StreamShared;
 
 /// Number of answers taken together before credits are balanced.
-const ANSWERS_AT_ONCE: usize = 64;
+const ANSWERS_PER_BATCH: usize = 64;
 
 /// Sends messages until the stream ends or, after shutdown, until no task is in progress.
 ///
@@ -25,7 +25,7 @@ pub(super) async fn run(
     up: mpsc::Sender<v1::FromNode>,
     answered: &mut mpsc::Receiver<LeaseEnd>,
     config: &Config,
-    shared: &Shared,
+    shared: &StreamShared,
     shutdown: &CancellationToken,
 ) {
     let mut access = config.access.clone();
@@ -35,7 +35,7 @@ pub(super) async fn run(
     let mut view = config.view.clone();
     let mut every = shared.heartbeat_every.subscribe();
     let mut heartbeats = interval(*every.borrow_and_update());
-    let mut answers = Vec::with_capacity(ANSWERS_AT_ONCE);
+    let mut answers = Vec::with_capacity(ANSWERS_PER_BATCH);
     let (mut stopping, mut raft_lives) = (false, true);
     loop {
         let sent = tokio::select! {
@@ -50,15 +50,18 @@ pub(super) async fn run(
                 shared.state().stopping = true;
                 Ok(())
             }
-            _ = answered.recv_many(&mut answers, ANSWERS_AT_ONCE) => up.answers(&mut answers).await,
+            _ = answered.recv_many(&mut answers, ANSWERS_PER_BATCH) => up.answers(&mut answers).await,
             changed = view.changed(), if raft_lives => {
                 raft_lives = changed.is_ok();
                 Ok(())
             }
         };
-        let standing =
-            if stopping || !raft_lives { Standing::NONE } else { Standing::of(&view.borrow_and_update()) };
-        if sent.is_err() || up.credits(standing).await.is_err() {
+        let eligibility = if stopping || !raft_lives {
+            Eligibility::NONE
+        } else {
+            Eligibility::of(&view.borrow_and_update())
+        };
+        if sent.is_err() || up.credits(eligibility).await.is_err() {
             return;
         }
         if stopping && shared.state().leases.is_empty() {
@@ -75,22 +78,22 @@ fn interval(every: Duration) -> Interval {
 }
 
 /// The stream has ended.
-type Gone = SendError<v1::FromNode>;
+type StreamClosed = SendError<v1::FromNode>;
 
 struct Up<'a> {
     messages: mpsc::Sender<v1::FromNode>,
     config: &'a Config,
-    shared: &'a Shared,
+    shared: &'a StreamShared,
     access: watch::Receiver<Option<v1::Access>>,
 }
 
 impl Up<'_> {
-    async fn send(&self, kind: from_node::Kind) -> Result<(), Gone> {
+    async fn send(&self, kind: from_node::Kind) -> Result<(), StreamClosed> {
         self.messages.send(v1::FromNode { kind: Some(kind) }).await
     }
 
     /// Sends the node's report and the leases to extend.
-    async fn heartbeat(&mut self) -> Result<(), Gone> {
+    async fn heartbeat(&mut self) -> Result<(), StreamClosed> {
         let leases = self.shared.state().leases.live();
         (self.config.renew)();
         let report = self.config.report.borrow().clone();
@@ -104,7 +107,7 @@ impl Up<'_> {
         self.send(from_node::Kind::Beat(v1::Beat { report, leases, guest_token, access })).await
     }
 
-    async fn answers(&self, ended: &mut Vec<LeaseEnd>) -> Result<(), Gone> {
+    async fn answers(&self, ended: &mut Vec<LeaseEnd>) -> Result<(), StreamClosed> {
         for LeaseEnd { lease, answer } in ended.drain(..) {
             if let Some(kind) = self.end(lease, answer.map(|answer| *answer)) {
                 self.send(kind).await?;
@@ -144,15 +147,17 @@ impl Up<'_> {
         v1::Outcome { kind: Some(kind), applied_index, node, level }.encode_to_vec().into()
     }
 
-    async fn credits(&self, standing: Standing) -> Result<(), Gone> {
+    async fn credits(&self, eligibility: Eligibility) -> Result<(), StreamClosed> {
         let room = |consumer: &mpsc::Sender<Claim>| consumer.capacity() as u32;
         let offers = {
             let mut state = self.shared.state();
-            let load =
-                |queue, consumer| Load { unfinished: state.leases.unfinished(queue), room: room(consumer) };
+            let load = |queue, consumer| QueueLoad {
+                unfinished: state.leases.unfinished(queue),
+                room: room(consumer),
+            };
             let leader = load(Queue::LeaderQueue, &self.config.leader_claims);
             let read = load(Queue::ReadQueue, &self.config.read_claims);
-            state.credits.balance(standing, leader, read)
+            state.credits.balance(eligibility, leader, read)
         };
         for credit in offers {
             self.send(from_node::Kind::Credit(credit)).await?;

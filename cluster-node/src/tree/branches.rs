@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gossamer_proto::v1::TreeMember;
 
 /// Number of nodes that share a branch if both its child and the successor of that child are silent.
-const HEIRS: usize = 4;
+const MAX_SUCCESSORS: usize = 4;
 
 /// The nodes below one node, distributed among its children.
 #[derive(Debug)]
@@ -22,7 +22,7 @@ struct Branch {
     capacity: usize,
     below: Vec<TreeMember>,
     /// Whether this child has replaced a silent one since the last pulse.
-    is_heir: bool,
+    is_successor: bool,
 }
 
 impl Branches {
@@ -42,7 +42,7 @@ impl Branches {
 
     /// Distributes `members` below this node. Those with the most room become its children. The others keep their place unless a
     /// branch gets much more than its share.
-    pub(super) fn deal(&mut self, members: Vec<TreeMember>) {
+    pub(super) fn distribute(&mut self, members: Vec<TreeMember>) {
         let mut order = members;
         order.sort_unstable_by_key(|member| {
             (Reverse(member.capacity), !self.branches.contains_key(&member.id), member.id)
@@ -52,7 +52,8 @@ impl Branches {
         for child in order.iter().take(self.capacity) {
             left.remove(&child.id);
             let below = before.remove(&child.id).map_or_else(Vec::new, |branch| branch.below);
-            self.branches.insert(child.id, Branch { capacity: room(child.capacity), below, is_heir: false });
+            self.branches
+                .insert(child.id, Branch { capacity: room(child.capacity), below, is_successor: false });
         }
         for branch in self.branches.values_mut() {
             branch.below.retain(|member| left.remove(&member.id).is_some());
@@ -95,15 +96,19 @@ impl Branches {
     pub(super) fn succeed(&mut self, child: u64) -> Vec<u64> {
         let Some(branch) = self.branches.remove(&child) else { return Vec::new() };
         let mut below = branch.below.into_iter();
-        let heirs: Vec<_> = below.by_ref().take(if branch.is_heir { HEIRS } else { 1 }).collect();
-        let mut shares = vec![Vec::new(); heirs.len()];
+        let successors: Vec<_> =
+            below.by_ref().take(if branch.is_successor { MAX_SUCCESSORS } else { 1 }).collect();
+        let mut shares = vec![Vec::new(); successors.len()];
         for (place, member) in below.enumerate() {
-            shares[place % heirs.len()].push(member);
+            shares[place % successors.len()].push(member);
         }
-        for (heir, below) in heirs.iter().zip(shares) {
-            self.branches.insert(heir.id, Branch { capacity: room(heir.capacity), below, is_heir: true });
+        for (successor, below) in successors.iter().zip(shares) {
+            self.branches.insert(
+                successor.id,
+                Branch { capacity: room(successor.capacity), below, is_successor: true },
+            );
         }
-        heirs.iter().map(|heir| heir.id).collect()
+        successors.iter().map(|successor| successor.id).collect()
     }
 }
 

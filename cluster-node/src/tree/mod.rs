@@ -64,9 +64,9 @@ pub struct Config {
 
 /// This node's place in the tree. Cheap to clone.
 #[derive(Clone)]
-pub struct Tree(Arc<Shared>);
+pub struct Tree(Arc<TreeInner>);
 
-struct Shared {
+struct TreeInner {
     config: Config,
     place: Mutex<Place>,
     /// Signals that calls have to be made.
@@ -75,7 +75,7 @@ struct Shared {
 }
 
 /// Result of a call.
-enum Done {
+enum CallOutcome {
     Pulsed(u64, Option<Whereabouts>),
     Referred(u64),
 }
@@ -93,7 +93,7 @@ impl Tree {
     /// Creates the tree for a node that has no place yet.
     pub fn new(config: Config) -> Self {
         let place = Mutex::new(Place::new(config.raft.id(), config.capacity, TREE_BEAT));
-        Tree(Arc::new(Shared { config, place, calls: Notify::new(), began: Instant::now() }))
+        Tree(Arc::new(TreeInner { config, place, calls: Notify::new(), began: Instant::now() }))
     }
 
     /// Maintains the node's place until shutdown.
@@ -102,20 +102,20 @@ impl Tree {
         let mut calls = FuturesUnordered::new();
         let mut feeds = Feeds::new();
         loop {
-            self.look().await;
+            self.do_due_work().await;
             self.end_feeds(&mut feeds);
             for (to, call) in self.place().calls() {
                 calls.push(self.send(to, call));
             }
             tokio::select! {
                 () = shutdown.cancelled() => return,
-                () = sleep_until(self.next_look()) => {}
+                () = sleep_until(self.next_wakeup()) => {}
                 // An error means that Raft has ended, and this task soon will.
                 Ok(()) = view.changed() => {}
                 () = self.0.calls.notified() => {}
                 Some(done) = calls.next() => match done {
-                    Done::Referred(to) => self.place().referred(to),
-                    Done::Pulsed(child, answer) => {
+                    CallOutcome::Referred(to) => self.place().referred(to),
+                    CallOutcome::Pulsed(child, answer) => {
                         let now = self.now();
                         self.place().answered(child, answer.as_ref(), now);
                         self.end_feeds(&mut feeds);
@@ -164,7 +164,7 @@ impl Tree {
     }
 
     /// Returns when to look again if nothing happens until then.
-    fn next_look(&self) -> Instant {
+    fn next_wakeup(&self) -> Instant {
         let (term, now) = (self.leading_term(), self.now());
         let place = self.place();
         let next = term.map_or_else(|| place.search_at(), |term| place.pulse_at(term));
@@ -173,7 +173,7 @@ impl Tree {
     }
 
     /// Does what is due.
-    async fn look(&self) {
+    async fn do_due_work(&self) {
         let Config { world, raft, catalogue, peers, .. } = &self.0.config;
         let Some(term) = self.leading_term() else {
             let others = || peers.all().into_iter().map(|(node, _)| node).collect();
@@ -190,22 +190,22 @@ impl Tree {
         raft.read_through(self.upstream());
     }
 
-    async fn send(&self, to: u64, call: Call) -> Done {
+    async fn send(&self, to: u64, call: Call) -> CallOutcome {
         let peers = &self.0.config.peers;
         let client = peers.channel(to).map(|channel| TreeClient::with_interceptor(channel, peers.target(to)));
         let silent = match call {
-            Call::Pulse(_) => Done::Pulsed(to, None),
-            Call::JoinParent => Done::Referred(0),
+            Call::Pulse(_) => CallOutcome::Pulsed(to, None),
+            Call::JoinParent => CallOutcome::Referred(0),
         };
         let answer = async {
             let mut client = client?;
             match call {
                 Call::Pulse(pulse) => {
-                    Some(Done::Pulsed(to, Some(client.pulse(pulse).await.ok()?.into_inner())))
+                    Some(CallOutcome::Pulsed(to, Some(client.pulse(pulse).await.ok()?.into_inner())))
                 }
                 Call::JoinParent => {
                     let request = JoinParentRequest { node: self.0.config.raft.id() };
-                    Some(Done::Referred(client.join_parent(request).await.ok()?.into_inner().ask))
+                    Some(CallOutcome::Referred(client.join_parent(request).await.ok()?.into_inner().ask))
                 }
             }
         };

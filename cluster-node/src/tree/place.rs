@@ -8,9 +8,9 @@ use gossamer_proto::v1::{TreeMember, TreePulse, Whereabouts};
 use super::branches::Branches;
 
 /// Number of intervals without a pulse after which a node asks for a place.
-const SILENCE: u32 = 5;
+const SILENT_INTERVALS: u32 = 5;
 /// Number of pulses after which a node that did not answer is tried again, if it still belongs below this one.
-const FORGET: u64 = 8;
+const RETRY_AFTER_PULSES: u64 = 8;
 
 /// A message to another node.
 #[derive(Clone, Debug, PartialEq)]
@@ -25,7 +25,7 @@ pub enum Call {
 #[derive(Debug)]
 pub struct Place {
     id: u64,
-    beat: Duration,
+    interval: Duration,
     /// The newest pulse that arrived, as the parent sent it. On the leader, the newest pulse that it started.
     newest: TreePulse,
     /// When the newest pulse arrived.
@@ -41,12 +41,12 @@ pub struct Place {
 }
 
 impl Place {
-    /// Creates the state of a node that knows no other node yet. It takes `capacity` children, at least one. `beat` is the interval
+    /// Creates the state of a node that knows no other node yet. It takes `capacity` children, at least one. `interval` is the interval
     /// between the leader's pulses.
-    pub fn new(id: u64, capacity: u32, beat: Duration) -> Self {
+    pub fn new(id: u64, capacity: u32, interval: Duration) -> Self {
         Place {
             id,
-            beat,
+            interval,
             newest: TreePulse::default(),
             heard: Duration::ZERO,
             parent: None,
@@ -97,14 +97,14 @@ impl Place {
         match self.newest.number {
             0 => Duration::ZERO,
             _ if term == self.newest.term => self.heard + self.pause(),
-            _ => self.heard + self.beat,
+            _ => self.heard + self.interval,
         }
     }
 
     /// Returns the time between the newest pulse of this leader and the next one. The first pulse reaches all nodes that died with
     /// the previous leader, so it gets more time to find a way around them.
     fn pause(&self) -> Duration {
-        if self.newest.number == 1 { self.beat * 2 } else { self.beat }
+        if self.newest.number == 1 { self.interval * 2 } else { self.interval }
     }
 
     /// Sends a pulse as the leader. `members` are all members recorded in the log.
@@ -120,12 +120,12 @@ impl Place {
 
     /// Returns when this node has to ask for a place if it does not lead and hears no pulse until then.
     pub fn search_at(&self) -> Duration {
-        (self.heard + self.beat * SILENCE).max(self.ask_at)
+        (self.heard + self.interval * SILENT_INTERVALS).max(self.ask_at)
     }
 
     /// Called from [`Place::search_at`] on, or earlier, while this node does not lead. `others` returns all known nodes in any order.
     pub fn follow(&mut self, others: impl FnOnce() -> Vec<u64>, now: Duration) {
-        if now < self.heard + self.beat * SILENCE {
+        if now < self.heard + self.interval * SILENT_INTERVALS {
             return;
         }
         // From now on, read barriers are requested from the leader itself.
@@ -143,7 +143,7 @@ impl Place {
             self.candidates = near.chain(others()).filter(|node| *node != 0 && *node != self.id).collect();
         }
         if let Some(node) = self.candidates.pop_front() {
-            self.ask_at = now + self.beat / 2;
+            self.ask_at = now + self.interval / 2;
             self.calls.push((node, Call::JoinParent));
         }
     }
@@ -167,12 +167,12 @@ impl Place {
             self.lost.extend(lost.into_iter().map(|node| (node, number)));
         } else if self.children().any(|known| known == child) {
             self.lost.insert(child, number);
-            let heirs = self.branches.succeed(child);
-            if !heirs.is_empty() && self.newest.leader == self.id {
+            let successors = self.branches.succeed(child);
+            if !successors.is_empty() && self.newest.leader == self.id {
                 // The next pulse follows at least one interval after this one.
-                self.heard = self.heard.max((now + self.beat).saturating_sub(self.pause()));
+                self.heard = self.heard.max((now + self.interval).saturating_sub(self.pause()));
             }
-            heirs.into_iter().for_each(|heir| self.tell(heir));
+            successors.into_iter().for_each(|successor| self.tell(successor));
         }
     }
 
@@ -202,10 +202,12 @@ impl Place {
             // A node that no longer belongs below this one is already known to be lost by the nodes above.
             let newest = self.newest.number;
             let listed = |node: &u64| below.iter().any(|member| member.id == *node);
-            self.lost.retain(|node, number| (*number..*number + FORGET).contains(&newest) && listed(node));
+            self.lost.retain(|node, number| {
+                (*number..*number + RETRY_AFTER_PULSES).contains(&newest) && listed(node)
+            });
         }
         below.retain(|member| member.id != self.id && !self.lost.contains_key(&member.id));
-        self.branches.deal(below);
+        self.branches.distribute(below);
         for child in self.children().collect::<Vec<_>>() {
             self.tell(child);
         }

@@ -8,14 +8,14 @@ use gossamer_proto::limits::HAVE_HASHES;
 use gossamer_proto::rights::{EVERYTHING, MEMBER, Rights};
 use gossamer_proto::v1;
 
-use super::Shared;
+use super::WriteContext;
 use super::answer::{self, Stop};
 use crate::storage::extents::ChunkError;
 
 /// Whether this client has to send the chunks itself. A client that may read everything does not.
-pub(super) fn is_asked(shared: &Shared, by: u64) -> bool {
+pub(super) fn must_send_chunks(context: &WriteContext, by: u64) -> bool {
     let may_read_all = || {
-        let access = shared.config.catalogue.access();
+        let access = context.config.catalogue.access();
         access.is_some_and(|access| access.clients.check(by, Rights::READ, EVERYTHING).is_ok())
     };
     by != MEMBER && !may_read_all()
@@ -23,16 +23,16 @@ pub(super) fn is_asked(shared: &Shared, by: u64) -> bool {
 
 /// Returns chunks that still have to be sent, at most about [`HAVE_HASHES`]. Those that contain hash lists come first, alone.
 pub(super) async fn unsent(
-    shared: &Shared,
+    context: &WriteContext,
     by: u64,
     task: &v1::CommitWrite,
     hashes: &[Hash],
 ) -> Result<Vec<Hash>, Stop> {
     let upload_id =
         task.upload_id[..].try_into().map_err(|_| answer::invalid("an upload id has 16 bytes"))?;
-    let (tickets, depth, hashes) = (shared.config.tickets.clone(), task.depth, hashes.to_vec());
-    let unsent = shared.chunks(move |chunks| {
-        let is_unsent = |hash: &Hash| !tickets.has_come(by, upload_id, hash);
+    let (tickets, depth, hashes) = (context.config.tickets.clone(), task.depth, hashes.to_vec());
+    let unsent = context.chunks(move |chunks| {
+        let is_unsent = |hash: &Hash| !tickets.was_sent(by, upload_id, hash);
         let mut unsent: BTreeSet<Hash> = hashes.iter().copied().filter(is_unsent).collect();
         if depth == 1 && unsent.is_empty() {
             for list in &hashes {

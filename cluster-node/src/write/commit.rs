@@ -7,11 +7,11 @@ use gossamer_proto::v1::{self, command, outcome::Kind};
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::Shared;
+use super::WriteContext;
 use super::answer::{self, Stop};
 use super::bring;
 use super::gather::gather;
-use super::pin::{PinError, Pinned, pin};
+use super::pin::{PinError, PinOutcome, pin};
 use super::seal::Seal;
 use crate::raft::View;
 use crate::storage::catalogue::Applied;
@@ -19,48 +19,48 @@ use crate::storage::position::Position;
 
 /// Seals and proposes. Seals again if a change of membership or a Collect invalidated the seal.
 pub(super) async fn commit(
-    shared: &Shared,
+    context: &WriteContext,
     task: v1::CommitWrite,
     term: u64,
     deadline: Instant,
 ) -> Result<Kind, Stop> {
     answer::check_name(&task.name)?;
-    answer::check_object(&shared.config.catalogue, &task.name, &task.object)?;
+    answer::check_object(&context.config.catalogue, &task.name, &task.object)?;
     let operation = answer::check_operation(task.operation.clone())?;
     let hashes = chunk_list::check(task.size, &task.blake3, &task.chunks, task.depth)
         .map_err(|error| answer::invalid(error.to_string()))?;
-    if bring::is_asked(shared, operation.by) {
-        shared.leads(term)?;
-        let unsent = bring::unsent(shared, operation.by, &task, &hashes).await?;
+    if bring::must_send_chunks(context, operation.by) {
+        context.leads(term)?;
+        let unsent = bring::unsent(context, operation.by, &task, &hashes).await?;
         if !unsent.is_empty() {
-            return missing(shared, operation, &task.name, &unsent).await;
+            return missing(context, operation, &task.name, &unsent).await;
         }
     }
     for _ in 0..SEALS {
-        let (view, under) = settled(shared, term, deadline).await?;
-        let holding = timeout_at(deadline, Box::pin(pin_all(shared, &view, &hashes, task.depth)));
+        let (view, under) = settled(context, term, deadline).await?;
+        let holding = timeout_at(deadline, Box::pin(pin_all(context, &view, &hashes, task.depth)));
         let held = match holding
             .await
             .map_err(|_| answer::unavailable("missing chunks did not arrive in time"))??
         {
             Ok(held) => held,
-            Err(gone) => return missing(shared, operation, &task.name, &gone).await,
+            Err(gone) => return missing(context, operation, &task.name, &gone).await,
         };
         if held.content != chunk_list::content_chunks(task.size) {
             return Err(answer::invalid(format!("the hash lists name {} chunks", held.content)));
         }
-        let seal = Seal { shared, chunks: task.chunks.clone(), depth: task.depth, view: &view, deadline };
+        let seal = Seal { context, chunks: task.chunks.clone(), depth: task.depth, view: &view, deadline };
         let seal_number = tokio::select! {
             number = Box::pin(seal.run(held.collect_number)) => number?,
-            gone = keep(shared, &hashes, task.depth, held.collect_number) => {
-                return missing(shared, operation, &task.name, &gone?).await;
+            gone = keep(context, &hashes, task.depth, held.collect_number) => {
+                return missing(context, operation, &task.name, &gone?).await;
             }
         };
         let commit = command::Kind::Commit(record(&task, under, seal_number));
         let command = v1::Command { operation: Some(operation.clone()), kind: Some(commit) };
         // A seal may take long, so the voters may change during it. Apply refuses a seal that a change of membership has invalidated.
-        let _open = timeout_at(deadline, shared.config.proposer.unpaused()).await.map_err(changing)?;
-        match shared.config.proposer.propose(command, term).await {
+        let _open = timeout_at(deadline, context.config.proposer.unpaused()).await.map_err(changing)?;
+        match context.config.proposer.propose(command, term).await {
             Ok(Applied::SealAgain) => {}
             applied => return answer::of(applied, &task.name),
         }
@@ -72,17 +72,17 @@ pub(super) async fn commit(
 
 /// Protects all chunks, after fetching missing ones from other voters. Otherwise returns those that no voter has.
 async fn pin_all(
-    shared: &Shared,
+    context: &WriteContext,
     view: &View,
     hashes: &[Hash],
     depth: u32,
-) -> Result<Result<Pinned, Vec<Hash>>, Stop> {
+) -> Result<Result<PinOutcome, Vec<Hash>>, Stop> {
     loop {
-        let held = pin(shared, hashes.to_vec(), depth).await.map_err(pin_failed)?;
+        let held = pin(context, hashes.to_vec(), depth).await.map_err(pin_failed)?;
         if held.missing.is_empty() {
             return Ok(Ok(held));
         }
-        let gone = gather(shared, view, held.missing).await.map_err(answer::stopped_by)?;
+        let gone = gather(context, view, held.missing).await.map_err(answer::stopped_by)?;
         if !gone.is_empty() {
             return Ok(Err(gone.into_iter().collect()));
         }
@@ -91,11 +91,16 @@ async fn pin_all(
 
 /// Protects the chunks again after each Collect, because the other voters may still be fetching them from this node. Returns
 /// chunks that have been lost all the same.
-async fn keep(shared: &Shared, hashes: &[Hash], depth: u32, mut number: u64) -> Result<Vec<Hash>, Stop> {
+async fn keep(
+    context: &WriteContext,
+    hashes: &[Hash],
+    depth: u32,
+    mut number: u64,
+) -> Result<Vec<Hash>, Stop> {
     loop {
         sleep(SEAL_PAUSE).await;
-        if shared.config.catalogue.collect_number() > number {
-            let held = pin(shared, hashes.to_vec(), depth).await.map_err(pin_failed)?;
+        if context.config.catalogue.collect_number() > number {
+            let held = pin(context, hashes.to_vec(), depth).await.map_err(pin_failed)?;
             if !held.missing.is_empty() {
                 return Ok(held.missing);
             }
@@ -107,13 +112,13 @@ async fn keep(shared: &Shared, hashes: &[Hash], depth: u32, mut number: u64) -> 
 /// Returns the chunks that the client has to send. If the commit was already applied under another leader, returns its result
 /// instead: nothing has to be sent then, and a client that uploaded from a stream could not send it again.
 async fn missing(
-    shared: &Shared,
+    context: &WriteContext,
     operation: v1::Operation,
     name: &str,
     missing: &[Hash],
 ) -> Result<Kind, Stop> {
-    shared.up_to_date().await?;
-    match shared.catalogue(move |catalogue| catalogue.outcome(&operation)).await? {
+    context.up_to_date().await?;
+    match context.catalogue(move |catalogue| catalogue.outcome(&operation)).await? {
         Some(applied) => answer::of(Ok(applied), name),
         None => Ok(Kind::Missing(v1::Missing { hashes: Hash::join(missing) })),
     }
@@ -142,10 +147,10 @@ fn pin_failed(error: PinError) -> Stop {
 }
 
 /// Waits until no change of membership is in progress.
-async fn settled(shared: &Shared, term: u64, deadline: Instant) -> Result<(View, Position), Stop> {
-    let mut views = shared.config.raft.view();
+async fn settled(context: &WriteContext, term: u64, deadline: Instant) -> Result<(View, Position), Stop> {
+    let mut views = context.config.raft.view();
     loop {
-        shared.leads(term)?;
+        context.leads(term)?;
         let view = views.borrow_and_update().clone();
         if let Some(under) = view.membership_at {
             return Ok((view, under));

@@ -5,36 +5,36 @@ use std::time::Duration;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::v1::{self, Code, Failure};
 
-use super::Shared;
+use super::WriteContext;
 use super::answer::chunks_failed;
 use super::pin::{PinError, pin_durably};
 
 /// Answers within the time limit of the request.
-pub(super) async fn confirm(shared: &Shared, request: v1::SealRequest) -> v1::SealAnswer {
+pub(super) async fn confirm(context: &WriteContext, request: v1::SealRequest) -> v1::SealAnswer {
     let time_left = Duration::from_millis(request.time_left_ms);
-    let confirmed = tokio::time::timeout(time_left, Box::pin(attempt(shared, request))).await;
+    let confirmed = tokio::time::timeout(time_left, Box::pin(attempt(context, request))).await;
     let late = || Err(Failure::new(Code::Deadline, format!("not all chunks arrived within {time_left:?}")));
     confirmed
         .unwrap_or_else(|_| late())
         .unwrap_or_else(|failure| v1::SealAnswer { failure: Some(failure), ..Default::default() })
 }
 
-async fn attempt(shared: &Shared, request: v1::SealRequest) -> Result<v1::SealAnswer, Failure> {
+async fn attempt(context: &WriteContext, request: v1::SealRequest) -> Result<v1::SealAnswer, Failure> {
     let hashes =
         Hash::list(&request.chunks).map_err(|error| Failure::new(Code::Invalid, error.to_string()))?;
     loop {
-        let held = pin_durably(shared, hashes.clone(), request.depth).await.map_err(pin_failed)?;
+        let held = pin_durably(context, hashes.clone(), request.depth).await.map_err(pin_failed)?;
         if held.missing.is_empty() {
             let collect_number = held.collect_number;
             return Ok(v1::SealAnswer { sealed: true, collect_number, ..Default::default() });
         }
-        let (chunks, blocking) = (&shared.config.chunks, shared.config.world.blocking);
+        let (chunks, blocking) = (&context.config.chunks, context.config.world.blocking);
         let missing =
             chunks.await_arriving(blocking, held.missing).await.map_err(|error| chunks_failed(&error))?;
         if missing.is_empty() {
             continue;
         }
-        let arrived = shared.fetcher.fetch(request.holder, &missing).await;
+        let arrived = context.fetcher.fetch(request.holder, &missing).await;
         if arrived.map_err(|error| chunks_failed(&error))?.is_empty() {
             return Ok(v1::SealAnswer { missing: Hash::join(&missing), ..Default::default() });
         }

@@ -9,7 +9,7 @@ use gossamer_proto::limits::SEAL_PAUSE;
 use gossamer_proto::v1::Failure;
 use tokio::time::timeout;
 
-use super::Shared;
+use super::WriteContext;
 use super::answer::chunks_failed;
 use crate::fetch::held;
 use crate::raft::View;
@@ -19,11 +19,11 @@ use crate::raft::View;
 /// A newly elected leader may lack chunks that its predecessor sent only to other nodes. The client may be far away, or may have
 /// uploaded from a stream that it cannot read again.
 pub(super) async fn gather(
-    shared: &Shared,
+    context: &WriteContext,
     view: &View,
     missing: Vec<Hash>,
 ) -> Result<BTreeSet<Hash>, Failure> {
-    let config = &shared.config;
+    let config = &context.config;
     let missing = config.chunks.await_arriving(config.world.blocking, missing).await;
     let missing = missing.map_err(|error| chunks_failed(&error))?;
     let others = view.voters.iter().copied().filter(|node| *node != view.id);
@@ -38,7 +38,7 @@ pub(super) async fn gather(
         && let Ok(Some((node, held))) = timeout(SEAL_PAUSE, answers.next()).await
     {
         let wanted: Vec<Hash> = held.into_iter().filter(|hash| rest.contains(hash)).collect();
-        for hash in shared.fetcher.fetch(node, &wanted).await.map_err(|error| chunks_failed(&error))? {
+        for hash in context.fetcher.fetch(node, &wanted).await.map_err(|error| chunks_failed(&error))? {
             rest.remove(&hash);
         }
     }

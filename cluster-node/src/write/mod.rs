@@ -72,9 +72,9 @@ pub struct Config {
 
 /// Handle to the write tasks. Cheap to clone.
 #[derive(Clone)]
-pub struct Handle(Arc<Shared>);
+pub struct Handle(Arc<WriteContext>);
 
-struct Shared {
+struct WriteContext {
     config: Config,
     /// Gets chunks that this node lacks.
     fetcher: Fetcher,
@@ -85,7 +85,7 @@ impl Handle {
     pub fn new(config: Config) -> Self {
         let Config { world, channels, peers, chunks, .. } = config.clone();
         let fetcher = Fetcher::new(world, channels, peers, chunks);
-        Handle(Arc::new(Shared { config, fetcher }))
+        Handle(Arc::new(WriteContext { config, fetcher }))
     }
 
     /// Issues a ticket to upload a file over 64 KiB.
@@ -119,7 +119,7 @@ impl Handle {
     }
 }
 
-impl Shared {
+impl WriteContext {
     /// Checks that this node leads in `term` with a quorum behind it.
     fn leads(&self, term: u64) -> Result<(), answer::Stop> {
         let view = self.config.raft.view();

@@ -4,7 +4,7 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, FILE_BYTES, HAVE_HASHES};
 use gossamer_proto::v1::{self, Code, Failure, condition, outcome::Kind};
 
-use super::Shared;
+use super::WriteContext;
 use super::answer::{self, Stop};
 use super::bring;
 use crate::data;
@@ -12,7 +12,12 @@ use crate::data::ticket::Grant;
 use crate::storage::extents::Chunks;
 
 /// Checks the task and issues a ticket. Proposes nothing.
-pub(super) async fn open(shared: &Shared, task: v1::OpenWrite, by: u64, term: u64) -> Result<Kind, Stop> {
+pub(super) async fn open(
+    context: &WriteContext,
+    task: v1::OpenWrite,
+    by: u64,
+    term: u64,
+) -> Result<Kind, Stop> {
     answer::check_name(&task.name)?;
     let upload_id =
         task.upload_id[..].try_into().map_err(|_| answer::invalid("an upload id has 16 bytes"))?;
@@ -23,55 +28,55 @@ pub(super) async fn open(shared: &Shared, task: v1::OpenWrite, by: u64, term: u6
         return Err(answer::invalid(format!("at most {HAVE_HASHES} hashes may be asked for at once")));
     }
     let known = Hash::list(&task.known).map_err(|error| answer::invalid(error.to_string()))?;
-    shared.leads(term)?;
+    context.leads(term)?;
     if let Some(condition) = task.condition.and_then(|condition| condition.kind) {
-        may_hold(shared, task.name, condition).await?;
+        may_hold(context, task.name, condition).await?;
     }
-    let (tickets, has_to_bring) = (shared.config.tickets.clone(), bring::is_asked(shared, by));
-    let may_know = move |hash: &Hash| !has_to_bring || tickets.has_come(by, upload_id, hash);
-    let (files, dir) = (shared.config.world.files.clone(), shared.config.dir.clone());
+    let (tickets, has_to_bring) = (context.config.tickets.clone(), bring::must_send_chunks(context, by));
+    let may_know = move |hash: &Hash| !has_to_bring || tickets.was_sent(by, upload_id, hash);
+    let (files, dir) = (context.config.world.files.clone(), context.config.dir.clone());
     let look = move |chunks: &Chunks| Ok((data::held(chunks, &known, may_know)?, files.space(&dir)));
-    let (held, space) = shared.chunks(look).await?;
+    let (held, space) = context.chunks(look).await?;
     let space = space.map_err(|error| answer::failed(Failure::new(Code::Internal, error.to_string())))?;
     let here = held.iter().map(|held| u64::from(*held)).sum::<u64>() * CHUNK_BYTES as u64;
     let to_come = task.length.unwrap_or(CHUNK_BYTES as u64).saturating_sub(here);
-    has_space(shared, space.free, to_come)?;
+    has_space(context, space.free, to_come)?;
     let grant = if has_to_bring { Grant::Bring { upload_id, key: by } } else { Grant::Upload { upload_id } };
     Ok(Kind::Opened(v1::Opened {
-        ticket: shared.config.tickets.issue(&grant),
-        data_addr: shared.config.own_address.data(),
+        ticket: context.config.tickets.issue(&grant),
+        data_addr: context.config.own_address.data(),
         chunk_bytes: CHUNK_BYTES as u32,
         held,
     }))
 }
 
 /// Checks the condition early, which saves the client an upload that would fail. Apply makes the final decision.
-async fn may_hold(shared: &Shared, name: String, condition: condition::Kind) -> Result<(), Stop> {
+async fn may_hold(context: &WriteContext, name: String, condition: condition::Kind) -> Result<(), Stop> {
     let holds = |found: Option<u64>| match condition {
         condition::Kind::IfAbsent(absent) => !absent || found.is_none(),
         condition::Kind::IfVersion(version) => found == Some(version),
     };
-    if holds(version(shared, &name).await?) {
+    if holds(version(context, &name).await?) {
         return Ok(());
     }
     // Only acknowledged state may cause a refusal, because the client treats the refusal as final.
-    shared.up_to_date().await?;
-    let found = version(shared, &name).await?;
+    context.up_to_date().await?;
+    let found = version(context, &name).await?;
     if holds(found) {
         return Ok(());
     }
     Err(answer::failed(Failure::new(Code::Condition, answer::condition(&name, found))))
 }
 
-async fn version(shared: &Shared, name: &str) -> Result<Option<u64>, Stop> {
+async fn version(context: &WriteContext, name: &str) -> Result<Option<u64>, Stop> {
     let name = name.to_owned();
-    let file = shared.catalogue(move |catalogue| catalogue.file(&name)).await?;
+    let file = context.catalogue(move |catalogue| catalogue.file(&name)).await?;
     Ok(file.map(|record| record.version))
 }
 
 /// Refuses an upload early that would fill the disk. The final check is made when chunks are stored.
-fn has_space(shared: &Shared, free: u64, to_come: u64) -> Result<(), Stop> {
-    let reserve = shared.config.reserve_bytes;
+fn has_space(context: &WriteContext, free: u64, to_come: u64) -> Result<(), Stop> {
+    let reserve = context.config.reserve_bytes;
     if free.saturating_sub(reserve) >= to_come {
         return Ok(());
     }

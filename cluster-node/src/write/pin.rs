@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use gossamer_proto::hash::{Hash, NotHashes};
 use gossamer_proto::limits::HAVE_HASHES;
 
-use super::Shared;
+use super::WriteContext;
 use crate::storage::extents::{ChunkError, Chunks};
 
 /// Result of the look-up.
-pub(super) struct Pinned {
+pub(super) struct PinOutcome {
     /// The Collect number before the look-up. Held chunks are protected from the next two Collects.
     pub(super) collect_number: u64,
     /// Chunks that are not held. The look-up stops at about [`HAVE_HASHES`] of them. Missing list chunks are reported first, alone.
@@ -30,15 +30,23 @@ pub(super) enum PinError {
 }
 
 /// Looks up all chunks, and protects those that are held.
-pub(super) async fn pin(shared: &Shared, hashes: Vec<Hash>, depth: u32) -> Result<Pinned, PinError> {
-    let (catalogue, chunks) = (shared.config.catalogue.clone(), shared.config.chunks.clone());
+pub(super) async fn pin(
+    context: &WriteContext,
+    hashes: Vec<Hash>,
+    depth: u32,
+) -> Result<PinOutcome, PinError> {
+    let (catalogue, chunks) = (context.config.catalogue.clone(), context.config.chunks.clone());
     let call = move || look(&chunks, catalogue.collect_number(), &hashes, depth);
-    shared.config.world.blocking.run(call).await
+    context.config.world.blocking.run(call).await
 }
 
 /// Does the same as [`pin`], and makes the chunks durable if all of them are held. One call saves a change to another thread and back.
-pub(super) async fn pin_durably(shared: &Shared, hashes: Vec<Hash>, depth: u32) -> Result<Pinned, PinError> {
-    let (catalogue, chunks) = (shared.config.catalogue.clone(), shared.config.chunks.clone());
+pub(super) async fn pin_durably(
+    context: &WriteContext,
+    hashes: Vec<Hash>,
+    depth: u32,
+) -> Result<PinOutcome, PinError> {
+    let (catalogue, chunks) = (context.config.catalogue.clone(), context.config.chunks.clone());
     let call = move || {
         let held = look(&chunks, catalogue.collect_number(), &hashes, depth)?;
         if held.missing.is_empty() {
@@ -47,10 +55,10 @@ pub(super) async fn pin_durably(shared: &Shared, hashes: Vec<Hash>, depth: u32) 
         }
         Ok(held)
     };
-    shared.config.world.blocking.run(call).await
+    context.config.world.blocking.run(call).await
 }
 
-fn look(chunks: &Chunks, collect_number: u64, hashes: &[Hash], depth: u32) -> Result<Pinned, PinError> {
+fn look(chunks: &Chunks, collect_number: u64, hashes: &[Hash], depth: u32) -> Result<PinOutcome, PinError> {
     let mut missing: BTreeSet<Hash> = chunks.pin(hashes)?.into_iter().collect();
     let mut content = hashes.len() as u64;
     if depth == 1 && missing.is_empty() {
@@ -73,5 +81,5 @@ fn look(chunks: &Chunks, collect_number: u64, hashes: &[Hash], depth: u32) -> Re
             }
         }
     }
-    Ok(Pinned { collect_number, missing: missing.into_iter().take(HAVE_HASHES).collect(), content })
+    Ok(PinOutcome { collect_number, missing: missing.into_iter().take(HAVE_HASHES).collect(), content })
 }

@@ -5,13 +5,13 @@ use gossamer_proto::limits::INLINE_BYTES;
 use gossamer_proto::name;
 use gossamer_proto::v1::{self, Code, Failure, command, outcome::Kind};
 
-use super::Shared;
+use super::WriteContext;
 use super::answer::{self, Stop};
 
 /// Checks the task and proposes it.
-pub(super) async fn put(shared: &Shared, task: v1::Put, term: u64) -> Result<Kind, Stop> {
+pub(super) async fn put(context: &WriteContext, task: v1::Put, term: u64) -> Result<Kind, Stop> {
     name::check_content(&task.name, task.data.len()).map_err(|error| answer::invalid(error.to_string()))?;
-    answer::check_object(&shared.config.catalogue, &task.name, &task.object)?;
+    answer::check_object(&context.config.catalogue, &task.name, &task.object)?;
     let operation = answer::check_operation(task.operation)?;
     if task.data.len() > INLINE_BYTES {
         let why =
@@ -25,14 +25,14 @@ pub(super) async fn put(shared: &Shared, task: v1::Put, term: u64) -> Result<Kin
         );
         return Err(answer::failed(Failure::new(Code::Corrupt, why)));
     }
-    shared.leads(term)?;
+    context.leads(term)?;
     // Apply must not fail, so it may use the reserve. Writes by clients are therefore refused here if they would need it.
     let bytes = task.data.len() as u64;
-    match shared.config.chunks.has_room_now(bytes) {
+    match context.config.chunks.has_room_now(bytes) {
         Some(room) => room?,
-        None => shared.chunks(move |chunks| chunks.has_room(bytes)).await?,
+        None => context.chunks(move |chunks| chunks.has_room(bytes)).await?,
     }
-    let _open = shared.config.proposer.unpaused().await;
+    let _open = context.config.proposer.unpaused().await;
     let name = task.name.clone();
     let put = v1::PutSmall {
         name: task.name,
@@ -43,5 +43,5 @@ pub(super) async fn put(shared: &Shared, task: v1::Put, term: u64) -> Result<Kin
         object: task.object,
     };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Put(put)) };
-    answer::of(shared.config.proposer.propose(command, term).await, &name)
+    answer::of(context.config.proposer.propose(command, term).await, &name)
 }

@@ -2,15 +2,15 @@
 
 use gossamer_proto::v1::{self, command, outcome::Kind};
 
-use super::Shared;
+use super::WriteContext;
 use super::answer::{self, Stop};
 
 /// Checks the task and proposes it.
-pub(super) async fn remove(shared: &Shared, task: v1::Delete, term: u64) -> Result<Kind, Stop> {
+pub(super) async fn remove(context: &WriteContext, task: v1::Delete, term: u64) -> Result<Kind, Stop> {
     answer::check_entry(&task.name)?;
     let operation = answer::check_operation(task.operation)?;
-    shared.leads(term)?;
+    context.leads(term)?;
     let remove = v1::Remove { name: task.name.clone(), condition: task.condition };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Remove(remove)) };
-    answer::of(shared.config.proposer.propose(command, term).await, &task.name)
+    answer::of(context.config.proposer.propose(command, term).await, &task.name)
 }

@@ -12,13 +12,13 @@ use gossamer_proto::v1::{self, Code, Failure};
 use gossamer_world::network::BoxFuture;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use super::Shared;
+use super::WriteContext;
 use super::answer::{self, Stop, chunks_failed};
 use crate::raft::View;
 
 /// A seal of the chunks of one file.
 pub(super) struct Seal<'a> {
-    pub(super) shared: &'a Shared,
+    pub(super) context: &'a WriteContext,
     pub(super) chunks: Bytes,
     pub(super) depth: u32,
     /// The membership whose voters have to confirm.
@@ -66,7 +66,7 @@ impl Seal<'_> {
     }
 
     async fn sync(&self) -> Result<(), Failure> {
-        self.shared.chunks(|chunks| chunks.sync()).await.map_err(|error| chunks_failed(&error))
+        self.context.chunks(|chunks| chunks.sync()).await.map_err(|error| chunks_failed(&error))
     }
 
     /// Asks one voter until it confirms.
@@ -83,7 +83,7 @@ impl Seal<'_> {
     }
 
     async fn ask_once(&self, node: u64) -> Result<u64, Failure> {
-        let config = &self.shared.config;
+        let config = &self.context.config;
         let unknown = || Failure::new(Code::Unavailable, "its address is not known");
         let channel = config.peers.channel(node).ok_or_else(unknown)?;
         let target = config.peers.target(node);
@@ -108,7 +108,7 @@ impl Seal<'_> {
 
     /// Waits until this node no longer leads in the term in which the seal began.
     fn lost(&self) -> impl Future<Output = ()> + use<> {
-        let (mut view, term) = (self.shared.config.raft.view(), self.view.term);
+        let (mut view, term) = (self.context.config.raft.view(), self.view.term);
         async move {
             // An error means that Raft has stopped.
             let _ = view.wait_for(|view| view.term != term || !view.leading).await;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use gossamer_cluster_node::data::ticket::{Grant, Tickets};
-use gossamer_cluster_node::data::watch::Current;
+use gossamer_cluster_node::data::watch::FreshnessCheck;
 use gossamer_cluster_node::data::{self, Config};
 use gossamer_cluster_node::net::peers::{Cluster, Peers};
 use gossamer_cluster_node::raft::View;
@@ -48,9 +48,9 @@ pub(super) struct Port {
     _shutdown: DropGuard,
 }
 
-struct Alone;
+struct AlwaysCurrent;
 
-impl Current for Alone {
+impl FreshnessCheck for AlwaysCurrent {
     fn is_current(&self) -> BoxFuture<'_, bool> {
         Box::pin(async { true })
     }
@@ -86,7 +86,7 @@ impl Port {
             view,
             changes: feed,
             catalogue: catalogue.clone(),
-            current: Arc::new(Alone),
+            current: Arc::new(AlwaysCurrent),
             broker: None,
         };
         tokio::spawn(data::run(bound, config, shutdown.clone()));

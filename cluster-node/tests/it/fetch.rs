@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex};
 use bytes::Bytes;
 use futures_util::Stream;
 use gossamer_cluster_node::data::ticket::{Grant, Tickets};
-use gossamer_cluster_node::fetch::{FetchError, Fetched, fetch};
-use gossamer_cluster_node::net::peers::{Address, Cluster, Peers, Since};
+use gossamer_cluster_node::fetch::{FetchError, FetchOutcome, fetch};
+use gossamer_cluster_node::net::peers::{Address, Cluster, Peers, ReportVersion};
 use gossamer_cluster_node::storage::extents::{Chunks, Purpose};
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, KEEP_ALIVE, PART_CHUNKS, QUESTION_CHUNKS};
@@ -48,7 +48,7 @@ impl Holder {
         let router = server(KEEP_ALIVE).add_service(PeerServer::new(peer));
         tokio::spawn(router.serve_with_incoming(bound.incoming()));
         let peers = Peers::new(port.channels.clone(), Cluster::default());
-        peers.learn(HOLDER, Address { control, data: port.addr.clone() }, Since::default());
+        peers.learn(HOLDER, Address { control, data: port.addr.clone() }, ReportVersion::default());
         Holder { port, peers, offers }
     }
 
@@ -64,7 +64,7 @@ impl Holder {
         hashes
     }
 
-    async fn fetch(&self, hashes: &[Hash]) -> Fetched {
+    async fn fetch(&self, hashes: &[Hash]) -> FetchOutcome {
         fetch(&self.port.channels, &self.peers, HOLDER, hashes).await
     }
 
@@ -73,7 +73,7 @@ impl Holder {
     }
 }
 
-fn hashes(fetched: &Fetched) -> Vec<Hash> {
+fn hashes(fetched: &FetchOutcome) -> Vec<Hash> {
     let mut hashes: Vec<Hash> = fetched.chunks.iter().map(|(hash, _)| *hash).collect();
     assert!(fetched.chunks.iter().all(|(hash, data)| Hash::of(data) == *hash));
     hashes.sort_unstable();

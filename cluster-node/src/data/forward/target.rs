@@ -16,15 +16,15 @@ use hyper::body::Frame;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::{Link, Nodes};
+use super::{Link, NodeLinks};
 use crate::data::Header;
 
 /// Number of chunks that may wait for one target. Full-size chunks reach the limit in bytes first; the last chunks of files may be smaller.
-const QUEUE_ITEMS: usize = 8 * FORWARD_QUEUE_BYTES / CHUNK_BYTES;
+const MAX_QUEUED_CHUNKS: usize = 8 * FORWARD_QUEUE_BYTES / CHUNK_BYTES;
 
 /// The queue of a target. If it is dropped, its task ends once the queue is empty.
-pub(super) struct Target {
-    queue: mpsc::Sender<Queued>,
+pub(super) struct ForwardTarget {
+    queue: mpsc::Sender<QueuedChunk>,
     /// Permits for the bytes that may wait.
     room: Arc<Semaphore>,
     link: Arc<Link>,
@@ -33,7 +33,7 @@ pub(super) struct Target {
 
 /// How much other nodes may depend on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum State {
+pub(super) enum TargetState {
     /// The node keeps up, as far as is known.
     KeepsUp,
     /// The node has made this upload wait in vain.
@@ -42,57 +42,57 @@ pub(super) enum State {
     Lost,
 }
 
-struct Queued {
+struct QueuedChunk {
     header: Header,
     bytes: Bytes,
 }
 
 /// A waiting chunk with its permits for both queues. hyper drops it once it is written.
-struct Waiting {
+struct QueuedBytes {
     bytes: Bytes,
     link: Arc<Link>,
-    _rooms: [OwnedSemaphorePermit; 2],
+    _permits: [OwnedSemaphorePermit; 2],
 }
 
-impl Drop for Waiting {
+impl Drop for QueuedBytes {
     fn drop(&mut self) {
         self.link.waiting.fetch_sub(self.bytes.len(), Ordering::Relaxed);
     }
 }
 
-impl AsRef<[u8]> for Waiting {
+impl AsRef<[u8]> for QueuedBytes {
     fn as_ref(&self) -> &[u8] {
         &self.bytes
     }
 }
 
-impl Target {
+impl ForwardTarget {
     /// Starts the forwarding task, which connects to the node when there is a chunk for it. `room` is the
     /// number of bytes that may wait, at least one chunk.
-    pub(super) fn begin(to: Nodes, node: u64, upload_id: [u8; 16], room: usize) -> Target {
-        let (queue, chunks) = mpsc::channel(QUEUE_ITEMS);
+    pub(super) fn begin(to: NodeLinks, node: u64, upload_id: [u8; 16], room: usize) -> ForwardTarget {
+        let (queue, chunks) = mpsc::channel(MAX_QUEUED_CHUNKS);
         let (room, link) = (Arc::new(Semaphore::new(room)), to.link(node));
         tokio::spawn(run(to, node, upload_id, chunks));
-        Target { queue, room, link, behind: AtomicBool::new(false) }
+        ForwardTarget { queue, room, link, behind: AtomicBool::new(false) }
     }
 
     /// Queues a chunk if there is room for it in the target's queue and in `all` queues together. `onward`
     /// lists the nodes that will then still lack it.
     pub(super) fn offer(&self, hash: Hash, bytes: &Bytes, onward: &[u64], all: &Arc<Semaphore>) -> bool {
         let length = bytes.len() as u32;
-        let rooms = [&self.room, all].map(|room| room.clone().try_acquire_many_owned(length).ok());
-        self.queue(hash, bytes, onward, rooms)
+        let permits = [&self.room, all].map(|room| room.clone().try_acquire_many_owned(length).ok());
+        self.queue(hash, bytes, onward, permits)
     }
 
-    /// Queues a chunk like [`Target::offer`], but waits up to [`FORWARD_WAIT`] for room.
+    /// Queues a chunk like [`ForwardTarget::offer`], but waits up to [`FORWARD_WAIT`] for room.
     pub(super) async fn wait(&self, hash: Hash, bytes: &Bytes, onward: &[u64], all: &Arc<Semaphore>) -> bool {
         let length = bytes.len() as u32;
-        let rooms = async {
+        let permits = async {
             let room = self.room.clone().acquire_many_owned(length).await.ok();
             [room, all.clone().acquire_many_owned(length).await.ok()]
         };
         let taken = tokio::select! {
-            rooms = rooms => self.queue(hash, bytes, onward, rooms),
+            permits = permits => self.queue(hash, bytes, onward, permits),
             // The task has given up on the node.
             () = self.queue.closed() => false,
             () = tokio::time::sleep(FORWARD_WAIT) => false,
@@ -113,15 +113,15 @@ impl Target {
         self.queue.is_closed()
     }
 
-    pub(super) fn state(&self) -> State {
+    pub(super) fn state(&self) -> TargetState {
         let is_behind = self.behind.load(Ordering::Relaxed);
         if self.has_ended() || self.link.is_broken.load(Ordering::Relaxed) || is_behind && self.link.is_full()
         {
-            State::Lost
+            TargetState::Lost
         } else if is_behind {
-            State::Behind
+            TargetState::Behind
         } else {
-            State::KeepsUp
+            TargetState::KeepsUp
         }
     }
 
@@ -130,19 +130,19 @@ impl Target {
         hash: Hash,
         bytes: &Bytes,
         onward: &[u64],
-        rooms: [Option<OwnedSemaphorePermit>; 2],
+        permits: [Option<OwnedSemaphorePermit>; 2],
     ) -> bool {
-        let [Some(room), Some(all)] = rooms else { return false };
+        let [Some(room), Some(all)] = permits else { return false };
         let header = Header { length: bytes.len(), hash, onward: onward.to_vec() };
         let link = self.link.clone();
         link.waiting.fetch_add(bytes.len(), Ordering::Relaxed);
-        let bytes = Bytes::from_owner(Waiting { bytes: bytes.clone(), link, _rooms: [room, all] });
-        self.queue.try_send(Queued { header, bytes }).is_ok()
+        let bytes = Bytes::from_owner(QueuedBytes { bytes: bytes.clone(), link, _permits: [room, all] });
+        self.queue.try_send(QueuedChunk { header, bytes }).is_ok()
     }
 }
 
 /// Sends queued chunks, in one request after the other. Ends at the first failure; the seal then fetches what is missing.
-async fn run(to: Nodes, node: u64, upload_id: [u8; 16], mut chunks: mpsc::Receiver<Queued>) {
+async fn run(to: NodeLinks, node: u64, upload_id: [u8; 16], mut chunks: mpsc::Receiver<QueuedChunk>) {
     while let Some(first) = chunks.recv().await {
         if let Err(why) = stream(&to, node, upload_id, first, &mut chunks).await {
             // Logged once, not for every file while the node is down.
@@ -156,32 +156,34 @@ async fn run(to: Nodes, node: u64, upload_id: [u8; 16], mut chunks: mpsc::Receiv
 
 /// Sends one request, which lasts until no further chunk has arrived for [`FORWARD_IDLE`].
 async fn stream(
-    to: &Nodes,
+    to: &NodeLinks,
     node: u64,
     upload_id: [u8; 16],
-    first: Queued,
-    chunks: &mut mpsc::Receiver<Queued>,
+    first: QueuedChunk,
+    chunks: &mut mpsc::Receiver<QueuedChunk>,
 ) -> Result<(), String> {
-    let invited = invite(to, node, upload_id).await?;
+    let granted = request_ticket(to, node, upload_id).await?;
     to.link(node).is_broken.store(false, Ordering::Relaxed);
     let (pieces, body) = mpsc::channel(1);
     let request = Request::post("/upload")
-        .header(TICKET_HEADER, hex(&invited.ticket))
+        .header(TICKET_HEADER, hex(&granted.ticket))
         .body(StreamBody::new(ReceiverStream::new(body)).boxed_unsync())
         .map_err(|error| error.to_string())?;
-    let mut answer = to.channels.send(&invited.data_addr, request);
+    let mut answer = to.channels.send(&granted.data_addr, request);
     let sent = tokio::select! {
         sent = pump(first, chunks, pieces) => sent,
         // An answer before the end of the request is a refusal.
-        early = answer.as_mut() => return refused(early).await.and_then(|()| Err("it ended the upload".to_owned())),
+        early = answer.as_mut() => {
+            return check_answer(early).await.and_then(|()| Err("it ended the upload".to_owned()));
+        }
     };
     sent?;
-    refused(answer.await).await
+    check_answer(answer.await).await
 }
 
 type HttpAnswer = Result<hyper::Response<hyper::body::Incoming>, gossamer_proto::channel::ConnectError>;
 
-async fn refused(answer: HttpAnswer) -> Result<(), String> {
+async fn check_answer(answer: HttpAnswer) -> Result<(), String> {
     match answer {
         Ok(answer) if answer.status().is_success() => Ok(()),
         Ok(answer) => Err(answer.status().to_string()),
@@ -190,7 +192,7 @@ async fn refused(answer: HttpAnswer) -> Result<(), String> {
 }
 
 /// Asks the node for an upload ticket.
-async fn invite(to: &Nodes, node: u64, upload_id: [u8; 16]) -> Result<v1::ReceiveAnswer, String> {
+async fn request_ticket(to: &NodeLinks, node: u64, upload_id: [u8; 16]) -> Result<v1::ReceiveAnswer, String> {
     let channel = to.peers.channel(node).ok_or_else(|| "its address is not known".to_owned())?;
     let target = to.peers.target(node);
     let mut peer = v1::peer_client::PeerClient::with_interceptor(channel, target);
@@ -203,12 +205,12 @@ async fn invite(to: &Nodes, node: u64, upload_id: [u8; 16]) -> Result<v1::Receiv
 
 /// Converts queued chunks to frames.
 async fn pump(
-    first: Queued,
-    chunks: &mut mpsc::Receiver<Queued>,
+    first: QueuedChunk,
+    chunks: &mut mpsc::Receiver<QueuedChunk>,
     pieces: mpsc::Sender<io::Result<Frame<Bytes>>>,
 ) -> Result<(), String> {
     let mut next = Some(first);
-    while let Some(Queued { header, bytes }) = next {
+    while let Some(QueuedChunk { header, bytes }) = next {
         for piece in [header.encode(), bytes] {
             // No time limit is needed: if nothing moves, the connection breaks by itself.
             let sent = pieces.send(Ok(Frame::data(piece))).await;

@@ -11,18 +11,18 @@ use tokio::time::Instant;
 use super::locked;
 
 /// How long a node that did not answer is asked last. A node that is switched off costs a second each time.
-const AVOIDED: Duration = Duration::from_secs(10);
+const AVOID_DURATION: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 pub(super) struct Turns {
-    asked: Mutex<BTreeMap<u64, Asked>>,
+    asked: Mutex<BTreeMap<u64, NodeRequests>>,
     /// Rotates the order among nodes with equally many requests.
     next: AtomicUsize,
 }
 
 /// State of a node that was asked.
 #[derive(Default)]
-struct Asked {
+struct NodeRequests {
     /// Number of requests in progress.
     now: usize,
     /// When the node last failed to answer.
@@ -30,7 +30,7 @@ struct Asked {
 }
 
 /// A request to a node, until it is answered or given up.
-pub(super) struct Asking<'a> {
+pub(super) struct PendingRequest<'a> {
     turns: &'a Turns,
     node: u64,
 }
@@ -42,26 +42,26 @@ impl Turns {
             nodes.rotate_left(self.next.fetch_add(1, Ordering::Relaxed) % nodes.len());
         }
         let (asked, now) = (locked(&self.asked), Instant::now());
-        let is_silent = |since: Instant| now.duration_since(since) < AVOIDED;
+        let is_silent = |since: Instant| now.duration_since(since) < AVOID_DURATION;
         nodes.sort_by_key(|node| {
             asked.get(node).map_or((false, 0), |asked| (asked.silent.is_some_and(is_silent), asked.now))
         });
     }
 
-    pub(super) fn ask(&self, node: u64) -> Asking<'_> {
+    pub(super) fn ask(&self, node: u64) -> PendingRequest<'_> {
         locked(&self.asked).entry(node).or_default().now += 1;
-        Asking { turns: self, node }
+        PendingRequest { turns: self, node }
     }
 }
 
-impl Asking<'_> {
+impl PendingRequest<'_> {
     /// Notes that the node did not answer.
-    pub(super) fn in_vain(self) {
+    pub(super) fn note_no_answer(self) {
         locked(&self.turns.asked).entry(self.node).or_default().silent = Some(Instant::now());
     }
 }
 
-impl Drop for Asking<'_> {
+impl Drop for PendingRequest<'_> {
     fn drop(&mut self) {
         locked(&self.turns.asked).entry(self.node).or_default().now -= 1;
     }
@@ -90,9 +90,9 @@ mod tests {
         assert_eq!(count(30), [(1, 10), (2, 10), (3, 10)].into());
         let silent = turns.ask(2);
         assert_eq!(count(30).keys().copied().collect::<Vec<_>>(), [1, 3]);
-        silent.in_vain();
+        silent.note_no_answer();
         assert_eq!(count(30).keys().copied().collect::<Vec<_>>(), [1, 3]);
-        tokio::time::advance(AVOIDED).await;
+        tokio::time::advance(AVOID_DURATION).await;
         assert_eq!(count(30).len(), 3);
     }
 }

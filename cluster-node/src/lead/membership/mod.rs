@@ -34,9 +34,9 @@ use crate::storage::catalogue::nodes::Nodes;
 use crate::storage::kv::backend::BackendError;
 
 /// How often the leader checks the membership, and so the longest time that a new node waits.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// Longest interval between checks while changes keep failing, or while all nodes vote and nothing is written.
-const LOOK_SELDOM: Duration = Duration::from_secs(10);
+const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Checks the membership until shutdown.
 pub async fn run(lead: Lead, shutdown: CancellationToken) {
@@ -44,14 +44,14 @@ pub async fn run(lead: Lead, shutdown: CancellationToken) {
     let mut led = (0, Instant::now());
     let mut founder = Founder::default();
     let mut replicas = Replicas::default();
-    let mut pause = LOOK_EVERY;
+    let mut pause = CHECK_INTERVAL;
     // The last entry that was applied before all nodes were found to vote.
     let mut settled: Option<u64> = None;
     loop {
         let wait = async {
             if let Some(last) = settled {
                 // An error means that Raft has ended, and this task soon will.
-                let _ = timeout(LOOK_SELDOM, lead.raft.applied(last + 1)).await;
+                let _ = timeout(MAX_CHECK_INTERVAL, lead.raft.applied(last + 1)).await;
             }
             lead.pause(pause).await;
         };
@@ -65,46 +65,46 @@ pub async fn run(lead: Lead, shutdown: CancellationToken) {
         if led.0 != term {
             led = (term, Instant::now());
         }
-        let looked = match founder.note(&lead, term).await {
-            Ok(()) => look(&lead, &mut replicas, term, led.1).await,
+        let outcome = match founder.note(&lead, term).await {
+            Ok(()) => check(&lead, &mut replicas, term, led.1).await,
             Err(error) => Err(error),
         };
-        match looked {
-            Ok(Looked::Well) => pause = LOOK_EVERY,
-            Ok(Looked::Settled) => (pause, settled) = (LOOK_EVERY, Some(last)),
+        match outcome {
+            Ok(CheckOutcome::Fine) => pause = CHECK_INTERVAL,
+            Ok(CheckOutcome::Settled) => (pause, settled) = (CHECK_INTERVAL, Some(last)),
             // Commits had to pause for this attempt, so the next one comes later.
-            Ok(Looked::InVain) => pause = (pause * 2).min(LOOK_SELDOM),
+            Ok(CheckOutcome::Abandoned) => pause = (pause * 2).min(MAX_CHECK_INTERVAL),
             Err(error) => {
                 tracing::info!(%error, "the membership could not be changed yet");
-                pause = (pause * 2).min(LOOK_SELDOM);
+                pause = (pause * 2).min(MAX_CHECK_INTERVAL);
             }
         }
     }
 }
 
 /// Result of a check.
-enum Looked {
+enum CheckOutcome {
     /// The membership is right, was corrected, or waits for something that does not block commits.
-    Well,
+    Fine,
     /// All nodes vote, so there is nothing to do before the log changes.
     Settled,
     /// A change was wanted but turned out to be impossible once commits had been paused.
-    InVain,
+    Abandoned,
 }
 
-async fn look(
+async fn check(
     lead: &Lead,
     replicas: &mut Replicas,
     term: u64,
     since: Instant,
-) -> Result<Looked, ProposeError> {
+) -> Result<CheckOutcome, ProposeError> {
     let view = lead.view.borrow().clone();
     if view.configs.len() > 1 {
         // A former leader began this change and was lost. The newer set is the one that it wanted.
         if let Some(wanted) = view.configs.last() {
             lead.raft.change_voters(wanted.clone(), true).await?;
         }
-        return Ok(Looked::Well);
+        return Ok(CheckOutcome::Fine);
     }
     let known = survey::known(lead, &view).await.map_err(unreadable)?;
     let dropped: Vec<u64> =
@@ -112,27 +112,27 @@ async fn look(
     if !dropped.is_empty() {
         tracing::info!(?dropped, "removing the replicas of removed nodes");
         lead.raft.remove_replicas(dropped).await?;
-        return Ok(Looked::Well);
+        return Ok(CheckOutcome::Fine);
     }
     if replicas.settle(lead, &view, &known, since).await? {
-        return Ok(Looked::Well);
+        return Ok(CheckOutcome::Fine);
     }
     if view.replicas.is_empty() && !known.has_leaving() {
         let nodes = Nodes::of(&lead.catalogue, lead.config.world.blocking).await.map_err(unreadable)?;
         let all_vote = nodes.members.iter().all(|member| view.voters.contains(&member.id));
-        return Ok(if all_vote { Looked::Settled } else { Looked::Well });
+        return Ok(if all_vote { CheckOutcome::Settled } else { CheckOutcome::Fine });
     }
     let now = situation(lead, &view, None, since).await?;
     if !now.superseded.is_empty() {
         tracing::info!(superseded = ?now.superseded, "removing replicas that came back under new ids");
         retire(lead, term, now.superseded).await?;
-        return Ok(Looked::Well);
+        return Ok(CheckOutcome::Fine);
     }
     if now.retired.contains_key(&view.id) && hand_over(lead, &now).await {
-        return Ok(Looked::Well);
+        return Ok(CheckOutcome::Fine);
     }
     if wanted(&now).is_none_or(|change| !is_safe(&now, &change)) {
-        return Ok(Looked::Well);
+        return Ok(CheckOutcome::Fine);
     }
     let _paused = lead.proposer.pause().await;
     // Commits are paused now, but one whose outcome is unknown may be in the log and still be applied. It lies before this entry. A member
@@ -151,10 +151,10 @@ async fn look(
             if !change.retain {
                 retire(lead, term, left).await?;
             }
-            Ok(Looked::Well)
+            Ok(CheckOutcome::Fine)
         }
-        Some(_) => Ok(Looked::InVain),
-        None => Ok(Looked::Well),
+        Some(_) => Ok(CheckOutcome::Abandoned),
+        None => Ok(CheckOutcome::Fine),
     }
 }
 

@@ -19,13 +19,13 @@ use crate::storage::catalogue::Applied;
 use crate::storage::kv::backend::BackendError;
 
 /// How long one task waits for the node to leave: longer than a joint change of the voters takes.
-const WAIT: Duration = Duration::from_secs(5);
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a replica may take to catch up before the number of voters has to shrink.
-const CATCH_UP: Duration = Duration::from_secs(4);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(4);
 /// Pause between two checks of the members.
-const PAUSE: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Part of the client's deadline that is reserved for the answer.
-const ANSWER: Duration = Duration::from_millis(500);
+const ANSWER_MARGIN: Duration = Duration::from_millis(500);
 
 /// Marks the node as removed, unless the user has to agree to something first, and waits a while for it to leave. May be repeated.
 pub(in crate::lead) async fn remove(
@@ -42,20 +42,21 @@ pub(in crate::lead) async fn remove(
         return unavailable(error.to_string());
     }
     match judge(lead, &task, &operation).await {
-        Ok(Judged::Gone { before }) => return gone(lead, before, term).await,
-        Ok(Judged::Leaving) => {}
-        Ok(Judged::Mark) => {
+        Ok(NextStep::Gone { before }) => return gone(lead, before, term).await,
+        Ok(NextStep::Leaving) => {}
+        Ok(NextStep::Mark) => {
             if let Some(answer) = mark(lead, &task, operation, term).await {
                 return answer;
             }
         }
-        Ok(Judged::Answered(answer)) => return *answer,
+        Ok(NextStep::Answered(answer)) => return *answer,
         Err(error) => return unavailable(error.to_string()),
     }
     let mut view = lead.view.clone();
     let left = view.wait_for(|view| !view.leading || view.term != term || has_left(view, task.node));
-    let patience = deadline.checked_sub(ANSWER).unwrap_or(deadline).min(Instant::now() + WAIT);
-    match tokio::time::timeout_at(patience, left)
+    let wait_until =
+        deadline.checked_sub(ANSWER_MARGIN).unwrap_or(deadline).min(Instant::now() + LEAVE_TIMEOUT);
+    match tokio::time::timeout_at(wait_until, left)
         .await
         .map(|seen| seen.map(|view| has_left(&view, task.node)))
     {
@@ -79,7 +80,7 @@ async fn gone(lead: &Lead, before: bool, term: u64) -> Answer {
 }
 
 /// What has to be done about the node.
-enum Judged {
+enum NextStep {
     /// Nothing: it has left.
     Gone {
         /// Whether another operation removed it.
@@ -97,7 +98,7 @@ async fn judge(
     lead: &Lead,
     task: &v1::RemoveNode,
     operation: &v1::Operation,
-) -> Result<Judged, BackendError> {
+) -> Result<NextStep, BackendError> {
     let view = lead.view.borrow().clone();
     let (catalogue, asked) = (lead.catalogue.clone(), operation.clone());
     let known = lead.config.world.blocking.run(move || {
@@ -106,35 +107,35 @@ async fn judge(
     let (members, retired, outcome) = known.await?;
     let mark = retired.get(&task.node);
     if mark.is_some() && has_left(&view, task.node) {
-        return Ok(Judged::Gone { before: outcome.is_none() });
+        return Ok(NextStep::Gone { before: outcome.is_none() });
     }
     let is_known = members.iter().any(|(node, _)| *node == task.node);
     if mark.is_none() && !is_known && is_member(&view, task.node) {
         // This is the founder, which chose its own id. The leader is about to record it.
-        return Ok(Judged::Answered(Box::new(unavailable("the cluster has just started; ask again"))));
+        return Ok(NextStep::Answered(Box::new(unavailable("the cluster has just started; ask again"))));
     }
     if mark.is_none() && !is_known {
         let there = members.iter().map(|(node, _)| node).filter(|node| !retired.contains_key(node));
         let there: Vec<String> = there.map(u64::to_string).collect();
         let why = format!("there is no node {}; there are: {}", task.node, there.join(", "));
-        return Ok(Judged::Answered(Box::new(definite(Code::NotFound, why))));
+        return Ok(NextStep::Answered(Box::new(definite(Code::NotFound, why))));
     }
     let mut others = view.voters.iter().chain(&view.replicas).filter(|id| **id != task.node);
     if mark.is_none() && others.all(|id| retired.contains_key(id)) {
-        return Ok(Judged::Answered(Box::new(last(task.node))));
+        return Ok(NextStep::Answered(Box::new(refuse_last_node(task.node))));
     }
     if view.voters.contains(&task.node) && mark != Some(&true) {
-        let now = with(lead, &view, task.node).await?;
+        let now = situation_without(lead, &view, task.node).await?;
         if now.voters_then() == 0 || (now.voters_then() < now.voters_now() && !task.fewer_voters) {
-            return Ok(Judged::Answered(Box::new(fewer(&now))));
+            return Ok(NextStep::Answered(Box::new(refuse_fewer_voters(&now))));
         }
     }
-    let said = mark.is_some_and(|fewer| *fewer || !task.fewer_voters);
-    Ok(if said { Judged::Leaving } else { Judged::Mark })
+    let is_marked = mark.is_some_and(|fewer| *fewer || !task.fewer_voters);
+    Ok(if is_marked { NextStep::Leaving } else { NextStep::Mark })
 }
 
 /// Returns the situation of the cluster without the node. Waits a while for replicas to catch up with what exists now.
-async fn with(lead: &Lead, view: &View, node: u64) -> Result<Situation, BackendError> {
+async fn situation_without(lead: &Lead, view: &View, node: u64) -> Result<Situation, BackendError> {
     let began = Instant::now();
     loop {
         let settled = lead.view.borrow().applied.map(|at| at.index);
@@ -142,15 +143,15 @@ async fn with(lead: &Lead, view: &View, node: u64) -> Result<Situation, BackendE
         now.retired.entry(node).or_insert(false);
         now.ready.remove(&node);
         let replicas = view.replicas.iter().any(|replica| !now.retired.contains_key(replica));
-        if now.voters_then() >= now.voters_now() || !replicas || began.elapsed() > CATCH_UP {
+        if now.voters_then() >= now.voters_now() || !replicas || began.elapsed() > CATCH_UP_TIMEOUT {
             return Ok(now);
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Refuses a removal that needs the user's agreement to fewer voters, or that would leave no node able to take over.
-fn fewer(now: &Situation) -> Answer {
+fn refuse_fewer_voters(now: &Situation) -> Answer {
     let (voters, voters_then) = (now.voters_now() as u64, now.voters_then() as u64);
     if voters_then == 0 {
         return definite(
@@ -170,7 +171,7 @@ async fn mark(lead: &Lead, task: &v1::RemoveNode, operation: v1::Operation, term
     match lead.proposer.propose(command, term).await {
         Ok(Applied::Retired { .. }) => None,
         Ok(Applied::NotFound) => Some(definite(Code::NotFound, format!("there is no node {}", task.node))),
-        Ok(Applied::LastNode) => Some(last(task.node)),
+        Ok(Applied::LastNode) => Some(refuse_last_node(task.node)),
         Ok(Applied::TooOld) => Some(definite(Code::Expired, TOO_OLD)),
         Err(error @ ProposeError::Unknown(_)) => Some(definite(
             Code::Unknown,
@@ -180,7 +181,7 @@ async fn mark(lead: &Lead, task: &v1::RemoveNode, operation: v1::Operation, term
     }
 }
 
-fn last(node: u64) -> Answer {
+fn refuse_last_node(node: u64) -> Answer {
     definite(
         Code::Refused,
         format!("node {node} is the only node of the cluster: all files would be lost with it"),

@@ -13,7 +13,7 @@ use crate::storage::catalogue::nodes::Nodes;
 use crate::storage::kv::backend::BackendError;
 
 /// Number of entries that a member may lag and still count as near: it applies that many during a short pause of commits.
-const NEAR_ENTRIES: u64 = 256;
+const MAX_LAG_ENTRIES: u64 = 256;
 
 /// Returns what the log says, without asking any member.
 pub(super) async fn known(lead: &Lead, view: &View) -> Result<Situation, BackendError> {
@@ -34,7 +34,7 @@ pub(super) async fn situation(
     let mut now = known(lead, view).await?;
     let reports = reports(lead, view, settled).await;
     now.whole = reports.keys().copied().collect();
-    if itself(lead, settled).await {
+    if leader_holds_everything(lead, settled).await {
         now.whole.insert(view.id);
     }
     let may_vote = |id: &u64| view.replicas.contains(id) && !now.retired.contains_key(id);
@@ -64,7 +64,7 @@ pub(super) async fn situation(
 }
 
 async fn reports(lead: &Lead, view: &View, settled: Option<u64>) -> BTreeMap<u64, NodeReport> {
-    let near = view.applied.map_or(0, |at| at.index).saturating_sub(NEAR_ENTRIES);
+    let near = view.applied.map_or(0, |at| at.index).saturating_sub(MAX_LAG_ENTRIES);
     let last = settled.unwrap_or(near);
     let silent = lead.raft.silent(RPC);
     let request = StateRequest { settled: settled.unwrap_or(0) };
@@ -80,7 +80,7 @@ async fn reports(lead: &Lead, view: &View, settled: Option<u64>) -> BTreeMap<u64
 }
 
 /// Returns whether this node, the leader, holds everything.
-async fn itself(lead: &Lead, settled: Option<u64>) -> bool {
+async fn leader_holds_everything(lead: &Lead, settled: Option<u64>) -> bool {
     let chunks = lead.chunks.clone();
     lead.config
         .world

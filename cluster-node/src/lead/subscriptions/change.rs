@@ -116,13 +116,13 @@ pub(in crate::lead) async fn list(lead: &Lead, by: u64) -> Answer {
     // Users who see that nothing is waiting may switch to the copy. So this includes every change that was acknowledged before.
     let applied = lead.catalogue.applied().at.map_or(0, |at| at.index);
     let is_covered = rows.is_empty() || lead.subscriptions.covers(applied).await;
-    let (board, now_ms) = (&lead.subscriptions, lead.config.world.clock.unix_ms());
-    let marks = board.marks();
+    let (table, now_ms) = (&lead.subscriptions, lead.config.world.clock.unix_ms());
+    let trackers = table.trackers();
     let state = |(subscription, progress): (v1::Subscription, v1::Progress)| {
         let subscription = visible(&access.clients, by, subscription)?;
         // A leader that has just been elected knows only what the log says.
-        let (progress, lag, problem) = match marks.get(&progress.number) {
-            Some(mark) => mark.standing(board.routed(), now_ms),
+        let (progress, lag, problem) = match trackers.get(&progress.number) {
+            Some(progress_tracker) => progress_tracker.status(table.routed(), now_ms),
             None => (progress, Duration::ZERO, String::new()),
         };
         // The text may name files.
@@ -166,19 +166,19 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::lead::Board;
+    use crate::lead::ProgressTable;
     use crate::storage::catalogue::client_keys::ClientKey;
 
     /// Progress is not shown before it includes the latest changes, unless that takes too long.
     #[tokio::test(start_paused = true)]
     async fn what_is_covered() {
-        let board = Board::default();
+        let table = ProgressTable::default();
         let route = async {
             sleep(RPC / 2).await;
-            board.routed.store(5, Ordering::Relaxed);
+            table.routed.store(5, Ordering::Relaxed);
         };
-        assert!(tokio::join!(board.covers(5), route).0);
-        assert!(!board.covers(6).await);
+        assert!(tokio::join!(table.covers(5), route).0);
+        assert!(!table.covers(6).await);
     }
 
     /// Owners see hooks without their secrets, those that read some of the files only mirrors, and others nothing.

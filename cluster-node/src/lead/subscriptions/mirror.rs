@@ -4,7 +4,7 @@ use gossamer_client::Change;
 use gossamer_proto::v1::{self, Progress};
 use gossamer_world::network::BoxFuture;
 
-use super::work::Target;
+use super::work::Destination;
 use crate::lead::Lead;
 use crate::neighbours;
 
@@ -33,7 +33,7 @@ impl Mirror {
     }
 }
 
-impl Target for Mirror {
+impl Destination for Mirror {
     fn take<'a>(&'a self, changes: &'a [Change]) -> BoxFuture<'a, Result<u64, String>> {
         Box::pin(async move {
             self.check()?;

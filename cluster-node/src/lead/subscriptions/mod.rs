@@ -8,8 +8,8 @@
 //!
 //! # Invariants
 //! - The feed is read once for all subscriptions, and wakes only those whose files have changed.
-//! - The log gets at most one entry in [`NOTE_EVERY`] for each [`NOTED_AT_ONCE`] subscriptions, however much changes, and none while
-//!   nothing changes.
+//! - The log gets at most one entry in [`SAVE_INTERVAL`] for each [`MAX_SAVED_PER_COMMAND`] subscriptions, however much changes, and none
+//!   while nothing changes.
 //!
 //! # What it does not guarantee
 //! - That the next leader begins exactly where this one has ended: changes of the last seconds may be passed on again.
@@ -39,32 +39,32 @@ pub(super) use change::{change, list};
 use hook::{Hook, Poster};
 use mirror::Mirror;
 use source::Source;
-use tracker::Mark;
-use work::{Room, Work};
+use tracker::Tracker;
+use work::{PostSlots, Work};
 
 /// How often the leader looks for subscriptions that were added or ended.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often progress is saved while changes are passed on. After a change of leader, the changes since the last time are passed on again.
-const NOTE_EVERY: Duration = Duration::from_secs(10);
+const SAVE_INTERVAL: Duration = Duration::from_secs(10);
 /// Progress in one command: half a MiB with the longest names.
-const NOTED_AT_ONCE: usize = 512;
+const MAX_SAVED_PER_COMMAND: usize = 512;
 /// Hooks that are posted to at the same time, and as many again that are slow. Each takes a connection and some hundred KiB.
-const POSTS: usize = 32;
+const PARALLEL_POSTS: usize = 32;
 /// Subscriptions that ask other nodes for changes at the same time.
-const ELSEWHERE: usize = 4;
+const PARALLEL_REMOTE_READS: usize = 4;
 
 /// The progress of all subscriptions. Clients can ask for it.
 #[derive(Default)]
-pub struct Board {
-    marks: Mutex<BTreeMap<u64, Arc<Mark>>>,
+pub struct ProgressTable {
+    trackers: Mutex<BTreeMap<u64, Arc<Tracker>>>,
     /// The last log entry whose changes were compared with all prefixes.
     routed: AtomicU64,
 }
 
-impl Board {
-    fn marks(&self) -> MutexGuard<'_, BTreeMap<u64, Arc<Mark>>> {
+impl ProgressTable {
+    fn trackers(&self) -> MutexGuard<'_, BTreeMap<u64, Arc<Tracker>>> {
         // No code panics halfway through a change.
-        self.marks.lock().unwrap_or_else(PoisonError::into_inner)
+        self.trackers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn routed(&self) -> u64 {
@@ -83,8 +83,8 @@ impl Board {
 
     /// Stops passing changes on to this subscription.
     fn end(&self, number: u64) {
-        if let Some(mark) = self.marks().remove(&number) {
-            mark.end();
+        if let Some(progress_tracker) = self.trackers().remove(&number) {
+            progress_tracker.end();
         }
     }
 }
@@ -96,7 +96,7 @@ pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
 
 async fn lead_on(lead: &Lead) {
     loop {
-        lead.pause(LOOK_EVERY).await;
+        lead.pause(CHECK_INTERVAL).await;
         let Some(term) = lead.leading_term() else { continue };
         let mut view = lead.view.clone();
         let replaced = async {
@@ -108,7 +108,7 @@ async fn lead_on(lead: &Lead) {
             () = replaced => {}
             () = Box::pin(pass_on(lead, term)) => {}
         }
-        lead.subscriptions.marks().clear();
+        lead.subscriptions.trackers().clear();
     }
 }
 
@@ -116,18 +116,18 @@ async fn lead_on(lead: &Lead) {
 async fn pass_on(lead: &Lead, term: u64) {
     // This node must have applied the progress that earlier leaders have saved.
     while lead.raft.barrier(RPC).await.is_err() {
-        sleep(LOOK_EVERY).await;
+        sleep(CHECK_INTERVAL).await;
     }
-    let mut running = Running::new(lead, term);
+    let mut workers = Workers::new(lead, term);
     let mut changes = lead.catalogue.access_changes();
     loop {
         changes.mark_unchanged();
-        running.follow_rows().await;
-        running.note().await;
-        if running.works.is_empty() {
+        workers.follow_rows().await;
+        workers.save_progress().await;
+        if workers.works.is_empty() {
             // Rows that could not be read are read again.
-            if running.noted.is_none() || changes.changed().await.is_err() {
-                sleep(LOOK_EVERY).await;
+            if workers.noted.is_none() || changes.changed().await.is_err() {
+                sleep(CHECK_INTERVAL).await;
             }
             continue;
         }
@@ -138,36 +138,36 @@ async fn pass_on(lead: &Lead, term: u64) {
             // Lets changes gather, so that they are read together.
             sleep(WATCH_GATHER).await;
         };
-        let _ = timeout(LOOK_EVERY, news).await;
-        running.route().await;
+        let _ = timeout(CHECK_INTERVAL, news).await;
+        workers.route().await;
     }
 }
 
 /// The work of a leader on all hooks and mirrors.
-struct Running<'a> {
+struct Workers<'a> {
     lead: &'a Lead,
     term: u64,
     /// How many changes the catalogue had noted when its rows were last read.
     noted: Option<u64>,
     /// The prefix of each, and the task that works on it.
     works: BTreeMap<u64, (String, AbortOnDropHandle<()>)>,
-    noted_at: Instant,
+    saved_at: Instant,
     poster: Arc<Poster>,
-    room: Arc<Room>,
-    elsewhere: Arc<Semaphore>,
+    slots: Arc<PostSlots>,
+    remote_reads: Arc<Semaphore>,
 }
 
-impl<'a> Running<'a> {
+impl<'a> Workers<'a> {
     fn new(lead: &'a Lead, term: u64) -> Self {
-        Running {
+        Workers {
             lead,
             term,
             noted: None,
             works: BTreeMap::new(),
-            noted_at: Instant::now(),
+            saved_at: Instant::now(),
             poster: Arc::new(Poster::new(lead)),
-            room: Arc::new(Room::new(POSTS)),
-            elsewhere: Arc::new(Semaphore::new(ELSEWHERE)),
+            slots: Arc::new(PostSlots::new(PARALLEL_POSTS)),
+            remote_reads: Arc::new(Semaphore::new(PARALLEL_REMOTE_READS)),
         }
     }
 
@@ -187,7 +187,7 @@ impl<'a> Running<'a> {
         };
         self.noted = Some(noted);
         self.works.retain(|number, _| rows.iter().any(|(_, progress)| progress.number == *number));
-        self.lead.subscriptions.marks().retain(|number, _| self.works.contains_key(number));
+        self.lead.subscriptions.trackers().retain(|number, _| self.works.contains_key(number));
         if self.works.is_empty() {
             let feed = &self.lead.changes;
             let known = rows.iter().map(|(_, progress)| progress.index).filter(|index| feed.reaches(*index));
@@ -204,29 +204,34 @@ impl<'a> Running<'a> {
     fn begin(&mut self, subscription: v1::Subscription, progress: v1::Progress) {
         let (lead, number, prefix) = (self.lead, progress.number, subscription.prefix.clone());
         let now_ms = lead.config.world.clock.unix_ms();
-        let mark = Arc::new(Mark::new(progress, lead.subscriptions.routed(), now_ms));
-        let (target, room): (Box<dyn work::Target>, _) = match subscription.target.clone() {
+        let progress_tracker = Arc::new(Tracker::new(progress, lead.subscriptions.routed(), now_ms));
+        let (target, slots): (Box<dyn work::Destination>, _) = match subscription.target.clone() {
             Some(Target::Hook(hook)) => {
                 let (prefix, poster) = (prefix.clone(), self.poster.clone());
-                (Box::new(Hook { number, prefix, hook, poster }), Some(self.room.clone()))
+                (Box::new(Hook { number, prefix, hook, poster }), Some(self.slots.clone()))
             }
             Some(Target::Mirror(to)) => (Box::new(Mirror::new(lead, prefix.clone(), to)), None),
             // Of a later version.
             None => return,
         };
-        let (lead, term, elsewhere) = (lead.clone(), self.term, self.elsewhere.clone());
-        let source = Box::new(Source { lead, term, subscription, began: Instant::now(), elsewhere });
-        let work = tokio::spawn(work::run(Work { mark: mark.clone(), source, target, room }));
+        let (lead, term, remote_reads) = (lead.clone(), self.term, self.remote_reads.clone());
+        let source = Box::new(Source { lead, term, subscription, began: Instant::now(), remote_reads });
+        let work = tokio::spawn(work::run(Work {
+            progress_tracker: progress_tracker.clone(),
+            source,
+            target,
+            slots,
+        }));
         self.works.insert(number, (prefix, AbortOnDropHandle::new(work)));
-        self.lead.subscriptions.marks().insert(number, mark);
+        self.lead.subscriptions.trackers().insert(number, progress_tracker);
     }
 
     /// Reads the new changes in the feed, and wakes the subscriptions with a matching prefix.
     async fn route(&self) {
-        let board = &self.lead.subscriptions;
+        let table = &self.lead.subscriptions;
         let now_ms = self.lead.config.world.clock.unix_ms();
         loop {
-            let (feed, after) = (self.lead.changes.clone(), board.routed());
+            let (feed, after) = (self.lead.changes.clone(), table.routed());
             let latest = *feed.latest().borrow();
             if after >= latest {
                 return;
@@ -235,37 +240,41 @@ impl<'a> Running<'a> {
             // If the feed has begun anew, it may have lost changes for any subscription, so all of them are woken.
             let last = piece.as_ref().map_or(latest, |piece| piece.last);
             let names: Option<Vec<&str>> = piece.as_ref().map(|piece| piece.names().collect());
-            let marks = board.marks();
+            let trackers = table.trackers();
             for (number, (prefix, _)) in &self.works {
                 let is_wanted = |names: &Vec<&str>| names.iter().any(|name| name.starts_with(prefix));
                 if names.as_ref().is_none_or(is_wanted)
-                    && let Some(mark) = marks.get(number)
+                    && let Some(progress_tracker) = trackers.get(number)
                 {
-                    mark.wants(after, last, now_ms);
+                    progress_tracker.wants(after, last, now_ms);
                 }
             }
-            board.routed.store(last, Ordering::Relaxed);
+            table.routed.store(last, Ordering::Relaxed);
         }
     }
 
     /// Saves the progress of the subscriptions in the log, if it is worth an entry.
-    async fn note(&mut self) {
-        if self.noted_at.elapsed() < NOTE_EVERY {
+    async fn save_progress(&mut self) {
+        if self.saved_at.elapsed() < SAVE_INTERVAL {
             return;
         }
-        let board = &self.lead.subscriptions;
-        let routed = board.routed();
-        let marks: Vec<Arc<Mark>> = board.marks().values().cloned().collect();
-        let due = marks.iter().filter_map(|mark| Some((mark, mark.to_note(routed)?)));
-        let due: Vec<(&Arc<Mark>, v1::Progress)> = due.collect();
-        for part in due.chunks(NOTED_AT_ONCE) {
-            self.noted_at = Instant::now();
+        let table = &self.lead.subscriptions;
+        let routed = table.routed();
+        let trackers: Vec<Arc<Tracker>> = table.trackers().values().cloned().collect();
+        let due = trackers
+            .iter()
+            .filter_map(|progress_tracker| Some((progress_tracker, progress_tracker.to_save(routed)?)));
+        let due: Vec<(&Arc<Tracker>, v1::Progress)> = due.collect();
+        for part in due.chunks(MAX_SAVED_PER_COMMAND) {
+            self.saved_at = Instant::now();
             let progress = part.iter().map(|(_, progress)| progress.clone()).collect();
             let kind = command::Kind::NoteProgress(v1::NoteProgress { progress });
             let command = v1::Command { operation: None, kind: Some(kind) };
             match self.lead.proposer.propose(command, self.term).await {
                 Ok(Applied::Configured) => {
-                    part.iter().for_each(|(mark, progress)| mark.is_noted(progress.clone()));
+                    part.iter().for_each(|(progress_tracker, progress)| {
+                        progress_tracker.set_saved(progress.clone())
+                    });
                 }
                 other => {
                     tracing::debug!(?other, "how far hooks and mirrors are is yet to be noted");

@@ -16,7 +16,7 @@ use crate::lead::Lead;
 use crate::rights;
 
 /// How long a leader waits for silent machines before changes count as gone. Leaders mostly change because a machine starts again.
-const RESTART: Duration = Duration::from_secs(300);
+const RESTART_GRACE_PERIOD: Duration = Duration::from_secs(300);
 
 /// The changes for one hook or mirror.
 pub(super) struct Source {
@@ -27,7 +27,7 @@ pub(super) struct Source {
     /// When this node began to pass the changes on.
     pub(super) began: Instant,
     /// Limits how many subscriptions ask other nodes at the same time. Each request takes the place of a watcher there for a moment.
-    pub(super) elsewhere: Arc<Semaphore>,
+    pub(super) remote_reads: Arc<Semaphore>,
 }
 
 impl work::Source for Source {
@@ -61,7 +61,7 @@ impl work::Source for Source {
                     let changes = changes.ok_or("the feed has an unknown kind of change")?;
                     Some(Changed { changes, next: piece.last + 1 })
                 }
-                None => self.elsewhere(index).await?,
+                None => self.read_remotely(index).await?,
             };
             if let Some(changed) = &changed {
                 // A feed has changes a moment before they are applied. The target may look up the changed files, and must not find older
@@ -79,8 +79,8 @@ impl work::Source for Source {
 
 impl Source {
     /// Asks the cluster for the next changes, as any client does. This node may lack them because it has joined late, or was rebuilt.
-    async fn elsewhere(&self, index: u64) -> Result<Option<Changed>, String> {
-        let _place = self.elsewhere.acquire().await.map_err(|error| error.to_string())?;
+    async fn read_remotely(&self, index: u64) -> Result<Option<Changed>, String> {
+        let _slot = self.remote_reads.acquire().await.map_err(|error| error.to_string())?;
         let config = &self.lead.config;
         let like = gossamer_client::Config::new(config.world.clone(), config.queues.borrow().clone());
         let cluster = self.lead.cluster_id.clone();
@@ -92,7 +92,7 @@ impl Source {
             Ok(changed) => Ok(Some(changed)),
             // A mirror never deletes what was deleted in changes that are gone.
             Err(WatchError::Compacted { .. })
-                if self.began.elapsed() < RESTART && !self.lead.raft.silent(RPC).is_empty() =>
+                if self.began.elapsed() < RESTART_GRACE_PERIOD && !self.lead.raft.silent(RPC).is_empty() =>
             {
                 Err("only machines that do not answer may still know the next changes".to_owned())
             }

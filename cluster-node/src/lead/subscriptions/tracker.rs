@@ -7,15 +7,15 @@ use gossamer_proto::v1::Progress;
 use tokio::sync::Notify;
 
 /// After this many log entries, progress is saved even if nothing was passed on. A feed reaches back many times as far.
-const FAR_ENTRIES: u64 = 1000;
+const MAX_UNSAVED_ENTRIES: u64 = 1000;
 
 /// The progress of one hook or mirror. Shared by the task that passes its changes on, and the tasks that save or show the progress.
-pub(super) struct Mark {
-    state: Mutex<State>,
+pub(super) struct Tracker {
+    state: Mutex<TrackerState>,
     news: Notify,
 }
 
-struct State {
+struct TrackerState {
     /// The changes that were passed on.
     reached: Progress,
     /// The last log entry that is known to have changes to pass on.
@@ -25,19 +25,19 @@ struct State {
     /// The error of the last attempt; empty if it succeeded.
     problem: String,
     /// The progress that is saved in the log.
-    noted: Progress,
+    saved: Progress,
     /// Whether changes were passed on since then.
     is_news: bool,
     has_ended: bool,
 }
 
-impl Mark {
+impl Tracker {
     /// `reached` is the progress in the log, and `routed` the last entry whose changes were compared with the prefixes of all others.
     pub(super) fn new(reached: Progress, routed: u64, now_ms: u64) -> Self {
-        let (wanted, noted) = (if reached.index < routed { routed } else { 0 }, reached.clone());
+        let (wanted, saved) = (if reached.index < routed { routed } else { 0 }, reached.clone());
         let (problem, is_news, has_ended) = (String::new(), false, false);
-        let state = State { reached, wanted, since_ms: now_ms, problem, noted, is_news, has_ended };
-        Mark { state: Mutex::new(state), news: Notify::new() }
+        let state = TrackerState { reached, wanted, since_ms: now_ms, problem, saved, is_news, has_ended };
+        Tracker { state: Mutex::new(state), news: Notify::new() }
     }
 
     /// Notes that the log entries after `after`, up to `last`, have changes to pass on.
@@ -88,37 +88,37 @@ impl Mark {
     }
 
     /// Returns the progress to save in the log, if it is worth an entry.
-    pub(super) fn to_note(&self, routed: u64) -> Option<Progress> {
+    pub(super) fn to_save(&self, routed: u64) -> Option<Progress> {
         let state = self.state();
-        let place = state.place(routed);
-        let is_far = place.index >= state.noted.index + FAR_ENTRIES;
-        (state.is_news || is_far).then_some(place)
+        let progress = state.progress(routed);
+        let is_far = progress.index >= state.saved.index + MAX_UNSAVED_ENTRIES;
+        (state.is_news || is_far).then_some(progress)
     }
 
     /// Notes that this progress is now saved in the log.
-    pub(super) fn is_noted(&self, noted: Progress) {
+    pub(super) fn set_saved(&self, saved: Progress) {
         let mut state = self.state();
-        state.is_news = state.reached.index > noted.index || state.reached.listed != noted.listed;
-        state.noted = noted;
+        state.is_news = state.reached.index > saved.index || state.reached.listed != saved.listed;
+        state.saved = saved;
         drop(state);
         self.news.notify_one();
     }
 
     /// Returns the progress, for how long changes have been waiting, and the last error.
-    pub(super) fn standing(&self, routed: u64, now_ms: u64) -> (Progress, Duration, String) {
+    pub(super) fn status(&self, routed: u64, now_ms: u64) -> (Progress, Duration, String) {
         let state = self.state();
         // A change that waits is at least a millisecond old, also if its leader's clock was ahead.
         let lag_ms = if state.is_due() { now_ms.saturating_sub(state.since_ms).max(1) } else { 0 };
-        (state.place(routed), Duration::from_millis(lag_ms), state.problem.clone())
+        (state.progress(routed), Duration::from_millis(lag_ms), state.problem.clone())
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, TrackerState> {
         // No code panics halfway through a change.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl State {
+impl TrackerState {
     fn is_due(&self) -> bool {
         !self.has_ended && (self.reached.listed.is_some() || self.wanted > self.reached.index)
     }
@@ -127,11 +127,11 @@ impl State {
     /// forget what it knew, and the next leader may still have the changes, and would go on with them instead of the rest of the list.
     fn is_ready(&self) -> bool {
         let begins_list = self.reached.listed.as_deref() == Some("");
-        self.is_due() && (!begins_list || self.noted == self.reached)
+        self.is_due() && (!begins_list || self.saved == self.reached)
     }
 
     /// Returns the progress. Each change up to that entry was passed on, or is not for this hook or mirror.
-    fn place(&self, routed: u64) -> Progress {
+    fn progress(&self, routed: u64) -> Progress {
         let index = if self.is_due() { self.reached.index } else { self.reached.index.max(routed) };
         Progress { index, ..self.reached.clone() }
     }
@@ -149,18 +149,18 @@ mod tests {
     /// passed on.
     #[test]
     fn what_is_noted() {
-        let mark = Mark::new(at(100), 100, 0);
-        assert_eq!((mark.to_note(100), mark.to_note(1099)), (None, None));
-        assert_eq!(mark.to_note(1100), Some(at(1100)));
-        mark.is_noted(at(1100));
-        assert_eq!(mark.to_note(1101), None);
-        mark.wants(1200, 1210, 5);
-        assert_eq!(mark.standing(5000, 8), (at(1200), Duration::from_millis(3), String::new()));
-        mark.reaches(at(1205), true);
-        assert_eq!(mark.to_note(5000), Some(at(1205)), "1210 is yet to come");
-        mark.reaches(at(1210), true);
-        assert_eq!(mark.to_note(5000), Some(at(5000)));
-        mark.is_noted(at(5000));
-        assert_eq!(mark.to_note(5001), None);
+        let progress_tracker = Tracker::new(at(100), 100, 0);
+        assert_eq!((progress_tracker.to_save(100), progress_tracker.to_save(1099)), (None, None));
+        assert_eq!(progress_tracker.to_save(1100), Some(at(1100)));
+        progress_tracker.set_saved(at(1100));
+        assert_eq!(progress_tracker.to_save(1101), None);
+        progress_tracker.wants(1200, 1210, 5);
+        assert_eq!(progress_tracker.status(5000, 8), (at(1200), Duration::from_millis(3), String::new()));
+        progress_tracker.reaches(at(1205), true);
+        assert_eq!(progress_tracker.to_save(5000), Some(at(1205)), "1210 is yet to come");
+        progress_tracker.reaches(at(1210), true);
+        assert_eq!(progress_tracker.to_save(5000), Some(at(5000)));
+        progress_tracker.set_saved(at(5000));
+        assert_eq!(progress_tracker.to_save(5001), None);
     }
 }

@@ -17,14 +17,14 @@ use gossamer_world::network::BoxFuture;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::tracker::Mark;
+use super::tracker::Tracker;
 
 /// Pause after the first failure. It doubles with each further one.
-const PAUSE_MIN: Duration = Duration::from_secs(1);
+const MIN_RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Longest pause, and so the longest time that a receiver waits after it is back.
-const PAUSE_MAX: Duration = Duration::from_secs(300);
+const MAX_RETRY_PAUSE: Duration = Duration::from_secs(300);
 /// A hook is slow if a step takes longer than this.
-const QUICK: Duration = Duration::from_secs(1);
+const SLOW_STEP_THRESHOLD: Duration = Duration::from_secs(1);
 
 /// Where changes come from.
 pub(super) trait Source: Send + Sync {
@@ -42,7 +42,7 @@ pub(super) trait Source: Send + Sync {
 }
 
 /// Where changes are passed on to.
-pub(super) trait Target: Send + Sync {
+pub(super) trait Destination: Send + Sync {
     /// Takes changes, at least one. Returns the last log entry whose changes it has taken: only whole entries, and at least the first one.
     fn take<'a>(&'a self, changes: &'a [Change]) -> BoxFuture<'a, Result<u64, String>>;
 
@@ -51,15 +51,15 @@ pub(super) trait Target: Send + Sync {
 }
 
 /// Places for hooks that are being posted to. Those that are slow or silent take no place from the others.
-pub(super) struct Room {
+pub(super) struct PostSlots {
     quick: Semaphore,
     slow: Semaphore,
 }
 
-impl Room {
+impl PostSlots {
     /// This many places for quick hooks, and as many for slow ones.
-    pub(super) fn new(places: usize) -> Self {
-        Room { quick: Semaphore::new(places), slow: Semaphore::new(places) }
+    pub(super) fn new(per_kind: usize) -> Self {
+        PostSlots { quick: Semaphore::new(per_kind), slow: Semaphore::new(per_kind) }
     }
 
     /// Waits for a place, and runs a step there. A step that takes too long moves to a place for slow ones. If none of these is free,
@@ -67,34 +67,34 @@ impl Room {
     async fn step<T>(&self, is_slow: bool, step: impl Future<Output = T>) -> Option<T> {
         // The semaphores are never closed.
         if is_slow {
-            let _place = self.slow.acquire().await;
+            let _slot = self.slow.acquire().await;
             return Some(step.await);
         }
         let mut step = pin!(step);
-        let place = self.quick.acquire().await;
-        if let Ok(done) = timeout(QUICK, &mut step).await {
+        let slot = self.quick.acquire().await;
+        if let Ok(done) = timeout(SLOW_STEP_THRESHOLD, &mut step).await {
             return Some(done);
         }
-        drop(place);
-        let _place = self.slow.try_acquire().ok()?;
+        drop(slot);
+        let _slot = self.slow.try_acquire().ok()?;
         Some(step.await)
     }
 }
 
 /// The work for one hook or mirror.
 pub(super) struct Work {
-    pub(super) mark: Arc<Mark>,
+    pub(super) progress_tracker: Arc<Tracker>,
     pub(super) source: Box<dyn Source>,
-    pub(super) target: Box<dyn Target>,
+    pub(super) target: Box<dyn Destination>,
     /// `None` for mirrors, which may take long for a single file.
-    pub(super) room: Option<Arc<Room>>,
+    pub(super) slots: Option<Arc<PostSlots>>,
 }
 
 /// Works until it is dropped.
 pub(super) async fn run(work: Work) {
     let (mut failures, mut is_slow, mut tried) = (0, false, None);
     loop {
-        let at = work.mark.due().await;
+        let at = work.progress_tracker.due().await;
         // This waits for a quorum, so that no hook takes a place without one. `step` asks again, and fails if the rights are missing.
         let _ = work.source.ready().await;
         let step = async {
@@ -104,10 +104,10 @@ pub(super) async fn run(work: Work) {
                 // A mirror may take hours for a step.
                 why = work.source.revoked() => Err(why),
             };
-            (began.elapsed() > QUICK || stepped.is_err(), stepped)
+            (began.elapsed() > SLOW_STEP_THRESHOLD || stepped.is_err(), stepped)
         };
-        let done = match &work.room {
-            Some(room) => room.step(is_slow, step).await,
+        let done = match &work.slots {
+            Some(slots) => slots.step(is_slow, step).await,
             None => Some(step.await),
         };
         let Some((was_slow, stepped)) = done else {
@@ -118,10 +118,10 @@ pub(super) async fn run(work: Work) {
         match stepped {
             Ok((reached, is_news)) => {
                 (failures, tried) = (0, None);
-                work.mark.reaches(reached, is_news);
+                work.progress_tracker.reaches(reached, is_news);
             }
             Err(why) => {
-                work.mark.fails(&why);
+                work.progress_tracker.fails(&why);
                 sleep(pause(failures)).await;
                 failures += 1;
             }
@@ -130,7 +130,7 @@ pub(super) async fn run(work: Work) {
 }
 
 fn pause(failures: u32) -> Duration {
-    PAUSE_MIN.saturating_mul(1 << failures.min(16)).min(PAUSE_MAX)
+    MIN_RETRY_PAUSE.saturating_mul(1 << failures.min(16)).min(MAX_RETRY_PAUSE)
 }
 
 impl Work {
@@ -154,7 +154,7 @@ impl Work {
         let mut index = next.saturating_sub(1);
         if let Some(last) = changes.last().map(|last| last.index) {
             if let Some(unix_ms) = changes.iter().find_map(time) {
-                self.mark.waits_since(unix_ms);
+                self.progress_tracker.waits_since(unix_ms);
             }
             *tried = Some(index);
             let taken = self.target.take(&changes).await?;
@@ -188,12 +188,12 @@ mod tests {
     struct Feed(Arc<Mutex<(VecDeque<u64>, u64)>>);
 
     impl Feed {
-        fn grow(&self, mark: &Mark, by: u64) {
+        fn grow(&self, progress_tracker: &Tracker, by: u64) {
             let mut feed = self.0.lock().unwrap();
             let before = feed.1;
             feed.0.extend(before + 1..=before + by);
             feed.1 += by;
-            mark.wants(before, feed.1, 0);
+            progress_tracker.wants(before, feed.1, 0);
         }
 
         fn forget(&self, up_to: u64) {
@@ -235,7 +235,7 @@ mod tests {
         taken: Arc<Mutex<Vec<u64>>>,
     }
 
-    impl Target for Receiver {
+    impl Destination for Receiver {
         fn take<'a>(&'a self, changes: &'a [Change]) -> BoxFuture<'a, Result<u64, String>> {
             let indexes: Vec<u64> = changes.iter().take(10).map(|change| change.index).collect();
             self.attempts.lock().unwrap().push(indexes.clone());
@@ -257,14 +257,15 @@ mod tests {
     fn begin(
         feed: &Feed,
         down_s: u64,
-        room: &Arc<Room>,
-    ) -> (Arc<Mark>, Receiver, tokio::task::JoinHandle<()>) {
-        let mark = Arc::new(Mark::new(Progress::default(), 0, 0));
+        slots: &Arc<PostSlots>,
+    ) -> (Arc<Tracker>, Receiver, tokio::task::JoinHandle<()>) {
+        let progress_tracker = Arc::new(Tracker::new(Progress::default(), 0, 0));
         let back = Instant::now() + Duration::from_secs(down_s);
         let receiver = Receiver { back, attempts: Arc::default(), taken: Arc::default() };
         let (source, target) = (Box::new(feed.clone()), Box::new(receiver.clone()));
-        let work = Work { mark: mark.clone(), source, target, room: Some(room.clone()) };
-        (mark, receiver, tokio::spawn(run(work)))
+        let work =
+            Work { progress_tracker: progress_tracker.clone(), source, target, slots: Some(slots.clone()) };
+        (progress_tracker, receiver, tokio::spawn(run(work)))
     }
 
     /// A receiver that was down for an hour gets everything in order, at most five minutes after it is back. Each repeated attempt has the
@@ -272,16 +273,19 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn an_hour_without_a_receiver() {
         let feed = Feed::default();
-        let (mark, receiver, work) = begin(&feed, 3600, &Arc::new(Room::new(1)));
+        let (progress_tracker, receiver, work) = begin(&feed, 3600, &Arc::new(PostSlots::new(1)));
         for _ in 0..60 {
-            feed.grow(&mark, 7);
+            feed.grow(&progress_tracker, 7);
             sleep(Duration::from_secs(60)).await;
         }
-        let (at, lag, problem) = mark.standing(420, 9000);
+        let (at, lag, problem) = progress_tracker.status(420, 9000);
         assert_eq!((at.index, lag, problem.as_str()), (0, Duration::from_secs(9), "down"));
-        sleep(PAUSE_MAX).await;
+        sleep(MAX_RETRY_PAUSE).await;
         assert!(receiver.taken.lock().unwrap().iter().copied().eq(1..=420));
-        assert_eq!(mark.standing(420, 9000), (Progress { index: 420, ..at }, Duration::ZERO, String::new()));
+        assert_eq!(
+            progress_tracker.status(420, 9000),
+            (Progress { index: 420, ..at }, Duration::ZERO, String::new())
+        );
         let attempts = receiver.attempts.lock().unwrap();
         let first: Vec<u64> = (1..=7).collect();
         let failed = attempts.iter().take_while(|attempt| **attempt == first).count();
@@ -294,16 +298,16 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn forgotten_changes() {
         let feed = Feed::default();
-        let (mark, receiver, work) = begin(&feed, 10, &Arc::new(Room::new(1)));
-        feed.grow(&mark, 5);
+        let (progress_tracker, receiver, work) = begin(&feed, 10, &Arc::new(PostSlots::new(1)));
+        feed.grow(&progress_tracker, 5);
         sleep(Duration::from_secs(1)).await;
-        feed.grow(&mark, 5);
+        feed.grow(&progress_tracker, 5);
         feed.forget(8);
         sleep(Duration::from_secs(30)).await;
         assert!(receiver.taken.lock().unwrap().is_empty());
-        mark.is_noted(mark.to_note(10).unwrap());
+        progress_tracker.set_saved(progress_tracker.to_save(10).unwrap());
         sleep(Duration::from_secs(1)).await;
-        feed.grow(&mark, 2);
+        feed.grow(&progress_tracker, 2);
         sleep(Duration::from_secs(1)).await;
         assert_eq!(*receiver.taken.lock().unwrap(), [0, 11, 12]);
         work.abort();
@@ -312,7 +316,7 @@ mod tests {
     /// Takes changes, and never answers.
     struct Silent;
 
-    impl Target for Silent {
+    impl Destination for Silent {
         fn take<'a>(&'a self, _: &'a [Change]) -> BoxFuture<'a, Result<u64, String>> {
             Box::pin(std::future::pending())
         }
@@ -349,12 +353,17 @@ mod tests {
     /// What a mirror is copying when its key ends is not copied to the end.
     #[tokio::test(start_paused = true)]
     async fn an_ended_key() {
-        let (feed, mark) = (Feed::default(), Arc::new(Mark::new(Progress::default(), 0, 0)));
-        feed.grow(&mark, 1);
+        let (feed, progress_tracker) = (Feed::default(), Arc::new(Tracker::new(Progress::default(), 0, 0)));
+        feed.grow(&progress_tracker, 1);
         let (source, target) = (Box::new(Ending(feed)), Box::new(Silent));
-        let work = tokio::spawn(run(Work { mark: mark.clone(), source, target, room: None }));
+        let work = tokio::spawn(run(Work {
+            progress_tracker: progress_tracker.clone(),
+            source,
+            target,
+            slots: None,
+        }));
         sleep(Duration::from_millis(1500)).await;
-        let (_, _, problem) = mark.standing(1, 0);
+        let (_, _, problem) = progress_tracker.status(1, 0);
         assert_eq!(problem, "the key has ended");
         work.abort();
     }
@@ -362,22 +371,23 @@ mod tests {
     /// Receivers that do not answer hold up the others for moments only, also if they come first and are many more than there are places.
     #[tokio::test(start_paused = true)]
     async fn silent_receivers() {
-        let (room, mut silent) = (Arc::new(Room::new(2)), tokio::task::JoinSet::new());
+        let (slots, mut silent) = (Arc::new(PostSlots::new(2)), tokio::task::JoinSet::new());
         for _ in 0..20 {
-            let (feed, mark) = (Feed::default(), Arc::new(Mark::new(Progress::default(), 0, 0)));
-            feed.grow(&mark, 1);
+            let (feed, progress_tracker) =
+                (Feed::default(), Arc::new(Tracker::new(Progress::default(), 0, 0)));
+            feed.grow(&progress_tracker, 1);
             silent.spawn(run(Work {
-                mark,
+                progress_tracker,
                 source: Box::new(feed),
                 target: Box::new(Silent),
-                room: Some(room.clone()),
+                slots: Some(slots.clone()),
             }));
         }
         sleep(Duration::from_millis(1)).await;
         let feed = Feed::default();
-        let (mark, receiver, work) = begin(&feed, 0, &room);
-        feed.grow(&mark, 3);
-        sleep(QUICK * 12).await;
+        let (progress_tracker, receiver, work) = begin(&feed, 0, &slots);
+        feed.grow(&progress_tracker, 3);
+        sleep(SLOW_STEP_THRESHOLD * 12).await;
         assert_eq!(*receiver.taken.lock().unwrap(), [1, 2, 3]);
         work.abort();
     }

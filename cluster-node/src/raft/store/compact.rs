@@ -15,7 +15,7 @@ use crate::storage::log::Log;
 use crate::storage::snapshot::Snapshots;
 
 /// How often the size is checked.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The log may be this many times as large as a snapshot.
 const SNAPSHOT_FACTOR: u64 = 4;
 /// Once the log is this many times as large as it should be, it no longer waits for any follower.
@@ -76,7 +76,7 @@ pub(in crate::raft) async fn run(
 ) {
     let metrics = raft.metrics();
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let (held, bytes) = (log.indexes(), log.bytes());
         let snapshot_bytes = snapshots.current().map_or(0, |current| current.bytes);
         let bound = compaction.bytes.max(SNAPSHOT_FACTOR * snapshot_bytes);

@@ -14,7 +14,7 @@ use openraft::{OptionalSend, RaftLogReader};
 use prost::Message;
 
 use crate::raft::convert::{self, ConvertError};
-use crate::raft::diverged::Guard;
+use crate::raft::diverged::DivergenceGuard;
 use crate::raft::types::{Entry, LogId, Types, Vote};
 use crate::storage::catalogue::Catalogue;
 use crate::storage::extents::Chunks;
@@ -31,7 +31,7 @@ pub(in crate::raft) struct LogStore {
     catalogue: Arc<Catalogue>,
     /// Last entry that openraft has asked to purge, if that is still to be done.
     wanted: Arc<Mutex<Option<LogId>>>,
-    guard: Guard,
+    guard: DivergenceGuard,
     format: Format,
     witness: Option<Arc<dyn Witness>>,
 }
@@ -41,7 +41,7 @@ impl LogStore {
         log: Log,
         chunks: Arc<Chunks>,
         catalogue: Arc<Catalogue>,
-        guard: Guard,
+        guard: DivergenceGuard,
         format: Format,
         witness: Option<Arc<dyn Witness>>,
     ) -> Self {

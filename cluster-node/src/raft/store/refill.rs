@@ -7,7 +7,7 @@ use tokio_util::sync::CancellationToken;
 use crate::raft::Handle;
 
 /// How often the node checks whether there is room again.
-const LOOK: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Handle {
     /// Stores such files as soon as there is room, and then cuts the log if that had to wait. Runs until shutdown, and writes
@@ -29,7 +29,7 @@ impl Handle {
             }
             tokio::select! {
                 () = shutdown.cancelled() => return,
-                () = tokio::time::sleep(LOOK) => {}
+                () = tokio::time::sleep(CHECK_INTERVAL) => {}
             }
         }
     }

@@ -25,9 +25,9 @@ use crate::storage::snapshot::{Snapshot, SnapshotError, Snapshots};
 use crate::witness::Witness;
 
 /// First pause after a snapshot for which there was no room. It doubles after each attempt.
-const FULL_FIRST: Duration = Duration::from_secs(1);
+const FIRST_DISK_FULL_PAUSE: Duration = Duration::from_secs(1);
 /// Longest pause between attempts: each attempt briefly takes what little room there is.
-const FULL_LAST: Duration = Duration::from_secs(60);
+const MAX_DISK_FULL_PAUSE: Duration = Duration::from_secs(60);
 
 /// Cheap to clone; clones share the catalogue.
 #[derive(Clone)]
@@ -199,7 +199,7 @@ impl RaftSnapshotBuilder<Types> for StateMachine {
     /// Runs concurrently with apply. [`Snapshots::build`] freezes the catalogue when it is called, so the snapshot may
     /// cover a later entry than when openraft asked for it. The snapshot itself records which.
     async fn build_snapshot(&mut self) -> Result<RaftSnapshot, io::Error> {
-        let mut pause = FULL_FIRST;
+        let mut pause = FIRST_DISK_FULL_PAUSE;
         loop {
             match self.blocking(|machine| machine.build()).await {
                 // An error would end the node, though the snapshot is not needed yet: the log grows until there is room.
@@ -209,7 +209,7 @@ impl RaftSnapshotBuilder<Types> for StateMachine {
                         () = self.shutdown.cancelled() => return Err(io::Error::other(error)),
                         () = tokio::time::sleep(pause) => {}
                     }
-                    pause = (pause * 2).min(FULL_LAST);
+                    pause = (pause * 2).min(MAX_DISK_FULL_PAUSE);
                 }
                 built => return to_raft(built.map_err(io::Error::other)?),
             }

@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::log_store::LogStore;
 use super::state_machine::StateMachine;
-use crate::raft::diverged::Guard;
+use crate::raft::diverged::DivergenceGuard;
 use crate::raft::start::LocalState;
 use crate::raft::terms::Terms;
 use crate::raft::types::Types;
@@ -44,7 +44,7 @@ impl StoreBuilder<Types, LogStore, StateMachine, TempDir> for Folder {
         let snapshots = Snapshots::open(&world, &dir("snapshots")).unwrap();
         let refill = Arc::new(Refill::new(&world, &log, &catalogue, &chunks));
         let terms = Arc::new(Terms::open(&world, folder.path(), [7; 16]));
-        let guard = Guard::new(terms.clone(), log.clone());
+        let guard = DivergenceGuard::new(terms.clone(), log.clone());
         let format = Format::new(&world, folder.path(), level::HIGHEST);
         Ok((
             folder,

@@ -29,7 +29,7 @@ use tonic::Status;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 
-use super::send_append::{self, Pace};
+use super::send_append::{self, AnswerTimeout};
 use super::send_snapshot;
 use crate::net::peers::{Lane, Peers};
 use crate::raft::convert;
@@ -139,7 +139,7 @@ pub(in crate::raft) fn refused(status: &Status) -> RpcError {
     unreachable(status)
 }
 
-pub(in crate::raft) fn nonsense(error: convert::ConvertError) -> RpcError {
+pub(in crate::raft) fn undecodable(error: convert::ConvertError) -> RpcError {
     RpcError::Network(NetworkError::new(&error))
 }
 
@@ -168,12 +168,13 @@ impl RaftNetworkV2<Types> for Link {
         S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
     {
         Box::pin(async move {
-            let pace = Pace::of(self.target, self.lane, &option, &self.network.peers);
+            let answer_timeout = AnswerTimeout::of(self.target, self.lane, &option, &self.network.peers);
             if self.lane == Lane::Heartbeats {
-                return send_append::heartbeat(|| self.client(self.lane), input, pace).await;
+                return send_append::heartbeat(|| self.client(self.lane), input, answer_timeout).await;
             }
             let reads = self.network.reads.clone();
-            let answers = send_append::pipeline(|| self.client(self.lane), input, pace, reads).await?;
+            let answers =
+                send_append::pipeline(|| self.client(self.lane), input, answer_timeout, reads).await?;
             let floor = self.network.floor.clone();
             let checked = answers.map(move |answer| {
                 if let Ok(Ok(matching)) = &answer {
@@ -192,7 +193,7 @@ impl RaftNetworkV2<Types> for Link {
     ) -> Result<VoteResponse<Types>, RpcError> {
         let mut client = self.client(Lane::Heartbeats)?;
         let answer = self.within(option.soft_ttl(), client.vote(convert::from_vote_request(request))).await?;
-        convert::to_vote_answer(answer).map_err(nonsense)
+        convert::to_vote_answer(answer).map_err(undecodable)
     }
 
     /// Must be implemented, because the default grants every pre-vote: an isolated node would then raise its term without end.
@@ -204,7 +205,7 @@ impl RaftNetworkV2<Types> for Link {
         let mut client = self.client(Lane::Heartbeats)?;
         let answer =
             self.within(option.soft_ttl(), client.pre_vote(convert::from_vote_request(request))).await?;
-        convert::to_vote_answer(answer).map_err(nonsense)
+        convert::to_vote_answer(answer).map_err(undecodable)
     }
 
     async fn full_snapshot(

@@ -18,29 +18,29 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tonic::{Status, Streaming};
 
-use super::network::{Client, late, nonsense, refused};
+use super::network::{Client, late, refused, undecodable};
 use crate::net::peers::{Lane, Peers};
 use crate::raft::convert;
 use crate::raft::types::{LogId, RpcError, Types};
 
 /// How long the news that entries are committed may be delayed for a follower, unless more entries follow or a client reads.
 /// Without this delay, every second message would carry nothing else while one client writes one file after the other.
-const COMMIT_WAITS: Duration = Duration::from_millis(3);
+const MAX_COMMIT_DELAY: Duration = Duration::from_millis(3);
 
 /// How long an answer may take, not counting the transfer of the request's bytes, and what happens when it takes longer.
-pub(in crate::raft) struct Pace {
+pub(in crate::raft) struct AnswerTimeout {
     target: u64,
     lane: Lane,
     limit: Duration,
     peers: Peers,
 }
 
-impl Pace {
+impl AnswerTimeout {
     /// A heartbeat is useless after openraft's own limit. Entries wait for an fdatasync, which sometimes takes a hundred
     /// milliseconds beside bulk writes. Ending the stream for that would only cause the entries to be sent again.
     pub(in crate::raft) fn of(target: u64, lane: Lane, option: &RPCOption, peers: &Peers) -> Self {
         let limit = if lane == Lane::Heartbeats { option.hard_ttl() } else { RPC };
-        Pace { target, lane, limit, peers: peers.clone() }
+        AnswerTimeout { target, lane, limit, peers: peers.clone() }
     }
 
     /// Replaces the connection of a log stream on which nothing moves. A late heartbeat does not cause that: it usually means that
@@ -54,7 +54,7 @@ impl Pace {
 }
 
 /// A request that was sent and has not been answered yet. Answers come in the order of the requests.
-struct Asked {
+struct SentRequest {
     previous: Option<LogId>,
     last: Option<LogId>,
     /// When the request was sent or the previous one was answered, whichever was later.
@@ -62,7 +62,7 @@ struct Asked {
     bytes: OwnedSemaphorePermit,
 }
 
-type Unanswered = Arc<Mutex<VecDeque<Asked>>>;
+type Unanswered = Arc<Mutex<VecDeque<SentRequest>>>;
 
 /// Opens the stream once there is a request, and returns the answers. Dropping them ends the stream.
 ///
@@ -71,7 +71,7 @@ type Unanswered = Arc<Mutex<VecDeque<Asked>>>;
 pub(in crate::raft) async fn pipeline<S>(
     client: impl FnOnce() -> Result<Client, RpcError> + Send,
     mut input: S,
-    pace: Pace,
+    answer_timeout: AnswerTimeout,
     reads: Arc<Notify>,
 ) -> Result<BoxStream<'static, Result<StreamAppendResult<Types>, RpcError>>, RpcError>
 where
@@ -85,12 +85,17 @@ where
     let stop = CancellationToken::new();
     let guard = stop.clone().drop_guard();
     tokio::spawn(stop.run_until_cancelled_owned(pump(input, sender, unanswered.clone(), reads)));
-    let answers = match tokio::time::timeout(pace.limit, client.append(ReceiverStream::new(receiver))).await {
+    let answers = match tokio::time::timeout(
+        answer_timeout.limit,
+        client.append(ReceiverStream::new(receiver)),
+    )
+    .await
+    {
         Ok(Ok(answers)) => answers.into_inner(),
         Ok(Err(status)) => return Err(refused(&status)),
-        Err(_) => return Err(pace.overrun()),
+        Err(_) => return Err(answer_timeout.overrun()),
     };
-    let answers = Answers { answers, unanswered, pace, _stop: guard };
+    let answers = Answers { answers, unanswered, answer_timeout, _stop: guard };
     Ok(Box::pin(stream::unfold(Some(answers), |answers| async move {
         let mut answers = answers?;
         let answer = answers.next().await?;
@@ -105,7 +110,7 @@ where
 pub(in crate::raft) async fn heartbeat<S>(
     client: impl FnOnce() -> Result<Client, RpcError> + Send,
     mut input: S,
-    pace: Pace,
+    answer_timeout: AnswerTimeout,
 ) -> Result<BoxStream<'static, Result<StreamAppendResult<Types>, RpcError>>, RpcError>
 where
     S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
@@ -122,12 +127,12 @@ where
         let _ = answers.message().await;
         Ok::<_, Status>(answer)
     };
-    let answer = match tokio::time::timeout(pace.limit, asked).await {
+    let answer = match tokio::time::timeout(answer_timeout.limit, asked).await {
         Ok(Ok(answer)) => answer,
         Ok(Err(status)) => return Err(refused(&status)),
-        Err(_) => return Err(pace.overrun()),
+        Err(_) => return Err(answer_timeout.overrun()),
     };
-    let appended = answer.map(|answer| convert::to_appended(answer, previous, last).map_err(nonsense));
+    let appended = answer.map(|answer| convert::to_appended(answer, previous, last).map_err(undecodable));
     Ok(Box::pin(stream::iter(appended)))
 }
 
@@ -158,7 +163,7 @@ async fn pump<S>(
         // A request larger than the whole pipeline is sent alone.
         let share = u32::try_from(bytes.min(PIPELINE_BYTES)).unwrap_or(u32::MAX);
         let Ok(permit) = room.clone().acquire_many_owned(share).await else { return };
-        let asked = Asked { previous, last, since: Instant::now(), bytes: permit };
+        let asked = SentRequest { previous, last, since: Instant::now(), bytes: permit };
         unanswered.lock().expect("nothing panics while holding it").push_back(asked);
         if sender.send(message).await.is_err() {
             return;
@@ -174,37 +179,37 @@ async fn is_followed(
     tokio::select! {
         next = input.peek() => next.is_some(),
         () = reads.notified() => false,
-        () = tokio::time::sleep(COMMIT_WAITS) => false,
+        () = tokio::time::sleep(MAX_COMMIT_DELAY) => false,
     }
 }
 
 struct Answers {
     answers: Streaming<v1::AppendAnswer>,
     unanswered: Unanswered,
-    pace: Pace,
+    answer_timeout: AnswerTimeout,
     _stop: DropGuard,
 }
 
 impl Answers {
     async fn next(&mut self) -> Option<Result<StreamAppendResult<Types>, RpcError>> {
         let answer = loop {
-            match tokio::time::timeout(self.pace.limit, self.answers.message()).await {
+            match tokio::time::timeout(self.answer_timeout.limit, self.answers.message()).await {
                 Ok(Ok(Some(answer))) => break answer,
                 Ok(Ok(None)) => return None,
                 Ok(Err(status)) => return Some(Err(refused(&status))),
                 // An idle leader sends nothing on this stream, so silence alone is not an error.
                 Err(_) if !self.is_late() => {}
-                Err(_) => return Some(Err(self.pace.overrun())),
+                Err(_) => return Some(Err(self.answer_timeout.overrun())),
             }
         };
         let Some(asked) = self.answered() else {
-            return Some(Err(nonsense(convert::ConvertError::Lacks("question"))));
+            return Some(Err(undecodable(convert::ConvertError::Lacks("question"))));
         };
-        Some(convert::to_appended(answer, asked.previous, asked.last).map_err(nonsense))
+        Some(convert::to_appended(answer, asked.previous, asked.last).map_err(undecodable))
     }
 
     /// Returns the request that the next answer belongs to, and starts the timer of the one after it.
-    fn answered(&self) -> Option<Asked> {
+    fn answered(&self) -> Option<SentRequest> {
         let mut unanswered = self.unanswered.lock().expect("nothing panics while holding it");
         let asked = unanswered.pop_front();
         if let Some(next) = unanswered.front_mut() {
@@ -217,7 +222,7 @@ impl Answers {
     fn is_late(&self) -> bool {
         let unanswered = self.unanswered.lock().expect("nothing panics while holding it");
         unanswered.front().is_some_and(|asked| {
-            asked.since.elapsed() >= self.pace.limit + carried(asked.bytes.num_permits())
+            asked.since.elapsed() >= self.answer_timeout.limit + carried(asked.bytes.num_permits())
         })
     }
 }
@@ -241,13 +246,13 @@ mod tests {
     #[tokio::test]
     async fn pauses_before_it_fails() {
         let peers = Peers::new(Channels::new(&World::real(), Trust::Loopback), Cluster::default());
-        let pace = |lane| Pace { target: 2, lane, limit: RPC, peers: peers.clone() };
+        let answer_timeout = |lane| AnswerTimeout { target: 2, lane, limit: RPC, peers: peers.clone() };
         let unknown = || Err(unreachable("its address is not known"));
         let reads = Arc::new(Notify::new());
-        let pausing = pipeline(unknown, stream::pending(), pace(Lane::Log), reads.clone());
+        let pausing = pipeline(unknown, stream::pending(), answer_timeout(Lane::Log), reads.clone());
         assert!(pausing.now_or_never().is_none());
         let first = request(None, false, None);
-        assert!(pipeline(unknown, stream::iter([first]), pace(Lane::Log), reads).await.is_err());
+        assert!(pipeline(unknown, stream::iter([first]), answer_timeout(Lane::Log), reads).await.is_err());
     }
 
     fn at(index: u64) -> LogId {
@@ -276,7 +281,7 @@ mod tests {
         let begin = Instant::now();
         let mut next = async || {
             let message: v1::AppendRequest = sent.recv().await.unwrap();
-            (message.entries.len(), message.committed.map(|at| at.index), begin.elapsed() >= COMMIT_WAITS)
+            (message.entries.len(), message.committed.map(|at| at.index), begin.elapsed() >= MAX_COMMIT_DELAY)
         };
         requests.send(request(Some(4), false, None)).await.unwrap();
         assert_eq!(next().await, (0, None, false));

@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Code;
 
-use super::network::{Client, nonsense, refused, unreachable};
+use super::network::{Client, refused, undecodable, unreachable};
 use crate::raft::convert;
 use crate::raft::terms::Terms;
 use crate::raft::types::{RpcError, Types, Vote};
@@ -68,7 +68,7 @@ impl Parts {
 }
 
 /// Bytes that a connection may still have to send after it has accepted the last part: its own buffers and the kernel's.
-const TAKEN_BYTES: usize = 3 << 20;
+const MAX_BUFFERED_BYTES: usize = 3 << 20;
 
 /// Sends all parts and waits for the installation, at most `install` after they have arrived. Gives up if the receiver takes no
 /// part for [`STALL`], because openraft would wait for ever. A snapshot that cannot be read, or that the receiver finds damaged,
@@ -83,7 +83,7 @@ pub(in crate::raft) async fn send(
     let (sender, receiver) = mpsc::channel(2);
     let fed = async {
         feed(parts, vote, sender).await?;
-        tokio::time::sleep(install + carried(TAKEN_BYTES)).await;
+        tokio::time::sleep(install + carried(MAX_BUFFERED_BYTES)).await;
         Err(unreachable(format_args!("the snapshot was sent, but not installed within {install:?}")))
     };
     tokio::select! {
@@ -97,7 +97,7 @@ pub(in crate::raft) async fn send(
                 refused(&status)
             })?;
             let answer = answer.into_inner();
-            Ok(SnapshotResponse::new(convert::given_vote(answer.vote).map_err(nonsense)?))
+            Ok(SnapshotResponse::new(convert::given_vote(answer.vote).map_err(undecodable)?))
         }
         given_up = fed => given_up,
     }

@@ -21,15 +21,15 @@ use tonic::{Request, Response, Status, Streaming};
 
 use crate::net::peers::Peers;
 use crate::raft::convert;
-use crate::raft::diverged::Guard;
-use crate::raft::failover::Signs;
+use crate::raft::diverged::DivergenceGuard;
+use crate::raft::failover::LeaderSignals;
 use crate::raft::terms::History;
 use crate::raft::types::{Raft, RaftSnapshot, Vote};
 use crate::storage::refill::Refill;
 use crate::storage::snapshot::{Receiving, Snapshot, SnapshotError, Snapshots};
 
 /// How long the head of a response may wait for the first answer. The answer to a heartbeat takes less, so both leave in one write.
-const TOGETHER: Duration = Duration::from_millis(5);
+const FIRST_ANSWER_WAIT: Duration = Duration::from_millis(5);
 
 /// Serves [`v1::raft_server::Raft`].
 #[derive(Clone)]
@@ -40,12 +40,12 @@ pub struct Service {
     pub(in crate::raft) dir: PathBuf,
     pub(in crate::raft) snapshots: Arc<Snapshots>,
     pub(in crate::raft) refill: Arc<Refill>,
-    pub(in crate::raft) guard: Guard,
+    pub(in crate::raft) guard: DivergenceGuard,
     pub(in crate::raft) peers: Peers,
     /// The highest level that this node knows.
     pub(in crate::raft) highest: u32,
     /// Told what may show that the leader is dead.
-    pub(in crate::raft) signs: Signs,
+    pub(in crate::raft) signals: LeaderSignals,
     /// Held while a snapshot is being received.
     pub(in crate::raft) receiving: Arc<Semaphore>,
     pub(in crate::raft) shutdown: CancellationToken,
@@ -77,7 +77,7 @@ impl Service {
         let last = first.last_log_id.map(Into::into);
         let told = last.and_then(|last| {
             let starts = first.terms.iter().copied().map(Into::into).collect();
-            History::told(starts, last)
+            History::from_wire(starts, last)
         });
         if let Some(last) = last {
             self.guard.snapshot(vote, last, told.as_ref()).map_err(stopped)?;
@@ -201,7 +201,7 @@ impl v1::raft_server::Raft for Service {
         request: Request<Streaming<v1::AppendRequest>>,
     ) -> Result<Response<Self::AppendStream>, Status> {
         // A broken or unreadable request ends the stream. The leader then repeats all unanswered requests.
-        let from = (request.into_inner(), self.peers.clone(), self.guard.clone(), self.signs.appends());
+        let from = (request.into_inner(), self.peers.clone(), self.guard.clone(), self.signals.appends());
         let highest = self.highest;
         let requests = stream::unfold(from, move |(mut requests, peers, guard, mut appends)| async move {
             let request = requests.message().await.ok()?;
@@ -220,15 +220,15 @@ impl v1::raft_server::Raft for Service {
             Some((request, (requests, peers, guard, appends)))
         });
         let answers = self.raft.stream_append(requests);
-        let signs = self.signs.clone();
+        let signals = self.signals.clone();
         let answers = answers.map(move |answer| {
             if matches!(answer, Ok(Ok(_))) {
-                signs.note_followed();
+                signals.note_followed();
             }
             answer.map(convert::from_appended).map_err(stopped)
         });
         let mut answers = answers.boxed().peekable();
-        let _ = tokio::time::timeout(TOGETHER, Pin::new(&mut answers).peek()).await;
+        let _ = tokio::time::timeout(FIRST_ANSWER_WAIT, Pin::new(&mut answers).peek()).await;
         Ok(Response::new(answers.boxed()))
     }
 
@@ -244,7 +244,7 @@ impl v1::raft_server::Raft for Service {
         let request = convert::to_vote_request(request.into_inner())?;
         let answer = self.raft.pre_vote(request).await.map_err(stopped)?;
         if !answer.vote_granted {
-            self.signs.note_refusal();
+            self.signals.note_refusal();
         }
         Ok(Response::new(convert::from_vote_answer(answer)))
     }

@@ -14,7 +14,7 @@ use gossamer_world::memory::Memory;
 use tokio_util::sync::CancellationToken;
 
 use super::node::{Node, introduce};
-use super::{ROOMY, as_leader, found, put_all, put_one, three};
+use super::{RARE_COMPACTION, as_leader, found, put_all, put_one, three};
 
 fn second_level(members: &[u64]) -> v1::Raise {
     v1::Raise { level: 2, members: members.to_vec(), founding: false }
@@ -24,7 +24,7 @@ fn second_level(members: &[u64]) -> v1::Raise {
 /// snapshot does so, too.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_level_rises() {
-    let [first, second, third] = three(ROOMY).await;
+    let [first, second, third] = three(RARE_COMPACTION).await;
     as_leader(&first, async |term| first.raft.raise(second_level(&[1, 2, 3]), term).await).await;
     let last = put_all(&first, 0..5).await;
     for node in [&first, &second, &third] {
@@ -34,23 +34,23 @@ async fn the_level_rises() {
     assert_eq!(second.catalogue.digest(), third.catalogue.digest());
 
     first.cut(last - 1).await;
-    let fourth = Node::start(4, ROOMY).await;
+    let fourth = Node::start(4, RARE_COMPACTION).await;
     introduce(&[&first, &second, &third, &fourth]);
     as_leader(&first, async |_| first.raft.add_replica(4, usize::MAX).await).await;
     fourth.applied(last).await;
     assert_eq!((fourth.raft.level(), fourth.format().as_str()), (2, "gossamer node 2\n"));
-    let fourth = fourth.restart(ROOMY).await;
+    let fourth = fourth.restart(RARE_COMPACTION).await;
     assert_eq!(fourth.raft.level(), 2);
 }
 
 /// A store that writes nothing while it is held, so that its node applies nothing.
 #[derive(Default)]
-pub(super) struct Held {
+pub(super) struct PausableStore {
     rows: Rows,
-    pub(super) is_held: AtomicBool,
+    pub(super) is_paused: AtomicBool,
 }
 
-impl Backend for Held {
+impl Backend for PausableStore {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
         self.rows.get(key)
     }
@@ -58,7 +58,7 @@ impl Backend for Held {
     fn write(&self, batch: Batch) -> Result<(), BackendError> {
         // Not for ever: a test that fails must end, too.
         for _ in 0..10_000 {
-            if !self.is_held.load(Relaxed) {
+            if !self.is_paused.load(Relaxed) {
                 break;
             }
             std::thread::sleep(Duration::from_millis(1));
@@ -79,11 +79,12 @@ impl Backend for Held {
 /// former one it would admit nodes with older programs.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_leader_learns_the_level() {
-    let store = Arc::new(Held::default());
-    let [first, second] = [Node::start(1, ROOMY).await, Node::start_on(2, ROOMY, store.clone()).await];
+    let store = Arc::new(PausableStore::default());
+    let [first, second] =
+        [Node::start(1, RARE_COMPACTION).await, Node::start_on(2, RARE_COMPACTION, store.clone()).await];
     found(&first, &[&second]).await;
     second.applied(put_one(&first, 0).await).await;
-    store.is_held.store(true, Relaxed);
+    store.is_paused.store(true, Relaxed);
     as_leader(&first, async |term| first.raft.raise(second_level(&[1, 2]), term).await).await;
     first.leads().await;
     first.raft.hand_over().await;
@@ -92,7 +93,7 @@ async fn a_new_leader_learns_the_level() {
     let mut level = pin!(second.raft.leaders_level(term));
     let early = tokio::time::timeout(Duration::from_millis(50), &mut level).await;
     assert!(early.is_err(), "{early:?}");
-    store.is_held.store(false, Relaxed);
+    store.is_paused.store(false, Relaxed);
     let mut told = level.await;
     // On a busy machine, the entries may take longer than `leaders_level` waits for them.
     for _ in 0..10 {
@@ -107,7 +108,7 @@ async fn a_new_leader_learns_the_level() {
 /// A node whose program does not know the level is sent neither entries nor a snapshot, by no other node.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_older_program_is_sent_nothing() {
-    let first = Node::start(1, ROOMY).await;
+    let first = Node::start(1, RARE_COMPACTION).await;
     first.raft.initialize().await.unwrap();
     let term = first.until(|view| view.leading).await.term;
     first.raft.raise(second_level(&[1]), term).await.unwrap();
@@ -115,7 +116,7 @@ async fn an_older_program_is_sent_nothing() {
     first.cut(last).await;
     let disk = Memory::new();
     let world = World { files: Arc::new(disk.clone()), ..World::real() };
-    let older = Node::start_older(2, ROOMY, world).await;
+    let older = Node::start_older(2, RARE_COMPACTION, world).await;
     introduce(&[&first, &older]);
     let why = first.raft.feed(2, None, &CancellationToken::new()).await;
     assert!(why.contains("knows no level after 1"), "{why}");

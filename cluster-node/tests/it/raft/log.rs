@@ -15,14 +15,14 @@ use gossamer_world::World;
 use gossamer_world::memory::Memory;
 use tokio_util::sync::CancellationToken;
 
-use super::level::Held;
+use super::level::PausableStore;
 use super::node::{Node, introduce};
-use super::{PATIENCE, ROOMY, as_leader, put_all, put_of, put_one, three};
+use super::{RARE_COMPACTION, STEP_TIMEOUT, as_leader, put_all, put_of, put_one, three};
 
 /// A replica that joins after the log was truncated gets the snapshot and all later entries.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_newcomer_takes_the_snapshot() {
-    let cut = Compaction { entries: 64, keep: 0, ..ROOMY };
+    let cut = Compaction { entries: 64, keep: 0, ..RARE_COMPACTION };
     let [first, second, third] = three(cut).await;
     for round in 0..10 {
         put_all(&first, round * 40..(round + 1) * 40).await;
@@ -35,7 +35,7 @@ async fn a_newcomer_takes_the_snapshot() {
         more += 1;
         tokio::task::yield_now().await;
     }
-    let fourth = Node::start(4, ROOMY).await;
+    let fourth = Node::start(4, RARE_COMPACTION).await;
     introduce(&[&first, &second, &third, &fourth]);
     as_leader(&first, async |_| first.raft.add_replica(4, usize::MAX).await).await;
     let last = put_all(&first, 500..501).await;
@@ -46,9 +46,9 @@ async fn a_newcomer_takes_the_snapshot() {
     assert_eq!(fourth.catalogue.digest(), first.catalogue.digest());
     assert_eq!(fourth.catalogue.file_count(), first.catalogue.file_count());
 
-    let fourth = fourth.restart(ROOMY).await;
+    let fourth = fourth.restart(RARE_COMPACTION).await;
     introduce(&[&first, &second, &third, &fourth]);
-    fourth.raft.barrier(PATIENCE).await.unwrap();
+    fourth.raft.barrier(STEP_TIMEOUT).await.unwrap();
     assert_eq!(fourth.catalogue.digest(), first.catalogue.digest());
 }
 
@@ -56,13 +56,13 @@ async fn a_newcomer_takes_the_snapshot() {
 /// happens when its parent in the tree changes, it takes one of them and keeps nothing of the other.
 #[tokio::test(flavor = "multi_thread")]
 async fn fed_by_two_others() {
-    let [first, second, third] = three(ROOMY).await;
+    let [first, second, third] = three(RARE_COMPACTION).await;
     let last = put_all(&first, 0..50).await;
     for node in [&second, &third] {
         node.applied(last).await;
         node.cut(last).await;
     }
-    let fourth = Node::start(4, ROOMY).await;
+    let fourth = Node::start(4, RARE_COMPACTION).await;
     introduce(&[&first, &second, &third, &fourth]);
     let over = CancellationToken::new();
     let fed = join_all([&second, &third].map(|parent| async {
@@ -77,7 +77,7 @@ async fn fed_by_two_others() {
         fourth.applied(last).await;
         over.cancel();
     };
-    tokio::time::timeout(PATIENCE, async { tokio::join!(fed, written) }).await.unwrap();
+    tokio::time::timeout(STEP_TIMEOUT, async { tokio::join!(fed, written) }).await.unwrap();
     assert_eq!(fourth.catalogue.digest(), first.catalogue.digest());
     // A snapshot that was on its way is removed a moment later.
     let tidy = async {
@@ -87,20 +87,20 @@ async fn fed_by_two_others() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, tidy).await.expect("only one snapshot stays");
+    tokio::time::timeout(STEP_TIMEOUT, tidy).await.expect("only one snapshot stays");
 }
 
 /// The log is truncated on request, however short it is, on the leader and on a follower. Both go on, and a node that lacks the truncated
 /// entries gets the snapshot.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_log_is_cut_on_request() {
-    let [first, second, third] = three(ROOMY).await;
+    let [first, second, third] = three(RARE_COMPACTION).await;
     let last = put_all(&first, 0..50).await;
     for node in [&first, &second] {
         node.applied(last).await;
         node.cut(last).await;
     }
-    let fourth = Node::start(4, ROOMY).await;
+    let fourth = Node::start(4, RARE_COMPACTION).await;
     introduce(&[&first, &second, &third, &fourth]);
     as_leader(&first, async |_| first.raft.add_replica(4, usize::MAX).await).await;
     let last = put_all(&first, 50..60).await;
@@ -109,25 +109,26 @@ async fn the_log_is_cut_on_request() {
         assert_eq!(node.catalogue.digest(), first.catalogue.digest());
     }
     assert!(fourth.snapshots.current().is_some());
-    let second = second.restart(ROOMY).await;
+    let second = second.restart(RARE_COMPACTION).await;
     introduce(&[&first, &second, &third, &fourth]);
-    assert!(second.raft.barrier(PATIENCE).await.unwrap().index >= last);
+    assert!(second.raft.barrier(STEP_TIMEOUT).await.unwrap().index >= last);
 }
 
 /// A damaged snapshot is detected by the node that receives it and marked as suspect at the sender, which then sends a new one.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rotten_snapshot_is_suspected() {
     let disk = Memory::new();
-    let node = Node::start_in(1, ROOMY, World { files: Arc::new(disk.clone()), ..World::real() }).await;
+    let node =
+        Node::start_in(1, RARE_COMPACTION, World { files: Arc::new(disk.clone()), ..World::real() }).await;
     node.raft.initialize().await.unwrap();
     let last = put_all(&node, 0..50).await;
     node.cut(last).await;
     let current = node.snapshots.current().unwrap();
     disk.flip(&current.path, current.bytes / 2, 1).unwrap();
-    let newcomer = Node::start(2, ROOMY).await;
+    let newcomer = Node::start(2, RARE_COMPACTION).await;
     introduce(&[&node, &newcomer]);
     node.raft.add_replica(2, usize::MAX).await.unwrap();
-    tokio::time::timeout(PATIENCE, node.snapshots.suspected()).await.unwrap();
+    tokio::time::timeout(STEP_TIMEOUT, node.snapshots.suspected()).await.unwrap();
     assert!(newcomer.snapshots.current().is_none());
     let chunks = node.chunks.clone();
     node.snapshots.build(&node.catalogue, &|| chunks.sync().map_err(std::io::Error::other)).unwrap();
@@ -140,7 +141,8 @@ async fn a_rotten_snapshot_is_suspected() {
 async fn a_disk_has_lied() {
     let disk = Memory::new();
     let lying = World { files: Arc::new(disk.clone()), ..World::real() };
-    let [first, second] = [Node::start(1, ROOMY).await, Node::start_in(2, ROOMY, lying).await];
+    let [first, second] =
+        [Node::start(1, RARE_COMPACTION).await, Node::start_in(2, RARE_COMPACTION, lying).await];
     introduce(&[&first, &second]);
     first.raft.initialize().await.unwrap();
     first.until(|view| view.leading && view.membership_at.is_some()).await;
@@ -152,7 +154,7 @@ async fn a_disk_has_lied() {
         disk.lie(false);
         disk.crash();
     };
-    let second = second.restart_after(lose, ROOMY, Arc::<Rows>::default()).await;
+    let second = second.restart_after(lose, RARE_COMPACTION, Arc::<Rows>::default()).await;
     assert!(second.view().applied.is_none_or(|at| at.index < 100), "nothing was lost");
     introduce(&[&first, &second]);
     second.applied(put_all(&first, 100..101).await).await;
@@ -162,28 +164,30 @@ async fn a_disk_has_lied() {
 /// If the disk fails while a snapshot is being received, this is reported like any other disk failure, because the node must stop.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_snapshot_cannot_be_written() {
-    let node = Node::start(1, ROOMY).await;
+    let node = Node::start(1, RARE_COMPACTION).await;
     node.raft.initialize().await.unwrap();
     let last = put_all(&node, 0..50).await;
     node.cut(last).await;
     let disk = Memory::new();
-    let newcomer = Node::start_in(2, ROOMY, World { files: Arc::new(disk.clone()), ..World::real() }).await;
+    let newcomer =
+        Node::start_in(2, RARE_COMPACTION, World { files: Arc::new(disk.clone()), ..World::real() }).await;
     disk.fail_write(1, &newcomer.snapshots_dir());
     introduce(&[&node, &newcomer]);
     node.raft.add_replica(2, usize::MAX).await.unwrap();
-    let why = tokio::time::timeout(PATIENCE, newcomer.snapshots.failed()).await.unwrap();
+    let why = tokio::time::timeout(STEP_TIMEOUT, newcomer.snapshots.failed()).await.unwrap();
     assert!(why.contains("injected"), "{why}");
 }
 
 /// A node refuses a snapshot that does not fit on its disk, before it has received much of it. Once there is room, it takes the snapshot.
 #[tokio::test(flavor = "multi_thread")]
 async fn no_room_for_a_snapshot() {
-    let node = Node::start(1, ROOMY).await;
+    let node = Node::start(1, RARE_COMPACTION).await;
     node.raft.initialize().await.unwrap();
     let last = put_all(&node, 0..50).await;
     node.cut(last).await;
     let disk = Memory::new();
-    let newcomer = Node::start_in(2, ROOMY, World { files: Arc::new(disk.clone()), ..World::real() }).await;
+    let newcomer =
+        Node::start_in(2, RARE_COMPACTION, World { files: Arc::new(disk.clone()), ..World::real() }).await;
     introduce(&[&node, &newcomer]);
     disk.set_capacity(disk.used() + 1000);
     let over = CancellationToken::new();
@@ -203,7 +207,7 @@ async fn small_files_wait_for_room() {
     for restarted in [false, true] {
         let disk = Memory::new();
         let world = World { files: Arc::new(disk.clone()), ..World::real() };
-        let mut node = Node::start_in(1, ROOMY, world).await;
+        let mut node = Node::start_in(1, RARE_COMPACTION, world).await;
         node.raft.initialize().await.unwrap();
         let term = node.until(|view| view.leading).await.term;
         let first = put_one(&node, 0).await;
@@ -213,7 +217,7 @@ async fn small_files_wait_for_room() {
         for file in &files {
             node.raft.propose(file.clone(), term).await.unwrap();
         }
-        let last = node.raft.barrier(PATIENCE).await.unwrap().index;
+        let last = node.raft.barrier(STEP_TIMEOUT).await.unwrap().index;
         let covers = |node: &Node| {
             node.snapshots.current().and_then(|it| it.meta.at).is_some_and(|at| at.index >= last)
         };
@@ -223,7 +227,7 @@ async fn small_files_wait_for_room() {
         }
         assert_eq!(node.chunks.missing_count(), 8);
         if restarted {
-            node = node.restart(ROOMY).await;
+            node = node.restart(RARE_COMPACTION).await;
             assert_eq!(node.chunks.missing_count(), 8);
         }
         disk.set_capacity(0);
@@ -232,7 +236,7 @@ async fn small_files_wait_for_room() {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
         };
-        tokio::time::timeout(PATIENCE, all_there).await.unwrap();
+        tokio::time::timeout(STEP_TIMEOUT, all_there).await.unwrap();
         for file in files {
             let Some(v1::command::Kind::Put(put)) = &file.commands[0].kind else { unreachable!() };
             assert_eq!(node.chunks.get_checked(&Hash::of(&put.data)).unwrap().unwrap(), put.data);
@@ -247,13 +251,13 @@ async fn small_files_wait_for_room() {
 /// and the node applies these again. Replacing all rows by those of the snapshot would take longer the more files there are.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_kill_while_rows_wait() {
-    let below = Arc::<Held>::default();
-    let node = Node::start_on(1, ROOMY, Arc::new(WriteBehind::new(below.clone()).unwrap())).await;
+    let below = Arc::<PausableStore>::default();
+    let node = Node::start_on(1, RARE_COMPACTION, Arc::new(WriteBehind::new(below.clone()).unwrap())).await;
     node.raft.initialize().await.unwrap();
     put_all(&node, 0..25).await;
     node.catalogue.flush().unwrap();
     // Without this, rows wait for only a few seconds, and a busy machine may need longer for what follows.
-    below.is_held.store(true, Relaxed);
+    below.is_paused.store(true, Relaxed);
     put_all(&node, 25..50).await;
     let term = node.until(|view| view.leading).await.term;
     let mark = v1::Command { operation: None, kind: Some(v1::command::Kind::Mark(v1::MarkDigest {})) };
@@ -268,16 +272,16 @@ async fn a_kill_while_rows_wait() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, purged).await.expect("a snapshot");
+    tokio::time::timeout(STEP_TIMEOUT, purged).await.expect("a snapshot");
     let begins = node.log.indexes().start;
     assert!(node.catalogue.unsettled().unwrap().is_none_or(|unsettled| (1..=unsettled).contains(&begins)));
 
     let left = below.scan(b"", b"\xff", usize::MAX).unwrap();
-    below.is_held.store(false, Relaxed);
+    below.is_paused.store(false, Relaxed);
     let store = Arc::<Rows>::default();
     store.write(left.into_iter().map(|(key, value)| (key, Some(value))).collect()).unwrap();
     let digest = node.catalogue.digest();
-    let node = node.restart_on(ROOMY, store).await;
+    let node = node.restart_on(RARE_COMPACTION, store).await;
     assert_eq!(node.catalogue.digest(), digest);
     assert!(node.catalogue.digest_at(at.index).is_some(), "it was not applied, but taken from the snapshot");
 }
@@ -285,7 +289,7 @@ async fn a_kill_while_rows_wait() {
 /// Rows may wait for half a minute while files are being written, but a log that has grown too large is truncated earlier.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_log_is_cut_while_files_keep_coming() {
-    let small = Compaction { bytes: 2 << 20, keep: 10, ..ROOMY };
+    let small = Compaction { bytes: 2 << 20, keep: 10, ..RARE_COMPACTION };
     let store = Arc::new(WriteBehind::new(Arc::<Rows>::default()).unwrap());
     let node = Node::start_on(1, small, store).await;
     node.raft.initialize().await.unwrap();

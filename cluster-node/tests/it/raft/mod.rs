@@ -16,10 +16,10 @@ use gossamer_cluster_node::storage::catalogue::Applied;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{ELECTION_MAX_MS, RPC};
 use gossamer_proto::v1;
-use node::{Node, PATIENCE, introduce, leader};
+use node::{Node, STEP_TIMEOUT, introduce, leader};
 use tokio_util::sync::CancellationToken;
 
-const ROOMY: Compaction = Compaction { entries: 10_000, bytes: 1 << 40, keep: 1000 };
+const RARE_COMPACTION: Compaction = Compaction { entries: 10_000, bytes: 1 << 40, keep: 1000 };
 
 fn name(number: u64) -> String {
     format!("files/{number:04}")
@@ -69,7 +69,7 @@ async fn put_one(node: &Node, number: u64) -> u64 {
 /// know the outcome. In these cases it tries again once it leads.
 async fn as_leader<T>(node: &Node, act: impl AsyncFn(u64) -> Result<T, ProposeError>) -> T {
     let began = Instant::now();
-    while began.elapsed() < PATIENCE {
+    while began.elapsed() < STEP_TIMEOUT {
         match act(node.leads().await).await {
             Err(ProposeError::NotLeader { .. } | ProposeError::Unknown(_)) => {
                 tokio::time::sleep(Duration::from_millis(20)).await;
@@ -77,7 +77,7 @@ async fn as_leader<T>(node: &Node, act: impl AsyncFn(u64) -> Result<T, ProposeEr
             done => return done.unwrap(),
         }
     }
-    panic!("node {} refused for {PATIENCE:?} although it led", node.raft.id());
+    panic!("node {} refused for {STEP_TIMEOUT:?} although it led", node.raft.id());
 }
 
 /// Starts three voters, with the first as the leader.
@@ -107,9 +107,9 @@ async fn found(first: &Node, others: &[&Node]) {
 /// and refuses proposals for the former term.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_dies() {
-    let [first, second, third] = three(ROOMY).await;
+    let [first, second, third] = three(RARE_COMPACTION).await;
     let last = put_all(&first, 0..200).await;
-    let read = third.raft.barrier(PATIENCE).await.unwrap();
+    let read = third.raft.barrier(STEP_TIMEOUT).await.unwrap();
     assert!(read.index >= last);
     assert!(third.catalogue.file(&name(199)).unwrap().is_some());
 
@@ -123,9 +123,9 @@ async fn a_leader_dies() {
     third.applied(last).await;
     assert_eq!(second.catalogue.digest(), third.catalogue.digest());
 
-    let first = first.restart(ROOMY).await;
+    let first = first.restart(RARE_COMPACTION).await;
     introduce(&[&first, &second, &third]);
-    assert!(first.raft.barrier(PATIENCE).await.unwrap().index >= last);
+    assert!(first.raft.barrier(STEP_TIMEOUT).await.unwrap().index >= last);
     assert_eq!(first.catalogue.digest(), second.catalogue.digest());
 }
 
@@ -134,7 +134,7 @@ async fn a_leader_dies() {
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_waits_for_a_dead_leader() {
     let lease = Duration::from_millis(ELECTION_MAX_MS);
-    let mut nodes = Vec::from(three(ROOMY).await);
+    let mut nodes = Vec::from(three(RARE_COMPACTION).await);
     for round in 0..50 {
         let id = leader(&nodes.iter().collect::<Vec<_>>()).await.raft.id();
         let position = nodes.iter().position(|node| node.raft.id() == id).unwrap();
@@ -148,7 +148,7 @@ async fn nobody_waits_for_a_dead_leader() {
         if died.elapsed() < lease {
             return;
         }
-        nodes.push(dead.restart(ROOMY).await);
+        nodes.push(dead.restart(RARE_COMPACTION).await);
         introduce(&nodes.iter().collect::<Vec<_>>());
     }
     panic!("every election took longer than the lease");
@@ -158,15 +158,15 @@ async fn nobody_waits_for_a_dead_leader() {
 /// term: the other nodes may have different entries at the same positions.
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_is_made_leader_by_its_own_vote() {
-    let [first, second, third] = three(ROOMY).await;
-    let fourth = Node::start(4, ROOMY).await;
+    let [first, second, third] = three(RARE_COMPACTION).await;
+    let fourth = Node::start(4, RARE_COMPACTION).await;
     introduce(&[&first, &second, &third, &fourth]);
     as_leader(&first, async |_| first.raft.add_replica(4, usize::MAX).await).await;
     let last = put_all(&first, 0..20).await;
     fourth.applied(last).await;
     second.stop().await;
     third.stop().await;
-    let first = first.restart(ROOMY).await;
+    let first = first.restart(RARE_COMPACTION).await;
     introduce(&[&first, &fourth]);
     let over = CancellationToken::new();
     // It does not matter whether the call returns by itself.
@@ -177,7 +177,7 @@ async fn nobody_is_made_leader_by_its_own_vote() {
 /// A leader that lost its quorum says so, and accepts neither writes nor reads.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_without_quorum() {
-    let [first, second, third] = three(ROOMY).await;
+    let [first, second, third] = three(RARE_COMPACTION).await;
     let term = first.view().term;
     second.stop().await;
     third.stop().await;
@@ -192,7 +192,7 @@ async fn a_leader_without_quorum() {
 /// barrier out of ten is enough.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_barrier_leaves_a_silent_leader() {
-    let [first, second, third] = three(ROOMY).await;
+    let [first, second, third] = three(RARE_COMPACTION).await;
     let last = put_all(&first, 0..1).await;
     for _ in 0..10 {
         first.leads().await;
@@ -215,7 +215,7 @@ async fn a_barrier_leaves_a_silent_leader() {
 /// stay as replicas.
 #[tokio::test(flavor = "multi_thread")]
 async fn leadership_is_handed_over() {
-    let [first, second, third] = three(ROOMY).await;
+    let [first, second, third] = three(RARE_COMPACTION).await;
     put_all(&first, 0..1).await;
     first.leads().await;
     first.raft.hand_over().await;
@@ -230,14 +230,14 @@ async fn leadership_is_handed_over() {
 /// Without members there is no leader. Initializing a second time does nothing.
 #[tokio::test]
 async fn one_node() {
-    let node = Node::start(1, ROOMY).await;
+    let node = Node::start(1, RARE_COMPACTION).await;
     assert_eq!(node.raft.barrier(Duration::from_millis(1)).await, Err(BarrierError::NoLeader));
     node.raft.initialize().await.unwrap();
     let view = node.until(|view| view.leading).await;
     node.raft.initialize().await.unwrap();
     let last = put_all(&node, 0..5).await;
-    assert_eq!(node.raft.barrier(PATIENCE).await.unwrap().index, last);
-    let node = node.restart(ROOMY).await;
+    assert_eq!(node.raft.barrier(STEP_TIMEOUT).await.unwrap().index, last);
+    let node = node.restart(RARE_COMPACTION).await;
     // Committed entries are applied again before `start` returns, even though there is no leader yet.
     assert!(node.catalogue.file(&name(3)).unwrap().is_some());
     node.until(|again| again.leading && again.term > view.term).await;

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use futures_util::{Stream, StreamExt};
 use gossamer_cluster_node::folder::Format;
-use gossamer_cluster_node::net::peers::{Address, Cluster, Peers, Since};
+use gossamer_cluster_node::net::peers::{Address, Cluster, Peers, ReportVersion};
 use gossamer_cluster_node::raft::{self, Compaction, Handle, View};
 use gossamer_cluster_node::storage::catalogue::Catalogue;
 use gossamer_cluster_node::storage::extents::{self, Chunks};
@@ -34,10 +34,10 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::{Request, Response, Status, Streaming};
 
 /// Timeout for any step of a scenario, long enough for a busy machine.
-pub(super) const PATIENCE: Duration = Duration::from_secs(60);
+pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The highest level that nodes here know, except for older ones.
-const HIGHEST: u32 = 2;
+const HIGHEST_LEVEL: u32 = 2;
 
 pub(super) struct Node {
     pub(super) raft: Handle,
@@ -73,8 +73,15 @@ impl Node {
 
     /// Starts a node with an empty folder in another world, for example with another disk.
     pub(super) async fn start_in(id: u64, compaction: Compaction, world: World) -> Node {
-        Node::open(id, compaction, world, tempfile::tempdir().unwrap(), Arc::<Memory>::default(), HIGHEST)
-            .await
+        Node::open(
+            id,
+            compaction,
+            world,
+            tempfile::tempdir().unwrap(),
+            Arc::<Memory>::default(),
+            HIGHEST_LEVEL,
+        )
+        .await
     }
 
     /// Starts a node like [`Node::start_in`], with a program that knows only the first level.
@@ -84,7 +91,7 @@ impl Node {
 
     /// Starts a node with an empty folder and another store for its catalogue.
     pub(super) async fn start_on(id: u64, compaction: Compaction, backend: Arc<dyn Backend>) -> Node {
-        Node::open(id, compaction, World::real(), tempfile::tempdir().unwrap(), backend, HIGHEST).await
+        Node::open(id, compaction, World::real(), tempfile::tempdir().unwrap(), backend, HIGHEST_LEVEL).await
     }
 
     async fn open(
@@ -198,7 +205,7 @@ impl Node {
     /// Waits until the node's view satisfies a condition; returns the view.
     pub(super) async fn until(&self, wanted: impl FnMut(&View) -> bool) -> View {
         let mut view = self.raft.view();
-        let waited = tokio::time::timeout(PATIENCE, view.wait_for(wanted)).await;
+        let waited = tokio::time::timeout(STEP_TIMEOUT, view.wait_for(wanted)).await;
         match waited {
             Ok(seen) => seen.unwrap().clone(),
             Err(_) => panic!("node {} stayed at {:?}", self.raft.id(), self.view()),
@@ -218,13 +225,13 @@ impl Node {
                 join_all(others.iter().map(|other| other.hand_over_to(&own))).await;
             }
         };
-        let led = tokio::time::timeout(PATIENCE, led).await;
+        let led = tokio::time::timeout(STEP_TIMEOUT, led).await;
         led.unwrap_or_else(|_| panic!("node {} stayed at {:?}", self.raft.id(), self.view()))
     }
 
     /// Waits until this node has applied entry `index`.
     pub(super) async fn applied(&self, index: u64) {
-        let applied = tokio::time::timeout(PATIENCE, self.raft.applied(index)).await;
+        let applied = tokio::time::timeout(STEP_TIMEOUT, self.raft.applied(index)).await;
         applied.unwrap_or_else(|_| panic!("node {} stayed at {:?}", self.raft.id(), self.view())).unwrap();
     }
 
@@ -243,7 +250,11 @@ pub(super) fn introduce(nodes: &[&Node]) {
         *node.others.lock().unwrap() = nodes.iter().map(|other| other.raft.clone()).collect();
         for other in nodes {
             let control = other.address.to_string();
-            node.peers.learn(other.raft.id(), Address { data: control.clone(), control }, Since::default());
+            node.peers.learn(
+                other.raft.id(),
+                Address { data: control.clone(), control },
+                ReportVersion::default(),
+            );
         }
     }
 }

@@ -9,7 +9,7 @@ use gossamer_proto::v1;
 use prost::Message;
 
 use super::node::{Node, introduce, leader};
-use super::{PATIENCE, ROOMY, name, put_all, three};
+use super::{RARE_COMPACTION, STEP_TIMEOUT, name, put_all, three};
 
 /// Replaces the content of `to` by that of `from`.
 fn copy(from: &Path, to: &Path) {
@@ -35,8 +35,9 @@ fn has(node: &Node, numbers: std::ops::Range<u64>) -> bool {
 /// their entries is returned with them.
 async fn restore(second: Node, third: Node, copied: &Path) -> (Node, Node, u64) {
     let folder = third.snapshots_dir().parent().unwrap().to_owned();
-    let third = third.restart_after(|| copy(copied, &folder), ROOMY, Arc::<Memory>::default()).await;
-    let second = second.restart(ROOMY).await;
+    let third =
+        third.restart_after(|| copy(copied, &folder), RARE_COMPACTION, Arc::<Memory>::default()).await;
+    let second = second.restart(RARE_COMPACTION).await;
     introduce(&[&second, &third]);
     let last = put_all(leader(&[&second, &third]).await, 50..90).await;
     second.applied(last).await;
@@ -49,7 +50,7 @@ async fn restore(second: Node, third: Node, copied: &Path) -> (Node, Node, u64) 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_majority_that_lacks_files() {
     for by_snapshot in [false, true] {
-        let [first, second, third] = three(ROOMY).await;
+        let [first, second, third] = three(RARE_COMPACTION).await;
         let last = put_all(&first, 0..20).await;
         second.applied(last).await;
         third.applied(last).await;
@@ -57,8 +58,9 @@ async fn a_majority_that_lacks_files() {
         has_voted(&second).await;
         let folder = third.snapshots_dir().parent().unwrap().to_owned();
         let yesterday = tempfile::tempdir().unwrap();
-        let third =
-            third.restart_after(|| copy(&folder, yesterday.path()), ROOMY, Arc::<Memory>::default()).await;
+        let third = third
+            .restart_after(|| copy(&folder, yesterday.path()), RARE_COMPACTION, Arc::<Memory>::default())
+            .await;
         introduce(&[&first, &third]);
         let last = put_all(leader(&[&first, &third]).await, 20..40).await;
         first.applied(last).await;
@@ -70,9 +72,9 @@ async fn a_majority_that_lacks_files() {
             third.cut(last).await;
         }
 
-        let first = first.restart(ROOMY).await;
+        let first = first.restart(RARE_COMPACTION).await;
         introduce(&[&first, &second, &third]);
-        let found = tokio::time::timeout(PATIENCE, first.raft.diverged()).await.unwrap();
+        let found = tokio::time::timeout(STEP_TIMEOUT, first.raft.diverged()).await.unwrap();
         assert!(first.log.indexes().contains(&found.had.index), "{found}");
         assert!(has(&first, 0..40) && !has(&first, 50..51));
         put_all(leader(&[&second, &third]).await, 90..91).await;
@@ -83,18 +85,19 @@ async fn a_majority_that_lacks_files() {
 /// because its term is later. What the others wrote was acknowledged, too: so they accept nothing from this leader, and keep their files.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_of_before_comes_back() {
-    let [first, second, third] = three(ROOMY).await;
+    let [first, second, third] = three(RARE_COMPACTION).await;
     let last = put_all(&first, 0..20).await;
     second.applied(last).await;
     third.applied(last).await;
     second.stop().await;
     let folder = third.snapshots_dir().parent().unwrap().to_owned();
     let yesterday = tempfile::tempdir().unwrap();
-    let third =
-        third.restart_after(|| copy(&folder, yesterday.path()), ROOMY, Arc::<Memory>::default()).await;
+    let third = third
+        .restart_after(|| copy(&folder, yesterday.path()), RARE_COMPACTION, Arc::<Memory>::default())
+        .await;
     first.stop().await;
     has_voted(&first).await;
-    let first = first.restart(ROOMY).await;
+    let first = first.restart(RARE_COMPACTION).await;
     introduce(&[&first, &third]);
     let last = put_all(leader(&[&first, &third]).await, 20..40).await;
     first.applied(last).await;
@@ -104,13 +107,13 @@ async fn a_leader_of_before_comes_back() {
 
     // The two nodes meet the leader one after the other: together they would be a majority and could elect a leader of their own first.
     third.stop().await;
-    let first = first.restart(ROOMY).await;
+    let first = first.restart(RARE_COMPACTION).await;
     introduce(&[&first, &second]);
-    tokio::time::timeout(PATIENCE, second.raft.diverged()).await.unwrap();
+    tokio::time::timeout(STEP_TIMEOUT, second.raft.diverged()).await.unwrap();
     second.stop().await;
-    let third = third.restart(ROOMY).await;
+    let third = third.restart(RARE_COMPACTION).await;
     introduce(&[&first, &third]);
-    tokio::time::timeout(PATIENCE, third.raft.diverged()).await.unwrap();
+    tokio::time::timeout(STEP_TIMEOUT, third.raft.diverged()).await.unwrap();
     for other in [&second, &third] {
         assert!(has(other, 50..90) && !has(other, 20..21));
     }

@@ -4,17 +4,17 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use gossamer_cluster_node::net::peers::{Address, Since};
+use gossamer_cluster_node::net::peers::{Address, ReportVersion};
 use gossamer_cluster_node::raft::Compaction;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::node::{Node, introduce};
-use super::{PATIENCE, ROOMY, put_of};
+use super::{RARE_COMPACTION, STEP_TIMEOUT, put_of};
 
 /// Bytes that pass the slow link in ten milliseconds. With less than half of that no request would be answered in time, and the stream
 /// would end.
-const STEP: usize = 96 << 10;
+const BYTES_PER_STEP: usize = 96 << 10;
 
 /// An address that leads to `to` over a slow link.
 async fn slow_link(to: SocketAddr) -> SocketAddr {
@@ -27,9 +27,10 @@ async fn slow_link(to: SocketAddr) -> SocketAddr {
             let (mut answers, mut requested) = far.into_split();
             tokio::spawn(async move { tokio::io::copy(&mut answers, &mut answered).await });
             tokio::spawn(async move {
-                let mut step = vec![0; STEP];
+                let mut step = vec![0; BYTES_PER_STEP];
                 while let Ok(length @ 1..) = requests.read(&mut step).await {
-                    tokio::time::sleep(Duration::from_millis(10) * length as u32 / STEP as u32).await;
+                    tokio::time::sleep(Duration::from_millis(10) * length as u32 / BYTES_PER_STEP as u32)
+                        .await;
                     if requested.write_all(&step[..length]).await.is_err() {
                         return;
                     }
@@ -44,11 +45,11 @@ async fn slow_link(to: SocketAddr) -> SocketAddr {
 /// writes. The follower gets a snapshot, and in the end has all data.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_log_does_not_wait_for_it() {
-    let small = Compaction { bytes: 1 << 20, keep: 10, ..ROOMY };
+    let small = Compaction { bytes: 1 << 20, keep: 10, ..RARE_COMPACTION };
     let [leader, slow] = [Node::start(1, small).await, Node::start(2, small).await];
     introduce(&[&leader, &slow]);
     let control = slow_link(slow.address).await.to_string();
-    leader.peers.learn(2, Address { data: control.clone(), control }, Since::default());
+    leader.peers.learn(2, Address { data: control.clone(), control }, ReportVersion::default());
     leader.raft.initialize().await.unwrap();
     let term = leader.until(|view| view.leading && view.membership_at.is_some()).await.term;
     leader.raft.add_replica(2, usize::MAX).await.unwrap();
@@ -61,7 +62,7 @@ async fn the_log_does_not_wait_for_it() {
         }
         last
     };
-    let last = tokio::time::timeout(PATIENCE, written).await.expect("the log was not cut");
+    let last = tokio::time::timeout(STEP_TIMEOUT, written).await.expect("the log was not cut");
     slow.applied(last).await;
     assert_eq!(slow.catalogue.digest(), leader.catalogue.digest());
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use gossamer_cluster_node::agreement::others::Others;
 use gossamer_cluster_node::net::peers::{Cluster, Peers};
-use gossamer_cluster_node::net::reported_queues::Told;
+use gossamer_cluster_node::net::reported_queues::ReportedQueues;
 use gossamer_cluster_node::raft::View;
 use gossamer_cluster_node::steal::{self, Claim};
 use gossamer_cluster_node::storage::position::Position;
@@ -57,7 +57,7 @@ impl Node {
                 Channels::new(&World::real(), Trust::Loopback),
                 Cluster { id: Bytes::from_static(&[9; 16]), epoch: 0 },
             ),
-            told: Told::new(watch::Sender::default()),
+            reported: ReportedQueues::new(watch::Sender::default()),
             others: Others::default(),
             view: view_of,
             report,
@@ -109,23 +109,23 @@ async fn credits_follow_the_view() {
     let (mut session, hello) = queue.session().await;
     assert_eq!((hello.cluster_id.as_ref(), hello.cluster_name.as_str()), ([9; 16].as_ref(), "test"));
     assert_eq!(hello.report.unwrap().pid, 77);
-    assert_eq!(session.word().await, credit(READ, READ_CREDITS, 0));
+    assert_eq!(session.next_message().await, credit(READ, READ_CREDITS, 0));
 
     node.leads(4);
-    assert_eq!(session.word().await, credit(LEADER, LEADER_CREDITS, 4));
+    assert_eq!(session.next_message().await, credit(LEADER, LEADER_CREDITS, 4));
     node.leads(6);
-    assert_eq!(session.word().await, credit(LEADER, LEADER_CREDITS, 6));
+    assert_eq!(session.next_message().await, credit(LEADER, LEADER_CREDITS, 6));
     // The leader loses its quorum for a while, in the same term.
     node.view.send_modify(|view| view.leading = false);
-    assert_eq!(session.word().await, withdraw(LEADER, 6));
+    assert_eq!(session.next_message().await, withdraw(LEADER, 6));
     node.leads(6);
-    assert_eq!(session.word().await, credit(LEADER, LEADER_CREDITS, 6));
+    assert_eq!(session.next_message().await, credit(LEADER, LEADER_CREDITS, 6));
 
     node.view.send_modify(|view| (view.leading, view.leader) = (false, None));
-    assert_eq!(session.word().await, withdraw(LEADER, 6));
-    assert_eq!(session.word().await, withdraw(READ, 0));
+    assert_eq!(session.next_message().await, withdraw(LEADER, 6));
+    assert_eq!(session.next_message().await, withdraw(READ, 0));
     node.view.send_modify(|view| view.leader = Some(3));
-    assert_eq!(session.word().await, credit(READ, READ_CREDITS, 0));
+    assert_eq!(session.next_message().await, credit(READ, READ_CREDITS, 0));
 }
 
 /// A claim carries the task and the term. While it is being worked on, the node's heartbeats name its lease, and its outcome is returned
@@ -192,7 +192,7 @@ async fn a_full_consumer_refuses() {
     let mut queue = Queue::start("127.0.0.1:0").await;
     let _node = Node::start(&[&queue], 1);
     let (mut session, _) = queue.session().await;
-    assert_eq!(session.word().await, credit(READ, 1, 0));
+    assert_eq!(session.next_message().await, credit(READ, 1, 0));
     session.assign(1, READ, a_read()).await;
     session.assign(2, READ, a_read()).await;
     let from_node::Kind::Refused(refused) = session.result().await else { panic!("not refused") };
@@ -215,7 +215,7 @@ async fn connects_again() {
 
     let mut queue = Queue::start(&addr).await;
     let (mut session, _) = queue.session().await;
-    assert_eq!(session.word().await, credit(READ, READ_CREDITS, 0));
+    assert_eq!(session.next_message().await, credit(READ, READ_CREDITS, 0));
     old.done(an_outcome());
     session.assign(2, READ, a_read()).await;
     node.read_claim().await.done(an_outcome());
@@ -241,18 +241,18 @@ async fn shutdown_finishes_what_was_begun() {
     let mut queue = Queue::start("127.0.0.1:0").await;
     let mut node = Node::start(&[&queue], 1000);
     let (mut session, _) = queue.session().await;
-    assert_eq!(session.word().await, credit(READ, READ_CREDITS, 0));
+    assert_eq!(session.next_message().await, credit(READ, READ_CREDITS, 0));
     session.assign(1, READ, a_read()).await;
     session.assign(2, READ, a_read()).await;
     let (begun, waiting) = (node.read_claim().await, node.read_claim().await);
     node.shutdown.cancel();
-    assert_eq!(session.word().await, withdraw(READ, 0));
+    assert_eq!(session.next_message().await, withdraw(READ, 0));
     session.assign(3, READ, a_read()).await;
-    assert!(matches!(session.word().await, from_node::Kind::Refused(refused) if refused.lease == 3));
+    assert!(matches!(session.next_message().await, from_node::Kind::Refused(refused) if refused.lease == 3));
     drop(waiting);
-    assert!(matches!(session.word().await, from_node::Kind::Refused(refused) if refused.lease == 2));
+    assert!(matches!(session.next_message().await, from_node::Kind::Refused(refused) if refused.lease == 2));
     begun.done(an_outcome());
-    assert!(matches!(session.word().await, from_node::Kind::Done(done) if done.lease == 1));
+    assert!(matches!(session.next_message().await, from_node::Kind::Done(done) if done.lease == 1));
     while session.next().await.is_some() {}
     drop(session);
     tokio::time::timeout(ANSWER_WAIT, node.running).await.unwrap().unwrap();

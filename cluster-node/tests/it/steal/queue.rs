@@ -101,7 +101,7 @@ impl Session {
     }
 
     /// The next message that is not a heartbeat.
-    pub(super) async fn word(&mut self) -> from_node::Kind {
+    pub(super) async fn next_message(&mut self) -> from_node::Kind {
         loop {
             match self.next().await.expect("the stream goes on") {
                 from_node::Kind::Beat(_) => {}
@@ -113,7 +113,7 @@ impl Session {
     /// The next message that is neither a heartbeat nor a credit.
     pub(super) async fn result(&mut self) -> from_node::Kind {
         loop {
-            match self.word().await {
+            match self.next_message().await {
                 from_node::Kind::Credit(_) => {}
                 other => return other,
             }

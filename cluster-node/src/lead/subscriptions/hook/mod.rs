@@ -27,13 +27,13 @@ use hyper::{Method, Request, header};
 pub(super) use post::Poster;
 use url::Url;
 
-use super::work::Target;
+use super::work::Destination;
 use crate::lead::Lead;
 
 /// A post that has reached this size gets no further log entry. Many servers refuse more than 100 kB.
-const POST_BYTES: usize = 64 << 10;
+const FULL_POST_BYTES: usize = 64 << 10;
 /// Files that are read from the catalogue at once, when all existing files are posted.
-const LISTED: usize = 256;
+const LIST_PAGE_FILES: usize = 256;
 
 /// A hook.
 pub(super) struct Hook {
@@ -48,7 +48,7 @@ pub(super) async fn check(lead: &Lead, url: &str) -> Result<(), String> {
     reach::allowed(lead, &Url::of(url)?.addr).await.map(drop)
 }
 
-impl Target for Hook {
+impl Destination for Hook {
     fn take<'a>(&'a self, changes: &'a [Change]) -> BoxFuture<'a, Result<u64, String>> {
         Box::pin(async move {
             let (first, mut last, mut body) =
@@ -73,7 +73,7 @@ impl Target for Hook {
             if after.is_empty() {
                 body.add(&Event::listing())?;
             }
-            let read = move || catalogue.list(&prefix, &after, LISTED);
+            let read = move || catalogue.list(&prefix, &after, LIST_PAGE_FILES);
             let read = self.poster.lead.config.world.blocking.run(read).await;
             let (files, mut more) = read.map_err(|error| error.to_string())?;
             let mut last = None;
@@ -123,7 +123,7 @@ impl Body {
     }
 
     fn is_full(&self) -> bool {
-        self.0.len() >= POST_BYTES
+        self.0.len() >= FULL_POST_BYTES
     }
 
     fn add(&mut self, event: &Event<'_>) -> Result<(), String> {

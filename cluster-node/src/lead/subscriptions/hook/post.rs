@@ -30,9 +30,9 @@ use super::url::Url;
 use crate::lead::Lead;
 
 /// How long a receiver may take for its answer.
-const ANSWER: Duration = Duration::from_secs(30);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long connecting and encrypting may take, on a network that may be slower than a LAN.
-const CONNECTED: Duration = CONNECT.saturating_mul(10);
+const CONNECT_TIMEOUT: Duration = CONNECT.saturating_mul(10);
 
 /// Posts to hooks. Shared by all of them.
 pub(in super::super) struct Poster {
@@ -53,11 +53,11 @@ impl Poster {
 
     /// Sends the request. An error says why it was not answered with a status of 200 to 299.
     pub(super) async fn post(&self, url: &Url, request: Request<Full<Bytes>>) -> Result<(), String> {
-        let connected = timeout(CONNECTED, self.connect(url)).await;
+        let connected = timeout(CONNECT_TIMEOUT, self.connect(url)).await;
         let stream = connected.map_err(|_| format!("{} does not accept connections", url.addr))??;
-        let status = match timeout(ANSWER, answered(stream, request)).await {
+        let status = match timeout(ANSWER_TIMEOUT, send_for_status(stream, request)).await {
             Ok(status) => status.map_err(|error| format!("{}: {error}", url.addr))?,
-            Err(_) => return Err(format!("{} did not answer within {ANSWER:?}", url.addr)),
+            Err(_) => return Err(format!("{} did not answer within {ANSWER_TIMEOUT:?}", url.addr)),
         };
         match status {
             _ if status.is_success() => Ok(()),
@@ -81,11 +81,11 @@ impl Poster {
             return Ok(Box::new(stream));
         }
         let name = ServerName::try_from(url.host.clone()).map_err(io::Error::other)?;
-        let tls = self.tls.get_or_try_init(|| self.trusted()).await?;
+        let tls = self.tls.get_or_try_init(|| self.tls_connector()).await?;
         Ok(Box::new(tls.connect(name, stream).await?))
     }
 
-    async fn trusted(&self) -> io::Result<TlsConnector> {
+    async fn tls_connector(&self) -> io::Result<TlsConnector> {
         let loaded = self.lead.config.world.blocking.run(rustls_native_certs::load_native_certs).await;
         let mut roots = RootCertStore::empty();
         let (valid, _) = roots.add_parsable_certificates(loaded.certs);
@@ -97,7 +97,10 @@ impl Poster {
     }
 }
 
-async fn answered(stream: Box<dyn Duplex>, request: Request<Full<Bytes>>) -> hyper::Result<StatusCode> {
+async fn send_for_status(
+    stream: Box<dyn Duplex>,
+    request: Request<Full<Bytes>>,
+) -> hyper::Result<StatusCode> {
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
     let _connection = AbortOnDropHandle::new(tokio::spawn(connection));
     Ok(sender.send_request(request).await?.status())

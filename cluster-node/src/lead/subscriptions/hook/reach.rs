@@ -18,9 +18,9 @@ use tokio::time::timeout;
 use crate::lead::Lead;
 
 /// How long the lookup of a name may take. A client may be waiting for it.
-const RESOLVE: Duration = Duration::from_secs(5);
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Metadata services of clouds that are not at link-local addresses: those of Alibaba, Azure, Oracle, AWS and Google.
-const METADATA: [IpAddr; 6] = [
+const METADATA_ADDRESSES: [IpAddr; 6] = [
     IpAddr::V4(Ipv4Addr::new(100, 100, 100, 200)),
     IpAddr::V4(Ipv4Addr::new(168, 63, 129, 16)),
     IpAddr::V4(Ipv4Addr::new(192, 0, 0, 192)),
@@ -33,14 +33,14 @@ const METADATA: [IpAddr; 6] = [
 /// that.
 pub(super) async fn allowed(lead: &Lead, addr: &str) -> Result<Vec<SocketAddr>, String> {
     let network = &lead.config.world.network;
-    let found = timeout(RESOLVE, network.resolve(addr)).await;
+    let found = timeout(RESOLVE_TIMEOUT, network.resolve(addr)).await;
     let found = found.map_err(|_| format!("{addr}: the name server does not answer"))?;
     let found = found.map_err(|error| format!("{addr}: {error}"))?;
     // The setting was checked when it was set. If a later version has allowed a value that this one cannot read, it opens nothing here.
     let open: Networks = lead.catalogue.text(TextSetting::HookTargets).parse().unwrap_or_default();
     let (mut allowed, mut refused) = (Vec::new(), None);
     for at in found {
-        let ip = meant(at.ip());
+        let ip = real_destination(at.ip());
         let why = match why_not(ip) {
             None => of_cluster(lead, ip).await,
             why => why,
@@ -64,7 +64,7 @@ pub(super) async fn allowed(lead: &Lead, addr: &str) -> Result<Vec<SocketAddr>, 
 }
 
 /// The address at which a packet to `ip` arrives. Several ranges of IPv6 stand for IPv4 addresses.
-fn meant(ip: IpAddr) -> IpAddr {
+fn real_destination(ip: IpAddr) -> IpAddr {
     let IpAddr::V6(v6) = ip else { return ip };
     let (high, low) = match v6.segments() {
         // IPv4-mapped addresses, and those that a NAT64 gateway translates.
@@ -92,7 +92,7 @@ fn why_not(ip: IpAddr) -> Option<&'static str> {
     match ip {
         _ if ip.is_loopback() => Some("which is the machine that leads the cluster"),
         _ if is_link_local => Some("which only machines on the same link can reach"),
-        _ if METADATA.contains(&ip) => Some("where clouds keep the credentials of their machines"),
+        _ if METADATA_ADDRESSES.contains(&ip) => Some("where clouds keep the credentials of their machines"),
         _ if is_other => Some("which is no address of a single machine"),
         _ => None,
     }
@@ -100,7 +100,8 @@ fn why_not(ip: IpAddr) -> Option<&'static str> {
 
 /// Why an address is closed if it belongs to a machine of the cluster.
 async fn of_cluster(lead: &Lead, ip: IpAddr) -> Option<&'static str> {
-    let is_it = |addr: &String| addr.parse::<SocketAddr>().is_ok_and(|member| meant(member.ip()) == ip);
+    let is_it =
+        |addr: &String| addr.parse::<SocketAddr>().is_ok_and(|member| real_destination(member.ip()) == ip);
     let mut nodes = lead.peers.all();
     // The addresses of removed nodes stay known. Other machines may have them by now.
     nodes.retain(|(node, _)| !lead.catalogue.has_removed(*node));
@@ -121,7 +122,7 @@ mod tests {
     /// the internet are open.
     #[test]
     fn what_is_closed() {
-        let is_open = |ip: &str| why_not(meant(ip.parse().unwrap())).is_none();
+        let is_open = |ip: &str| why_not(real_destination(ip.parse().unwrap())).is_none();
         for closed in [
             "127.0.0.1",
             "127.9.9.9",
