@@ -23,19 +23,19 @@ use crate::storage::catalogue::access::Access;
 /// Pause between two attempts to catch up with a leader.
 const BARRIER_RETRY_PAUSE: Duration = Duration::from_millis(250);
 
-/// How the log lists this node.
+/// This node's membership according to the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum MemberStatus {
-    /// As a member, with everything that the log should have about it.
+    /// The node is a member, and the log has everything that it should have about the node.
     #[default]
     Complete,
-    /// As a member, but not with the present key of its machine.
+    /// The node is a member, but the log lacks the current key of its machine.
     WithoutKey,
-    /// As a node that was removed.
+    /// The node was removed.
     Removed,
 }
 
-/// What is followed.
+/// The inputs and outputs of [`run`].
 pub struct Config {
     /// Raft, which applies the log.
     pub raft: raft::Handle,
@@ -43,13 +43,13 @@ pub struct Config {
     pub catalogue: Arc<Catalogue>,
     /// The credentials by which this process recognizes others. None in a cluster without a token.
     pub credentials: Option<Credentials>,
-    /// Receives how the log lists this node.
+    /// Receives this node's membership according to the log.
     pub member_status: watch::Sender<MemberStatus>,
     /// Receives the keys and secrets by which the members recognize each other.
     pub access: watch::Sender<Option<v1::Access>>,
 }
 
-/// Follows until shutdown.
+/// Publishes the member status, the keys and the secrets whenever they change, until shutdown.
 pub async fn run(config: Config, shutdown: CancellationToken) {
     let follow = async { tokio::join!(config.publish_status(), config.publish_access()) };
     shutdown.run_until_cancelled(follow).await;
@@ -119,7 +119,7 @@ impl Config {
         std::future::pending().await
     }
 
-    /// How the log lists this node; `before` while the catalogue is being replaced.
+    /// Returns this node's membership according to the log, or `before` while the catalogue is being replaced.
     fn status_in_log(&self, before: MemberStatus) -> MemberStatus {
         let Some(access) = self.catalogue.access() else { return before };
         let node = self.raft.id();
@@ -138,7 +138,7 @@ impl Config {
 }
 
 /// Whether the leader replaces the token when it expels a machine that knows the token. In a cluster that an older program has founded, a
-/// person decides: its users have never seen the token change, and all clients need the new one.
+/// person decides: the users of such a cluster have never seen the token change, and all clients need the new one.
 pub(crate) fn renews_token(catalogue: &Catalogue) -> bool {
     catalogue.founded_at() >= level::MACHINE_KEYS
 }

@@ -25,7 +25,8 @@ pub struct Config {
     pub world: World,
     /// Queue servers known at the moment, as `host:port`.
     pub queues: watch::Receiver<Vec<String>>,
-    /// Queue servers that this node knows by itself: the one on its machine and those in its settings. It reports them to the other nodes.
+    /// Queue servers that this node knows without being told by other nodes: the one on its machine and those in its settings. It reports
+    /// them to the other nodes.
     pub own_queues: Vec<String>,
     /// Receives the queue servers that other nodes report. The task that keeps `queues` up to date adds them there.
     pub told: watch::Sender<Vec<String>>,
@@ -46,7 +47,7 @@ pub struct Config {
     pub collect_every: Duration,
     /// How often the leader lets remembered operations be forgotten. A client can repeat an operation for two such periods at most.
     pub expire_every: Duration,
-    /// When the log is cut.
+    /// When the log is compacted.
     pub compaction: Compaction,
     /// Disk space kept for log, catalogue and deletes, bytes.
     pub reserve_bytes: u64,

@@ -14,8 +14,8 @@
 //! - `topics`: what the MQTT broker of this machine needs of the cluster
 //! - [`storage`]: the crate with the node's stores, its [`folder`], its [`identity`], and why it may be [`barred`] from its
 //!   cluster
-//! - [`agreement`]: to which level of log entries the nodes agree; [`access`]: the keys by which they recognize each other; `rights`: what
-//!   the others may ask for
+//! - [`agreement`]: the level of log entries to which the nodes agree; [`access`]: the keys by which they recognize each other; `rights`:
+//!   what clients with keys and guests may ask for
 //! - [`rescue`]: recovers files from the folders of dead nodes
 //! - [`report`]: what the node reports about itself; [`witness`]: observer of what it does
 //!

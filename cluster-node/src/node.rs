@@ -75,7 +75,7 @@ pub fn run(
     })
 }
 
-/// One node's life.
+/// Runs the node once, from opening its stores until it stops or has to start again.
 async fn live(
     config: Config,
     folder: &mut Folder,
@@ -184,8 +184,8 @@ async fn live(
     }
 }
 
-/// Notes an error that may have come from the catalogue or from a sync, so that the next start builds the catalogue anew. Returns the
-/// error.
+/// Marks the folder as distrusted if the error may have come from the catalogue or from a sync, so that the next start rebuilds the
+/// catalogue. Returns the error.
 fn distrust_if_needed(error: RunError, folder: &mut Folder) -> RunError {
     if let RunError::Failed(_) | RunError::Raft(_) | RunError::Close(_) = error
         && let Err(error) = folder.distrust()
@@ -195,7 +195,8 @@ fn distrust_if_needed(error: RunError, folder: &mut Folder) -> RunError {
     error
 }
 
-/// Notes if closing the files has failed. That does not end a node that takes no part, because its next start can build them anew.
+/// Marks the folder as distrusted if closing the files has failed. Such a failure does not stop a barred node, because its next start can
+/// rebuild the files.
 fn distrust_unless_closed(closed: Result<(), RunError>, folder: &mut Folder) -> Result<(), FolderError> {
     let Err(error) = closed else { return Ok(()) };
     tracing::warn!(%error, "not all that can be built anew was kept");
@@ -233,7 +234,7 @@ struct Node {
     own_address: OwnAddress,
     admission: AdmissionClient,
     detector: SetBackDetector,
-    /// How the log lists this node.
+    /// This node's membership according to the log.
     member_status: watch::Sender<MemberStatus>,
     /// The epoch in which this node is to go on alone, once it was told to.
     recovery: watch::Sender<Option<u64>>,

@@ -40,7 +40,7 @@ use crate::tree::Tree;
 /// Where a report's figures come from.
 #[derive(Clone)]
 pub struct Sources {
-    /// For the disk's space.
+    /// Gives the free space of the disk.
     pub world: World,
     /// The data folder.
     pub dir: std::path::PathBuf,
@@ -62,11 +62,11 @@ pub struct Sources {
     pub led: Arc<AtomicU64>,
     /// Progress of scrubbing.
     pub scrub: Arc<scrub::Progress>,
-    /// Its place in the tree.
+    /// This node's place in the tree.
     pub tree: Tree,
     /// Counts the bytes that were received and sent.
     pub peers: Peers,
-    /// The level to which it agrees.
+    /// The level to which this node agrees.
     pub agreement: Agreement,
     /// Which level the queue servers know.
     pub others: Others,
@@ -76,14 +76,14 @@ pub struct Sources {
     pub broker: Option<Broker>,
 }
 
-/// A leader sends at least five heartbeats in this time.
+/// The report names a leader only if this node has heard from it within this time. A leader sends at least five heartbeats in this time.
 const LEADER_SILENCE_TIMEOUT: Duration = Duration::from_millis(500);
 /// How often the members and the free space of the disk are read. Both change slowly, and reading them takes time.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a report is used again. There may be many queue servers, and each gets heartbeats of its own.
+/// How long a report is reused. There may be many queue servers, and each gets heartbeats of its own.
 const MAX_REPORT_AGE: Duration = Duration::from_millis(BEAT.as_millis() as u64 / 2);
 
-/// Values that are not read anew for each report.
+/// Values that are not read again for each report.
 #[derive(Clone, Default)]
 struct CachedValues {
     members: BTreeSet<u64>,
@@ -136,7 +136,7 @@ impl Reporter {
         self.0.latest.borrow().clone()
     }
 
-    /// Makes the report anew, unless that was done a moment ago.
+    /// Makes a new report, unless that was done a moment ago.
     pub fn renew(&self) {
         let state = self.state();
         if state.at.elapsed() >= MAX_REPORT_AGE {
@@ -149,7 +149,7 @@ impl Reporter {
         self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Makes a report with the values that were read now. `None` keeps the former one.
+    /// Makes a report with the values that were read now. For `None`, the former value is kept.
     fn learn(&self, members: Option<Members>, disk: Option<Space>) {
         let mut state = self.state();
         if let Some((under, members)) = members {
@@ -321,7 +321,7 @@ impl Sources {
     }
 }
 
-/// Takes a value that is read within the time of a heartbeat. If it takes longer, a later call returns it.
+/// Returns the value if the read ends within one heartbeat interval. If the read takes longer, a later call returns the value.
 async fn take<T>(pending: &mut Option<PendingRead<T>>) -> Option<T> {
     let answer = timeout(BEAT, pending.as_mut()?).await.ok()?;
     *pending = None;

@@ -1,7 +1,7 @@
 //! Judges tasks by the rights that the catalogue has for the requester. A refusal names the missing right, and says who may grant it.
 //!
 //! # What it does not guarantee
-//! - That the rights are still there when a write is applied. Apply judges again, and that decides.
+//! - The rights may be gone by the time a write is applied. Apply checks them again, and makes the final decision.
 
 use gossamer_proto::rights::{EVERYTHING, GUESTS_NAME, MEMBER, Rights, to_write, topics_of};
 use gossamer_proto::typed::for_shell;
@@ -11,7 +11,7 @@ use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::client_keys::{ClientKeys, Missing};
 
-/// Number of keys that a message names as those that may help.
+/// Maximum number of keys that a refusal names as able to grant the missing right.
 const MAX_NAMED_KEYS: usize = 3;
 
 /// Returns the refusal if the requester `by` may not do this. Names that it may not read are left out of the answer later, where the task

@@ -30,19 +30,21 @@ use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::client_keys::{ClientKey, ClientKeys};
 use crate::storage::changes::Changes;
 
-/// Clients of the store that are kept: one for each key that stores files, and that of this machine. Each has connections of its own.
+/// Maximum number of store clients that are cached: one for each key that stores files, and one for this machine. Each has connections of
+/// its own.
 const MAX_STORE_CLIENTS: usize = 64;
 
-/// See the module.
+/// The broker's access to the cluster: to the other nodes, the keys of clients, and the files.
 pub(crate) struct Topics {
     config: Config,
     raft: raft::Handle,
-    /// Where the node runs. Its connections to other nodes must not depend on the broker's thread, which may have a low priority.
+    /// The runtime on which the node runs. The node's connections to other nodes must not depend on the broker's thread, which may have a
+    /// low priority.
     runtime: runtime::Handle,
     peers: Peers,
     catalogue: Arc<Catalogue>,
     changes: Arc<Changes>,
-    /// By the number of the key. The first one, without a number, is that of this machine.
+    /// The store clients, by the number of their key. The first one, without a number, belongs to this machine.
     storing: Mutex<BTreeMap<Option<u64>, Client>>,
 }
 
@@ -68,7 +70,7 @@ impl Drop for LeaveOnDrop {
 }
 
 impl Topics {
-    /// Must be called where the node runs.
+    /// Must be called on the node's runtime.
     pub(crate) fn new(
         config: &Config,
         raft: raft::Handle,
@@ -86,8 +88,8 @@ impl Topics {
         is_open.then(|| vec![(format!("{TOPICS}#"), Rights::READ | Rights::WRITE)])
     }
 
-    /// The keys that a client may mean. Either it gives an id and the secret that belongs to it, as clients of S3 do. Or the user is the
-    /// name of a key, and the password is the key itself, whose beginning `NAME@CLUSTER.` may be left out.
+    /// Returns the keys that a user name and password may stand for. Either they are an id and its secret, as with S3 clients. Or the user
+    /// is the name of a key, and the password is the key itself, whose beginning `NAME@CLUSTER.` may be left out.
     fn keys(own: &Token, clients: &ClientKeys, user: &str, password: &str) -> [Option<Token>; 2] {
         let login = clients.with_id(user).and_then(|known| own.of_secret(&known.record.name, password).ok());
         let whole = format!("{user}@{}.{password}", own.name());

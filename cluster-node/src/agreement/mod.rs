@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::folder::{Folder, Program};
 
-/// How often the node notes for how long its program has run. Time since the last note is lost at a stop.
+/// How often the node saves how long its program has run. The time since the last save is lost when the node stops.
 const SAVE_INTERVAL_MINUTES: u64 = 10;
 
 /// This node's agreement. Cheap to clone; clones share it.
@@ -80,7 +80,7 @@ impl Agreement {
         *self.0.program.borrow()
     }
 
-    /// Changes the file, and only then what the node reports.
+    /// Writes the change to the file first. Only then does the node report it.
     async fn change(&self, change: impl FnOnce(Program) -> Program) -> io::Result<()> {
         let Inner { world, dir, program, writing } = &*self.0;
         let _turn = writing.lock().await;

@@ -1,5 +1,5 @@
-//! To which level the other nodes agree, and which level the queue servers know. All of it comes from the queue servers, and is never
-//! written to disk.
+//! Tracks the level to which each other node agrees, and the level that each queue server knows. All of it comes from the queue servers,
+//! and is never written to disk.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::net::peers::ReportVersion;
 /// the first moment in which an older queue server is away, and shut it out.
 const RESTART_GRACE_PERIOD: Duration = Duration::from_secs(300);
 
-/// What is known of the others. Cheap to clone; clones share it.
+/// The levels of the other nodes and of the queue servers. Cheap to clone; clones share it.
 #[derive(Clone, Default)]
 pub struct Others(Arc<watch::Sender<ReportedLevels>>);
 
@@ -34,7 +34,7 @@ struct QueueServer {
 }
 
 impl QueueServer {
-    /// Whether it has to know a level before the cluster rises to it.
+    /// Whether this queue server has to know a level before the cluster may rise to that level.
     fn counts(&self) -> bool {
         self.left.is_none_or(|left| left.elapsed() < RESTART_GRACE_PERIOD)
     }
@@ -69,7 +69,7 @@ impl Others {
         });
     }
 
-    /// Whether there is a session with a queue server. Without any, it is not known which levels they know.
+    /// Whether there is a session with a queue server. Without a session, the levels of the queue servers are unknown.
     pub(crate) fn has_session(&self) -> bool {
         self.0.borrow().connected().next().is_some()
     }
@@ -95,8 +95,8 @@ impl Others {
         lowest(self.0.borrow().connected().map(|server| server.level))
     }
 
-    /// Returns the highest level to which all these nodes agree, and which all queue servers know. A node that was never heard agrees
-    /// to none.
+    /// Returns the highest level to which all these nodes agree, and which all queue servers know. A node that has never reported agrees
+    /// only to the first level.
     pub fn agree(&self, nodes: impl IntoIterator<Item = u64>) -> u32 {
         let known = self.0.borrow();
         let of_nodes = nodes.into_iter().map(|node| known.nodes.get(&node).map_or(0, |(_, agrees)| *agrees));
@@ -119,8 +119,8 @@ fn lowest(levels: impl Iterator<Item = u32>) -> u32 {
 mod tests {
     use super::*;
 
-    /// The latest report of each node counts, whichever queue server passes it on. One node that is not heard, or one older queue server,
-    /// is enough to keep the level, even while that one restarts.
+    /// The latest report of each node counts, whichever queue server passes it on. One node that has not reported is enough to keep the
+    /// level from rising. So is one older queue server, even while it restarts.
     #[tokio::test(start_paused = true)]
     async fn all_have_to_agree() {
         let others = Others::default();

@@ -4,9 +4,9 @@
 //! more than a chunk. Larger files go down a chain: a chunk is sent to one node together with the list of nodes that still lack it, and
 //! that node forwards it in the same way. The client's own machine comes last, because its link already carries the upload.
 //!
-//! The chain is chosen anew for every chunk. Each sender takes the next node in the order or, if its queue is full, the one after it. So
-//! both are kept as busy as they can be; more than two would only compete for the link. A node that makes the upload wait in vain, or that
-//! cannot be reached, comes last from then on. It gets its chunks from a node that has no other left to send them to.
+//! The chain is chosen again for every chunk. Each sender takes the next node in the order or, if that node's queue is full, the node after
+//! it. This keeps both as busy as possible; more than two would only compete for the link. A node that makes the upload wait until the
+//! timeout, or that cannot be reached, comes last from then on. It gets its chunks from a node that has no other node left to send them to.
 //!
 //! A node that cannot keep up is skipped, and fetches what it lacks when the upload is sealed. It can delay the others only while no
 //! majority of the voters has a chunk, and only once, by [`FORWARD_WAIT`]. If no node keeps up, the upload is as slow as the nodes are.
@@ -34,7 +34,7 @@ use super::Config;
 use crate::net::peers::{Address, Peers};
 use crate::raft::View;
 
-/// An upload whose first part has no more chunks than this sends them directly to all others.
+/// An upload whose first part has no more chunks than this sends them directly to all other nodes.
 const DIRECT_CHUNKS: usize = 2;
 /// Number of bytes that may wait for a node while no majority has them.
 const QUEUE_BYTES_BEFORE_MAJORITY: usize = 2 * CHUNK_BYTES;
@@ -116,7 +116,7 @@ impl Forwards {
     }
 
     /// Returns the route of an upload. It is created when the first chunks arrive, which have `bytes` in total, and is kept until the
-    /// upload is idle or others need its place. `client` is the address of the sender if that is not a node.
+    /// upload is idle or other uploads need its slot. `client` is the address of the sender if that is not a node.
     pub(crate) fn route(&self, upload_id: UploadId, client: Option<IpAddr>, bytes: u64) -> Arc<Route> {
         let now = Instant::now();
         let mut routes = self.0.routes.lock().expect("nothing panics while holding it");
@@ -217,8 +217,8 @@ impl Route {
         &self.others
     }
 
-    /// Starts to forward a checked chunk. Returns once enough of the earlier ones are on their way, so that the sender can continue.
-    /// `memory` is the chunk's memory permit.
+    /// Starts to forward a checked chunk. Returns once enough earlier chunks have been forwarded, so that the sender can continue. `memory`
+    /// is the chunk's memory permit.
     pub(crate) async fn begin_pass(
         self: Arc<Self>,
         hash: Hash,
@@ -268,8 +268,8 @@ impl Route {
         }
     }
 
-    /// Sends a chunk to all nodes in `lack` on the streams that all uploads share. If these are full, waits until a majority of the voters
-    /// has accepted the chunk, because the others have to fetch it.
+    /// Sends a chunk to all nodes in `lack` on the streams that all uploads share. If these streams are full, waits until a majority of the
+    /// voters has accepted the chunk, because a node that is skipped has to fetch it.
     async fn pass_directly(&self, hash: Hash, bytes: &Bytes, lack: Vec<u64>) {
         let mut lacking = lack.iter().filter(|node| self.voters.contains(node)).count();
         let mut full = Vec::new();
@@ -291,16 +291,16 @@ impl Route {
         }
     }
 
-    /// Returns how many bytes may wait for each node. These are few while no majority of the voters has the chunk, because a long queue
-    /// would delay the commit, for which the client waits. After that, they are so many that nothing has to wait.
+    /// Returns how many bytes may wait for each node. The limit is low while no majority of the voters has the chunk, because a long queue
+    /// would delay the commit, for which the client waits. After that, it is high enough that the upload does not have to wait.
     fn queue_bytes_for(&self, lack: &[u64]) -> usize {
         let lacking = self.voters.iter().filter(|voter| lack.contains(voter)).count();
         let is_safe = (self.voters.len() - lacking) * 2 > self.voters.len();
         if is_safe { FORWARD_QUEUE_BYTES } else { QUEUE_BYTES_BEFORE_MAJORITY }
     }
 
-    /// Returns the nodes to which a chunk may be sent, each with the nodes that would then still lack it. Chooses the first nodes that
-    /// keep up or, if none does, the first that are behind. Moves the other nodes to the end of `lack`.
+    /// Returns the nodes to which a chunk may be sent, each with the nodes that would then still lack it. Chooses the first nodes that keep
+    /// up or, if none does, the first nodes that are behind. Moves the other nodes to the end of `lack`.
     fn next_hops(&self, lack: &mut [u64], room: usize) -> Vec<(Arc<ForwardTarget>, Vec<u64>)> {
         lack.sort_by_cached_key(|node| self.target(*node, room).state());
         let targets: Vec<_> = lack.iter().map(|node| self.target(*node, room)).collect();

@@ -13,7 +13,7 @@ use tokio::io::{AsyncRead, ReadBuf};
 use super::frames::Frames;
 use super::http::Http;
 
-/// A connection on which one part arrives after the other. None may be empty.
+/// A connection on which the parts arrive one by one. No part may be empty.
 pub(super) struct Parts(VecDeque<Bytes>);
 
 impl AsyncRead for Parts {
@@ -32,7 +32,7 @@ impl AsyncRead for Parts {
     }
 }
 
-/// An upload whose body is sent in these pieces. Each arrives alone.
+/// An upload whose body is sent in these pieces. Each piece arrives in a read of its own.
 pub(super) async fn upload(pieces: Vec<Bytes>) -> Http<Parts> {
     let mut parts =
         VecDeque::from([Bytes::from_static(b"POST /upload HTTP/1.1\r\ntransfer-encoding: chunked\r\n\r\n")]);

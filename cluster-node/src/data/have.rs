@@ -29,8 +29,8 @@ pub(super) async fn handle(port: &Port, ticket: &str, http: &mut Http<Stream>) -
     Ok(port.chunks(move |chunks| held(chunks, &hashes, may_know)).await?)
 }
 
-/// Returns one byte for each hash: 1 if the client may know the chunk and it is held. It is then protected from the next two Collects.
-/// Blocks.
+/// Returns one byte for each hash: 1 if this node holds the chunk and the client may know that. Such a chunk is protected from the next two
+/// Collects. Blocks.
 pub(crate) fn held(
     chunks: &Chunks,
     hashes: &[Hash],

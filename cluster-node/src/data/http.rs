@@ -1,8 +1,8 @@
-//! Requests by HTTP/1.1, with bodies that are read into the memory where they stay. HTTP servers in libraries read them into buffers of
-//! their own, from which each chunk would have to be copied once more.
+//! A small HTTP/1.1 server that reads request bodies directly into their final buffers. HTTP libraries read bodies into buffers of their
+//! own, from which each chunk would have to be copied once more.
 //!
 //! # What it does not guarantee
-//! - That it understands every client: it knows what our programs send. Others get an answer or lose the connection.
+//! - It may not understand every client, only what our programs send. Any other client gets an answer or loses the connection.
 
 use std::io::{self, ErrorKind};
 
@@ -16,20 +16,20 @@ use tokio::time::timeout;
 
 use super::refusal::Refusal;
 
-/// Maximum length of what comes before a body, or after it, in bytes.
+/// Maximum length of a request's head or trailer, in bytes.
 const MAX_HEAD_BYTES: usize = 8 << 10;
 /// Maximum number of headers. Our programs send three.
 const MAX_HEADERS: usize = 32;
 /// Number of bytes that are read ahead at a time.
 const READ_AHEAD_BYTES: usize = 4 << 10;
-/// How much of a body that is not wanted is still read, in bytes: more than our clients send in one.
+/// Maximum number of bytes that are read and discarded after a refusal: more than our clients send in one body.
 const MAX_DRAIN_BYTES: u64 = 40 * CHUNK_BYTES as u64;
 const LINE_END: &[u8] = b"\r\n";
 
 /// A connection on which one request comes after the other.
 pub(super) struct Http<S> {
     stream: S,
-    /// What has been read, but not asked for.
+    /// Bytes that were read ahead and have not been consumed yet.
     ahead: BytesMut,
     left: Remaining,
 }
@@ -39,16 +39,16 @@ pub(super) struct Http<S> {
 enum Remaining {
     /// This number of bytes.
     Bytes(u64),
-    /// This number of bytes of a piece, and then perhaps further pieces.
+    /// This number of bytes of the current piece of a chunked body. Further pieces may follow.
     Pieces(u64),
 }
 
-/// What comes before a body.
+/// The request line and headers of a request.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Head {
     pub(super) method: String,
     pub(super) path: String,
-    /// Hexadecimal, and empty if there is none.
+    /// The ticket in hexadecimal. Empty if the request has none.
     pub(super) ticket: String,
     /// Whether the client may send another request.
     pub(super) keep_alive: bool,
@@ -108,7 +108,7 @@ impl<S: AsyncRead + Unpin> Http<S> {
         }
     }
 
-    /// The length of the body, if the client has said it. Only before any of it is read.
+    /// The length of the body, if the client has stated it. Valid only before any of the body is read.
     pub(super) fn length(&self) -> Option<u64> {
         match self.left {
             Remaining::Bytes(length) => Some(length),
@@ -131,7 +131,7 @@ impl<S: AsyncRead + Unpin> Http<S> {
         if most == 0 {
             return Ok(0);
         }
-        // Few bytes are read together with those that follow.
+        // A short read goes through the read-ahead buffer, which also takes the bytes that follow.
         if most < READ_AHEAD_BYTES && self.ahead.is_empty() {
             self.read_ahead().await?;
         }
@@ -172,7 +172,7 @@ impl<S: AsyncRead + Unpin> Http<S> {
         Ok(left)
     }
 
-    /// Reads what is between two pieces. A piece without bytes is the last one, and headers may follow.
+    /// Reads the framing between two pieces of a chunked body. A piece without bytes is the last one, and headers may follow.
     async fn next_piece(&mut self) -> io::Result<()> {
         while self.ahead.len() < LINE_END.len() {
             self.read_ahead().await?;

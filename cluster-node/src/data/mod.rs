@@ -1,11 +1,11 @@
 //! The data port: uploads by HTTP/1.1, reads by [`gossamer_proto::read`], and changes of files by [`gossamer_proto::changes`].
 //!
 //! # Layout
-//! - `server`: connections, routes; `http`: requests; `slots`: who may connect when many want to; `refusal`: errors as answers
+//! - `server`: connections, routes; `http`: requests; `slots`: shares the connection limit among sources; `refusal`: errors as answers
 //! - `have`, `receive`, `suspect`: what each route does; `frames`: chunks in the body of an upload
 //! - `forward`: sends the chunks of an upload on to the other nodes
 //! - `read`: sends chunks to readers; [`watch`]: sends changes to watchers
-//! - [`ticket`]: permission to send or read chunks; `sent_chunks`: who has brought which of them
+//! - [`ticket`]: permission to send or read chunks; `sent_chunks`: which client has sent which chunks
 //!
 //! # Invariants
 //! - No chunk is stored that does not match its hash.
@@ -70,7 +70,7 @@ pub struct Config {
     pub view: tokio::sync::watch::Receiver<crate::raft::View>,
     /// The feed of changes.
     pub changes: Arc<Changes>,
-    /// The catalogue, which says whose changes a watcher may see.
+    /// The catalogue, whose rights decide which changes a watcher may see.
     pub catalogue: Arc<Catalogue>,
     /// Tells whether this node has everything that the cluster has.
     pub current: Arc<dyn FreshnessCheck>,

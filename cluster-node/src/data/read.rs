@@ -20,7 +20,7 @@ use crate::storage::extents::{ChunkError, Chunks, Payload, is_damage};
 const PIECE_BYTES: usize = 64 << 10;
 
 /// Answers one request after the other until the client closes the connection or is silent for [`STALL`](gossamer_proto::limits::STALL).
-/// Closes the connection after the current request if its place is needed: the client connects again and takes its turn.
+/// Closes the connection after the current request if its slot is needed: the client connects again and takes its turn.
 pub(super) async fn serve(port: &Port, mut stream: Stream, slot: &Slot) -> io::Result<()> {
     loop {
         let question = tokio::select! {

@@ -53,7 +53,7 @@ async fn take(
     route: &Arc<Route>,
     (of_client, sender): (bool, Option<ChunkSender>),
 ) -> Result<(), Refusal> {
-    // The stores continue when this is dropped: if the sender dies, a chunk that arrived whole may be the only copy.
+    // The tasks that store chunks continue when this is dropped: if the sender dies, a chunk that arrived whole may be the only copy.
     let mut stores = FuturesUnordered::new();
     while let Some(mut header) = frames.header().await? {
         if of_client {
@@ -64,7 +64,8 @@ async fn take(
         frames.wait_for_bytes().await?;
         let cost = (header.length + HEADER_BYTES + OVERHEAD_BYTES) as u32;
         let arriving = slot.arriving().acquire_many(cost).await.expect("it is never closed");
-        // The memory for a chunk is taken at once. If many chunks had a part of theirs and waited for the rest, none could be finished.
+        // All memory for a chunk is reserved in one step. If many chunks had a part of their memory and waited for the rest, none could be
+        // finished.
         let room = port.room.clone().acquire_many_owned(cost).await.expect("it is never closed");
         let bytes = frames.bytes(&header).await?;
         drop(arriving);
@@ -99,7 +100,8 @@ async fn store(
     let Header { hash, onward, .. } = header;
     let (room, content) = (Arc::new(room), bytes.clone());
     let (good, is_good) = oneshot::channel();
-    // One call does both: each call wakes a thread, and a chunk that was just hashed is still in the processor's cache.
+    // One blocking call both checks and stores the chunk: each call wakes a thread, and a chunk that was just hashed is still in the
+    // processor's cache.
     let put = port.chunks(move |chunks| {
         if Hash::of(&content) != hash {
             return Err(Refusal::Mismatch(hash));

@@ -36,7 +36,7 @@ pub(super) enum Refusal {
     /// The chunk is no longer held.
     #[error("chunk {0} is not here")]
     Gone(Hash),
-    /// There are as many watchers as the node takes.
+    /// The node has reached its limit of watchers.
     #[error("this node has enough watchers")]
     Watchers,
     /// The disk or the index failed.

@@ -11,7 +11,7 @@ use std::sync::{Mutex, MutexGuard};
 
 use gossamer_proto::hash::Hash;
 
-/// Number of chunks in one half of what is remembered: at least the last 256 GiB of large files, in at most 8 MiB for both halves.
+/// Chunks are remembered in two halves of this size. That covers at least the last 256 GiB of large files, in at most 8 MiB of memory.
 const CHUNKS_PER_HALF: usize = 1 << 18;
 
 /// The sender of a chunk.

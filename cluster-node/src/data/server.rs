@@ -24,7 +24,7 @@ pub(super) async fn serve(bound: Bound, port: Arc<Port>, shutdown: CancellationT
     let (pool, tracker) = (Slots::new(&shutdown), TaskTracker::new());
     while let Some(accepted) = shutdown.run_until_cancelled(bound.accept()).await {
         if accepted.protocol() == Protocol::Topics {
-            // The broker has places of its own. Without one, this ends the connection.
+            // The broker has slots of its own. Without a broker, this ends the connection.
             if let Some(broker) = &port.config.broker {
                 broker.welcome(accepted);
             }
@@ -44,7 +44,7 @@ pub(super) async fn serve(bound: Bound, port: Arc<Port>, shutdown: CancellationT
     let _ = tokio::time::timeout(STOP, tracker.wait()).await;
 }
 
-/// Answers requests until the client closes the connection, or the place is needed.
+/// Answers requests until the client closes the connection, or the slot is needed.
 async fn connection(accepted: Accepted, port: Arc<Port>, slot: Arc<Slot>) {
     let (from, by) = (accepted.from(), accepted.by());
     let served = match accepted.protocol() {

@@ -1,19 +1,19 @@
-//! Shares the data port's limited places for connections among source addresses.
+//! Shares the data port's limited connection slots among source addresses.
 //!
-//! A source may take all places. If another source connects then, the one with the most connections gives way, until both have equally
-//! many:
+//! A source may take all slots. If another source connects then, the source with the most connections gives up slots, until both have the
+//! same number:
 //! - If it has idle connections, the one that has been idle for longest is closed at once.
 //! - Otherwise, the next of its connections that ends a request is closed.
-//! - If it has more than a quarter of the places, its longest request gets only [`STOP`] to end: on a slow link it could take hours.
+//! - If it has more than a quarter of the slots, its longest request gets only [`STOP`] to end: on a slow link it could take hours.
 //!
 //! Several clients may be behind one address. They take turns in the same way, except that no request is aborted.
 //!
 //! # Invariants
-//! - At most [`DATA_CONNECTIONS`] connections have a place, and at most [`MAX_WAITING_CONNECTIONS`] wait for one.
-//! - No place is free while a connection waits.
+//! - At most [`DATA_CONNECTIONS`] connections have a slot, and at most [`MAX_WAITING_CONNECTIONS`] wait for one.
+//! - No slot is free while a connection waits.
 //!
 //! # What it does not guarantee
-//! - A short wait. A connection may wait long if four or more sources hold all places with long requests.
+//! - A short wait. A connection may wait long if four or more sources hold all slots with long requests.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -24,17 +24,17 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-/// Maximum number of connections that wait for a place. If another one comes, the source with the most waiting connections loses its last
+/// Maximum number of connections that wait for a slot. If another one comes, the source with the most waiting connections loses its last
 /// one.
 const MAX_WAITING_CONNECTIONS: usize = DATA_CONNECTIONS;
-/// A source with more places than this has its longest request aborted after [`STOP`] when others wait.
+/// A source with more slots than this has its longest request aborted after [`STOP`] when others wait.
 const GREEDY_ABOVE_SLOTS: usize = DATA_CONNECTIONS / 4;
 /// Bytes of chunks that may be arriving from one source: three quarters of the half of [`RECEIVE_BYTES`] that is for receiving, so that a
-/// source with a slow link leaves room for others. A client sends a dozen chunks at a time. Those of two clients fit, because a client that
-/// has to wait for [`STALL`] breaks its connection.
+/// source with a slow link leaves room for others. A client sends a dozen chunks at a time. The chunks of two clients must fit, because a
+/// client that has to wait for [`STALL`] breaks its connection.
 const MAX_ARRIVING_BYTES: usize = RECEIVE_BYTES / 8 * 3;
 
-/// The places. Cheap to clone.
+/// The slots. Cheap to clone.
 #[derive(Clone)]
 pub(super) struct Slots(Arc<SlotsInner>);
 
@@ -46,7 +46,7 @@ struct SlotsInner {
 #[derive(Default)]
 struct SlotTable {
     shares: BTreeMap<Source, Share>,
-    /// Number of connections that have a place.
+    /// Number of connections that have a slot.
     taken: usize,
     /// Sequence number that orders events.
     events: u64,
@@ -55,15 +55,15 @@ struct SlotTable {
 /// The connections of one source.
 struct Share {
     connections: BTreeMap<u64, Connection>,
-    /// Those without a place, oldest first.
+    /// Connections that wait for a slot, oldest first.
     waiting: VecDeque<(u64, oneshot::Sender<Slot>)>,
     arriving: Arc<Semaphore>,
 }
 
-/// A connection that has a place.
+/// A connection that has a slot.
 struct Connection {
     is_idle: bool,
-    /// The event since which it is idle or busy.
+    /// The number of the event at which the connection last became idle or busy.
     since: u64,
     /// Whether it was told to end.
     is_leaving: bool,
@@ -72,12 +72,12 @@ struct Connection {
 }
 
 impl Slots {
-    /// Free places. At `shutdown` every connection is told to end.
+    /// Creates the slots, all of them free. At `shutdown` every connection is told to end.
     pub(super) fn new(shutdown: &CancellationToken) -> Self {
         Slots(Arc::new(SlotsInner { state: Mutex::default(), shutdown: shutdown.clone() }))
     }
 
-    /// Waits for a place. `None` if the connection has to be closed: at shutdown, if none is free for [`STALL`], or if too many wait.
+    /// Waits for a slot. `None` if the connection has to be closed: at shutdown, if none is free for [`STALL`], or if too many wait.
     pub(super) async fn enter(&self, source: Source) -> Option<Slot> {
         let slot = self.enqueue(source);
         self.0.shutdown.run_until_cancelled(timeout(STALL, slot)).await?.ok()?.ok()
@@ -104,7 +104,7 @@ impl Slots {
 /// Places, each with the connection that gets it.
 type Grants = Vec<(oneshot::Sender<Slot>, Slot)>;
 
-/// Must not be called while the state is locked: if a connection has gone, its place is dropped here, and goes to the next one.
+/// Must not be called while the state is locked: if a connection has gone, its slot is dropped here, and goes to the next one.
 fn hand_out(granted: Grants) {
     for (turn, slot) in granted {
         let _ = turn.send(slot);
@@ -132,7 +132,7 @@ impl SlotTable {
         self.shares.entry(source).or_insert_with(Share::new).waiting.push_back((number, turn));
     }
 
-    /// Gives free places to connections that wait, first to the source that has the fewest.
+    /// Gives free slots to connections that wait, first to the source that has the fewest.
     fn grant(&mut self, pool: &Slots) -> Grants {
         let mut granted = Vec::new();
         while self.taken < DATA_CONNECTIONS {
@@ -154,7 +154,7 @@ impl SlotTable {
                 hurry: hurry.clone(),
                 arriving: share.arriving.clone(),
             };
-            // It has connected because it has a request.
+            // A new connection counts as busy: the client has connected because it has a request.
             let connection = Connection { is_idle: false, since: number, is_leaving: false, leave, hurry };
             share.connections.insert(number, connection);
             self.taken += 1;
@@ -164,7 +164,8 @@ impl SlotTable {
         granted
     }
 
-    /// Tells a connection to end, because one of `source` waits. If there is none to tell, the next one that ends a request leaves.
+    /// Tells a connection to end, because a connection of `source` waits. If no connection qualifies, the next one that ends a request is
+    /// closed.
     fn make_room(&mut self, source: Source) {
         let own = self.shares.get(&source).map_or(0, |share| share.size() + share.waiting.len());
         let may_give =
@@ -220,7 +221,7 @@ impl Share {
     }
 }
 
-/// The place of one connection. It is free again when this is dropped.
+/// The slot of one connection. It is free again when this is dropped.
 pub(super) struct Slot {
     pool: Slots,
     source: Source,
@@ -296,8 +297,8 @@ mod tests {
         IpAddr::from([10, 1, 0, host]).into()
     }
 
-    /// The first source takes all places. In whatever order others connect then, nobody waits while connections are idle, and in the end
-    /// all have the same share.
+    /// The first source takes all slots. In whatever order others connect then, nobody waits while connections are idle, and in the end all
+    /// have the same share.
     #[tokio::test]
     async fn equal_shares() {
         for sources in 1..8u8 {
@@ -339,7 +340,7 @@ mod tests {
         }
     }
 
-    /// If all connections are busy, as many of them as others wait are closed when they end their requests. The longest request of a greedy
+    /// If all connections are busy, one is closed at the end of its request for each connection that waits. The longest request of a greedy
     /// source has to hurry, but not for another client of the same source.
     #[tokio::test]
     async fn busy() {
@@ -363,7 +364,7 @@ mod tests {
         assert!(same.await.is_some());
     }
 
-    /// However many connections have given up waiting, the line has room for others.
+    /// However many connections have given up waiting, the queue has room for others.
     #[tokio::test]
     async fn given_up() {
         let pool = Slots::new(&CancellationToken::new());

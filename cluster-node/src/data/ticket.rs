@@ -149,12 +149,12 @@ impl Tickets {
         }
     }
 
-    /// Remembers that a chunk was brought.
+    /// Remembers that `sender` has sent this chunk.
     pub(super) fn note(&self, sender: ChunkSender, chunk: &Hash) {
         self.sent.note(sent_chunks::mark(&self.key, sender, chunk));
     }
 
-    /// Whether a client's key has brought a chunk, or another node has received it with this upload.
+    /// Whether a client with this key has sent the chunk, or another node has forwarded it as part of this upload.
     pub(crate) fn was_sent(&self, key: u64, upload_id: [u8; 16], chunk: &Hash) -> bool {
         let by = |sender| self.sent.has(sent_chunks::mark(&self.key, sender, chunk));
         by(ChunkSender::Key(key)) || by(ChunkSender::Upload(upload_id))

@@ -1,9 +1,9 @@
 //! Sends the changes of files to watchers, as the feed has them.
 //!
-//! Nothing waits for a watcher. One that lags reads from the feed's files, and one that takes nothing loses its connection.
+//! Nothing waits for a watcher. A watcher that lags is served from the feed's files, and a watcher that stops reading loses its connection.
 //!
-//! A watcher gets only changes of names that its key may read when they are sent. The others count as seen. When the key ends, so does the
-//! connection.
+//! A watcher gets only changes of names that its key may read when they are sent. Other changes are skipped, and count as seen. When the
+//! key ends, so does the connection.
 
 use std::io;
 
@@ -45,7 +45,7 @@ impl FreshnessCheck for raft::Handle {
 /// The watchers of a node.
 pub(super) struct Watchers {
     permits: Semaphore,
-    /// When the node was last known to be current. One question serves all watchers.
+    /// When the node was last known to be current. One check serves all watchers.
     current: Mutex<Option<Instant>>,
 }
 
@@ -66,8 +66,8 @@ impl Watchers {
     }
 }
 
-/// Sends changes until the client closes the connection, the feed no longer reaches back to where the client is, or the place is needed.
-/// The client then goes on elsewhere.
+/// Sends changes until the client closes the connection, the feed no longer reaches back to where the client is, or the slot is needed. The
+/// client then goes on elsewhere.
 pub(super) async fn serve(port: &Port, by: u64, mut stream: Stream, slot: &Slot) -> io::Result<()> {
     let question = within_stall(Question::receive(&mut stream)).await?;
     match admit(port, &question) {
@@ -117,8 +117,8 @@ async fn follow(port: &Port, by: u64, stream: &mut Stream, question: Question) -
         if has_news || is_due {
             next_heartbeat = Instant::now() + WATCH_BEAT;
         }
-        // More changes are known already, so the next piece follows at once. Otherwise new changes wait for a moment, so that several leave
-        // together.
+        // More changes are known already, so the next piece follows at once. Otherwise new changes wait for a moment, so that several are
+        // sent together.
         if after < known {
             continue;
         }
@@ -131,13 +131,14 @@ async fn follow(port: &Port, by: u64, stream: &mut Stream, question: Question) -
                 sleep_until(gathered).await;
             }
             () = sleep_until(next_heartbeat) => {}
-            // The client has nothing more to say, so this is the end of the connection.
+            // The client sends nothing after its request, so this read returns only at the end of the connection.
             _ = stream.read_u8() => return Ok(()),
         }
     }
 }
 
-/// Leaves out names that the watcher may not read. `None` while the catalogue is being replaced, because its rights are not known then.
+/// Leaves out names that the watcher may not read. `None` while the catalogue is being replaced, because the watcher's rights are not known
+/// then.
 async fn allowed(port: &Port, by: u64, latest: &mut Receiver<u64>, piece: Piece) -> Option<Piece> {
     if by == MEMBER || piece.changes.is_empty() {
         return Some(piece);

@@ -2,11 +2,12 @@
 //! whole cluster was restored from a backup: no leader can then be elected that could take these nodes back.
 //!
 //! # Invariants
-//! - Copies are used only when all voters are there: those named by the latest copy, and the last ones that other machines remember. So no
-//!   node with later entries can appear afterwards. A folder that has had several node ids since the copy was made counts as each of these
-//!   nodes. A node that has diverged keeps its files, and the others do not wait for it, nor for voters that a recovery gave up.
-//! - Only as many nodes go on with their copies as a majority lacks, and these are the ones that hold most. All of them have to vote, so
-//!   the one with the most entries is elected.
+//! - Copies are used only when all voters are present: the voters that the latest copy names, and the last voters that other machines
+//!   remember. So no node with later entries can appear afterwards. A folder that has had several node ids since the copy was made counts
+//!   as each of these nodes. A node that has diverged keeps its files, and the other nodes do not wait for it. Nor do they wait for voters
+//!   that a recovery gave up.
+//! - Only as many nodes go on with their copies as are needed to complete a majority, and these are the nodes with the latest entries. All
+//!   of them have to vote, so the one with the most entries is elected.
 //!
 //! # What it does not guarantee
 //! - A replica may have later entries than the voters. It then keeps its files, reports that, and waits for a person.
@@ -28,7 +29,8 @@ use crate::identity::Member;
 use crate::storage::position::Position;
 
 impl AdmissionClient {
-    /// Succeeds if one of these queue servers hears all voters and they need this node. An error names what this node waits for.
+    /// Succeeds if one of these queue servers hears from all voters, and they need this node for a majority. An error names what this node
+    /// waits for.
     pub(super) async fn check_needed(
         &self,
         clients: &mut BTreeMap<String, Client>,
@@ -70,7 +72,7 @@ fn position(entry: Option<LogId>) -> Option<Position> {
 
 fn is_there(state: &NodeState, report: &NodeReport) -> bool {
     match report.barred() {
-        // An older program does not report what it holds, and that may be more.
+        // An older program does not report which entries it holds, and it may hold later ones.
         Barred::NotBarred => is_heard(state) && report.vote.is_some(),
         Barred::Suspended => is_lately(state),
         Barred::Diverged => true,
@@ -84,7 +86,7 @@ fn is_given_up(voter: &KnownVoter, epoch: u64) -> bool {
 }
 
 /// Returns the suspended nodes that are to go on with their copies, in a cluster of this epoch. An error lists the nodes that have to be
-/// there first.
+/// present first.
 fn needed(
     description: &Description,
     known: &KnownVoters,
@@ -162,8 +164,8 @@ mod tests {
         ids.iter().copied().collect()
     }
 
-    /// The nodes that hold most go on, and no more of them than a majority needs. Every node comes to the same result. A diverged node
-    /// takes no part.
+    /// The nodes with the latest entries go on, and no more of them than a majority needs. Every node comes to the same result. A diverged
+    /// node takes no part.
     #[test]
     fn those_that_hold_most() {
         use Barred::{Diverged, NotBarred, Suspended};

@@ -23,7 +23,7 @@ const OBJECTION_TIMEOUT: Duration = Duration::from_millis(100);
 const DUPLICATE_PROCESS_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often a running member asks whether it still is one.
 const ASK_INTERVAL: Duration = Duration::from_secs(5);
-/// How often it asks while the log lacks the key of its machine. The leader learns this key from the question.
+/// How often a member asks while the log lacks the key of its machine. The leader learns this key from the request.
 const ASK_INTERVAL_WITHOUT_KEY: Duration = Duration::from_secs(1);
 /// Number of queue servers that are asked at a time. They take turns, and each passes the question on to the leader.
 const QUEUES_PER_ROUND: usize = 3;
@@ -42,7 +42,7 @@ pub enum LeaderSearch {
 /// Why a running member must not go on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Expulsion {
-    /// The cluster does not want it, for this reason.
+    /// The cluster refuses the member, for this reason.
     Refused(String),
     /// The cluster was recovered without this member, and has a leader in this later epoch.
     LaterEpoch(u64),
@@ -68,8 +68,8 @@ pub(super) enum Verdict {
 }
 
 impl Verdict {
-    /// `epoch` is that of the member. A leader in it takes precedence over one of a later recovery, which may have removed the member.
-    /// Leaders of other epochs do not count.
+    /// `epoch` is the member's epoch. A leader in that epoch takes precedence over a leader of a later recovery, which may have removed the
+    /// member. Leaders of other epochs do not count.
     pub(super) fn of(replies: Vec<EnterReply>, epoch: u64) -> Self {
         let (mut verdict, mut refused) = (Verdict::Unknown, None);
         for reply in replies {
@@ -99,9 +99,9 @@ impl Verdict {
 }
 
 impl AdmissionClient {
-    /// Returns the leader once this member may start; that leader has a majority without this node. Fails if the member was removed, or if
-    /// another process with its id keeps running. If no queue server knows an answer, as when all machines start at once, the member may
-    /// start. `is_removed`: its log says that it was removed.
+    /// Waits until this member may start, and returns which leader it has found. Such a leader has a majority without this node. Fails if
+    /// the member was removed, or if another process with its id keeps running. If no queue server knows an answer, as when all machines
+    /// start at once, the member may start. `is_removed` tells whether the member's own log says that it was removed.
     pub async fn admits(&self, member: &Member, is_removed: bool) -> Result<LeaderSearch, EnterError> {
         let began = Instant::now();
         let mut clients = BTreeMap::new();
@@ -142,8 +142,8 @@ impl AdmissionClient {
         }
     }
 
-    /// Resolves when this member must not go on. `leads` tells whether it leads now. `member_status` tells how the log lists it, which
-    /// determines how often it asks. Meanwhile the member and the queue servers exchange what they remember.
+    /// Resolves when this member must not go on. `leads` tells whether it leads now. `member_status` determines how often it asks.
+    /// Meanwhile the member and the queue servers exchange what they remember.
     pub async fn expelled(
         &self,
         member: &Member,
@@ -211,8 +211,8 @@ impl AdmissionClient {
         }
     }
 
-    /// Returns the answers of these queue servers within [`LEADER_SEARCH_TIMEOUT`]. After the first one that knows whether this is a
-    /// member, the others have only [`OBJECTION_TIMEOUT`] left to object.
+    /// Returns the answers of these queue servers within [`LEADER_SEARCH_TIMEOUT`]. After the first answer that says whether this node is a
+    /// member, the other queue servers have only [`OBJECTION_TIMEOUT`] left to object.
     pub(super) async fn round(
         &self,
         clients: &mut BTreeMap<String, Client>,

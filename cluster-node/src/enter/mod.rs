@@ -1,9 +1,9 @@
-//! Lets a node enter a cluster, and a member that starts take part again. The node asks the queue servers. One of them may let it found the
-//! cluster; otherwise the leader gives it an id, or confirms the id that it has.
+//! Lets a new node enter a cluster, and lets a restarted member take part again. The node asks the queue servers. One of them may let it
+//! found the cluster; otherwise the leader gives it an id, or confirms the id that it has.
 //!
 //! # Layout
-//! - `newcomer`: for a node that is not yet a member; `member`: asks whether this node still is one; `shut_out`: finds that out if queue
-//!   servers refuse the node's connections
+//! - `newcomer`: for a node that is not yet a member; `member`: asks whether this node is still a member; `shut_out`: answers that question
+//!   if queue servers refuse the node's connections
 //! - [`recall`]: exchanges with queue servers what is remembered of voters
 //! - [`suspended`]: the way back for a node whose folder was set back; `all_there`: the way back if that happened to a majority
 
@@ -40,12 +40,12 @@ pub enum EnterError {
     /// The cluster refuses this node.
     #[error("{0}")]
     Refused(String),
-    /// The node was told to stop before it was in.
+    /// The node was told to stop before it was admitted.
     #[error("stopped before the node was in a cluster")]
     Stopped,
 }
 
-/// Pause between two rounds of questions.
+/// Pause between two rounds of requests to the queue servers.
 const ROUND_PAUSE: Duration = Duration::from_millis(200);
 
 /// What a node needs to ask queue servers for admission.
@@ -87,9 +87,10 @@ enum EnterReply {
     Refused(String),
     /// A leader lacks something that this node's older copy holds.
     Lacked(String),
-    /// The queue server belongs to another cluster or proves nothing: the address has changed hands, or the token is wrong.
+    /// The queue server belongs to another cluster or does not authenticate itself: another server has this address now, or the token is
+    /// wrong.
     Stranger(String),
-    /// The queue server is a member's, and knows neither the key of this machine nor its token.
+    /// The queue server runs on a member of this cluster, and knows neither the key of this machine nor its token.
     Expelled(String),
 }
 

@@ -1,4 +1,4 @@
-//! Lets a node enter that belongs to no cluster yet.
+//! Gets admission for a node that belongs to no cluster yet.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -73,7 +73,7 @@ impl AdmissionClient {
         let mut asked = FuturesUnordered::new();
         // Last answer of each queue server.
         let mut said: BTreeMap<String, Result<String, String>> = BTreeMap::new();
-        // Those that do not accept the token.
+        // Queue servers that do not accept the token.
         let mut strangers = BTreeSet::new();
         let began = Instant::now();
         loop {
@@ -143,7 +143,8 @@ impl AdmissionClient {
     }
 }
 
-/// Whether a queue server is on the same machine as the node that others reach at `own`. It may listen only there, and not on loopback.
+/// Whether a queue server is on the same machine as the node that others reach at `own`. The queue server may listen only on that address,
+/// and not on loopback.
 fn is_here(queue: &str, own: &str) -> bool {
     let ip = |addr: &str| addr.parse::<SocketAddr>().ok().map(|addr| addr.ip());
     ip(queue).is_some_and(|at| at.is_loopback() || ip(own) == Some(at))

@@ -1,9 +1,9 @@
 //! The node's copy of what is remembered of the cluster's voters. Queue servers and nodes exchange these facts, so that they survive the
 //! loss of any machine.
 //!
-//! A member remembers here, too, which recoveries it ignores. Queue servers have such a list of their own, and neither replaces the other:
-//! another queue server may have followed the recovery, and would send this member to the recovered cluster while its own has no leader for
-//! a moment.
+//! The recoveries that this member ignores are kept here, too. Queue servers have such a list of their own, but both lists are needed:
+//! another queue server may have followed the recovery, and would send this member to the recovered cluster while the member's own cluster
+//! has no leader for a moment.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -28,12 +28,12 @@ use crate::identity::Member;
 
 /// File with what was remembered of this node when it went on with an older copy of its folder.
 const FORGIVEN_FILE: &str = "forgiven";
-/// File with the epochs of recoveries that took place while this cluster had a majority, one a line.
+/// File with the epochs of recoveries that took place while this cluster had a majority, one per line.
 const IGNORED_FILE: &str = "ignored";
-/// Number of such epochs that are kept, the latest ones.
+/// Maximum number of ignored epochs that are kept. The oldest are dropped first.
 const MAX_IGNORED_EPOCHS: usize = 64;
 
-/// The node's copy, in memory and in the file `voters` of its folder.
+/// The node's copy of what is remembered of the voters, in memory and in the file `voters` of its folder.
 pub struct VoterMemory {
     world: World,
     dir: PathBuf,
@@ -138,7 +138,8 @@ impl VoterMemory {
 }
 
 impl AdmissionClient {
-    /// Asks every queue server again and again what it remembers, without end. `silent` counts those that were asked and have not answered.
+    /// Asks every queue server again and again what it remembers, without end. `silent` counts the queue servers that were asked and have
+    /// not answered.
     pub async fn consult(&self, member: &Member, silent: &watch::Sender<usize>) -> Infallible {
         let mut clients = BTreeMap::new();
         let mut known = self.queues.clone();

@@ -1,14 +1,14 @@
-//! Finds out whether this member was removed if it cannot even ask: the token was replaced after its removal, so queue servers refuse its
-//! connections.
+//! Detects that this member was removed when it cannot ask about that: the token was replaced after its removal, so queue servers refuse
+//! its connections.
 //!
 //! # Invariants
 //! - A member that the cluster still needs is never stopped. The other members know it until it has left, and so does every machine that
-//!   has applied the log since its admission. Some machines may have been off since before that, but not most of them: those would elect a
-//!   leader, and learn of the member at once.
+//!   has applied the log since its admission. Some machines may have been switched off since before that admission, but that cannot be true
+//!   of most of them for long: a majority of the machines would elect a leader, and learn of the member at once.
 
 use super::{EnterReply, removed};
 
-/// What a member knows by itself.
+/// What a member knows without asking a queue server.
 pub(super) struct OwnKnowledge {
     pub(super) node: u64,
     /// Its log says that it was removed.
@@ -17,7 +17,8 @@ pub(super) struct OwnKnowledge {
     pub(super) is_leaderless: bool,
 }
 
-/// Returns why the member has to stop, if so: `asked` queue servers were asked, and these have answered.
+/// Returns why the member has to stop, or `None` if it may go on. `asked` is the number of queue servers that were asked, and `replies` are
+/// their answers.
 pub(super) fn why(replies: &[EnterReply], asked: usize, own: &OwnKnowledge) -> Option<String> {
     let (mut expelled, mut is_refused) = (Vec::new(), false);
     for reply in replies {
@@ -28,7 +29,7 @@ pub(super) fn why(replies: &[EnterReply], asked: usize, own: &OwnKnowledge) -> O
             _ => {}
         }
     }
-    // A queue server without a node is a stranger, too, once it has another token.
+    // A queue server that runs without a node replies with `Stranger` once it has another token, so that reply counts, too.
     if own.is_removed && (!expelled.is_empty() || is_refused && own.is_leaderless) {
         return Some(removed(own.node));
     }

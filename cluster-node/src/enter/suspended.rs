@@ -1,13 +1,14 @@
 //! The way back for a node whose folder was set back to an older copy, or whose cluster was recovered without it. The node no longer knows
 //! what it promised, or its promises no longer count, so it takes no part. It waits for a leader that has a majority without it. If that
 //! leader holds everything that the copy holds, the node gives up the copy and comes back as a new node (ADR 8). If the leader lacks
-//! something, the node keeps the copy, and a person has to decide. If too many nodes were set back for a leader to be elected, those that
-//! hold most go on with their copies ([`all_there`](super::all_there)).
+//! something, the node keeps the copy, and a person has to decide. If too many nodes were set back for a leader to be elected, the nodes
+//! with the latest entries go on with their copies ([`all_there`](super::all_there)).
 //!
 //! # Invariants
 //! - The file `successor` is written before the folder is marked as suspended. So the node always asks under the same storage id, and gets
 //!   one node id, however often it is restarted before it may come back.
-//! - The node gives up nothing unless the leader has compared. Leaders with older programs do not compare.
+//! - The node gives up nothing unless the leader has compared its log with the copy. Leaders with older programs do not make this
+//!   comparison.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -34,7 +35,7 @@ const ASK_INTERVAL: Duration = Duration::from_secs(1);
 /// The new identity of a suspended node, and what a leader must hold before the node gets it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Successor {
-    /// The storage id under which it joins anew.
+    /// The storage id under which the node joins again.
     pub storage_id: [u8; 16],
     /// The last entry of the copy that is known to be committed; after a recovery of the cluster, the last one with a client's change.
     pub holding: Option<Position>,
@@ -47,7 +48,7 @@ pub struct Successor {
 pub enum ReturnOutcome {
     /// A leader has admitted the successor, and holds what the copy holds.
     AsNewNode,
-    /// The node goes on with the copy. No other node has more, or the one that does needs this vote.
+    /// The node goes on with the copy. Either no other node has later entries, or the node that has them needs this node's vote.
     WithCopy,
     /// The node stays barred, because a leader lacks something that the copy holds.
     Diverged(String),
@@ -59,7 +60,7 @@ impl Successor {
         Ok(read(world, &dir.join(FILE))?.and_then(|text| Successor::decode(&text)))
     }
 
-    /// Durable when it returns.
+    /// Writes the file `successor`, which is durable when this returns.
     pub(crate) fn write(&self, world: &World, dir: &Path) -> io::Result<()> {
         replace(world, dir, FILE, self.encode())
     }

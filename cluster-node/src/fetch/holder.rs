@@ -12,7 +12,7 @@ use hyper::Request;
 
 use crate::net::peers::Peers;
 
-/// Requests that run concurrently to a node that accepts only a few chunks per request.
+/// Number of concurrent requests to a node that accepts only a few chunks per request.
 const PARALLEL_REQUESTS: usize = 8;
 /// A fetch stops at this many bytes, in case the node sends large chunks where small ones were expected.
 const MAX_FETCH_BYTES: usize = PART_CHUNKS * CHUNK_BYTES;

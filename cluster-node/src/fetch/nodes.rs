@@ -1,4 +1,4 @@
-//! Fetches the chunks that repair misses, from whichever node has them.
+//! Fetches missing chunks for repair, from whichever node has them.
 
 mod turns;
 
@@ -18,7 +18,7 @@ use crate::storage::repair::Source;
 use crate::tree::Tree;
 use turns::Turns;
 
-/// How long only the parent is asked although it has none of the chunks: it may be fetching them itself.
+/// How long this node asks only its parent, even if the parent has none of the chunks: the parent may be fetching them itself.
 const PARENT_ONLY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Asks the parent first if this node gets everything from it, then the other nodes one after the other.

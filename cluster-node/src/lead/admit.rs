@@ -21,7 +21,7 @@ use crate::storage::position::Position;
 /// How long a member may take to answer a call: half as long as a starting member waits for the answer to its own question.
 const REACH_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Gives a newcomer its id out of the log, and makes it a replica of the leader's own, if there is room.
+/// Gives a newcomer its id, which is the index of a log entry. If there is room, makes it a replica that the leader serves directly.
 pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
     if join.storage_id.len() != 16 {
         return definite(Code::Invalid, "a storage id has 16 bytes");
@@ -98,9 +98,9 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
     Answer::Done(outcome::Kind::Joined(joined))
 }
 
-/// Returns the refusal for a node whose program knows no level after `known`, if the cluster is at a higher one: the node could read
-/// neither log nor snapshots. Nodes of every release stop at this code, and say why. `passed_on`: the lowest level that a connected queue
-/// server knows.
+/// Refuses a node if the cluster's level is higher than `known`, the highest level that the node's program knows: the node could read
+/// neither log nor snapshots. Nodes of every release stop at this error code, and say why. `passed_on` is the lowest level that a connected
+/// queue server knows.
 fn refuses_older_program(level: u32, known: u32, passed_on: u32) -> Option<Answer> {
     if known.max(level::FIRST) >= level {
         return None;
@@ -116,14 +116,14 @@ fn refuses_older_program(level: u32, known: u32, passed_on: u32) -> Option<Answe
     ))
 }
 
-/// Whether a member can be called. One that is starting cannot, and soon stops waiting for the answer to its join.
+/// Whether a member answers calls. A member that is starting does not, and it soon stops waiting for the answer to its join.
 async fn listens(lead: &Lead, node: u64) -> bool {
     timeout(REACH_TIMEOUT, lead.peers.reach(node)).await.is_ok_and(|reached| reached.is_ok())
 }
 
-/// Returns the refusal if a node must not give up its folder, in which `holding` is the last entry that counts. It may give the folder up
-/// if this leader has everything in it, and has a majority without the node, which runs no Raft. The barrier proves that majority. After
-/// it, this leader knows everything that the majority has committed, so an entry that it lacks will never come.
+/// Returns the refusal if a node must not give up its folder, in which `holding` is the last entry that counts. The node may give the
+/// folder up if this leader has everything in it and has a majority without the node, which is not running Raft. The barrier proves that
+/// majority. After the barrier, this leader knows everything that the majority has committed, so an entry that it lacks will never come.
 async fn refuses_older_copy(lead: &Lead, holding: Option<Position>) -> Option<Answer> {
     if let Err(error) = lead.raft.barrier(RPC).await {
         return Some(unavailable(error.to_string()));

@@ -1,7 +1,7 @@
 //! Keys of people and programs: changes them when somebody asks for it, and ends those whose date has come.
 //!
 //! # Invariants
-//! - One wrong clock ends no key before its date: nobody can bring a key back.
+//! - A single wrong clock cannot end a key before its date. This matters because an ended key cannot be restored.
 //!
 //! # What it does not guarantee
 //! - A key ends within some seconds after its date, and later while there is no leader, or if the clock of the leader is slow.
@@ -44,7 +44,7 @@ pub(super) async fn end_due(lead: &Lead, term: u64) {
     }
 }
 
-/// What the clocks of the voters show. `own_ms` is that of this node.
+/// Returns the median time of the voters' clocks. `own_ms` is the time on this node.
 async fn agreed_ms(lead: &Lead, own_ms: u64) -> Option<u64> {
     let voters = lead.view.borrow().voters.clone();
     let reports = lead.reports(&voters).await;
@@ -53,7 +53,7 @@ async fn agreed_ms(lead: &Lead, own_ms: u64) -> Option<u64> {
     median(told.chain([own_ms]).collect(), voters.len())
 }
 
-/// The median of these clocks, or the earlier one of the two in the middle. None if they are not those of a majority.
+/// The median of these clocks, or the earlier one of the two in the middle. None if they are not the clocks of a majority of the voters.
 fn median(mut clocks: Vec<u64>, voters: usize) -> Option<u64> {
     clocks.sort_unstable();
     let middle = clocks.len().checked_sub(1)? / 2;

@@ -20,7 +20,7 @@ use crate::storage::catalogue::nodes::Nodes;
 /// How often the leader checks whether the level can rise. This costs nothing while the leader itself does not agree to a higher one.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Pause before the first check. While the log does not name the leader as a member, or not all have agreed, each further pause is a
+/// Pause before the first check. While the log does not name the leader as a member, or not all nodes have agreed, each further pause is a
 /// quarter longer, up to [`CHECK_INTERVAL`]. So the level of a new cluster rises before other nodes join, or soon after. Otherwise, a node
 /// that joins and is lost would keep the level from rising until it is removed.
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
@@ -55,8 +55,8 @@ enum CheckOutcome {
     Done,
 }
 
-/// Raises the level if all agree. No node is admitted between the last read of the members and the raise, because one with an older program
-/// could not read the log from there on.
+/// Raises the level if all agree. No node is admitted between the last read of the members and the raise, because a node with an older
+/// program could not read the log from there on.
 async fn check(lead: &Lead, term: u64) -> Result<CheckOutcome, ProposeError> {
     let present = lead.catalogue.level();
     let own = lead.agreement.agrees(present);
@@ -101,7 +101,7 @@ fn refused(error: impl ToString) -> ProposeError {
 }
 
 /// Has the members save what a person has decided. A majority of the voters has to do so, not counting those with an older program, which
-/// never agree to a higher level. A single node that holds is enough to keep the level.
+/// never agree to a higher level. A single node that holds the level is enough to keep it from rising.
 pub(super) async fn decide(lead: &Lead, wish: &str) -> Answer {
     let Some(wish) = Wish::of_name(wish) else {
         return definite(Code::Invalid, format!("the level cannot be set to {wish:?}"));
@@ -124,9 +124,9 @@ pub(super) async fn decide(lead: &Lead, wish: &str) -> Answer {
 /// What a node did with a decision.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum SaveOutcome {
-    /// It is on the node's disk.
+    /// The decision is on the node's disk.
     Saved,
-    /// The node's program is one that knows no levels.
+    /// The node runs a program that knows no levels.
     Older,
     /// The node did not answer, or could not write.
     Failed,

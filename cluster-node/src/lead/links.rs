@@ -1,5 +1,5 @@
-//! A leader with a slow link hands over leadership. All writes pass through the leader, and the first node may happen to be a laptop on
-//! weak radio.
+//! A leader with a slow link hands over leadership. All writes pass through the leader, and the first node may happen to be a laptop with
+//! weak Wi-Fi.
 //!
 //! Another voter fetches the same bytes from the leader and from a third voter, several times in a row, with the roles changing in turn.
 //! Only the quickest time of each node counts: a busy machine or network makes a transfer longer, but nothing makes it shorter than the
@@ -17,7 +17,8 @@ use super::Lead;
 
 /// Shortest time between trials while files are written. A trial then takes a fiftieth of a link of 100 Mbit/s.
 const MIN_TRIAL_INTERVAL: Duration = Duration::from_millis(500);
-/// After a trial that was not quick, the leader waits this many times as long as the trial took: whatever made it slow is busy enough.
+/// After a trial that was not quick, the leader waits this many times as long as the trial took: whatever slowed the trial down should not
+/// get more load.
 const REST_FACTOR: u32 = 8;
 /// Time between trials while no files are written, so that a slow leader has handed over before the next write.
 const IDLE_TRIAL_INTERVAL: Duration = Duration::from_secs(20);
@@ -69,7 +70,8 @@ fn others(lead: &Lead) -> Vec<u64> {
 /// Runs trials until one was quick or enough were slow, and returns whether the leader is slow. `turn` counts the trials, so that each node
 /// is judge and rival in turn.
 async fn is_slow(lead: &Lead, others: &[u64], turn: &mut usize) -> bool {
-    // The leader may be sending to this many nodes, and a trial gets only its share of the link. Only twice that time counts as slow.
+    // The leader may be sending to this many nodes, and a trial gets only its share of the link. The leader counts as slow only if it takes
+    // twice as long as that share explains.
     let times = 2 * (others.len() + lead.view.borrow().replicas.len() + 1) as u32;
     let mut trials = Vec::new();
     // Some trials fail while a voter is gone, possibly for a long time.
@@ -110,7 +112,7 @@ fn is_slower(trials: &[Trial], times: u32) -> bool {
         let known = quickest.entry(rival).or_insert((*own, *rivals));
         *known = (known.0.min(*own), known.1.min(*rivals));
     }
-    // No sample is waited for longer than [`SAMPLE`], so the limit stays below that.
+    // The judge waits at most [`SAMPLE`] for a sample, so the limit stays below that.
     let slow = |rivals: Duration| (rivals * times).clamp(SAMPLE_QUICK, SAMPLE * 3 / 4);
     quickest.into_values().all(|(own, rivals)| rivals < SAMPLE / 4 && own > slow(rivals))
 }

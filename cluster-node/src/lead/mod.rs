@@ -5,7 +5,7 @@
 //! - [`membership`]: decides which nodes vote, and removes nodes
 //! - [`upkeep`]: proposes the entries that let old operations be forgotten and chunks be freed
 //! - `level`: raises the level of the cluster; `token`: replaces the token; `keys`: changes and ends keys of people and programs
-//! - `revoke`: looks whether a key or the token has to end
+//! - `revoke`: checks whether a key or the token has to end
 //! - `subscriptions`: passes changes of files on to hooks and mirrors
 //! - `links`: a leader with a slow link hands over leadership
 
@@ -79,9 +79,9 @@ pub struct Lead {
     pub report: watch::Receiver<v1::NodeReport>,
     /// Number of tasks of the leader queue that this node has answered.
     pub led: Arc<AtomicU64>,
-    /// To which level this node agrees.
+    /// The level to which this node agrees.
     pub agreement: Agreement,
-    /// To which level the others agree.
+    /// The levels to which the other nodes agree.
     pub others: Others,
     /// Locked for reading while a node is admitted, and for writing while the level rises. So no node is admitted meanwhile.
     pub admitting: Arc<RwLock<()>>,

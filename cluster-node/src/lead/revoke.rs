@@ -1,5 +1,5 @@
-//! Looks for what must no longer open the cluster: keys whose date has come, and a token that a removed machine knows. An earlier leader
-//! may not have ended them.
+//! Ends credentials that must no longer give access to the cluster: keys whose date has come, and a token that a removed machine knows. An
+//! earlier leader may not have ended them.
 
 use std::time::Duration;
 
@@ -7,10 +7,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Lead, keys, token};
 
-/// How often the leader looks, if any key has a date or a removed machine knows the token.
+/// How often the leader checks, if any key has a date or a removed machine knows the token.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Looks until shutdown.
+/// Checks until shutdown.
 pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
     let mut changes = lead.catalogue.access_changes();
     while shutdown.run_until_cancelled(lead.pause(CHECK_INTERVAL)).await.is_some() {

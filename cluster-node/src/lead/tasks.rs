@@ -20,7 +20,7 @@ use crate::steal::Claim;
 use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Applied;
 
-/// Works on claims side by side, as many as there are credits, until the channel closes or shutdown.
+/// Works on claims concurrently, as many as there are credits, until the channel closes or shutdown.
 pub async fn run(lead: Lead, mut claims: mpsc::Receiver<Claim>, shutdown: CancellationToken) {
     // Each task gets a clone of the `Arc`. A clone of the `Lead` itself would change dozens of reference counts.
     let (lead, working) = (Arc::new(lead), TaskTracker::new());

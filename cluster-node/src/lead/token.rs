@@ -1,8 +1,8 @@
 //! Replaces the secret of the token: when a person asks for it, and after the expulsion of a machine that knows it.
 //!
 //! # Invariants
-//! - The secret is replaced only when no removed node is a member any more. Until then the log still reaches it, and would tell it the new
-//!   one.
+//! - The secret is replaced only when no removed node is a member any more. Until then that node still gets the log, which would tell it
+//!   the new secret.
 //! - Each replacement names the secret before it. So it is done once, however many leaders try.
 
 use bytes::Bytes;
@@ -28,11 +28,11 @@ pub(super) fn is_exposed(lead: &Lead) -> bool {
 /// What happens to the token when a machine that knows it is expelled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Exposure {
-    /// There is no token, or none is known to such a machine.
+    /// There is no token, or no expelled machine knows it.
     None,
-    /// The leader replaces it, unless it has done so already.
+    /// The leader replaces the token, unless it has done so already.
     Ends,
-    /// A person has to replace it.
+    /// A person has to replace the token.
     Lasts,
 }
 
@@ -78,7 +78,7 @@ fn is_leaving(lead: &Lead) -> bool {
     lead.catalogue.access().is_none_or(|access| access.removed.iter().any(|node| is_member(&view, *node)))
 }
 
-/// `current` counts only while the log has never replaced the token.
+/// Returns the command that replaces the token's secret. `current` is used only if the log has never replaced the token.
 fn change(lead: &Lead, current: &Token, secret: [u8; SECRET_BYTES]) -> command::Kind {
     let latest = lead.catalogue.access().and_then(|access| access.secrets().first().cloned());
     command::Kind::ChangeToken(v1::ChangeToken {

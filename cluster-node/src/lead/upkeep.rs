@@ -11,7 +11,8 @@ use super::Lead;
 use crate::raft::ProposeError;
 use crate::storage::catalogue::Applied;
 
-/// Shortest and longest time between two looks. It is a fiftieth of the time after which the first entry may be due.
+/// Shortest and longest time between two checks. Within these bounds, the time is a fiftieth of the Expire or Collect interval, whichever
+/// is shorter.
 const CHECK_INTERVAL_RANGE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(2));
 /// Interval between Collects when the disk is nearly full: the space of deleted files is needed soon, but each
 /// Collect may force running uploads to resend chunks.
@@ -31,8 +32,8 @@ pub async fn run(lead: Lead, shutdown: CancellationToken) {
         }
         let Some(term) = lead.leading_term() else { continue };
         if upkeep.term != term {
-            // The previous leader may have just proposed both. If they were due at once, a few changes of leader
-            // would forget operations and free chunks that are only a minute old.
+            // The previous leader may have just proposed an Expire and a Collect. If they were due at once, a few changes of leader would
+            // forget operations and free chunks that are only a minute old.
             upkeep = Upkeep::begin(term);
         }
         if let Err(error) = upkeep.propose_due(&lead, term).await {

@@ -17,10 +17,10 @@ use super::Neighbours;
 
 /// How long a cluster may take to say which mirrors it keeps.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-/// Maximum number of places to visit. If there are more, the mirror is refused, because the check would take too long.
+/// Maximum number of mirror destinations to visit. If there are more, the mirror is refused, because the check would take too long.
 const MAX_DESTINATIONS: usize = 64;
 
-/// Follows the mirrors from where `to` leads. Fails if they lead back to the prefix.
+/// Follows all mirrors that begin at the destination of `to`, and so on. Fails if they lead back to the prefix.
 pub(crate) async fn check(neighbours: &Neighbours, prefix: &str, to: &v1::Mirror) -> Result<(), String> {
     let own = &neighbours.0.config.cluster_name;
     let (mut next, mut seen) = (vec![(to.cluster.clone(), to.prefix.clone())], BTreeSet::new());

@@ -14,17 +14,17 @@ use tokio_util::sync::CancellationToken;
 use super::{Neighbours, lock};
 use crate::folder;
 
-/// Shortest time between two looks at the registry.
+/// Shortest time between two reads of the registry.
 const MIN_READ_INTERVAL: Duration = Duration::from_millis(250);
 /// How often the node looks for copies that no client asks about any more.
 const IDLE_COPY_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// How often the known clusters are written to their file while no address changes.
 const SAVE_INTERVAL: Duration = Duration::from_secs(30);
-/// Name of the file in the node's folder.
+/// Name of the file with the known clusters, in the node's folder.
 const FILE: &str = "neighbours";
 /// Name of the folder inside the node's folder in which this machine keeps its data as a member of the registry.
 const MEMBER_DIR: &str = "drip";
-/// Largest size that the file can have, in bytes.
+/// Maximum size of [`FILE`], in bytes.
 const MAX_FILE_BYTES: usize = gossamer_registry::CLUSTERS * gossamer_registry::record::RECORD_BYTES * 2;
 
 /// The registry where clusters find each other, and the secret that they share.
@@ -157,7 +157,8 @@ impl Follower {
         if self.read.is_none_or(|read| read.elapsed() >= REFRESH) {
             self.read(neighbours).await;
         }
-        // A name stays taken while the registry lacks its record: an emptied registry gives no names away.
+        // A name stays taken while the registry lacks its record: otherwise any cluster could take any name once the registry has been
+        // emptied.
         let taken = neighbours.taken();
         if taken.is_empty() && neighbours.0.config.view.borrow().leading {
             self.write(neighbours).await;
@@ -185,7 +186,8 @@ impl Follower {
         if !announce && self.written.as_ref().is_some_and(|written| written.when.elapsed() < REFRESH) {
             return;
         }
-        // The beat follows the clock. Otherwise a leader that restarted in the same term would begin with beats that others consider old.
+        // The record's `beat` counter follows the clock. Otherwise a leader that restarted in the same term would begin with beats that
+        // others consider old.
         self.beat = record.beat.max(neighbours.now_ms());
         let record = gossamer_registry::Record { beat: self.beat, ..record };
         let published = self.registry.publish(&record.seal(&self.key), announce).await;

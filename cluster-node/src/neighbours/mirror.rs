@@ -8,11 +8,11 @@
 //! - A file is deleted in the other cluster because it was deleted here, or in the first comparison, to which a user has agreed. Later
 //!   comparisons delete nothing: a cluster that was restored from a backup may lack files that were not deleted, and the mirror may have
 //!   the last copies.
-//! - A file that gets another name is deleted under the old one only when it is there under the new one.
+//! - A file that gets another name is deleted under the old one only after the other cluster has it under the new name.
 //!
 //! # What it does not guarantee
-//! - That a deleted file stays away if a former leader was storing it at that moment.
-//! - That other clients do not write there. Their files are overwritten or deleted when this cluster has a change for them.
+//! - A deleted file may come back if a former leader was storing it at that moment.
+//! - Other clients may write to the mirror's destination. Their files are overwritten or deleted when this cluster has a change for them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,10 +27,10 @@ use tokio::sync::Mutex;
 use super::send::{CopyProgress, Files, store};
 use super::{Neighbours, circle};
 
-/// Files that are compared or copied side by side. Large ones wait for their share of the memory for all copies.
+/// Number of files that are compared or copied concurrently. Large ones wait for their share of the memory for all copies.
 const PARALLEL_FILES: usize = 16;
 
-/// A folder of this cluster, and its place in another one.
+/// A folder of this cluster, and its destination in another cluster.
 pub(crate) struct Mirror {
     neighbours: Neighbours,
     files: Files,
@@ -54,8 +54,8 @@ impl Mirror {
         followed
     }
 
-    /// Compares the next names after this one here and there, and makes their files equal. Returns the last of these names, or `None` if
-    /// there are no more. Files that are only there are deleted if `deletes` is set.
+    /// Compares the next page of names after `after` in both clusters, and makes their files equal. Returns the last of these names, or
+    /// `None` if there are no more. Files that only the other cluster has are deleted if `deletes` is set.
     pub(crate) async fn compare(&self, after: &str, deletes: bool) -> Result<Option<String>, String> {
         if after.is_empty() {
             circle::check(&self.neighbours, &self.prefix, &self.to).await?;
@@ -104,7 +104,8 @@ impl Mirror {
         Ok(end)
     }
 
-    /// Makes files equal, those that are gone here last. They may have other names now, and the other cluster might have the only copy.
+    /// Makes these files equal in both clusters. Files that are gone here come last: they may have been renamed, and the other cluster
+    /// might have the only copy.
     async fn equal_all(&self, there: &Client, names: BTreeSet<String>) -> Result<(), String> {
         let catalogue = self.neighbours.0.config.catalogue.clone();
         let is_gone = move |name: &String| matches!(catalogue.file(name), Ok(None));
@@ -163,7 +164,7 @@ impl Mirror {
         }
     }
 
-    /// The present record in this cluster, even if another node leads it by now.
+    /// Returns the file's current record in this cluster, even if another node is the leader by now.
     async fn record(&self, name: &str) -> Result<Option<FileRecord>, String> {
         self.files.raft.barrier(RPC).await.map_err(|error| error.to_string())?;
         let (catalogue, name) = (self.neighbours.0.config.catalogue.clone(), name.to_owned());
@@ -204,7 +205,7 @@ impl Mirror {
     }
 }
 
-/// Whether two names have the same content and attributes, or both are not there.
+/// Whether two names have the same content and attributes, or both are absent.
 fn is_equal(one: Option<&Info>, other: Option<&Info>) -> bool {
     let known = |info: &Info| (info.size, info.blake3, info.attributes);
     one.map(known) == other.map(known)

@@ -89,7 +89,7 @@ struct NeighboursInner {
     room: Semaphore,
     /// Copies that succeeded recently, newest last.
     sent: Mutex<VecDeque<(Bytes, v1::FileSending)>>,
-    /// The settings with which a registry was last asked.
+    /// The settings that were used for the last attempt to read a registry.
     last_settings: Mutex<keep::Settings>,
 }
 

@@ -83,8 +83,8 @@ pub(crate) async fn ping(
 }
 
 impl Nodes<'_> {
-    /// Asks every member and returns the round-trip times, this node included. Of the nodes that the leader does not serve itself, all
-    /// that are present are asked.
+    /// Asks every member and returns the round-trip times, this node included. Nodes that the leader does not serve itself are asked if
+    /// they have a place in the tree.
     async fn ping(&self, view: &View, deadline: Instant) -> Vec<NodePong> {
         let further = self.tree.present();
         let members: BTreeSet<u64> =

@@ -184,7 +184,7 @@ pub(super) async fn store(
     moved: &CopyProgress,
 ) -> Result<Put, Failure> {
     moved.size.store(record.size, Ordering::Relaxed);
-    // Small files are copied side by side, large ones two or three at a time, as each uses up to 64 MiB of memory.
+    // Many small files are copied concurrently, large ones two or three at a time, as each uses up to 64 MiB of memory.
     let room = mib(record.size.min(MAX_BYTES_PER_COPY)) + 1;
     let _room = neighbours.0.room.acquire_many(room).await.map_err(|_| stopping())?;
     moved.queued.store(false, Ordering::Relaxed);

@@ -21,7 +21,7 @@ impl OwnAddress {
         OwnAddress { host, control_port, data_port, queues: Vec::new() }
     }
 
-    /// Adds the queue servers that this node knows by itself, at the addresses that it uses.
+    /// Adds the queue servers on this machine and in this node's settings, at the addresses that it uses.
     pub fn with_queues(self, queues: Vec<String>) -> Self {
         OwnAddress { queues, ..self }
     }
@@ -36,7 +36,7 @@ impl OwnAddress {
         self.at(self.data_port)
     }
 
-    /// Returns the queue servers that this node knows by itself, at addresses that other nodes can use. Host names and
+    /// Returns the queue servers on this machine and in this node's settings, at addresses that other nodes can use. Host names and
     /// link-local addresses are left out, because they may mean another machine elsewhere.
     pub fn queue_servers(&self) -> Vec<String> {
         let is_elsewhere = |ip: IpAddr| matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local());

@@ -32,8 +32,8 @@ pub struct Address {
     pub data: String,
 }
 
-/// Version of a node's address, as counted by the node itself. If two queue servers report different addresses, the one
-/// with the later version is right.
+/// Version of a node's report of its address, as counted by the node itself. If two queue servers report different addresses, the one with
+/// the later version is right.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ReportVersion {
     /// Counts the starts of the node's folder.

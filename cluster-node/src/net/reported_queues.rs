@@ -1,7 +1,8 @@
 //! Queue servers that other nodes report. They are soft state, learned from the queue servers' directories and never written to disk.
 //!
-//! A node reports the queue servers that it knows by itself. So each node learns of all of them, however it found the first one. Where
-//! broadcasts are blocked, a machine is given the address of one other at its start, and not those of machines that join later.
+//! A node reports the queue servers on its machine and in its settings. So each node learns of all of them, however it found the first one.
+//! Where broadcasts are blocked, a machine is given the address of one other machine at its start, but not the addresses of machines that
+//! join later.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};

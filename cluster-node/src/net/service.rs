@@ -51,11 +51,11 @@ pub struct Service {
     pub tickets: Arc<Tickets>,
     /// Makes this node's report.
     pub reporter: Reporter,
-    /// To which level this node agrees.
+    /// The level to which this node agrees.
     pub agreement: Agreement,
     /// Address of this node's data port.
     pub own_address: OwnAddress,
-    /// Is given the epoch in which this node is to go on alone.
+    /// Receives the epoch in which this node is to go on alone.
     pub recovery: watch::Sender<Option<u64>>,
 }
 
@@ -192,7 +192,7 @@ impl Peer for Service {
 }
 
 impl Service {
-    /// Makes this node go on alone in an epoch after `last`, which is returned. Refuses if a leader still has a majority.
+    /// Makes this node go on alone in an epoch after `last`, and returns that new epoch. Refuses if a leader still has a majority.
     async fn go_on_alone(&self, last: u64) -> Result<u64, Status> {
         // A node that lags has a leader, too.
         match self.raft.barrier(LEADER_SEARCH_TIMEOUT).await {

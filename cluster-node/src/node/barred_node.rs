@@ -56,7 +56,7 @@ pub(super) async fn suspend(
     Ok(barred)
 }
 
-/// A node that takes no part.
+/// A node whose folder is barred, and which therefore takes no part in its cluster.
 pub(super) struct BarredNode {
     pub(super) config: Config,
     pub(super) admission: AdmissionClient,

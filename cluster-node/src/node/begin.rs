@@ -6,9 +6,9 @@
 //!   entries under equal ids, and no node could tell them apart. If a leader has a majority without this node, no later term has had a
 //!   leader, and the node keeps its term. Otherwise it begins with a new term beyond its last one. The upper bits of that term are the
 //!   time, and the lower ones are random.
-//! - A wrong clock does not make a term come twice. The time only ensures that a node that starts later begins with a later term. That
-//!   matters if a majority goes on with older copies: the one node that still has more is then outvoted and keeps its files, instead of
-//!   outvoting all the others.
+//! - A wrong clock does not cause a term to be used twice. The time only ensures that a node that starts later begins with a later term.
+//!   That matters if a majority goes on with older copies: the one node that still has more is then outvoted and keeps its files, instead
+//!   of outvoting all the others.
 
 use std::io;
 use std::time::Duration;
@@ -24,9 +24,10 @@ use crate::identity::Member;
 use crate::raft::promised;
 use crate::storage::open::Storage;
 
-/// Number of terms for each second. A node whose folder and clock were both set back draws a former term again once in this many times.
+/// Number of terms for each second of the clock. If a node's folder and clock were both set back, its chance to draw a former term again is
+/// one in this number.
 const TERMS_PER_SECOND: u64 = 65_536;
-/// How long queue servers have to report what they remember if the cluster has a leader. One more node is not urgent then.
+/// How long queue servers have to report what they remember if the cluster has a leader. Such a cluster does not urgently need this node.
 const RECALL_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// Returns what the folder lacks if it was set back. The node must then not take part.

@@ -9,7 +9,7 @@
 //!   folder was started, on another machine, the original must not count as an older copy.
 //!
 //! # What it does not guarantee
-//! - An older copy goes unnoticed if no machine that knows better answers before that first barrier.
+//! - An older copy goes unnoticed if no machine that remembers a later state answers before that first barrier.
 
 use std::fmt;
 use std::sync::Arc;

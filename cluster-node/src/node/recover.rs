@@ -3,8 +3,9 @@
 //! # Invariants
 //! - The folder is barred until everything is done. An interrupted recovery goes on at the next start, and older programs refuse the
 //!   folder.
-//! - The node does not go on alone if it finds a leader: the majority is back, or another node has gone on alone meanwhile. As long as
-//!   nothing has changed that cannot be built anew, the node then starts as the member that it was. Later it counts as diverged.
+//! - The node does not go on alone if it finds a leader: the majority is back, or another node has gone on alone meanwhile. As long as the
+//!   recovery has changed only what can be rebuilt, the node then starts as the member that it was. After that point, it counts as
+//!   diverged.
 //! - The former log is kept.
 //!
 //! # What it does not guarantee
@@ -71,7 +72,7 @@ fn order(why: &str) -> Option<(u64, bool)> {
     }
 }
 
-/// Does the steps that are left, unless the cluster `is_led`.
+/// Carries out the remaining steps of the recovery, unless `is_led` finds that the cluster has a leader.
 pub(super) async fn recover<'a>(
     config: &Config,
     folder: &mut Folder,
@@ -115,8 +116,8 @@ pub(super) async fn recover<'a>(
     Ok(folder.recovered(epoch)?)
 }
 
-/// Renames a log that another recovery with the same number has left. There is one if the cluster ignored that recovery, and the node came
-/// back to it.
+/// Renames a log that another recovery with the same number has left. Such a log exists if the cluster ignored that recovery, and the node
+/// rejoined the cluster.
 fn make_room(files: &dyn Files, dir: &Path, before: &str) -> io::Result<()> {
     if !files.exists(&dir.join(before))? {
         return Ok(());

@@ -69,7 +69,7 @@ impl Node {
             Ok(None) => {}
             // A task has failed meanwhile, so this is no clean stop.
             Ok(Some(panicked)) => return Err(RunError::Failed(panicked)),
-            // Nothing acknowledged depends on it.
+            // No acknowledged write depends on the tasks that are still running.
             Err(_) => tracing::warn!("something was still under way {:?} after the stop began", limits::STOP),
         }
         self.failed().now_or_never().map_or(Ok(()), |why| Err(RunError::Failed(why)))
@@ -82,7 +82,7 @@ impl Node {
         data: Bound,
         stop: &CancellationToken,
     ) -> impl Future<Output = Result<(), tonic::transport::Error>> + use<> {
-        // Each queue server may hand out all the credits that it was offered. With more than [`MAX_BUSY_QUEUE_SERVERS`] of them, the
+        // Each queue server may hand out all the credits that it was offered. With more than [`MAX_BUSY_QUEUE_SERVERS`] queue servers, the
         // channel is the limit.
         let (leader_claims, leader_tasks) =
             mpsc::channel(limits::LEADER_CREDITS as usize * MAX_BUSY_QUEUE_SERVERS);
@@ -144,7 +144,7 @@ impl Node {
             // The queue servers that were asked may know only the recovered nodes.
             match self.raft.barrier(limits::RPC).await {
                 Err(BarrierError::NoLeader) => return expelled,
-                // The node ends for that reason.
+                // Raft has stopped, and another branch of `serve` ends the node for that reason.
                 Err(BarrierError::Stopped(_)) => return std::future::pending().await,
                 // A node that lags has a leader, too.
                 Ok(_) | Err(BarrierError::Late) => self.admission.memory.ignore(epoch).await,

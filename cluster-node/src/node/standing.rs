@@ -55,7 +55,7 @@ fn standing(view: &View, missing_chunks: u64) -> Standing {
 mod tests {
     use super::*;
 
-    /// A node is whole when it has a place in the cluster, as voter, as replica or in the tree, and every chunk.
+    /// A node counts as `Whole` when it has a place in the cluster, as voter, as replica or in the tree, and every chunk.
     #[test]
     fn when_it_is_whole() {
         let outside = View { id: 3, voters: vec![1, 2, 4], ..View::default() };

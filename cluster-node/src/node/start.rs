@@ -1,4 +1,4 @@
-//! Puts the parts of a node together. Of these, only Raft already runs.
+//! Puts the parts of a node together. Only Raft is started here.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;

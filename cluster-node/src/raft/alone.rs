@@ -3,8 +3,8 @@
 //! # Invariants
 //! - The snapshot's index lies beyond any that other nodes can have reached. Ids of nodes and versions of files are indexes, so none is
 //!   given twice.
-//! - The history of terms names this node as the leader from the log's end to the snapshot. A node whose log ends differently finds out by
-//!   that.
+//! - The history of terms names this node as the leader from the log's end to the snapshot. From this, a node whose log ends differently
+//!   detects that it has diverged.
 //! - If this is interrupted, it can be repeated.
 
 use std::io;
@@ -28,7 +28,7 @@ use crate::storage::refill::Refill;
 const INDEX_STEP: u64 = 10_000_000_000;
 
 /// Applies the log and builds the snapshot, for `node` with the folder `dir`. Raft must not run meanwhile. `decide` is called before the
-/// first change that cannot be taken back: until then only the catalogue differs, which can be built anew.
+/// first change that cannot be taken back: until then only the catalogue differs, which can be rebuilt.
 pub async fn go_on_alone(
     world: &World,
     dir: &Path,

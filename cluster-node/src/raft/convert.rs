@@ -102,8 +102,8 @@ pub(super) fn raised_to<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> Opt
     raised.max()
 }
 
-/// Empties the entries that only programs with a level after `highest` know. Used only to put a known bug back, which tests have to find:
-/// the catalogue of such a node differs from all others.
+/// Blanks the entries that raise the level above `highest`. Used only to reintroduce a known bug, which tests have to find: the catalogue
+/// of such a node differs from all others.
 pub(super) fn skip_later(entries: &mut [Entry], highest: u32) {
     for entry in entries {
         if raised_to([&*entry]).is_some_and(|level| level > highest) {

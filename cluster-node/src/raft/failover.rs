@@ -8,7 +8,7 @@
 //! # Invariants
 //! - A leader counts as dead only if its port refuses connections, or if a later process answers there. Silence shows nothing, so a
 //!   connection that was closed by keep-alive changes nothing.
-//! - Only the time of an election depends on this module, not its result: a lease spares needless elections and protects no data.
+//! - Only the time of an election depends on this module, not its result: a lease prevents needless elections and protects no data.
 //! - A living leader stays unless a majority of the voters considers it dead. That happens only if its machine begins to reject
 //!   connections, so that clients cannot reach it either.
 //!
@@ -38,7 +38,7 @@ use crate::net::peers::Peers;
 const ELECTION_STAGGER: Duration = Duration::from_millis(30);
 /// Pause before a voter asks for votes again. If the first election is still going on, another one would only delay it.
 const ELECTION_RETRY_PAUSE: Duration = Duration::from_millis(60);
-/// Number of times that a voter asks. After that, openraft's own timeout has expired.
+/// Number of times that a voter asks for votes. After that, openraft's own timeout has expired.
 const ELECTION_ATTEMPTS: u32 = 4;
 /// Pause before a voter connects to the leader's port again: a process that ends may accept connections for some milliseconds after it has
 /// closed others.
@@ -47,23 +47,23 @@ const PROBE_PAUSE: Duration = Duration::from_millis(10);
 const PROBE_ATTEMPTS: u32 = 20;
 /// First pause before a voter asks a leader again which process it is. A node that has just started does not know the leader's address yet.
 const FIRST_IDENTIFY_PAUSE: Duration = Duration::from_millis(50);
-/// Longest such pause, for a voter that cannot connect to its leader.
+/// Longest pause before a voter asks a leader again which process it is. This matters for a voter that cannot connect to its leader.
 const MAX_IDENTIFY_PAUSE: Duration = Duration::from_secs(2);
 /// Shortest time between two signals that this node follows, however many entries it accepts.
 const MIN_NOTIFY_INTERVAL: Duration = Duration::from_millis(HEARTBEAT_MS / 2);
 
-/// What the node's gRPC service notices. Clones share it.
+/// Signals from the node's gRPC service that show whether the leader is alive. Clones share them.
 #[derive(Clone, Default)]
 pub(super) struct LeaderSignals(Arc<SignalsInner>);
 
 #[derive(Default)]
 struct SignalsInner {
-    /// An append stream has ended that carried more than a heartbeat.
+    /// Notified when an append stream breaks, or ends after it has carried more than a heartbeat.
     broken: Notify,
-    /// A candidate was refused.
+    /// Notified when this node refuses a candidate.
     refused: Notify,
     followed: Mutex<LastAppend>,
-    /// This node accepts heartbeats or entries.
+    /// Notified when this node accepts heartbeats or entries.
     follows: Notify,
 }
 
@@ -190,7 +190,7 @@ impl Voter {
     async fn process(&self, leader: u64) -> Process {
         let mut pause = FIRST_IDENTIFY_PAUSE;
         loop {
-            // As long as the address is not known, looking again costs nothing.
+            // As long as the address is not known, checking again costs nothing.
             if let Some(address) = self.peers.of(leader) {
                 if let Some(report) = self.peers.report(leader, StateRequest::default()).await {
                     return Process { address: address.control, run: report.run };
@@ -210,7 +210,7 @@ impl Voter {
         if self.raft.handle_transfer_leader(TransferLeaderRequest::new(vote, leader, None)).await.is_err() {
             return;
         }
-        // A candidate that this voter has refused will hardly win: its log is shorter, or it found out first that the leader is dead. So
+        // A candidate that this voter has refused is unlikely to win: its log is shorter, or it found out first that the leader is dead. So
         // this voter need not wait for it any longer.
         let _ =
             timeout(ELECTION_STAGGER * turn(&now.voters, leader, now.id), self.signals.0.refused.notified())

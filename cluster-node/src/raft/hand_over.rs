@@ -68,9 +68,9 @@ impl Handle {
     }
 }
 
-/// Returns the successors in the order in which they are tried. Those that hold every chunk come first, because others
-/// may have to fetch chunks before they can commit files. Of these, the first is the one with most of the log.
-/// `matched` has the last entry that each node has acknowledged.
+/// Returns the successors in the order in which they are tried. Those that hold every chunk come first, because others may have to fetch
+/// chunks before they can commit files. Within each group, the node with the longest log comes first. `matched` has the last entry that
+/// each node has acknowledged.
 fn in_order(successors: &[u64], matched: Vec<(u64, u64)>, whole: &BTreeSet<u64>) -> Vec<u64> {
     let mut order = matched;
     order.retain(|(node, _)| successors.contains(node));

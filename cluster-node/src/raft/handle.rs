@@ -38,7 +38,7 @@ use crate::storage::snapshot::Snapshots;
 /// Why a proposal did not succeed.
 #[derive(Debug, thiserror::Error, Clone, PartialEq, Eq)]
 pub enum ProposeError {
-    /// The proposal is certainly not in the log. This node does not lead that term, or has not heard a quorum lately.
+    /// The proposal is certainly not in the log. This node does not lead that term, or has not heard from a quorum lately.
     #[error("this node does not lead")]
     NotLeader {
         /// The leader, if known.
@@ -118,7 +118,7 @@ impl Handle {
     }
 
     /// Makes this node the only member and voter of a new cluster. Does nothing if the log has entries. Only one node may ever call this:
-    /// two would be two clusters.
+    /// if two did, they would found two clusters.
     pub async fn initialize(&self) -> Result<(), ProposeError> {
         match self.shared.raft.initialize(BTreeMap::from([(self.id(), ())])).await {
             Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
@@ -192,8 +192,8 @@ impl Handle {
             .collect()
     }
 
-    /// The other nodes that have not acknowledged anything for this long. Empty unless this node leads; right after an
-    /// election all those that have not answered it yet are among them.
+    /// The other nodes that have not acknowledged anything for this long. Empty unless this node leads; right after an election, this
+    /// includes all nodes that have not answered the new leader yet.
     pub fn silent(&self, longer_than: Duration) -> Vec<u64> {
         let metrics = self.shared.raft.metrics();
         let metrics = metrics.borrow_watched();

@@ -9,7 +9,7 @@
 //! - [`raise`]: raises the level of the cluster
 //! - [`feed`], [`relay`]: pass log and read index on to nodes that the leader does not serve itself
 //! - [`diverged`]: detects a leader that lacks committed entries, with the help of [`terms`]
-//! - [`failover`]: elects a new leader at once when the process of the old one has ended; [`ticks`]: lets openraft's timer rest
+//! - [`failover`]: elects a new leader at once when the process of the old one has ended; [`ticks`]: pauses openraft's timer
 //! - [`alone`]: makes a node the only voter, with a new log
 //! - [`types`], [`convert`]: openraft's types, and the conversion to and from messages
 //!

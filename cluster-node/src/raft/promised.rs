@@ -97,9 +97,9 @@ pub async fn last_change(log: &Log, applied: Option<Position>) -> io::Result<Opt
     purged(log)
 }
 
-/// Returns whether this node still has everything that matters of `entry`, which it once knew to be committed. `own` is the last entry that
-/// it now knows to be committed. If `entry` comes before `own`, nothing is missing: the log holds the entry or has held it, or a later
-/// leader went on without it, with a majority and with this node.
+/// Returns whether this node has lost nothing of `entry`, which it once knew to be committed. `own` is the last entry that it now knows to
+/// be committed. If `entry` comes before `own`, nothing is missing: the log holds the entry or has held it, or a later leader went on
+/// without it, with a majority and with this node.
 pub async fn holds(log: &Log, own: Option<Position>, entry: Position) -> io::Result<bool> {
     if own.is_some_and(|own| entry <= own) {
         return Ok(true);
@@ -110,8 +110,8 @@ pub async fn holds(log: &Log, own: Option<Position>, entry: Position) -> io::Res
     Ok(to_position(decode_entry(encoded)?.log_id) == entry)
 }
 
-/// Finds the last entry that is both committed and on disk. An entry that is committed now is on disk a moment later. So each look confirms
-/// what the one before has seen, even under a constant stream of entries.
+/// Finds the last entry that is both committed and on disk. An entry that is committed now is on disk a moment later. So each update
+/// confirms what the previous update has seen, even under a constant stream of entries.
 #[derive(Default)]
 pub(super) struct ConfirmedTracker(Mutex<TrackerState>);
 
@@ -150,7 +150,7 @@ impl Handle {
         terms.last().is_some_and(|last| entry.index <= last.index) && terms.lacking([entry]).is_none()
     }
 
-    /// Returns the last of these entries, all known to be committed, that this node has, and the last entry of its log.
+    /// Returns the last entry of `known` that this node has, and the last entry of its log. All entries in `known` are committed.
     pub async fn held(&self, mut known: Vec<Position>) -> io::Result<(Option<Position>, Option<Position>)> {
         let (log, applied) = (&self.shared.log, self.view().borrow().applied);
         known.sort_unstable();
@@ -266,7 +266,7 @@ mod tests {
         }
     }
 
-    /// A committed entry is confirmed only when the disk has it. Under a constant stream of entries, the next look confirms it. An entry
+    /// A committed entry is confirmed only when the disk has it. Under a constant stream of entries, the next update confirms it. An entry
     /// that a later leader has replaced confirms nothing.
     #[test]
     fn committed_and_flushed() {

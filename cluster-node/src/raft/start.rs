@@ -53,7 +53,7 @@ pub struct Config {
     pub log: Log,
     /// The catalogue. It is restored from the current snapshot if entries between it and the log are missing.
     pub catalogue: Arc<Catalogue>,
-    /// The place where snapshots are built, received and read.
+    /// Builds, receives and reads snapshots.
     pub snapshots: Arc<Snapshots>,
     /// The chunks, which are synced before a snapshot counts.
     pub chunks: Arc<Chunks>,
@@ -114,8 +114,9 @@ fn settings(cluster: &[u8], compaction: Compaction) -> Result<openraft::Config, 
         enable_leader_restore: Some(false),
         // Accepted writes wait in this channel; a leader works on that many tasks at once.
         api_channel_size: Some(u64::from(limits::LEADER_CREDITS)),
-        // The leader sends a follower again what the follower's disk has lost after it had called it durable. Otherwise openraft would send
-        // it later entries in vain until another node leads, and would take its refusals for signs of a quorum.
+        // If a follower's disk has lost entries that the follower had reported as durable, the leader sends them again. Otherwise openraft
+        // would keep sending later entries, which the follower refuses, until another node leads, and would count these refusals towards a
+        // quorum.
         allow_log_reversion: Some(true),
         ..openraft::Config::default()
     };

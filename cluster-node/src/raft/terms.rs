@@ -232,7 +232,7 @@ impl Terms {
         others.into_iter().find_map(|other| Some((history.lacking(other)?, other)))
     }
 
-    /// Writes the file, and syncs it: after a recovery no log has what it says. Blocking.
+    /// Writes the file, and syncs it: after a recovery, this history cannot be rebuilt from any log. Blocking.
     pub(super) fn write(&self) -> io::Result<()> {
         let text = self.history().encode(&self.storage_id);
         replace(&self.world, &self.dir, FILE, text)

@@ -1,8 +1,8 @@
-//! Lets openraft's timer rest while nothing can be due.
+//! Pauses openraft's timer while nothing can be due.
 //!
 //! openraft checks a hundred times a second whether a heartbeat or an election is due, and each check wakes all tasks that follow its
-//! state. A follower that has just heard its leader need not check at all, nor does a node without a vote. A leader without changes is told
-//! here when to send a heartbeat: half as often as openraft would, as long as a quorum answers.
+//! state. A follower that has just heard from its leader need not check at all, nor does a replica. This module tells an idle leader when
+//! to send a heartbeat: half as often as openraft would, as long as a quorum answers.
 //!
 //! # Invariants
 //! - The timer runs again before an election can be due, so no election begins later than it would with openraft alone.
@@ -22,26 +22,26 @@ use super::types::Raft;
 use super::view::View;
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(HEARTBEAT_MS);
-/// Interval between the heartbeats of a leader without changes, after one that a quorum has answered within [`HEARTBEAT_INTERVAL`].
+/// Interval between the heartbeats of an idle leader, if a quorum has answered the last heartbeat within [`HEARTBEAT_INTERVAL`].
 const IDLE_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(HEARTBEAT_MS * 2);
-/// How long the timer rests after a follower has heard its leader.
+/// How long the timer is paused after a follower has heard from its leader.
 const TIMER_PAUSE: Duration = Duration::from_millis(HEARTBEAT_MS * 5 / 2);
 
-// The lease of a leader that is known to be dead does not delay an election: openraft first checks a fifth of a heartbeat after the rest.
+// The lease of a leader that is known to be dead does not delay an election: openraft first checks a fifth of a heartbeat after the pause.
 const _: () = assert!(HEARTBEAT_MS * 5 / 2 + HEARTBEAT_MS / 5 < ELECTION_MIN_MS);
-// While the next heartbeat is in time, the timer of a follower does not run.
+// As long as heartbeats arrive in time, the timer of a follower does not run.
 const _: () = assert!(IDLE_HEARTBEAT_INTERVAL.as_millis() < TIMER_PAUSE.as_millis());
 
 /// What a node needs the timer for.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum TimerRole {
-    /// For heartbeats. A quorum has just answered the last ones.
+    /// The node needs the timer for heartbeats. A quorum has just answered the last ones.
     Leader,
-    /// For the election after the leader has fallen silent.
+    /// The node needs the timer for the election after the leader has fallen silent.
     Follower,
-    /// For nothing: it has no vote.
+    /// The node does not need the timer, because it is no voter.
     Replica,
-    /// Possibly for an election right now.
+    /// The node may need the timer for an election right now.
     Other,
 }
 
@@ -92,7 +92,7 @@ pub(super) async fn run(raft: Raft, signals: LeaderSignals, mut view: watch::Rec
         };
         tokio::select! {
             changed = view.changed() => if changed.is_err() { return },
-            // The rest begins anew with each heartbeat, so that it does not end while they come.
+            // Each heartbeat restarts the pause, so that it does not end while heartbeats keep arriving.
             () = signals.follows(), if role == TimerRole::Follower => {}
             () = due, if next.is_some() => {}
         }

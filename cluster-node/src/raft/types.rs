@@ -36,7 +36,7 @@ pub(super) type RpcError = openraft::errors::RPCError<Types>;
 #[derive(Clone)]
 pub(crate) struct Proposal {
     pub(super) encoded: Bytes,
-    /// What is proposed instead of a batch, which is then empty.
+    /// A raise of the level that is proposed instead of a batch. `encoded` is then empty.
     pub(super) raise: Option<v1::Raise>,
     /// The encoded log entry that the batch was read from, and its log id, so that the entry can be passed on unchanged.
     pub(super) entry: Option<(LogId, Bytes)>,

@@ -19,7 +19,7 @@ impl Server {
         }
         let Some(access) = self.catalogue.access() else { return Some(unavailable("no catalogue here yet")) };
         access.clients.check(by, Rights::READ, EVERYTHING).err()?;
-        // A program from before there were keys names no file.
+        // A program that is older than client keys names no file.
         if let Err(missing) = access.clients.check(by, Rights::READ, &serve.name) {
             return Some(rights::refused(&access.clients, by, &missing));
         }
@@ -36,7 +36,7 @@ impl Server {
         }
     }
 
-    /// Whether the record names these chunks: itself, or in its hash lists from `first` on. None if a list cannot be read here.
+    /// Whether the record names these chunks, either directly or in its hash lists from `first` on. None if a list cannot be read here.
     fn contains(&self, record: &FileRecord, first: u64, hashes: &[Hash]) -> Option<bool> {
         let named = Hash::list(&record.chunks).unwrap_or_default();
         if hashes.iter().all(|hash| named.contains(hash)) {

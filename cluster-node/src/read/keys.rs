@@ -31,7 +31,7 @@ fn login(clients: &ClientKeys, by: u64, id: &str) -> v1::Keys {
     v1::Keys { keys: keys.into_iter().collect(), next: None }
 }
 
-/// A key that does not own everything sees itself, and what others may do where it owns something.
+/// Returns one page of keys. A key that does not own everything sees itself, and the rights of other keys in the scopes that it owns.
 fn page(clients: &ClientKeys, by: u64, from: &v1::ReadKeys) -> v1::Keys {
     let owns = |scope: &str| clients.check(by, Rights::OWN, scope).is_ok();
     let (mut keys, mut room) = (Vec::new(), LIST_PAGE);
@@ -84,7 +84,8 @@ mod tests {
     use super::*;
     use crate::storage::catalogue::client_keys::ClientKey;
 
-    /// Together, the pages have every key once, or in consecutive parts. An owner sees only what others may do in its own scopes.
+    /// The pages contain every key once; a key with many grants may be split across consecutive pages. An owner sees only what others may
+    /// do in its own scopes.
     #[test]
     fn pages() {
         let key = |name: &str, scopes: Vec<String>, rights| {

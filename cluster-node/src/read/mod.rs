@@ -8,7 +8,8 @@
 //! # Invariants
 //! - A look-up in the catalogue follows a read barrier that was asked for after the task was claimed, so it sees every
 //!   write acknowledged before the read began, and the end of every key.
-//! - Chunks are named by their content, so members get permission to fetch them without a barrier. For keys it depends on files.
+//! - Chunks are named by their content, so members get permission to fetch them without a barrier. A client with a key needs a barrier,
+//!   because its permission depends on the file that has the chunks.
 //!
 //! # What it does not guarantee
 //! - Chunks named in a ticket may be gone when they are fetched: the second `Collect` after a file's removal frees its chunks.
@@ -52,8 +53,8 @@ use crate::storage::extents::Chunks;
 const TASKS_PER_GROUP: usize = 8;
 /// Number of groups served at once: enough to keep a disk busy, too few to use up the blocking threads.
 const PARALLEL_GROUPS: usize = 16;
-/// How long answers of a group are collected before they are sent together, in one packet that wakes each process on its way once. They
-/// also wait for the task that has begun by then, however slow it is.
+/// How long the answers of a group are collected before they are sent together. They then travel in one packet, which wakes each process on
+/// its way only once. The answers also wait for the task that is running when this time ends, however slow that task is.
 const ANSWER_BATCH_WINDOW: Duration = Duration::from_micros(500);
 /// How long shutdown waits for tasks in progress.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);

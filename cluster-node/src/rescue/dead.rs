@@ -31,7 +31,7 @@ pub(super) struct LockedFolder {
     /// Gives access to the folder's files as if they could be written.
     world: World,
     scratch: PathBuf,
-    /// Holds the folder's lock, so that no node uses it meanwhile.
+    /// Holds the folder's lock, so that no node uses the folder meanwhile.
     folder: Folder,
 }
 

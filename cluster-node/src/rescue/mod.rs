@@ -8,8 +8,8 @@
 //!
 //! # Invariants
 //! - Nothing in a folder is changed, and no node can use it meanwhile.
-//! - The whole log is applied, because its last entries may have been acknowledged. They may also not have been, so the files that
-//!   these entries replaced or deleted are kept as `NAME.~before`.
+//! - The whole log is applied, because its last entries may have been acknowledged. That is not certain, however, so the files that these
+//!   entries replaced or deleted are kept as `NAME.~before`.
 //! - Only content that matches its hash is returned.
 //!
 //! # What it does not guarantee

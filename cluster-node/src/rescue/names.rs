@@ -271,8 +271,8 @@ fn whole(store: Arc<dyn Backend>) -> Result<Catalogue, BackendError> {
     }
 }
 
-/// The Commit of a large file takes effect only under the membership in which a majority confirmed its chunks. If that membership is
-/// unknown because entries are missing, the current one is assumed.
+/// Rewrites entries that follow a gap in the log. The Commit of a large file takes effect only under the membership in which a majority
+/// confirmed its chunks. If that membership is unknown because entries are missing, the current one is assumed.
 fn assume_membership(catalogue: &Catalogue, mut entries: Vec<Entry>) -> Vec<Entry> {
     let mut present = catalogue.applied().membership_at;
     if let (None, Some(first)) = (present, entries.first()) {

@@ -36,7 +36,8 @@ pub(super) fn copy_store(
     kept: &Path,
     dir: &Path,
 ) -> Result<Arc<dyn Backend>, BackendError> {
-    // An older program has its rows in `kept` itself. The node may have died while it copied them to the folder for the new ones.
+    // An older program has its rows directly in `kept`. The node may have died while it was copying them to the subfolder for the new
+    // format.
     let former = files.list(&kept.join(on_disk::FORMER));
     let is_older = former.is_err_and(|error| error.kind() == io::ErrorKind::NotADirectory);
     let within = if is_older { Path::new("") } else { Path::new(on_disk::ROWS) };

@@ -1,8 +1,8 @@
-//! What became of a task.
+//! The outcome of a task.
 
 use gossamer_proto::v1::{Code, Failure, outcome};
 
-/// What became of a task.
+/// The outcome of a task.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Answer {
     /// The result for the client. A failure is final: it is definite, or says that the outcome is unknown.

@@ -11,7 +11,7 @@ use super::answer::{Answer, unavailable};
 pub struct Claim {
     /// The task itself.
     pub task: v1::task::Kind,
-    /// The requester: [`rights`](gossamer_proto::rights).
+    /// The number that identifies the requester; see [`rights`](gossamer_proto::rights).
     pub by: u64,
     /// When the client stops waiting.
     pub deadline: Instant,

@@ -4,7 +4,7 @@
 //! - `session.rs`: connects, and reconnects without end; `stream.rs`: one stream from hello to end
 //! - `up.rs`: sends answers, credits and heartbeats; `down.rs`: receives tasks, revocations and the directory
 //! - `credit.rs`: how many tasks the node offers to take; `lease.rs`: tasks in progress
-//! - [`claim`]: a claimed task and the right to answer it; [`answer`]: what became of it
+//! - [`claim`]: a claimed task and the right to answer it; [`answer`]: its outcome
 //!
 //! # Invariants
 //! - At most [`LEADER_CREDITS`] and [`READ_CREDITS`] tasks of one queue server are unfinished on this node. Tasks assigned
@@ -67,7 +67,7 @@ pub struct Config {
     pub peers: Peers,
     /// Receives the queue servers that other nodes report in those directories.
     pub reported: ReportedQueues,
-    /// Receives to which level the other nodes agree, and which level the queue servers know.
+    /// Receives the levels to which the other nodes agree, and the levels that the queue servers know.
     pub others: Others,
     /// Raft's state. Leader credits are offered with the current term while `leading` is set, and withdrawn otherwise. Read
     /// credits are offered while the node may serve reads.

@@ -77,15 +77,16 @@ pub(super) async fn run(
     }
 }
 
-/// Whether the queue server has refused the session. A queue server that is unavailable for another reason names no time, and is asked
-/// again soon. One that has a session with this node by another address does name a time.
+/// Whether the queue server has refused the session. A queue server that already has a session with this node at another address names a
+/// time to retry after. One that is unavailable for another reason names no such time, and is asked again soon.
 fn refuses(status: &Status) -> bool {
     // Only our own program sends details with the status.
     let failure = (!status.details().is_empty()).then(|| Failure::from(status.clone()));
     failure.is_some_and(|failure| failure.code() != Code::Unavailable || failure.retry_after_ms > 0)
 }
 
-/// Pauses that double each time. Each is drawn from its upper half, so that nodes do not all return at once.
+/// Pauses that double each time. Each pause is drawn at random between half of its limit and the limit, so that nodes do not all return at
+/// once.
 struct BackOff {
     longest: Duration,
 }

@@ -21,14 +21,14 @@ use super::credit::Credits;
 use super::lease::Leases;
 use super::{Config, down, up};
 
-/// Maximum number of leases on one stream in any state. Their answers get as much room, so that sending one never waits. This is twice the
-/// number of credits, because assignments may cross a withdrawal on the wire and are then given back.
+/// Maximum number of leases on one stream in any state. The channel for their answers has the same capacity, so that sending an answer
+/// never waits. This is twice the number of credits, because assignments may cross a withdrawal on the wire and are then given back.
 pub(super) const MAX_LEASES: usize = 2 * (LEADER_CREDITS + READ_CREDITS) as usize;
 /// Number of outgoing messages that wait for the connection.
 const MAX_OUTGOING_MESSAGES: usize = 64;
 /// How long shutdown waits for tasks in progress.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(1500);
-/// How long shutdown then waits until the queue server has read the answers.
+/// How long shutdown waits for the queue server to read the answers, once it has stopped waiting for tasks.
 const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Why no stream was opened.

@@ -40,8 +40,8 @@ impl Branches {
         self.branches.get(&child).map_or(&[], |branch| &branch.below)
     }
 
-    /// Distributes `members` below this node. Those with the most room become its children. The others keep their place unless a
-    /// branch gets much more than its share.
+    /// Distributes `members` below this node. The members with the highest capacity become its children. The others keep their place unless
+    /// a branch gets much more than its share.
     pub(super) fn distribute(&mut self, members: Vec<TreeMember>) {
         let mut order = members;
         order.sort_unstable_by_key(|member| {
@@ -59,8 +59,8 @@ impl Branches {
             branch.below.retain(|member| left.remove(&member.id).is_some());
         }
         if left.len() > order.len() / 2 || self.is_uneven(order.len()) {
-            // This node is new in its place, which may have been its former parent's. The nodes that were beside it would otherwise
-            // sink below its children.
+            // This node has a new position, possibly that of its former parent, so all nodes below its children are distributed again.
+            // Otherwise its former siblings would end up below its children.
             let all = self.branches.values_mut().flat_map(|branch| branch.below.drain(..));
             left.extend(all.map(|member| (member.id, member)));
         }
@@ -90,8 +90,8 @@ impl Branches {
         branch.below.extract_if(.., |member| lost.contains(&member.id)).map(|member| member.id).collect()
     }
 
-    /// Replaces a child that is gone by the best node below it, and puts the others below that node. If the successor is gone, too,
-    /// many nodes may be: then several nodes share the branch, so that the others need not wait for one dead node after the other.
+    /// Replaces a child that is gone by the best node below it, and puts the others below that node. If the successor is gone, too, many
+    /// more nodes may be gone: then several nodes share the branch, so that the others need not wait for one dead node after the other.
     /// Returns the successors.
     pub(super) fn succeed(&mut self, child: u64) -> Vec<u64> {
         let Some(branch) = self.branches.remove(&child) else { return Vec::new() };
@@ -117,7 +117,7 @@ fn room(capacity: u32) -> usize {
     capacity.max(1) as usize
 }
 
-/// Sort key that puts the nodes with the most room first, and so nearest to the leader.
+/// Sort key that puts the nodes with the highest capacity first, and so nearest to the leader.
 fn rank(member: &TreeMember) -> (Reverse<u32>, u64) {
     (Reverse(member.capacity), member.id)
 }

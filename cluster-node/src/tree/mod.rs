@@ -163,7 +163,7 @@ impl Tree {
         view.leading.then_some(view.term)
     }
 
-    /// Returns when to look again if nothing happens until then.
+    /// Returns when to check again if nothing happens until then.
     fn next_wakeup(&self) -> Instant {
         let (term, now) = (self.leading_term(), self.now());
         let place = self.place();

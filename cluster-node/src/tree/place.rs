@@ -123,7 +123,8 @@ impl Place {
         (self.heard + self.interval * SILENT_INTERVALS).max(self.ask_at)
     }
 
-    /// Called from [`Place::search_at`] on, or earlier, while this node does not lead. `others` returns all known nodes in any order.
+    /// Asks for a place if no pulse has arrived for too long. Must be called at [`Place::search_at`] while this node does not lead; earlier
+    /// calls are harmless. `others` returns all known nodes in any order.
     pub fn follow(&mut self, others: impl FnOnce() -> Vec<u64>, now: Duration) {
         if now < self.heard + self.interval * SILENT_INTERVALS {
             return;
@@ -199,7 +200,7 @@ impl Place {
         self.heard = now;
         self.candidates.clear();
         if self.newest.leader != self.id {
-            // A node that no longer belongs below this one is already known to be lost by the nodes above.
+            // If a lost node no longer belongs below this one, the nodes above already know that it is lost.
             let newest = self.newest.number;
             let listed = |node: &u64| below.iter().any(|member| member.id == *node);
             self.lost.retain(|node, number| {

@@ -57,8 +57,8 @@ pub(super) fn chunks_failed(error: &ChunkError) -> Failure {
     Failure::new(code, error.to_string())
 }
 
-/// Ends a task because of a storage error. Another node may take the task if it could do better; otherwise the failure
-/// is final. Nothing was proposed.
+/// Ends a task because of a storage error. The task is given back if another node might succeed; otherwise the failure is final. Nothing
+/// was proposed.
 pub(super) fn stopped_by(failure: Failure) -> Stop {
     if failure.code() == Code::Unavailable { Stop::Refused(failure) } else { Stop::Failed(failure) }
 }

@@ -21,7 +21,8 @@ pub(super) fn must_send_chunks(context: &WriteContext, by: u64) -> bool {
     by != MEMBER && !may_read_all()
 }
 
-/// Returns chunks that still have to be sent, at most about [`HAVE_HASHES`]. Those that contain hash lists come first, alone.
+/// Returns chunks that still have to be sent, at most about [`HAVE_HASHES`]. If chunks that contain hash lists have to be sent, only those
+/// are returned.
 pub(super) async fn unsent(
     context: &WriteContext,
     by: u64,

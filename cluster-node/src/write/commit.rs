@@ -70,7 +70,8 @@ pub(super) async fn commit(
     )))
 }
 
-/// Protects all chunks, after fetching missing ones from other voters. Otherwise returns those that no voter has.
+/// Protects all chunks, after fetching missing ones from other voters. If no voter has some of the chunks, returns those as the inner
+/// error.
 async fn pin_all(
     context: &WriteContext,
     view: &View,

@@ -12,7 +12,8 @@ use crate::storage::extents::{ChunkError, Chunks};
 pub(super) struct PinOutcome {
     /// The Collect number before the look-up. Held chunks are protected from the next two Collects.
     pub(super) collect_number: u64,
-    /// Chunks that are not held. The look-up stops at about [`HAVE_HASHES`] of them. Missing list chunks are reported first, alone.
+    /// Chunks that are not held. The look-up stops at about [`HAVE_HASHES`] of them. If chunks that contain hash lists are missing, only
+    /// those are reported.
     pub(super) missing: Vec<Hash>,
     /// Number of chunks in the file's content. Complete only if none is missing.
     pub(super) content: u64,
@@ -40,7 +41,7 @@ pub(super) async fn pin(
     context.config.world.blocking.run(call).await
 }
 
-/// Does the same as [`pin`], and makes the chunks durable if all of them are held. One call saves a change to another thread and back.
+/// Looks up and protects chunks like [`pin`], and syncs them if all are held. Doing both in one blocking call saves two thread switches.
 pub(super) async fn pin_durably(
     context: &WriteContext,
     hashes: Vec<Hash>,

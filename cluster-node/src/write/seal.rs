@@ -29,8 +29,8 @@ pub(super) struct Seal<'a> {
 type Confirmation<'a> = BoxFuture<'a, (u64, Result<u64, Failure>)>;
 
 impl Seal<'_> {
-    /// Asks all voters at once. Returns as soon as a majority of each voter set has confirmed, with the lowest
-    /// Collect number among them. `number` is that of this node, from before it protected the chunks.
+    /// Asks all voters at once. Returns as soon as a majority of each voter set has confirmed, with the lowest Collect number among them.
+    /// `number` is this node's Collect number from before it protected the chunks.
     pub(super) async fn run(&self, number: u64) -> Result<u64, Stop> {
         let mut confirmations = Confirmations { configs: &self.view.configs, numbers: BTreeMap::new() };
         let mut asks: FuturesUnordered<Confirmation<'_>> = FuturesUnordered::new();

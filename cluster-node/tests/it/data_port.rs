@@ -61,7 +61,7 @@ impl Port {
         Port::between(&Trust::Loopback, Trust::Loopback).await
     }
 
-    /// A port for everybody whom `server` lets in, and the connections of a client.
+    /// Opens a port that trusts `server`, and the channels of a client that uses `client`.
     async fn between(server: &Trust, client: Trust) -> Self {
         let (world, dir) = (World::real(), tempfile::tempdir().unwrap());
         let settings = extents::Config { extent_bytes: 64 << 20, reserve_bytes: 0, after_crash: false };
@@ -319,7 +319,8 @@ async fn changes_of_files() {
     assert!(refusal.to_string().contains("something else"), "{refusal}");
 }
 
-/// A key gets only changes of names that it may read, and learns how far the log has come all the same. When it ends, so does its watch.
+/// A key gets only changes of names that it may read, and learns how far the log has come all the same. When the key ends, so does its
+/// watch.
 #[tokio::test]
 async fn changes_for_a_key() {
     let lab = Token::draw("lab", &Kernel).unwrap();

@@ -36,7 +36,7 @@ pub(super) struct ForwardTarget {
 pub(super) enum TargetState {
     /// The node keeps up, as far as is known.
     KeepsUp,
-    /// The node has made this upload wait in vain.
+    /// This upload has waited for room in the node's queue, and got none in time.
     Behind,
     /// The node cannot be reached, or is behind with other uploads, too.
     Lost,

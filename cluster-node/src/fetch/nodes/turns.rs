@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::locked;
 
-/// How long a node that did not answer is asked last. A node that is switched off costs a second each time.
+/// How long a node that did not answer is asked last. A node that is switched off delays each request by a second.
 const AVOID_DURATION: Duration = Duration::from_secs(10);
 
 #[derive(Default)]

@@ -1,5 +1,5 @@
-//! The leader adjusts the set of voters to what it should be (`voters`): as many as the setting says, with
-//! replicas that have caught up in place of voters that are gone or were removed.
+//! The leader adjusts the set of voters (see `voters`): there are as many as the setting says, with replicas that have caught up in place
+//! of voters that are gone or were removed.
 //!
 //! Voters change only while commits pause, and only to a set of which a majority holds every chunk committed so far.
 //! After commits have been paused, the leader asks all members once more. They answer when they have applied an entry
@@ -45,7 +45,7 @@ pub async fn run(lead: Lead, shutdown: CancellationToken) {
     let mut founder = Founder::default();
     let mut replicas = Replicas::default();
     let mut pause = CHECK_INTERVAL;
-    // The last entry that was applied before all nodes were found to vote.
+    // Set if the last check found that all nodes vote: the last entry that was applied before that check.
     let mut settled: Option<u64> = None;
     loop {
         let wait = async {
@@ -84,7 +84,7 @@ pub async fn run(lead: Lead, shutdown: CancellationToken) {
 
 /// Result of a check.
 enum CheckOutcome {
-    /// The membership is right, was corrected, or waits for something that does not block commits.
+    /// The membership is right, or was corrected, or waits for something that does not block commits.
     Fine,
     /// All nodes vote, so there is nothing to do before the log changes.
     Settled,
@@ -135,8 +135,9 @@ async fn check(
         return Ok(CheckOutcome::Fine);
     }
     let _paused = lead.proposer.pause().await;
-    // Commits are paused now, but one whose outcome is unknown may be in the log and still be applied. It lies before this entry. A member
-    // that has applied this entry and is ready therefore holds everything that can be acknowledged before the voters change.
+    // Commits are paused now, but one whose outcome is unknown may be in the log and still be applied. Such a commit lies before the entry
+    // that is proposed here. A member that has applied this entry and is ready therefore holds everything that can be acknowledged before
+    // the voters change.
     let behind = mark(lead, term).await?;
     let view = lead.view.borrow().clone();
     let now = situation(lead, &view, Some(behind), since).await?;
@@ -191,7 +192,7 @@ async fn hand_over(lead: &Lead, now: &Situation) -> bool {
     true
 }
 
-/// Marks nodes as removed whose folder has come back under another id: no node will ever answer under the old ids again.
+/// Marks nodes as removed because their folders have come back under other ids: no node will ever answer under the old ids again.
 async fn retire(lead: &Lead, term: u64, nodes: Vec<u64>) -> Result<(), ProposeError> {
     for node in nodes {
         let kind = Some(command::Kind::Retire(v1::Retire { node, ..v1::Retire::default() }));

@@ -66,7 +66,7 @@ pub(in crate::lead) async fn remove(
     }
 }
 
-/// Replaces the token, if need be, and answers. If this leader is lost before, the next one replaces it.
+/// Replaces the token, if need be, and answers. If this leader fails before that, the next leader replaces the token.
 async fn gone(lead: &Lead, before: bool, term: u64) -> Answer {
     token::after_removal(lead, term).await;
     let exposure = token::exposure(lead);
@@ -134,7 +134,7 @@ async fn judge(
     Ok(if is_marked { NextStep::Leaving } else { NextStep::Mark })
 }
 
-/// Returns the situation of the cluster without the node. Waits a while for replicas to catch up with what exists now.
+/// Returns the situation of the cluster without the node. Waits a while for replicas to catch up with the entries that are applied now.
 async fn situation_without(lead: &Lead, view: &View, node: u64) -> Result<Situation, BackendError> {
     let began = Instant::now();
     loop {
@@ -164,7 +164,7 @@ fn refuse_fewer_voters(now: &Situation) -> Answer {
 
 /// Marks the node in the log. Returns an answer only if that failed.
 async fn mark(lead: &Lead, task: &v1::RemoveNode, operation: v1::Operation, term: u64) -> Option<Answer> {
-    // Without a token there is none to be replaced.
+    // A cluster without a token has no token to replace.
     let expelled = lead.catalogue.level() >= level::MACHINE_KEYS && lead.config.trust.token().is_some();
     let retire = v1::Retire { node: task.node, fewer_voters: task.fewer_voters, expelled };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Retire(retire)) };

@@ -14,15 +14,15 @@ use crate::raft::{ProposeError, View};
 /// The replicas that this node serves while it leads.
 #[derive(Default)]
 pub(super) struct Replicas {
-    /// When each replica was first seen to be one.
+    /// When this node first saw each of the nodes as a replica.
     seen: BTreeMap<u64, Instant>,
     /// The last node that the leader tried to reach. A node that only its parent can reach must not keep the others out.
     tried: u64,
 }
 
 impl Replicas {
-    /// Adds one replica if there is room. A replica that has been silent for long makes room for another, or returns to a parent
-    /// that can reach it. Returns whether anything was changed. `since` is when this node began to lead.
+    /// Adds one replica if there is room. A replica that has been silent for too long makes room for another, or returns to a parent that
+    /// can reach it. Returns whether anything was changed. `since` is when this node began to lead.
     pub(super) async fn settle(
         &mut self,
         lead: &Lead,

@@ -12,7 +12,7 @@ use crate::raft::View;
 use crate::storage::catalogue::nodes::Nodes;
 use crate::storage::kv::backend::BackendError;
 
-/// Number of entries that a member may lag and still count as near: it applies that many during a short pause of commits.
+/// Number of entries by which a member may lag and still count as caught up: it applies that many during a short pause of commits.
 const MAX_LAG_ENTRIES: u64 = 256;
 
 /// Returns what the log says, without asking any member.
@@ -21,11 +21,12 @@ pub(super) async fn known(lead: &Lead, view: &View) -> Result<Situation, Backend
     Ok(Situation::of(view, lead.catalogue.setting(Setting::Voters), nodes.retired.clone()))
 }
 
-/// Asks every other member. With `settled`, a member that has applied that entry, misses no chunk and has everything
-/// on disk holds everything up to the entry. Without it, a member that is near counts and no member syncs: that is
-/// enough to see whether there is anything to do.
+/// Asks every other member. If `settled` names an entry, a member counts as holding everything if it has applied that entry, lacks no chunk
+/// and has synced its disk. Without `settled`, it is enough that a member lags by at most [`MAX_LAG_ENTRIES`], and no member syncs: that
+/// suffices to see whether there is anything to do.
 ///
-/// A member that does not answer counts as holding nothing. Members that are silent anyway are not asked, because commits may be waiting.
+/// A member that does not answer counts as holding nothing. Members that Raft already finds silent are not asked, because commits may be
+/// waiting.
 pub(super) async fn situation(
     lead: &Lead,
     view: &View,

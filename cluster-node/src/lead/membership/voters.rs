@@ -1,9 +1,9 @@
 //! Decides which nodes should vote, as a pure function of what the leader knows.
 //!
 //! # Invariants
-//! - The number of voters stays odd, and the leader stays among them unless it is the only one.
-//! - Each change replaces one voter, or only removes voters, or only adds some. Two are never replaced at once, so what
-//!   a majority of the old voters held, a majority of the new ones holds.
+//! - The number of voters stays odd, and the leader remains a voter unless it is the only voter.
+//! - Each change replaces one voter, or only removes voters, or only adds some. Two voters are never replaced at once, so a majority of the
+//!   new voters holds whatever a majority of the old voters held.
 //! - A majority of the new voters holds everything ([`is_safe`]), and so does each voter that is added.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -113,7 +113,8 @@ pub(in crate::lead) async fn list(lead: &Lead, by: u64) -> Answer {
         Ok(rows) => rows,
         Err(error) => return unavailable(error),
     };
-    // Users who see that nothing is waiting may switch to the copy. So this includes every change that was acknowledged before.
+    // Users who see that nothing is waiting may switch to the copy. So the progress must take every change into account that was
+    // acknowledged before this request.
     let applied = lead.catalogue.applied().at.map_or(0, |at| at.index);
     let is_covered = rows.is_empty() || lead.subscriptions.covers(applied).await;
     let (table, now_ms) = (&lead.subscriptions, lead.config.world.clock.unix_ms());
@@ -143,8 +144,8 @@ pub(in crate::lead) async fn list(lead: &Lead, by: u64) -> Answer {
     Answer::Done(outcome::Kind::Subscriptions(v1::Subscriptions { subscriptions }))
 }
 
-/// The part of a hook or mirror that a requester may see, which never has secrets. Guests that may read some files of a mirror also see it,
-/// because their cluster looks for circles.
+/// The part of a hook or mirror that a requester may see, which never has secrets. Guests that may read some files of a mirror also see the
+/// mirror, because their cluster checks that mirrors form no cycle.
 fn visible(clients: &ClientKeys, by: u64, subscription: v1::Subscription) -> Option<v1::Subscription> {
     let prefix = &subscription.prefix;
     let target = match subscription.target.as_ref()? {
@@ -181,7 +182,7 @@ mod tests {
         assert!(!table.covers(6).await);
     }
 
-    /// Owners see hooks without their secrets, those that read some of the files only mirrors, and others nothing.
+    /// Owners see hooks, without their secrets. Keys that may read some of the files see only mirrors. Other keys see nothing.
     #[test]
     fn who_sees_what() {
         let key = |scope: &str, rights| {

@@ -11,7 +11,7 @@ use crate::neighbours;
 /// A mirror.
 pub(super) struct Mirror {
     inner: neighbours::Mirror,
-    /// Why this cluster may change nothing there.
+    /// Why this cluster may not change anything in the other cluster, if that is so.
     barred: Option<String>,
 }
 

@@ -12,7 +12,7 @@
 //!   while nothing changes.
 //!
 //! # What it does not guarantee
-//! - That the next leader begins exactly where this one has ended: changes of the last seconds may be passed on again.
+//! - The next leader may not begin exactly where this one has ended: changes of the last seconds may be passed on again.
 
 mod change;
 mod hook;
@@ -44,13 +44,14 @@ use work::{PostSlots, Work};
 
 /// How often the leader looks for subscriptions that were added or ended.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// How often progress is saved while changes are passed on. After a change of leader, the changes since the last time are passed on again.
+/// How often progress is saved while changes are passed on. After a change of leader, the changes since the last save are passed on again.
 const SAVE_INTERVAL: Duration = Duration::from_secs(10);
-/// Progress in one command: half a MiB with the longest names.
+/// Maximum number of subscriptions whose progress one command saves. With the longest names, such a command has half a MiB.
 const MAX_SAVED_PER_COMMAND: usize = 512;
-/// Hooks that are posted to at the same time, and as many again that are slow. Each takes a connection and some hundred KiB.
+/// Number of concurrent posts to quick hooks. Slow hooks get the same number in addition. Each post takes a connection and some hundred
+/// KiB.
 const PARALLEL_POSTS: usize = 32;
-/// Subscriptions that ask other nodes for changes at the same time.
+/// Number of subscriptions that may ask other nodes for changes at the same time.
 const PARALLEL_REMOTE_READS: usize = 4;
 
 /// The progress of all subscriptions. Clients can ask for it.
@@ -149,7 +150,7 @@ struct Workers<'a> {
     term: u64,
     /// How many changes the catalogue had noted when its rows were last read.
     noted: Option<u64>,
-    /// The prefix of each, and the task that works on it.
+    /// The prefix of each subscription, and the task that works on it.
     works: BTreeMap<u64, (String, AbortOnDropHandle<()>)>,
     saved_at: Instant,
     poster: Arc<Poster>,
@@ -211,7 +212,7 @@ impl<'a> Workers<'a> {
                 (Box::new(Hook { number, prefix, hook, poster }), Some(self.slots.clone()))
             }
             Some(Target::Mirror(to)) => (Box::new(Mirror::new(lead, prefix.clone(), to)), None),
-            // Of a later version.
+            // This kind of subscription is from a later version.
             None => return,
         };
         let (lead, term, remote_reads) = (lead.clone(), self.term, self.remote_reads.clone());
@@ -237,7 +238,7 @@ impl<'a> Workers<'a> {
                 return;
             }
             let piece = self.lead.config.world.blocking.run(move || feed.read(after)).await;
-            // If the feed has begun anew, it may have lost changes for any subscription, so all of them are woken.
+            // If the feed has started over, it may have lost changes for any subscription, so all of them are woken.
             let last = piece.as_ref().map_or(latest, |piece| piece.last);
             let names: Option<Vec<&str>> = piece.as_ref().map(|piece| piece.names().collect());
             let trackers = table.trackers();

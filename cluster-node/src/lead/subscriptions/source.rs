@@ -15,7 +15,8 @@ use super::work;
 use crate::lead::Lead;
 use crate::rights;
 
-/// How long a leader waits for silent machines before changes count as gone. Leaders mostly change because a machine starts again.
+/// How long a leader waits for silent machines before changes count as gone. A restart of a machine is the most common reason for a new
+/// leader.
 const RESTART_GRACE_PERIOD: Duration = Duration::from_secs(300);
 
 /// The changes for one hook or mirror.
@@ -26,7 +27,7 @@ pub(super) struct Source {
     pub(super) subscription: v1::Subscription,
     /// When this node began to pass the changes on.
     pub(super) began: Instant,
-    /// Limits how many subscriptions ask other nodes at the same time. Each request takes the place of a watcher there for a moment.
+    /// Limits how many subscriptions ask other nodes at the same time. Each request occupies a watcher's slot there for a moment.
     pub(super) remote_reads: Arc<Semaphore>,
 }
 
@@ -90,7 +91,7 @@ impl Source {
         let mut watch = watch.map_err(|error| error.to_string())?;
         match Box::pin(watch.next()).await {
             Ok(changed) => Ok(Some(changed)),
-            // A mirror never deletes what was deleted in changes that are gone.
+            // Waiting is worthwhile: if the changes count as gone, a mirror never carries out the deletions among them.
             Err(WatchError::Compacted { .. })
                 if self.began.elapsed() < RESTART_GRACE_PERIOD && !self.lead.raft.silent(RPC).is_empty() =>
             {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use gossamer_proto::v1::Progress;
 use tokio::sync::Notify;
 
-/// After this many log entries, progress is saved even if nothing was passed on. A feed reaches back many times as far.
+/// After this many log entries, progress is saved even if nothing was passed on. A feed keeps the changes of many times as many entries.
 const MAX_UNSAVED_ENTRIES: u64 = 1000;
 
 /// The progress of one hook or mirror. Shared by the task that passes its changes on, and the tasks that save or show the progress.
@@ -26,13 +26,14 @@ struct TrackerState {
     problem: String,
     /// The progress that is saved in the log.
     saved: Progress,
-    /// Whether changes were passed on since then.
+    /// Whether changes were passed on since the progress was last saved.
     is_news: bool,
     has_ended: bool,
 }
 
 impl Tracker {
-    /// `reached` is the progress in the log, and `routed` the last entry whose changes were compared with the prefixes of all others.
+    /// `reached` is the progress in the log, and `routed` the last entry whose changes were compared with the prefixes of all other
+    /// subscriptions.
     pub(super) fn new(reached: Progress, routed: u64, now_ms: u64) -> Self {
         let (wanted, saved) = (if reached.index < routed { routed } else { 0 }, reached.clone());
         let (problem, is_news, has_ended) = (String::new(), false, false);
@@ -44,7 +45,7 @@ impl Tracker {
     pub(super) fn wants(&self, after: u64, last: u64, now_ms: u64) {
         let mut state = self.state();
         if !state.is_due() {
-            // No entry up to `after` had changes for it.
+            // No entry up to `after` had changes for this subscription.
             state.reached.index = state.reached.index.max(after);
             state.since_ms = now_ms;
         }
@@ -123,8 +124,9 @@ impl TrackerState {
         !self.has_ended && (self.reached.listed.is_some() || self.wanted > self.reached.index)
     }
 
-    /// Whether there are changes to pass on now. Before all files come in their place, the log has to say so. The list lets a receiver
-    /// forget what it knew, and the next leader may still have the changes, and would go on with them instead of the rest of the list.
+    /// Whether there are changes to pass on now. If a list of all files is to replace lost changes, the log has to record that before the
+    /// list begins. The list lets a receiver forget what it knew. Without the record, a next leader that still has the changes would send
+    /// them instead of the rest of the list.
     fn is_ready(&self) -> bool {
         let begins_list = self.reached.listed.as_deref() == Some("");
         self.is_due() && (!begins_list || self.saved == self.reached)

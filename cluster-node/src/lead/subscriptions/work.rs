@@ -5,7 +5,7 @@
 //! - All changes of a log entry are passed on together, so the index of an entry is enough to note the progress.
 //!
 //! # What it does not guarantee
-//! - That a change is passed on only once: an answer may get lost, and a leader may end before the log says how far it was.
+//! - A change may be passed on more than once: an answer may get lost, and a leader may fail before its progress is saved in the log.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -46,24 +46,25 @@ pub(super) trait Destination: Send + Sync {
     /// Takes changes, at least one. Returns the last log entry whose changes it has taken: only whole entries, and at least the first one.
     fn take<'a>(&'a self, changes: &'a [Change]) -> BoxFuture<'a, Result<u64, String>>;
 
-    /// Takes the next of all existing files, after the name `at.listed`. Returns the name of the last one, or `None` if there are no more.
+    /// Takes the next page of the list of all existing files, after the name `at.listed`. Returns the name of the last one, or `None` if
+    /// there are no more.
     fn list<'a>(&'a self, at: &'a Progress) -> BoxFuture<'a, Result<Option<String>, String>>;
 }
 
-/// Places for hooks that are being posted to. Those that are slow or silent take no place from the others.
+/// Slots for posts in progress. Slow or silent hooks take no slot from quick hooks.
 pub(super) struct PostSlots {
     quick: Semaphore,
     slow: Semaphore,
 }
 
 impl PostSlots {
-    /// This many places for quick hooks, and as many for slow ones.
+    /// Creates `per_kind` slots for quick hooks, and the same number for slow hooks.
     pub(super) fn new(per_kind: usize) -> Self {
         PostSlots { quick: Semaphore::new(per_kind), slow: Semaphore::new(per_kind) }
     }
 
-    /// Waits for a place, and runs a step there. A step that takes too long moves to a place for slow ones. If none of these is free,
-    /// cancels the step and returns `None`; the next attempt should wait for a slow place.
+    /// Waits for a slot, and runs a step there. A step that takes too long moves to a slot for slow ones. If none of these is free, cancels
+    /// the step and returns `None`; the next attempt should wait for a slow slot.
     async fn step<T>(&self, is_slow: bool, step: impl Future<Output = T>) -> Option<T> {
         // The semaphores are never closed.
         if is_slow {
@@ -95,7 +96,7 @@ pub(super) async fn run(work: Work) {
     let (mut failures, mut is_slow, mut tried) = (0, false, None);
     loop {
         let at = work.progress_tracker.due().await;
-        // This waits for a quorum, so that no hook takes a place without one. `step` asks again, and fails if the rights are missing.
+        // This waits for a quorum, so that no hook takes a slot without one. `step` asks again, and fails if the rights are missing.
         let _ = work.source.ready().await;
         let step = async {
             let began = Instant::now();
@@ -247,7 +248,7 @@ mod tests {
             Box::pin(std::future::ready(Ok(last)))
         }
 
-        /// Stands for a list of all files: 0.
+        /// Records a list of all files as the index 0.
         fn list<'a>(&'a self, _: &'a Progress) -> BoxFuture<'a, Result<Option<String>, String>> {
             self.taken.lock().unwrap().push(0);
             Box::pin(std::future::ready(Ok(None)))
@@ -293,8 +294,8 @@ mod tests {
         work.abort();
     }
 
-    /// If the feed forgets changes before they could be passed on, all files come in their place, and then what has changed since. The list
-    /// begins once the log says so.
+    /// If the feed forgets changes before they could be passed on, a list of all files is sent instead, and then what has changed since.
+    /// The list begins once the log has recorded it.
     #[tokio::test(start_paused = true)]
     async fn forgotten_changes() {
         let feed = Feed::default();
@@ -350,7 +351,7 @@ mod tests {
         }
     }
 
-    /// What a mirror is copying when its key ends is not copied to the end.
+    /// A mirror aborts the copy in progress when its key ends.
     #[tokio::test(start_paused = true)]
     async fn an_ended_key() {
         let (feed, progress_tracker) = (Feed::default(), Arc::new(Tracker::new(Progress::default(), 0, 0)));
@@ -368,7 +369,7 @@ mod tests {
         work.abort();
     }
 
-    /// Receivers that do not answer hold up the others for moments only, also if they come first and are many more than there are places.
+    /// Receivers that do not answer hold up the others for moments only, also if they come first and are many more than there are slots.
     #[tokio::test(start_paused = true)]
     async fn silent_receivers() {
         let (slots, mut silent) = (Arc::new(PostSlots::new(2)), tokio::task::JoinSet::new());

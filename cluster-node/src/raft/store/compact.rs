@@ -61,8 +61,8 @@ pub(in crate::raft) async fn towards(raft: &Raft, index: u64) {
     }
 }
 
-/// Takes a snapshot whenever the log is larger than it should be, and cuts the entries that it covers. Entries of half the bound
-/// stay, so that a follower that lags a little still finds its entries. Ends with openraft.
+/// Takes a snapshot whenever the log is larger than it should be, and cuts the entries that it covers. The newest entries stay, up to half
+/// of the size limit, so that a follower that lags a little still finds its entries. Ends with openraft.
 ///
 /// A follower that is sent a snapshot needs the entries written meanwhile: the longer the transfer takes, the more entries have to stay.
 pub(in crate::raft) async fn run(

@@ -10,7 +10,7 @@ use crate::raft::convert;
 
 impl StateMachine {
     /// Applies the entries of the current snapshot that the catalogue lacks, if the log has all of them. Otherwise openraft replaces all
-    /// rows by those of the snapshot, which takes longer the more files there are. It still does so if anything fails here.
+    /// rows by those of the snapshot, which takes longer the more files there are. openraft still does so if anything fails here.
     pub(in crate::raft) async fn replay(&mut self, mut log: LogStore) {
         let snapshot = self.snapshots.current().and_then(|current| current.meta.at);
         let (Some(applied), Some(snapshot)) = (self.catalogue.applied().at, snapshot) else { return };

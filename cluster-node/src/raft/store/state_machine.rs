@@ -29,7 +29,7 @@ const FIRST_DISK_FULL_PAUSE: Duration = Duration::from_secs(1);
 /// Longest pause between attempts: each attempt briefly takes what little room there is.
 const MAX_DISK_FULL_PAUSE: Duration = Duration::from_secs(60);
 
-/// Cheap to clone; clones share the catalogue.
+/// The state machine that openraft applies entries to. Cheap to clone; clones share the catalogue.
 #[derive(Clone)]
 pub(crate) struct StateMachine {
     pub(in crate::raft) world: World,
@@ -49,7 +49,7 @@ struct Group {
     entries: Vec<catalogue::Entry>,
     responders: Vec<Option<ApplyResponder<Types>>>,
     bytes: usize,
-    /// The last entry raises the level, so that later entries have to be decoded anew.
+    /// The last entry raises the level, so that later entries have to be decoded at the new level.
     is_closed: bool,
 }
 

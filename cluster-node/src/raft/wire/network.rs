@@ -99,7 +99,7 @@ impl Link {
     }
 
     /// Fails if the node's program does not know this level. It would refuse a snapshot of that level only after it has received all of it,
-    /// and so each time that one is sent.
+    /// and that would repeat with every attempt.
     pub(in crate::raft) async fn check_knows(&self, needed: u32) -> Result<(), RpcError> {
         if needed <= level::FIRST {
             return Ok(());
@@ -133,8 +133,8 @@ pub(in crate::raft) fn late(target: u64, limit: Duration) -> RpcError {
     unreachable(format_args!("node {target} did not answer within {limit:?}"))
 }
 
-/// Every status makes openraft pause: one from the transport means that the node is down, one from the node that it
-/// is not the node we expect.
+/// Every status makes openraft pause: a status from the transport means that the node is down, and a status from the node means that it is
+/// not the expected node.
 pub(in crate::raft) fn refused(status: &Status) -> RpcError {
     unreachable(status)
 }

@@ -23,7 +23,7 @@ use crate::net::peers::{Lane, Peers};
 use crate::raft::convert;
 use crate::raft::types::{LogId, RpcError, Types};
 
-/// How long the news that entries are committed may be delayed for a follower, unless more entries follow or a client reads.
+/// How long the leader may wait before it tells a follower that entries are committed, unless more entries follow or a client reads.
 /// Without this delay, every second message would carry nothing else while one client writes one file after the other.
 const MAX_COMMIT_DELAY: Duration = Duration::from_millis(3);
 
@@ -106,7 +106,7 @@ where
 }
 
 /// Sends a heartbeat, for which openraft opens a stream of its own, and returns the answer. The request is there before the stream begins,
-/// so head and body leave in one write, and no further task is woken.
+/// so head and body are sent in one write, and no further task is woken.
 pub(in crate::raft) async fn heartbeat<S>(
     client: impl FnOnce() -> Result<Client, RpcError> + Send,
     mut input: S,

@@ -28,7 +28,7 @@ use crate::raft::types::{Raft, RaftSnapshot, Vote};
 use crate::storage::refill::Refill;
 use crate::storage::snapshot::{Receiving, Snapshot, SnapshotError, Snapshots};
 
-/// How long the head of a response may wait for the first answer. The answer to a heartbeat takes less, so both leave in one write.
+/// How long the head of a response may wait for the first answer. The answer to a heartbeat takes less, so both are sent in one write.
 const FIRST_ANSWER_WAIT: Duration = Duration::from_millis(5);
 
 /// Serves [`v1::raft_server::Raft`].
@@ -44,7 +44,7 @@ pub struct Service {
     pub(in crate::raft) peers: Peers,
     /// The highest level that this node knows.
     pub(in crate::raft) highest: u32,
-    /// Told what may show that the leader is dead.
+    /// Receives the events that may show that the leader is dead.
     pub(in crate::raft) signals: LeaderSignals,
     /// Held while a snapshot is being received.
     pub(in crate::raft) receiving: Arc<Semaphore>,
@@ -167,8 +167,8 @@ impl Service {
     }
 }
 
-/// Returns the free space that a snapshot needs: for its file, and for the rows that are then written to the catalogue. The present file
-/// and its rows, of `replaced` bytes each, give way, but only once the new file is there.
+/// Returns the free space that a snapshot needs: for its file, and for the rows that are then written to the catalogue. The current
+/// snapshot file and its rows, of `replaced` bytes each, are freed, but only once the new file is complete.
 fn needed(bytes: u64, replaced: u64) -> u64 {
     bytes.saturating_add(bytes.saturating_sub(replaced))
 }

@@ -43,7 +43,7 @@ async fn the_level_rises() {
     assert_eq!(fourth.raft.level(), 2);
 }
 
-/// A store that writes nothing while it is held, so that its node applies nothing.
+/// A store that writes nothing while it is paused, so that its node applies nothing.
 #[derive(Default)]
 pub(super) struct PausableStore {
     rows: Rows,
@@ -75,8 +75,8 @@ impl Backend for PausableStore {
     }
 }
 
-/// A node that was just elected has the raise in its log, but may not have applied it. It then waits before it tells the level: by the
-/// former one it would admit nodes with older programs.
+/// A node that was just elected has the raise in its log, but may not have applied it. It then waits before it tells the level: at the
+/// former level it would admit nodes with older programs.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_leader_learns_the_level() {
     let store = Arc::new(PausableStore::default());
@@ -105,7 +105,7 @@ async fn a_new_leader_learns_the_level() {
     assert_eq!(told, Ok(2));
 }
 
-/// A node whose program does not know the level is sent neither entries nor a snapshot, by no other node.
+/// A node whose program does not know the level gets neither entries nor a snapshot from any other node.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_older_program_is_sent_nothing() {
     let first = Node::start(1, RARE_COMPACTION).await;

@@ -31,8 +31,8 @@ fn has(node: &Node, numbers: std::ops::Range<u64>) -> bool {
     numbers.into_iter().all(|number| node.catalogue.file(&name(number)).unwrap().is_some())
 }
 
-/// Restores `third` from an old copy, and starts it and `second`, which both lack files 20 to 39. They write files 50 to 89; the last of
-/// their entries is returned with them.
+/// Restores `third` from an old copy, and starts it and `second`, which both lack files 20 to 39. They write files 50 to 89; returns both
+/// nodes and the index of their last entry.
 async fn restore(second: Node, third: Node, copied: &Path) -> (Node, Node, u64) {
     let folder = third.snapshots_dir().parent().unwrap().to_owned();
     let third =

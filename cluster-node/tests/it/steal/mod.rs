@@ -129,7 +129,7 @@ async fn credits_follow_the_view() {
 }
 
 /// A claim carries the task and the term. While it is being worked on, the node's heartbeats name its lease, and its outcome is returned
-/// with the node id and the applied index. Refused, dropped and unreadable tasks each end in their own way. Every end gives one new credit.
+/// with the node id and the applied index. Refused, dropped and unreadable tasks each end in their own way.
 #[tokio::test]
 async fn claims_are_answered() {
     let mut queue = Queue::start("127.0.0.1:0").await;

@@ -32,7 +32,7 @@ use crate::lead::Lead;
 
 /// A post that has reached this size gets no further log entry. Many servers refuse more than 100 kB.
 const FULL_POST_BYTES: usize = 64 << 10;
-/// Files that are read from the catalogue at once, when all existing files are posted.
+/// Number of files that are read from the catalogue at once, when all existing files are posted.
 const LIST_PAGE_FILES: usize = 256;
 
 /// A hook.

@@ -37,7 +37,7 @@ const CONNECT_TIMEOUT: Duration = CONNECT.saturating_mul(10);
 /// Posts to hooks. Shared by all of them.
 pub(in super::super) struct Poster {
     pub(super) lead: Lead,
-    /// Encrypts by the certificates that this machine trusts. They are read when the first URL needs them.
+    /// The TLS connector, with the certificates that this machine trusts. They are read when the first URL needs them.
     tls: OnceCell<TlsConnector>,
 }
 

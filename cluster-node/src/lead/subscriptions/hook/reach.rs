@@ -1,12 +1,12 @@
-//! Decides which addresses a hook may reach. The owner of a single folder can add a hook, and must not use it to reach, through the leader,
-//! services that are open only to machines of the cluster: those on the machines themselves, and those that give machines in a cloud their
-//! credentials.
+//! Decides which addresses a hook may reach. The owner of a single folder can add a hook. That owner must not be able to use the leader to
+//! reach services that are open only to machines of the cluster: services on the machines themselves, and the metadata services that give
+//! cloud machines their credentials.
 //!
-//! The rest of the LAN is open, because receivers are there. A setting of the cluster opens more; changing it takes the token.
+//! The rest of the LAN is open, because receivers are there. A setting of the cluster opens more; changing it requires the token.
 //!
 //! # What it does not guarantee
-//! - That a member is recognized at each of its addresses. The leader knows all of its own addresses, but of another member only the one at
-//!   which it reaches that member.
+//! - A member may not be recognized at each of its addresses. The leader knows all of its own addresses, but of another member only the one
+//!   at which it reaches that member.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
@@ -107,7 +107,7 @@ async fn of_cluster(lead: &Lead, ip: IpAddr) -> Option<&'static str> {
     nodes.retain(|(node, _)| !lead.catalogue.has_removed(*node));
     let is_known = nodes.iter().any(|(_, address)| is_it(&address.control))
         || lead.config.queues.borrow().iter().any(is_it);
-    // The system sends to its own addresses from the same addresses. This call only looks up the route.
+    // For one of its own addresses, the system uses that address as the source, too. This call only looks up the route.
     let to = SocketAddr::new(ip, 1).to_string();
     let from = lead.config.world.network.local_address_towards(&to).await;
     let is_own = from.is_ok_and(|from| from.to_canonical() == ip);
