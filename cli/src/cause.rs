@@ -1,5 +1,4 @@
-//! Failures by cause, one line each: a folder that cannot be written makes hundreds of files fail, but is one thing to
-//! fix.
+//! Groups failures by cause, one line each: an unwritable folder makes hundreds of files fail, but is only one thing to fix.
 
 use std::collections::BTreeMap;
 

@@ -24,22 +24,22 @@ use crate::text_file;
 
 /// The file with the token.
 const TOKEN: &str = "token";
-/// A file beside it, on the machine that may let a node found the cluster.
+/// A marker file beside the token. It exists only on the machine whose node may found the cluster.
 const FOUNDER: &str = "founder";
 
-/// A token kept in a folder.
+/// The token of a data folder, and where it came from.
 pub(crate) struct Kept {
     pub(crate) token: Token,
     /// Whether the machine of this folder has founded the cluster, or is to found it.
     pub(crate) founder: bool,
-    /// Whether this process has generated it.
+    /// Whether this process generated the token.
     pub(crate) is_new: bool,
-    /// Whether the folder has it already.
+    /// Whether the token is already saved in the folder.
     pub(crate) is_kept: bool,
 }
 
 impl Kept {
-    /// Whether the cluster has replaced `given` by this token, or by one before it.
+    /// Whether the cluster has replaced `given`, directly or in several steps, with this token.
     fn is_later_than(&self, given: &Token, dir: &Path) -> bool {
         self.token != *given && members::tokens(dir, &self.token).contains(given)
     }
@@ -83,8 +83,8 @@ fn wrong(from: impl Display, error: &TokenError) -> Failure {
     Failure::new(USAGE, format!("{from}: {error}"))
 }
 
-/// Finds the token in what was typed, pasted or saved: alone, in the line that `gossamer up` printed, or as the value
-/// of a variable. A terminal may have broken it in two. The checksum tells it from everything else.
+/// Finds the token in text that was typed, pasted or saved: alone, in the line that `gossamer up` printed, or as the value of a variable. A
+/// terminal may have wrapped it onto two lines. Its checksum distinguishes the token from other words.
 fn within(text: &str) -> Result<Token, TokenError> {
     let between = |letter: char| is_blank(letter) || is_quote(letter) || letter == '=';
     let words: Vec<&str> = text.split(between).filter(|word| !word.is_empty()).collect();
@@ -104,12 +104,12 @@ fn within(text: &str) -> Result<Token, TokenError> {
     Err(wrong)
 }
 
-/// The file in a folder that keeps its token.
+/// The path of a folder's token file.
 pub(crate) fn file(dir: &Path) -> PathBuf {
     dir.join(TOKEN)
 }
 
-/// The token that the folder keeps, if it keeps one.
+/// The token that is saved in the folder, if there is one.
 pub(crate) fn kept(dir: &Path) -> Result<Option<Kept>, Failure> {
     let path = file(dir);
     if let Err(error) = fs::metadata(&path)
@@ -131,7 +131,7 @@ fn legible(dir: &Path) -> Result<Option<Kept>, Failure> {
     }
 }
 
-/// Keeps a token in a folder, durably and readable only by its owner.
+/// Saves a token in a folder, durably and readable only by its owner.
 pub(crate) fn keep(dir: &Path, kept: &Kept) -> Result<(), Failure> {
     let failed = |error| Failure::new(FAILED, format!("{}: {error}", file(dir).display()));
     let write = || {
@@ -159,10 +159,10 @@ fn replace(dir: &Path, name: &str, content: &[u8]) -> io::Result<()> {
     fs::File::open(dir)?.sync_all()
 }
 
-/// The token for a server in `dir`: the one given, or else the one kept. The caller keeps a given one once it is known
-/// to fit. `is_member`: the folder is part of a cluster, so no token of another one can be right.
+/// The token for a server in `dir`: the one that the user gave, or else the saved one. The caller saves a given token once it is known to
+/// be right. `is_member`: the folder is part of a cluster, so a token of another cluster is refused.
 ///
-/// The token may have been replaced since it was written into a script or a unit. Such a one is ignored: the folder knows a later one.
+/// A token in a script or a systemd unit may have been replaced since it was written there. It is ignored if the folder has a later one.
 pub(crate) fn of_server(common: &Common, dir: &Path, is_member: bool) -> Result<Option<Kept>, Failure> {
     let given = given(common)?;
     if let Some(key) = given.as_ref().and_then(Token::client) {
@@ -196,7 +196,7 @@ pub(crate) fn of_server(common: &Common, dir: &Path, is_member: bool) -> Result<
     }
 }
 
-/// Fails if the folder keeps a token of another cluster than this one.
+/// Fails if the token saved in the folder belongs to a different cluster than `token`.
 pub(crate) fn check(dir: &Path, token: &Token) -> Result<(), Failure> {
     legible(dir)?.map_or(Ok(()), |kept| kept.check(token, dir))
 }
@@ -240,7 +240,7 @@ mod tests {
         assert_eq!(started(&third).unwrap(), Some((third, false)), "it replaces the damaged one");
     }
 
-    /// A file counts more than a token beside it, which may always be set in the environment. An empty token counts as none.
+    /// `--token-file` takes precedence over a token, which may be set permanently in the environment. An empty token counts as none.
     #[test]
     fn the_first_of_several() {
         let dir = tempfile::tempdir().unwrap();

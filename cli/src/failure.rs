@@ -14,13 +14,13 @@ use crate::show::tell_safe;
 /// The failure of a command, or of a part of it.
 #[derive(Debug)]
 pub(crate) struct Failure {
-    /// The message for standard error, safe for a terminal; empty if everything has been said.
+    /// The message for standard error, safe for a terminal; empty if everything has been printed already.
     pub(crate) message: String,
     /// The exit code.
     pub(crate) code: u8,
     /// What failed, if it is one of many items.
     pub(crate) item: Item,
-    /// The reason, if others may have failed for it too; empty if it is not known.
+    /// The cause, by which failures of many items are grouped; empty if it is not known.
     pub(crate) cause: String,
 }
 
@@ -76,14 +76,14 @@ impl Failure {
         Failure::new(kind.exit_code(), format_args!("{doing}: {error}"))
     }
 
-    /// A failure whose reason may make others fail, too.
+    /// A failure whose cause, `why`, other items may share.
     pub(crate) fn because(doing: impl Display, why: impl Display) -> Self {
         let cause = why.to_string();
         Failure { cause, ..Failure::new(FAILED, format_args!("{doing}: {why}")) }
     }
 
-    /// Says which of many items failed, by its name in the store, its local path, or both. These names are left out of
-    /// the cause, as others may have failed for the same one.
+    /// Records which of many items failed, by its name in the store, its local path, or both. These names are left out of the cause, so
+    /// that other items can share it.
     pub(crate) fn with(self, name: Option<&str>, path: Option<&Path>) -> Self {
         let here = path.map(|path| path.display().to_string());
         // A bare name may be a single letter that occurs in every word.
@@ -92,7 +92,7 @@ impl Failure {
         self.apart_from(&names).named(name, path)
     }
 
-    /// Only says which item failed. Without a cause, items that were typed one by one are also reported one by one.
+    /// Records which item failed, but sets no cause. Items that were typed one by one are then also reported one by one.
     pub(crate) fn named(self, name: Option<&str>, path: Option<&Path>) -> Self {
         let item = Item {
             name: name.map(str::to_owned),
@@ -101,8 +101,7 @@ impl Failure {
         Failure { item, ..self }
     }
 
-    /// Finds the cause in the message, unless it is known already: it is what remains without these full names and
-    /// without digits.
+    /// Derives the cause from the message, unless it is set already: the cause is the message without these full names and without digits.
     pub(crate) fn apart_from(mut self, names: &[&str]) -> Self {
         if self.cause.is_empty() {
             let text = self.message.clone();

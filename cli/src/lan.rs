@@ -19,8 +19,8 @@ use crate::remembered::Remembered;
 
 /// How often the machine's own addresses are checked.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// How often the kernel is asked for its routes to the queue servers while neither these nor this machine's addresses change. For this long
-/// after a change of address, it is asked at each check, because routes may be set up later than addresses.
+/// How often the kernel is asked for its routes to the queue servers while neither the servers nor this machine's addresses change. For
+/// this long after a change of address, it is asked at each check, because routes may be set up later than addresses.
 const ASK_EVERY: Duration = Duration::from_secs(10);
 /// How long it may take to look up a name, and to find out which of its addresses answers. The next check tries again.
 const RESOLVE: Duration = Duration::from_secs(1);
@@ -43,7 +43,7 @@ pub(crate) struct Ask {
     pub(crate) told: watch::Receiver<Vec<String>>,
     /// The host at which others reach this machine, if the user gave one.
     pub(crate) advertise: Option<String>,
-    /// Whether to search the LAN. There is no need if the user said where to go.
+    /// Whether to search the LAN. There is no need if the user named the queue servers.
     pub(crate) search: bool,
     /// Remembers the queue servers for the next start.
     pub(crate) remembered: Option<Remembered>,
@@ -132,7 +132,7 @@ async fn changed<T>(watched: Option<&mut watch::Receiver<T>>) {
     }
 }
 
-/// What is known, and the channels that pass it on.
+/// The state of the task that watches the network, and the channels on which it publishes its findings.
 struct Looking {
     world: World,
     ask: Ask,
@@ -143,7 +143,7 @@ struct Looking {
     noted: Vec<String>,
     /// This machine's addresses.
     here: Vec<IpAddr>,
-    /// When they last changed.
+    /// When this machine's addresses last changed.
     moved: Instant,
     /// The local address from which each queue server that was given by name is reached. Names are looked up again only
     /// when this machine's addresses change.
@@ -196,8 +196,8 @@ impl Looking {
         }
     }
 
-    /// Whether this is an address of this process's own queue server. That one is among the fixed ones already, by an
-    /// address that always works.
+    /// Whether this is an address of this process's own queue server. That server is already among the fixed ones, under an address that
+    /// always works.
     fn is_own(&self, addr: &str) -> bool {
         let (Some(own), Ok(addr)) = (self.ask.announce, addr.parse::<SocketAddr>()) else { return false };
         let is_here = addr.ip().is_loopback() || self.here.contains(&addr.ip());
@@ -207,7 +207,7 @@ impl Looking {
     /// The local addresses from which this machine reaches queue servers on other machines, and whether they are known for all of them.
     async fn sources(&mut self, queues: &[String]) -> (Vec<IpAddr>, bool) {
         let (network, named) = (&self.world.network, &self.named);
-        // Side by side, because those that are off take all of the time.
+        // The routes are looked up concurrently, because each machine that is off uses up the whole timeout.
         let asked = join_all(queues.iter().map(|queue| async move {
             match named.get(queue) {
                 Some(source) => Some(*source),
@@ -233,7 +233,7 @@ impl Looking {
     }
 }
 
-/// The fixed servers, then the others, each once and without further addresses of this process's own.
+/// The fixed servers followed by the others, without duplicates and without further addresses of this process's own queue server.
 fn together(
     fixed: &[String],
     others: impl Iterator<Item = String>,

@@ -1,9 +1,9 @@
-//! How names of machines are looked up by a program that is linked statically, as the released one is (ADR 27).
+//! Host name lookup in a statically linked program, such as the released one (ADR 27).
 //!
-//! For what `/etc/nsswitch.conf` names, the C library loads modules of the machine. They need the C library of the machine too, and with
-//! another one the process may crash. So only what is linked in is asked: `/etc/hosts` and DNS.
+//! The C library loads the machine's modules for the services in `/etc/nsswitch.conf`. These modules need the machine's own C library, and
+//! may crash a process that has a different one. So only the built-in services are used: `/etc/hosts` and DNS.
 
-/// Call it before any other thread runs.
+/// Restricts host name lookup to `/etc/hosts` and DNS. Must be called before any other thread runs.
 #[cfg(all(target_env = "gnu", target_feature = "crt-static"))]
 #[allow(unsafe_code, reason = "the C library has no safe interface")]
 pub(crate) fn without_modules() {
@@ -16,6 +16,6 @@ pub(crate) fn without_modules() {
     unsafe { __nss_configure_lookup(c"hosts".as_ptr(), c"files dns".as_ptr()) };
 }
 
-/// A program that is linked dynamically has the C library of the machine.
+/// Does nothing: a dynamically linked program uses the machine's own C library.
 #[cfg(not(all(target_env = "gnu", target_feature = "crt-static")))]
 pub(crate) fn without_modules() {}

@@ -3,7 +3,7 @@
 //! # Layout
 //! - [`args`]: the arguments
 //! - [`command`]: one file per command; clients use `gossamer-client` only
-//! - [`many`]: handles many files side by side
+//! - [`many`]: handles many files concurrently
 //! - [`tree`]: copies whole folders in both directions
 //! - [`pattern`]: patterns for names
 //! - [`show`]: output for people and as JSON, with progress, sizes and times
@@ -55,8 +55,8 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use args::Arguments;
 use show::tell;
 
-/// Nodes pass memory from thread to thread all the time. With other allocators a leader took two to three times as much
-/// of it for the same files.
+/// Nodes pass memory from thread to thread all the time. With other allocators, a leader used two to three times as much memory for the
+/// same files.
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

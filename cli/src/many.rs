@@ -1,4 +1,4 @@
-//! Handles many files side by side. Failures are kept for the end, and the rest goes on.
+//! Handles many files concurrently. Failures are collected and reported at the end, while the remaining files go on.
 
 use futures_util::StreamExt;
 use futures_util::stream::{self, FuturesUnordered};
@@ -13,19 +13,18 @@ use crate::show::{self, tell, tell_safe};
 
 /// How many small files are stored at a time: enough for the leader to fill whole batches from one client.
 pub(crate) const SIDE_BY_SIDE: usize = 128;
-/// How many small files are fetched at a time. There are no batches to fill, and what is under way when a command is
-/// killed has to be fetched again.
+/// How many small files are fetched at a time. This is fewer than are stored: reads have no batches to fill, and files in flight when a
+/// command is killed have to be fetched again.
 pub(crate) const FETCHED_SIDE_BY_SIDE: usize = 32;
 /// How many names that were typed one by one are looked up at a time, before anything is copied.
 pub(crate) const LOOKED_AT: usize = 16;
 
-/// How many failures are kept, at some hundred bytes each, so that programs and `-v` get their names. Further ones are
-/// only counted.
+/// How many failures are kept, at a few hundred bytes each, so that `--json` and `-v` can name them. Further ones are only counted.
 const KEPT: usize = 100_000;
 /// How many lines of failures are printed without `-v`.
 const LINES: usize = 100;
 
-/// Bytes of content that files under way may have in memory together: one large file and its neighbours.
+/// Bytes of content that all files in flight may hold in memory: enough for one large file and some smaller ones.
 const BUDGET_BYTES: u64 = 96 << 20;
 /// Bytes of a single file that may be in memory at most, however large it is.
 const LARGEST_BYTES: u64 = 64 << 20;
@@ -38,7 +37,7 @@ const ON_ITS_WAY: u64 = 8;
 /// fetch 5 MiB at a time. On links of 10 Mbit/s, more would arrive too late for the queue server.
 const TOGETHER_ON_THEIR_WAY: u64 = 20;
 
-/// The memory for files under way: many small ones, or one or two large ones.
+/// The memory budget for files in flight: many small ones, or one or two large ones.
 pub(crate) struct Budget(Semaphore);
 
 impl Default for Budget {
@@ -48,7 +47,7 @@ impl Default for Budget {
 }
 
 impl Budget {
-    /// Waits until there is room for a file of this many bytes, and reserves it until the permit is dropped.
+    /// Waits until the budget has room for a file of this many bytes, and reserves that room until the permit is dropped.
     pub(crate) async fn room(&self, bytes: u64) -> SemaphorePermit<'_> {
         let permits = kib(bytes.min(LARGEST_BYTES)) + 1;
         self.0.acquire_many(permits).await.expect("it is never closed")
@@ -153,7 +152,7 @@ pub(crate) struct Failed<'a> {
 }
 
 impl<'a> Failed<'a> {
-    /// What failed, and why.
+    /// The JSON form of a failure: what failed, and why.
     pub(crate) fn of(failure: &'a Failure) -> Self {
         Failed { item: &failure.item, error: &failure.message, exit_code: failure.code }
     }
@@ -173,8 +172,8 @@ pub(crate) fn say_failed(common: &Common, failures: &[Failure]) -> Result<(), Fa
     show::unless_closed(lines.try_for_each(|line| show::json(&line)))
 }
 
-/// Applies `each` to the names that were typed, one after the other, and prints the results. The exit code is that of
-/// [`combine`]. If there is no cluster, the rest is left out. A key that may not do it to one name may do it to the next.
+/// Applies `each` to the names that were typed, one after the other, and prints the results. The exit code is that of [`combine`]. If the
+/// cluster is unavailable, the remaining names are skipped. A refusal skips nothing, because a key may have rights for the next name.
 pub(crate) async fn one_by_one<T>(
     common: &Common,
     names: &[String],
@@ -205,8 +204,8 @@ pub(crate) fn is_final(code: u8) -> bool {
     matches!(code, UNAVAILABLE | REFUSED)
 }
 
-/// Applies `each` to all `items`, at most `width` at a time. After a failure that the others would share, in this call
-/// or an earlier one, nothing new is begun, and what is left out is counted.
+/// Applies `each` to all `items`, at most `width` at a time. After a failure that the other items would share, in this call or an earlier
+/// one, no new item is started, and the skipped items are counted.
 pub(crate) async fn many<T, F>(
     items: impl IntoIterator<Item = T>,
     width: usize,

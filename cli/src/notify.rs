@@ -1,5 +1,5 @@
-//! Tells systemd how far a server has come: `READY=1`, `STATUS=` and `STOPPING=1`, over the socket that `NOTIFY_SOCKET` names
-//! (sd_notify(3)). Without that variable nothing is sent.
+//! Reports a server's state to systemd: `READY=1`, `STATUS=` and `STOPPING=1`, over the socket that `NOTIFY_SOCKET` names (sd_notify(3)).
+//! Without that variable nothing is sent.
 //!
 //! When a server is ready, the next machine may be restarted. So it is ready only when its cluster can do without another machine.
 
@@ -24,7 +24,7 @@ const LONGEST: Duration = Duration::from_secs(300);
 /// How long a message may wait for a supervisor that does not read.
 const UNREAD: Duration = Duration::from_secs(1);
 
-/// Tells how far a server has come, for as long as it runs.
+/// Reports the server's state to systemd, for as long as the server runs.
 pub(crate) async fn follow(mut standing: watch::Receiver<Standing>) {
     let began = Instant::now();
     let (mut leaderless_since, mut said, mut is_ready) = (None, String::new(), false);
@@ -57,7 +57,7 @@ pub(crate) fn stopping() {
     send("STOPPING=1");
 }
 
-/// Returns when a server counts as ready, unless its standing changes before.
+/// The time at which a server counts as ready, unless its standing changes first.
 fn ready_at(standing: &Standing, began: Instant, leaderless_since: Option<Instant>) -> Instant {
     match (standing, leaderless_since) {
         (Standing::Whole, _) => began,
@@ -76,7 +76,7 @@ fn status(standing: &Standing) -> String {
     }
 }
 
-/// Returns false if the supervisor did not read in time, and may get the message later.
+/// Sends a message to systemd. Returns false if the supervisor did not read it in time, so that sending it again may help.
 fn send(line: &str) -> bool {
     let socket = std::env::var_os("NOTIFY_SOCKET").filter(|socket| !socket.is_empty());
     let Some(Err(error)) = socket.map(|socket| send_to(&socket, line)) else { return true };
@@ -115,7 +115,7 @@ mod tests {
         assert_eq!(after(Standing::Leaderless(lacks()), Some(290)), 300);
     }
 
-    /// What a server waits for cannot make it ready, whatever addresses and names are in it.
+    /// No address or name in a status can inject a `READY=1` message.
     #[test]
     fn one_message() {
         assert_eq!(status(&Standing::Behind("x\nREADY=1".to_owned())), "STATUS=waiting for x\\nREADY=1");

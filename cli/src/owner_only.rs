@@ -49,8 +49,8 @@ const OURS: [&str; 30] = [
     "lost+found",
 ];
 
-/// Beginnings of further names that are ours: from `gossamer dev` and `doctor`, of logs and whole nodes that were set
-/// aside, and of files with queue servers' addresses, which may end with a process id.
+/// Prefixes of further names that gossamer creates: those from `gossamer dev` and `doctor`, logs and whole nodes that were set aside, and
+/// files with queue servers' addresses, whose names may end with a process id.
 const OURS_BEGIN: [&str; 6] = ["node-", ".doctor-", "damaged-", "diverged-", "log-before-", "queue-servers"];
 
 /// Makes everything that this process creates from now on unreadable for others.
@@ -58,7 +58,7 @@ pub(crate) fn begin() {
     rustix::process::umask(Mode::from_raw_mode(OTHERS));
 }
 
-/// Something in a folder that no server has created there, if there is any.
+/// An entry of the folder that no server has created, if there is one.
 pub(crate) fn other_than_ours(dir: &Path) -> Option<PathBuf> {
     let mut paths = fs::read_dir(dir).ok()?.flatten().map(|entry| entry.path());
     paths.find(|path| !path.file_name().and_then(OsStr::to_str).is_some_and(is_ours))
@@ -69,8 +69,8 @@ fn is_ours(name: &str) -> bool {
     is_one_of_many || OURS.contains(&name.strip_suffix(".new").unwrap_or(name))
 }
 
-/// Takes away others' permissions for a data folder that was created earlier, and reports that. If the folder also
-/// contains other things, it stays as it is, and only what is ours in it is closed.
+/// Removes other users' permissions from an existing data folder, and reports that. If the folder also contains entries that are not
+/// gossamer's, the folder keeps its permissions, and only gossamer's entries are made private.
 pub(crate) fn close(dir: &Path) {
     // If the folder does not exist or cannot be read, the server itself says so when it opens it.
     let Ok(entries) = fs::read_dir(dir) else { return };
@@ -122,7 +122,7 @@ mod tests {
         fs::metadata(path).unwrap().permissions().mode() & 0o777
     }
 
-    /// A folder that has only our files is closed as a whole. If it has others, too, only ours are closed.
+    /// A folder that has only gossamer's files is made private as a whole. If it has other files too, only gossamer's are made private.
     #[test]
     fn closed() {
         let dir = tempfile::tempdir().unwrap();

@@ -1,28 +1,29 @@
 //! Patterns for names, as `find` and `--exclude` take them.
 //!
 //! # Invariants
-//! - The time for a match grows at most with the length of the name times that of the pattern. The crate `glob` is that quick only within one
-//!   part of a name. At a slash, it tries all other ways to divide the part among the stars: for ten stars and 50 letters, there are billions.
+//! - The time for a match grows at most with the length of the name times that of the pattern. The crate `glob` is that fast only within
+//!   one part of a name. At a slash, it tries all other ways to divide the part among the stars: for ten stars and 50 letters, there are
+//!   billions.
 
 use glob::PatternError;
 
 /// A pattern with `*`, `**`, `?` and `[…]`.
 #[derive(Clone, Debug)]
 pub(crate) struct Pattern {
-    /// One for each part of a name, from slash to slash. None is `**`, which takes any number of parts.
+    /// One pattern for each slash-separated part of a name. `None` stands for `**`, which matches any number of parts.
     parts: Vec<Option<glob::Pattern>>,
 }
 
 impl Pattern {
     pub(crate) fn new(text: &str) -> Result<Self, PatternError> {
         glob::Pattern::new(text)?;
-        // At the end, `**` takes all that is in a folder, but not the folder itself.
+        // A trailing `**` matches everything in a folder, but not the folder itself.
         let folder = text.strip_suffix('/').unwrap_or(text);
         let text = if folder.ends_with("**") { format!("{folder}/*") } else { text.to_owned() };
         let (mut parts, mut begin) = (Vec::new(), 0);
         for end in text.match_indices('/').map(|(at, _)| at).chain([text.len()]) {
             let part = &text[begin..end];
-            // A slash in `[…]` ends no part: what is before it is no valid pattern.
+            // A slash inside `[…]` does not end a part. It is recognized because the text before it is not a valid pattern.
             if let Ok(pattern) = glob::Pattern::new(part) {
                 parts.push((part != "**").then_some(pattern));
                 begin = end + 1;
@@ -31,11 +32,11 @@ impl Pattern {
         Ok(Pattern { parts })
     }
 
-    /// Whether a name, or a part of one, matches as a whole. Every `**` takes as little as possible. If the rest does not fit, only the last
-    /// one has to take more: to let an earlier one do so would leave less for the rest.
+    /// Whether a whole name, or a whole part of one, matches. Every `**` matches as few parts as possible. After a mismatch, only the last
+    /// `**` is extended: extending an earlier one would leave less for the rest of the pattern.
     pub(crate) fn fits(&self, name: &str) -> bool {
         let (mut patterns, mut parts) = (self.parts.iter(), name.split('/'));
-        // What follows the last `**`, and the parts that it has not taken.
+        // The patterns after the last `**`, and the parts that this `**` has not consumed.
         let mut last = None;
         loop {
             let is_next = match patterns.next() {
@@ -64,7 +65,7 @@ mod tests {
 
     use super::*;
 
-    /// Part by part, names match as they do as a whole.
+    /// Matching part by part gives the same result as `glob` gives for the whole name.
     #[test]
     fn the_same() {
         const OPTIONS: MatchOptions = MatchOptions {
@@ -100,7 +101,7 @@ mod tests {
         }
     }
 
-    /// A pattern with many stars takes no time, whether it fits or not.
+    /// A pattern with many stars is fast, whether it matches or not.
     #[test]
     fn many_stars() {
         let (stars, name) = ("*a".repeat(40), "a".repeat(1000));

@@ -21,7 +21,7 @@ pub(crate) const OF_ROOT: &str = "/var/lib/gossamer";
 /// How many pairs of ports are tried before giving up.
 const PORT_PAIRS: u16 = 200;
 
-/// A port for programs that know no keys of ours, so that only a certificate can encrypt their connections.
+/// A port for third-party programs. They cannot use gossamer's keys, so only a certificate can encrypt their connections.
 pub(crate) struct ProgramPort {
     /// The option that names another address.
     pub(crate) option: &'static str,
@@ -32,7 +32,7 @@ pub(crate) struct ProgramPort {
 }
 
 impl ProgramPort {
-    /// Where to listen. Unless the port is open to other machines, that is on this one alone, and another address is refused.
+    /// The address to listen on. Unless `is_open` admits other machines, it is a loopback address, and any other address is refused.
     pub(crate) fn at(
         &self,
         typed: Option<Listen>,
@@ -63,8 +63,8 @@ pub(crate) fn base() -> Result<PathBuf, Failure> {
     }
 }
 
-/// The path of a new folder for a cluster that is removed at the end. A process that was killed leaves its folder behind, and in a
-/// container the next one often has the same id. So the name depends on chance.
+/// The path of a new folder for a cluster that is removed at the end. The name is random, not the process id: a killed process leaves its
+/// folder behind, and in a container the next process often has the same id.
 pub(crate) fn temporary(command: &str) -> PathBuf {
     std::env::temp_dir().join(format!("gossamer-{command}-{:016x}", World::real().random.number()))
 }
@@ -74,7 +74,7 @@ pub(crate) fn temporary(command: &str) -> PathBuf {
 pub(crate) fn host(trust: &Trust) -> IpAddr {
     match trust {
         Trust::Loopback => Ipv4Addr::LOCALHOST.into(),
-        // No client has to prove anything there, and IPv6 addresses are often reachable from the whole Internet.
+        // Clients are not authenticated in this mode, and IPv6 addresses are often reachable from the whole Internet.
         Trust::Insecure if gossamer_discovery::addresses().iter().any(IpAddr::is_ipv4) => {
             Ipv4Addr::UNSPECIFIED.into()
         }
@@ -106,7 +106,7 @@ pub(crate) fn unbound(error: &BindError) -> Failure {
     Failure::new(FAILED, format!("{error}{next}"))
 }
 
-/// Whether this process may be able to listen on another port of the same host.
+/// Whether the error is specific to the port, so that another port of the same host may work.
 fn is_of_port(error: &BindError) -> bool {
     let of_port = [io::ErrorKind::AddrInUse, io::ErrorKind::PermissionDenied];
     matches!(error, BindError::Io(_, why) if of_port.contains(&why.kind()))

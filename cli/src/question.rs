@@ -6,7 +6,7 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 
 use crate::show::escape::escaped;
 
-/// Whether a user would see a question and could answer it. A `y` from a pipe is no answer.
+/// Whether a user would see a question and could answer it. A `y` from a pipe does not count as an answer.
 pub(crate) fn can_be_asked() -> bool {
     std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
 }

@@ -1,6 +1,6 @@
-//! Remembers where queue servers were, as hints, one a line. They save a command the broadcast, which is answered only
-//! once a second for each asker. They also lead a machine back to the others if broadcasts are blocked and the queue
-//! server that it was given is gone. Files beside the hints have the cluster's epoch, and say that all its servers encrypt.
+//! Caches the addresses of queue servers as hints, one per line. Hints save a command the broadcast, which is answered only once a second
+//! for each sender. They also lead a machine back to the others if broadcasts are blocked and the queue server that it was given is gone.
+//! Files beside the hints record the cluster's epoch, and that all its servers encrypt.
 
 use std::fs;
 use std::io::{self, Write};
@@ -12,7 +12,7 @@ use gossamer_proto::credentials::Credentials;
 use gossamer_proto::hex;
 use gossamer_proto::token::Token;
 
-/// Older hints are renewed: machines come and go.
+/// Hints older than this are renewed, because machines come and go.
 const FRESH: Duration = Duration::from_secs(3600);
 /// A single hint is renewed sooner: the cluster may have had only one queue server when it was written, and have more by now. Commands that
 /// a script runs one after the other still share it.
@@ -47,7 +47,7 @@ impl Remembered {
         text.lines().filter(is_address).take(most).map(str::to_owned).collect()
     }
 
-    /// Whether the hints, of which there are this many, were written or confirmed lately.
+    /// Whether the hints were written or confirmed recently. `count` is how many there are.
     pub(crate) fn is_fresh(&self, count: usize) -> bool {
         let fresh = match count {
             0 => return false,
@@ -78,7 +78,8 @@ impl Remembered {
         write(self.beside("epoch"), &epoch.to_string());
     }
 
-    /// Lets these credentials insist on encryption if those of an earlier command did. Otherwise remembers when they begin to.
+    /// Makes these credentials insist on encryption if those of an earlier command did. Otherwise, records it as soon as they start to
+    /// insist.
     pub(crate) fn keep_insisting(&self, credentials: &Credentials) {
         match self.beside("encrypted") {
             Some(path) if path.exists() => credentials.insist_on_encryption(),
@@ -96,7 +97,7 @@ impl Remembered {
     }
 }
 
-/// Writes a file if there is a place for it. No command fails because of that.
+/// Writes a file, if there is a path for it. A failure is only logged.
 fn write(path: Option<PathBuf>, text: &str) {
     let Some(path) = path else { return };
     let written = path.parent().map_or(Ok(()), fs::create_dir_all);

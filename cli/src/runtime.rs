@@ -7,8 +7,8 @@ use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 
-/// How long a thread for blocking calls waits for the next one. These threads take turns, so a call each second would keep as many of them
-/// as this has seconds, each with a stack and a cache of the allocator.
+/// How long an idle thread for blocking calls stays alive. These threads take turns, so one call per second keeps as many threads alive as
+/// this timeout has seconds, each with its own stack and allocator cache.
 const IDLE_THREAD: Duration = Duration::from_secs(2);
 /// How long the exit waits for blocking calls. One that is still blocked, such as a read from a terminal, must not delay it.
 const LAST_CALLS: Duration = Duration::from_millis(100);
@@ -35,12 +35,12 @@ pub(crate) fn run<T>(command: impl Future<Output = T>) -> io::Result<T> {
     Ok(ended)
 }
 
-/// A single worker gets tokio's scheduler for one thread. The one for several threads costs more for each task, and runs a task that was
-/// just woken before those that wait, so fewer messages are sent together.
+/// Runs a command with a single worker, on tokio's current-thread scheduler. The multi-thread scheduler costs more per task, and runs a
+/// task that was just woken before those that wait, so fewer messages are batched.
 fn with_one_worker<T>(command: impl Future<Output = T>) -> io::Result<T> {
     let runtime = build(&mut Builder::new_current_thread())?;
     let handle = runtime.handle().clone();
-    // Both channels say what they have to by being closed.
+    // Both channels signal only by being closed.
     let ((running, has_ended), (working, has_stopped)) =
         (oneshot::channel::<()>(), mpsc::sync_channel::<()>(0));
     std::thread::Builder::new().name("tokio-rt-worker".to_owned()).spawn(move || {
@@ -50,7 +50,7 @@ fn with_one_worker<T>(command: impl Future<Output = T>) -> io::Result<T> {
     })?;
     let ended = handle.block_on(command);
     drop(running);
-    // The worker may be blocked itself, such as by a full pipe.
+    // The worker itself may be blocked, for example by a full pipe.
     let _ = has_stopped.recv_timeout(LAST_CALLS);
     Ok(ended)
 }

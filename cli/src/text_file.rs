@@ -32,10 +32,10 @@ fn decoded(bytes: &[u8]) -> Option<String> {
         [0xef, 0xbb, 0xbf, text @ ..] => std::str::from_utf8(text).ok()?.to_owned(),
         [0xff, 0xfe, text @ ..] => wide(text, u16::from_le_bytes)?,
         [0xfe, 0xff, text @ ..] => wide(text, u16::from_be_bytes)?,
-        // Without a byte order mark the first character tells, which is in ASCII.
+        // Without a byte order mark, the first character shows the byte order, because it is ASCII.
         [1..=255, 0, ..] => wide(bytes, u16::from_le_bytes)?,
         [0, 1..=255, ..] => wide(bytes, u16::from_be_bytes)?,
-        // This stays unchanged: registry keys are derived from every byte of it.
+        // Plain UTF-8 stays unchanged: registry keys are derived from every byte of it.
         text => return std::str::from_utf8(text).ok().map(str::to_owned),
     };
     Some(text.replace("\r\n", "\n"))

@@ -56,7 +56,7 @@ pub(crate) fn is_booted() -> bool {
     Path::new(BOOTED).exists()
 }
 
-/// Lets systemd do something, and waits until it is done. What goes wrong is on standard error.
+/// Runs `systemctl` and waits for it. Its errors go to standard error.
 pub(crate) async fn systemctl(words: &[&str]) -> Result<(), Failure> {
     let failed = |why: String| Failure::new(FAILED, format!("`systemctl {}` {why}", words.join(" ")));
     match command(words).stdout(Stdio::null()).status().await {

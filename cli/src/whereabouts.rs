@@ -1,6 +1,6 @@
 //! Finds the cluster: by what the user says, by what was found before, and on the LAN.
 //!
-//! - [`wrong_cluster`]: checks that keep this machine from another one
+//! - [`wrong_cluster`]: checks that keep this machine from joining or founding the wrong cluster
 
 mod wrong_cluster;
 
@@ -27,20 +27,20 @@ use crate::show::progress::Waiting;
 
 /// How long remembered addresses may take to answer before the LAN is searched. A running machine needs a millisecond.
 const REMEMBERED_WITHIN: Duration = Duration::from_millis(250);
-/// If one queue server is enough, the next one is asked only if the others have not answered for this long.
+/// If one queue server is enough, the next one is asked only if the earlier ones have not answered for this long.
 const HEAD_START: Duration = Duration::from_millis(2);
-/// How long others may take after the first answer.
+/// How long to wait for further queue servers after one has answered.
 const GRACE: Duration = Duration::from_millis(5);
 /// The user is told of a search that takes longer than this.
 const SAY_AFTER: Duration = Duration::from_secs(1);
-/// How long clusters may take to answer: each asker is answered once a second.
+/// How long clusters may take to answer a broadcast: each sender is answered only once a second.
 const CENSUS: Duration = Duration::from_millis(1200);
 /// How long queue servers may take to accept a new token or key. Those that are not part of `up` hear of it with a heartbeat.
 const ACCEPTED_WITHIN: Duration = Duration::from_secs(5);
 /// Pause between two attempts with a new token or key.
 const ACCEPTED_PAUSE: Duration = Duration::from_millis(100);
 
-/// Where the cluster is, and what to prove there.
+/// The cluster's queue servers, and the credentials to present to them.
 pub(crate) struct ClusterAccess {
     pub(crate) queues: Vec<String>,
     pub(crate) trust: Trust,
@@ -69,8 +69,8 @@ pub(crate) async fn cluster(common: &Common) -> Result<ClusterAccess, Failure> {
     }
 }
 
-/// The cluster at an address that was given without a token. If it wants one, this machine's token and key are used, if there
-/// are any.
+/// The cluster at an address that was given without a token. If the cluster requires a token, this machine's token and key are used, if
+/// there are any.
 async fn said(common: &Common, kept: Option<Credentials>) -> Result<ClusterAccess, Failure> {
     let queues = common.queue.clone();
     if let Some(credentials) = kept {
@@ -89,7 +89,7 @@ async fn said(common: &Common, kept: Option<Credentials>) -> Result<ClusterAcces
     Ok(ClusterAccess { queues, trust: credentials::no_token(common) })
 }
 
-/// Waits until no queue server refuses a new token or key: the next command has it, and may come at once.
+/// Waits until no queue server refuses a new token or key, because the next command may use it at once.
 pub(crate) async fn until_accepted(queues: &[String], token: &Token) {
     let trust = Trust::Cluster(token.clone().into());
     let accepted = async {
@@ -152,8 +152,8 @@ async fn by_token(credentials: Credentials, common: &Common) -> Result<ClusterAc
     Ok(ClusterAccess { queues, trust })
 }
 
-/// The queue servers that prove that they belong to the cluster, the quickest first; only that one if one `is_enough`. If there is none,
-/// also returns why others refuse this client.
+/// The queue servers that prove that they belong to the cluster, the fastest first; only the fastest if one `is_enough`. Also returns the
+/// refusals that arrived before the first proof.
 async fn answering(trust: &Trust, queues: Vec<String>, is_enough: bool) -> (Vec<String>, Vec<ConnectError>) {
     let channels = &Channels::new(&World::real(), trust.clone());
     let mut left = queues.into_iter().map(|queue| async move {
@@ -191,7 +191,7 @@ async fn answering(trust: &Trust, queues: Vec<String>, is_enough: bool) -> (Vec<
     (proven, refusals)
 }
 
-/// The failure if no queue server was found. `refusals` are those of remembered ones, which broadcasts may not reach.
+/// The failure if no queue server was found. `refusals` come from remembered queue servers, which broadcasts may not reach.
 fn nobody(
     token: &Token,
     patience: Duration,
@@ -223,8 +223,8 @@ fn nobody(
     }
 }
 
-/// Whether a queue server of the cluster with this name has refused the client. That of this machine is asked as well, and may be of
-/// another cluster.
+/// Whether the refusal comes from a queue server of the cluster with this name. This machine's queue server is asked as well, and may
+/// belong to another cluster.
 fn is_of(refusal: &ConnectError, cluster: &str) -> bool {
     use ConnectError::{Key, Proof, Unknown};
     matches!(refusal, Proof { name, .. } | Unknown { name, .. } | Key { name, .. } if name == cluster)
@@ -251,7 +251,7 @@ pub(crate) async fn remember(common: &Common, client: &Client, trust: &Trust) {
     }
     if !remembered.is_fresh(known.len()) {
         let renewal = tokio::spawn(renew(client.clone(), remembered));
-        // Later commands only renew the addresses, and do not wait for that. One that ends before leaves it to the next.
+        // Only a command without any hints waits for the renewal. If another command ends first, the next one tries again.
         if known.is_empty() {
             let _ = renewal.await;
         }

@@ -1,5 +1,5 @@
-//! Parses the commands that scripts run once for each file, and defines only the one that was typed: to define all, with hundreds of
-//! options and the help of each, takes time at every start.
+//! Parses the commands that scripts run once per file. Only the command that was typed is defined: defining all of them, with hundreds of
+//! options and their help, would slow down every start.
 
 use std::ffi::OsString;
 
@@ -21,8 +21,8 @@ const COMMANDS: [(&str, Augment); 8] = [
     ("stat", Stat::augment_args),
 ];
 
-/// Parses a valid command line that begins with one of these commands. All others need the definitions of every command: errors suggest
-/// other commands, and help shows texts that are not here.
+/// Parses a valid command line that begins with one of [`COMMANDS`]. Returns `None` for any other line, which needs the definitions of all
+/// commands: errors suggest other commands, and help shows texts that are not defined here.
 pub(super) fn matches(typed: &[OsString]) -> Option<ArgMatches> {
     let first = typed.get(1)?;
     let (name, augment) = COMMANDS.into_iter().find(|(name, _)| first == name)?;

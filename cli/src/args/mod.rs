@@ -1,5 +1,5 @@
-//! What may be typed: here the options of every command, in [`command`] the list of commands with their help. The options of single
-//! commands have a file for each subject. [`alone`] parses the most frequent commands without defining the others.
+//! The command-line arguments. This file has the options that all commands share, and [`command`] lists the commands with their help. The
+//! options of individual commands are in one file per subject. [`alone`] parses the most frequent commands without defining the others.
 
 mod alone;
 mod cluster;
@@ -45,7 +45,7 @@ pub(crate) struct Arguments {
 }
 
 impl Arguments {
-    /// What was typed. Err: it makes no sense, or asks for help.
+    /// Parses the arguments of this process. Fails if they are invalid, or ask for help.
     pub(crate) fn typed() -> Result<Self, clap::Error> {
         let words = secret::arguments();
         let matches = match alone::matches(&words) {
@@ -55,7 +55,7 @@ impl Arguments {
         let mut typed =
             Arguments::from_arg_matches(&matches).map_err(|error| error.format(&mut Arguments::command()))?;
         let common = &mut typed.common;
-        // A variable that is set to nothing names no queue server. What is no address is refused by those who need it.
+        // An empty variable names no queue server. An invalid address is kept as typed, and refused later by the code that uses it.
         let each = common.queue.iter().flat_map(|typed| address::each(typed));
         common.queue =
             each.map(|typed| address::reached(typed).unwrap_or_else(|_| typed.to_owned())).collect();
@@ -70,7 +70,7 @@ impl Arguments {
     }
 }
 
-/// Whether a variable for something that is or is not says yes.
+/// Parses the value of a boolean environment variable.
 fn is_set(text: &str) -> Result<bool, Infallible> {
     let no = ["", "0", "n", "no", "f", "false", "off"];
     Ok(!no.contains(&text.trim().to_ascii_lowercase().as_str()))

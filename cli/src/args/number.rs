@@ -5,7 +5,7 @@ use std::time::Duration;
 use gossamer_proto::typed;
 use humantime::DurationError;
 
-/// Digits with or without a fraction, and what follows them.
+/// A decimal number, with or without a fraction, and the unit that follows it.
 struct Number {
     /// All digits, as if there were no point.
     digits: u64,
@@ -15,7 +15,7 @@ struct Number {
 }
 
 impl Number {
-    /// None: it does not begin with one.
+    /// Parses a number and its unit. Returns `None` if the text does not begin with a number.
     fn of(typed: &str) -> Result<Option<Number>, String> {
         let text = typed::plain(typed);
         let end = text.find(|letter: char| !letter.is_ascii_digit() && !matches!(letter, '.' | ','));
@@ -34,24 +34,25 @@ impl Number {
         }))
     }
 
-    /// So many units of this size, rounded down.
+    /// The number multiplied by `unit`, rounded down. `None` on overflow.
     fn times(&self, unit: u128) -> Option<u64> {
         let whole = u128::from(self.digits).checked_mul(unit)? / 10_u128.checked_pow(self.decimals)?;
         u64::try_from(whole).ok()
     }
 }
 
-/// Bytes: `20MiB`, and the same with blanks, small letters, a fraction, or without the `i` and `B`. All are powers of 1024.
+/// Parses a size such as `20MiB` into bytes. Spaces, lower case and a fraction are allowed, and the `i` and `B` may be left out. All units
+/// are powers of 1024.
 pub(crate) fn size(typed: &str) -> Result<u64, String> {
     size_in(typed, 0)
 }
 
-/// Mebibytes, rounded up: a number alone, or a size.
+/// Parses a size into mebibytes, rounded up. A number without a unit counts as mebibytes.
 pub(crate) fn mebibytes(typed: &str) -> Result<u64, String> {
     size_in(typed, 2).map(|bytes| bytes.div_ceil(1 << 20))
 }
 
-/// `usual`: the power of 1024 that a number alone is of.
+/// Parses a size into bytes. A number without a unit is multiplied by 1024 to the power of `usual`.
 fn size_in(typed: &str, usual: u32) -> Result<u64, String> {
     let none = || "not a size; write 20MiB".to_owned();
     let number = Number::of(typed)?.ok_or_else(none)?;
@@ -69,20 +70,20 @@ fn size_in(typed: &str, usual: u32) -> Result<u64, String> {
     number.times(1 << (10 * power)).ok_or_else(|| "this is too large".to_owned())
 }
 
-/// `30`, `30s`, `2m`, `500ms`, `1.5 h`, `1h 30min`.
+/// Parses a duration such as `30`, `30s`, `2m`, `500ms`, `1.5 h` or `1h 30min`.
 pub(crate) fn duration(typed: &str) -> Result<Duration, String> {
     let text = typed::plain(typed);
-    // Before small letters: M is a month.
+    // The text is tried as typed before it is tried in lower case, because `M` means months and `m` minutes.
     let parsed = |text: &str| sum(text).or_else(|_| sum(&text.to_lowercase()));
     let too_long = || "this is too long".to_owned();
     let error = match parsed(&text) {
-        // The time after it would overflow.
+        // Adding such a duration to the current time would overflow.
         Ok(parsed) if parsed > Duration::from_millis(u64::MAX) => return Err(too_long()),
         Ok(parsed) => return Ok(parsed),
         Err(error) => error,
     };
     let wrong = || format!("{error}; write 30s or 2m");
-    // What follows the first number of `1,5h 30m` is no unit.
+    // In `1,5h 30m`, the text after the first number is not a single unit.
     let is_one = |number: &Number| !number.unit.contains(|letter: char| letter.is_ascii_digit());
     let number = Number::of(&text)?.filter(is_one).ok_or_else(wrong)?;
     let unit = if number.unit.is_empty() { "s" } else { &number.unit };
@@ -90,7 +91,8 @@ pub(crate) fn duration(typed: &str) -> Result<Duration, String> {
     number.times(one.as_millis()).map(Duration::from_millis).ok_or_else(too_long)
 }
 
-/// Adds up the parts of a time such as `1h 30min`, each read by `humantime`: its own sum panics if it is just above the longest time.
+/// Adds up the parts of a duration such as `1h 30min`. `humantime` parses only the parts, because it panics if their sum is just above the
+/// largest `Duration`.
 fn sum(text: &str) -> Result<Duration, DurationError> {
     // A part begins with the first digit after a unit.
     let begins = |at: &usize| {
@@ -109,7 +111,7 @@ fn sum(text: &str) -> Result<Duration, DurationError> {
 mod tests {
     use super::*;
 
-    /// Sizes in every usual spelling; what can be read in two ways is not guessed.
+    /// Sizes are accepted in every usual spelling, and ambiguous ones are refused.
     #[test]
     fn sizes() {
         for text in [

@@ -1,6 +1,6 @@
-//! Secrets on the command line. Every user of a machine can read the arguments of a process as long as it lives, but only its owner can
-//! read its environment. So a process that was given a secret in its arguments executes itself again, as the same process, with the secret
-//! in its environment and something else in its place.
+//! Secrets on the command line. Every user of a machine can read the arguments of a running process, but only its owner can read its
+//! environment. So a process with a secret in its arguments re-executes itself (`exec`), with the secret in its environment and a
+//! placeholder in its arguments.
 //!
 //! # What it does not guarantee
 //! - That the secret is hidden at the moment in which the command starts, or in a shell's history.
@@ -16,10 +16,11 @@ use gossamer_registry::without_password;
 
 use crate::show::tell;
 
-/// Stands where a token was.
+/// The placeholder that replaces a token in the arguments.
 const HIDDEN: &str = "***";
 
-/// The arguments as they were typed, whether or not this process shows them.
+/// The arguments as they were typed, including secrets that were moved to the environment. Re-executes the process if a secret is still
+/// visible.
 pub(crate) fn arguments() -> Vec<OsString> {
     let shown: Vec<OsString> = env::args_os().collect();
     let mut typed: Vec<OsString> = Vec::new();
@@ -28,7 +29,7 @@ pub(crate) fn arguments() -> Vec<OsString> {
         typed.push(hidden.unwrap_or_else(|| it.clone()));
     }
     let safe: Vec<OsString> = typed.iter().enumerate().map(|(at, it)| hide(before(&typed, at), it)).collect();
-    // Once it was started anew they are the same.
+    // After the process has re-executed itself, the two lists are equal.
     if safe != shown {
         let secrets = (0..typed.len()).filter(|at| typed[*at] != safe[*at]);
         let error = start_anew(&safe, secrets.map(|at| (variable(at), &typed[at])).collect());
@@ -37,7 +38,7 @@ pub(crate) fn arguments() -> Vec<OsString> {
     typed
 }
 
-/// Leaves the arguments that are not shown out of what another program gets.
+/// Removes the hidden arguments from the environment of a child process.
 pub(crate) fn keep_from(command: &mut tokio::process::Command) {
     let names = env::vars_os().map(|(name, _)| name);
     names.filter(|name| name.as_encoded_bytes().starts_with(VARIABLE.as_bytes())).for_each(|name| {
@@ -45,7 +46,7 @@ pub(crate) fn keep_from(command: &mut tokio::process::Command) {
     });
 }
 
-/// The variable with an argument that is not shown, before its position.
+/// Prefix of the variables that hold hidden arguments. The position of the argument follows it.
 const VARIABLE: &str = "GOSSAMER_ARGUMENT_";
 
 fn variable(at: usize) -> String {
@@ -56,7 +57,7 @@ fn before(arguments: &[OsString], at: usize) -> &OsStr {
     at.checked_sub(1).map_or_else(|| OsStr::new(""), |before| &arguments[before])
 }
 
-/// An argument without what is secret in it. What it makes stays the same if it is given again.
+/// The argument with its secret masked; `before` is the preceding argument. Masking a second time changes nothing.
 fn hide(before: &OsStr, argument: &OsStr) -> OsString {
     let Some(text) = argument.to_str().filter(|text| !text.is_empty()) else { return argument.to_owned() };
     match (before.to_str(), text.split_once('=')) {
@@ -68,13 +69,14 @@ fn hide(before: &OsStr, argument: &OsStr) -> OsString {
     }
 }
 
-/// Returns only if it fails.
+/// Re-executes this program with these arguments, and with `secrets` in its environment. Returns only if that fails.
 fn start_anew(arguments: &[OsString], secrets: Vec<(String, &OsString)>) -> io::Error {
     let begin = |program: PathBuf| {
         let mut command = Command::new(program);
         command.args(&arguments[1..]).arg0(&arguments[0]).envs(secrets.iter().cloned()).exec()
     };
-    // By its path, so that it keeps its name in the list; a program that was replaced or deleted is still here.
+    // The program's path is tried first, so that the process keeps its name in the process list. `/proc/self/exe` also works if the program
+    // was replaced or deleted.
     env::current_exe().map(begin).ok();
     begin(PathBuf::from("/proc/self/exe"))
 }
@@ -83,7 +85,7 @@ fn start_anew(arguments: &[OsString], secrets: Vec<(String, &OsString)>) -> io::
 mod tests {
     use super::*;
 
-    /// Tokens and passwords go, everything else stays, and nothing is hidden twice.
+    /// Tokens and passwords are masked, everything else stays, and masking twice changes nothing.
     #[test]
     fn hidden() {
         for (before, argument, shown) in [

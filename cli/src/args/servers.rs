@@ -70,10 +70,10 @@ pub(crate) struct Certified {
     pub(crate) key: Option<PathBuf>,
 }
 
-/// Options of `up` that act once, or that a service has elsewhere.
+/// Options of `up` that are not passed on to a service: they act only once, or the service gets them in another way.
 const NOT_LASTING: [&str; 6] = ["service", "dir", "cluster", "new", "registry", "registry_key"];
 
-/// The options of `up` that were typed and hold for every start, each as one word.
+/// The options of `up` that were typed and apply to every start, each as a single argument.
 pub(super) fn lasting(up: &ArgMatches) -> Vec<String> {
     let all = Up::augment_args(clap::Command::new("up"));
     let word = |option: &clap::Arg| {
@@ -196,7 +196,7 @@ pub(crate) struct Node {
     pub(crate) tuning: Tuning,
 }
 
-/// Rarely needed options stand apart.
+/// The help heading for rarely needed options.
 const TUNING: &str = "Tuning";
 
 /// What tests and unusual machines change.
@@ -236,7 +236,7 @@ pub(crate) struct Dev {
 mod tests {
     use super::*;
 
-    /// A service gets the options that hold for every start, in a form that needs no quotes.
+    /// A service gets the options that apply to every start, in a form that needs no quotes.
     #[test]
     fn for_every_start() {
         let typed = [

@@ -36,8 +36,7 @@ pub(super) async fn address(common: &mut Common, command: &mut Command) -> Resul
         Command::Du(du) => du.prefix.iter_mut().collect(),
         Command::Watch(watch) => watch.prefix.iter_mut().collect(),
         Command::Get(get) => {
-            // The last of several names is a local path, unless it names a cluster too: then all are fetched to the
-            // current folder.
+            // The last of several names is a local path, unless it names a cluster too: then all are fetched to the current folder.
             let mut is_path = get.to.is_none() && get.names.len() > 1;
             if is_path && let Some(last) = get.names.last().filter(|last| split(last).is_some()) {
                 if split(&get.names[0]).is_none() {

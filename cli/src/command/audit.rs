@@ -72,7 +72,7 @@ impl Row {
             Some(Kind::Unsubscribe(end)) => {
                 ("hook or mirror ended", shown(&end.prefix).to_owned(), end.number.to_string())
             }
-            // Of a later version.
+            // A change that only a later version knows.
             _ => ("unknown to this version", String::new(), String::new()),
         };
         Row {

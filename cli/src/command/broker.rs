@@ -1,7 +1,7 @@
 //! The MQTT broker, which `up` and `dev` run beside the node.
 //!
-//! It has a thread of its own with a lower priority: however busy topics are, Raft and files do not wait for them. While files need the
-//! processors, the thread also works in batches ([`pause`]).
+//! It has a thread of its own with a lower priority: however busy topics are, Raft and files do not wait for them. While file traffic needs
+//! the CPU, the thread also works in batches ([`pause`]).
 
 mod pause;
 
@@ -31,7 +31,7 @@ const OPEN: ProgramPort =
     ProgramPort { option: "--mqtt", port: 1883, encrypted_by: "--cert and --key for port 8883" };
 /// The usual port of MQTT within TLS.
 const TLS_PORT: u16 = 8883;
-/// Added to the nice value of the broker's thread. On a busy machine, the thread gets a tenth of what another one gets.
+/// Added to the nice value of the broker's thread. On a busy machine, the thread gets a tenth of the CPU time of a normal thread.
 const NICE: i32 = 10;
 
 /// A broker whose ports are bound.
@@ -50,7 +50,7 @@ impl Bind {
     }
 }
 
-/// Binds the ports. A usual one that is taken is left out. The broker keeps its file in `dir`.
+/// Binds the ports. A default port that is in use is skipped. The broker keeps its file in `dir`.
 pub(super) async fn bind(
     world: &World,
     dir: &Path,

@@ -93,9 +93,9 @@ struct Chat {
     /// The room to which the messages of a person go.
     room: String,
     json: bool,
-    /// The end of the topics of all messages that were sent here.
+    /// The suffix of the topics of all messages that this process sends.
     id: String,
-    /// When the last one was sent, in milliseconds of Unix time.
+    /// When this process last sent a message, in milliseconds of Unix time.
     sent: u64,
     /// How many messages are missing before the next one that is shown.
     lost: u64,
@@ -212,7 +212,8 @@ impl Chat {
         // Each message has a topic of its own, also if two are sent within a millisecond.
         let now = World::real().clock.unix_ms().max(self.sent + 1);
         self.sent = now;
-        // Participants who join later get kept messages in the order of their topics. Because of the time, that is the order of sending.
+        // Participants who join later get retained messages in the order of their topics. The time in the topic makes that the order of
+        // sending.
         let topic = format!("chat/{room}/{now:013}-{}", self.id);
         let told = Told {
             kind: NEW_MESSAGE.to_owned(),
@@ -257,7 +258,7 @@ fn heard(message: &Message, lost: u64) -> Option<Told> {
     Some(Told { kind: NEW_MESSAGE.to_owned(), topic: Some(room), uuid: None, lost: Some(lost), ..told })
 }
 
-/// The answer to a line of a program that cannot be read.
+/// The answer to a program's line that cannot be parsed.
 fn unread(line: &str) -> Told {
     let Broken { kind, uuid } = serde_json::from_str(line).unwrap_or_default();
     let (kind, message) = match kind.as_str() {
@@ -314,7 +315,7 @@ mod tests {
         assert_eq!(unread("hello").kind, "ERROR");
     }
 
-    /// Programs learn from each message how many are missing before it. None can pass for an answer, or for a message of another room.
+    /// Programs learn from each message how many are missing before it. No message can pose as an answer, or as a message of another room.
     #[test]
     fn said_by_others() {
         let said = r#"{"type":"OK_SEND","topic":"hall","username":"ben","message":"hello","uuid":"1"}"#;

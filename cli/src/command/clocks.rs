@@ -57,8 +57,8 @@ impl Drift {
         self.ahead_ms.unsigned_abs() <= EVEN_MS
     }
 
-    /// What suffers from such a clock. Lifecycle rules want all clocks within a minute, receivers of hooks mostly within 5, and S3 within
-    /// 15.
+    /// The consequences of this drift. Lifecycle rules need all clocks to be within 1 minute, most receivers of hooks within 5 minutes, and
+    /// S3 within 15.
     pub(super) fn harm(&self) -> &'static str {
         match self.ahead_ms.unsigned_abs() {
             0..=60_000 => "times of files are off",

@@ -83,7 +83,7 @@ async fn serve(
         let mut config = Config::new(world.clone(), vec![addr.clone()], ANY_PORT.ip().to_string());
         config.reserve_bytes = RESERVE_BYTES;
         config.page = Some((page_port, false));
-        // The first one has the usual port.
+        // Only the first node serves MQTT clients, on the default port.
         let mqtt = Mqtt { mqtt: (number > 1).then_some(MqttAt::Off), ..Mqtt::default() };
         let mqtt = broker::bind(&world, folder.dir(), &mqtt, None, &Trust::Loopback).await?;
         mqtt.tell();

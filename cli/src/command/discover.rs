@@ -29,7 +29,7 @@ pub(super) async fn run(common: &Common, discover: Discover) -> Result<(), Failu
         Some(token) => Some(token),
         None => credentials::kept(&place::base()?)?.map(|kept| kept.token),
     };
-    // A key is no proof in a datagram.
+    // Discovery cannot authenticate datagrams with a client's key, only with the cluster's token.
     let token = token.filter(|token| token.client().is_none());
     let (events, mut heard) = mpsc::channel(EVENTS);
     let config = discovery::Config {

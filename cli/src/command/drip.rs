@@ -32,8 +32,7 @@ struct Secrets {
 }
 
 impl Secrets {
-    /// Reads the files. A file that was given as a key has either the private key of the certificate or the registry's key, as its content
-    /// shows.
+    /// Reads the files. Each `--key` file holds either the certificate's private key or the registry's key; its content shows which.
     fn read(access: &DripAccess, certificate: Option<&Path>) -> Result<Secrets, Failure> {
         let wrong = |file: &Path, error: &dyn std::fmt::Display| {
             Failure::new(USAGE, format!("{}: {error}", file.display()))
@@ -77,11 +76,11 @@ impl Secrets {
 
     /// Whether a node serves and calls other machines, or only this one.
     fn trust(&self, is_insecure: bool) -> Trust {
-        // With a key, each call is proven instead of the connection.
+        // With a key, each call is authenticated instead of the connection.
         if self.key.is_some() || is_insecure { Trust::Insecure } else { Trust::Loopback }
     }
 
-    /// Refuses other machines if there is no key to prove calls, unless the user allows that.
+    /// Refuses other machines if there is no key to authenticate calls, unless the user allows them.
     fn check(&self, is_insecure: bool, places: &[Place]) -> Result<(), Failure> {
         let is_refused = |place: &&Place| !is_loopback(place.host());
         match self.trust(is_insecure) {
@@ -132,7 +131,7 @@ pub(super) async fn member(
     trust: &Trust,
 ) -> Result<Option<MemberPort>, Failure> {
     let Some(listen) = listen else { return Ok(None) };
-    // Clusters with a token need a registry key, and with it each call is proven instead of the connection.
+    // Clusters with a token need a registry key, which authenticates each call instead of the connection.
     let trust = if trust.token().is_some() { &Trust::Insecure } else { trust };
     let bound = place::bind(world, listen.or(SocketAddr::new(place::host(trust), PORT)), trust).await?;
     tell!("member of a registry without a server on {}", bound.addr());

@@ -298,7 +298,7 @@ pub(super) async fn cat(common: &Common, names: Vec<String>) -> Result<(), Failu
     let mut failures = Vec::new();
     for name in names {
         match to_standard_output(&client, &name, common).await {
-            // A missing file leaves no gap in the output; one that broke off in the middle does.
+            // A missing file is skipped. A file that broke off in the middle would leave a gap in the output, so it ends the command.
             Err(failure) if failure.code == NOT_FOUND => failures.push(failure),
             Err(failure) => {
                 failures.iter().for_each(Failure::tell);

@@ -212,7 +212,7 @@ pub(super) fn scope(given: &str) -> Result<String, Failure> {
     if given == "/" {
         return Ok(EVERYTHING.to_owned());
     }
-    // As `key ls` shows them, for --revoke.
+    // Scopes of topics are accepted in the form that `key ls` shows, for --revoke.
     if rights::topics_of(given).is_some() {
         return Ok(given.to_owned());
     }

@@ -1,5 +1,5 @@
-//! One file per command; `lines`: what `pub` and `chat` read; `noise`: content that two commands store; `prefix`: where `ls` and `du`
-//! begin.
+//! One module per command, and some helpers: `lines` reads the input of `pub` and `chat`, `noise` generates content for `bench` and `demo`,
+//! and `prefix` completes the prefix of `ls` and `du`.
 
 mod abroad;
 mod audit;
@@ -136,8 +136,8 @@ fn terminated(is_brief: bool) -> Result<CancellationToken, Failure> {
     let terminated = CancellationToken::new();
     tokio::spawn(end_after(terminate, terminated.clone()));
     if is_brief {
-        // With a single thread, a blocked command also blocks that task. So another thread watches too, but only if the command is not
-        // brief after all.
+        // With a single thread, a blocked command also blocks the task that waits for SIGTERM. So a second thread waits for it too, but is
+        // started only if the command turns out not to be brief.
         let heard = terminated.clone();
         tokio::spawn(async move {
             tokio::time::sleep(BRIEF).await;
@@ -281,7 +281,7 @@ fn full_entry(given: &str) -> Result<String, Failure> {
     if !name::is_folder(given) {
         return full_name(given);
     }
-    // A bucket is no valid name on its own, as it has no record; a name inside it is.
+    // A bucket has no record, so its name alone is not valid. A name inside it is checked instead.
     let checked = if is_bucket(given) { format!("{given}x") } else { given.to_owned() };
     name::check_entry(&checked).map_err(|error| bad_name(given, &error))?;
     Ok(given.to_owned())

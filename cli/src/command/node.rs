@@ -57,7 +57,7 @@ pub(super) async fn run(common: &Common, args: Node) -> Result<(), Failure> {
     machine::keep(&dir, &trust)?;
     let (control, data) = place::bind_node(&world, &folder, args.listen, args.data, &trust).await?;
     let member = super::drip::member(&world, args.member.drip_listen, None, &trust).await?;
-    // Other MQTT clients than our own come to machines with `up`.
+    // A plain node serves only gossamer's own MQTT clients. Other clients connect to machines that run `up`.
     let mqtt = Mqtt { mqtt: Some(MqttAt::Off), ..Mqtt::default() };
     let mqtt = broker::bind(&world, &dir, &mqtt, None, &trust).await?;
     tell!("node on {} (gRPC) and {} (data), folder {}", control.addr(), data.addr(), dir.display());
@@ -71,7 +71,7 @@ pub(super) async fn run(common: &Common, args: Node) -> Result<(), Failure> {
         tokens: members::follow(&dir, &trust, &access),
         announce: None,
         fixed: fixed.clone(),
-        // Without a token nothing proves that the addresses told belong to the same cluster.
+        // Without a token, nothing proves that the addresses reported by other nodes belong to the same cluster.
         told: if has_token { told.subscribe() } else { watch::Sender::default().subscribe() },
         advertise,
         search: common.queue.is_empty(),
@@ -102,7 +102,8 @@ pub(super) fn open(world: &World, dir: &Path, rise: Rise) -> Result<Folder, Fail
     opened.map_err(|error| unopened(&error))
 }
 
-/// The failure for a data folder that cannot be opened. It says what to do. [`REFUSED`]: nothing but another program helps.
+/// The failure for a data folder that cannot be opened. It says what to do. The exit code is [`REFUSED`] if only a newer program can open
+/// the folder.
 fn unopened(error: &FolderError) -> Failure {
     let next = match error {
         FolderError::Newer { .. } => return Failure::new(REFUSED, error),
@@ -160,8 +161,8 @@ pub(super) fn tune(config: &mut Config, tuning: &Tuning) {
     }
 }
 
-/// Makes a path absolute, relative to the current folder. Refuses a new folder whose path only a slip gives: in `--dir=~/data`, no shell
-/// replaces the `~`. A server may have begun in such a folder, and has to find it again.
+/// Makes a path absolute, relative to the current folder. Refuses a new folder whose path looks like a mistake: in `--dir=~/data`, no shell
+/// expands the `~`. An existing folder is always accepted, because a server may already have its data there.
 pub(super) fn absolute(dir: std::path::PathBuf) -> Result<std::path::PathBuf, Failure> {
     if !dir.exists() {
         here::check(&dir)?;
@@ -179,8 +180,8 @@ fn is_hangup_ignored() -> bool {
     ignored.is_some_and(|mask| u64::from_str_radix(mask.trim(), 16).is_ok_and(|mask| mask & 1 == 1))
 }
 
-/// Runs a server until it ends or gets a signal, be it that its terminal is gone. The first signal asks it to stop
-/// cleanly, the second ends it at once.
+/// Runs a server until it ends or gets a signal, including the SIGHUP of a closed terminal. The first signal asks it to stop cleanly, the
+/// second ends it at once.
 pub(super) async fn until_signal(
     serving: impl Future<Output = Result<(), Failure>>,
     shutdown: CancellationToken,
@@ -219,7 +220,7 @@ mod tests {
     use super::*;
     use crate::failure::USAGE;
 
-    /// Slips are refused, and everything else is a path.
+    /// Paths that look like mistakes are refused, and all others are accepted.
     #[test]
     fn folders() {
         for dir in ["", "~/not/there"] {
@@ -230,7 +231,8 @@ mod tests {
         }
     }
 
-    /// What cannot be opened is explained. A folder of a newer program is refused, so that a service does not try again and again.
+    /// The failure explains why a folder cannot be opened. A folder of a newer program is refused, so that a service does not keep
+    /// retrying.
     #[test]
     fn unopened_folders() {
         let failed = |kind: io::ErrorKind| FolderError::Io("/data".into(), kind.into());

@@ -77,7 +77,7 @@ impl Node {
             size::of(self.stored_bytes, exact),
             size::of(self.disk_free_bytes, exact),
         ];
-        // A node that takes no part does not report them.
+        // A barred node does not report these figures.
         let is_barred = ["diverged", "suspended"].contains(&self.role);
         row.extend(figures.map(|figure| if is_barred { "-".to_owned() } else { figure }));
         if verbose {
@@ -91,7 +91,7 @@ impl Node {
 pub(super) fn role(report: &NodeReport) -> &'static str {
     match report.role() {
         Role::Leader if report.leading => "leader",
-        // It still takes itself for the leader, but no quorum answers it.
+        // The node still believes that it leads, but no quorum answers it.
         Role::Leader | Role::Voter => "voter",
         Role::Replica => "replica",
         Role::Joining | Role::Unspecified => "joining",

@@ -1,4 +1,4 @@
-//! Bytes that differ everywhere: an upload of zeros would prove little.
+//! Pseudo-random content for uploads: an upload of zeros would prove little.
 
 use bytes::Bytes;
 

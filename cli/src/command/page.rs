@@ -1,4 +1,4 @@
-//! The page of this machine, as a part of `up`, `queue` and `dev`, and what it knows from the command line.
+//! This machine's web page, which `up`, `queue` and `dev` serve, and the logic that the page shares with the command line.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -56,7 +56,7 @@ pub(super) fn url(http: SocketAddr, is_encrypted: bool) -> String {
     format!("{scheme}://{}", SocketAddr::new(queue::own_host(http), http.port()))
 }
 
-/// Judges and explains as the commands do.
+/// Lets the page judge the status and parse input in the same way as the commands.
 struct CommandLine;
 
 impl Words for CommandLine {

@@ -93,7 +93,7 @@ pub(super) async fn serve(
 ) -> Result<(), Failure> {
     let ended = queue_server::run(config, grpc, Some(http), shutdown).await;
     ended.map_err(|error| {
-        // A restart would change nothing.
+        // A restart would not fix these errors.
         let is_refused =
             matches!(error, RunError::OtherCluster(_) | RunError::Folder(FolderError::Newer(..)));
         let code = if is_refused { REFUSED } else { FAILED };

@@ -14,7 +14,7 @@ use crate::args::Abroad;
 use crate::failure::{Failure, USAGE};
 use crate::text_file;
 
-/// How long a server waits before it tries again to set them.
+/// How long a server waits before it tries again to set the registry's settings.
 const TELL_AGAIN: Duration = Duration::from_secs(5);
 
 /// Settings in the form in which the cluster keeps them.
@@ -34,7 +34,7 @@ impl Told {
         Ok(Told(told))
     }
 
-    /// Sets them in the cluster, as soon as it answers.
+    /// Sets the settings in the cluster, as soon as the cluster answers.
     pub(super) async fn tell(self, client: Client, shutdown: CancellationToken) {
         for (setting, text) in self.0 {
             while let Err(error) = tell(&client, setting, &text).await {
@@ -67,7 +67,7 @@ async fn tell(client: &Client, setting: TextSetting, text: &str) -> Result<(), S
     }
 }
 
-/// What the cluster keeps for what was typed.
+/// Converts a typed value into the form in which the cluster stores it.
 pub(super) fn text(setting: TextSetting, typed: &str) -> Result<String, Failure> {
     let text = match setting {
         _ if typed.trim().is_empty() => String::new(),

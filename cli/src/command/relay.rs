@@ -1,7 +1,7 @@
 //! `gossamer relay`: lets MQTT clients in at a machine that stores no files.
 //!
-//! It passes each client on to a broker of the cluster. If that one dies, the client loses its connection, and the next one leads to
-//! another broker, where its session is. Clients without a password may do what the relay's own key may.
+//! The relay forwards each client to a broker of the cluster. If that broker dies, the client loses its connection. When it reconnects, it
+//! reaches another broker, which has its session. Clients without a password have the rights of the relay's own key.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -52,7 +52,7 @@ async fn run(common: &Common, relay: Relay) -> Result<(), Failure> {
     }
     let client = client_of(common, queues, trust)?;
     let at = relay.listen.unwrap_or_default().or(SocketAddr::new(Ipv4Addr::LOCALHOST.into(), PORT));
-    // The brokers find out who the clients are.
+    // The brokers authenticate the clients.
     let bound = place::bind(&World::real(), at, &Trust::Insecure).await?;
     tell!("MQTT on {}", bound.addr());
     let places = Arc::new(Semaphore::new(CLIENTS));
@@ -79,8 +79,8 @@ async fn pass(accepted: Accepted, mut brokers: Brokers) {
     }
 }
 
-/// Passes on what each side sends. When one side has ended, the other may go on for [`LAST`]: without a limit, a client that ignores the
-/// end would keep its place for ever.
+/// Forwards what each side sends. When one side has closed, the other may go on for [`LAST`]: without a limit, a client that ignores the
+/// close would keep its slot for ever.
 async fn join(client: Stream, broker: Stream) -> io::Result<()> {
     let ((from_client, to_client), (from_broker, to_broker)) = (split(client), split(broker));
     let there = pin!(one_way(from_client, to_broker));

@@ -14,7 +14,7 @@ use crate::{credentials, place, question};
 
 /// How long to wait until this machine has the new token in its folder.
 const KEPT_WITHIN: Duration = Duration::from_secs(5);
-/// Pause between two looks.
+/// How often to check whether this machine has the new token.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// The result in JSON. Fields are only ever added.

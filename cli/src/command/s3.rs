@@ -59,7 +59,7 @@ impl Gateway {
         format!("{scheme}://{}", self.bound.addr())
     }
 
-    /// Serves until shutdown, through the queue server at `queue`. Content comes from the node `near` if it can.
+    /// Serves until shutdown, through the queue server at `queue`. Content is read from the node `near` if possible.
     pub(super) async fn serve(
         self,
         world: World,

@@ -70,12 +70,12 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     }
     let found = cluster(common, &up, &dir).await;
     if found.is_err() && is_stopped {
-        // It would not come back by itself. The error that counts is the first one.
+        // The stopped service would not restart by itself. If starting it fails too, the first error is reported.
         let _ = systemctl(&["--no-block", "start", NAME]).await;
     }
     let (kept, queues) = found?;
     if let Some(above) = dir.parent().filter(|above| !above.exists()) {
-        // Created here, it would be closed to the service.
+        // If this process created the parent folder, the service's user could not enter it.
         return Err(Failure::new(USAGE, format!("--dir: {} does not exist", above.display())));
     }
     owner_only::close(&dir);
@@ -99,7 +99,7 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     started.map_err(|failure| {
         Failure::new(FAILED, format!("{}; `journalctl -u gossamer -n 20` shows why", failure.message))
     })?;
-    // It also counts as started when it has waited for long enough.
+    // systemd also reports the service as started if it has only waited for long enough.
     let now = Unit::look().await;
     let status = now.as_ref().map_or("", |unit| unit.get("StatusText"));
     let is_waiting = status.starts_with("waiting");
@@ -157,7 +157,7 @@ async fn installed() -> Result<(Unit, PathBuf), Failure> {
     }
 }
 
-/// Refuses paths that would mean something else in a unit, or would have to be quoted there, each time in another way.
+/// Refuses paths with characters that have a special meaning in a unit, or that need different quoting in each of its settings.
 fn check(option: &str, path: &Path) -> Result<(), Failure> {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "/._-+@:,=".contains(letter);
     if path.is_absolute() && path.to_str().is_some_and(|path| path.chars().all(is_plain)) {
@@ -178,7 +178,7 @@ async fn check_right(
     (what, letter): (&str, &str),
     path: &Path,
 ) -> Result<(), Failure> {
-    // What an administrator has added to the unit is not known to `runuser`.
+    // `runuser` would not apply the rights that an administrator has added to the unit.
     if BEYOND_USER.iter().any(|property| !unit.get(property).is_empty()) {
         return Ok(());
     }
@@ -205,11 +205,11 @@ fn is_in_use(dir: &Path) -> bool {
         && World::real().files.lock(&lock).is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
 }
 
-/// What the unit lacks to run with this folder and these options.
+/// The drop-in file that makes the unit run with this folder and these options.
 fn settings(dir: &Path, options: &[String], queues: &str) -> String {
     let shown = dir.display();
     let is_hidden = |option: &String| HIDDEN.iter().any(|hidden| option.contains(&format!("={hidden}")));
-    // Elsewhere the data folder may be hidden, too.
+    // A data folder other than the default may be in a hidden folder, too.
     let sees_all = dir != Path::new(place::OF_ROOT) || options.iter().any(is_hidden);
     let hidden = if sees_all { "ProtectHome=no\nPrivateTmp=no\n" } else { "" };
     // A percent sign, as in fe80::1%eth0, has a meaning in units.

@@ -30,7 +30,8 @@ struct Row<'a> {
     problem: Option<&'a str>,
 }
 
-/// Refuses what an empty variable gives. It must not stand for all files: a mirror deletes those that only the other cluster has.
+/// Refuses an empty argument, as an unset variable gives. It must not stand for all files, because a mirror deletes the files that only the
+/// other cluster has.
 pub(super) fn check_given(given: &str) -> Result<(), Failure> {
     if typed::bare(given).is_empty() {
         let why = format!("{given:?} is not a folder: is a variable empty? Write / for everything");
@@ -52,7 +53,7 @@ pub(super) async fn print(common: &Common, hooks: bool) -> Result<(), Failure> {
     table::lines(&lines, &[]).iter().try_for_each(|line| show::line(line))
 }
 
-/// Ends those with these numbers, or none if one of them is wrong.
+/// Ends the hooks or mirrors with these numbers. If one of the numbers is wrong, nothing is ended.
 pub(super) async fn end(common: &Common, hooks: bool, numbers: &[u64]) -> Result<(), Failure> {
     let client = own_client(common).await?;
     let all = of_kind(client.subscriptions().await.map_err(failed)?, hooks);
@@ -101,9 +102,9 @@ fn target(target: &Target) -> String {
     }
 }
 
-/// How far it is, in words.
+/// The progress of a hook or mirror, in words.
 fn state(one: &Subscription) -> String {
-    // Below a second it is only busy.
+    // A lag below one second counts as up to date.
     let lag = Duration::from_secs(one.lag.as_secs());
     let behind = match one.is_listing {
         true => "passing on all files".to_owned(),

@@ -30,7 +30,7 @@ fn kept(dir: Option<PathBuf>) -> Result<Token, Failure> {
         return Ok(kept.token);
     }
     let of_root = Path::new(place::OF_ROOT);
-    // In a container, a link leads there.
+    // In a container, the user's default folder is a link to root's.
     let is_other = is_usual && of_root.exists() && folders::resolved(&dir) != of_root;
     let next = match is_other {
         true => "if root or a service runs gossamer here, `sudo gossamer token` prints it",
@@ -77,7 +77,7 @@ async fn renew(common: &Common) -> Result<Token, Failure> {
 mod tests {
     use super::*;
 
-    /// The command is found in messages, so it names the folder unless that is the usual one.
+    /// Messages quote this command, so it names the folder unless that is the default one.
     #[test]
     fn where_it_is() {
         assert_eq!(command(Path::new("/srv/data")), "gossamer token --dir /srv/data");

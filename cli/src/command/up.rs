@@ -148,10 +148,10 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     until_signal(all(servers, shutdown.clone()), shutdown).await
 }
 
-/// The certificate for clients that know no keys of ours, if the user has one.
+/// The certificate for third-party clients, which cannot use gossamer's keys, if the user gave one.
 fn certificate(world: &World, given: &Certified) -> Result<Option<Arc<Certificate>>, Failure> {
     let Some((chain, key)) = given.cert.as_ref().zip(given.key.as_ref()) else { return Ok(None) };
-    // The two files may be replaced at this moment, so a service has to try again.
+    // The two files may be in the middle of being replaced, so the exit code lets a service retry.
     let opened = Certificate::open(world, chain, key).map_err(|error| Failure::new(FAILED, error))?;
     Ok(Some(Arc::new(opened)))
 }

@@ -106,11 +106,11 @@ pub(super) async fn run(common: &Common) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The digest of most catalogues: those that differ from it are wrong. Of two that are as frequent, the first one counts.
+/// The digest that most catalogues have; those that differ from it are wrong. In a tie, the first digest wins.
 fn common_digest(nodes: &[NodeVerify]) -> Option<&Bytes> {
     let digests = nodes.iter().map(|node| &node.digest).filter(|digest| !digest.is_empty());
     let count = |digest: &Bytes| nodes.iter().filter(|node| node.digest == *digest).count();
-    // Of equal ones, this returns the last.
+    // In a tie, `max_by_key` returns the last element, hence the reversal.
     digests.rev().max_by_key(|digest| count(digest))
 }
 

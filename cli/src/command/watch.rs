@@ -1,7 +1,7 @@
 //! `gossamer watch [PREFIX]`: prints every change of files and folders, in the order of the log.
 //!
-//! A reader that is killed at any moment goes on with the highest index that it has seen. So a line with an index comes only after
-//! everything before it.
+//! A reader that is killed at any moment resumes from the highest index that it has seen. So a line with an index is printed only after all
+//! earlier changes.
 
 use std::io;
 use std::time::Duration;
@@ -17,8 +17,8 @@ use crate::failure::{COMPACTED, Failure};
 use crate::show::output::Output;
 use crate::show::tell;
 
-/// How often the index is printed while nothing changes that the prefix covers. A reader that went on from a change of long ago might find
-/// that the nodes have forgotten what followed.
+/// How often the index is printed while nothing changes under the prefix. Otherwise a reader might resume from an index so old that the
+/// nodes no longer have the changes after it.
 const TELL_INDEX: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(common: &Common, typed: args::Watch) -> Result<(), Failure> {
@@ -45,7 +45,7 @@ pub(super) async fn run(common: &Common, typed: args::Watch) -> Result<(), Failu
     }
 }
 
-/// Prints all names that are there. Only what follows has an index, so a reader that is killed meanwhile begins anew.
+/// Prints all existing names. These lines have no index, so a reader that is killed during the listing starts over.
 async fn everything(watch: &mut Watch, lines: &mut Lines) -> Result<(), Failure> {
     watch.list().await.map_err(failed)?;
     lines.begin()?;

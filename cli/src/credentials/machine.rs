@@ -18,8 +18,8 @@ use crate::show::tell;
 
 const FILE: &str = "machine-key";
 
-/// The credentials of a process with this folder: its token, its key, and the keys of the others. If the folder has no key, a new one is
-/// drawn, which [`keep`] stores.
+/// The credentials of a process with this folder: its token, its key, and the keys of other machines and clients. If the folder has no key,
+/// a new one is generated, which [`keep`] stores.
 pub(crate) fn credentials(dir: &Path, token: Token) -> Credentials {
     let known = members::kept(dir, &token);
     let credentials = Credentials::new(token, key(dir).unwrap_or_else(MachineKey::draw));

@@ -14,7 +14,7 @@ use super::{TOKEN, replace};
 
 const FILE: &str = "access";
 
-/// What the folder has of it for the cluster of this token.
+/// The keys and tokens that the folder has saved for the cluster of this token; empty if there are none.
 pub(super) fn kept(dir: &Path, token: &Token) -> Access {
     let access = fs::read(dir.join(FILE)).ok().and_then(|file| Access::of_file(&file));
     // The folder may have been in another cluster before.
@@ -26,7 +26,7 @@ pub(super) fn is_there(dir: &Path) -> bool {
     dir.join(FILE).exists()
 }
 
-/// The latest token that the folder knows of the cluster that `own` belongs to. That is `own` if it was given after the others.
+/// The latest token that the folder knows for the cluster of `own`. If the folder does not know `own`, then `own` counts as the latest.
 pub(super) fn latest(dir: &Path, own: Token) -> Token {
     let known = kept(dir, &own).tokens(&own);
     if known.contains(&own) { known.into_iter().next().unwrap_or(own) } else { own }
@@ -39,8 +39,8 @@ pub(crate) fn tokens(dir: &Path, current: &Token) -> Vec<Token> {
     [vec![current.clone()], former].concat()
 }
 
-/// Keeps credentials and folder of a server as its cluster says through `access`. Returns the cluster's tokens as they change, the current
-/// one first.
+/// Keeps a server's credentials and folder up to date with what its cluster sends through `access`. Returns the cluster's tokens as they
+/// change, the current one first.
 pub(crate) fn follow(
     dir: &Path,
     trust: &Trust,
@@ -56,7 +56,7 @@ pub(crate) fn follow(
             tokens.send_replace(access.tokens(&credentials.token()));
         }
     });
-    // On its own, because the disk may hang.
+    // The folder is written by a separate task, because the disk may hang.
     let (mut said, dir) = (access.subscribe(), dir.to_owned());
     tokio::spawn(async move {
         while let Some(access) = next(&mut said).await {
@@ -70,7 +70,7 @@ pub(crate) fn follow(
     known
 }
 
-/// The next thing that the cluster says. None when the server has ended.
+/// Waits for the next update from the cluster. Returns `None` when the server has ended.
 async fn next(said: &mut watch::Receiver<Option<Access>>) -> Option<Access> {
     loop {
         said.changed().await.ok()?;
@@ -80,13 +80,13 @@ async fn next(said: &mut watch::Receiver<Option<Access>>) -> Option<Access> {
     }
 }
 
-/// Writes what has changed. `own`: any token of the cluster.
+/// Saves the keys and the current token, if they have changed. `own`: any token of the cluster.
 fn keep(dir: &Path, own: &Token, access: &Access) -> io::Result<()> {
-    // A cluster at the first level has neither.
+    // A cluster at the first level has neither machine keys nor secrets.
     if !access.machines.is_empty() || !access.secrets.is_empty() {
         keep_file(dir, FILE, &access.to_file())?;
     }
-    // Where the log has never replaced the token, the folder has the right one.
+    // If the cluster has never replaced its token, the folder already has the right one.
     match access.tokens(own).first().filter(|_| !access.secrets.is_empty()) {
         Some(current) => keep_file(dir, TOKEN, format!("{current}\n").as_bytes()),
         None => Ok(()),
@@ -106,7 +106,7 @@ mod tests {
 
     use super::*;
 
-    /// When the cluster replaces its token, a server has it at once, and its folder soon. The former token stays known.
+    /// When the cluster replaces its token, a server uses the new one at once, and saves it soon after. The former token stays known.
     #[tokio::test]
     async fn replaced() {
         let dir = tempfile::tempdir().unwrap();

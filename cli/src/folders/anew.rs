@@ -11,8 +11,7 @@ use gossamer_world::World;
 use crate::failure::{FAILED, Failure};
 use crate::show::{size, tell};
 
-/// Moves the data of a diverged node out of the way, and returns whether there was any. Any other folder stays as it
-/// is.
+/// Moves the data of a diverged node out of the way, and returns whether it did. The folder of any other node stays as it is.
 pub(crate) fn begin_anew(world: &World, dir: &Path) -> Result<bool, Failure> {
     let failed = |error: &dyn std::fmt::Display| Failure::new(FAILED, format!("{}: {error}", dir.display()));
     let barred = barred::find(world, dir).map_err(|error| failed(&error))?;

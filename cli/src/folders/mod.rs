@@ -6,8 +6,7 @@
 //!   about a folder; [`notes`]: the file with these notes
 //!
 //! # Invariants
-//! - A folder is checked before anything is created in it. Notes that cannot be read or written keep no node from
-//!   starting.
+//! - A folder is checked before anything is created in it. A node starts even if the notes cannot be read or written.
 //!
 //! # What it does not guarantee
 //! - A missing disk goes unnoticed if the notes are lost together with it, as in a container, and `/etc/fstab` does not
@@ -39,11 +38,11 @@ use note::{Note, Role};
 pub(crate) use place::resolved;
 use place::{Now, Place};
 
-/// The files that list what is to be mounted, and what is.
+/// The files that list what should be mounted, and what is mounted.
 const TEXTS: [&str; 2] = ["/etc/fstab", "/proc/self/mountinfo"];
 const GONE: &str = "If it is gone: --new";
 const COVERED: &str = "Another disk is mounted there. To start over on it: --new";
-/// How long to look for disks that are not mounted: a file server may hang, and with it whoever looks.
+/// How long the search for unmounted disks may take: a file server that hangs would block it for ever.
 const LOOK_WITHIN: Duration = Duration::from_secs(3);
 
 /// The server that is about to start in a folder.
@@ -53,7 +52,7 @@ pub(crate) enum Server {
     Up,
     Node,
     Queue,
-    /// A cluster for trying things out: anybody may create its folder anew at any time.
+    /// A cluster for trying things out, whose folder may be recreated at any time.
     Dev,
 }
 
@@ -74,7 +73,7 @@ impl Server {
 pub(crate) struct Found {
     /// Whether its node is a member of a cluster, as far as can be read.
     pub(crate) is_member: bool,
-    /// Says what the folder was, if it has been emptied since. No cluster is founded there unless the user says so.
+    /// A message about what the folder used to be, if it has been emptied since. No cluster is founded there unless the user says so.
     pub(crate) emptied: Option<String>,
 }
 
@@ -107,8 +106,8 @@ pub(crate) fn look(dir: &Path, server: Server, has_token: bool, is_new: bool) ->
         let is_free = server == Server::Dev || has_token && note.role == Role::Waiting;
         let was = format!("was {note}");
         match now {
-            // A server that did not check may have begun below the mount point while the disk was away. If it is not in
-            // the cluster of the noted node, it is refused: it would go on beside the real one.
+            // A server that skipped this check may have started below the mount point while the disk was unmounted. It is refused unless it
+            // is in the cluster of the noted node, because it would run alongside the real one.
             Now::Unmounted if is_used && (is_its_cluster || !matches!(note.role, Role::Node(_))) => {}
             Now::Unmounted => return refused(&was, GONE),
             Now::Another if !is_used && !is_free => return refused(&was, GONE),
@@ -128,7 +127,7 @@ pub(crate) fn look(dir: &Path, server: Server, has_token: bool, is_new: bool) ->
     }
 }
 
-/// Words for a folder without a node.
+/// Describes a folder without a node, for messages.
 fn emptiness(dir: &Path) -> &'static str {
     let mut entries = match fs::read_dir(dir) {
         Ok(entries) => entries.flatten(),
@@ -139,7 +138,7 @@ fn emptiness(dir: &Path) -> &'static str {
     if entries.all(|entry| entry.file_name() == "lost+found") { "is empty" } else { "has no node in it" }
 }
 
-/// The latest note on a folder, by this path or by another that leads there.
+/// The latest note on a folder, whether it was written for the path `dir` or for another path that resolves to `at`.
 fn noted(dir: &Path, at: &Path) -> Option<Note> {
     of_this_machine().into_iter().rfind(|note| note.folder == dir || note.at == at)
 }
@@ -154,7 +153,7 @@ fn of_this_machine() -> Vec<Note> {
 /// The mount point of the disk that the folder should be on, if that disk is not mounted.
 fn missing(at: &Path) -> Option<PathBuf> {
     let [fstab, mounted] = TEXTS.map(fs::read);
-    // Without the list of mounts nothing can be said.
+    // Without the list of mounts, a missing disk cannot be detected.
     let mounted = mounts::mounted(&mounted.ok()?);
     let mut wanted = mounts::wanted(&fstab.ok()?);
     // Mounted disks are not accessed: a file server may hang.
@@ -227,13 +226,13 @@ fn machine() -> String {
     }
 }
 
-/// Messages about nodes of this machine whose disks are not mounted now, except for those that a later node has
-/// replaced. Nothing if that cannot be found out within [`LOOK_WITHIN`].
+/// Messages about nodes of this machine whose disks are not mounted now, except for nodes that a later one has replaced. Empty if the
+/// search takes longer than [`LOOK_WITHIN`].
 pub(crate) fn unmounted() -> Vec<String> {
     within(LOOK_WITHIN, look_for_unmounted).unwrap_or_default()
 }
 
-/// The result of work that may block for ever, if there is one in time.
+/// Runs work that may block for ever on a thread of its own. Returns its result, or `None` after `time`.
 fn within<T: Send + 'static>(time: Duration, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     let (tell, told) = mpsc::channel();
     thread::Builder::new().spawn(move || tell.send(work()).is_ok()).ok()?;

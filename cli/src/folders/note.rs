@@ -10,7 +10,7 @@ use gossamer_world::mounts::{escaped, unescaped};
 
 use super::place::{Directory, Place};
 
-/// A folder of this machine, as it was when a server last began there.
+/// A folder of this machine, as it was when a server last started there.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Note {
     /// The path as it was typed, but absolute.
@@ -82,7 +82,7 @@ impl Note {
         )
     }
 
-    /// Reads a line; None if it is no note.
+    /// Parses a line; `None` if it is not a valid note.
     pub(super) fn parse(line: &str) -> Option<Note> {
         let mut words = line.split(' ');
         let folder = path(words.next()?)?;

@@ -18,14 +18,14 @@ use super::place::resolved;
 
 /// The environment variable that names the file.
 const VARIABLE: &str = "GOSSAMER_KNOWN";
-/// The file of the service and of root, where the Debian package is installed. Every user may read it.
+/// The notes file of the service and of root, if the Debian package is installed. Every user may read it.
 const OF_SERVICE: &str = "/var/lib/gossamer-known/folders";
-/// The file of root elsewhere, which every user may read, too.
+/// The notes file of root without the Debian package. Every user may read it.
 const OF_ROOT: &str = "/etc/gossamer/folders";
-/// The file of any other user, below the home folder.
+/// The notes file of any other user, relative to the home folder.
 const OF_USER: &str = ".local/state/gossamer/folders";
-/// How many folders are noted at most: far more than a machine has disks. Beyond that, folders that are gone together
-/// with the one above them are dropped first.
+/// How many folders are noted at most: far more than a machine has disks. Beyond that, folders whose parent no longer exists are dropped
+/// first.
 const FOLDERS_MAX: usize = 200;
 /// Bytes of the longest file that is read: room for [`FOLDERS_MAX`] folders with the longest paths.
 const FILE_BYTES_MAX: u64 = 4 << 20;
@@ -131,8 +131,7 @@ fn replace(file: &Path, note: &Note) -> io::Result<()> {
     write().inspect_err(|_| _ = fs::remove_file(&new))
 }
 
-/// Keeps `most` lines. Folders that are gone together with the one above them, such as those of tests, are dropped
-/// first, then the oldest.
+/// Keeps at most `most` lines. Folders whose parent no longer exists, such as those of tests, are dropped first, then the oldest.
 fn forget(lines: &mut Vec<(String, Note)>, most: usize) {
     let mut too_many = lines.len().saturating_sub(most);
     let is_gone = |note: &Note| note.at.parent().is_some_and(|above| !above.exists());

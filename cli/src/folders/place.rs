@@ -41,12 +41,12 @@ fn agree<const N: usize>(facts: [(Option<u64>, Option<u64>); N]) -> Option<bool>
     known.reduce(|all, is_equal| all && is_equal)
 }
 
-/// A folder, with all folders above it that are on the same disk.
+/// The identity of a folder, and of all folders above it that are on the same disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Place {
     /// The kind of file system, as `statfs(2)` reports it.
     pub(super) kind: u32,
-    /// The id of the file system, if it has a lasting one.
+    /// The id of the file system, if it has one that survives a reboot.
     pub(super) disk: Option<u64>,
     /// For a file system in memory: the id of the boot during which it existed.
     pub(super) boot: Option<String>,
@@ -63,7 +63,7 @@ pub(super) enum Now {
     Unmounted,
     /// Another disk is mounted over it.
     Covered,
-    /// It is another directory, either created anew or on another disk.
+    /// It is a different directory, either recreated or on another disk.
     Another,
 }
 
@@ -81,7 +81,7 @@ impl Place {
         Ok(Place { kind, disk, boot, directories: directories.collect() })
     }
 
-    /// What there is now at the path where the folder was.
+    /// Compares this identity with what is now at the path `folder`.
     pub(super) fn now(&self, folder: &Path) -> Now {
         let mut above = folder.ancestors().enumerate();
         let there = above.find_map(|(level, folder)| Some((level, Place::of(folder).ok()?)));
@@ -113,7 +113,7 @@ impl Place {
         }
     }
 
-    /// Whether the mount point of its disk is an ordinary directory now, or gone. This cannot be told if the mount was
+    /// Whether the mount point of the folder's disk is now an ordinary directory, or gone. This cannot be detected if what was mounted was
     /// another part of the same disk.
     fn is_unmounted(&self, folder: &Path) -> bool {
         let root = self.directories.len().checked_sub(1).and_then(|levels| folder.ancestors().nth(levels));
@@ -172,8 +172,8 @@ mod tests {
 
     use super::*;
 
-    /// A folder that was emptied, or removed alone or with the one above it, is the same place. One that was created
-    /// anew, or below another folder, is not.
+    /// A folder counts as emptied if it was emptied, or removed alone or with its parent. It counts as another one if it or its parent was
+    /// recreated.
     #[test]
     fn what_became_of_it() {
         let dir = tempfile::tempdir().unwrap();
@@ -196,7 +196,7 @@ mod tests {
         assert_eq!(place.now(&folder), Now::Emptied, "back again");
     }
 
-    /// A fact that the file system does not provide decides nothing; a single fact that differs decides everything.
+    /// A property that the file system does not provide is ignored; a single property that differs makes it another directory.
     #[test]
     fn unknown() {
         let place = |kind, disk, inode, born| Place {
@@ -221,7 +221,7 @@ mod tests {
         }
     }
 
-    /// Links are followed even to what does not exist, and in a circle not forever.
+    /// Links are followed even if their target does not exist, and a loop of links ends.
     #[test]
     fn links() {
         let dir = tempfile::tempdir().unwrap();

@@ -11,7 +11,7 @@ use super::escape::escaped;
 pub(crate) enum Tone {
     /// All is well.
     Good,
-    /// Somebody should look.
+    /// Something needs attention.
     Warning,
     /// Something is broken.
     Bad,

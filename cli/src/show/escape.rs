@@ -1,13 +1,13 @@
-//! Makes names and texts from others safe for a terminal: control characters are shown instead of obeyed, as with
-//! `{:?}`.
+//! Makes untrusted names and texts safe for a terminal: control characters are escaped, as with `{:?}`, so that the terminal does not
+//! interpret them.
 
 use std::borrow::Cow;
 use std::fmt::Write;
 use std::io::{self, IsTerminal};
 use std::sync::LazyLock;
 
-/// Whether a terminal would obey this character instead of showing it, or would show what follows in another order
-/// (Unicode Standard Annex #9, 2.1 to 2.4, explicit embeddings, overrides and isolates).
+/// Whether a terminal would interpret this character instead of showing it, or would reorder the text that follows (Unicode Standard Annex
+/// #9, 2.1 to 2.4, explicit embeddings, overrides and isolates).
 fn is_obeyed(letter: char) -> bool {
     letter.is_control()
         || matches!(letter, '\u{2028}' | '\u{2029}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
@@ -63,7 +63,7 @@ mod tests {
         }
     }
 
-    /// Escaped JSON is as safe, and still contains the same text.
+    /// Escaped JSON has no control characters either, and still decodes to the same text.
     #[test]
     fn the_same_json() {
         let name = "\u{1b}[1m\u{9b}2J\u{7f}\u{202e}\"\n";

@@ -18,7 +18,7 @@ pub(crate) fn start(verbose: u8, quiet: bool) {
         (false, 1) => "info,openraft=warn",
         (false, _) => "debug",
     };
-    // One that is set to nothing would leave only errors.
+    // An empty variable is ignored: as a filter, it would leave only errors.
     let given = std::env::var("GOSSAMER_LOG").ok().filter(|given| !given.trim().is_empty());
     let given = given.and_then(|given| EnvFilter::try_new(with_stores(&given)).ok());
     let filter = given.unwrap_or_else(|| EnvFilter::new(with_stores(level)));
@@ -29,7 +29,7 @@ pub(crate) fn start(verbose: u8, quiet: bool) {
     log.with_target(false).with_ansi(colours).log_internal_errors(false).init();
 }
 
-/// Applies what a filter says about a node to the node's stores, too: they are a crate of their own, which no user has to know.
+/// Applies a filter's directives for the node to its storage, too. The storage is a crate of its own, which users should not have to know.
 fn with_stores(filter: &str) -> String {
     let node = filter.split(',').filter_map(|directive| directive.strip_prefix("gossamer_cluster_node="));
     let stores: String = node.map(|level| format!("gossamer_storage={level},")).collect();
@@ -54,7 +54,7 @@ impl Write for Lines {
     }
 }
 
-/// An event in which a terminal obeys nothing but, if `colours` is set, colours.
+/// Escapes all control characters in a log event, except for colour sequences if `colours` is set.
 fn safe(event: &str, colours: bool) -> String {
     let mut pieces = event.split('\u{1b}');
     let mut line = escaped(pieces.next().unwrap_or_default()).into_owned();
@@ -83,7 +83,7 @@ mod tests {
         assert_eq!(super::with_stores("info"), "info");
     }
 
-    /// Control characters from others are shown in the log; a terminal obeys only colours.
+    /// Control characters in a log event are escaped; only colours reach the terminal.
     #[test]
     fn only_colours() {
         let event = "\u{1b}[32m INFO\u{1b}[0m a\nb \u{1b}[2J\u{9b}1m";

@@ -46,7 +46,7 @@ pub(crate) fn json(object: &impl Serialize) -> Result<(), Failure> {
     safe_line(&escape::in_json(&text))
 }
 
-/// Ignores that the output was closed. This is for commands that change something: nobody has asked them to stop.
+/// Ignores a closed standard output. This is for commands that change something: they should finish even if nothing reads their output.
 pub(crate) fn unless_closed(printed: Result<(), Failure>) -> Result<(), Failure> {
     match printed {
         Err(failure) if failure.code == 0 => Ok(()),

@@ -78,7 +78,7 @@ impl Bar {
         Bar::drawn("looking at what there is".to_owned(), "{msg}, {elapsed}", quiet)
     }
 
-    /// Counts a file as done, in a bar from [`Bar::of_many`]. Files that were written after the count may make them more.
+    /// Counts a file as done, in a bar from [`Bar::of_many`]. More files may be done than were counted, if some were written later.
     pub(crate) fn file_done(&self) {
         let _ =
             self.files_left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1));
@@ -129,7 +129,7 @@ fn left(state: &ProgressState, out: &mut dyn Write) {
     };
 }
 
-/// Shortens a name to its end, which is what tells it from others.
+/// Shortens a name to its end, which is the part that distinguishes it from others.
 fn shortened(name: &str) -> String {
     let count = name.chars().count();
     if count <= NAME_SHOWN {
@@ -180,7 +180,7 @@ impl Progress for Waiting {
             && *said != why
         {
             if said.is_empty() {
-                // This may be the reason.
+                // An unmounted disk may be the reason for the wait.
                 folders::unmounted().iter().for_each(|line| tell_safe(&format!("gossamer: {line}")));
             }
             why.clone_into(&mut said);
@@ -237,7 +237,7 @@ impl Progress for OfNoBytes<'_> {
 mod tests {
     use super::*;
 
-    /// The number of files to go ends at none, however many are done.
+    /// The number of remaining files stops at zero, however many are done.
     #[test]
     fn more_than_counted() {
         let bar = Bar::of_many(1, 0, true);

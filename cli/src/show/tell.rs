@@ -1,9 +1,9 @@
-//! Standard error: one line at a time, with nothing in it that a terminal would obey.
+//! Standard error: one line at a time, with control characters escaped.
 
 use std::io::Write;
 
-/// Like `eprintln!`, but names cannot make a terminal obey them, and the program goes on when standard error is gone,
-/// as after `2>&1 | head` or with its terminal.
+/// Like `eprintln!`, but escapes control characters, and does not panic when standard error is closed, as after `2>&1 | head` or when the
+/// terminal is gone.
 macro_rules! tell {
     ($($text:tt)*) => {
         $crate::show::tell_safe(&$crate::show::escape::escaped(&format!($($text)*)))

@@ -17,8 +17,8 @@ pub(crate) fn cut(text: &str, columns: usize) -> String {
 /// Columns of the longest command that is kept in one line, so that it can be copied.
 const COMMAND: usize = 40;
 
-/// Wraps text into lines of at most [`COLUMNS`], each after `indent` spaces. A longer word gets a line of its own; a
-/// short command in backticks counts as one word. The lines contain nothing that a terminal would obey.
+/// Wraps text into lines of at most [`COLUMNS`], each after `indent` spaces. A longer word gets a line of its own; a short command in
+/// backticks counts as one word. Control characters are escaped.
 pub(crate) fn wrap(text: &str, indent: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in words(text) {

@@ -1,4 +1,4 @@
-//! Compares by content: local files are hashed if their size says that they may be equal.
+//! Compares by content: a local file is hashed only if its size equals that of the stored file.
 
 use std::collections::BTreeMap;
 use std::fs::File;

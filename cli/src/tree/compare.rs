@@ -33,9 +33,9 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    /// Compares two sides, each in the order of its paths. Without `delete`, what only the target has stays. If a file
-    /// and a folder would have the same name, there is no plan, but a list of these names. What the target has at or
-    /// below a path in `unknown` is not deleted, as the source may have it too.
+    /// Compares two sides, each sorted by path. Without `delete`, entries that only the target has are kept. If a file and a folder would
+    /// have the same name, the error lists these names. Entries of the target at or below a path in `unknown` are not deleted, as the
+    /// source may have them too.
     pub(crate) fn new(
         source: Vec<Entry>,
         target: Vec<Entry>,
@@ -94,7 +94,7 @@ impl Plan {
     }
 }
 
-/// Whether a path is one of these, or below one.
+/// Whether `path` is in `above`, or below a path in it.
 fn is_within(path: &str, above: &BTreeSet<&str>) -> bool {
     above.contains(path) || path.match_indices('/').any(|(at, _)| above.contains(&path[..at]))
 }
@@ -104,7 +104,7 @@ fn is_within(path: &str, above: &BTreeSet<&str>) -> bool {
 fn is_same(source: &Entry, target: &Entry) -> bool {
     let same_time = match (source.modified, target.modified) {
         (Some(one), Some(other)) => one.is_same(other),
-        // A source folder that exists only through its content has no time to give.
+        // A source folder that exists only through its content has no time to copy.
         (one, _) => one.is_none(),
     };
     if source.is_folder() {

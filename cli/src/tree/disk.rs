@@ -1,8 +1,8 @@
-//! How the local disk keeps times, permissions and names.
+//! How the local disk stores times, permissions and names.
 //!
-//! This is tested on the disk itself, as drivers, mount options and servers decide it, not the name of the file system.
-//! It is tested only if two sides differ in a way that the disk may have caused, with a file that has no name or a
-//! hidden folder that is removed at once.
+//! This is tested on the disk itself, because it depends on drivers, mount options and servers, not on the name of the file system. A test
+//! runs only if the two sides differ in a way that the disk may have caused. It uses an unnamed file, or a hidden folder that is removed at
+//! once.
 
 use std::fs::{self, File, Metadata, Permissions};
 use std::io;
@@ -19,7 +19,7 @@ use super::names::{composed, oddity, swapped};
 
 /// What can be asked about a disk.
 pub(crate) trait Disk {
-    /// The time that a file has after it was given this one.
+    /// The modification time that the disk reports for a file after it was set to `time`.
     fn kept(&mut self, time: Modified) -> Modified;
     /// Whether files keep the executable bit that they are given.
     fn keeps_executable(&mut self) -> bool;
@@ -36,7 +36,7 @@ pub(crate) trait Disk {
 /// Bytes of the largest file on FAT, by its specification.
 const FAT_LARGEST_BYTES: u64 = u32::MAX as u64;
 
-/// The disk of a folder. If nothing can be written there, it is judged by the files that exist.
+/// Tests the disk of a folder. If nothing can be written there, the disk is judged by the files that exist.
 pub(crate) struct Probe {
     root: PathBuf,
     /// Whether a local file is also found by its name in the other case; `None` if there is no file to try that with.
@@ -135,7 +135,7 @@ impl Disk for Probe {
     }
 
     fn takes_for_one(&mut self, names: &[&str]) -> bool {
-        // That nothing can be written there is reported elsewhere.
+        // If the folder cannot be written, other code reports that.
         let guess = self.is_lax == Some(true);
         let Some(folder) = self.folder() else { return guess };
         let is_taken = |name: &&str| {
@@ -189,13 +189,13 @@ impl Trial {
         let above = existing(root).to_owned();
         let modified = Attributes::of(&fs::metadata(&above)?).modified;
         remove_left(&above);
-        // An earlier process may have been killed before `above` existed, and have tested the folder around it.
+        // An earlier process may have tested the parent folder, and been killed, before `above` existed.
         above.parent().into_iter().for_each(remove_left);
         loop {
             let path = above.join(format!("{TRIAL_PREFIX}{:016x}.part", World::real().random.number()));
             fs::create_dir(&path)?;
             let lock = File::open(&path).and_then(|folder| folder.lock().map(|()| folder)).ok();
-            // Before it was locked, another process may have taken it for one that was left, and removed it.
+            // Before the folder was locked, another process may have mistaken it for a leftover and removed it.
             if path.exists() {
                 return Ok(Trial { above, modified, path, _lock: lock });
             }
@@ -258,8 +258,8 @@ mod tests {
         assert_eq!(fs::read_dir(&root).unwrap().count(), 0);
     }
 
-    /// A disk to which nothing can be written is judged by whether names are also found in the other case. A file that is left out of the
-    /// list stands in for that.
+    /// A read-only disk is judged by whether names are also found in the other case. The test simulates that by leaving a file out of the
+    /// list.
     #[test]
     fn of_a_disk_to_read() {
         let root = tempfile::tempdir().unwrap();

@@ -1,5 +1,5 @@
-//! Notices when the deletions of `--delete` may not be intended, as files missing at the source may only be away for
-//! the moment. A disk that is not mounted leaves an empty folder behind, at the top or anywhere below.
+//! Detects deletions of `--delete` that may not be intended, because files may be missing from the source only temporarily. A disk that is
+//! not mounted leaves an empty folder behind, at the top or anywhere below.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +32,7 @@ pub(crate) struct Doubt {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// The source, or this folder in it, has nothing that people would see.
+    /// The source, or this folder in it, has no visible files.
     NothingThere,
     /// Most of a large folder would be deleted, although the source has that folder too.
     Most,
@@ -41,7 +41,7 @@ pub(crate) enum Kind {
 /// What was on both sides before they were compared.
 pub(crate) struct Before {
     source_has_files: bool,
-    /// Whether the source has files that people see.
+    /// Whether the source has visible files, see [`is_seen`].
     source_shows: bool,
     /// How many files the target has in each folder that both sides have, at any depth.
     held: BTreeMap<String, u64>,
@@ -141,7 +141,7 @@ fn is_file(entry: &Entry) -> bool {
     !entry.is_folder() && entry.is_deletable()
 }
 
-/// Whether people who look into the folder see this file.
+/// Whether a file is visible: no part of its path is hidden or in [`LITTER`].
 pub(super) fn is_seen(path: &str) -> bool {
     !path.split('/').any(|part| part.starts_with('.') || LITTER.contains(&part))
 }
@@ -181,8 +181,7 @@ mod tests {
         before.doubt(&Plan::new(source.to_vec(), target.to_vec(), true, &[]).unwrap())
     }
 
-    /// What an unmounted disk or a new one leaves in a folder counts as nothing. Then even a single deletion is
-    /// doubtful.
+    /// A source that has only what an unmounted or new disk leaves in a folder counts as empty. Then even a single deletion is doubtful.
     #[test]
     fn nothing_there() {
         for count in [1, 3, 70] {
@@ -229,7 +228,7 @@ mod tests {
         assert_eq!((found.folder.as_str(), found.more, found.deleted.files, found.held), ("a/", 1, 70, 70));
     }
 
-    /// If a disk within the source is not mounted, the older folder below it shows. A folder that was emptied is newer.
+    /// If a disk within the source is not mounted, its mount point shows, which is older than the copy. A folder that was emptied is newer.
     #[test]
     fn disks_within() {
         let at = |seconds: i64, paths: &[&str]| {

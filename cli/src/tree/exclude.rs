@@ -18,9 +18,9 @@ pub(crate) struct Exclude {
 #[derive(Clone, Debug)]
 struct Rule {
     pattern: Pattern,
-    /// Whether it matches the path, as it had a slash before its end. Otherwise it matches the last part only.
+    /// Whether the pattern matches the whole path, because it had a slash before its end. Otherwise it matches the last part only.
     is_path: bool,
-    /// Whether it matches only folders, as it had a slash at its end.
+    /// Whether the pattern matches only folders, because it ended with a slash.
     folders_only: bool,
 }
 
@@ -47,8 +47,8 @@ impl Exclude {
         Ok(Exclude { rules: patterns.iter().map(rule).collect::<Result<_, _>>()?, paths })
     }
 
-    /// Adds what explicit paths name: `./photos/cache`, `/srv/photos/cache` and `:trips/photos/cache` lead into the folder from outside, as
-    /// the folder itself is typed.
+    /// Adds rules for patterns that begin with the path of the folder itself, such as `./photos/cache`, `/srv/photos/cache` or
+    /// `:trips/photos/cache`. The new rules are relative to the folder.
     pub(crate) fn of(&self, pair: &Pair) -> Exclude {
         let explicit = self.paths.iter().filter(|text| is_explicit(text));
         let more = explicit.filter_map(|text| inside(text, pair)).map(|path| format!("/{path}"));
@@ -59,8 +59,8 @@ impl Exclude {
         all
     }
 
-    /// Paths that may have been meant: `photos/cache` is a pattern for what is in the folder, but also leads into the folder `photos`. Nothing
-    /// there may be deleted.
+    /// Paths that an ambiguous pattern may mean. `photos/cache` is relative to the folder, but may be meant as `cache` if the folder itself
+    /// is `photos`. Nothing at these paths may be deleted.
     pub(crate) fn doubtful(&self, pair: &Pair) -> Vec<String> {
         let relative = self.paths.iter().filter(|text| !is_explicit(text));
         relative.filter_map(|text| inside(text, pair)).collect()
@@ -84,7 +84,7 @@ fn is_explicit(text: &str) -> bool {
     ["/", "./", "../", ":"].iter().any(|begin| text.starts_with(begin))
 }
 
-/// The part of a path that is inside the folder, if it leads there from the current folder or by the name in the store.
+/// The part of a path that is inside the folder. The path may be local, relative to the current folder, or a name in the store.
 fn inside(text: &str, pair: &Pair) -> Option<String> {
     let text = text.trim_end_matches('/');
     let current = std::env::current_dir().unwrap_or_default();
@@ -137,7 +137,7 @@ mod tests {
                 "{pattern}"
             );
         }
-        // A relative path is about what is in the folder, whatever exists. What it names from outside is only not deleted.
+        // A relative pattern applies within the folder, whatever exists. What it would name from outside is only protected from deletion.
         let pair = Pair { here: "site".into(), there: "files/web/".to_owned() };
         for pattern in ["site/static/", "files/web/static"] {
             let exclude = Exclude::new(&[pattern.to_owned()]).unwrap();

@@ -20,7 +20,7 @@ use crate::many::{Budget, FETCHED_SIDE_BY_SIDE, Failures, is_final, many};
 use crate::show::progress::Bar;
 use crate::show::tell;
 
-/// What all files share.
+/// The state that all downloads of a run share.
 struct Fetch<'a, O> {
     origin: &'a O,
     world: World,
@@ -90,8 +90,8 @@ impl<O: Origin> Fetch<'_, O> {
         many(left, FETCHED_SIDE_BY_SIDE, failures, |(pair, entry)| self.file(pair, entry)).await;
     }
 
-    /// Fetches small files with one request. Files that this does not bring are added to `left`, to be fetched one by
-    /// one: that also tells what is wrong with them.
+    /// Fetches small files with one request. Files that the request does not deliver are added to `left`, to be fetched one by one, which
+    /// also reports what is wrong with them.
     async fn together<'a>(
         &self,
         group: Vec<(&'a Pair, &'a Entry)>,
@@ -109,7 +109,7 @@ impl<O: Origin> Fetch<'_, O> {
                 let (pair, entry) = group[0];
                 let (name, here) = (&names[0], pair.here.join(&entry.path));
                 let failure = failure.with(Some(name), Some(&here));
-                // A failure that all of them would share counts as that of the first one.
+                // A failure that all files would share is reported for the first one.
                 let tried = usize::from(is_final(failure.code));
                 left.borrow_mut().extend_from_slice(&group[tried..]);
                 return if tried == 1 { Err(failure) } else { Ok(()) };
@@ -226,7 +226,7 @@ impl<O: Origin> Fetch<'_, O> {
     async fn give_times(&self, pair: &Pair, plan: &Plan, failures: &mut Failures) {
         let touched: BTreeSet<&str> = touched(plan).map(above).collect();
         let same = plan.same_folders.iter().filter(|entry| touched.contains(entry.path.as_str()));
-        // A folder that cannot be written cannot be given a time either, and the former has been reported already.
+        // Setting the time fails on a folder that cannot be written. That folder has been reported already.
         let told = |failure: &Failure| Some(Path::new(failure.item.path.as_ref()?).parent()?.to_owned());
         let told: BTreeSet<PathBuf> = failures.kept().iter().filter_map(told).collect();
         let made = plan.folders.iter().chain(&plan.blocked).filter(|entry| entry.is_folder());

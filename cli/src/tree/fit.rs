@@ -21,8 +21,8 @@ const COARSEST_S: u64 = 2;
 /// Unix times, in seconds, that every disk keeps: from two days into 1980 to the beginning of 2038.
 const USUAL_S: std::ops::Range<i64> = 315_705_600..2_145_916_800;
 
-/// Prepares a copy to this machine. Takes out of `there` what the local disk cannot hold, at all or beside the files that it
-/// has, adds it to `failures`, and returns whether there was any.
+/// Prepares a copy to this machine. Removes from `there` the entries that the local disk cannot hold, either at all or next to its existing
+/// files. Adds them to `failures`, and returns whether there were any.
 pub(crate) async fn to_here(
     pair: &Pair,
     there: &mut Vec<Entry>,
@@ -49,8 +49,8 @@ pub(crate) async fn to_here(
     !beside.is_empty() || !unfit.is_empty()
 }
 
-/// The store can have a file and a folder of one name, and a disk only one of them. Takes the file out of `there` or, if
-/// `here` has that file, the folder with its content. Returns the paths of these files and folders.
+/// Resolves names that are both a file and a folder in the store, which a disk cannot hold. Removes the file from `there` or, if `here` has
+/// that file, the folder with its content. Returns the paths of the removed files and folders.
 pub(super) fn take_beside(there: &mut Vec<Entry>, here: &[Entry]) -> BTreeSet<String> {
     let kinds = Kinds::of(there);
     let is_here = |path: &str| here.binary_search_by(|entry| entry.path.as_str().cmp(path)).is_ok();
@@ -64,7 +64,7 @@ pub(super) fn take_beside(there: &mut Vec<Entry>, here: &[Entry]) -> BTreeSet<St
     beside
 }
 
-/// What is a file in the store and a folder here, or the other way round, and why it is not fetched.
+/// The paths that are a file in the store and a folder here, or the other way round, each with the reason why it is not fetched.
 fn taken(there: &[Entry], here: &[Entry], unfit: &BTreeMap<String, String>) -> BTreeMap<String, String> {
     let conflicts = Kinds::of(there).conflicts(&Kinds::of(here));
     let is_file_here = |path: &str| here.binary_search_by(|entry| entry.path.as_str().cmp(path)).is_ok();
@@ -80,12 +80,12 @@ fn taken(there: &[Entry], here: &[Entry], unfit: &BTreeMap<String, String>) -> B
 pub(crate) fn no_place(name: &str, here: &Path, why: &str) -> Failure {
     let here = here.display().to_string();
     let failure = Failure::new(FAILED, format_args!("get {name} to {here}: {why}"));
-    // Without a cause each of them is listed: it matters which names they are.
+    // No cause is set, so that each of these failures is listed: the user needs the names.
     Failure { item: Item { name: Some(name.to_owned()), path: Some(here) }, ..failure }
 }
 
-/// Prepares a copy into the store: returns the paths there that the local disk could not hold. That they are missing
-/// here means nothing. Takes out of `there` what no disk could hold beside the file or folder of the same name.
+/// Prepares a copy into the store. Returns the stored paths that the local disk could not hold: their absence here does not mean that they
+/// were deleted. Where the store has a file and a folder of the same name, removes one of them from `there`.
 pub(crate) async fn to_store(
     pair: &Pair,
     here: &mut Vec<Entry>,
@@ -145,8 +145,8 @@ async fn fit(
     unfit
 }
 
-/// Whether a single file that is to be stored is executable. If the disk says so of all files, the store's record
-/// decides.
+/// Whether a single file that is to be stored is executable; `shown` is what the disk reports. If the disk reports all files as executable,
+/// the store's record decides.
 pub(crate) async fn is_executable(client: &Client, name: &str, path: &Path, shown: bool) -> bool {
     let above = path.parent().map(Path::to_owned).unwrap_or_default();
     let says_nothing = move || !Probe::new(&above, &[]).keeps_executable();
@@ -163,10 +163,10 @@ fn too_large(there: &[Entry], disk: &mut dyn Disk) -> BTreeMap<String, String> {
     there.iter().filter(|file| file.size > largest).map(|file| (file.path.clone(), why())).collect()
 }
 
-/// Gives local entries the times and executable bits of the store, if the disk would show those as it shows the present
-/// ones. Returns the files that may be equal although their times are not, as the disk keeps none.
+/// Gives local entries the times and executable bits of the store, wherever the difference is due to the limits of the disk. Returns the
+/// indexes of files that may be equal although their times differ, because the disk keeps no times.
 fn forgive(there: &[Entry], here: &mut [Entry], disk: &mut dyn Disk) -> Vec<usize> {
-    // If all files are executable, that is mostly the disk's doing.
+    // If all files are executable, the disk is the most likely cause.
     let mut files = here.iter().filter(|entry| !entry.is_folder()).peekable();
     let all_executable = files.peek().is_some() && files.all(|entry| entry.executable);
     let stored = |entry: &Entry| {
@@ -278,7 +278,7 @@ mod tests {
         (unfit.into_keys().collect(), here, timeless.len())
     }
 
-    /// Times and executable bits that the disk would show as the present ones become those of the store. Others stay.
+    /// Local times and executable bits become those of the store if the disk's limits explain the difference. Others stay.
     #[test]
     fn times_and_bits() {
         let there = [
@@ -314,8 +314,8 @@ mod tests {
         assert_eq!((fitted[0].modified, timeless), (there[0].modified, 1));
     }
 
-    /// Of a file and a folder with one name in the store, the folder is compared, unless the file is here. What is here is
-    /// not replaced by either.
+    /// If the store has a file and a folder of the same name, the folder is compared, unless the file exists locally. Neither replaces a
+    /// local entry.
     #[test]
     fn a_beside_a_b() {
         let side = |paths: &[&str]| paths.iter().map(|path| entry(path, 1, 1, false)).collect::<Vec<_>>();
@@ -331,7 +331,7 @@ mod tests {
         assert_eq!(taken, ["c", "d"]);
     }
 
-    /// Files whose names the disk takes for one are the same if they look so. Otherwise neither replaces the other.
+    /// Two files whose names the disk treats as equal count as one if size and time match. Otherwise neither replaces the other.
     #[test]
     fn names_for_one() {
         let file = |path: &str, size| entry(path, size, 1_500_000_000, false);
@@ -369,7 +369,7 @@ mod tests {
         assert_eq!(paths, ["OTHER", "Photo", "d/", "d/z", "\u{e9}/", composed]);
         let (unfit, ..) = fitted(&there, &here, May { replace: true, ..may }, &mut disk);
         assert_eq!(unfit, ["A", "a", "b:c", "film", "\u{142}"]);
-        // On a disk that tells them apart they are as different as they look.
+        // On a disk that distinguishes these names, they stay different.
         let mut strict = Lax { seconds: 1, names: vec![] };
         let (unfit, fitted_here, _) = fitted(&there, &here, May::default(), &mut strict);
         assert_eq!((unfit.len(), &fitted_here[..]), (0, &here[..]));

@@ -3,11 +3,11 @@
 //! # How the data flows
 //! - [`survey`] looks at both sides: [`walk`] lists what is here, [`there`] what is in the store; [`exclude`] has the
 //!   patterns for what is left out
-//! - [`fit`] ignores differences that only the local disk makes: how it keeps times and permissions ([`disk`]), and
-//!   which names it takes for one ([`names`])
+//! - [`fit`] ignores differences that only the local disk causes: how it stores times and permissions ([`disk`]), and which names it treats
+//!   as equal ([`names`])
 //! - [`compare`] compares the two, with [`checksum`] by content, and makes a [`compare::Plan`] before anything is
 //!   written; [`doubt`] notices deletions that may not be intended, and [`parts`] files that were only fetched in part
-//! - [`touched`] does the same for a few paths that are known to have changed
+//! - [`touched`] makes a plan for only a few paths that are known to have changed
 //! - [`carry_out`] carries out the plan or prints it: [`store`] copies into the store, [`fetch`] to this machine, from
 //!   whatever [`origin`] has the content
 //! - [`outcome`] says in one line what was done
@@ -15,14 +15,14 @@
 //! # Invariants
 //! - Paths are relative to the folder, with `/` between parts and at the end of folders; the folder itself is the empty
 //!   path. Both sides are in the order of their bytes, like names in the store.
-//! - If a file and a folder would have the same name in the store, nothing is stored at all. Here neither replaces the
-//!   other, and the rest is fetched. Where the store has both already, its file is neither compared nor deleted, unless
-//!   there is a file here, too.
-//! - If the local disk takes two names for one, neither file is written over the other.
+//! - If a copy would give a file and a folder the same name in the store, nothing is stored at all. In a copy to this machine, neither
+//!   replaces the other, and the rest is fetched. Where the store has both already, its file is neither compared nor deleted, unless the
+//!   local entry is a file too.
+//! - If the local disk treats two names as equal, neither file overwrites the other.
 //! - Nothing behind a symbolic link is deleted.
 //!
 //! # What it does not guarantee
-//! - A copy is no snapshot: what changes while it is copied may arrive as it was before or after.
+//! - A copy is not a snapshot: a file that changes during the copy may arrive in its old or its new state.
 //! - A change that affects neither size nor time is found with `--checksum` only.
 
 pub(crate) mod carry_out;
@@ -132,7 +132,7 @@ impl Entry {
         }
     }
 
-    /// Whether it may be deleted here. A symbolic link may, but nothing behind it.
+    /// Whether the local entry may be deleted. A symbolic link may be, but nothing behind it.
     pub(crate) fn is_deletable(&self) -> bool {
         !self.is_behind_link
     }
@@ -176,7 +176,7 @@ fn blocked(plans: &[(Pair, Plan)], failures: &mut Failures, name: impl Fn(&Pair,
     }
 }
 
-/// Refuses targets that are the same, or one within another: the last one would win, or neither could be fetched.
+/// Refuses targets that are equal, or nested in one another: the last one would win, or neither could be fetched.
 pub(crate) fn refuse_twice(targets: impl Iterator<Item = PathBuf>) -> Result<(), Failure> {
     let plain =
         |path: PathBuf| -> PathBuf { path.components().filter(|part| *part != Component::CurDir).collect() };

@@ -1,4 +1,4 @@
-//! Names that are valid in the store, but that the local disk refuses or takes for the same as another.
+//! Names that are valid in the store, but that the local disk refuses or treats as equal to another name.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -21,13 +21,13 @@ const DEVICES: [&str; 4] = ["con", "prn", "aux", "nul"];
 pub(crate) struct May {
     /// Whether names may be tried on the disk. Otherwise only what exists already is compared.
     pub(crate) try_names: bool,
-    /// Whether a local file may be replaced by one from the store that has the same name in other letters.
+    /// Whether a local file may be replaced by a stored one whose name is spelled differently, but is equal on this disk.
     pub(crate) replace: bool,
 }
 
-/// Makes two sides comparable: local entries get the spelling of the store if the disk takes both for one name. Returns
-/// what the store has and this disk cannot hold, at all or beside the files that it has, with the reason. The key is the
-/// path, without the slash of folders, and stands for everything below it.
+/// Makes two sides comparable: local entries get the spelling of the store if the disk treats both names as equal. Returns the stored paths
+/// that this disk cannot hold, either at all or next to its existing files, each with the reason. A path has no trailing slash, and stands
+/// for everything below it.
 pub(crate) fn unfit(
     there: &[Entry],
     here: &mut [Entry],
@@ -49,7 +49,7 @@ pub(crate) fn unfit(
             let (Some(other), true) = (only_here.first(), disk.finds(&path(name))) else { continue };
             let both = find(there, &path(name)).zip(find(here, &path(other)));
             match both.map(|(one, other)| (one, other, one.is_folder(), other.is_folder())) {
-                // Renamed on one side: what is in it decides.
+                // The folder was renamed on one side. Its content is compared as usual.
                 Some((one, other, true, true)) => {
                     spellings.insert(other.path.clone(), one.path.clone());
                 }
@@ -69,7 +69,7 @@ pub(crate) fn unfit(
         let path = entry.path.trim_end_matches('/');
         let name = path.rsplit('/').next().unwrap_or(path);
         let oddity = oddity(name).filter(|oddity| !taken.contains(oddity));
-        // Some disks are mounted for the characters of one language only.
+        // Some disks are mounted with the character set of a single language.
         let is_new = |letter: &char| !letter.is_ascii() && !letters.contains(letter);
         if oddity.is_none() && !name.chars().any(|letter| is_new(&letter)) || is_within(path, &unfit) {
             continue;
@@ -77,7 +77,7 @@ pub(crate) fn unfit(
         let refused = if find(here, path).is_some() { None } else { disk.refuses(name) };
         match refused {
             Some(why) => drop(unfit.insert(path.to_owned(), why)),
-            // The disk then takes similar names, too.
+            // The disk then accepts similar names, too.
             None => {
                 taken.extend(oddity);
                 letters.extend(name.chars().filter(|letter| !letter.is_ascii()));
@@ -90,21 +90,21 @@ pub(crate) fn unfit(
     top.map(|(path, why)| (path.clone(), why.clone())).collect()
 }
 
-/// The letters beyond ASCII of names that are not here, but for those that this disk may not take. Many are tried at once: on disks behind
-/// a network each try takes a while.
+/// The non-ASCII characters that occur in stored names without a local entry, and that this disk is known to accept. Many are tried at
+/// once, because each attempt is slow on a network disk.
 fn taken_letters(there: &[Entry], here: &[Entry], disk: &mut dyn Disk) -> BTreeSet<char> {
     let is_new =
         |entry: &&Entry| !entry.path.is_ascii() && find(here, entry.path.trim_end_matches('/')).is_none();
     let letters = there.iter().filter(is_new).flat_map(|entry| entry.path.chars());
     let letters: BTreeSet<char> = letters.filter(|letter| !letter.is_ascii()).collect();
     let letters: Vec<char> = letters.into_iter().collect();
-    // Of UTF-8 each has four bytes at most.
+    // A character has at most four bytes in UTF-8.
     let tried = letters.chunks(NAME_BYTES / 4);
     let taken = tried.filter(|some| disk.refuses(&some.iter().collect::<String>()).is_none());
     taken.flatten().copied().collect()
 }
 
-/// Whether a path is one of these, or below one.
+/// Whether `path` is a key of `paths`, or below one.
 pub(crate) fn is_within(path: &str, paths: &BTreeMap<String, String>) -> bool {
     let path = path.trim_end_matches('/');
     paths.contains_key(path) || path.match_indices('/').any(|(at, _)| paths.contains_key(&path[..at]))
@@ -133,7 +133,7 @@ pub(crate) fn refused(path: &Path) -> Option<String> {
     Some(format!("{there:?} exists, which is the same name on this disk; choose another"))
 }
 
-/// The targets that the disk takes for the same name, and why they cannot be written.
+/// The targets whose names the disk treats as equal, each with the reason why it cannot be written.
 pub(crate) fn taken_for_one(targets: &[PathBuf]) -> BTreeMap<PathBuf, String> {
     let mut alike: BTreeMap<(&Path, String), BTreeSet<&str>> = BTreeMap::new();
     for target in targets {
@@ -270,7 +270,7 @@ pub(crate) fn swapped(path: &str) -> String {
     above.chars().chain(name.chars().map(swap)).collect()
 }
 
-/// A key that is equal for all names that any disk takes for one, and for some others.
+/// A key that is equal for all names that any disk treats as equal, and for some others.
 fn folded(name: &str) -> String {
     let name = Some(name.trim_end_matches(['.', ' '])).filter(|name| !name.is_empty()).unwrap_or(name);
     if name.is_ascii() {
@@ -298,7 +298,7 @@ mod tests {
         assert_eq!(oddity("1:2,S"), oddity("other:2,RS"));
     }
 
-    /// Names that any disk may take for one have equal keys. The disk itself is asked whether it really does.
+    /// Names that any disk may treat as equal have equal keys. The disk itself is asked whether it really does.
     #[test]
     fn alike_to_some_disk() {
         for (one, other) in

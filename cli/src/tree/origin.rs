@@ -7,8 +7,8 @@ use crate::failure::Failure;
 
 /// Reads files by their names in the store.
 pub(crate) trait Origin {
-    /// Reads small files together, in the order of their names. `None` for a file that has to be read by itself, which
-    /// also tells what is wrong with it.
+    /// Reads small files together, in the order of their names. Returns `None` for a file that has to be read by itself; that read then
+    /// reports what is wrong with it.
     async fn get_together(
         &self,
         names: &[String],

@@ -12,7 +12,7 @@ use crate::failure::Failure;
 use crate::many::{Failed, Failures};
 use crate::show::{self, size, tell};
 
-/// Counters for files that are copied side by side.
+/// Counters for files that are copied concurrently.
 pub(crate) struct Tally {
     began: Instant,
     pub(crate) files: Count,

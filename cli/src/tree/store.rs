@@ -12,7 +12,7 @@ use crate::many::{Budget, Failures, SIDE_BY_SIDE, many};
 use crate::show::progress::Bar;
 use crate::show::tell;
 
-/// What all files share.
+/// The state that all uploads of a run share.
 struct Store<'a> {
     client: &'a Client,
     world: World,

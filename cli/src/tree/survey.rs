@@ -125,7 +125,7 @@ pub(crate) async fn to_here(
     listed_to_here(Some(client), pair, there, options, failures).await
 }
 
-/// Plans how to copy entries that were already listed to this machine. `client`: the one that has listed them.
+/// Plans how to copy entries that were already listed to this machine. `client`: the client that listed them.
 pub(crate) async fn listed_to_here(
     client: Option<&Client>,
     pair: &Pair,
@@ -148,8 +148,8 @@ pub(crate) async fn listed_to_here(
     if options.checksum {
         checksum::hash(&pair.here, &mut walked.entries, &there, failures).await;
     }
-    // Local files that could not be stored are in nobody's way. With --delete they are reported: the source does not
-    // have them, and yet they stay.
+    // Local files that could not be stored do not hinder a fetch. With --delete they are reported: the source does not have them, and yet
+    // they stay.
     if options.delete {
         walked.problems.into_iter().for_each(|problem| failures.add(problem));
     }
@@ -171,14 +171,14 @@ pub(crate) async fn listed_to_here(
     Ok(Plan { parts: if options.delete { walked.parts } else { Vec::new() }, keeps_all, doubt, ..plan })
 }
 
-/// Whether the target has something that was not found in the source. It may have got a name there that had been passed already, so the
-/// source is looked at again before anything is deleted.
+/// Whether the target has an entry that was not found in the source. During the scan, that entry may have been renamed to a name that the
+/// scan had already passed. So the source is scanned again before anything is deleted.
 fn lacks(source: &[Entry], target: &[Entry]) -> bool {
     target.iter().any(|entry| !has(source, &entry.path))
 }
 
-/// What two looks at the source have found. What only the first one has found counts if the target has it: it may have been missed by the
-/// second one, unless that has found a folder in place of a file, or a file in place of a folder.
+/// Merges two scans of the source. An entry that only the first scan found is kept if the target has it, because the second scan may have
+/// missed it. It is dropped if the second scan found a folder in place of a file, or a file in place of a folder.
 fn both(first: Vec<Entry>, second: Vec<Entry>, target: &[Entry]) -> Vec<Entry> {
     let is_replaced = |path: &str| {
         has(&second, &format!("{path}/")) || path.match_indices('/').any(|(at, _)| has(&second, &path[..at]))
@@ -186,7 +186,7 @@ fn both(first: Vec<Entry>, second: Vec<Entry>, target: &[Entry]) -> Vec<Entry> {
     let kept: Vec<Entry> =
         first.into_iter().filter(|entry| has(target, &entry.path) && !is_replaced(&entry.path)).collect();
     let mut all: Vec<Entry> = second.into_iter().chain(kept).collect();
-    // This keeps the order of equal paths, of which the later state then stays.
+    // The sort is stable, so for equal paths the entry of the second scan is kept.
     all.sort_by(|one, other| one.path.cmp(&other.path));
     all.dedup_by(|other, one| other.path == one.path);
     all
@@ -253,8 +253,8 @@ fn conflict(pair: &Pair, paths: &[String]) -> Failure {
 mod tests {
     use super::*;
 
-    /// A file that was moved while the source was looked through is found under its new name. One that the second look misses is not
-    /// deleted, one that only came and went is not copied, and one that has become a folder is not in its way.
+    /// A file that was moved during the scan is found under its new name. A file that the second scan misses is not deleted, one that only
+    /// came and went is not copied, and one that has become a folder does not block that folder.
     #[test]
     fn moved_meanwhile() {
         let side = |paths: &[(&str, u64)]| -> Vec<Entry> {

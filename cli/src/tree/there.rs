@@ -36,7 +36,7 @@ pub(crate) fn add(entries: &mut Vec<Entry>, path: &str, info: &Info, exclude: &E
 
 /// Adds the folders above a path that are not listed yet, even if the path itself is excluded: they do exist.
 fn add_folders(entries: &mut Vec<Entry>, path: &str, exclude: &Exclude) {
-    // Folders that do not contain the entry before are new.
+    // Folders that do not contain the previous entry are new.
     let before = entries.last().map_or("", |entry| entry.path.as_str());
     let shared = before.bytes().zip(path.bytes()).take_while(|(one, other)| one == other).count();
     let has_top = !entries.is_empty() || path.is_empty();

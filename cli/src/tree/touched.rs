@@ -1,4 +1,4 @@
-//! Looks only at what may have changed, and plans how to copy that. This takes as long as there are changes, however large the folder is.
+//! Plans a copy by checking only the paths that may have changed. The time depends on the number of changes, not on the size of the folder.
 //!
 //! Some things cannot be judged without the rest of the folder: a file that takes the place of a folder, links, names that the store or the
 //! disk does not accept, and deletions that may not be intended. Then there is no plan, and everything has to be compared.
@@ -27,17 +27,18 @@ use crate::many::{Failures, LOOKED_AT};
 /// A disk that keeps this time exactly keeps all times exactly.
 const EXACT: Modified = Modified { seconds: 1_000_000_001, nanos: 123_456_789 };
 
-/// Names that some disks take for one: because of case, or because they compose letters and marks.
+/// Names that some disks treat as equal, because they ignore case or Unicode composition.
 const ALIKE: [&str; 4] = ["a", "A", "\u{e9}", "e\u{301}"];
 
 /// Entries by their paths.
 type Side = BTreeMap<String, Entry>;
 
-/// Whether the disk keeps names, times and permissions as the store has them. On others each file depends on its neighbours. Blocks.
+/// Whether the disk keeps names, times and permissions exactly as the store has them. On other disks, a file cannot be compared without its
+/// neighbours. This call blocks.
 pub(crate) fn is_exact(root: &Path) -> bool {
     let mut disk = Probe::new(root, &[]);
     if !disk.is_tested() {
-        // Without its content, any disk would count as exact.
+        // Without a listing of its content, a disk that cannot be tested would always count as exact.
         let here = walk(root, &Exclude::default()).unwrap_or_default();
         disk = Probe::new(root, &here.entries);
     }
@@ -62,7 +63,7 @@ pub(crate) async fn to_here(
             return Ok(None);
         }
         for (path, now) in gone {
-            // This may be old news: it may be there again by now.
+            // The event may be out of date: the name may exist again by now.
             *now = stat(client, pair, path).await?;
             if now.is_some() {
                 continue;
@@ -86,7 +87,7 @@ pub(crate) async fn to_here(
         return Ok(None);
     }
     let mut there: Side = changed.into_iter().filter_map(|(path, now)| Some((path, now?))).collect();
-    // What is written into a folder changes its time. Those that are otherwise equal get it back.
+    // Writing into a folder changes its time. Folders that are otherwise equal get their time back.
     for (path, folder) in folders.into_iter().filter(|(path, _)| !emptied.contains(path)) {
         if !here.contains_key(&path) && !there.contains_key(&path) {
             there.insert(path.clone(), folder.clone());
@@ -160,7 +161,7 @@ fn are_many(deletions: usize) -> bool {
     deletions as u64 >= LARGE_FILES
 }
 
-/// Whether the folder in the store still has files that people see.
+/// Whether the folder in the store still has visible files.
 async fn shows_files_there(client: &Client, pair: &Pair, exclude: &Exclude) -> Result<bool, Failure> {
     let mut listing = Listing::new(client, &pair.there);
     while let Some(info) = listing.next().await? {
@@ -172,7 +173,7 @@ async fn shows_files_there(client: &Client, pair: &Pair, exclude: &Exclude) -> R
     Ok(false)
 }
 
-/// Whether the local folder still has files that people see.
+/// Whether the local folder still has visible files.
 async fn shows_files_here(root: &Path, exclude: Exclude) -> bool {
     let root = root.to_owned();
     World::real().blocking.run(move || has_seen(&root, "", &exclude)).await
@@ -243,14 +244,14 @@ async fn stat(client: &Client, pair: &Pair, path: &str) -> Result<Option<Entry>,
     }
 }
 
-/// What there is at some paths.
+/// The local entries at some paths.
 struct Looked {
     here: Side,
     /// The folders that contain these paths, as far as they exist.
     folders: Side,
 }
 
-/// Looks at local paths. `None` if there is something that needs a look at everything.
+/// Reads the local entries at these paths. Returns `None` if one of them requires a full comparison.
 fn look<'a>(root: &Path, paths: impl Iterator<Item = &'a str>) -> Option<Looked> {
     let mut looked = Looked { here: Side::new(), folders: Side::new() };
     let mut seen = BTreeSet::new();

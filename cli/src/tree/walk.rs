@@ -14,15 +14,14 @@ use super::exclude::Exclude;
 use crate::failure::Failure;
 use crate::here::plain;
 
-/// What was found: entries in the order of their paths, and what cannot become one.
+/// The result of a walk: the entries, sorted by path, and the problems with everything else.
 #[derive(Default)]
 pub(crate) struct Walked {
     pub(crate) entries: Vec<Entry>,
     pub(crate) problems: Vec<Failure>,
-    /// Paths of links whose targets may only be away for the moment, without a slash. What is there, or below, is not
-    /// known.
+    /// Paths, without a trailing slash, of links whose targets may be missing only temporarily. What is at or below them is not known.
     pub(crate) unknown: Vec<String>,
-    /// Whether there is more that could not be read or named. It may be what had another name before.
+    /// Whether some entries could not be read, or have invalid names. They may be files that were renamed.
     pub(crate) incomplete: bool,
     /// Partial files that earlier downloads left.
     pub(crate) parts: Vec<PathBuf>,
@@ -39,7 +38,7 @@ struct Folder {
 
 struct Walk<'a> {
     exclude: &'a Exclude,
-    /// The folders from the top down to the current one, by device and inode. One that comes again is a loop.
+    /// The folders from the top down to the current one, by device and inode. A folder that occurs twice means a loop.
     above: Vec<(u64, u64)>,
     /// The top folder, without symbolic links.
     root: PathBuf,
@@ -110,8 +109,8 @@ impl Walk<'_> {
             Ok(metadata) => metadata,
             Err(_) if self.exclude.fits(&path) => return,
             Err(error) if is_link && leads_nowhere(&error) => {
-                // A target within this folder is gone. One elsewhere may only be away, such as a disk that is not
-                // mounted.
+                // A missing target within this folder was deleted. One elsewhere may be missing only temporarily, such as on a disk that is
+                // not mounted.
                 if self.leads_out(&here) {
                     self.walked.unknown.push(path);
                 }

@@ -1,5 +1,5 @@
-//! Keeps this machine from the wrong cluster. Queue servers that the user names may belong to another one, and a machine that was meant to
-//! join a cluster must not found its own.
+//! Keeps this machine out of the wrong cluster. Queue servers that the user names may belong to another cluster, and a machine that was
+//! meant to join a cluster must not found its own.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -26,7 +26,7 @@ enum Action {
     Remove,
 }
 
-/// All files of a run.
+/// One run of the benchmark, with the settings of all its files.
 struct Load {
     client: Client,
     bench: Bench,

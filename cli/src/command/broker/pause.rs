@@ -1,26 +1,26 @@
-//! Makes the broker pause while files need the processors.
+//! Makes the broker pause while file traffic needs the CPU.
 //!
 //! A message costs a wake-up and several system calls for each subscriber, and a low priority does not prevent that: a thread that sleeps
 //! most of the time runs soon after it is woken. Messages that gather during a pause share these costs.
 //!
 //! # Invariants
-//! - The broker pauses only if the rest of its process is busy, and cores are short. Topics alone, or files on a machine with idle cores,
-//!   delay no message.
+//! - The broker pauses only if the rest of its process is busy and there are too few cores. No message is delayed if there is only topic
+//!   traffic, or if the machine has idle cores.
 //! - It pauses only when it has nothing left to do, and for at most [`LONGEST`].
 //!
 //! # What it does not guarantee
-//! - Anything on a system without the `/proc` of Linux: the broker never pauses there.
+//! - Pauses need the `/proc` of Linux. On other systems the broker never pauses.
 
 use std::fs;
 use std::time::{Duration, Instant};
 
 /// Longest pause, and so the longest delay of a message at each broker.
 const LONGEST: Duration = Duration::from_millis(30);
-/// A pause is so many times as long as the broker works between two of them, which leaves it 1 % of a core.
+/// The length of a pause, as a multiple of the broker's working time between two pauses. This leaves the broker 1 % of a core.
 const TIMES_THE_WORK: u32 = 100;
 /// Shortest time over which the load is measured.
 const PERIOD: Duration = Duration::from_millis(100);
-/// The load is measured after at least so many rounds of work, so that an idle broker seldom does it.
+/// The load is measured after at least this many rounds of work, so that an idle broker seldom measures it.
 const ROUNDS: u32 = 8;
 /// Unit of the times in `/proc/self/stat`.
 const TICK: Duration = Duration::from_millis(10);
@@ -49,7 +49,7 @@ impl Pauses {
     }
 }
 
-/// How the processors were used until a moment.
+/// A sample of the cumulative CPU times.
 #[derive(Clone, Copy, Debug)]
 struct Times {
     at: Instant,
@@ -70,7 +70,7 @@ impl Times {
     fn parse(at: Instant, thread: &str, process: &str) -> Option<Self> {
         let mut thread = thread.split(' ').map(|nanoseconds| nanoseconds.parse().map(Duration::from_nanos));
         let (ran, waited) = (thread.next()?.ok()?, thread.next()?.ok()?);
-        // The name of the program may contain anything. The times in the program and in the kernel are the 12th and 13th field after it.
+        // The name of the program may contain anything. User time and system time are the 12th and 13th field after it.
         let mut ticks = process.rsplit_once(") ")?.1.split(' ').skip(11).map(str::parse::<u64>);
         let ticks = ticks.next()?.ok()?.checked_add(ticks.next()?.ok()?)?;
         let process = Duration::from_millis(ticks.checked_mul(TICK.as_millis() as u64)?);
@@ -78,7 +78,7 @@ impl Times {
     }
 }
 
-/// The pause after each round of work, if the next period is like the one between these times, which had so many rounds.
+/// The pause after each round of work, assuming that the next period is like the one from `before` to `now`, which had `rounds` rounds.
 fn pause(before: Times, now: Times, rounds: u32) -> Duration {
     let (ran, waited) = (now.ran.saturating_sub(before.ran), now.waited.saturating_sub(before.waited));
     let others = now.process.saturating_sub(before.process).saturating_sub(ran);
@@ -86,15 +86,15 @@ fn pause(before: Times, now: Times, rounds: u32) -> Duration {
     if is_busy && cores_are_short { (ran * TIMES_THE_WORK / rounds).min(LONGEST) } else { Duration::ZERO }
 }
 
-// The error of the ticks alone must not make a process look busy.
+// The rounding error of the ticks alone must not make a process look busy.
 const _: () = assert!(2 * TICK.as_millis() <= PERIOD.as_millis() / 5);
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// The pause in ms after a second with a thousand rounds, in which the broker ran, the broker waited, and the other threads ran for so
-    /// many ms.
+    /// The pause in ms after a second with a thousand rounds. The arguments are in ms: how long the broker ran, how long it waited for a
+    /// core, and how long the other threads ran.
     fn pause_after(ran: u64, waited: u64, others: u64) -> u128 {
         let (zero, ms) = (Duration::ZERO, Duration::from_millis);
         let before = Times { at: Instant::now(), ran: zero, waited: zero, process: zero };

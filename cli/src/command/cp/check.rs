@@ -71,8 +71,7 @@ async fn file(client: &Client, to: &str, size: u64) -> Result<Sum, Failure> {
     }
 }
 
-/// Reads the listings of the source and the target side by side, both in the order of names, and refuses names that
-/// would be a file and a folder at once.
+/// Merges the sorted listings of the source and the target, and refuses names that would be a file and a folder at once.
 async fn folder(
     mut coming: Listing,
     mut there: Listing,

@@ -150,7 +150,7 @@ impl Copying<'_> {
         }
     }
 
-    /// Copies a folder page by page, the files of each page side by side.
+    /// Copies a folder page by page, the files of each page concurrently.
     async fn folder(&self, from: &str, to: &str, failures: &mut Failures) -> Result<(), Failure> {
         let mut listing = Listing::new(self.client, from);
         while !failures.is_final() {

@@ -35,7 +35,7 @@ pub(super) fn rate(bytes: u64, began: Instant) -> String {
     format!("{} in {seconds:.2} s, {:.0} MB/s", size::bytes(bytes), bytes as f64 / 1e6 / seconds)
 }
 
-/// The failure when something that must hold does not.
+/// The failure for a check of the demo that does not hold.
 pub(super) fn broken(what: impl std::fmt::Display) -> Failure {
     Failure::new(FAILED, format!("demo: {what}"))
 }
@@ -70,8 +70,8 @@ async fn show(
     small::get(story, &client, &small).await?;
     large::get(story, &client, cluster.dir(), &large).await?;
     cluster.restart_killed(story)?;
-    // A node that has just started misses nothing that it knows of. So this also waits until it has heard of everything
-    // that was written in the meantime.
+    // A node that has just started reports nothing as missing, because it does not yet know of the later writes. So this also waits until
+    // the node has applied everything that was written in the meantime.
     super::status::wait_even(&cluster.common(common), &client, NODES).await?;
     story.tell("the killed node is back, and holds everything again");
     verify(story, &client).await

@@ -14,7 +14,7 @@ use super::Check;
 use crate::args::Common;
 use crate::whereabouts;
 
-/// How long to wait for answers: each asker is answered at most once a second.
+/// How long to wait for answers: each sender is answered at most once a second.
 const LISTEN: Duration = Duration::from_millis(2500);
 
 const PLUG_IN: &str = "plug in the network: `ip -brief address` shows what is up";
@@ -50,7 +50,7 @@ pub(super) async fn listen(common: &Common, token: Option<&Token>) -> Heard {
     };
     let interfaces: Vec<Interface> = interfaces;
     if interfaces.is_empty() {
-        // This is so with IPv6 alone, or behind a VPN.
+        // A machine can have addresses and still not broadcast: with IPv6 alone, or behind a VPN.
         let next =
             if discovery::addresses().is_empty() { PLUG_IN } else { "use --queue ADDR, as across routers" };
         return Heard::NoInterface("no interface of this machine can broadcast".to_owned(), next);

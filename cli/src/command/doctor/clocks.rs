@@ -4,7 +4,7 @@ use super::Check;
 use super::seen::Seen;
 use crate::command::clocks::{Clock, median, of_nodes, worst};
 
-/// A clock that is further off makes the times of files misleading.
+/// A clock that is off by this much or more makes the times of files misleading.
 const FAR_MS: u64 = 60_000;
 
 pub(super) fn check(seen: &Seen) -> Check {
@@ -12,7 +12,8 @@ pub(super) fn check(seen: &Seen) -> Check {
     let Some(theirs_ms) = median(&clocks) else {
         return Check::ok("clocks", "no node reports its time");
     };
-    // The nodes' times were read at an unknown moment while this machine waited for the answer. The moment that fits best counts.
+    // The nodes' times were read at an unknown moment while this machine waited for the answer. The moment that gives the smallest
+    // difference is assumed.
     let asked_ms = seen.unix_ms.saturating_sub(seen.waited.as_millis() as u64);
     let unix_ms = theirs_ms.clamp(asked_ms, seen.unix_ms);
     clocks.push(Clock { whose: "this machine".to_owned(), unix_ms });

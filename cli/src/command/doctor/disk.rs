@@ -35,9 +35,9 @@ fn durable(dir: &Path, written: io::Result<Duration>) -> Option<Check> {
         Err(error) => error,
     };
     let next = match error.kind() {
-        // The check of the folder says so.
+        // The check of the folder reports this.
         io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => return None,
-        // A doctor that was killed has left its file.
+        // The test file was left by an earlier `doctor` that was killed.
         io::ErrorKind::AlreadyExists => return None,
         _ if is_full(&error) => "make room; `df -i` shows whether there are too many files",
         _ => "`dmesg` shows what is wrong with the disk",
@@ -55,7 +55,7 @@ pub(super) struct Room {
 }
 
 impl Room {
-    /// Looks how much there is; blocking.
+    /// Reads the free space of the folder's disk; blocking.
     pub(super) fn look(folder: &Path) -> Result<Room, Check> {
         let (world, dir) = (World::real(), existing(folder));
         let space = world.files.space(dir).map_err(|error| {
@@ -65,7 +65,7 @@ impl Room {
         Ok(Room { space, is_there: dir == folder, member })
     }
 
-    /// Judges it by what the node keeps free, if the cluster says how much that is.
+    /// Judges the free space against the node's reserve: the one that the cluster reports, or else the default.
     pub(super) fn check(&self, description: Option<&Description>) -> Check {
         let (Space { free, total }, reserve) = (self.space, self.reserve(description));
         let found = format!("{} of {} free", size::bytes(free), size::bytes(total));
@@ -172,7 +172,7 @@ mod tests {
         }
     }
 
-    /// A disk that refuses writes has failed, however much room it has. What the check of the folder says is not repeated.
+    /// A disk that refuses writes fails the check, however much space it has. Errors that the check of the folder reports are not repeated.
     #[test]
     fn refused_writes() {
         let verdict = |written| durable(Path::new("/data"), written).map(|check| check.verdict);

@@ -12,7 +12,8 @@ use super::Check;
 use crate::credentials;
 use crate::folders::{self, Server};
 
-/// Checks everything about the folder; blocking. `is_served`: a service uses it as a user of its own, and this is root.
+/// Runs all checks of the folder; blocking. `is_served`: the folder belongs to the service, which has a user of its own, and this process
+/// runs as root.
 pub(super) fn checks(dir: &Path, is_served: bool) -> Vec<Check> {
     let mut checks = vec![folder(dir, is_served)];
     if let Err(refused) = folders::look(dir, Server::Up, true, false) {
@@ -59,7 +60,7 @@ fn folder(dir: &Path, is_served: bool) -> Check {
             return Check::fail("folder", found, "run gossamer as its owner, or use another --dir");
         }
     }
-    // The service takes over what root writes.
+    // The service takes ownership of the files that root writes.
     if owner != own && !is_served {
         let found = format!("{shown} belongs to user {owner}, and this is user {own}");
         return Check::warn(
@@ -90,7 +91,7 @@ fn to_be_made(dir: &Path) -> Check {
 
 fn read_only(dir: &Path) -> Check {
     let found = format!("{} is on a disk that is mounted for reading only", dir.display());
-    // The system does that by itself after an error.
+    // The kernel remounts a disk read-only by itself after an error.
     let next = "`dmesg` shows whether the disk has failed; if not, `mount -o remount,rw` it";
     Check::fail("folder", found, next)
 }

@@ -40,7 +40,7 @@ const INDENT: usize = 18;
 #[serde(rename_all = "lowercase")]
 enum Verdict {
     Ok,
-    /// It works, but somebody should look.
+    /// It works, but needs attention.
     Warn,
     /// It has to be fixed.
     Fail,
@@ -88,7 +88,7 @@ impl Check {
 
 pub(super) async fn run(common: &Common, args: Doctor) -> Result<(), Failure> {
     let unit = Unit::look().await;
-    // What root runs here is mostly the service, whose folder may be elsewhere.
+    // For root, the default is the folder of the service, which may not be the usual one.
     let served = unit.as_ref().and_then(Unit::folder).filter(|_| rustix::process::geteuid().is_root());
     let dir = match (args.dir, &served) {
         (Some(dir), _) => absolute(dir)?,
@@ -115,11 +115,11 @@ pub(super) async fn run(common: &Common, args: Doctor) -> Result<(), Failure> {
 /// What was found in the folder and on its disk.
 struct Here {
     checks: Vec<Check>,
-    /// Judged once the cluster was asked how much its node keeps free.
+    /// The free space. It is judged later, once the cluster has reported the node's reserve.
     room: Option<disk::Room>,
 }
 
-/// Checks the folder and its disk. `is_served`: it belongs to the service, and this is root.
+/// Checks the folder and its disk. `is_served`: the folder belongs to the service, and this process runs as root.
 async fn of_folder(dir: &Path, is_served: bool) -> Here {
     let folder: PathBuf = dir.to_owned();
     let look = World::real().blocking.run(move || {

@@ -1,4 +1,4 @@
-//! The cluster, as far as it answers.
+//! Asks the cluster for its description, for the checks that need it.
 
 use std::path::Path;
 use std::time::Duration;
@@ -31,7 +31,7 @@ pub(super) struct Seen {
     pub(super) trust: Trust,
 }
 
-/// Why nothing was seen.
+/// Why the cluster's description could not be fetched.
 pub(super) struct Unseen {
     pub(super) why: String,
     /// Whether there ought to be a cluster, because its address or token is known.

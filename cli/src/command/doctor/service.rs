@@ -49,7 +49,7 @@ fn verdict(unit: &Unit, has_cluster: bool) -> Check {
             let found = format!("{NAME} is starting: {}", unit.get("StatusText"));
             Check::warn("service", found, "`systemctl status gossamer` shows how far it is")
         }
-        // Other users than root do not see its token. It is enabled once it has had a cluster.
+        // Only root can see the service's token. For other users, an enabled unit shows that the machine has had a cluster.
         _ if has_cluster || is_enabled => {
             let next = "`gossamer up --service` starts it, now and at every boot";
             Check::warn("service", format!("{NAME} does not run"), next)
@@ -63,7 +63,7 @@ mod tests {
     use super::super::Verdict;
     use super::*;
 
-    /// What has failed has to be fixed; what runs now, but not after a boot, is only a warning.
+    /// A failed service fails the check; one that runs now, but would not after a boot, only causes a warning.
     #[test]
     fn states() {
         for (active, sub, enabled, has_cluster, expected) in [

@@ -161,7 +161,7 @@ async fn one(common: &Common, path: &Path, name: &str, put: &Put) -> Result<(), 
         ));
     }
     let failed = |error| Failure::new(FAILED, format!("put {}: {error}", path.display()));
-    // To start a thread takes far longer than to read a small file.
+    // Starting a thread takes far longer than reading a small file.
     let blocking = if common.is_brief { Blocking::Inline } else { Blocking::Threads };
     let source = match is_stream(path) {
         true => None,

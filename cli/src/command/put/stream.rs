@@ -2,8 +2,8 @@
 //!
 //! # Invariants
 //! - The output of a command is stored only once the command has ended with exit code 0.
-//! - An empty stream makes a new file, but does not replace one that has content, unless it is itself a file, or the user
-//!   says so. This is a condition of the write, checked when the write is applied.
+//! - An empty stream creates a new file, but does not replace one that has content, unless the stream is itself a file or the user allows
+//!   it. This is a condition of the write, checked when the write is applied.
 //!
 //! # What it does not guarantee
 //! - If a program writes something to the pipe and then fails, this looks like the normal end: a pipe does not tell.
@@ -34,7 +34,7 @@ pub(super) struct Stream {
     command: Option<Running>,
     /// A piece that was read, but not handed on yet.
     ahead: Option<Bytes>,
-    /// Whether the content comes from a file, whose end hides no program that has failed.
+    /// Whether the content comes from a regular file, so that its end cannot be that of a program that has failed.
     is_file: bool,
     /// What the content is, for messages.
     what: String,

@@ -88,8 +88,8 @@ async fn write(
     tally.end(common, options, "rescued", plans.iter().map(|(_, plan)| plan), failures)
 }
 
-/// Whether a name, as a path, stays within the folder that it is written to. No cluster accepts another one, but a damaged or forged data
-/// folder may have it.
+/// Whether a name, as a path, stays within the folder that it is written to. No cluster accepts a name that leads outside, but a damaged or
+/// forged data folder may contain one.
 fn is_within(name: &str) -> bool {
     Path::new(name).components().all(|part| matches!(part, Component::Normal(_)))
 }

@@ -65,7 +65,7 @@ impl Scratch {
                 let what = format!("another `gossamer rescue` is writing to {}", out.display());
                 return Err(Failure::new(REFUSED, what));
             }
-            // The file system has no locks.
+            // A file system without locks is accepted.
             Ok(()) | Err(TryLockError::Error(_)) => {}
         }
         // These were left by an attempt that was killed.
@@ -85,7 +85,8 @@ impl Scratch {
 impl Drop for Scratch {
     fn drop(&mut self) {
         let removed = fs::remove_dir_all(&self.path).or_else(|_| {
-            // On some disks a file stays as long as it is open. Not before: another `gossamer rescue` may wait for the lock.
+            // On some disks, an open file cannot be removed. The lock is released only in that case, because another `gossamer rescue` may
+            // be waiting for it.
             drop(self.lock.take());
             fs::remove_dir_all(&self.path)
         });

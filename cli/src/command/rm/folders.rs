@@ -147,7 +147,7 @@ async fn ask(found: &[Counted]) -> Result<(), Failure> {
     }
 }
 
-/// Removes what was counted, side by side.
+/// Removes the files that were counted, concurrently.
 async fn remove(
     common: &Common,
     client: &Client,

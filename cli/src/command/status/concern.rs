@@ -20,7 +20,7 @@ pub(super) use level::cluster_level;
 /// A node that is this many log entries behind will not catch up within a moment.
 const BEHIND: u64 = 1000;
 
-/// Healing that has brought nothing for this long is stuck: repair asks at least every ten seconds.
+/// Healing that has fetched nothing for this long is stuck: repair retries at least every ten seconds.
 const STUCK_MS: u64 = 60_000;
 /// No scrub is late before this time: the interval may just have been shortened, or the disk busy for a moment.
 const LEAST_LATE_MS: u64 = 3_600_000;
@@ -52,7 +52,7 @@ pub(in crate::command) enum About {
     Clock,
 }
 
-/// What advice depends on: most commands need a leader, and some help only if other nodes are connected.
+/// The state of the members, on which advice depends: most commands need a leader, and some help only if other nodes are connected.
 struct State<'a> {
     /// The report of the node that knows the members best.
     best: &'a NodeReport,
@@ -116,8 +116,8 @@ fn concern(about: About, grave: bool, what: impl Into<String>, next: impl Into<S
     Concern { about, grave, what: what.into(), next: next.into() }
 }
 
-/// Nodes that take no part. A member counts as one from the time it reports that until it comes back as another node;
-/// any other node only while it reports that.
+/// The nodes that are barred from the cluster. A member is listed from the time it reports being barred until it comes back as another
+/// node. Any other node is listed only while it keeps reporting that.
 fn barred<'a>(description: &'a Description, members: &[u64]) -> Vec<&'a NodeReport> {
     let reports = || description.nodes.iter().filter_map(|node| node.report.as_ref());
     let replaced = |id: u64| reports().flat_map(|report| &report.replaces).any(|former| former.node_id == id);
@@ -148,7 +148,7 @@ fn aside(report: &NodeReport) -> Concern {
     }
 }
 
-/// Another cluster with the same token, which has this leader.
+/// The concern about a second cluster with the same token, which `leader` leads.
 pub(super) fn beside(leader: &NodeReport) -> Concern {
     let (id, addr) = (leader.id, &leader.control_addr);
     let door = leader.queue_servers.first().map_or(String::new(), |queue| format!(" (`--queue {queue}`)"));
@@ -208,7 +208,7 @@ fn if_gone(id: u64, votes: bool, state: &State<'_>) -> String {
     }
 }
 
-/// Whether no file can be written although there is a leader.
+/// The concern that full disks prevent all writes, although there is a leader.
 fn full(description: &Description) -> Option<Concern> {
     let why = no_room(description)?;
     let next = format!("{why}: make room there, or remove files");

@@ -8,7 +8,7 @@ use crate::show::colour::{Tone, paint};
 use crate::show::size;
 use crate::show::width::{COLUMNS, cut, wrap};
 
-/// How many lines concerns may take, with what to do if there is no leader, so that everything fits a screen together with a prompt.
+/// How many lines the concerns may take, including the advice for a missing leader, so that status and prompt fit on one screen.
 const CONCERN_LINES: usize = 12;
 /// The column at which the text of a concern begins.
 const INDENT: usize = 12;
@@ -63,7 +63,7 @@ fn no_leader(status: &Status) -> String {
     }
     let sentence = status.state.as_ref().map(Outage::sentence).unwrap_or_default();
     match &status.state {
-        // That leader may be there.
+        // The last leader may still be running, so the line does not say `NO LEADER`.
         Some(Outage::NoLeader { last: Some(_) }) => sentence,
         _ => format!("NO LEADER: {sentence}"),
     }
@@ -89,7 +89,7 @@ fn label(lines: &mut [String], word: &str, tone: Tone) {
     }
 }
 
-/// At most `room` lines.
+/// The lines for the concerns, at most `room` of them.
 fn concerns(concerns: &[Concern], room: usize) -> Vec<String> {
     let mut lines = Vec::new();
     for (at, concern) in concerns.iter().enumerate() {

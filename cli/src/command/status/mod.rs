@@ -220,7 +220,7 @@ async fn look(common: &Common, client: &Client) -> Result<Status, Failure> {
     Ok(status)
 }
 
-/// Whether this client proves nothing and asks for no proof.
+/// Whether this client neither authenticates itself nor requires the cluster to.
 pub(super) fn is_insecure(common: &Common) -> bool {
     common.insecure && common.token.is_none() && common.token_file.is_none()
 }

@@ -21,7 +21,7 @@ pub(in crate::command) fn health(description: &Description) -> Health {
             let outage = status.state.as_ref().and_then(Outage::advice);
             outage.or_else(|| concern.map(|concern| concern.next.clone())).unwrap_or_default()
         }
-        // The sentence names it already.
+        // The sentence already names this concern.
         (_, Some(concern)) if !status.healthy => concern.next.clone(),
         (_, Some(concern)) => format!("{}: {}", concern.what, concern.next),
         (_, None) => String::new(),

@@ -102,8 +102,7 @@ fn first_lines() {
     first(&Description::default(), "no cluster yet: start a node, `gossamer node`");
 }
 
-/// From the moment of a kill the status says one thing, whether the node that is left has noticed or not. It names the way out, and fits a
-/// screen.
+/// After a kill, the status stays the same whether or not the remaining nodes have noticed. It says what to do, and fits on a screen.
 #[test]
 fn without_majority() {
     let mut lab = cluster(9);
@@ -164,7 +163,7 @@ fn barred() {
     assert!(!lines(&Status::of(&lab, false), false).concat().contains("rescue"));
 }
 
-/// During a change there are as many voters as were asked for, and yet fewer of them may fail.
+/// While the voters change, the cluster is not ready: it has as many voters as were asked for, but fewer of them may fail.
 #[test]
 fn waits_for_the_end_of_a_change() {
     let mut lab = cluster(5);
@@ -248,7 +247,8 @@ fn advice_fits() {
         let concerns = Status::of(description, false).concerns.into_iter();
         concerns.map(|concern| format!("{}: {}", concern.what, concern.next)).collect::<Vec<_>>().join("\n")
     };
-    // In turn: another node can take its place; none can; it may have what others lack; nothing can be removed.
+    // The cases, in order: another node can replace the silent one; none can; the silent one may have chunks that others lack; no node can
+    // be removed.
     let mut lab = cluster(6);
     lab.nodes[2].connected = false;
     assert!(
@@ -271,7 +271,7 @@ fn advice_fits() {
     report(&mut lab, 1).scrub_finished_ms = 1;
     assert!(!of(&lab).contains('`'), "no command works: {}", of(&lab));
 
-    // In turn: there is no other node; one that may have what is missing is silent; the disk has no room for it.
+    // The cases, in order: there is no other node; a node that may have the missing chunks is silent; the disk has no room for them.
     let mut lab = cluster(1);
     let node = report(&mut lab, 1);
     (node.missing_chunks, node.healing_idle_ms) = (2, 90_000);

@@ -21,9 +21,9 @@ pub(super) async fn to_all_of_this_machine(common: &Common, sync: &Sync, pair: &
     must_be_yes(common, sync, true, &why, &format!("delete what {target} has and {source} has not")).await
 }
 
-/// Asks the user if it is doubtful that the deletions are intended. Without a terminal, an empty source is refused, while deleting most of
-/// a folder only causes a warning, as some scripts do that on purpose. In the home folder that is refused as well: a script whose `cd`
-/// failed runs there. Unless `may_ask`, there is no question even on a terminal.
+/// Asks the user if the deletions may not be intended. Without a terminal, an empty source is refused, while deleting most of a folder only
+/// causes a warning, as some scripts do that on purpose. Deleting most of the home folder is refused, though: a script whose `cd` failed
+/// runs there. If `may_ask` is false, this behaves as if there were no terminal.
 pub(super) async fn to(
     common: &Common,
     sync: &Sync,

@@ -1,6 +1,5 @@
-//! Decides which side of `sync` is local and which is in the store. Only the words count, never what exists. Otherwise
-//! a folder that is missing for a moment would reverse the direction of the same command, and `--delete` would delete
-//! on the wrong side.
+//! Decides which side of `sync` is local and which is in the store. Only the spelling of the arguments counts, never what exists. Otherwise
+//! a folder that is missing for a moment would reverse the direction of the same command, and `--delete` would delete on the wrong side.
 
 use std::path::Path;
 
@@ -21,7 +20,7 @@ pub(super) struct Way {
     pub(super) cluster: Option<String>,
 }
 
-/// What the words say about one side.
+/// Where an argument says that its side is.
 enum Side<'a> {
     /// A local path: `./photos`, `../photos`, `/mnt/photos`.
     Here,
@@ -78,7 +77,7 @@ fn side(given: &str) -> Side<'_> {
     }
 }
 
-/// Whether the words mark this side as local or in the store.
+/// Whether an argument is marked as local or as in the store.
 pub(super) fn is_marked(given: &str) -> bool {
     !matches!(side(given), Side::Unmarked)
 }
@@ -142,7 +141,7 @@ mod tests {
         }
     }
 
-    /// Words that are ambiguous, or that only an empty variable gives, are refused with a hint on what to say instead.
+    /// Arguments that are ambiguous, or that only an empty variable gives, are refused with a hint on what to type instead.
     #[test]
     fn refused() {
         for (source, target, word) in [

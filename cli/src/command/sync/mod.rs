@@ -54,7 +54,7 @@ pub(super) async fn run(common: &Common, sync: Sync) -> Result<(), Failure> {
 }
 
 impl Sides<'_> {
-    /// Compares everything. Deletions that may not be intended need consent, for which somebody is asked only if `may_ask`.
+    /// Compares everything. Deletions that may not be intended need consent; the user is asked only if `may_ask`.
     async fn compare(&self, may_ask: bool, failures: &mut Failures) -> Result<Plan, Failure> {
         let Sides { common, sync, options, client, direction, pair } = self;
         let looking = Bar::looking(common.quiet);

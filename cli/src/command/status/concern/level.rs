@@ -45,7 +45,7 @@ fn not_agreed(members: &[u64], reports: &BTreeMap<u64, &NodeReport>, state: &Sta
         others.iter().filter_map(|id| Some(reports.get(id)?.version.as_str())).collect();
     let programs = programs.into_iter().collect::<Vec<_>>().join(", ");
     let what = match (others.is_empty(), programs.is_empty()) {
-        // It rises within seconds, unless it is held back.
+        // All members agree, so the level rises within seconds, unless it is held back.
         (true, _) => return None,
         (_, true) => format!("level {next} waits for {}", nodes(&others)),
         (_, false) => format!("level {next} waits for {} ({programs})", nodes(&others)),

@@ -1,16 +1,16 @@
 //! `gossamer sync --watch`: compares the two sides, and then keeps up with what changes in the source.
 //!
-//! - [`notices`]: what changes in a local folder. The store tells it by its feed
+//! - [`notices`]: detects changes in a local folder. Changes in the store come from its change feed
 //!
 //! # Invariants
-//! - It listens before it compares everything, so nothing is missed in between.
-//! - After that it looks at what it hears of. If that is not enough to go by, it compares everything again, for a twentieth of the time at
-//!   most.
-//! - It deletes nothing that a comparison would not: where many files are gone, or the last ones, it compares everything again.
-//! - It keeps no notes. After a restart it begins with a comparison, as after any interruption.
+//! - The command starts to listen for changes before it compares everything, so nothing is missed in between.
+//! - After that, it checks only the paths that are reported as changed. If the reports are not enough, it does another full comparison.
+//!   Full comparisons take at most a twentieth of the time.
+//! - It deletes nothing that a full comparison would keep: if many files are gone, or the last ones, it does a full comparison.
+//! - It saves no state. After a restart or any other interruption, it begins with a full comparison.
 //!
 //! # What it does not guarantee
-//! - What somebody changes in the target stays until everything is compared again.
+//! - Changes that others make in the target stay until the next full comparison.
 
 mod notices;
 
@@ -31,15 +31,15 @@ use crate::show::tell;
 use crate::tree::carry_out::Direction;
 use crate::tree::{Entry, Options, touched};
 
-/// How often everything is compared although nothing calls for it.
+/// How often a full comparison runs even if nothing calls for one.
 const ROUTINE: Duration = Duration::from_secs(600);
-/// How often everything is compared if neither the system nor the store reports changes.
+/// How often a full comparison runs if neither the system nor the store reports changes.
 const UNTOLD: Duration = Duration::from_secs(10);
-/// First pause before everything is compared again because something failed or was not clear. It doubles each time.
+/// The first delay before a full comparison is retried after a failure or an unclear change. It doubles each time.
 const SOON: Duration = Duration::from_secs(1);
-/// Longest such pause.
+/// The longest delay before a full comparison is retried.
 const LATE: Duration = Duration::from_secs(60);
-/// Between two comparisons there is at least this many times as long a rest as the first one took.
+/// The pause after a full comparison is at least this many times as long as the comparison took.
 const REST_FACTOR: u32 = 19;
 
 /// Where changes in the source are reported from.
@@ -51,11 +51,11 @@ enum Source {
 
 /// What has changed in the source.
 enum Changes {
-    /// Paths, and whether there is nothing any more.
+    /// Local paths, each with whether it was removed.
     Here(BTreeMap<String, bool>),
-    /// Paths, and what is there now.
+    /// Paths in the store, each with its new entry, or `None` if it was removed.
     There(BTreeMap<String, Option<Entry>>),
-    /// Perhaps everything.
+    /// Anything may have changed.
     Unclear,
 }
 
@@ -64,7 +64,7 @@ pub(super) async fn keep_equal(sides: &Sides<'_>) -> Result<(), Failure> {
     let (mut is_first, mut has_told, mut pause) = (true, false, SOON);
     loop {
         let (began, mut failures, mut source) = (Instant::now(), Failures::default(), Source::Nobody);
-        // The disk is tested with a file, which would be heard of as a change.
+        // The disk is tested before listening begins, because the test file would be reported as a change.
         let is_exact = is_exact(sides).await;
         let compared = match Source::listen(sides, &mut has_told).await {
             Ok(listening) => {
@@ -74,7 +74,7 @@ pub(super) async fn keep_equal(sides: &Sides<'_>) -> Result<(), Failure> {
             Err(failure) => Err(failure),
         };
         let rest = began.elapsed() * REST_FACTOR;
-        // While something could not be copied, a file that is gone may be that one, by its former name.
+        // Nothing is deleted while a file could not be copied: a file that seems to be gone may be that file under its former name.
         let mut may_delete = match compared {
             Err(failure) if is_first => return Err(failure),
             Err(failure) => went_well(Err(failure))?,
@@ -100,7 +100,7 @@ pub(super) async fn keep_equal(sides: &Sides<'_>) -> Result<(), Failure> {
             };
             let is_equal = match changes {
                 Changes::Unclear => {
-                    // It may have nothing more to tell.
+                    // The source may no longer report any changes.
                     source = Source::Nobody;
                     false
                 }
@@ -134,7 +134,7 @@ async fn catch_up(sides: &Sides<'_>, changes: Changes, may_delete: bool) -> Resu
     }
 }
 
-/// Reports a failure, after which it is worth trying again. Others end the command, and so does a closed output.
+/// Returns whether a step succeeded, and prints its failure if it can be retried. A refusal or a closed output ends the command.
 fn went_well(done: Result<(), Failure>) -> Result<bool, Failure> {
     match done {
         Ok(()) => Ok(true),
@@ -152,7 +152,7 @@ async fn is_exact(sides: &Sides<'_>) -> bool {
 }
 
 impl Source {
-    /// Begins to listen. `has_told` is whether the user knows if that is not possible.
+    /// Starts to listen for changes. `has_told`: whether the user has already been warned that listening is not possible.
     async fn listen(sides: &Sides<'_>, has_told: &mut bool) -> Result<Source, Failure> {
         if sides.direction == Direction::ToHere {
             let mut watch = Watch::new(&sides.client, &sides.pair.there, None).map_err(failed)?;
@@ -186,7 +186,7 @@ impl Source {
             Source::There(watch) => loop {
                 match watch.next().await {
                     Ok(changed) => match named(changed, &sides.pair.there) {
-                        // A sign of life.
+                        // A heartbeat without changes.
                         Some(entries) if entries.is_empty() => {}
                         entries => return Ok(entries.map_or(Changes::Unclear, Changes::There)),
                     },

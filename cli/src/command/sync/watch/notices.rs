@@ -1,8 +1,8 @@
-//! Hears from the system what changes in a local folder.
+//! Detects changes in a local folder with inotify.
 //!
 //! # What it does not guarantee
-//! - Nothing is heard of what happens behind symbolic links, or on other machines that use the same network drive.
-//! - A file that is being written is heard of when it is closed, a new one perhaps when nothing was written for some seconds.
+//! - Changes behind symbolic links are not reported, nor are those made by other machines on the same network drive.
+//! - A file that is being written is reported only when it is closed. A new file may also be reported after a few seconds without writes.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ffi::OsStr;
@@ -22,9 +22,9 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::tree::exclude::Exclude;
 
-/// Changes are passed on when there was none for this long: many programs write a file in several steps.
+/// Changes are reported once there has been no further one for this long: many programs write a file in several steps.
 const QUIET: Duration = Duration::from_millis(200);
-/// They are passed on after this time in any case.
+/// Changes are reported after this long, even if further ones keep coming.
 const LONGEST: Duration = Duration::from_secs(2);
 /// A new file counts as complete when it is closed, or when nothing was written to it for this long. There is no event for the close if the
 /// file is a link, or was closed before its folder was watched.
@@ -35,28 +35,28 @@ const BUFFER: usize = 8 << 10;
 /// What has changed.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Heard {
-    /// Paths relative to the folder, without a slash at their end, and whether the last news was that there is nothing any more.
+    /// Paths relative to the folder, without a trailing slash, each with whether its last event was a removal.
     pub(super) paths: BTreeMap<String, bool>,
     /// More may have changed than these.
     pub(super) is_incomplete: bool,
 }
 
-/// Hears of changes in a folder from the moment when this was created.
+/// Watches a folder for changes, from the moment when this is created.
 pub(super) struct Notices {
     root: PathBuf,
-    /// What the copy leaves out. Folders among it are not watched: they may be many, and change all the time.
+    /// What the copy excludes. Excluded folders are not watched: there may be many, and they may change all the time.
     exclude: Exclude,
     inotify: AsyncFd<OwnedFd>,
-    /// The folders that are watched: relative paths with a slash at their end, by the numbers that the system gives them.
+    /// The watched folders by their watch descriptors: relative paths with a trailing slash.
     folders: HashMap<i32, String>,
     heard: Heard,
-    /// When the first of these changes was heard of.
+    /// When the first of the pending changes was seen.
     since: Option<Instant>,
-    /// New files that may still be open, and whether they came with a new folder. Then they may be older files with a new name.
+    /// New files that may still be open, each with whether it came with a new folder. Such a file may be an older one under a new name.
     open: BTreeMap<String, bool>,
-    /// When to look at those next.
+    /// When to check the files in `open` next.
     look: Option<Instant>,
-    /// What is gone, and may be one of those.
+    /// Removed paths that are held back, because they may be the former names of files in `open`.
     gone: BTreeSet<String>,
 }
 
@@ -69,7 +69,7 @@ struct Found {
     is_incomplete: bool,
 }
 
-/// Lets the runtime say when there are events.
+/// Registers the descriptor with the runtime, so that tasks can wait for its events.
 #[allow(unsafe_code)]
 fn register(inotify: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
     // SAFETY: the descriptor is owned, and nothing closes or replaces it before the `AsyncFd` is dropped.
@@ -105,7 +105,7 @@ impl Notices {
                 Some(due) => timeout_at(due, ready).await.ok(),
             };
             if let Some(ready) = ready {
-                // Cleared first: what comes while the rest is read makes it ready again.
+                // Readiness is cleared before reading, so that an event that arrives during the read sets it again.
                 ready?.clear_ready();
                 let new = self.read()?;
                 if !new.is_empty() {
@@ -128,8 +128,8 @@ impl Notices {
         }
     }
 
-    /// Returns the changes, but nothing that is gone while there are files that came with a new folder and may still be open. They may be
-    /// the same files, and the copies with the old names would be deleted before there are others.
+    /// Returns the pending changes. Removals are held back while files that came with a new folder may still be open. These may be the same
+    /// files, moved, and their old copies must not be deleted before the new ones exist.
     fn pass_on(&mut self) -> Heard {
         self.since = None;
         let mut heard = std::mem::take(&mut self.heard);
@@ -145,7 +145,7 @@ impl Notices {
         heard
     }
 
-    /// Hears of those new files to which nothing has been written for a while.
+    /// Marks those new files as changed to which nothing has been written for a while.
     async fn look_at_open(&mut self) {
         let (root, open) = (self.root.clone(), std::mem::take(&mut self.open));
         let look = move || -> (BTreeMap<String, bool>, BTreeMap<String, bool>) {
@@ -169,12 +169,12 @@ impl Notices {
             };
             let what = event.events();
             if what.contains(ReadFlags::IGNORED) {
-                // The folder is gone. That of the whole watch may come back, as something else.
+                // The watched folder is gone. If it was the root, something else may take its place.
                 let folder = self.folders.remove(&event.wd());
                 self.heard.is_incomplete |= folder.is_some_and(|folder| folder.is_empty());
                 continue;
             }
-            // If the whole folder has another name now, there may be another one in its place.
+            // If the root was renamed, another folder may be in its place.
             let is_whole = self.folders.get(&event.wd()).is_some_and(|folder| folder.is_empty());
             self.heard.is_incomplete |= what.intersects(ReadFlags::QUEUE_OVERFLOW | ReadFlags::UNMOUNT)
                 || is_whole && what.contains(ReadFlags::MOVE_SELF);
@@ -194,7 +194,7 @@ impl Notices {
                     new.push(format!("{path}/"));
                 }
             } else if what.contains(ReadFlags::CREATE) {
-                // Until it is complete, it does not count as changed, even if there was another one before.
+                // A new file does not count as changed until it is complete, even if it replaces an earlier one.
                 self.heard.paths.remove(&path);
                 self.open.insert(path, false);
                 continue;
@@ -259,7 +259,7 @@ fn watch(
         Err(error) => return Err(error.into()),
     };
     found.folders.push((number, folder.to_owned()));
-    // After the watch has begun, so that nothing is missed in between.
+    // The folder is listed after its watch has begun, so that nothing is missed in between.
     for child in fs::read_dir(&here).into_iter().flatten().flatten() {
         let name = child.file_name();
         if FileSink::is_part(&name) {
@@ -283,7 +283,7 @@ mod tests {
 
     use super::*;
 
-    /// Collects what is heard until `is_done`.
+    /// Collects the reported changes until `is_done`.
     async fn heard(
         notices: &mut Notices,
         is_done: impl Fn(&BTreeMap<String, bool>) -> bool,
@@ -297,8 +297,7 @@ mod tests {
         all
     }
 
-    /// Everything in the folder is heard of, at any depth, also in folders that are new or have got another name. Partial downloads are
-    /// not, nor is what happens in folders that are left out.
+    /// Changes are reported at any depth, also in new and renamed folders. Partial downloads and changes in excluded folders are not.
     #[tokio::test]
     async fn at_any_depth() {
         let dir = tempfile::tempdir().unwrap();
@@ -327,7 +326,7 @@ mod tests {
         heard(&mut notices, |all| all.contains_key("a/e/d/deep")).await;
     }
 
-    /// A file whose name the store cannot have may be one that is gone, also if it comes with a new folder.
+    /// A name that the store cannot hold makes the report incomplete, even in a new folder: the file may be one that seems to be gone.
     #[tokio::test]
     async fn a_name_that_is_not_utf8() {
         let dir = tempfile::tempdir().unwrap();
