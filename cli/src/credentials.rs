@@ -23,12 +23,12 @@ use crate::show::tell;
 use crate::text_file;
 
 /// The file with the token.
-const TOKEN: &str = "token";
+const TOKEN_FILE: &str = "token";
 /// A marker file beside the token. It exists only on the machine whose node may found the cluster.
-const FOUNDER: &str = "founder";
+const FOUNDER_FILE: &str = "founder";
 
 /// The token of a data folder, and where it came from.
-pub(crate) struct Kept {
+pub(crate) struct FolderToken {
     pub(crate) token: Token,
     /// Whether the machine of this folder has founded the cluster, or is to found it.
     pub(crate) founder: bool,
@@ -38,7 +38,7 @@ pub(crate) struct Kept {
     pub(crate) is_kept: bool,
 }
 
-impl Kept {
+impl FolderToken {
     /// Whether the cluster has replaced `given`, directly or in several steps, with this token.
     fn is_later_than(&self, given: &Token, dir: &Path) -> bool {
         self.token != *given && members::tokens(dir, &self.token).contains(given)
@@ -65,7 +65,7 @@ pub(crate) fn given(common: &Common) -> Result<Option<Token>, Failure> {
     // An empty variable counts as not set.
     let token = common.token.as_deref().filter(|text| !text.trim().is_empty());
     let from = if common.is_token_exported { "GOSSAMER_TOKEN" } else { "--token" };
-    token.map(|text| within(text).map_err(|error| wrong(from, &error))).transpose()
+    token.map(|text| find_token(text).map_err(|error| wrong(from, &error))).transpose()
 }
 
 /// Whether the user gave a token. This does not read it: standard input can be read only once.
@@ -76,7 +76,7 @@ pub(crate) fn is_given(common: &Common) -> bool {
 fn in_file(file: &Path) -> Result<Token, Failure> {
     let text = text_file::read(file);
     let text = text.map_err(|error| Failure::new(FAILED, format!("{}: {error}", file.display())))?;
-    within(&text).map_err(|error| wrong(file.display(), &error))
+    find_token(&text).map_err(|error| wrong(file.display(), &error))
 }
 
 fn wrong(from: impl Display, error: &TokenError) -> Failure {
@@ -85,7 +85,7 @@ fn wrong(from: impl Display, error: &TokenError) -> Failure {
 
 /// Finds the token in text that was typed, pasted or saved: alone, in the line that `gossamer up` printed, or as the value of a variable. A
 /// terminal may have wrapped it onto two lines. Its checksum distinguishes the token from other words.
-fn within(text: &str) -> Result<Token, TokenError> {
+fn find_token(text: &str) -> Result<Token, TokenError> {
     let between = |letter: char| is_blank(letter) || is_quote(letter) || letter == '=';
     let words: Vec<&str> = text.split(between).filter(|word| !word.is_empty()).collect();
     let mut wrong = TokenError::Form;
@@ -106,11 +106,11 @@ fn within(text: &str) -> Result<Token, TokenError> {
 
 /// The path of a folder's token file.
 pub(crate) fn file(dir: &Path) -> PathBuf {
-    dir.join(TOKEN)
+    dir.join(TOKEN_FILE)
 }
 
 /// The token that is saved in the folder, if there is one.
-pub(crate) fn kept(dir: &Path) -> Result<Option<Kept>, Failure> {
+pub(crate) fn kept(dir: &Path) -> Result<Option<FolderToken>, Failure> {
     let path = file(dir);
     if let Err(error) = fs::metadata(&path)
         && matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
@@ -118,13 +118,13 @@ pub(crate) fn kept(dir: &Path) -> Result<Option<Kept>, Failure> {
         return Ok(None);
     }
     let token = members::latest(dir, in_file(&path)?);
-    let of = fs::read_to_string(dir.join(FOUNDER)).unwrap_or_default();
+    let of = fs::read_to_string(dir.join(FOUNDER_FILE)).unwrap_or_default();
     let founder = of.trim() == hex(token.cluster());
-    Ok(Some(Kept { token, founder, is_new: false, is_kept: true }))
+    Ok(Some(FolderToken { token, founder, is_new: false, is_kept: true }))
 }
 
 /// Reads the folder's token. A damaged one counts as missing, because a given token replaces it.
-fn legible(dir: &Path) -> Result<Option<Kept>, Failure> {
+fn kept_unless_damaged(dir: &Path) -> Result<Option<FolderToken>, Failure> {
     match kept(dir) {
         Err(failure) if failure.code == USAGE => Ok(None),
         kept => kept,
@@ -132,17 +132,17 @@ fn legible(dir: &Path) -> Result<Option<Kept>, Failure> {
 }
 
 /// Saves a token in a folder, durably and readable only by its owner.
-pub(crate) fn keep(dir: &Path, kept: &Kept) -> Result<(), Failure> {
+pub(crate) fn keep(dir: &Path, kept: &FolderToken) -> Result<(), Failure> {
     let failed = |error| Failure::new(FAILED, format!("{}: {error}", file(dir).display()));
     let write = || {
         fs::create_dir_all(dir)?;
         if kept.founder {
             // This is written first: with the token alone, no node could ever found the cluster.
-            let mut founder = fs::File::create(dir.join(FOUNDER))?;
+            let mut founder = fs::File::create(dir.join(FOUNDER_FILE))?;
             writeln!(founder, "{}", hex(kept.token.cluster()))?;
             founder.sync_all()?;
         }
-        replace(dir, TOKEN, format!("{}\n", kept.token).as_bytes())
+        replace(dir, TOKEN_FILE, format!("{}\n", kept.token).as_bytes())
     };
     write().map_err(failed)
 }
@@ -163,7 +163,11 @@ fn replace(dir: &Path, name: &str, content: &[u8]) -> io::Result<()> {
 /// be right. `is_member`: the folder is part of a cluster, so a token of another cluster is refused.
 ///
 /// A token in a script or a systemd unit may have been replaced since it was written there. It is ignored if the folder has a later one.
-pub(crate) fn of_server(common: &Common, dir: &Path, is_member: bool) -> Result<Option<Kept>, Failure> {
+pub(crate) fn of_server(
+    common: &Common,
+    dir: &Path,
+    is_member: bool,
+) -> Result<Option<FolderToken>, Failure> {
     let given = given(common)?;
     if let Some(key) = given.as_ref().and_then(Token::client) {
         let text = format!(
@@ -172,7 +176,7 @@ pub(crate) fn of_server(common: &Common, dir: &Path, is_member: bool) -> Result<
         );
         return Err(Failure::new(REFUSED, text));
     }
-    let kept = if given.is_some() { legible(dir)? } else { kept(dir)? };
+    let kept = if given.is_some() { kept_unless_damaged(dir)? } else { kept(dir)? };
     match (given, kept) {
         (Some(given), Some(kept)) if kept.is_later_than(&given, dir) => {
             tell!(
@@ -185,12 +189,12 @@ pub(crate) fn of_server(common: &Common, dir: &Path, is_member: bool) -> Result<
         (Some(given), Some(kept)) if is_member || kept.founder => {
             kept.check(&given, dir)?;
             let is_kept = kept.token == given;
-            Ok(Some(Kept { token: given, is_kept, ..kept }))
+            Ok(Some(FolderToken { token: given, is_kept, ..kept }))
         }
         (Some(token), kept) => {
             let is_kept = kept.as_ref().is_some_and(|kept| kept.token == token);
             let founder = kept.is_some_and(|kept| kept.founder);
-            Ok(Some(Kept { token, founder, is_new: false, is_kept }))
+            Ok(Some(FolderToken { token, founder, is_new: false, is_kept }))
         }
         (None, kept) => Ok(kept),
     }
@@ -198,7 +202,7 @@ pub(crate) fn of_server(common: &Common, dir: &Path, is_member: bool) -> Result<
 
 /// Fails if the token saved in the folder belongs to a different cluster than `token`.
 pub(crate) fn check(dir: &Path, token: &Token) -> Result<(), Failure> {
-    legible(dir)?.map_or(Ok(()), |kept| kept.check(token, dir))
+    kept_unless_damaged(dir)?.map_or(Ok(()), |kept| kept.check(token, dir))
 }
 
 /// Returns which machines a process without a token trusts.
@@ -221,8 +225,11 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let first = Token::draw("lab", &Kernel).unwrap();
         let [second, third] = [2, 3].map(|byte| first.with_secret([byte; 16]));
-        keep(dir.path(), &Kept { token: second.clone(), founder: false, is_new: false, is_kept: false })
-            .unwrap();
+        keep(
+            dir.path(),
+            &FolderToken { token: second.clone(), founder: false, is_new: false, is_kept: false },
+        )
+        .unwrap();
         let secrets = [&second, &first].map(|token| token.secret().to_vec().into()).to_vec();
         let cluster_id = first.cluster().to_vec().into();
         let access = Access { secrets, cluster_id, ..Access::default() };
@@ -272,11 +279,11 @@ mod tests {
             format!("{text}\n{other}\n"),
             text.to_uppercase(),
         ] {
-            assert_eq!(within(&pasted), Ok(token.clone()), "{pasted}");
+            assert_eq!(find_token(&pasted), Ok(token.clone()), "{pasted}");
         }
-        assert_eq!(within(&text[..50]), Err(TokenError::Checksum));
-        assert_eq!(within("gossamer up --token"), Err(TokenError::Form));
-        assert_eq!(within(""), Err(TokenError::Form));
+        assert_eq!(find_token(&text[..50]), Err(TokenError::Checksum));
+        assert_eq!(find_token("gossamer up --token"), Err(TokenError::Form));
+        assert_eq!(find_token(""), Err(TokenError::Form));
     }
 
     /// A token that was kept can be read again, only by its owner. A damaged file does not count as a missing one.
@@ -286,7 +293,8 @@ mod tests {
         assert!(kept(dir.path()).unwrap().is_none());
         for founder in [false, true] {
             let token = Token::draw("lab", &Kernel).unwrap();
-            keep(dir.path(), &Kept { token: token.clone(), founder, is_new: true, is_kept: false }).unwrap();
+            keep(dir.path(), &FolderToken { token: token.clone(), founder, is_new: true, is_kept: false })
+                .unwrap();
             let read = kept(dir.path()).unwrap().unwrap();
             assert_eq!((read.token, read.founder), (token, founder));
         }

@@ -15,22 +15,22 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::remembered::Remembered;
+use crate::remembered::HintFile;
 
 /// How often the machine's own addresses are checked.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const ADDRESS_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the kernel is asked for its routes to the queue servers while neither the servers nor this machine's addresses change. For
 /// this long after a change of address, it is asked at each check, because routes may be set up later than addresses.
-const ASK_EVERY: Duration = Duration::from_secs(10);
+const ROUTE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// How long it may take to look up a name, and to find out which of its addresses answers. The next check tries again.
-const RESOLVE: Duration = Duration::from_secs(1);
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long queue servers of the previous run are assumed to be running. If all machines restart at the same time, they are back by then.
-const BELIEVED: Duration = Duration::from_secs(600);
+const REMEMBERED_SERVERS_TTL: Duration = Duration::from_secs(600);
 /// The address of a machine without a network: only the machine itself can reach it.
-const ALONE: &str = "127.0.0.1";
+const OFFLINE_HOST: &str = "127.0.0.1";
 
 /// What to look for on the network, and what is known beforehand.
-pub(crate) struct Ask {
+pub(crate) struct SearchOptions {
     /// The LAN is searched only with a token.
     pub(crate) trust: Trust,
     /// The cluster's tokens, the current one first. Machines that were off and have a former one are answered, too.
@@ -46,11 +46,11 @@ pub(crate) struct Ask {
     /// Whether to search the LAN. There is no need if the user named the queue servers.
     pub(crate) search: bool,
     /// Remembers the queue servers for the next start.
-    pub(crate) remembered: Option<Remembered>,
+    pub(crate) remembered: Option<HintFile>,
 }
 
 /// What is known of the network, kept up to date.
-pub(crate) struct Known {
+pub(crate) struct NetworkView {
     /// Queue servers, `host:port`.
     pub(crate) queues: watch::Receiver<Vec<String>>,
     /// The host at which others reach this machine.
@@ -60,26 +60,27 @@ pub(crate) struct Known {
 }
 
 /// Starts to search the LAN and to watch the machine's own addresses, both until shutdown.
-pub(crate) async fn search(ask: Ask, shutdown: &CancellationToken) -> Known {
-    let mut config = discovery::Config::new(World::real(), ask.trust.token());
-    config.announce = ask.announce.map(|addr| addr.port());
-    let handle = (ask.search && ask.trust.token().is_some()).then(|| {
+pub(crate) async fn search(options: SearchOptions, shutdown: &CancellationToken) -> NetworkView {
+    let mut config = discovery::Config::new(World::real(), options.trust.token());
+    config.announce = options.announce.map(|addr| addr.port());
+    let handle = (options.search && options.trust.token().is_some()).then(|| {
         let (handle, running) = discovery::prepare(config);
-        handle.prove(&ask.tokens.borrow());
+        handle.prove(&options.tokens.borrow());
         tokio::spawn(running.run(shutdown.clone()));
         handle
     });
-    let (queues, queues_known) = watch::channel(ask.fixed.clone());
-    let (host, host_known) = watch::channel(ask.advertise.clone().unwrap_or_else(|| ALONE.to_owned()));
-    let before = ask.remembered.as_ref().map(|remembered| remembered.read(SERVED_BY_VOTERS));
-    let mut looking = Looking {
+    let (queues, queues_known) = watch::channel(options.fixed.clone());
+    let (host, host_known) =
+        watch::channel(options.advertise.clone().unwrap_or_else(|| OFFLINE_HOST.to_owned()));
+    let before = options.remembered.as_ref().map(|remembered| remembered.read(SERVED_BY_VOTERS));
+    let mut watcher = NetworkWatcher {
         world: World::real(),
-        ask,
+        options,
         before: before.unwrap_or_default(),
-        believed_until: Instant::now() + BELIEVED,
+        remembered_until: Instant::now() + REMEMBERED_SERVERS_TTL,
         noted: Vec::new(),
         here: Vec::new(),
-        moved: Instant::now(),
+        addresses_changed_at: Instant::now(),
         named: BTreeMap::new(),
         asked: None,
         own: None,
@@ -87,23 +88,23 @@ pub(crate) async fn search(ask: Ask, shutdown: &CancellationToken) -> Known {
         host,
     };
     // Others are told this machine's address later, so find it out first as well as possible.
-    looking.look(&Found::default()).await;
-    let following = follow(looking, handle.clone());
+    watcher.look(&Found::default()).await;
+    let following = follow(watcher, handle.clone());
     tokio::spawn(shutdown.clone().run_until_cancelled_owned(following));
-    Known { queues: queues_known, host: host_known, counters: handle }
+    NetworkView { queues: queues_known, host: host_known, counters: handle }
 }
 
-async fn follow(mut looking: Looking, handle: Option<discovery::Handle>) {
+async fn follow(mut watcher: NetworkWatcher, handle: Option<discovery::Handle>) {
     let mut found = handle.as_ref().map(discovery::Handle::found);
-    let (mut told, mut tokens) = (looking.ask.told.clone(), looking.ask.tokens.clone());
+    let (mut told, mut tokens) = (watcher.options.told.clone(), watcher.options.tokens.clone());
     let mut strangers = String::new();
     let mut knew = false;
     loop {
         let now = found.as_mut().map(|found| found.borrow_and_update().clone()).unwrap_or_default();
         told.mark_unchanged();
-        looking.look(&now).await;
+        watcher.look(&now).await;
         if now.queue_servers.is_empty() {
-            tell_strangers(&now, &mut strangers);
+            warn_of_foreign_clusters(&now, &mut strangers);
         }
         if let Some(handle) = handle.as_ref().filter(|_| knew && now.queue_servers.is_empty()) {
             // All known queue servers are gone. The search has become slow since they were found.
@@ -116,7 +117,7 @@ async fn follow(mut looking: Looking, handle: Option<discovery::Handle>) {
             () = changed(Some(&mut tokens)) => {
                 handle.iter().for_each(|handle| handle.prove(&tokens.borrow()));
             }
-            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = tokio::time::sleep(ADDRESS_CHECK_INTERVAL) => {}
         }
     }
 }
@@ -133,18 +134,18 @@ async fn changed<T>(watched: Option<&mut watch::Receiver<T>>) {
 }
 
 /// The state of the task that watches the network, and the channels on which it publishes its findings.
-struct Looking {
+struct NetworkWatcher {
     world: World,
-    ask: Ask,
+    options: SearchOptions,
     /// Queue servers of the previous run.
     before: Vec<String>,
-    believed_until: Instant,
+    remembered_until: Instant,
     /// Queue servers that were remembered for the next start.
     noted: Vec<String>,
     /// This machine's addresses.
     here: Vec<IpAddr>,
     /// When this machine's addresses last changed.
-    moved: Instant,
+    addresses_changed_at: Instant,
     /// The local address from which each queue server that was given by name is reached. Names are looked up again only
     /// when this machine's addresses change.
     named: BTreeMap<String, IpAddr>,
@@ -155,27 +156,28 @@ struct Looking {
     host: watch::Sender<String>,
 }
 
-impl Looking {
+impl NetworkWatcher {
     async fn look(&mut self, found: &Found) {
         let here = discovery::addresses();
         if self.here != here {
             self.named.clear();
-            (self.here, self.moved, self.asked) = (here, Instant::now(), None);
+            (self.here, self.addresses_changed_at, self.asked) = (here, Instant::now(), None);
         }
-        let told = self.ask.told.borrow().clone();
-        if Instant::now() > self.believed_until {
+        let told = self.options.told.borrow().clone();
+        if Instant::now() > self.remembered_until {
             self.before.clear();
         }
         let found = found.queue_servers.iter().map(ToString::to_string);
         let others = found.chain(told).chain(self.before.clone());
-        let known = together(&self.ask.fixed, others, |addr| self.is_own(addr));
-        let is_known = |(queues, at): &(Vec<String>, Instant)| *queues == known && at.elapsed() < ASK_EVERY;
-        if self.ask.advertise.is_none() && !self.asked.as_ref().is_some_and(is_known) {
+        let known = merge_servers(&self.options.fixed, others, |addr| self.is_own(addr));
+        let is_known =
+            |(queues, at): &(Vec<String>, Instant)| *queues == known && at.elapsed() < ROUTE_CHECK_INTERVAL;
+        if self.options.advertise.is_none() && !self.asked.as_ref().is_some_and(is_known) {
             let (sources, is_whole) = self.sources(&known).await;
-            let is_settled = is_whole && self.moved.elapsed() >= ASK_EVERY;
+            let is_settled = is_whole && self.addresses_changed_at.elapsed() >= ROUTE_CHECK_INTERVAL;
             self.asked = is_settled.then(|| (known.clone(), Instant::now()));
             self.own = discovery::own_address(&sources, self.own, &self.here);
-            note(&self.host, self.own.map_or_else(|| ALONE.to_owned(), |own| own.to_string()));
+            publish_host(&self.host, self.own.map_or_else(|| OFFLINE_HOST.to_owned(), |own| own.to_string()));
         }
         self.remember(&known);
         self.queues.send_if_modified(|before| {
@@ -187,7 +189,7 @@ impl Looking {
 
     /// Remembers the known queue servers, including those that the user gave: the next start may be without them.
     fn remember(&mut self, known: &[String]) {
-        let Some(remembered) = self.ask.remembered.clone() else { return };
+        let Some(remembered) = self.options.remembered.clone() else { return };
         let others: Vec<String> = known.iter().filter(|addr| !self.is_own(addr)).cloned().collect();
         if !others.is_empty() && others != self.noted {
             self.noted.clone_from(&others);
@@ -199,7 +201,7 @@ impl Looking {
     /// Whether this is an address of this process's own queue server. That server is already among the fixed ones, under an address that
     /// always works.
     fn is_own(&self, addr: &str) -> bool {
-        let (Some(own), Ok(addr)) = (self.ask.announce, addr.parse::<SocketAddr>()) else { return false };
+        let (Some(own), Ok(addr)) = (self.options.announce, addr.parse::<SocketAddr>()) else { return false };
         let is_here = addr.ip().is_loopback() || self.here.contains(&addr.ip());
         own.port() == addr.port() && if own.ip().is_unspecified() { is_here } else { own.ip() == addr.ip() }
     }
@@ -211,7 +213,7 @@ impl Looking {
         let asked = join_all(queues.iter().map(|queue| async move {
             match named.get(queue) {
                 Some(source) => Some(*source),
-                None => timeout(RESOLVE, network.local_address_towards(queue)).await.ok()?.ok(),
+                None => timeout(RESOLVE_TIMEOUT, network.local_address_towards(queue)).await.ok()?.ok(),
             }
         }))
         .await;
@@ -234,7 +236,7 @@ impl Looking {
 }
 
 /// The fixed servers followed by the others, without duplicates and without further addresses of this process's own queue server.
-fn together(
+fn merge_servers(
     fixed: &[String],
     others: impl Iterator<Item = String>,
     is_own: impl Fn(&str) -> bool,
@@ -248,7 +250,7 @@ fn together(
     known
 }
 
-fn note(host: &watch::Sender<String>, own: String) {
+fn publish_host(host: &watch::Sender<String>, own: String) {
     host.send_if_modified(|before| {
         let changed = *before != own;
         if changed {
@@ -260,7 +262,7 @@ fn note(host: &watch::Sender<String>, own: String) {
 }
 
 /// Warns if this machine hears only clusters that its token does not fit.
-fn tell_strangers(found: &Found, said: &mut String) {
+fn warn_of_foreign_clusters(found: &Found, said: &mut String) {
     let heard: Vec<String> = found.foreign.iter().map(ToString::to_string).collect();
     let heard = heard.join(", ");
     if !heard.is_empty() && heard != *said {

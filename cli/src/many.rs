@@ -12,30 +12,30 @@ use crate::failure::{FAILED, Failure, Item, REFUSED, UNAVAILABLE, combine};
 use crate::show::{self, tell, tell_safe};
 
 /// How many small files are stored at a time: enough for the leader to fill whole batches from one client.
-pub(crate) const SIDE_BY_SIDE: usize = 128;
+pub(crate) const WRITE_CONCURRENCY: usize = 128;
 /// How many small files are fetched at a time. This is fewer than are stored: reads have no batches to fill, and files in flight when a
 /// command is killed have to be fetched again.
-pub(crate) const FETCHED_SIDE_BY_SIDE: usize = 32;
+pub(crate) const FETCH_CONCURRENCY: usize = 32;
 /// How many names that were typed one by one are looked up at a time, before anything is copied.
-pub(crate) const LOOKED_AT: usize = 16;
+pub(crate) const LOOKUP_CONCURRENCY: usize = 16;
 
 /// How many failures are kept, at a few hundred bytes each, so that `--json` and `-v` can name them. Further ones are only counted.
-const KEPT: usize = 100_000;
+const MAX_KEPT_FAILURES: usize = 100_000;
 /// How many lines of failures are printed without `-v`.
-const LINES: usize = 100;
+const MAX_FAILURE_LINES: usize = 100;
 
 /// Bytes of content that all files in flight may hold in memory: enough for one large file and some smaller ones.
 const BUDGET_BYTES: u64 = 96 << 20;
 /// Bytes of a single file that may be in memory at most, however large it is.
-const LARGEST_BYTES: u64 = 64 << 20;
+const MAX_BYTES_PER_FILE: u64 = 64 << 20;
 
 /// Memory for a file that is being stored, as a multiple of what it sends at a time, which is at most a chunk. All
 /// files together then send a dozen chunks at a time. This fills any link, and on a slow one each file still makes
 /// progress.
-const ON_ITS_WAY: u64 = 8;
+const STORE_MEMORY_FACTOR: u64 = 8;
 /// Memory for small files that are fetched with one request, as a multiple of their size. All such requests together then
 /// fetch 5 MiB at a time. On links of 10 Mbit/s, more would arrive too late for the queue server.
-const TOGETHER_ON_THEIR_WAY: u64 = 20;
+const BATCH_FETCH_MEMORY_FACTOR: u64 = 20;
 
 /// The memory budget for files in flight: many small ones, or one or two large ones.
 pub(crate) struct Budget(Semaphore);
@@ -49,18 +49,18 @@ impl Default for Budget {
 impl Budget {
     /// Waits until the budget has room for a file of this many bytes, and reserves that room until the permit is dropped.
     pub(crate) async fn room(&self, bytes: u64) -> SemaphorePermit<'_> {
-        let permits = kib(bytes.min(LARGEST_BYTES)) + 1;
+        let permits = kib(bytes.min(MAX_BYTES_PER_FILE)) + 1;
         self.0.acquire_many(permits).await.expect("it is never closed")
     }
 
-    /// Waits until there is room for small files that are fetched together, see [`TOGETHER_ON_THEIR_WAY`].
+    /// Waits until there is room for small files that are fetched together, see [`BATCH_FETCH_MEMORY_FACTOR`].
     pub(crate) async fn room_together(&self, bytes: u64) -> SemaphorePermit<'_> {
-        self.room(TOGETHER_ON_THEIR_WAY * bytes).await
+        self.room(BATCH_FETCH_MEMORY_FACTOR * bytes).await
     }
 
-    /// Waits until there is room for a file that is to be stored, see [`ON_ITS_WAY`].
+    /// Waits until there is room for a file that is to be stored, see [`STORE_MEMORY_FACTOR`].
     pub(crate) async fn room_to_store(&self, bytes: u64) -> SemaphorePermit<'_> {
-        self.room(bytes.max(ON_ITS_WAY * bytes.min(CHUNK_BYTES as u64))).await
+        self.room(bytes.max(STORE_MEMORY_FACTOR * bytes.min(CHUNK_BYTES as u64))).await
     }
 }
 
@@ -84,7 +84,7 @@ impl Failures {
     pub(crate) fn add(&mut self, failure: Failure) {
         // The first failure that makes it pointless to go on is always kept, as it decides what follows.
         let ends_all = is_final(failure.code);
-        if self.kept.len() < KEPT || ends_all && !self.ends_all {
+        if self.kept.len() < MAX_KEPT_FAILURES || ends_all && !self.ends_all {
             self.kept.push(failure);
         } else {
             self.more += 1;
@@ -126,8 +126,8 @@ impl Failures {
             self.kept.iter().for_each(Failure::tell);
         } else {
             let causes = cause::lines(&self.kept);
-            more += causes.len().saturating_sub(LINES);
-            causes.iter().take(LINES).for_each(|line| tell_safe(&format!("gossamer: {line}")));
+            more += causes.len().saturating_sub(MAX_FAILURE_LINES);
+            causes.iter().take(MAX_FAILURE_LINES).for_each(|line| tell_safe(&format!("gossamer: {line}")));
         }
         if more > 0 {
             tell!("gossamer: and {more} more like these");
@@ -144,17 +144,17 @@ impl Failures {
 
 /// A failure in JSON. Fields are only ever added.
 #[derive(Serialize)]
-pub(crate) struct Failed<'a> {
+pub(crate) struct FailureJson<'a> {
     #[serde(flatten)]
     item: &'a Item,
     error: &'a str,
     exit_code: u8,
 }
 
-impl<'a> Failed<'a> {
+impl<'a> FailureJson<'a> {
     /// The JSON form of a failure: what failed, and why.
     pub(crate) fn of(failure: &'a Failure) -> Self {
-        Failed { item: &failure.item, error: &failure.message, exit_code: failure.code }
+        FailureJson { item: &failure.item, error: &failure.message, exit_code: failure.code }
     }
 }
 
@@ -163,12 +163,12 @@ impl<'a> Failed<'a> {
 pub(crate) fn say_failed(common: &Common, failures: &[Failure]) -> Result<(), Failure> {
     #[derive(Serialize)]
     struct Line<'a> {
-        failed: Failed<'a>,
+        failed: FailureJson<'a>,
     }
     if !common.json || common.verbose == 0 {
         return Ok(());
     }
-    let mut lines = failures.iter().map(|failure| Line { failed: Failed::of(failure) });
+    let mut lines = failures.iter().map(|failure| Line { failed: FailureJson::of(failure) });
     show::unless_closed(lines.try_for_each(|line| show::json(&line)))
 }
 

@@ -18,16 +18,16 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::show::escape::escaped;
 
 /// After this time without any leader a server counts as ready: machines that boot together must not wait for one another.
-const LEADERLESS: Duration = Duration::from_secs(60);
+const LEADERLESS_READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// After this time a server counts as ready whatever it lacks: a machine that boots must not hang.
-const LONGEST: Duration = Duration::from_secs(300);
+const READY_TIMEOUT: Duration = Duration::from_secs(300);
 /// How long a message may wait for a supervisor that does not read.
-const UNREAD: Duration = Duration::from_secs(1);
+const SEND_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Reports the server's state to systemd, for as long as the server runs.
 pub(crate) async fn follow(mut standing: watch::Receiver<Standing>) {
     let began = Instant::now();
-    let (mut leaderless_since, mut said, mut is_ready) = (None, String::new(), false);
+    let (mut leaderless_since, mut last_status, mut is_ready) = (None, String::new(), false);
     loop {
         let now = standing.borrow_and_update().clone();
         leaderless_since = match now {
@@ -35,9 +35,9 @@ pub(crate) async fn follow(mut standing: watch::Receiver<Standing>) {
             Standing::Behind(_) | Standing::Whole => None,
         };
         let status = status(&now);
-        if status != said {
+        if status != last_status {
             send(&status);
-            said = status;
+            last_status = status;
         }
         tokio::select! {
             changed = standing.changed() => if changed.is_err() { return },
@@ -45,7 +45,7 @@ pub(crate) async fn follow(mut standing: watch::Receiver<Standing>) {
                 // Without this message systemd would wait for ever.
                 is_ready = send("READY=1");
                 if !is_ready {
-                    sleep(UNREAD).await;
+                    sleep(SEND_TIMEOUT).await;
                 }
             }
         }
@@ -61,8 +61,8 @@ pub(crate) fn stopping() {
 fn ready_at(standing: &Standing, began: Instant, leaderless_since: Option<Instant>) -> Instant {
     match (standing, leaderless_since) {
         (Standing::Whole, _) => began,
-        (_, Some(since)) => (since + LEADERLESS).min(began + LONGEST),
-        (_, None) => began + LONGEST,
+        (_, Some(since)) => (since + LEADERLESS_READY_TIMEOUT).min(began + READY_TIMEOUT),
+        (_, None) => began + READY_TIMEOUT,
     }
 }
 
@@ -91,7 +91,7 @@ fn send_to(socket: &OsStr, line: &str) -> io::Result<()> {
         _ => SocketAddr::from_pathname(socket)?,
     };
     let sender = UnixDatagram::unbound()?;
-    sender.set_write_timeout(Some(UNREAD))?;
+    sender.set_write_timeout(Some(SEND_TIMEOUT))?;
     sender.send_to_addr(line.as_bytes(), &address).map(drop)
 }
 

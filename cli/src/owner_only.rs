@@ -11,12 +11,12 @@ use rustix::fs::Mode;
 use crate::show::tell;
 
 /// The permissions of everybody but the owner.
-const OTHERS: u32 = 0o077;
+const NON_OWNER_BITS: u32 = 0o077;
 /// The sticky bit. A folder that has it, such as /tmp, is for all users.
-const STICKY: u32 = 0o1000;
+const STICKY_BIT: u32 = 0o1000;
 
 /// What `gossamer up`, `queue` and `node` create in their folders, and what a newly formatted disk contains.
-const OURS: [&str; 30] = [
+const OWN_NAMES: [&str; 30] = [
     "access",
     "catalogue",
     "cluster",
@@ -51,11 +51,12 @@ const OURS: [&str; 30] = [
 
 /// Prefixes of further names that gossamer creates: those from `gossamer dev` and `doctor`, logs and whole nodes that were set aside, and
 /// files with queue servers' addresses, whose names may end with a process id.
-const OURS_BEGIN: [&str; 6] = ["node-", ".doctor-", "damaged-", "diverged-", "log-before-", "queue-servers"];
+const OWN_NAME_PREFIXES: [&str; 6] =
+    ["node-", ".doctor-", "damaged-", "diverged-", "log-before-", "queue-servers"];
 
 /// Makes everything that this process creates from now on unreadable for others.
 pub(crate) fn begin() {
-    rustix::process::umask(Mode::from_raw_mode(OTHERS));
+    rustix::process::umask(Mode::from_raw_mode(NON_OWNER_BITS));
 }
 
 /// An entry of the folder that no server has created, if there is one.
@@ -65,8 +66,8 @@ pub(crate) fn other_than_ours(dir: &Path) -> Option<PathBuf> {
 }
 
 fn is_ours(name: &str) -> bool {
-    let is_one_of_many = OURS_BEGIN.iter().any(|begin| name.starts_with(begin));
-    is_one_of_many || OURS.contains(&name.strip_suffix(".new").unwrap_or(name))
+    let is_one_of_many = OWN_NAME_PREFIXES.iter().any(|begin| name.starts_with(begin));
+    is_one_of_many || OWN_NAMES.contains(&name.strip_suffix(".new").unwrap_or(name))
 }
 
 /// Removes other users' permissions from an existing data folder, and reports that. If the folder also contains entries that are not
@@ -81,7 +82,7 @@ pub(crate) fn close(dir: &Path) {
         return;
     }
     let (ours, others): (Vec<_>, Vec<_>) = names.iter().partition(|name| name.to_str().is_some_and(is_ours));
-    let is_for_all = fs::metadata(dir).is_ok_and(|folder| folder.permissions().mode() & STICKY != 0);
+    let is_for_all = fs::metadata(dir).is_ok_and(|folder| folder.permissions().mode() & STICKY_BIT != 0);
     let closed: Vec<PathBuf> = if others.is_empty() && !is_for_all {
         vec![dir.to_owned()]
     } else {
@@ -103,12 +104,12 @@ pub(crate) fn close(dir: &Path) {
 /// Takes away others' permissions, and returns whether they had any.
 fn close_one(path: &Path) -> io::Result<bool> {
     let rights = fs::metadata(path)?.permissions().mode();
-    if rights & OTHERS == 0 {
+    if rights & NON_OWNER_BITS == 0 {
         return Ok(false);
     }
-    fs::set_permissions(path, fs::Permissions::from_mode(rights & !OTHERS))?;
+    fs::set_permissions(path, fs::Permissions::from_mode(rights & !NON_OWNER_BITS))?;
     // Some file systems accept this and do nothing.
-    match fs::metadata(path)?.permissions().mode() & OTHERS {
+    match fs::metadata(path)?.permissions().mode() & NON_OWNER_BITS {
         0 => Ok(true),
         _ => Err(io::Error::other("its disk does not store permissions; choose a folder on another disk")),
     }

@@ -17,9 +17,9 @@ pub(crate) use gossamer_proto::address::QUEUE_PORT;
 /// The first port of a node; it also uses the next one.
 pub(crate) const NODE_PORT: u16 = 4168;
 /// The default data folder of root and of the service.
-pub(crate) const OF_ROOT: &str = "/var/lib/gossamer";
+pub(crate) const ROOT_DATA_DIR: &str = "/var/lib/gossamer";
 /// How many pairs of ports are tried before giving up.
-const PORT_PAIRS: u16 = 200;
+const MAX_PORT_PAIRS: u16 = 200;
 
 /// A port for third-party programs. They cannot use gossamer's keys, so only a certificate can encrypt their connections.
 pub(crate) struct ProgramPort {
@@ -55,7 +55,7 @@ impl ProgramPort {
 /// The default data folder: `/var/lib/gossamer` as root, else `~/.local/share/gossamer`.
 pub(crate) fn base() -> Result<PathBuf, Failure> {
     if rustix::process::geteuid().is_root() {
-        return Ok(PathBuf::from(OF_ROOT));
+        return Ok(PathBuf::from(ROOT_DATA_DIR));
     }
     match std::env::var_os("HOME") {
         Some(home) if !home.is_empty() => Ok(PathBuf::from(home).join(".local/share/gossamer")),
@@ -87,11 +87,11 @@ pub(crate) fn host(trust: &Trust) -> IpAddr {
 
 /// Binds exactly this address.
 pub(crate) async fn bind(world: &World, addr: SocketAddr, trust: &Trust) -> Result<Bound, Failure> {
-    Bound::bind(world, addr, trust).await.map_err(|error| unbound(&error))
+    Bound::bind(world, addr, trust).await.map_err(|error| bind_failure(&error))
 }
 
 /// The failure for an address at which this process cannot listen. It says what to do.
-pub(crate) fn unbound(error: &BindError) -> Failure {
+pub(crate) fn bind_failure(error: &BindError) -> Failure {
     let BindError::Io(addr, why) = error else { return Failure::new(REFUSED, error) };
     let next = match why.kind() {
         io::ErrorKind::AddrInUse => {
@@ -107,7 +107,7 @@ pub(crate) fn unbound(error: &BindError) -> Failure {
 }
 
 /// Whether the error is specific to the port, so that another port of the same host may work.
-fn is_of_port(error: &BindError) -> bool {
+fn is_port_specific(error: &BindError) -> bool {
     let of_port = [io::ErrorKind::AddrInUse, io::ErrorKind::PermissionDenied];
     matches!(error, BindError::Io(_, why) if of_port.contains(&why.kind()))
 }
@@ -135,7 +135,7 @@ pub(crate) async fn bind_node(
             0 => (0, 0),
             first => (first.saturating_add(2 * number), first.saturating_add(2 * number + 1)),
         };
-        let pairs = folder.ports().into_iter().chain((0..PORT_PAIRS).map(pair));
+        let pairs = folder.ports().into_iter().chain((0..MAX_PORT_PAIRS).map(pair));
         let pairs = pairs.map(|(control, other)| (listen.or(at(control)), data.or(at(other))));
         bind_free(world, first, pairs, trust).await?
     };
@@ -156,7 +156,9 @@ async fn bind_free(
     for (control, data) in pairs {
         match (Bound::bind(world, control, trust).await, Bound::bind(world, data, trust).await) {
             (Ok(control), Ok(data)) => return Ok((control, data)),
-            (Err(error), _) | (_, Err(error)) if !is_of_port(&error) => return Err(unbound(&error)),
+            (Err(error), _) | (_, Err(error)) if !is_port_specific(&error) => {
+                return Err(bind_failure(&error));
+            }
             (Err(error), _) | (_, Err(error)) => last = error.to_string(),
         }
     }
@@ -185,11 +187,11 @@ mod tests {
             (4068, io::ErrorKind::AddrNotAvailable, "which addresses", false),
             (443, io::ErrorKind::PermissionDenied, "below 1024", true),
         ] {
-            let (error, failure) = (error(port, kind), unbound(&error(port, kind)));
+            let (error, failure) = (error(port, kind), bind_failure(&error(port, kind)));
             assert!(failure.code == FAILED && failure.message.contains(next), "{failure:?}");
-            assert_eq!(is_of_port(&error), helps, "{error}");
+            assert_eq!(is_port_specific(&error), helps, "{error}");
         }
-        assert!(!unbound(&error(4068, io::ErrorKind::PermissionDenied)).message.contains(';'));
+        assert!(!bind_failure(&error(4068, io::ErrorKind::PermissionDenied)).message.contains(';'));
     }
 
     /// Other machines are served only if the port is open to them, whatever address was typed.

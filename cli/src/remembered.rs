@@ -13,28 +13,28 @@ use gossamer_proto::hex;
 use gossamer_proto::token::Token;
 
 /// Hints older than this are renewed, because machines come and go.
-const FRESH: Duration = Duration::from_secs(3600);
+const MAX_HINT_AGE: Duration = Duration::from_secs(3600);
 /// A single hint is renewed sooner: the cluster may have had only one queue server when it was written, and have more by now. Commands that
 /// a script runs one after the other still share it.
-const FRESH_ALONE: Duration = Duration::from_millis(200);
+const MAX_SINGLE_HINT_AGE: Duration = Duration::from_millis(200);
 
 /// A file of hints; None if there is no place for one.
 #[derive(Clone)]
-pub(crate) struct Remembered(Option<PathBuf>);
+pub(crate) struct HintFile(Option<PathBuf>);
 
-impl Remembered {
+impl HintFile {
     /// The hints that this user's commands have for a cluster.
     pub(crate) fn of_user(token: &Token) -> Self {
         let absolute = |path: std::ffi::OsString| Some(PathBuf::from(path)).filter(|path| path.is_absolute());
         let cache = std::env::var_os("XDG_CACHE_HOME").and_then(absolute);
         let home = || std::env::var_os("HOME").and_then(absolute).map(|home| home.join(".cache"));
         let id = hex(token.cluster());
-        Remembered(cache.or_else(home).map(|dir| dir.join("gossamer").join(id)))
+        HintFile(cache.or_else(home).map(|dir| dir.join("gossamer").join(id)))
     }
 
     /// The hints of a server, which are in its folder.
     pub(crate) fn of_server(dir: &Path) -> Self {
-        Remembered(Some(dir.join("queue-servers")))
+        HintFile(Some(dir.join("queue-servers")))
     }
 
     /// The first `most` hints.
@@ -51,8 +51,8 @@ impl Remembered {
     pub(crate) fn is_fresh(&self, count: usize) -> bool {
         let fresh = match count {
             0 => return false,
-            1 => FRESH_ALONE,
-            _ => FRESH,
+            1 => MAX_SINGLE_HINT_AGE,
+            _ => MAX_HINT_AGE,
         };
         let written = self.0.as_ref().and_then(|path| fs::metadata(path).ok()?.modified().ok());
         written.is_some_and(|at| at.elapsed().is_ok_and(|age| age < fresh))
@@ -128,7 +128,7 @@ mod tests {
     #[test]
     fn hints() {
         let dir = tempfile::tempdir().unwrap();
-        let remembered = Remembered::of_server(dir.path());
+        let remembered = HintFile::of_server(dir.path());
         assert!(remembered.read(9).is_empty() && !remembered.is_fresh(0));
         remembered.write(&["10.0.0.1:4068", "first", "[fd00::2]:4068", "third:4068"].map(str::to_owned));
         assert_eq!(remembered.read(2), ["10.0.0.1:4068", "[fd00::2]:4068"]);

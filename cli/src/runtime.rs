@@ -9,9 +9,9 @@ use tokio::sync::oneshot;
 
 /// How long an idle thread for blocking calls stays alive. These threads take turns, so one call per second keeps as many threads alive as
 /// this timeout has seconds, each with its own stack and allocator cache.
-const IDLE_THREAD: Duration = Duration::from_secs(2);
+const IDLE_THREAD_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the exit waits for blocking calls. One that is still blocked, such as a read from a terminal, must not delay it.
-const LAST_CALLS: Duration = Duration::from_millis(100);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Runs a command that is so short that a single thread is quickest.
 pub(crate) fn run_brief<T>(command: impl Future<Output = T>) -> io::Result<T> {
@@ -31,7 +31,7 @@ pub(crate) fn run<T>(command: impl Future<Output = T>) -> io::Result<T> {
     }
     let runtime = build(Builder::new_multi_thread().worker_threads(workers))?;
     let ended = runtime.block_on(command);
-    runtime.shutdown_timeout(LAST_CALLS);
+    runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
     Ok(ended)
 }
 
@@ -45,16 +45,16 @@ fn with_one_worker<T>(command: impl Future<Output = T>) -> io::Result<T> {
         (oneshot::channel::<()>(), mpsc::sync_channel::<()>(0));
     std::thread::Builder::new().name("tokio-rt-worker".to_owned()).spawn(move || {
         let _ = runtime.block_on(has_ended);
-        runtime.shutdown_timeout(LAST_CALLS);
+        runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
         drop(working);
     })?;
     let ended = handle.block_on(command);
     drop(running);
     // The worker itself may be blocked, for example by a full pipe.
-    let _ = has_stopped.recv_timeout(LAST_CALLS);
+    let _ = has_stopped.recv_timeout(SHUTDOWN_TIMEOUT);
     Ok(ended)
 }
 
 fn build(builder: &mut Builder) -> io::Result<Runtime> {
-    builder.thread_keep_alive(IDLE_THREAD).enable_all().build()
+    builder.thread_keep_alive(IDLE_THREAD_TIMEOUT).enable_all().build()
 }

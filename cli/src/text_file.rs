@@ -6,21 +6,21 @@ use std::io::{self, Read};
 use std::path::Path;
 
 /// Longest file that is read, bytes: what people write by hand, or paste, is shorter.
-const LONGEST: u64 = 64 << 10;
+const MAX_FILE_BYTES: u64 = 64 << 10;
 
 /// The text of a file or, for `-`, of standard input. If it has a byte order mark or is in UTF-16, lines end with `\n`
 /// alone afterwards.
 pub(crate) fn read(path: &Path) -> io::Result<String> {
     let mut bytes = Vec::new();
     if path == Path::new("-") {
-        io::stdin().lock().take(LONGEST + 1).read_to_end(&mut bytes)?;
+        io::stdin().lock().take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
     } else {
-        File::open(path)?.take(LONGEST + 1).read_to_end(&mut bytes)?;
+        File::open(path)?.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
     }
-    if bytes.len() as u64 > LONGEST {
+    if bytes.len() as u64 > MAX_FILE_BYTES {
         return Err(io::Error::new(
             io::ErrorKind::InvalidData,
-            format!("it is longer than {} KiB", LONGEST >> 10),
+            format!("it is longer than {} KiB", MAX_FILE_BYTES >> 10),
         ));
     }
     let text = decoded(&bytes);

@@ -13,11 +13,11 @@ use crate::failure::{FAILED, Failure};
 /// The name of the unit.
 pub(crate) const NAME: &str = "gossamer.service";
 /// This folder exists where systemd is the init system, see sd_booted(3).
-const BOOTED: &str = "/run/systemd/system";
+const SYSTEMD_RUN_DIR: &str = "/run/systemd/system";
 /// How long systemd may take to answer a question.
-const ANSWER: Duration = Duration::from_secs(3);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 /// The variable of the package's unit that names the data folder.
-const FOLDER: &str = "GOSSAMER_DIR=";
+const FOLDER_VARIABLE: &str = "GOSSAMER_DIR=";
 
 /// What systemd says of the unit.
 pub(crate) struct Unit(BTreeMap<String, String>);
@@ -28,7 +28,8 @@ impl Unit {
         if !is_booted() {
             return None;
         }
-        let answer = tokio::time::timeout(ANSWER, command(&["show", NAME]).output()).await.ok()?.ok()?;
+        let answer =
+            tokio::time::timeout(ANSWER_TIMEOUT, command(&["show", NAME]).output()).await.ok()?.ok()?;
         let unit = Unit::of(&String::from_utf8_lossy(&answer.stdout));
         (unit.get("LoadState") == "loaded").then_some(unit)
     }
@@ -47,13 +48,13 @@ impl Unit {
     /// The data folder; None if this is another unit than the package's.
     pub(crate) fn folder(&self) -> Option<PathBuf> {
         let mut variables = self.get("Environment").split(' ');
-        variables.find_map(|variable| variable.strip_prefix(FOLDER)).map(PathBuf::from)
+        variables.find_map(|variable| variable.strip_prefix(FOLDER_VARIABLE)).map(PathBuf::from)
     }
 }
 
 /// Whether systemd runs this machine.
 pub(crate) fn is_booted() -> bool {
-    Path::new(BOOTED).exists()
+    Path::new(SYSTEMD_RUN_DIR).exists()
 }
 
 /// Runs `systemctl` and waits for it. Its errors go to standard error.
@@ -69,7 +70,7 @@ pub(crate) async fn systemctl(words: &[&str]) -> Result<(), Failure> {
 fn command(words: &[&str]) -> Command {
     let mut command = Command::new("systemctl");
     command.args(words).stdin(Stdio::null()).kill_on_drop(true);
-    secret::keep_from(&mut command);
+    secret::remove_hidden_arguments(&mut command);
     command
 }
 

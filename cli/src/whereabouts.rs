@@ -17,28 +17,28 @@ use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 
 use self::wrong_cluster::refusals;
-pub(crate) use self::wrong_cluster::{check, hear_late, may_found, of_cluster, refused};
+pub(crate) use self::wrong_cluster::{check, may_found, of_cluster, refused, warn_of_late_cluster};
 use crate::args::Common;
 use crate::credentials::{self, machine};
 use crate::failure::{Failure, REFUSED, UNAVAILABLE, USAGE};
 use crate::place;
-use crate::remembered::Remembered;
-use crate::show::progress::Waiting;
+use crate::remembered::HintFile;
+use crate::show::progress::WaitReporter;
 
 /// How long remembered addresses may take to answer before the LAN is searched. A running machine needs a millisecond.
-const REMEMBERED_WITHIN: Duration = Duration::from_millis(250);
+const HINT_TIMEOUT: Duration = Duration::from_millis(250);
 /// If one queue server is enough, the next one is asked only if the earlier ones have not answered for this long.
 const HEAD_START: Duration = Duration::from_millis(2);
 /// How long to wait for further queue servers after one has answered.
-const GRACE: Duration = Duration::from_millis(5);
+const GRACE_PERIOD: Duration = Duration::from_millis(5);
 /// The user is told of a search that takes longer than this.
-const SAY_AFTER: Duration = Duration::from_secs(1);
+const SEARCH_NOTICE_DELAY: Duration = Duration::from_secs(1);
 /// How long clusters may take to answer a broadcast: each sender is answered only once a second.
-const CENSUS: Duration = Duration::from_millis(1200);
+const CENSUS_TIMEOUT: Duration = Duration::from_millis(1200);
 /// How long queue servers may take to accept a new token or key. Those that are not part of `up` hear of it with a heartbeat.
-const ACCEPTED_WITHIN: Duration = Duration::from_secs(5);
+const ACCEPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause between two attempts with a new token or key.
-const ACCEPTED_PAUSE: Duration = Duration::from_millis(100);
+const ACCEPT_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The cluster's queue servers, and the credentials to present to them.
 pub(crate) struct ClusterAccess {
@@ -60,7 +60,7 @@ pub(crate) async fn cluster(common: &Common) -> Result<ClusterAccess, Failure> {
             let trust = Trust::Cluster(machine::of_client(common, token));
             Ok(ClusterAccess { queues: common.queue.clone(), trust })
         }
-        (false, None) => said(common, kept()).await,
+        (false, None) => at_given_address(common, kept()).await,
         (true, Some(token)) => by_token(machine::of_client(common, token), common).await,
         (true, None) => match kept() {
             Some(credentials) => by_token(credentials, common).await,
@@ -71,7 +71,7 @@ pub(crate) async fn cluster(common: &Common) -> Result<ClusterAccess, Failure> {
 
 /// The cluster at an address that was given without a token. If the cluster requires a token, this machine's token and key are used, if
 /// there are any.
-async fn said(common: &Common, kept: Option<Credentials>) -> Result<ClusterAccess, Failure> {
+async fn at_given_address(common: &Common, kept: Option<Credentials>) -> Result<ClusterAccess, Failure> {
     let queues = common.queue.clone();
     if let Some(credentials) = kept {
         let trust = Trust::Cluster(credentials);
@@ -94,10 +94,10 @@ pub(crate) async fn until_accepted(queues: &[String], token: &Token) {
     let trust = Trust::Cluster(token.clone().into());
     let accepted = async {
         while !refusals(queues, &trust).await.is_empty() {
-            tokio::time::sleep(ACCEPTED_PAUSE).await;
+            tokio::time::sleep(ACCEPT_RETRY_INTERVAL).await;
         }
     };
-    let _ = tokio::time::timeout(ACCEPTED_WITHIN, accepted).await;
+    let _ = tokio::time::timeout(ACCEPT_TIMEOUT, accepted).await;
 }
 
 /// The cluster if neither an address nor a token was given: that of the queue server on this machine. If none answers
@@ -110,7 +110,7 @@ async fn on_this_machine(common: &Common) -> Result<ClusterAccess, Failure> {
         Ok(()) => return Ok(ClusterAccess { queues: vec![queue], trust }),
         Err(error) => error,
     };
-    let heard = discovery::census(discovery::Config::new(World::real(), None), CENSUS).await;
+    let heard = discovery::census(discovery::Config::new(World::real(), None), CENSUS_TIMEOUT).await;
     if !heard.is_empty() {
         let mut lines = vec!["on this network there are".to_owned()];
         lines.extend(clusters(&heard).iter().map(|heard| format!("  {heard}")));
@@ -129,23 +129,23 @@ async fn on_this_machine(common: &Common) -> Result<ClusterAccess, Failure> {
 
 /// The queue servers of the token's cluster.
 async fn by_token(credentials: Credentials, common: &Common) -> Result<ClusterAccess, Failure> {
-    let (patience, token) = (common.timeout, credentials.token());
+    let (search_timeout, token) = (common.timeout, credentials.token());
     let trust = Trust::Cluster(credentials);
-    let remembered = Remembered::of_user(&token);
-    let hints = hints(&remembered.read(REMEMBERED));
+    let remembered = HintFile::of_user(&token);
+    let hints = hints(&remembered.read(MAX_HINTS));
     let (mut queues, refusals) = answering(&trust, hints, common.is_brief).await;
     if queues.is_empty() {
         let config = discovery::Config::new(World::real(), Some(token.clone()));
-        let mut search = Box::pin(discovery::find(config, patience));
-        let found = match tokio::time::timeout(SAY_AFTER, &mut search).await {
+        let mut search = Box::pin(discovery::find(config, search_timeout));
+        let found = match tokio::time::timeout(SEARCH_NOTICE_DELAY, &mut search).await {
             Ok(found) => found,
             Err(_) => {
-                Waiting::new(common.quiet)
+                WaitReporter::new(common.quiet)
                     .waiting(&format!("no machine of cluster {} answers on this network", token.name()));
                 search.await
             }
         };
-        let found = found.map_err(|error| nobody(&token, patience, &error, &refusals))?;
+        let found = found.map_err(|error| not_found_failure(&token, search_timeout, &error, &refusals))?;
         queues = found.iter().map(ToString::to_string).collect();
         remembered.write(&queues);
     }
@@ -158,7 +158,7 @@ async fn answering(trust: &Trust, queues: Vec<String>, is_enough: bool) -> (Vec<
     let channels = &Channels::new(&World::real(), trust.clone());
     let mut left = queues.into_iter().map(|queue| async move {
         // The first connection stays open. The command begins with this queue server, and uses it.
-        match tokio::time::timeout(REMEMBERED_WITHIN, channels.connect_ahead(&queue)).await {
+        match tokio::time::timeout(HINT_TIMEOUT, channels.connect_ahead(&queue)).await {
             Ok(proven) => proven.map(|()| queue),
             Err(_) => Err(ConnectError::Late(queue)),
         }
@@ -184,7 +184,7 @@ async fn answering(trust: &Trust, queues: Vec<String>, is_enough: bool) -> (Vec<
     }
     while !proven.is_empty()
         && !is_enough
-        && let Ok(Some(probe)) = tokio::time::timeout(GRACE, probes.next()).await
+        && let Ok(Some(probe)) = tokio::time::timeout(GRACE_PERIOD, probes.next()).await
     {
         proven.extend(probe);
     }
@@ -192,9 +192,9 @@ async fn answering(trust: &Trust, queues: Vec<String>, is_enough: bool) -> (Vec<
 }
 
 /// The failure if no queue server was found. `refusals` come from remembered queue servers, which broadcasts may not reach.
-fn nobody(
+fn not_found_failure(
     token: &Token,
-    patience: Duration,
+    search_timeout: Duration,
     error: &discovery::FindError,
     refusals: &[ConnectError],
 ) -> Failure {
@@ -214,7 +214,7 @@ fn nobody(
             Failure::new(
                 UNAVAILABLE,
                 format!(
-                    "no machine of cluster {} answered on this network within {patience:?}; `gossamer discover --explain` shows \
+                    "no machine of cluster {} answered on this network within {search_timeout:?}; `gossamer discover --explain` shows \
                      what was sent where, --queue ADDR skips the search",
                     token.name()
                 ),
@@ -239,12 +239,12 @@ pub(crate) fn clusters(heard: &[discovery::Heard]) -> Vec<&discovery::Heard> {
 }
 
 /// How many hints a command uses.
-const REMEMBERED: usize = 16;
+const MAX_HINTS: usize = 16;
 
 /// Lets a client go on with remembered queue servers if those that it was given fail, and remembers the current ones.
 pub(crate) async fn remember(common: &Common, client: &Client, trust: &Trust) {
-    let Some(remembered) = trust.token().map(|token| Remembered::of_user(&token)) else { return };
-    let known = remembered.read(REMEMBERED);
+    let Some(remembered) = trust.token().map(|token| HintFile::of_user(&token)) else { return };
+    let known = remembered.read(MAX_HINTS);
     client.learn(&hints(&known));
     if common.queue.is_empty() {
         keep_epoch(client, &remembered);
@@ -259,8 +259,8 @@ pub(crate) async fn remember(common: &Common, client: &Client, trust: &Trust) {
 }
 
 /// Asks the cluster for its queue servers, and remembers them.
-async fn renew(client: Client, remembered: Remembered) {
-    let asked = tokio::time::timeout(REMEMBERED_WITHIN, client.queue_servers()).await;
+async fn renew(client: Client, remembered: HintFile) {
+    let asked = tokio::time::timeout(HINT_TIMEOUT, client.queue_servers()).await;
     let Ok(Ok(queues)) = asked else { return };
     if queues.len() == 1 && queues == remembered.read(2) {
         remembered.confirm();
@@ -270,7 +270,7 @@ async fn renew(client: Client, remembered: Remembered) {
 }
 
 /// Lets a client prefer the cluster that was used last: after a recovery there may be two.
-fn keep_epoch(client: &Client, remembered: &Remembered) {
+fn keep_epoch(client: &Client, remembered: &HintFile) {
     let last = remembered.epoch();
     client.epoch().send_replace(last);
     let (mut epoch, kept) = (client.epoch().subscribe(), remembered.clone());
@@ -314,7 +314,7 @@ mod tests {
             }
         };
         let failure =
-            |token: &Token| nobody(token, REMEMBERED_WITHIN, &discovery::FindError::Nobody, &refusals);
+            |token: &Token| not_found_failure(token, HINT_TIMEOUT, &discovery::FindError::Nobody, &refusals);
         let refused = failure(&former);
         assert!(refused.code == REFUSED && refused.message.contains(&addr), "{refused:?}");
         let other = Token::draw("other", &Kernel).unwrap();

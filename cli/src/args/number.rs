@@ -52,13 +52,13 @@ pub(crate) fn mebibytes(typed: &str) -> Result<u64, String> {
     size_in(typed, 2).map(|bytes| bytes.div_ceil(1 << 20))
 }
 
-/// Parses a size into bytes. A number without a unit is multiplied by 1024 to the power of `usual`.
-fn size_in(typed: &str, usual: u32) -> Result<u64, String> {
+/// Parses a size into bytes. A number without a unit is multiplied by 1024 to the power of `default_power`.
+fn size_in(typed: &str, default_power: u32) -> Result<u64, String> {
     let none = || "not a size; write 20MiB".to_owned();
     let number = Number::of(typed)?.ok_or_else(none)?;
     let unit = number.unit.to_ascii_lowercase();
     let power = match unit.strip_suffix("ib").or_else(|| unit.strip_suffix('b')).unwrap_or(&unit) {
-        "" if unit.is_empty() => usual,
+        "" if unit.is_empty() => default_power,
         "" | "byte" | "bytes" => 0,
         "k" => 1,
         "m" => 2,

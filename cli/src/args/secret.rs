@@ -17,7 +17,7 @@ use gossamer_registry::without_password;
 use crate::show::tell;
 
 /// The placeholder that replaces a token in the arguments.
-const HIDDEN: &str = "***";
+const TOKEN_PLACEHOLDER: &str = "***";
 
 /// The arguments as they were typed, including secrets that were moved to the environment. Re-executes the process if a secret is still
 /// visible.
@@ -32,25 +32,25 @@ pub(crate) fn arguments() -> Vec<OsString> {
     // After the process has re-executed itself, the two lists are equal.
     if safe != shown {
         let secrets = (0..typed.len()).filter(|at| typed[*at] != safe[*at]);
-        let error = start_anew(&safe, secrets.map(|at| (variable(at), &typed[at])).collect());
+        let error = reexecute(&safe, secrets.map(|at| (variable(at), &typed[at])).collect());
         tell!("gossamer: others on this machine can see the secret in the list of processes: {error}");
     }
     typed
 }
 
 /// Removes the hidden arguments from the environment of a child process.
-pub(crate) fn keep_from(command: &mut tokio::process::Command) {
+pub(crate) fn remove_hidden_arguments(command: &mut tokio::process::Command) {
     let names = env::vars_os().map(|(name, _)| name);
-    names.filter(|name| name.as_encoded_bytes().starts_with(VARIABLE.as_bytes())).for_each(|name| {
+    names.filter(|name| name.as_encoded_bytes().starts_with(VARIABLE_PREFIX.as_bytes())).for_each(|name| {
         command.env_remove(name);
     });
 }
 
 /// Prefix of the variables that hold hidden arguments. The position of the argument follows it.
-const VARIABLE: &str = "GOSSAMER_ARGUMENT_";
+const VARIABLE_PREFIX: &str = "GOSSAMER_ARGUMENT_";
 
 fn variable(at: usize) -> String {
-    format!("{VARIABLE}{at}")
+    format!("{VARIABLE_PREFIX}{at}")
 }
 
 fn before(arguments: &[OsString], at: usize) -> &OsStr {
@@ -61,16 +61,16 @@ fn before(arguments: &[OsString], at: usize) -> &OsStr {
 fn hide(before: &OsStr, argument: &OsStr) -> OsString {
     let Some(text) = argument.to_str().filter(|text| !text.is_empty()) else { return argument.to_owned() };
     match (before.to_str(), text.split_once('=')) {
-        (Some("--token"), _) => HIDDEN.into(),
+        (Some("--token"), _) => TOKEN_PLACEHOLDER.into(),
         (Some("--registry" | "registry"), _) => without_password(text).into(),
-        (_, Some(("--token", _))) => format!("--token={HIDDEN}").into(),
+        (_, Some(("--token", _))) => format!("--token={TOKEN_PLACEHOLDER}").into(),
         (_, Some(("--registry", url))) => format!("--registry={}", without_password(url)).into(),
         _ => text.into(),
     }
 }
 
 /// Re-executes this program with these arguments, and with `secrets` in its environment. Returns only if that fails.
-fn start_anew(arguments: &[OsString], secrets: Vec<(String, &OsString)>) -> io::Error {
+fn reexecute(arguments: &[OsString], secrets: Vec<(String, &OsString)>) -> io::Error {
     let begin = |program: PathBuf| {
         let mut command = Command::new(program);
         command.args(&arguments[1..]).arg0(&arguments[0]).envs(secrets.iter().cloned()).exec()

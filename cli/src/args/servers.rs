@@ -71,7 +71,7 @@ pub(crate) struct Certified {
 }
 
 /// Options of `up` that are not passed on to a service: they act only once, or the service gets them in another way.
-const NOT_LASTING: [&str; 6] = ["service", "dir", "cluster", "new", "registry", "registry_key"];
+const NOT_FOR_SERVICE: [&str; 6] = ["service", "dir", "cluster", "new", "registry", "registry_key"];
 
 /// The options of `up` that were typed and apply to every start, each as a single argument.
 pub(super) fn lasting(up: &ArgMatches) -> Vec<String> {
@@ -79,7 +79,7 @@ pub(super) fn lasting(up: &ArgMatches) -> Vec<String> {
     let word = |option: &clap::Arg| {
         let id = option.get_id().as_str();
         let is_typed = up.value_source(id) == Some(ValueSource::CommandLine);
-        if !is_typed || NOT_LASTING.contains(&id) {
+        if !is_typed || NOT_FOR_SERVICE.contains(&id) {
             return None;
         }
         let name = option.get_long()?;
@@ -197,28 +197,28 @@ pub(crate) struct Node {
 }
 
 /// The help heading for rarely needed options.
-const TUNING: &str = "Tuning";
+const TUNING_HEADING: &str = "Tuning";
 
 /// What tests and unusual machines change.
 #[derive(Args, Debug, Clone, Default)]
 pub(crate) struct Tuning {
     /// Disk space kept for the log, the catalogue and deletes, MiB
-    #[arg(long, value_name = "MIB", help_heading = TUNING, value_parser = number::mebibytes)]
+    #[arg(long, value_name = "MIB", help_heading = TUNING_HEADING, value_parser = number::mebibytes)]
     pub(crate) reserve: Option<u64>,
     /// How often chunks that no file uses are freed
-    #[arg(long, value_name = "TIME", value_parser = number::duration, help_heading = TUNING)]
+    #[arg(long, value_name = "TIME", value_parser = number::duration, help_heading = TUNING_HEADING)]
     pub(crate) collect_every: Option<Duration>,
     /// Log entries after which a snapshot is built
-    #[arg(long, value_name = "N", help_heading = TUNING, hide = true)]
+    #[arg(long, value_name = "N", help_heading = TUNING_HEADING, hide = true)]
     pub(crate) snapshot_entries: Option<u64>,
     /// Log entries kept behind a snapshot
-    #[arg(long, value_name = "N", help_heading = TUNING, hide = true)]
+    #[arg(long, value_name = "N", help_heading = TUNING_HEADING, hide = true)]
     pub(crate) keep_entries: Option<u64>,
     /// How many replicas this node relays the log to; default 4, see `gossamer tree`
-    #[arg(long, value_name = "N", help_heading = TUNING, value_parser = clap::value_parser!(u32).range(1..=64))]
+    #[arg(long, value_name = "N", help_heading = TUNING_HEADING, value_parser = clap::value_parser!(u32).range(1..=64))]
     pub(crate) children: Option<u32>,
     /// How many replicas this node sends the log to when it leads; default 16
-    #[arg(long, value_name = "N", help_heading = TUNING, hide = true, value_parser = clap::value_parser!(u32).range(2..=256))]
+    #[arg(long, value_name = "N", help_heading = TUNING_HEADING, hide = true, value_parser = clap::value_parser!(u32).range(2..=256))]
     pub(crate) leaders_replicas: Option<u32>,
 }
 

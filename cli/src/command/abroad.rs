@@ -14,7 +14,7 @@ use gossamer_world::World;
 use super::{own_client, put};
 use crate::args::{Command, Common};
 use crate::failure::{Failure, NOT_FOUND, REFUSED, USAGE};
-use crate::show::progress::Waiting;
+use crate::show::progress::WaitReporter;
 
 /// Where files go when the target is only a cluster, as in `beta:`.
 pub(super) const DEFAULT_FOLDER: &str = "files/";
@@ -158,7 +158,7 @@ pub(super) fn in_cluster(
     match known.get(name) {
         Some(cluster) if known.is_own(cluster) => Ok(own),
         Some(cluster) => {
-            let progress = Arc::new(Waiting::new(common.quiet));
+            let progress = Arc::new(WaitReporter::new(common.quiet));
             let like = gossamer_client::Config::new(World::real(), Vec::new());
             let like =
                 gossamer_client::Config { patience: common.timeout, progress, own_threads: true, ..like };

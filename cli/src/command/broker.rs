@@ -27,20 +27,20 @@ use crate::place::{self, ProgramPort};
 use crate::show::tell;
 
 /// The port of MQTT without encryption.
-const OPEN: ProgramPort =
+const PLAIN_PORT: ProgramPort =
     ProgramPort { option: "--mqtt", port: 1883, encrypted_by: "--cert and --key for port 8883" };
 /// The usual port of MQTT within TLS.
 const TLS_PORT: u16 = 8883;
 /// Added to the nice value of the broker's thread. On a busy machine, the thread gets a tenth of the CPU time of a normal thread.
-const NICE: i32 = 10;
+const NICE_INCREMENT: i32 = 10;
 
 /// A broker whose ports are bound.
-pub(super) struct Bind {
+pub(super) struct BoundBroker {
     pub(super) broker: Broker,
     ports: Vec<(Bound, Option<Arc<Certificate>>)>,
 }
 
-impl Bind {
+impl BoundBroker {
     /// Tells the user where MQTT clients are served.
     pub(super) fn tell(&self) {
         let at: Vec<String> = self.ports.iter().map(|(bound, _)| bound.addr().to_string()).collect();
@@ -57,7 +57,7 @@ pub(super) async fn bind(
     mqtt: &Mqtt,
     certificate: Option<Arc<Certificate>>,
     trust: &Trust,
-) -> Result<Bind, Failure> {
+) -> Result<BoundBroker, Failure> {
     let mut ports = Vec::new();
     if !matches!(mqtt.mqtt, Some(MqttAt::Off)) {
         ports.extend(open_port(world, mqtt, trust).await?.map(|bound| (bound, None)));
@@ -73,7 +73,7 @@ pub(super) async fn bind(
             }
         }
     }
-    Ok(Bind { broker: Broker::new(world, dir.to_owned()), ports })
+    Ok(BoundBroker { broker: Broker::new(world, dir.to_owned()), ports })
 }
 
 /// The port for clients that do not encrypt.
@@ -82,7 +82,7 @@ async fn open_port(world: &World, mqtt: &Mqtt, trust: &Trust) -> Result<Option<B
         Some(MqttAt::At(listen)) => Some(listen),
         _ => None,
     };
-    port(world, OPEN.at(typed, mqtt.plain, trust)?, typed.is_some(), trust).await
+    port(world, PLAIN_PORT.at(typed, mqtt.plain, trust)?, typed.is_some(), trust).await
 }
 
 async fn port(
@@ -97,12 +97,12 @@ async fn port(
             tracing::info!(%error, "MQTT clients are not served at a port that is taken");
             Ok(None)
         }
-        Err(error) => Err(place::unbound(&error)),
+        Err(error) => Err(place::bind_failure(&error)),
     }
 }
 
 /// Runs the broker until shutdown.
-pub(super) async fn serve(bind: Bind, shutdown: CancellationToken) -> Result<(), Failure> {
+pub(super) async fn serve(bind: BoundBroker, shutdown: CancellationToken) -> Result<(), Failure> {
     let (ended, end) = oneshot::channel();
     let run = move || {
         let ran = run(bind, shutdown);
@@ -117,9 +117,9 @@ pub(super) async fn serve(bind: Bind, shutdown: CancellationToken) -> Result<(),
     }
 }
 
-fn run(Bind { broker, ports }: Bind, shutdown: CancellationToken) -> io::Result<()> {
+fn run(BoundBroker { broker, ports }: BoundBroker, shutdown: CancellationToken) -> io::Result<()> {
     // Threads that the runtime starts for blocking calls inherit this priority. If the system refuses it, the broker runs without it.
-    let _ = rustix::process::nice(NICE);
+    let _ = rustix::process::nice(NICE_INCREMENT);
     let pauses = Mutex::new(Pauses::default());
     let pause = move || {
         let pause = pauses.lock().expect("nothing panics while holding it").next();

@@ -20,7 +20,7 @@ use crate::failure::{FAILED, Failure, USAGE};
 use crate::show::{self, tell};
 
 /// How long a message is kept for participants who join later, in seconds.
-const KEPT_S: u32 = 600;
+const RETENTION_S: u32 = 600;
 /// The type of a message from another participant.
 const NEW_MESSAGE: &str = "NEW_MESSAGE";
 const HELP: &str = "/join ROOM, /leave ROOM, /rooms, /name NAME, /quit; everything else is said in the room that was joined last";
@@ -28,7 +28,7 @@ const HELP: &str = "/join ROOM, /leave ROOM, /rooms, /name NAME, /quit; everythi
 /// A request of a person or program.
 #[derive(Debug, PartialEq, Deserialize)]
 #[serde(tag = "type", rename_all = "UPPERCASE")]
-enum Wish {
+enum Request {
     /// Changes the participant's name.
     User {
         username: String,
@@ -49,7 +49,7 @@ enum Wish {
 #[derive(Deserialize)]
 struct Line {
     #[serde(flatten)]
-    wish: Wish,
+    wish: Request,
     #[serde(default)]
     uuid: Option<String>,
 }
@@ -57,7 +57,7 @@ struct Line {
 /// The fields that are read from an invalid [`Line`]. With them, a program that has left out a field recognizes the answer.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Broken {
+struct InvalidLine {
     #[serde(rename = "type")]
     kind: String,
     uuid: Option<String>,
@@ -66,7 +66,7 @@ struct Broken {
 /// A message from another participant, or the result of a request. Fields are only ever added.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-struct Told {
+struct ChatEvent {
     /// `NEW_MESSAGE`, or `OK_` or `ERROR_` with the type of the request.
     #[serde(rename = "type")]
     kind: String,
@@ -141,9 +141,9 @@ impl Chat {
         match line {
             "/help" => tell!("{HELP}"),
             "/rooms" => tell!("{}", self.rooms.iter().cloned().collect::<Vec<_>>().join(", ")),
-            _ => match wish(line, &self.room) {
-                Some(wish) => {
-                    if let Err(failure) = self.carry_out(wish).await {
+            _ => match parse_request(line, &self.room) {
+                Some(request) => {
+                    if let Err(failure) = self.carry_out(request).await {
                         tell!("{}", failure.message);
                     }
                 }
@@ -155,30 +155,36 @@ impl Chat {
 
     async fn program(&mut self, line: &str) -> Result<(), Failure> {
         let Ok(Line { wish, uuid }) = serde_json::from_str(line) else {
-            return show::json(&unread(line));
+            return show::json(&parse_error(line));
         };
         let (kind, topic) = match &wish {
-            Wish::User { .. } => ("USER", None),
-            Wish::Subscribe { topic } => ("SUBSCRIBE", Some(topic.clone())),
-            Wish::Unsubscribe { topic } => ("UNSUBSCRIBE", Some(topic.clone())),
-            Wish::Send { topic, .. } => ("SEND", Some(topic.clone())),
+            Request::User { .. } => ("USER", None),
+            Request::Subscribe { topic } => ("SUBSCRIBE", Some(topic.clone())),
+            Request::Unsubscribe { topic } => ("UNSUBSCRIBE", Some(topic.clone())),
+            Request::Send { topic, .. } => ("SEND", Some(topic.clone())),
         };
         let (ended, message) = match self.carry_out(wish).await {
             Ok(()) => ("OK", None),
             Err(failure) => ("ERROR", Some(failure.message)),
         };
-        show::json(&Told { kind: format!("{ended}_{kind}"), topic, message, uuid, ..Told::default() })
+        show::json(&ChatEvent {
+            kind: format!("{ended}_{kind}"),
+            topic,
+            message,
+            uuid,
+            ..ChatEvent::default()
+        })
     }
 
-    async fn carry_out(&mut self, wish: Wish) -> Result<(), Failure> {
-        match wish {
-            Wish::User { username } if username.trim().is_empty() => Err(usage("a name is missing")),
-            Wish::User { username } => {
+    async fn carry_out(&mut self, request: Request) -> Result<(), Failure> {
+        match request {
+            Request::User { username } if username.trim().is_empty() => Err(usage("a name is missing")),
+            Request::User { username } => {
                 self.name = username;
                 Ok(())
             }
-            Wish::Subscribe { topic } => self.join(topic).await,
-            Wish::Unsubscribe { topic } => {
+            Request::Subscribe { topic } => self.join(topic).await,
+            Request::Unsubscribe { topic } => {
                 if !self.topics.unsubscribe(&filter(&topic)).await? {
                     return Err(usage(format!("you are not in {topic}")));
                 }
@@ -188,11 +194,13 @@ impl Chat {
                 }
                 Ok(())
             }
-            Wish::Send { topic, .. } if topic.is_empty() => Err(usage("you are in no room: /join one first")),
-            Wish::Send { topic, .. } if !self.rooms.contains(&topic) => {
+            Request::Send { topic, .. } if topic.is_empty() => {
+                Err(usage("you are in no room: /join one first"))
+            }
+            Request::Send { topic, .. } if !self.rooms.contains(&topic) => {
                 Err(usage(format!("you are not in {topic:?}: /join it first")))
             }
-            Wish::Send { topic, message } => self.send(topic, message).await,
+            Request::Send { topic, message } => self.send(topic, message).await,
         }
     }
 
@@ -215,16 +223,16 @@ impl Chat {
         // Participants who join later get retained messages in the order of their topics. The time in the topic makes that the order of
         // sending.
         let topic = format!("chat/{room}/{now:013}-{}", self.id);
-        let told = Told {
+        let event = ChatEvent {
             kind: NEW_MESSAGE.to_owned(),
             topic: Some(room),
             username: Some(self.name.clone()),
             message: Some(message),
             timestamp: Some(now),
-            ..Told::default()
+            ..ChatEvent::default()
         };
-        let payload = serde_json::to_vec(&told).map_err(|error| Failure::new(FAILED, error))?;
-        let properties = Properties::default().with_number(Key::MessageExpiry, KEPT_S);
+        let payload = serde_json::to_vec(&event).map_err(|error| Failure::new(FAILED, error))?;
+        let properties = Properties::default().with_number(Key::MessageExpiry, RETENTION_S);
         Ok(self.topics.publish(&topic, Bytes::from(payload), true, properties).await?)
     }
 
@@ -237,30 +245,30 @@ impl Chat {
         if !message.is_kept && message.topic.ends_with(&self.id) {
             return Ok(());
         }
-        let Some(told) = heard(message, self.lost) else { return Ok(()) };
+        let Some(event) = read_message(message, self.lost) else { return Ok(()) };
         self.lost = 0;
         if self.json {
-            return show::json(&told);
+            return show::json(&event);
         }
         // Messages are at most some minutes old, so the day is left out.
-        let unix_s = told.timestamp.unwrap_or_default() / 1000;
+        let unix_s = event.timestamp.unwrap_or_default() / 1000;
         let (hour, minute) = local_time::hour_and_minute(unix_s).unwrap_or_default();
-        let [room, name, text] = [told.topic, told.username, told.message].map(Option::unwrap_or_default);
+        let [room, name, text] = [event.topic, event.username, event.message].map(Option::unwrap_or_default);
         show::line(&format!("{hour:02}:{minute:02}  {room}  {name}: {text}"))
     }
 }
 
 /// Reads a message from another participant, before which `lost` messages are missing. Any client can publish any JSON there, so neither
 /// type nor room are taken from it.
-fn heard(message: &Message, lost: u64) -> Option<Told> {
-    let told: Told = serde_json::from_slice(&message.payload).ok()?;
+fn read_message(message: &Message, lost: u64) -> Option<ChatEvent> {
+    let event: ChatEvent = serde_json::from_slice(&message.payload).ok()?;
     let room = message.topic.split('/').nth(1)?.to_owned();
-    Some(Told { kind: NEW_MESSAGE.to_owned(), topic: Some(room), uuid: None, lost: Some(lost), ..told })
+    Some(ChatEvent { kind: NEW_MESSAGE.to_owned(), topic: Some(room), uuid: None, lost: Some(lost), ..event })
 }
 
 /// The answer to a program's line that cannot be parsed.
-fn unread(line: &str) -> Told {
-    let Broken { kind, uuid } = serde_json::from_str(line).unwrap_or_default();
+fn parse_error(line: &str) -> ChatEvent {
+    let InvalidLine { kind, uuid } = serde_json::from_str(line).unwrap_or_default();
     let (kind, message) = match kind.as_str() {
         "USER" => ("ERROR_USER", "username is missing"),
         "SUBSCRIBE" => ("ERROR_SUBSCRIBE", "topic is missing"),
@@ -268,20 +276,20 @@ fn unread(line: &str) -> Told {
         "SEND" => ("ERROR_SEND", "topic or message is missing"),
         _ => ("ERROR", "no JSON with the type USER, SUBSCRIBE, UNSUBSCRIBE or SEND"),
     };
-    Told { kind: kind.to_owned(), message: Some(message.to_owned()), uuid, ..Told::default() }
+    ChatEvent { kind: kind.to_owned(), message: Some(message.to_owned()), uuid, ..ChatEvent::default() }
 }
 
 /// Parses a line that a person has typed; `None` if it is an unknown command.
-fn wish(line: &str, room: &str) -> Option<Wish> {
+fn parse_request(line: &str, room: &str) -> Option<Request> {
     let Some(command) = line.strip_prefix('/') else {
-        return Some(Wish::Send { topic: room.to_owned(), message: line.to_owned() });
+        return Some(Request::Send { topic: room.to_owned(), message: line.to_owned() });
     };
     let (command, about) = command.split_once(' ')?;
     let about = about.trim().to_owned();
     Some(match command {
-        "name" => Wish::User { username: about },
-        "join" => Wish::Subscribe { topic: about },
-        "leave" => Wish::Unsubscribe { topic: about },
+        "name" => Request::User { username: about },
+        "join" => Request::Subscribe { topic: about },
+        "leave" => Request::Unsubscribe { topic: about },
         _ => return None,
     })
 }
@@ -301,18 +309,18 @@ mod tests {
     /// People type commands, programs send the same as JSON.
     #[test]
     fn typed_and_sent() {
-        let typed = |line| wish(line, "lobby");
-        let send = Wish::Send { topic: "lobby".into(), message: "hello / all".into() };
+        let typed = |line| parse_request(line, "lobby");
+        let send = Request::Send { topic: "lobby".into(), message: "hello / all".into() };
         assert_eq!(typed("hello / all"), Some(send));
-        assert_eq!(typed("/join hall "), Some(Wish::Subscribe { topic: "hall".into() }));
+        assert_eq!(typed("/join hall "), Some(Request::Subscribe { topic: "hall".into() }));
         assert_eq!([typed("/join"), typed("/dance now")], [None, None]);
         let line: Line = serde_json::from_str(r#"{"type":"USER","username":"anna","uuid":"7"}"#).unwrap();
-        assert_eq!((line.wish, line.uuid.as_deref()), (Wish::User { username: "anna".into() }, Some("7")));
-        let told = Told { kind: "OK_USER".into(), ..Told::default() };
-        assert_eq!(serde_json::to_string(&told).unwrap(), r#"{"type":"OK_USER"}"#);
-        let told = unread(r#"{"type":"SEND","topic":"lobby","uuid":"8"}"#);
-        assert_eq!((&*told.kind, told.uuid.as_deref()), ("ERROR_SEND", Some("8")));
-        assert_eq!(unread("hello").kind, "ERROR");
+        assert_eq!((line.wish, line.uuid.as_deref()), (Request::User { username: "anna".into() }, Some("7")));
+        let event = ChatEvent { kind: "OK_USER".into(), ..ChatEvent::default() };
+        assert_eq!(serde_json::to_string(&event).unwrap(), r#"{"type":"OK_USER"}"#);
+        let event = parse_error(r#"{"type":"SEND","topic":"lobby","uuid":"8"}"#);
+        assert_eq!((&*event.kind, event.uuid.as_deref()), ("ERROR_SEND", Some("8")));
+        assert_eq!(parse_error("hello").kind, "ERROR");
     }
 
     /// Programs learn from each message how many are missing before it. No message can pose as an answer, or as a message of another room.
@@ -321,9 +329,9 @@ mod tests {
         let said = r#"{"type":"OK_SEND","topic":"hall","username":"ben","message":"hello","uuid":"1"}"#;
         let (topic, payload) = ("chat/lobby/1-b".to_owned(), Bytes::from_static(said.as_bytes()));
         let message = Message { topic, payload, from: None, is_kept: false, lost: 0 };
-        let told = serde_json::to_string(&heard(&message, 3).unwrap()).unwrap();
+        let event = serde_json::to_string(&read_message(&message, 3).unwrap()).unwrap();
         let expected =
             r#"{"type":"NEW_MESSAGE","topic":"lobby","username":"ben","message":"hello","lost":3}"#;
-        assert_eq!(told, expected);
+        assert_eq!(event, expected);
     }
 }

@@ -3,7 +3,7 @@
 use gossamer_proto::v1::Description;
 
 /// Clocks that differ by no more than this count as equal.
-pub(super) const EVEN_MS: u64 = 1000;
+pub(super) const TOLERANCE_MS: u64 = 1000;
 
 /// A machine's clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,8 +53,8 @@ pub(super) fn worst(clocks: &[Clock]) -> Option<Drift> {
 
 impl Drift {
     /// Whether the difference is too small to matter.
-    pub(super) fn is_even(&self) -> bool {
-        self.ahead_ms.unsigned_abs() <= EVEN_MS
+    pub(super) fn is_negligible(&self) -> bool {
+        self.ahead_ms.unsigned_abs() <= TOLERANCE_MS
     }
 
     /// The consequences of this drift. Lifecycle rules need all clocks to be within 1 minute, most receivers of hooks within 5 minutes, and
@@ -92,7 +92,7 @@ mod tests {
         assert_eq!(worst_of(&[1_000_000, 1_000_100, 400_000]), Some(("2".to_owned(), -600_000)));
         assert_eq!(worst_of(&[1_000_000, 9_000_000, 1_000_050]), Some(("1".to_owned(), 7_999_950)));
         assert_eq!(worst_of(&[0, u64::MAX / 2]).map(|(whose, _)| whose), Some("0".to_owned()));
-        assert!(Drift { whose: String::new(), ahead_ms: -1000 }.is_even());
+        assert!(Drift { whose: String::new(), ahead_ms: -1000 }.is_negligible());
         assert_eq!(Drift { whose: String::new(), ahead_ms: -1250 }.distance(), "1.2 s behind");
         let harm = |ahead_ms| Drift { whose: String::new(), ahead_ms }.harm();
         assert!(!harm(-60_000).contains("rules") && harm(-1_000_000).contains("S3"));

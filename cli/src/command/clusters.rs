@@ -13,7 +13,7 @@ use crate::failure::Failure;
 use crate::show::{self, table, tell};
 
 /// How long a cluster may take to answer before it counts as unreachable.
-pub(super) const ANSWERS: Duration = Duration::from_secs(2);
+pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A cluster in JSON. Fields are only ever added.
 #[derive(Serialize)]
@@ -85,9 +85,9 @@ pub(super) async fn reach(
 ) -> Result<(Client, Duration), String> {
     let client = abroad::in_cluster(common, own.clone(), known, &cluster.name);
     let client = client.map_err(|failure| failure.message)?;
-    client.reach(ANSWERS).await?;
+    client.reach(ANSWER_TIMEOUT).await?;
     let began = Instant::now();
-    client.reach(ANSWERS).await?;
+    client.reach(ANSWER_TIMEOUT).await?;
     Ok((client, began.elapsed()))
 }
 

@@ -153,7 +153,7 @@ pub(super) fn on_page(info: SettingInfo) -> gossamer_web::Setting {
 }
 
 /// Reads a value that was typed on the page. An empty one stands for the default.
-pub(super) fn understood(key: &str, value: &str) -> Result<Change, Failure> {
+pub(super) fn parse_change(key: &str, value: &str) -> Result<Change, Failure> {
     let is_default = value.trim().is_empty();
     if let Some(setting) = TextSetting::of_key(key) {
         if setting == TextSetting::RegistryKey && !is_default {

@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::node::{self, until_signal};
-use super::page::Terms;
+use super::page::PageOptions;
 use super::{broker, client_of, page, queue, s3, status};
 use crate::args::{Common, Dev, Mqtt, MqttAt};
 use crate::failure::{FAILED, Failure};
@@ -71,7 +71,7 @@ async fn serve(
     let near = Arc::default();
     servers.spawn(gateway.serve(world.clone(), addr.clone(), Trust::Loopback, near, shutdown.clone()));
     let mut config = queue_server::Config::new(world.clone(), dir.join("queue-server"), "dev".to_owned());
-    page::add(&mut config, addr.clone(), Trust::Loopback, Terms::default(), &shutdown)?;
+    page::add(&mut config, addr.clone(), Trust::Loopback, PageOptions::default(), &shutdown)?;
     servers.spawn(queue::serve(config, grpc, http, shutdown.clone()));
     for number in 1..=nodes {
         let folder: PathBuf = dir.join(format!("node-{number}"));

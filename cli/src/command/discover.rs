@@ -12,7 +12,7 @@ use crate::failure::{Failure, REFUSED};
 use crate::{credentials, place, show, whereabouts};
 
 /// How many events may wait to be printed.
-const EVENTS: usize = 4096;
+const MAX_PENDING_EVENTS: usize = 4096;
 
 /// A queue server in JSON. Fields are only ever added.
 #[derive(Serialize)]
@@ -31,7 +31,7 @@ pub(super) async fn run(common: &Common, discover: Discover) -> Result<(), Failu
     };
     // Discovery cannot authenticate datagrams with a client's key, only with the cluster's token.
     let token = token.filter(|token| token.client().is_none());
-    let (events, mut heard) = mpsc::channel(EVENTS);
+    let (events, mut heard) = mpsc::channel(MAX_PENDING_EVENTS);
     let config = discovery::Config {
         events: discover.explain.then_some(events),
         listen: discover.explain && token.is_some(),

@@ -154,16 +154,16 @@ pub(super) async fn run(common: &Common, action: DripAction) -> Result<(), Failu
             let (client, key, value) = (client(common, &at)?, key(&name)?, parsed(&value)?);
             let ttl_ms = ttl.map(|ttl| ttl.as_millis() as u64);
             let only_if = if if_absent { If::Absent } else { If::Any };
-            let version = client.put(&key, value, ttl_ms, only_if).await.map_err(unwritten)?;
+            let version = client.put(&key, value, ttl_ms, only_if).await.map_err(write_failure)?;
             if common.json { show::json(&Written { key: &name, version }) } else { Ok(()) }
         }
         DripAction::Rm { at, name } => {
-            let removed = client(common, &at)?.remove(&key(&name)?, If::Any).await.map_err(unwritten)?;
+            let removed = client(common, &at)?.remove(&key(&name)?, If::Any).await.map_err(write_failure)?;
             let version = removed.ok_or_else(|| missing(&name))?;
             if common.json { show::json(&Written { key: &name, version }) } else { Ok(()) }
         }
         DripAction::Ls { at, prefix } => {
-            let entries = client(common, &at)?.list(&prefix).await.map_err(unread)?;
+            let entries = client(common, &at)?.list(&prefix).await.map_err(read_failure)?;
             entries.iter().try_for_each(|entry| match common.json {
                 true => show::json(entry),
                 false => show::line(entry.key.as_str()),
@@ -172,7 +172,7 @@ pub(super) async fn run(common: &Common, action: DripAction) -> Result<(), Failu
         DripAction::State { at } => {
             // Nodes answer this to any client, so other machines may be asked without a key.
             let client = client_of(&Secrets::read(&at.access, None)?, &at.at);
-            let here = client.state().await.map_err(unread)?;
+            let here = client.state().await.map_err(read_failure)?;
             if common.json {
                 return show::json(&here);
             }
@@ -186,7 +186,7 @@ pub(super) async fn run(common: &Common, action: DripAction) -> Result<(), Failu
             lines(&rows.map(|(name, value)| vec![name.to_owned(), value]))
         }
         DripAction::Peers { at } => {
-            let peers = client(common, &at)?.peers().await.map_err(unread)?;
+            let peers = client(common, &at)?.peers().await.map_err(read_failure)?;
             if common.json {
                 return peers.iter().try_for_each(show::json);
             }
@@ -200,14 +200,15 @@ pub(super) async fn run(common: &Common, action: DripAction) -> Result<(), Failu
         DripAction::Sign { at, method, path, body } => {
             let method = method.to_ascii_uppercase().parse::<Method>();
             let method = method.map_err(|error| Failure::new(USAGE, error))?;
-            let token = client(common, &at)?.sign(method, &path, body.as_bytes()).await.map_err(unread)?;
+            let token =
+                client(common, &at)?.sign(method, &path, body.as_bytes()).await.map_err(read_failure)?;
             show::line(&token)
         }
     }
 }
 
 async fn get(common: &Common, client: &Client, key: &Key) -> Result<(), Failure> {
-    let entry = client.get(key).await.map_err(unread)?.ok_or_else(|| missing(key.as_str()))?;
+    let entry = client.get(key).await.map_err(read_failure)?.ok_or_else(|| missing(key.as_str()))?;
     if common.json {
         return show::json(&entry);
     }
@@ -255,15 +256,15 @@ fn missing(name: &str) -> Failure {
 }
 
 /// The failure to report for a read.
-fn unread(error: ClientError) -> Failure {
+fn read_failure(error: ClientError) -> Failure {
     match error {
         ClientError::Call(_) => Failure::client(Kind::Unavailable, error),
-        error => unwritten(error),
+        error => write_failure(error),
     }
 }
 
 /// The failure to report for a write, whose outcome may be unknown.
-fn unwritten(error: ClientError) -> Failure {
+fn write_failure(error: ClientError) -> Failure {
     let kind = match &error {
         ClientError::Call(CallError::Broken(..) | CallError::Silent(..)) => Kind::Unknown,
         ClientError::Call(_) | ClientError::NoNode => Kind::Unavailable,

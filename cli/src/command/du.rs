@@ -12,7 +12,7 @@ use crate::show::output::Output;
 use crate::show::size;
 
 /// Width of the column for `10,000,000 files`.
-const FILES: usize = 16;
+const FILES_WIDTH: usize = 16;
 
 /// A line in JSON.
 #[derive(Serialize)]
@@ -72,6 +72,6 @@ impl Lines {
         let (width, size) = (size::width(self.bytes), size::of(size, self.bytes));
         // Keeps the figures aligned although `1 file` lacks the `s`.
         let files = size::files(files) + if files == 1 { " " } else { "" };
-        self.out.line(&format!("{size:>width$}  {files:>FILES$}  {name}"))
+        self.out.line(&format!("{size:>width$}  {files:>FILES_WIDTH$}  {name}"))
     }
 }

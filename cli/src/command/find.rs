@@ -14,10 +14,10 @@ use crate::pattern::Pattern;
 use crate::show::output::Output;
 
 /// Characters that turn a word into a pattern.
-const WILD: [char; 3] = ['*', '?', '['];
+const WILDCARDS: [char; 3] = ['*', '?', '['];
 
 pub(super) async fn run(common: &Common, find: Find) -> Result<(), Failure> {
-    let wanted = Wanted::new(&find.pattern)?;
+    let wanted = NameFilter::new(&find.pattern)?;
     let own = own_client(common).await?;
     let (mut found, mut silent) = (false, Vec::new());
     if find.global {
@@ -68,7 +68,7 @@ async fn answering(
 async fn one(
     common: &Common,
     client: &Client,
-    wanted: &Wanted<'_>,
+    wanted: &NameFilter<'_>,
     place: Option<&str>,
 ) -> Result<bool, Failure> {
     let mut leaves = Leaves::new(client, wanted.beginning());
@@ -99,7 +99,7 @@ fn print(out: &mut Output, common: &Common, info: &Info) -> Result<(), Failure> 
 
 /// What a name must match.
 #[derive(Debug)]
-enum Wanted<'a> {
+enum NameFilter<'a> {
     /// The name contains this.
     Word(&'a str),
     /// The last part of the name matches.
@@ -108,40 +108,40 @@ enum Wanted<'a> {
     Whole(Pattern, &'a str),
 }
 
-impl<'a> Wanted<'a> {
+impl<'a> NameFilter<'a> {
     fn new(given: &'a str) -> Result<Self, Failure> {
         let usage = |why: String| Failure::new(USAGE, format!("{given:?}: {why}"));
-        let Some(wild) = given.find(WILD) else {
+        let Some(wild) = given.find(WILDCARDS) else {
             return if given.is_empty() {
                 Err(usage("an empty pattern".into()))
             } else {
-                Ok(Wanted::Word(given))
+                Ok(NameFilter::Word(given))
             };
         };
         let pattern = Pattern::new(given)
             .map_err(|error| usage(format!("{} at character {}", error.msg, error.pos + 1)))?;
         if !given.contains('/') {
-            return Ok(Wanted::Last(pattern));
+            return Ok(NameFilter::Last(pattern));
         }
         let beginning = &given[..wild];
         name::check_prefix(beginning).map_err(|error| usage(error.to_string()))?;
-        Ok(Wanted::Whole(pattern, beginning))
+        Ok(NameFilter::Whole(pattern, beginning))
     }
 
     /// The beginning that all matching names share.
     fn beginning(&self) -> &str {
         match self {
-            Wanted::Word(_) | Wanted::Last(_) => "",
-            Wanted::Whole(_, beginning) => beginning,
+            NameFilter::Word(_) | NameFilter::Last(_) => "",
+            NameFilter::Whole(_, beginning) => beginning,
         }
     }
 
     /// Whether a name matches. Patterns ignore the slash at the end of a folder's name.
     fn fits(&self, name: &str) -> bool {
         match self {
-            Wanted::Word(word) => name.contains(word),
-            Wanted::Last(pattern) => pattern.fits(last_part(name)),
-            Wanted::Whole(pattern, _) => pattern.fits(name.strip_suffix('/').unwrap_or(name)),
+            NameFilter::Word(word) => name.contains(word),
+            NameFilter::Last(pattern) => pattern.fits(last_part(name)),
+            NameFilter::Whole(pattern, _) => pattern.fits(name.strip_suffix('/').unwrap_or(name)),
         }
     }
 }
@@ -167,10 +167,10 @@ mod tests {
             ("**/e.*", "abc/.hidden/e.jpg", true),
             ("abc/**/d", "abc/x/d/", true),
         ] {
-            assert_eq!(Wanted::new(pattern).unwrap().fits(name), fits, "{pattern} {name}");
+            assert_eq!(NameFilter::new(pattern).unwrap().fits(name), fits, "{pattern} {name}");
         }
-        assert_eq!(Wanted::new("abc/d*/e").unwrap().beginning(), "abc/d");
-        assert_eq!(Wanted::new("*.jpg").unwrap().beginning(), "");
+        assert_eq!(NameFilter::new("abc/d*/e").unwrap().beginning(), "abc/d");
+        assert_eq!(NameFilter::new("*.jpg").unwrap().beginning(), "");
     }
 
     /// A bad pattern is a usage error, and the message says where the mistake is.
@@ -179,7 +179,7 @@ mod tests {
         for (pattern, why) in
             [("", "empty"), ("a**", "at character"), ("a/[x", "at character 3"), ("/a*", "slash")]
         {
-            let failure = Wanted::new(pattern).unwrap_err();
+            let failure = NameFilter::new(pattern).unwrap_err();
             assert!(failure.code == USAGE && failure.message.contains(why), "{}", failure.message);
         }
     }

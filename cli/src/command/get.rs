@@ -14,7 +14,7 @@ use super::{File, client, full_entry, full_name, put};
 use crate::args::{Common, Get};
 use crate::failure::{FAILED, Failure, NOT_FOUND, USAGE, combine};
 use crate::here;
-use crate::many::{Failures, LOOKED_AT};
+use crate::many::{Failures, LOOKUP_CONCURRENCY};
 use crate::question;
 use crate::show::progress::Bar;
 use crate::show::{self, size, tell};
@@ -168,11 +168,11 @@ async fn many(common: &Common, names: &[String], to: Option<PathBuf>, get: &Get)
     let _looking = Bar::looking(common.quiet);
     let (client, options, to) = (&client, &options, to.as_deref());
     let planned = names.iter().map(|given| planned(client, given, to, options, get.tree.recursive));
-    let planned: Vec<_> = stream::iter(planned).buffered(LOOKED_AT).collect().await;
+    let planned: Vec<_> = stream::iter(planned).buffered(LOOKUP_CONCURRENCY).collect().await;
     let (mut failures, mut plans, mut targets) = (Failures::default(), Vec::new(), Vec::new());
     for (name, planned) in names.iter().zip(planned) {
         match planned {
-            Ok(Planned { plan, target, problems }) => {
+            Ok(PlannedCopy { plan, target, problems }) => {
                 failures.append(problems);
                 targets.push(target);
                 plans.push(plan);
@@ -184,7 +184,7 @@ async fn many(common: &Common, names: &[String], to: Option<PathBuf>, get: &Get)
             Err(failure) => return Err(failure),
         }
     }
-    let taken = names::taken_for_one(&targets);
+    let taken = names::colliding_targets(&targets);
     for ((pair, plan), target) in plans.iter_mut().zip(&targets) {
         if let Some(why) = taken.get(target) {
             let file = plan.files.first().filter(|file| pair.here.join(&file.path) == *target);
@@ -199,7 +199,7 @@ async fn many(common: &Common, names: &[String], to: Option<PathBuf>, get: &Get)
 }
 
 /// The plan for one of several names.
-struct Planned {
+struct PlannedCopy {
     plan: (Pair, Plan),
     target: PathBuf,
     problems: Failures,
@@ -211,7 +211,7 @@ async fn planned(
     to: Option<&Path>,
     options: &Options,
     recursive: bool,
-) -> Result<Planned, Failure> {
+) -> Result<PlannedCopy, Failure> {
     let into = to.unwrap_or_else(|| Path::new("."));
     if name::is_folder(given) {
         if !recursive {
@@ -242,11 +242,11 @@ async fn folder(
     here: PathBuf,
     there: String,
     options: &Options,
-) -> Result<Planned, Failure> {
+) -> Result<PlannedCopy, Failure> {
     let (target, mut problems) = (here.clone(), Failures::default());
     let pair = Pair { here, there };
     let plan = survey::to_here(client, &pair, options, &mut problems).await?;
-    Ok(Planned { plan: (pair, plan), target, problems })
+    Ok(PlannedCopy { plan: (pair, plan), target, problems })
 }
 
 /// Plans one of several files, or a single one with -r. It goes into a folder; only a single file without -r may get
@@ -258,7 +258,7 @@ async fn file(
     into: &Path,
     options: &Options,
     recursive: bool,
-) -> Result<Planned, Failure> {
+) -> Result<PlannedCopy, Failure> {
     if !is_folder(into) {
         let (name, into) = (&info.name, into.display().to_string());
         let both = format!("{} {}", for_shell(name), for_shell(&into));
@@ -279,7 +279,7 @@ async fn file(
         }
         None => plan,
     };
-    Ok(Planned { plan: (pair, plan), target, problems })
+    Ok(PlannedCopy { plan: (pair, plan), target, problems })
 }
 
 /// The full name of a file to print, not of a folder.

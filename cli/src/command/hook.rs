@@ -10,7 +10,7 @@ use crate::show::{self, tell};
 
 /// A new hook in JSON. Fields are only ever added.
 #[derive(Serialize)]
-struct Made {
+struct NewHook {
     id: u64,
     secret: String,
 }
@@ -31,7 +31,7 @@ async fn add(common: &Common, given: &str, url: &str, list: bool) -> Result<(), 
     let added = client.add_hook(&prefix, typed::bare(url), list).await;
     let (id, secret) = added.map_err(|error| Failure::client(error.kind(), &error))?;
     if common.json {
-        return show::json(&Made { id, secret });
+        return show::json(&NewHook { id, secret });
     }
     if !common.quiet {
         tell!("gossamer: hook {id}. With this secret the receiver knows who posts; it is shown only now:");

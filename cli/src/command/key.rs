@@ -22,7 +22,7 @@ const DAY_MS: u64 = 24 * 3600 * 1000;
 
 /// A new key in JSON. Fields are only ever added.
 #[derive(Serialize)]
-struct Made<'a> {
+struct NewKey<'a> {
     name: &'a str,
     key: String,
     until: Option<String>,
@@ -118,7 +118,7 @@ async fn add(
     if common.json {
         let until = until_ms.map(size::time);
         let (id, secret) = login.as_ref().map(|(id, secret)| (*id, secret.as_str())).unzip();
-        show::json(&Made { name, key: key.to_string(), until, id, secret })?;
+        show::json(&NewKey { name, key: key.to_string(), until, id, secret })?;
     } else if let Some((id, secret)) = &login {
         tell!("The secret for {id}, which is shown only now:");
         show::line(secret)?;

@@ -6,7 +6,7 @@ use tokio::io::{AsyncBufRead, AsyncBufReadExt, BufReader, Stdin, stdin};
 use crate::failure::{FAILED, Failure};
 
 /// Bytes of a line that are kept. The longest message fits in, even if JSON writes each of its bytes as `\u001b`.
-const LINE_BYTES: usize = 8 * TOPIC_MESSAGE_BYTES;
+const MAX_LINE_BYTES: usize = 8 * TOPIC_MESSAGE_BYTES;
 
 pub(super) struct Lines<R> {
     input: R,
@@ -25,8 +25,8 @@ impl<R: AsyncBufRead + Unpin> Lines<R> {
         Lines { input, line: Vec::new() }
     }
 
-    /// The next line, without its end; `None` after the last one. What exceeds [`LINE_BYTES`] is left out. Nothing is lost if the call is
-    /// cancelled.
+    /// The next line, without its end; `None` after the last one. What exceeds [`MAX_LINE_BYTES`] is left out. Nothing is lost if the call
+    /// is cancelled.
     pub(super) async fn next(&mut self) -> Result<Option<Vec<u8>>, Failure> {
         loop {
             let arrived = self.input.fill_buf().await;
@@ -37,7 +37,7 @@ impl<R: AsyncBufRead + Unpin> Lines<R> {
             }
             let end = arrived.iter().position(|byte| *byte == b'\n');
             let part = &arrived[..end.unwrap_or(arrived.len())];
-            let room = LINE_BYTES - self.line.len();
+            let room = MAX_LINE_BYTES - self.line.len();
             self.line.extend_from_slice(&part[..part.len().min(room)]);
             let taken = part.len() + usize::from(end.is_some());
             self.input.consume(taken);
@@ -57,7 +57,7 @@ mod tests {
     /// Lines may be empty, contain any bytes, and end in two ways. The last one need not end. A very long one does not spoil the next.
     #[tokio::test]
     async fn any_bytes() {
-        let long = vec![b'x'; LINE_BYTES + 1];
+        let long = vec![b'x'; MAX_LINE_BYTES + 1];
         let input = [&b"a\n\n\xff\0\r\n"[..], &long, b"\nend"].concat();
         let mut lines = Lines::new(&*input);
         for expected in [&b"a"[..], b"", b"\xff\0", &long[1..], b"end"] {

@@ -12,7 +12,7 @@ use crate::show::output::Output;
 use crate::show::size;
 
 /// Width of a time.
-const TIME: usize = 20;
+const TIME_WIDTH: usize = 20;
 
 pub(super) async fn run(common: &Common, ls: Ls) -> Result<(), Failure> {
     let prefix = prefix::complete(ls.prefix.as_deref())?;
@@ -85,6 +85,6 @@ impl Lines {
 
     fn columns(&mut self, size: &str, time: &str, name: &str) -> Result<(), Failure> {
         let width = size::width(self.bytes);
-        self.out.line(&format!("{size:>width$}  {time:TIME$}  {name}"))
+        self.out.line(&format!("{size:>width$}  {time:TIME_WIDTH$}  {name}"))
     }
 }

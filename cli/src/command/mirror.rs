@@ -14,7 +14,7 @@ use crate::show::{self, tell};
 
 /// A new mirror in JSON. Fields are only ever added.
 #[derive(Serialize)]
-struct Made {
+struct NewMirror {
     id: u64,
 }
 
@@ -59,7 +59,7 @@ async fn add(common: &Common, typed: &args::Mirror) -> Result<(), Failure> {
     let id = own.add_mirror(&source, cluster, &target).await;
     let id = id.map_err(|error| Failure::client(error.kind(), &error))?;
     if common.json {
-        return show::json(&Made { id });
+        return show::json(&NewMirror { id });
     }
     if !common.quiet {
         tell!("gossamer: mirror {id}; `gossamer mirror ls` shows how far it is");

@@ -70,13 +70,13 @@ use tokio_util::sync::CancellationToken;
 
 use crate::args::{Arguments, Command, Common, Drip, DripAction, Node, NodeAction};
 use crate::failure::{FAILED, Failure, INTERRUPTED, TERMINATED, USAGE};
-use crate::show::progress::Waiting;
+use crate::show::progress::WaitReporter;
 use crate::{args, owner_only, show, whereabouts};
 
 /// How long a command may take to clean up after SIGTERM.
-const STOP_WITHIN: Duration = Duration::from_secs(3);
+const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 /// A brief command ends within this time, unless it has to wait.
-const BRIEF: Duration = Duration::from_millis(100);
+const BRIEF_COMMAND_TIME: Duration = Duration::from_millis(100);
 
 /// Whether the command is so short that a single thread is quickest: to start others and wake them for each message would take longer.
 pub(crate) fn is_brief(command: &Command) -> bool {
@@ -129,7 +129,7 @@ fn is_server(command: &Command) -> bool {
 }
 
 /// A token that SIGTERM cancels. A command that is blocked by a full output pipe does not notice, so the process exits
-/// after [`STOP_WITHIN`] in any case.
+/// after [`STOP_TIMEOUT`] in any case.
 fn terminated(is_brief: bool) -> Result<CancellationToken, Failure> {
     let listen = || signal(SignalKind::terminate());
     let terminate = listen().map_err(|error| Failure::new(FAILED, format!("signals: {error}")))?;
@@ -140,7 +140,7 @@ fn terminated(is_brief: bool) -> Result<CancellationToken, Failure> {
         // started only if the command turns out not to be brief.
         let heard = terminated.clone();
         tokio::spawn(async move {
-            tokio::time::sleep(BRIEF).await;
+            tokio::time::sleep(BRIEF_COMMAND_TIME).await;
             std::thread::spawn(move || -> io::Result<()> {
                 let runtime = Builder::new_current_thread().enable_all().build()?;
                 runtime.block_on(async {
@@ -153,11 +153,11 @@ fn terminated(is_brief: bool) -> Result<CancellationToken, Failure> {
     Ok(terminated)
 }
 
-/// Waits for SIGTERM, and ends the process [`STOP_WITHIN`] later.
+/// Waits for SIGTERM, and ends the process [`STOP_TIMEOUT`] later.
 async fn end_after(mut terminate: Signal, heard: CancellationToken) {
     if terminate.recv().await.is_some() {
         heard.cancel();
-        tokio::time::sleep(STOP_WITHIN).await;
+        tokio::time::sleep(STOP_TIMEOUT).await;
         std::process::exit(TERMINATED.into());
     }
 }
@@ -259,7 +259,7 @@ async fn own_client(common: &Common) -> Result<Client, Failure> {
 
 /// A client for these queue servers.
 fn client_of(common: &Common, queues: Vec<String>, trust: Trust) -> Result<Client, Failure> {
-    let progress = Arc::new(Waiting::new(common.quiet));
+    let progress = Arc::new(WaitReporter::new(common.quiet));
     let config = Config { trust, own_threads: true, ..Config::new(World::real(), queues) };
     let config = Config { patience: common.timeout, progress, ..config };
     Client::new(config).map_err(|error| whereabouts::refused(common, &error))
@@ -289,7 +289,7 @@ fn full_entry(given: &str) -> Result<String, Failure> {
 
 fn bad_name(given: &str, error: &NameError) -> Failure {
     // A very long name would hide the reason.
-    let (shown, rest) = match given.char_indices().nth(NAME_SHOWN) {
+    let (shown, rest) = match given.char_indices().nth(MAX_NAME_CHARS) {
         Some((end, _)) => (&given[..end], "…"),
         None => (given, ""),
     };
@@ -297,4 +297,4 @@ fn bad_name(given: &str, error: &NameError) -> Failure {
 }
 
 /// Characters of a bad name that are repeated in the error.
-const NAME_SHOWN: usize = 60;
+const MAX_NAME_CHARS: usize = 60;

@@ -23,7 +23,7 @@ use crate::args::{Common, Mqtt, MqttAt, Node, Rise, Tuning};
 use crate::credentials::{self, machine, members};
 use crate::failure::{FAILED, Failure, INTERRUPTED, REFUSED};
 use crate::folders::{self, Server};
-use crate::remembered::Remembered;
+use crate::remembered::HintFile;
 use crate::show::tell;
 use crate::{here, lan, notify, owner_only, place, whereabouts};
 
@@ -66,7 +66,7 @@ pub(super) async fn run(common: &Common, args: Node) -> Result<(), Failure> {
     let shutdown = CancellationToken::new();
     let (told, access, has_token) =
         (watch::Sender::default(), watch::Sender::default(), trust.token().is_some());
-    let ask = lan::Ask {
+    let options = lan::SearchOptions {
         trust: trust.clone(),
         tokens: members::follow(&dir, &trust, &access),
         announce: None,
@@ -75,11 +75,11 @@ pub(super) async fn run(common: &Common, args: Node) -> Result<(), Failure> {
         told: if has_token { told.subscribe() } else { watch::Sender::default().subscribe() },
         advertise,
         search: common.queue.is_empty(),
-        remembered: has_token.then(|| Remembered::of_server(&dir)),
+        remembered: has_token.then(|| HintFile::of_server(&dir)),
     };
-    let known = lan::search(ask, &shutdown).await;
+    let network = lan::search(options, &shutdown).await;
     let mut config = Config::new(world, Vec::new(), String::new());
-    (config.queues, config.advertise, config.trust) = (known.queues, known.host, trust);
+    (config.queues, config.advertise, config.trust) = (network.queues, network.host, trust);
     (config.own_queues, config.told, config.access, config.drip) = (fixed, told, access, member);
     tune(&mut config, &args.tuning);
     folders::note_member(&config, &dir);
@@ -99,12 +99,12 @@ pub(super) fn open(world: &World, dir: &Path, rise: Rise) -> Result<Folder, Fail
         }
         Ok(folder)
     });
-    opened.map_err(|error| unopened(&error))
+    opened.map_err(|error| open_failure(&error))
 }
 
 /// The failure for a data folder that cannot be opened. It says what to do. The exit code is [`REFUSED`] if only a newer program can open
 /// the folder.
-fn unopened(error: &FolderError) -> Failure {
+fn open_failure(error: &FolderError) -> Failure {
     let next = match error {
         FolderError::Newer { .. } => return Failure::new(REFUSED, error),
         FolderError::Io(_, why) if is_full(why) => "; make some room on its disk",
@@ -171,7 +171,7 @@ pub(super) fn absolute(dir: std::path::PathBuf) -> Result<std::path::PathBuf, Fa
 }
 
 /// How long a server may take to stop cleanly.
-const STOP_WITHIN: Duration = Duration::from_secs(20);
+const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Whether the server was started with `nohup`, to outlive its terminal. Watching SIGHUP would end that protection.
 fn is_hangup_ignored() -> bool {
@@ -208,8 +208,8 @@ pub(super) async fn until_signal(
         ended = serving => ended?,
         _ = interrupt.recv() => return Err(Failure::new(INTERRUPTED, "stopped at once")),
         _ = terminate.recv() => return Err(Failure::new(FAILED, "stopped at once")),
-        () = tokio::time::sleep(STOP_WITHIN) => {
-            return Err(Failure::new(FAILED, format!("did not stop within {STOP_WITHIN:?}")));
+        () = tokio::time::sleep(STOP_TIMEOUT) => {
+            return Err(Failure::new(FAILED, format!("did not stop within {STOP_TIMEOUT:?}")));
         }
     }
     if code == 0 { Ok(()) } else { Err(Failure::new(code, "")) }
@@ -243,7 +243,7 @@ mod tests {
             (failed(io::ErrorKind::ReadOnlyFilesystem), FAILED, "mounted for writing"),
             (failed(io::ErrorKind::PermissionDenied), FAILED, "change its owner"),
         ] {
-            let failure = unopened(&error);
+            let failure = open_failure(&error);
             assert!(failure.code == code && failure.message.contains(next), "{failure:?}");
         }
     }

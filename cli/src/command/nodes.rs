@@ -104,12 +104,12 @@ pub(super) fn host_name(report: &NodeReport) -> Option<String> {
 }
 
 /// Every node sends several heartbeats in this time.
-pub(super) const HEARD_MS: u64 = 10_000;
+pub(super) const SILENCE_TIMEOUT_MS: u64 = 10_000;
 /// Column headings; the last two columns are shown with `-v` only.
-const HEAD: [&str; 10] =
+const HEADINGS: [&str; 10] =
     ["ID", "ROLE", "ADDRESS", "LAG", "READS", "MISSING", "STORED", "FREE", "PID", "VERSION"];
 /// Columns that hold numbers.
-const NUMBERS: [usize; 7] = [0, 3, 4, 5, 6, 7, 8];
+const NUMBER_COLUMNS: [usize; 7] = [0, 3, 4, 5, 6, 7, 8];
 
 pub(super) async fn run(common: &Common, args: args::Nodes) -> Result<(), Failure> {
     let client = client(common).await?;
@@ -126,7 +126,7 @@ pub(super) async fn run(common: &Common, args: args::Nodes) -> Result<(), Failur
         let id = state.report.as_ref().map_or(0, |report| report.id);
         // A barred node takes no part; it sends heartbeats only to say that it is barred.
         let is_barred = state.report.as_ref().is_some_and(|report| report.barred() != Barred::NotBarred)
-            && state.age_ms < HEARD_MS;
+            && state.age_ms < SILENCE_TIMEOUT_MS;
         state.connected || is_barred || members.is_empty() || members.contains(&id)
     };
     let states = description.nodes.into_iter().filter(there);
@@ -140,8 +140,8 @@ pub(super) async fn run(common: &Common, args: args::Nodes) -> Result<(), Failur
         return nodes.iter().try_for_each(show::json);
     }
     let verbose = common.verbose > 0;
-    let shown = if verbose { HEAD.len() } else { HEAD.len() - 2 };
-    let mut rows = vec![HEAD[..shown].iter().map(|&head| head.to_owned()).collect()];
+    let shown = if verbose { HEADINGS.len() } else { HEADINGS.len() - 2 };
+    let mut rows = vec![HEADINGS[..shown].iter().map(|&head| head.to_owned()).collect()];
     rows.extend(nodes.iter().map(|node| node.row(args.bytes, verbose)));
-    table::lines(&rows, &NUMBERS).iter().try_for_each(|line| show::line(line))
+    table::lines(&rows, &NUMBER_COLUMNS).iter().try_for_each(|line| show::line(line))
 }

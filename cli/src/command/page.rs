@@ -19,7 +19,7 @@ use crate::failure::{FAILED, Failure};
 
 /// How browsers on other machines reach the page, and whether people may sign in there.
 #[derive(Default)]
-pub(super) struct Terms {
+pub(super) struct PageOptions {
     /// The name under which others reach this machine, if the user has given one.
     pub(super) advertise: Option<String>,
     pub(super) certificate: Option<Arc<Certificate>>,
@@ -29,13 +29,13 @@ pub(super) struct Terms {
 
 /// Lets a queue server serve the page, which reaches the cluster through the queue server at `queue`.
 pub(super) fn add(
-    door: &mut queue_server::Config,
+    queue_config: &mut queue_server::Config,
     queue: String,
     trust: Trust,
-    terms: Terms,
+    page_options: PageOptions,
     shutdown: &CancellationToken,
 ) -> Result<(), Failure> {
-    let Terms { advertise, certificate, plain } = terms;
+    let PageOptions { advertise, certificate, plain } = page_options;
     let page = Page::new(gossamer_web::Config {
         client: Config { trust, own_threads: true, ..Config::new(World::real(), vec![queue]) },
         words: Arc::new(CommandLine),
@@ -44,8 +44,8 @@ pub(super) fn add(
         has_certificate: certificate.is_some(),
     });
     let page = Arc::new(page.map_err(|error| Failure::new(FAILED, error))?);
-    door.pages = Some(page.clone());
-    door.certificate = certificate;
+    queue_config.pages = Some(page.clone());
+    queue_config.certificate = certificate;
     tokio::spawn(shutdown.clone().run_until_cancelled_owned(async move { Box::pin(page.run()).await }));
     Ok(())
 }
@@ -69,7 +69,7 @@ impl Words for CommandLine {
     }
 
     fn change(&self, name: &str, value: &str) -> Result<Change, String> {
-        config::understood(name, value).map_err(|failure| failure.message)
+        config::parse_change(name, value).map_err(|failure| failure.message)
     }
 
     fn rights(&self, typed: &TypedRights) -> Result<Vec<(String, Rights)>, String> {

@@ -15,7 +15,7 @@ use crate::show::tell;
 
 /// The results in JSON. Fields are only ever added.
 #[derive(Serialize)]
-struct Shown<'a> {
+struct PingReport<'a> {
     clusters: Vec<PingedCluster<'a>>,
     /// Clusters that did not answer.
     skipped: Vec<Skipped<'a>>,
@@ -63,7 +63,7 @@ pub(super) async fn run(common: &Common, ping: Ping) -> Result<(), Failure> {
         visited: Vec::new(),
     };
     // Connects beforehand, as the time for that is not to be measured.
-    let _ = client.reach(super::clusters::ANSWERS).await;
+    let _ = client.reach(super::clusters::ANSWER_TIMEOUT).await;
     let sent = Instant::now();
     let mut pinged = client.ping(wanted).await.map_err(|error| Failure::client(error.kind(), &error))?;
     if let Some(first) = pinged.clusters.first_mut() {
@@ -78,8 +78,8 @@ pub(super) async fn run(common: &Common, ping: Ping) -> Result<(), Failure> {
     end(&pinged, &ping)
 }
 
-fn shown(pinged: &Pinged, max_hops: u32, total_ms: f64) -> Shown<'_> {
-    Shown {
+fn shown(pinged: &Pinged, max_hops: u32, total_ms: f64) -> PingReport<'_> {
+    PingReport {
         clusters: pinged.clusters.iter().map(cluster).collect(),
         skipped: pinged
             .silent

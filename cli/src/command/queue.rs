@@ -10,8 +10,8 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::node::{absolute, until_signal};
-use super::page::Terms;
-use super::registry::Told;
+use super::page::PageOptions;
+use super::registry::RegistrySettings;
 use super::{client_of, page};
 use crate::args::{Common, Queue};
 use crate::credentials::{self, machine, members};
@@ -22,7 +22,7 @@ use crate::{lan, notify, owner_only, place};
 
 pub(super) async fn run(common: &Common, queue: Queue) -> Result<(), Failure> {
     let world = World::real();
-    let told = Told::of(&queue.abroad)?;
+    let registry = RegistrySettings::of(&queue.abroad)?;
     let dir = match queue.dir {
         Some(dir) => absolute(dir)?,
         None => place::base()?.join("queue-server"),
@@ -46,7 +46,7 @@ pub(super) async fn run(common: &Common, queue: Queue) -> Result<(), Failure> {
     if let Some(token) = trust.token() {
         // A queue server with a token always joins a cluster: `up` founds them.
         config.cluster = Cluster::Join { name: token.name().to_owned(), id: *token.cluster() };
-        let ask = lan::Ask {
+        let options = lan::SearchOptions {
             trust: trust.clone(),
             tokens: members::follow(&config.dir, &trust, &config.access),
             announce: Some(grpc.addr()),
@@ -56,11 +56,11 @@ pub(super) async fn run(common: &Common, queue: Queue) -> Result<(), Failure> {
             search: true,
             remembered: None,
         };
-        config.metrics = lan::search(ask, &shutdown).await.counters.map(metrics);
+        config.metrics = lan::search(options, &shutdown).await.counters.map(metrics);
     }
     let own = SocketAddr::new(own_host(grpc.addr()), grpc.addr().port());
-    page::add(&mut config, own.to_string(), trust.clone(), Terms::default(), &shutdown)?;
-    tokio::spawn(told.tell(client_of(common, vec![own.to_string()], trust)?, shutdown.clone()));
+    page::add(&mut config, own.to_string(), trust.clone(), PageOptions::default(), &shutdown)?;
+    tokio::spawn(registry.tell(client_of(common, vec![own.to_string()], trust)?, shutdown.clone()));
     folders::note_queue(&config);
     tokio::spawn(notify::follow(config.standing.subscribe()));
     let serving = serve(config, grpc, http, shutdown.clone());

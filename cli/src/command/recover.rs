@@ -59,7 +59,7 @@ pub(super) async fn run(common: &Common, args: Recover) -> Result<(), Failure> {
     }
     check(&left, &args.lost)?;
     if !args.yes {
-        agreed(&left).await?;
+        confirm(&left).await?;
     }
     client.recover(&left).await.map_err(|error| Failure::client(error.kind(), &error))?;
     tell(common, &left, true)
@@ -85,13 +85,13 @@ fn check(left: &Left, named: &[String]) -> Result<(), Failure> {
             return Err(Failure::new(REFUSED, format!("{name} is not lost: it answers")));
         }
         if !left.lost.iter().any(|lost| is_meant(name, lost.node, lost.addr.as_deref())) {
-            let all: Vec<String> = left.lost.iter().map(told).collect();
+            let all: Vec<String> = left.lost.iter().map(describe_lost).collect();
             let why = format!("no voting machine {name} is silent; these are: {}", all.join(", "));
             return Err(Failure::new(USAGE, why));
         }
     }
     let is_named = |lost: &&Lost| named.iter().any(|name| is_meant(name, lost.node, lost.addr.as_deref()));
-    let others: Vec<String> = left.lost.iter().filter(|lost| !is_named(lost)).map(told).collect();
+    let others: Vec<String> = left.lost.iter().filter(|lost| !is_named(lost)).map(describe_lost).collect();
     if others.is_empty() {
         return Ok(());
     }
@@ -107,7 +107,7 @@ fn is_meant(name: &str, id: u64, addr: Option<&str>) -> bool {
     name.parse::<u64>() == Ok(id) || addr.is_some_and(|addr| addr == name || is_host(addr))
 }
 
-fn told(lost: &Lost) -> String {
+fn describe_lost(lost: &Lost) -> String {
     match &lost.addr {
         Some(addr) => format!("node {} (last at {addr})", lost.node),
         None => format!("node {}", lost.node),
@@ -115,8 +115,8 @@ fn told(lost: &Lost) -> String {
 }
 
 /// Asks on the terminal, and fails unless the user agrees.
-async fn agreed(left: &Left) -> Result<(), Failure> {
-    let lost: Vec<String> = left.lost.iter().map(told).collect();
+async fn confirm(left: &Left) -> Result<(), Failure> {
+    let lost: Vec<String> = left.lost.iter().map(describe_lost).collect();
     let meaning = format!(
         "what only {} had is given up for ever, and {}",
         lost.join(", "),
@@ -163,7 +163,7 @@ fn tell(common: &Common, left: &Left, recovered: bool) -> Result<(), Failure> {
         show::safe_line(&format!("here  node {} at {}: {}{chunks}", node.node, node.addr, entry(node.last)))?;
     }
     for lost in &left.lost {
-        show::safe_line(&format!("lost  {}: {}", told(lost), entry(lost.confirmed)))?;
+        show::safe_line(&format!("lost  {}: {}", describe_lost(lost), entry(lost.confirmed)))?;
     }
     if let (Some(best), None) = (best, &left.refusal) {
         let ids: Vec<String> = left.lost.iter().map(|lost| lost.node.to_string()).collect();

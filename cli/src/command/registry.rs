@@ -15,15 +15,15 @@ use crate::failure::{Failure, USAGE};
 use crate::text_file;
 
 /// How long a server waits before it tries again to set the registry's settings.
-const TELL_AGAIN: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Settings in the form in which the cluster keeps them.
 #[derive(Default)]
-pub(super) struct Told(Vec<(TextSetting, String)>);
+pub(super) struct RegistrySettings(Vec<(TextSetting, String)>);
 
-impl Told {
+impl RegistrySettings {
     /// Checks what was typed, before anything is started.
-    pub(super) fn of(abroad: &Abroad) -> Result<Told, Failure> {
+    pub(super) fn of(abroad: &Abroad) -> Result<RegistrySettings, Failure> {
         let mut told = Vec::new();
         if let Some(url) = &abroad.registry {
             told.push((TextSetting::Registry, text(TextSetting::Registry, url)?));
@@ -31,7 +31,7 @@ impl Told {
         if let Some(file) = &abroad.registry_key {
             told.push((TextSetting::RegistryKey, key(file)?));
         }
-        Ok(Told(told))
+        Ok(RegistrySettings(told))
     }
 
     /// Sets the settings in the cluster, as soon as the cluster answers.
@@ -41,7 +41,7 @@ impl Told {
                 tracing::warn!("--{} is not set yet: {error}", setting.key());
                 tokio::select! {
                     () = shutdown.cancelled() => return,
-                    () = tokio::time::sleep(TELL_AGAIN) => {}
+                    () = tokio::time::sleep(RETRY_INTERVAL) => {}
                 }
             }
         }

@@ -30,11 +30,11 @@ use crate::whereabouts::{self, ClusterAccess};
 /// The usual port of MQTT.
 const PORT: u16 = 1883;
 /// How long a client may wait for a broker.
-const WITHIN: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long one side may keep a connection that the other has ended.
-const LAST: Duration = Duration::from_secs(10);
+const HALF_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Clients that are served at a time.
-const CLIENTS: usize = 4096;
+const MAX_CLIENTS: usize = 4096;
 
 /// Runs until a signal, and stops as other servers do.
 pub(super) async fn serve(common: &Common, relay: Relay) -> Result<(), Failure> {
@@ -55,13 +55,13 @@ async fn run(common: &Common, relay: Relay) -> Result<(), Failure> {
     // The brokers authenticate the clients.
     let bound = place::bind(&World::real(), at, &Trust::Insecure).await?;
     tell!("MQTT on {}", bound.addr());
-    let places = Arc::new(Semaphore::new(CLIENTS));
-    while let Ok(place) = places.clone().acquire_owned().await {
+    let slots = Arc::new(Semaphore::new(MAX_CLIENTS));
+    while let Ok(slot) = slots.clone().acquire_owned().await {
         let accepted = bound.accept_plain().await;
         let brokers = Brokers::new(client.clone());
         tokio::spawn(async move {
             pass(accepted, brokers).await;
-            drop(place);
+            drop(slot);
         });
     }
     Ok(())
@@ -69,25 +69,25 @@ async fn run(common: &Common, relay: Relay) -> Result<(), Failure> {
 
 async fn pass(accepted: Accepted, mut brokers: Brokers) {
     let from = accepted.from();
-    let ended = match timeout(WITHIN, brokers.connect()).await {
+    let ended = match timeout(CONNECT_TIMEOUT, brokers.connect()).await {
         Ok(Ok(broker)) => join(accepted.into_stream(), broker).await.map_err(|error| error.to_string()),
         Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err(format!("no broker answers within {WITHIN:?}")),
+        Err(_) => Err(format!("no broker answers within {CONNECT_TIMEOUT:?}")),
     };
     if let Err(why) = ended {
         tracing::info!(%from, %why, "a client was not served any more");
     }
 }
 
-/// Forwards what each side sends. When one side has closed, the other may go on for [`LAST`]: without a limit, a client that ignores the
-/// close would keep its slot for ever.
+/// Forwards what each side sends. When one side has closed, the other may go on for [`HALF_CLOSE_TIMEOUT`]: without a limit, a client that
+/// ignores the close would keep its slot for ever.
 async fn join(client: Stream, broker: Stream) -> io::Result<()> {
     let ((from_client, to_client), (from_broker, to_broker)) = (split(client), split(broker));
     let there = pin!(one_way(from_client, to_broker));
     let back = pin!(one_way(from_broker, to_client));
     let (Either::Left((ended, other)) | Either::Right((ended, other))) = select(there, back).await;
     ended?;
-    timeout(LAST, other).await.unwrap_or(Ok(()))
+    timeout(HALF_CLOSE_TIMEOUT, other).await.unwrap_or(Ok(()))
 }
 
 async fn one_way(mut from: ReadHalf<Stream>, mut to: WriteHalf<Stream>) -> io::Result<()> {

@@ -13,9 +13,9 @@ use crate::show::{self, tell};
 use crate::{credentials, place, question};
 
 /// How long to wait until this machine has the new token in its folder.
-const KEPT_WITHIN: Duration = Duration::from_secs(5);
+const NEW_TOKEN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often to check whether this machine has the new token.
-const PAUSE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The result in JSON. Fields are only ever added.
 #[derive(Serialize)]
@@ -31,7 +31,7 @@ pub(super) async fn run(common: &Common, args: RemoveNode) -> Result<(), Failure
     let former = kept();
     let (removal, exposure) = match remove(&client, args.id, args.yes).await? {
         (Removal::FewerVoters { now, then }, _) => {
-            agreed(args.id, now, then).await?;
+            confirm(args.id, now, then).await?;
             remove(&client, args.id, true).await?
         }
         done => done,
@@ -45,7 +45,7 @@ pub(super) async fn run(common: &Common, args: RemoveNode) -> Result<(), Failure
     match exposure {
         Exposure::Renewed => {
             // A script may run `gossamer token` next.
-            let _ = tokio::time::timeout(KEPT_WITHIN, replaced(former)).await;
+            let _ = tokio::time::timeout(NEW_TOKEN_TIMEOUT, replaced(former)).await;
             tell!(
                 "The cluster has a new token, because that machine knows the former one. Clients need it: `gossamer token` on a \
                  machine of the cluster prints it"
@@ -74,7 +74,7 @@ fn kept() -> Option<Token> {
 /// Returns once this machine no longer has its former token.
 async fn replaced(former: Option<Token>) {
     while former.is_some() && kept() == former {
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -83,7 +83,7 @@ async fn remove(client: &Client, id: u64, fewer_voters: bool) -> Result<(Removal
 }
 
 /// Asks the user to agree to fewer voters.
-async fn agreed(id: u64, now: u64, then: u64) -> Result<(), Failure> {
+async fn confirm(id: u64, now: u64, then: u64) -> Result<(), Failure> {
     let meaning = meaning(id, now, then);
     if !question::can_be_asked() {
         return Err(Failure::new(USAGE, format!("{meaning}. Nothing was done; --yes removes it anyway")));

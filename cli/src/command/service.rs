@@ -1,6 +1,6 @@
 //! `gossamer up --service`: makes this machine part of a cluster as `up` does, but lets systemd run it, now and at every boot.
 //!
-//! The service finds the token in its data folder, and options that were typed in [`SETTINGS`]. Its unit is
+//! The service finds the token in its data folder, and options that were typed in [`DROP_IN_FILE`]. Its unit is
 //! `deploy/debian/gossamer.service`.
 
 use std::collections::BTreeSet;
@@ -17,18 +17,18 @@ use super::node::absolute;
 use super::token;
 use super::up::membership;
 use crate::args::{Common, Up, secret};
-use crate::credentials::{self, Kept, machine};
+use crate::credentials::{self, FolderToken, machine};
 use crate::failure::{FAILED, Failure, USAGE};
 use crate::show::tell;
 use crate::unit::{self, NAME, Unit, systemctl};
 use crate::{folders, owner_only, place, show, whereabouts};
 
 /// A file with settings that systemd adds to those of the unit.
-const SETTINGS: &str = "/etc/systemd/system/gossamer.service.d/up.conf";
+const DROP_IN_FILE: &str = "/etc/systemd/system/gossamer.service.d/up.conf";
 /// Folders that the unit hides from the service, unless it needs something there.
-const HIDDEN: [&str; 5] = ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"];
+const HIDDEN_FOLDERS: [&str; 5] = ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"];
 /// Properties of the unit that give the service other rights than its user has.
-const BEYOND_USER: [&str; 3] = ["AmbientCapabilities", "Group", "SupplementaryGroups"];
+const EXTRA_RIGHTS_PROPERTIES: [&str; 3] = ["AmbientCapabilities", "Group", "SupplementaryGroups"];
 
 pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     let (unit, before) = installed().await?;
@@ -87,8 +87,8 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         folders::note_token(&dir, &kept.token);
     }
     let is_changed = (up.dir.is_some() || !up.lasting.is_empty() || !queues.is_empty())
-        && write(Path::new(SETTINGS), &settings(&dir, &up.lasting, &queues))
-            .map_err(|error| Failure::new(FAILED, format!("{SETTINGS}: {error}")))?;
+        && write(Path::new(DROP_IN_FILE), &settings(&dir, &up.lasting, &queues))
+            .map_err(|error| Failure::new(FAILED, format!("{DROP_IN_FILE}: {error}")))?;
     systemctl(&["daemon-reload"]).await?;
     systemctl(&["--quiet", "enable", NAME]).await?;
     tell!("{NAME} starts: this takes until the machine holds every file, but five minutes at most");
@@ -122,7 +122,7 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
 }
 
 /// The token of this machine, and the queue servers that the service is to use.
-async fn cluster(common: &Common, up: &Up, dir: &Path) -> Result<(Kept, String), Failure> {
+async fn cluster(common: &Common, up: &Up, dir: &Path) -> Result<(FolderToken, String), Failure> {
     let kept = membership(common, up, dir).await?;
     // As for `up`: a variable that was exported for other commands does not keep a machine from its cluster.
     if common.is_queue_exported && (kept.is_kept || kept.is_new) {
@@ -179,7 +179,7 @@ async fn check_right(
     path: &Path,
 ) -> Result<(), Failure> {
     // `runuser` would not apply the rights that an administrator has added to the unit.
-    if BEYOND_USER.iter().any(|property| !unit.get(property).is_empty()) {
+    if EXTRA_RIGHTS_PROPERTIES.iter().any(|property| !unit.get(property).is_empty()) {
         return Ok(());
     }
     let user = unit.get("User");
@@ -187,7 +187,7 @@ async fn check_right(
     let mut test = Command::new("runuser");
     test.args(["-u", user, "--", "test", "!", letter]).arg(path).kill_on_drop(true);
     test.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    secret::keep_from(&mut test);
+    secret::remove_hidden_arguments(&mut test);
     if !path.exists() || !test.status().await.is_ok_and(|status| status.success()) {
         return Ok(());
     }
@@ -208,9 +208,10 @@ fn is_in_use(dir: &Path) -> bool {
 /// The drop-in file that makes the unit run with this folder and these options.
 fn settings(dir: &Path, options: &[String], queues: &str) -> String {
     let shown = dir.display();
-    let is_hidden = |option: &String| HIDDEN.iter().any(|hidden| option.contains(&format!("={hidden}")));
+    let is_hidden =
+        |option: &String| HIDDEN_FOLDERS.iter().any(|hidden| option.contains(&format!("={hidden}")));
     // A data folder other than the default may be in a hidden folder, too.
-    let sees_all = dir != Path::new(place::OF_ROOT) || options.iter().any(is_hidden);
+    let sees_all = dir != Path::new(place::ROOT_DATA_DIR) || options.iter().any(is_hidden);
     let hidden = if sees_all { "ProtectHome=no\nPrivateTmp=no\n" } else { "" };
     // A percent sign, as in fe80::1%eth0, has a meaning in units.
     let (options, queues) = (options.join(" ").replace('%', "%%"), queues.replace('%', "%%"));
@@ -253,8 +254,9 @@ mod tests {
         ] {
             assert!(text.lines().any(|it| it == line), "{line} is not in {text}");
         }
-        let protects =
-            |cert: &str| !settings(Path::new(place::OF_ROOT), &[cert.to_owned()], "").contains("Protect");
+        let protects = |cert: &str| {
+            !settings(Path::new(place::ROOT_DATA_DIR), &[cert.to_owned()], "").contains("Protect")
+        };
         assert!(protects("--cert=/etc/ssl/home/a.pem") && !protects("--cert=/home/anna/a.pem"));
         assert!(check("--dir", Path::new("/srv/data-1")).is_ok());
         for dir in ["/srv/my data", "/srv/%h", "/srv/\"", "/srv/$x"] {

@@ -13,7 +13,7 @@ use crate::show::{self, size, table};
 
 /// A file and the nodes that hold it, in JSON. Fields are only ever added.
 #[derive(Serialize)]
-struct Looked<'a> {
+struct StatJson<'a> {
     #[serde(flatten)]
     file: File<'a>,
     /// The key that wrote it. None: the token of the cluster.
@@ -21,11 +21,11 @@ struct Looked<'a> {
     /// Nodes that hold all of the file.
     nodes: Vec<u64>,
     /// The other members, and why it is not certain that they hold all of it.
-    other_nodes: Vec<Other>,
+    other_nodes: Vec<OtherNode>,
 }
 
 #[derive(Serialize)]
-struct Other {
+struct OtherNode {
     id: u64,
     holds: &'static str,
 }
@@ -35,9 +35,9 @@ pub(super) async fn run(common: &Common, names: Vec<String>) -> Result<(), Failu
     let entries = names.iter().map(|given| complete(given)).collect::<Result<Vec<_>, _>>()?;
     let client = client(common).await?;
     let look = async |entry: &str| look(&client, entry).await;
-    one_by_one(common, &entries, look, |entry, Found { info, by, holders }| {
+    one_by_one(common, &entries, look, |entry, FileDetails { info, by, holders }| {
         if common.json {
-            return show::json(&looked(&info, by.as_deref(), &holders));
+            return show::json(&to_json(&info, by.as_deref(), &holders));
         }
         if entry != entries[0] {
             show::line("")?;
@@ -60,14 +60,14 @@ fn complete(given: &str) -> Result<String, Failure> {
     Ok(entry)
 }
 
-struct Found {
+struct FileDetails {
     info: Info,
     /// The key that wrote it.
     by: Option<String>,
     holders: Vec<Holder>,
 }
 
-async fn look(client: &Client, entry: &str) -> Result<Found, Failure> {
+async fn look(client: &Client, entry: &str) -> Result<FileDetails, Failure> {
     let (info, by) = match client.stat_with_key(entry).await {
         Ok(found) => found,
         Err(error) => {
@@ -84,14 +84,14 @@ async fn look(client: &Client, entry: &str) -> Result<Found, Failure> {
     };
     let unknown = |error: DescribeError| Failure::of(format!("stat {entry}"), error.kind(), &error);
     let holders = client.holders(&info).await.map_err(unknown)?;
-    Ok(Found { info, by, holders })
+    Ok(FileDetails { info, by, holders })
 }
 
-fn looked<'a>(info: &'a Info, by: Option<&'a str>, holders: &[Holder]) -> Looked<'a> {
+fn to_json<'a>(info: &'a Info, by: Option<&'a str>, holders: &[Holder]) -> StatJson<'a> {
     let others = holders
         .iter()
-        .filter_map(|holder| word(holder.holding).map(|(holds, _)| Other { id: holder.node, holds }));
-    Looked { file: File::from(info), by, nodes: of(holders, Holding::Whole), other_nodes: others.collect() }
+        .filter_map(|holder| word(holder.holding).map(|(holds, _)| OtherNode { id: holder.node, holds }));
+    StatJson { file: File::from(info), by, nodes: of(holders, Holding::Whole), other_nodes: others.collect() }
 }
 
 fn rows(info: &Info, by: Option<String>, holders: &[Holder]) -> Vec<(&'static str, String)> {

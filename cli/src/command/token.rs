@@ -29,7 +29,7 @@ fn kept(dir: Option<PathBuf>) -> Result<Token, Failure> {
     if let Some(kept) = credentials::kept(&dir)? {
         return Ok(kept.token);
     }
-    let of_root = Path::new(place::OF_ROOT);
+    let of_root = Path::new(place::ROOT_DATA_DIR);
     // In a container, the user's default folder is a link to root's.
     let is_other = is_usual && of_root.exists() && folders::resolved(&dir) != of_root;
     let next = match is_other {

@@ -16,19 +16,19 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::node::{self, absolute, until_signal};
-use super::page::Terms;
-use super::registry::Told;
+use super::page::PageOptions;
+use super::registry::RegistrySettings;
 use super::{broker, client_of, drip, page, queue, s3, service, token};
 use crate::args::{Certified, Common, Up};
-use crate::credentials::{self, Kept, machine, members};
+use crate::credentials::{self, FolderToken, machine, members};
 use crate::failure::{FAILED, Failure, REFUSED, USAGE};
 use crate::folders::{self, Server};
-use crate::remembered::Remembered;
+use crate::remembered::HintFile;
 use crate::show::tell;
 use crate::{lan, notify, owner_only, place, show, whereabouts};
 
 /// The default name of a cluster.
-const CLUSTER: &str = "gossamer";
+const DEFAULT_CLUSTER_NAME: &str = "gossamer";
 
 pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     if common.insecure {
@@ -40,7 +40,7 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         return Box::pin(service::run(common, up)).await;
     }
     let world = World::real();
-    let told = Told::of(&up.abroad)?;
+    let registry = RegistrySettings::of(&up.abroad)?;
     let certificate = certificate(&world, &up.certified)?;
     let dir = up.dir.clone().map_or_else(place::base, absolute)?;
     let kept = membership(common, &up, &dir).await?;
@@ -103,7 +103,7 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     let listens = Some(control.addr().ip()).filter(|ip| !ip.is_unspecified());
     let fixed: Vec<String> = std::iter::once(own.to_string()).chain(queues).collect();
     let (from_others, access) = (watch::Sender::default(), watch::Sender::default());
-    let ask = lan::Ask {
+    let options = lan::SearchOptions {
         trust: trust.clone(),
         tokens: members::follow(&dir, &trust, &access),
         announce: Some(grpc.addr()),
@@ -111,22 +111,22 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         told: from_others.subscribe(),
         advertise: up.advertise.clone().or_else(|| listens.map(|ip| ip.to_string())),
         search: true,
-        remembered: Some(Remembered::of_server(&dir)),
+        remembered: Some(HintFile::of_server(&dir)),
     };
-    let known = lan::search(ask, &shutdown).await;
-    if let Some(handle) = known.counters.clone().filter(|_| kept.is_new) {
-        tokio::spawn(whereabouts::hear_late(handle, up.cluster, dir.clone()));
+    let network = lan::search(options, &shutdown).await;
+    if let Some(handle) = network.counters.clone().filter(|_| kept.is_new) {
+        tokio::spawn(whereabouts::warn_of_late_cluster(handle, up.cluster, dir.clone()));
     }
-    let mut door = queue_server::Config::new(world.clone(), dir.join("queue-server"), "");
-    door.cluster = cluster(&kept, &folder);
+    let mut queue_config = queue_server::Config::new(world.clone(), dir.join("queue-server"), "");
+    queue_config.cluster = cluster(&kept, &folder);
     if kept.is_new {
         // The cluster is new, so there are no members to wait for.
-        door.grace = Duration::ZERO;
+        queue_config.grace = Duration::ZERO;
     }
-    door.metrics = known.counters.map(queue::metrics);
-    door.metrics = Some(broker::metrics(&mqtt.broker, door.metrics));
+    queue_config.metrics = network.counters.map(queue::metrics);
+    queue_config.metrics = Some(broker::metrics(&mqtt.broker, queue_config.metrics));
     let mut config = Config::new(world, Vec::new(), String::new());
-    (config.queues, config.advertise, config.trust) = (known.queues, known.host, trust);
+    (config.queues, config.advertise, config.trust) = (network.queues, network.host, trust);
     (config.own_queues, config.told, config.access, config.drip) = (fixed, from_others, access, member);
     config.broker = Some(mqtt.broker.clone());
     config.page = Some((http.addr().port(), is_encrypted));
@@ -134,15 +134,15 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     folders::note_member(&config, &dir);
     tokio::spawn(notify::follow(config.standing.subscribe()));
     let asks = client_of(common, vec![own.to_string()], config.trust.clone())?;
-    tokio::spawn(told.tell(asks, shutdown.clone()));
-    let terms = Terms { advertise: up.advertise, certificate, plain: up.mqtt.plain };
-    page::add(&mut door, own.to_string(), config.trust.clone(), terms, &shutdown)?;
+    tokio::spawn(registry.tell(asks, shutdown.clone()));
+    let page_options = PageOptions { advertise: up.advertise, certificate, plain: up.mqtt.plain };
+    page::add(&mut queue_config, own.to_string(), config.trust.clone(), page_options, &shutdown)?;
     let mut servers = JoinSet::new();
     if let Some(gateway) = gateway {
         let (trust, near) = (config.trust.clone(), s3::node_of(&config));
         servers.spawn(gateway.serve(World::real(), own.to_string(), trust, near, shutdown.clone()));
     }
-    servers.spawn(queue::serve(door, grpc, http, shutdown.clone()));
+    servers.spawn(queue::serve(queue_config, grpc, http, shutdown.clone()));
     servers.spawn(broker::serve(mqtt, shutdown.clone()));
     servers.spawn(node::serve(config, folder, control, data, shutdown.clone()));
     until_signal(all(servers, shutdown.clone()), shutdown).await
@@ -158,7 +158,7 @@ fn certificate(world: &World, given: &Certified) -> Result<Option<Arc<Certificat
 
 /// The token of this machine: given, kept, or, on the first machine of a cluster, generated now. Fails if the folder's disk seems not to be
 /// mounted.
-pub(super) async fn membership(common: &Common, up: &Up, dir: &Path) -> Result<Kept, Failure> {
+pub(super) async fn membership(common: &Common, up: &Up, dir: &Path) -> Result<FolderToken, Failure> {
     let mut found = folders::look(dir, Server::Up, credentials::is_given(common), up.begin.new)?;
     if up.begin.new && folders::begin_anew(&World::real(), dir)? {
         found.is_member = false;
@@ -187,11 +187,11 @@ pub(super) async fn membership(common: &Common, up: &Up, dir: &Path) -> Result<K
         let text = "--token: it is empty; is a variable not set? To create a cluster, leave the option out";
         return Err(Failure::new(USAGE, text));
     }
-    let name = up.cluster.as_deref().unwrap_or(CLUSTER);
+    let name = up.cluster.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME);
     let token = Token::draw(name, &gossamer_world::random::Kernel)
         .map_err(|error| Failure::new(USAGE, format!("--cluster: {error}")))?;
     whereabouts::may_found(common, up.cluster.as_deref()).await?;
-    Ok(Kept { token, founder: true, is_new: true, is_kept: false })
+    Ok(FolderToken { token, founder: true, is_new: true, is_kept: false })
 }
 
 fn tell(token: &Token, dir: &Path) -> Result<(), Failure> {
@@ -206,7 +206,7 @@ fn tell(token: &Token, dir: &Path) -> Result<(), Failure> {
 }
 
 /// Founds the cluster if this machine made the token and is not a member yet; otherwise joins it.
-fn cluster(kept: &Kept, folder: &Folder) -> queue_server::Cluster {
+fn cluster(kept: &FolderToken, folder: &Folder) -> queue_server::Cluster {
     let (name, id) = (kept.token.name().to_owned(), *kept.token.cluster());
     if kept.founder && folder.identity().member.is_none() {
         queue_server::Cluster::Found { name, id: Some(id) }

@@ -19,14 +19,15 @@ use crate::show::tell;
 
 /// How often the index is printed while nothing changes under the prefix. Otherwise a reader might resume from an index so old that the
 /// nodes no longer have the changes after it.
-const TELL_INDEX: Duration = Duration::from_secs(60);
+const INDEX_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(common: &Common, typed: args::Watch) -> Result<(), Failure> {
     let prefix = prefix::complete(typed.prefix.as_deref())?;
     let client = client(common).await?;
     let prefix = client.enter_folder(prefix).await?;
     let mut watch = Watch::new(&client, &prefix, typed.from).map_err(failed)?;
-    let mut lines = Lines { out: Output::new(), json: common.json, index: typed.from, told: Instant::now() };
+    let mut lines =
+        Lines { out: Output::new(), json: common.json, index: typed.from, printed_at: Instant::now() };
     if typed.list && typed.from.is_none() {
         everything(&mut watch, &mut lines).await?;
     }
@@ -72,7 +73,7 @@ struct Lines {
     json: bool,
     /// The highest index that was printed.
     index: Option<u64>,
-    told: Instant,
+    printed_at: Instant,
 }
 
 impl Lines {
@@ -81,11 +82,11 @@ impl Lines {
             self.line(&Event::changed(change), change.name())?;
         }
         if let Some(last) = changed.changes.last() {
-            (self.index, self.told) = (Some(last.index), Instant::now());
+            (self.index, self.printed_at) = (Some(last.index), Instant::now());
         }
-        let is_due = self.told.elapsed() >= TELL_INDEX && self.index < Some(changed.next);
+        let is_due = self.printed_at.elapsed() >= INDEX_INTERVAL && self.index < Some(changed.next);
         if self.index.is_none() || is_due {
-            (self.index, self.told) = (Some(changed.next), Instant::now());
+            (self.index, self.printed_at) = (Some(changed.next), Instant::now());
             if self.json {
                 self.line(&Event::none(changed.next), "")?;
             }

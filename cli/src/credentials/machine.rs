@@ -13,7 +13,7 @@ use gossamer_proto::trust::Trust;
 use super::{members, no_token, replace};
 use crate::args::Common;
 use crate::failure::{FAILED, Failure};
-use crate::remembered::Remembered;
+use crate::remembered::HintFile;
 use crate::show::tell;
 
 const FILE: &str = "machine-key";
@@ -31,7 +31,7 @@ pub(crate) fn credentials(dir: &Path, token: Token) -> Credentials {
 /// The credentials of a client that was given this token. If the token's file is in a data folder, the client also uses the key there.
 pub(crate) fn of_client(common: &Common, token: Token) -> Credentials {
     let dir = common.token_file.as_deref().and_then(Path::parent).filter(|dir| dir.join(FILE).exists());
-    let remembered = Remembered::of_user(&token);
+    let remembered = HintFile::of_user(&token);
     let credentials = match dir {
         Some(dir) => credentials(dir, token),
         None => token.into(),

@@ -10,7 +10,7 @@ use gossamer_proto::trust::Trust;
 use gossamer_proto::v1::Access;
 use tokio::sync::watch;
 
-use super::{TOKEN, replace};
+use super::{TOKEN_FILE, replace};
 
 const FILE: &str = "access";
 
@@ -49,17 +49,17 @@ pub(crate) fn follow(
     let Trust::Cluster(credentials) = trust else { return watch::Sender::default().subscribe() };
     let (credentials, own) = (credentials.clone(), credentials.token());
     let (tokens, known) = watch::channel(tokens(dir, &own));
-    let mut said = access.subscribe();
+    let mut updates = access.subscribe();
     tokio::spawn(async move {
-        while let Some(access) = next(&mut said).await {
+        while let Some(access) = next(&mut updates).await {
             access.take(&credentials);
             tokens.send_replace(access.tokens(&credentials.token()));
         }
     });
     // The folder is written by a separate task, because the disk may hang.
-    let (mut said, dir) = (access.subscribe(), dir.to_owned());
+    let (mut updates, dir) = (access.subscribe(), dir.to_owned());
     tokio::spawn(async move {
-        while let Some(access) = next(&mut said).await {
+        while let Some(access) = next(&mut updates).await {
             let (dir, own) = (dir.clone(), own.clone());
             let kept = tokio::task::spawn_blocking(move || keep(&dir, &own, &access)).await;
             if let Ok(Err(error)) = kept {
@@ -71,10 +71,10 @@ pub(crate) fn follow(
 }
 
 /// Waits for the next update from the cluster. Returns `None` when the server has ended.
-async fn next(said: &mut watch::Receiver<Option<Access>>) -> Option<Access> {
+async fn next(updates: &mut watch::Receiver<Option<Access>>) -> Option<Access> {
     loop {
-        said.changed().await.ok()?;
-        if let Some(access) = said.borrow_and_update().clone() {
+        updates.changed().await.ok()?;
+        if let Some(access) = updates.borrow_and_update().clone() {
             return Some(access);
         }
     }
@@ -88,7 +88,7 @@ fn keep(dir: &Path, own: &Token, access: &Access) -> io::Result<()> {
     }
     // If the cluster has never replaced its token, the folder already has the right one.
     match access.tokens(own).first().filter(|_| !access.secrets.is_empty()) {
-        Some(current) => keep_file(dir, TOKEN, format!("{current}\n").as_bytes()),
+        Some(current) => keep_file(dir, TOKEN_FILE, format!("{current}\n").as_bytes()),
         None => Ok(()),
     }
 }
@@ -111,18 +111,18 @@ mod tests {
     async fn replaced() {
         let dir = tempfile::tempdir().unwrap();
         let first = Token::draw("lab", &Kernel).unwrap();
-        let (credentials, said) = (Credentials::from(first.clone()), watch::Sender::default());
-        let mut tokens = follow(dir.path(), &Trust::Cluster(credentials.clone()), &said);
+        let (credentials, updates) = (Credentials::from(first.clone()), watch::Sender::default());
+        let mut tokens = follow(dir.path(), &Trust::Cluster(credentials.clone()), &updates);
         assert_eq!(*tokens.borrow_and_update(), std::slice::from_ref(&first));
         let (second, other) = (first.with_secret([2; 16]), MachineKey::draw().public());
         let secrets = vec![second.secret().to_vec().into(), first.secret().to_vec().into()];
         let machines = vec![other.as_bytes().to_vec().into()];
         let cluster_id = first.cluster().to_vec().into();
-        said.send_replace(Some(Access { secrets, machines, cluster_id, ..Access::default() }));
+        updates.send_replace(Some(Access { secrets, machines, cluster_id, ..Access::default() }));
         tokens.changed().await.unwrap();
         assert_eq!(*tokens.borrow(), [second.clone(), first.clone()]);
         assert_eq!((credentials.token(), credentials.machines()), (second.clone(), [other].into()));
-        while fs::read_to_string(dir.path().join(TOKEN)).unwrap_or_default() != format!("{second}\n") {
+        while fs::read_to_string(dir.path().join(TOKEN_FILE)).unwrap_or_default() != format!("{second}\n") {
             tokio::task::yield_now().await;
         }
         assert_eq!(super::tokens(dir.path(), &second), [second.clone(), first.clone()]);

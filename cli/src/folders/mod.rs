@@ -36,14 +36,14 @@ use crate::failure::{Failure, REFUSED};
 pub(crate) use anew::begin_anew;
 use note::{Note, Role};
 pub(crate) use place::resolved;
-use place::{Now, Place};
+use place::{Fingerprint, FolderChange};
 
 /// The files that list what should be mounted, and what is mounted.
-const TEXTS: [&str; 2] = ["/etc/fstab", "/proc/self/mountinfo"];
-const GONE: &str = "If it is gone: --new";
-const COVERED: &str = "Another disk is mounted there. To start over on it: --new";
+const MOUNT_TABLES: [&str; 2] = ["/etc/fstab", "/proc/self/mountinfo"];
+const ADVICE_IF_GONE: &str = "If it is gone: --new";
+const ADVICE_IF_COVERED: &str = "Another disk is mounted there. To start over on it: --new";
 /// How long the search for unmounted disks may take: a file server that hangs would block it for ever.
-const LOOK_WITHIN: Duration = Duration::from_secs(3);
+const MOUNT_CHECK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The server that is about to start in a folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,7 +70,7 @@ impl Server {
 
 /// What was found in a folder.
 #[derive(Debug, Default)]
-pub(crate) struct Found {
+pub(crate) struct FolderState {
     /// Whether its node is a member of a cluster, as far as can be read.
     pub(crate) is_member: bool,
     /// A message about what the folder used to be, if it has been emptied since. No cluster is founded there unless the user says so.
@@ -79,18 +79,25 @@ pub(crate) struct Found {
 
 /// Checks a folder before a server starts there. Fails if its disk seems not to be mounted: then nothing may be created
 /// there. `has_token`: the server is to join the cluster of a token that was given now.
-pub(crate) fn look(dir: &Path, server: Server, has_token: bool, is_new: bool) -> Result<Found, Failure> {
+pub(crate) fn look(
+    dir: &Path,
+    server: Server,
+    has_token: bool,
+    is_new: bool,
+) -> Result<FolderState, Failure> {
     // If the folder cannot be read, the server itself says so when it opens it.
-    let Ok(member) = folder::member(&World::real(), dir) else { return Ok(Found::default()) };
+    let Ok(member) = folder::member(&World::real(), dir) else { return Ok(FolderState::default()) };
     let is_used = member.is_some() || server.traces().iter().any(|trace| dir.join(trace).exists());
-    let found = Found { is_member: member.is_some(), emptied: None };
+    let found = FolderState { is_member: member.is_some(), emptied: None };
     if is_new {
         return Ok(found);
     }
     let at = resolved(dir);
-    let was = noted(dir, &at);
+    let was = latest_note(dir, &at);
     // A symbolic link may lead elsewhere by now.
-    let now = was.as_ref().map(|note| if note.at == at { note.place.now(&at) } else { Now::Another });
+    let now = was
+        .as_ref()
+        .map(|note| if note.at == at { note.fingerprint.now(&at) } else { FolderChange::Another });
     let is = match &member {
         Some(member) => format!("is node {} of {}", member.node_id, member.cluster_name),
         None => emptiness(dir).to_owned(),
@@ -108,21 +115,22 @@ pub(crate) fn look(dir: &Path, server: Server, has_token: bool, is_new: bool) ->
         match now {
             // A server that skipped this check may have started below the mount point while the disk was unmounted. It is refused unless it
             // is in the cluster of the noted node, because it would run alongside the real one.
-            Now::Unmounted if is_used && (is_its_cluster || !matches!(note.role, Role::Node(_))) => {}
-            Now::Unmounted => return refused(&was, GONE),
-            Now::Another if !is_used && !is_free => return refused(&was, GONE),
-            Now::Covered if !is_used && !is_free => return refused(&was, COVERED),
-            Now::Emptied | Now::Another | Now::Covered => {}
+            FolderChange::Unmounted if is_used && (is_its_cluster || !matches!(note.role, Role::Node(_))) => {
+            }
+            FolderChange::Unmounted => return refused(&was, ADVICE_IF_GONE),
+            FolderChange::Another if !is_used && !is_free => return refused(&was, ADVICE_IF_GONE),
+            FolderChange::Covered if !is_used && !is_free => return refused(&was, ADVICE_IF_COVERED),
+            FolderChange::Emptied | FolderChange::Another | FolderChange::Covered => {}
         }
     }
     if is_used {
         return Ok(found);
     }
     match missing(&at) {
-        Some(disk) => refused(&format!("/etc/fstab has a disk for {}", disk.display()), GONE),
+        Some(disk) => refused(&format!("/etc/fstab has a disk for {}", disk.display()), ADVICE_IF_GONE),
         None => {
             let emptied = was.map(|note| format!("{} {is} and was {note}", dir.display()));
-            Ok(Found { emptied, ..found })
+            Ok(FolderState { emptied, ..found })
         }
     }
 }
@@ -139,7 +147,7 @@ fn emptiness(dir: &Path) -> &'static str {
 }
 
 /// The latest note on a folder, whether it was written for the path `dir` or for another path that resolves to `at`.
-fn noted(dir: &Path, at: &Path) -> Option<Note> {
+fn latest_note(dir: &Path, at: &Path) -> Option<Note> {
     of_this_machine().into_iter().rfind(|note| note.folder == dir || note.at == at)
 }
 
@@ -152,7 +160,7 @@ fn of_this_machine() -> Vec<Note> {
 
 /// The mount point of the disk that the folder should be on, if that disk is not mounted.
 fn missing(at: &Path) -> Option<PathBuf> {
-    let [fstab, mounted] = TEXTS.map(fs::read);
+    let [fstab, mounted] = MOUNT_TABLES.map(fs::read);
     // Without the list of mounts, a missing disk cannot be detected.
     let mounted = mounts::mounted(&mounted.ok()?);
     let mut wanted = mounts::wanted(&fstab.ok()?);
@@ -194,14 +202,14 @@ pub(crate) fn note_queue(config: &queue_server::Config) {
 /// Notes the folder of `gossamer dev`, if it is on a disk that may be missing at the next start.
 pub(crate) fn note_dev(dir: &Path) {
     let at = resolved(dir);
-    if Place::of(&at).is_ok_and(|place| !place.is_on_root(&at)) {
+    if Fingerprint::of(&at).is_ok_and(|fingerprint| !fingerprint.is_on_root(&at)) {
         note(dir, "dev", "", Role::Waiting);
     }
 }
 
 fn note(dir: &Path, cluster: &str, cluster_id: &str, role: Role) {
     let at = resolved(dir);
-    let Ok(place) = Place::of(&at) else { return };
+    let Ok(fingerprint) = Fingerprint::of(&at) else { return };
     notes::write(&Note {
         folder: dir.to_owned(),
         at,
@@ -210,7 +218,7 @@ fn note(dir: &Path, cluster: &str, cluster_id: &str, role: Role) {
         cluster_id: cluster_id.to_owned(),
         role,
         began: UNIX_EPOCH.elapsed().unwrap_or_default().as_secs(),
-        place,
+        fingerprint,
     });
 }
 
@@ -227,13 +235,16 @@ fn machine() -> String {
 }
 
 /// Messages about nodes of this machine whose disks are not mounted now, except for nodes that a later one has replaced. Empty if the
-/// search takes longer than [`LOOK_WITHIN`].
+/// search takes longer than [`MOUNT_CHECK_TIMEOUT`].
 pub(crate) fn unmounted() -> Vec<String> {
-    within(LOOK_WITHIN, look_for_unmounted).unwrap_or_default()
+    run_with_timeout(MOUNT_CHECK_TIMEOUT, look_for_unmounted).unwrap_or_default()
 }
 
 /// Runs work that may block for ever on a thread of its own. Returns its result, or `None` after `time`.
-fn within<T: Send + 'static>(time: Duration, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+fn run_with_timeout<T: Send + 'static>(
+    time: Duration,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Option<T> {
     let (tell, told) = mpsc::channel();
     thread::Builder::new().spawn(move || tell.send(work()).is_ok()).ok()?;
     told.recv_timeout(time).ok()
@@ -243,7 +254,9 @@ fn look_for_unmounted() -> Vec<String> {
     let notes = of_this_machine();
     let is_away = |(number, note): &(usize, &Note)| {
         let is_replaced = notes[number + 1..].iter().any(|later| later.cluster_id == note.cluster_id);
-        matches!(note.role, Role::Node(_)) && !is_replaced && note.place.now(&note.at) == Now::Unmounted
+        matches!(note.role, Role::Node(_))
+            && !is_replaced
+            && note.fingerprint.now(&note.at) == FolderChange::Unmounted
     };
     let away = notes.iter().enumerate().filter(is_away);
     away.filter_map(|(_, note)| look(&note.folder, Server::Up, true, false).err())
@@ -258,7 +271,7 @@ mod tests {
     /// Work that hangs is not waited for.
     #[test]
     fn in_time() {
-        assert_eq!(within(Duration::from_secs(60), || 7), Some(7));
-        assert_eq!(within(Duration::ZERO, || thread::sleep(Duration::from_secs(60))), None);
+        assert_eq!(run_with_timeout(Duration::from_secs(60), || 7), Some(7));
+        assert_eq!(run_with_timeout(Duration::ZERO, || thread::sleep(Duration::from_secs(60))), None);
     }
 }

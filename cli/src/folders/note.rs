@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use gossamer_world::mounts::{escaped, unescaped};
 
-use super::place::{Directory, Place};
+use super::place::{Directory, Fingerprint};
 
 /// A folder of this machine, as it was when a server last started there.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub(super) struct Note {
     pub(super) role: Role,
     /// Unix time, seconds.
     pub(super) began: u64,
-    pub(super) place: Place,
+    pub(super) fingerprint: Fingerprint,
 }
 
 /// What the folder was to its cluster.
@@ -61,13 +61,13 @@ impl Note {
         let or_dash =
             |number: Option<u64>| number.map_or_else(|| "-".to_owned(), |number| number.to_string());
         let directory = |it: &Directory| format!("{}:{}", or_dash(it.inode), or_dash(it.born));
-        let directories: Vec<String> = self.place.directories.iter().map(directory).collect();
+        let directories: Vec<String> = self.fingerprint.directories.iter().map(directory).collect();
         let role = match self.role {
             Role::Waiting => String::new(),
             Role::Queue => " queue=1".to_owned(),
             Role::Node(id) => format!(" node={id}"),
         };
-        let boot = self.place.boot.as_ref().map_or_else(String::new, |boot| format!(" boot={boot}"));
+        let boot = self.fingerprint.boot.as_ref().map_or_else(String::new, |boot| format!(" boot={boot}"));
         format!(
             "{} at={} cluster={} id={}{role} machine={} began={} kind={} disk={}{boot} directories={}",
             word(&self.folder),
@@ -76,8 +76,8 @@ impl Note {
             self.cluster_id,
             self.machine,
             self.began,
-            self.place.kind,
-            or_dash(self.place.disk),
+            self.fingerprint.kind,
+            or_dash(self.fingerprint.disk),
             directories.join(",")
         )
     }
@@ -96,20 +96,20 @@ impl Note {
                 "node" => note.role = Role::Node(value.parse().ok()?),
                 "machine" => note.machine = value.to_owned(),
                 "began" => note.began = value.parse().ok()?,
-                "kind" => note.place.kind = value.parse().ok()?,
-                "disk" => note.place.disk = value.parse().ok(),
-                "boot" => note.place.boot = Some(value.to_owned()),
+                "kind" => note.fingerprint.kind = value.parse().ok()?,
+                "disk" => note.fingerprint.disk = value.parse().ok(),
+                "boot" => note.fingerprint.boot = Some(value.to_owned()),
                 "directories" => {
                     let directory = |text: &str| {
                         let (inode, born) = text.split_once(':')?;
                         Some(Directory { inode: inode.parse().ok(), born: born.parse().ok() })
                     };
-                    note.place.directories = value.split(',').map(directory).collect::<Option<_>>()?;
+                    note.fingerprint.directories = value.split(',').map(directory).collect::<Option<_>>()?;
                 }
                 _ => {}
             }
         }
-        (!note.place.directories.is_empty() && !note.cluster.is_empty()).then_some(note)
+        (!note.fingerprint.directories.is_empty() && !note.cluster.is_empty()).then_some(note)
     }
 }
 
@@ -123,7 +123,7 @@ mod tests {
     fn lines() {
         let directory = |inode, born| Directory { inode, born };
         let boot = Some("9e1c-4b".to_owned());
-        let place = Place {
+        let fingerprint = Fingerprint {
             kind: 5,
             disk: Some(7),
             boot,
@@ -138,7 +138,7 @@ mod tests {
             cluster_id: "00ff".to_owned(),
             role: Role::Node(2),
             began: 1_800_000_000,
-            place,
+            fingerprint,
         };
         for role in [Role::Waiting, Role::Queue, Role::Node(2)] {
             let note = Note { role, ..note.clone() };

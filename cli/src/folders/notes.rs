@@ -17,13 +17,13 @@ use super::note::Note;
 use super::place::resolved;
 
 /// The environment variable that names the file.
-const VARIABLE: &str = "GOSSAMER_KNOWN";
+const NOTES_FILE_VARIABLE: &str = "GOSSAMER_KNOWN";
 /// The notes file of the service and of root, if the Debian package is installed. Every user may read it.
-const OF_SERVICE: &str = "/var/lib/gossamer-known/folders";
+const SERVICE_NOTES_FILE: &str = "/var/lib/gossamer-known/folders";
 /// The notes file of root without the Debian package. Every user may read it.
-const OF_ROOT: &str = "/etc/gossamer/folders";
+const ROOT_NOTES_FILE: &str = "/etc/gossamer/folders";
 /// The notes file of any other user, relative to the home folder.
-const OF_USER: &str = ".local/state/gossamer/folders";
+const USER_NOTES_FILE: &str = ".local/state/gossamer/folders";
 /// How many folders are noted at most: far more than a machine has disks. Beyond that, folders whose parent no longer exists are dropped
 /// first.
 const FOLDERS_MAX: usize = 200;
@@ -31,21 +31,21 @@ const FOLDERS_MAX: usize = 200;
 const FILE_BYTES_MAX: u64 = 4 << 20;
 /// Longest wait for the lock. A process holds it while the disk syncs a small file, and one that hangs must not keep a server from
 /// starting.
-const LOCKED: Duration = Duration::from_secs(5);
-const HEAD: &str = "# The data folders on this machine: `gossamer up` asks for the disk of one that is empty all of a sudden.\n";
+const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
+const FILE_HEADER: &str = "# The data folders on this machine: `gossamer up` asks for the disk of one that is empty all of a sudden.\n";
 
 /// The files with notes, in the order in which writing is tried.
 fn files() -> Vec<PathBuf> {
-    if let Some(file) = std::env::var_os(VARIABLE).filter(|file| !file.is_empty()) {
+    if let Some(file) = std::env::var_os(NOTES_FILE_VARIABLE).filter(|file| !file.is_empty()) {
         return std::path::absolute(file).into_iter().collect();
     }
     let home = std::env::var_os("HOME").map(PathBuf::from).filter(|home| home.is_absolute());
-    let mut files: Vec<PathBuf> = home.map(|home| home.join(OF_USER)).into_iter().collect();
+    let mut files: Vec<PathBuf> = home.map(|home| home.join(USER_NOTES_FILE)).into_iter().collect();
     // Everybody reads the machine's files, so that nodes started as root or by systemd are known to other users too.
     let at = if rustix::process::geteuid().is_root() { 0 } else { files.len() };
-    files.insert(at, PathBuf::from(OF_ROOT));
-    if Path::new(OF_SERVICE).parent().is_some_and(Path::exists) {
-        files.insert(at, PathBuf::from(OF_SERVICE));
+    files.insert(at, PathBuf::from(ROOT_NOTES_FILE));
+    if Path::new(SERVICE_NOTES_FILE).parent().is_some_and(Path::exists) {
+        files.insert(at, PathBuf::from(SERVICE_NOTES_FILE));
     }
     files
 }
@@ -89,7 +89,7 @@ fn lines(file: &Path) -> Vec<(String, Note)> {
 }
 
 fn replace(file: &Path, note: &Note) -> io::Result<()> {
-    let is_for_all = [OF_SERVICE, OF_ROOT].iter().any(|of_all| file == Path::new(of_all));
+    let is_for_all = [SERVICE_NOTES_FILE, ROOT_NOTES_FILE].iter().any(|of_all| file == Path::new(of_all));
     // If the file is a symbolic link, it stays one.
     let file = &resolved(file);
     let folder = file.parent().ok_or(io::ErrorKind::InvalidInput)?;
@@ -110,7 +110,7 @@ fn replace(file: &Path, note: &Note) -> io::Result<()> {
     let began = Instant::now();
     // Some file systems have no locks.
     while flock(&lock, FlockOperation::NonBlockingLockExclusive) == Err(Errno::WOULDBLOCK)
-        && began.elapsed() < LOCKED
+        && began.elapsed() < LOCK_TIMEOUT
     {
         std::thread::sleep(Duration::from_millis(5));
     }
@@ -124,7 +124,7 @@ fn replace(file: &Path, note: &Note) -> io::Result<()> {
         let mut written = OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&new)?;
         // Servers create files without permissions for others.
         written.set_permissions(fs::Permissions::from_mode(mode))?;
-        written.write_all(format!("{HEAD}{text}{}\n", note.line()).as_bytes())?;
+        written.write_all(format!("{FILE_HEADER}{text}{}\n", note.line()).as_bytes())?;
         written.sync_all()?;
         fs::rename(&new, file)
     };
@@ -145,17 +145,17 @@ fn forget(lines: &mut Vec<(String, Note)>, most: usize) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::place::{Directory, Place};
+    use super::super::place::{Directory, Fingerprint};
     use super::*;
 
     fn note(folder: &Path) -> Note {
         let directories = vec![Directory { inode: Some(1), born: None }];
-        let place = Place { directories, ..Place::default() };
+        let fingerprint = Fingerprint { directories, ..Fingerprint::default() };
         Note {
             folder: folder.to_owned(),
             at: folder.to_owned(),
             cluster: "lab".to_owned(),
-            place,
+            fingerprint,
             ..Note::default()
         }
     }
@@ -178,7 +178,7 @@ mod tests {
         folders.dedup();
         assert_eq!((folders.len(), lines(&file).len()), (12, 12));
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
-        assert!(fs::read_to_string(&file).unwrap().starts_with(HEAD));
+        assert!(fs::read_to_string(&file).unwrap().starts_with(FILE_HEADER));
     }
 
     /// The file does not outgrow its limit. Folders that are gone for good are dropped before an older one whose disk

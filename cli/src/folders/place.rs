@@ -10,13 +10,13 @@ use rustix::fs::{statfs, statvfs};
 
 /// File systems, by their number in `statfs(2)`, whose `f_fsid` comes from a UUID: ext4, btrfs, bcachefs, tmpfs. On
 /// others, such as xfs, it comes from the device.
-const LASTING: [u32; 4] = [0xef53, 0x9123_683e, 0xca45_1a4e, 0x0102_1994];
+const FS_WITH_STABLE_ID: [u32; 4] = [0xef53, 0x9123_683e, 0xca45_1a4e, 0x0102_1994];
 /// File systems in memory: tmpfs and ramfs.
-const MEMORY: [u32; 2] = [0x0102_1994, 0x8584_58f6];
+const FS_IN_MEMORY: [u32; 2] = [0x0102_1994, 0x8584_58f6];
 /// File systems that may give directories new inode numbers each time: overlays, as in containers, FUSE, FAT and exFAT.
-const UNNUMBERED: [u32; 4] = [0x794c_7630, 0x6573_5546, 0x4d44, 0x2011_bab0];
+const FS_WITH_UNSTABLE_INODES: [u32; 4] = [0x794c_7630, 0x6573_5546, 0x4d44, 0x2011_bab0];
 /// How many symbolic links are followed at most, as in the kernel.
-const LINKS: usize = 40;
+const MAX_SYMLINKS: usize = 40;
 
 /// A directory. What its file system does not provide is not compared.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -30,7 +30,7 @@ impl Directory {
     fn of(metadata: &Metadata, kind: u32) -> Self {
         let born = metadata.created().ok().and_then(|born| born.duration_since(UNIX_EPOCH).ok());
         let born = born.and_then(|born| u64::try_from(born.as_nanos()).ok()).filter(|born| *born > 0);
-        let is_numbered = !UNNUMBERED.contains(&kind);
+        let is_numbered = !FS_WITH_UNSTABLE_INODES.contains(&kind);
         Directory { inode: is_numbered.then(|| metadata.ino()), born }
     }
 }
@@ -43,7 +43,7 @@ fn agree<const N: usize>(facts: [(Option<u64>, Option<u64>); N]) -> Option<bool>
 
 /// The identity of a folder, and of all folders above it that are on the same disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct Fingerprint {
     /// The kind of file system, as `statfs(2)` reports it.
     pub(super) kind: u32,
     /// The id of the file system, if it has one that survives a reboot.
@@ -56,7 +56,7 @@ pub(super) struct Place {
 
 /// What has become of a folder that has no node in it any more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Now {
+pub(super) enum FolderChange {
     /// It is the same directory, or was removed from the one that contained it.
     Emptied,
     /// Nothing is mounted where its disk was.
@@ -67,42 +67,42 @@ pub(super) enum Now {
     Another,
 }
 
-impl Place {
+impl Fingerprint {
     /// Describes an existing directory, at a path without symbolic links.
     pub(super) fn of(folder: &Path) -> io::Result<Self> {
         let device = fs::metadata(folder)?.dev();
         // The width of this field differs between architectures; the numbers have 32 bits.
         let kind = statfs(folder)?.f_type as u32;
-        let is_lasting = LASTING.contains(&kind);
+        let is_lasting = FS_WITH_STABLE_ID.contains(&kind);
         let disk = if is_lasting { Some(statvfs(folder)?.f_fsid).filter(|id| *id != 0) } else { None };
-        let boot = MEMORY.contains(&kind).then(boot);
+        let boot = FS_IN_MEMORY.contains(&kind).then(boot);
         let on_it = |folder: &Path| fs::metadata(folder).ok().filter(|metadata| metadata.dev() == device);
         let directories = folder.ancestors().map_while(on_it).map(|metadata| Directory::of(&metadata, kind));
-        Ok(Place { kind, disk, boot, directories: directories.collect() })
+        Ok(Fingerprint { kind, disk, boot, directories: directories.collect() })
     }
 
     /// Compares this identity with what is now at the path `folder`.
-    pub(super) fn now(&self, folder: &Path) -> Now {
+    pub(super) fn now(&self, folder: &Path) -> FolderChange {
         let mut above = folder.ancestors().enumerate();
-        let there = above.find_map(|(level, folder)| Some((level, Place::of(folder).ok()?)));
-        let Some((level, there)) = there else { return Now::Another };
+        let there = above.find_map(|(level, folder)| Some((level, Fingerprint::of(folder).ok()?)));
+        let Some((level, there)) = there else { return FolderChange::Another };
         let is_same = self.is(level, &there);
         if is_same == Some(true) {
-            Now::Emptied
+            FolderChange::Emptied
         } else if self.is_unmounted(folder) {
-            Now::Unmounted
+            FolderChange::Unmounted
         } else if is_same.is_none() || self.boot.as_ref().is_some_and(|before| *before != boot()) {
             // Either no known fact differs, or the folder was in memory and no disk will bring it back.
-            Now::Emptied
+            FolderChange::Emptied
         } else if level + there.directories.len() < self.directories.len() {
-            Now::Covered
+            FolderChange::Covered
         } else {
-            Now::Another
+            FolderChange::Another
         }
     }
 
     /// Whether an existing directory is the one that was `level` levels above the folder; None if that is unknown.
-    fn is(&self, level: usize, there: &Place) -> Option<bool> {
+    fn is(&self, level: usize, there: &Fingerprint) -> Option<bool> {
         match (self.directories.get(level), there.directories.first()) {
             (Some(before), Some(now))
                 if self.kind == there.kind && agree([(self.disk, there.disk)]) != Some(false) =>
@@ -150,7 +150,7 @@ pub(crate) fn resolved(path: &Path) -> PathBuf {
         // A part that begins with a slash leads back to the root.
         let next = whole.join(part);
         match fs::read_link(&next) {
-            Ok(target) if links < LINKS => {
+            Ok(target) if links < MAX_SYMLINKS => {
                 links += 1;
                 rest.extend(parts(&target));
             }
@@ -180,41 +180,44 @@ mod tests {
         let top = resolved(dir.path());
         let (above, folder) = (top.join("above"), top.join("above/folder"));
         fs::create_dir_all(&folder).unwrap();
-        let place = Place::of(&folder).unwrap();
-        assert!(place.directories.len() > 2 && place.directories[0].inode.is_some(), "{place:?}");
-        assert_eq!(place.now(&folder), Now::Emptied);
+        let fingerprint = Fingerprint::of(&folder).unwrap();
+        assert!(
+            fingerprint.directories.len() > 2 && fingerprint.directories[0].inode.is_some(),
+            "{fingerprint:?}"
+        );
+        assert_eq!(fingerprint.now(&folder), FolderChange::Emptied);
         // The folder is renamed, not removed: otherwise the next one could get its inode number.
         fs::rename(&folder, top.join("old")).unwrap();
-        assert_eq!(place.now(&folder), Now::Emptied, "removed");
+        assert_eq!(fingerprint.now(&folder), FolderChange::Emptied, "removed");
         fs::create_dir(&folder).unwrap();
-        assert_eq!(place.now(&folder), Now::Another, "made anew");
+        assert_eq!(fingerprint.now(&folder), FolderChange::Another, "made anew");
         fs::rename(&above, top.join("older")).unwrap();
-        assert_eq!(place.now(&folder), Now::Emptied, "removed with the one above");
+        assert_eq!(fingerprint.now(&folder), FolderChange::Emptied, "removed with the one above");
         fs::create_dir(&above).unwrap();
-        assert_eq!(place.now(&folder), Now::Another, "what was above it is another");
+        assert_eq!(fingerprint.now(&folder), FolderChange::Another, "what was above it is another");
         fs::rename(top.join("old"), &folder).unwrap();
-        assert_eq!(place.now(&folder), Now::Emptied, "back again");
+        assert_eq!(fingerprint.now(&folder), FolderChange::Emptied, "back again");
     }
 
     /// A property that the file system does not provide is ignored; a single property that differs makes it another directory.
     #[test]
     fn unknown() {
-        let place = |kind, disk, inode, born| Place {
+        let fingerprint = |kind, disk, inode, born| Fingerprint {
             kind,
             disk,
             directories: vec![Directory { inode, born }],
-            ..Place::default()
+            ..Fingerprint::default()
         };
         let (one, two) = (Some(1), Some(2));
-        let before = place(1, one, one, one);
+        let before = fingerprint(1, one, one, one);
         for (now, expected) in [
-            (place(1, one, one, one), Some(true)),
-            (place(1, None, one, None), Some(true)),
-            (place(1, one, None, None), None),
-            (place(1, one, one, two), Some(false)),
-            (place(1, one, two, one), Some(false)),
-            (place(1, two, one, one), Some(false)),
-            (place(2, one, one, one), Some(false)),
+            (fingerprint(1, one, one, one), Some(true)),
+            (fingerprint(1, None, one, None), Some(true)),
+            (fingerprint(1, one, None, None), None),
+            (fingerprint(1, one, one, two), Some(false)),
+            (fingerprint(1, one, two, one), Some(false)),
+            (fingerprint(1, two, one, one), Some(false)),
+            (fingerprint(2, one, one, one), Some(false)),
         ] {
             assert_eq!(before.is(0, &now), expected, "{now:?}");
             assert_eq!(before.is(1, &now), Some(false), "nothing is known of what was above");

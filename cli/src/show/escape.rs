@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 
 /// Whether a terminal would interpret this character instead of showing it, or would reorder the text that follows (Unicode Standard Annex
 /// #9, 2.1 to 2.4, explicit embeddings, overrides and isolates).
-fn is_obeyed(letter: char) -> bool {
+fn needs_escaping(letter: char) -> bool {
     letter.is_control()
         || matches!(letter, '\u{2028}' | '\u{2029}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
@@ -33,12 +33,12 @@ pub(super) fn for_output(text: &str) -> Cow<'_, str> {
 }
 
 fn replaced(text: &str, replace: impl Fn(char, &mut String)) -> Cow<'_, str> {
-    if !text.contains(is_obeyed) {
+    if !text.contains(needs_escaping) {
         return Cow::Borrowed(text);
     }
     let mut safe = String::with_capacity(2 * text.len());
     for letter in text.chars() {
-        if is_obeyed(letter) { replace(letter, &mut safe) } else { safe.push(letter) }
+        if needs_escaping(letter) { replace(letter, &mut safe) } else { safe.push(letter) }
     }
     Cow::Owned(safe)
 }
@@ -69,7 +69,7 @@ mod tests {
         let name = "\u{1b}[1m\u{9b}2J\u{7f}\u{202e}\"\n";
         let json = serde_json::to_string(name).unwrap();
         let safe = in_json(&json);
-        assert!(safe.is_ascii() && !safe.contains(is_obeyed), "{safe}");
+        assert!(safe.is_ascii() && !safe.contains(needs_escaping), "{safe}");
         assert_eq!(serde_json::from_str::<String>(&safe).unwrap(), name);
     }
 }

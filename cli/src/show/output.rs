@@ -8,14 +8,14 @@ use super::{escape, written};
 use crate::failure::{FAILED, Failure};
 
 /// Bytes that are written at a time.
-const BUFFER: usize = 64 << 10;
+const BUFFER_BYTES: usize = 64 << 10;
 
 /// Lines that are written in blocks, the last one when this is dropped. A closed pipe ends the command quietly.
 pub(crate) struct Output(BufWriter<Stdout>);
 
 impl Output {
     pub(crate) fn new() -> Self {
-        Output(BufWriter::with_capacity(BUFFER, io::stdout()))
+        Output(BufWriter::with_capacity(BUFFER_BYTES, io::stdout()))
     }
 
     /// Writes a line of data.

@@ -17,18 +17,18 @@ use super::{tell, tell_safe};
 use crate::folders;
 
 /// How long something must take for the bar to be drawn.
-const SHOW_AFTER: Duration = Duration::from_secs(1);
+const SHOW_DELAY: Duration = Duration::from_secs(1);
 /// How often the bar's time is updated while nothing moves.
-const TICK: Duration = Duration::from_millis(250);
+const TICK_INTERVAL: Duration = Duration::from_millis(250);
 /// Characters of a name that are shown: with the figures behind it, the line fits into 80 columns.
-const NAME_SHOWN: usize = 24;
+const MAX_NAME_CHARS: usize = 24;
 
 /// Progress of one file or of many.
 pub(crate) struct Bar {
     bar: ProgressBar,
     /// The task that draws the bar when it is time, whether anything moves or not.
     shows: Option<JoinHandle<()>>,
-    waiting: Waiting,
+    waiting: WaitReporter,
     /// Files that are not done yet, if the bar is for many.
     files_left: AtomicU64,
 }
@@ -65,12 +65,12 @@ impl Bar {
         let (drawn, is_seen) = (bar.clone(), !quiet && std::io::stderr().is_terminal());
         let shows = is_seen.then(|| {
             tokio::spawn(async move {
-                tokio::time::sleep(SHOW_AFTER).await;
+                tokio::time::sleep(SHOW_DELAY).await;
                 drawn.set_draw_target(ProgressDrawTarget::stderr());
-                drawn.enable_steady_tick(TICK);
+                drawn.enable_steady_tick(TICK_INTERVAL);
             })
         });
-        Bar { bar, shows, waiting: Waiting::new(quiet), files_left: AtomicU64::new(0) }
+        Bar { bar, shows, waiting: WaitReporter::new(quiet), files_left: AtomicU64::new(0) }
     }
 
     /// A bar for the time until it is known what there is to do.
@@ -91,13 +91,13 @@ impl Bar {
     }
 
     /// The progress of one of many files. Its bytes count in this bar, whose total already includes them.
-    pub(crate) fn of_one(&self) -> OfOne<'_> {
-        OfOne { bar: self, moved: AtomicU64::new(0) }
+    pub(crate) fn of_one(&self) -> FileProgress<'_> {
+        FileProgress { bar: self, moved: AtomicU64::new(0) }
     }
 
     /// The progress of one of many files, in a bar that counts files and not bytes.
-    pub(crate) fn of_no_bytes(&self) -> OfNoBytes<'_> {
-        OfNoBytes(self)
+    pub(crate) fn of_no_bytes(&self) -> WaitOnlyProgress<'_> {
+        WaitOnlyProgress(self)
     }
 
     /// Prints a line without tearing the bar.
@@ -132,10 +132,10 @@ fn left(state: &ProgressState, out: &mut dyn Write) {
 /// Shortens a name to its end, which is the part that distinguishes it from others.
 fn shortened(name: &str) -> String {
     let count = name.chars().count();
-    if count <= NAME_SHOWN {
+    if count <= MAX_NAME_CHARS {
         return name.to_owned();
     }
-    let end: String = name.chars().skip(count - NAME_SHOWN + 1).collect();
+    let end: String = name.chars().skip(count - MAX_NAME_CHARS + 1).collect();
     format!("…{end}")
 }
 
@@ -157,19 +157,19 @@ impl Progress for Bar {
 }
 
 /// Prints what is being waited for, whenever the reason changes.
-pub(crate) struct Waiting {
+pub(crate) struct WaitReporter {
     quiet: bool,
     said: Mutex<String>,
 }
 
-impl Waiting {
+impl WaitReporter {
     /// Silent if `quiet`.
     pub(crate) fn new(quiet: bool) -> Self {
-        Waiting { quiet, said: Mutex::default() }
+        WaitReporter { quiet, said: Mutex::default() }
     }
 }
 
-impl Progress for Waiting {
+impl Progress for WaitReporter {
     fn total(&self, _bytes: Option<u64>) {}
 
     fn moved(&self, _bytes: u64) {}
@@ -199,12 +199,12 @@ impl Drop for Bar {
 }
 
 /// The progress of one of many files.
-pub(crate) struct OfOne<'a> {
+pub(crate) struct FileProgress<'a> {
     bar: &'a Bar,
     moved: AtomicU64,
 }
 
-impl Progress for OfOne<'_> {
+impl Progress for FileProgress<'_> {
     fn total(&self, _bytes: Option<u64>) {
         // This is called again when a read starts over. The file's bytes are then counted from the start.
         self.bar.bar.dec(self.moved.swap(0, Ordering::Relaxed));
@@ -221,9 +221,9 @@ impl Progress for OfOne<'_> {
 }
 
 /// The progress of one of many files whose bytes do not count: it only reports waiting.
-pub(crate) struct OfNoBytes<'a>(&'a Bar);
+pub(crate) struct WaitOnlyProgress<'a>(&'a Bar);
 
-impl Progress for OfNoBytes<'_> {
+impl Progress for WaitOnlyProgress<'_> {
     fn total(&self, _bytes: Option<u64>) {}
 
     fn moved(&self, _bytes: u64) {}

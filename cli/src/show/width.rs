@@ -15,7 +15,7 @@ pub(crate) fn cut(text: &str, columns: usize) -> String {
 }
 
 /// Columns of the longest command that is kept in one line, so that it can be copied.
-const COMMAND: usize = 40;
+const MAX_COMMAND_COLUMNS: usize = 40;
 
 /// Wraps text into lines of at most [`COLUMNS`], each after `indent` spaces. A longer word gets a line of its own; a short command in
 /// backticks counts as one word. Control characters are escaped.
@@ -39,7 +39,7 @@ fn words(text: &str) -> Vec<String> {
         match words.last_mut() {
             Some(last)
                 if last.matches('`').count() % 2 == 1
-                    && last.chars().count() + 1 + word.chars().count() <= COMMAND =>
+                    && last.chars().count() + 1 + word.chars().count() <= MAX_COMMAND_COLUMNS =>
             {
                 last.push(' ');
                 last.push_str(&word);

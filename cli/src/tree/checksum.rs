@@ -14,7 +14,7 @@ use crate::failure::Failure;
 use crate::many::{Failures, many};
 
 /// How many files are hashed at a time: the disk is the bottleneck.
-const WIDTH: usize = 4;
+const HASH_CONCURRENCY: usize = 4;
 
 /// Hashes the local files that have the same path and size as one in the store.
 pub(crate) async fn hash(root: &Path, here: &mut [Entry], there: &[Entry], failures: &mut Failures) {
@@ -23,7 +23,7 @@ pub(crate) async fn hash(root: &Path, here: &mut [Entry], there: &[Entry], failu
         !entry.is_folder() && sizes.get(entry.path.as_str()).is_some_and(|size| *size == entry.size)
     };
     let blocking = World::real().blocking;
-    many(here.iter_mut().filter(alike), WIDTH, failures, |entry| async move {
+    many(here.iter_mut().filter(alike), HASH_CONCURRENCY, failures, |entry| async move {
         let path = root.join(&entry.path);
         let file = path.clone();
         let hashed = blocking.run(move || hash_file(&file)).await;

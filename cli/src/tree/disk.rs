@@ -28,7 +28,7 @@ pub(crate) trait Disk {
     /// Why no file can have this name, if none can.
     fn refuses(&mut self, name: &str) -> Option<String>;
     /// Whether some of these names, in the same folder, stand for the same file.
-    fn takes_for_one(&mut self, names: &[&str]) -> bool;
+    fn treats_as_same(&mut self, names: &[&str]) -> bool;
     /// Bytes of the largest file that the disk supports, as far as that is known.
     fn largest(&mut self) -> u64;
 }
@@ -40,10 +40,10 @@ const FAT_LARGEST_BYTES: u64 = u32::MAX as u64;
 pub(crate) struct Probe {
     root: PathBuf,
     /// Whether a local file is also found by its name in the other case; `None` if there is no file to try that with.
-    is_lax: Option<bool>,
+    ignores_case: Option<bool>,
     /// The file to test with. It is closed before its folder is removed.
-    file: Option<Option<(File, Option<Trial>)>>,
-    folder: Option<Option<Trial>>,
+    file: Option<Option<(File, Option<ScratchFolder>)>>,
+    folder: Option<Option<ScratchFolder>>,
 }
 
 impl Probe {
@@ -54,11 +54,11 @@ impl Probe {
             let other = swapped(&entry.path);
             (other != entry.path && !is_listed(&other)).then_some(other)
         };
-        let is_lax = here
+        let ignores_case = here
             .iter()
             .find_map(in_other_letters)
             .map(|other| fs::symlink_metadata(root.join(other.trim_end_matches('/'))).is_ok());
-        Probe { root: root.to_owned(), is_lax, file: None, folder: None }
+        Probe { root: root.to_owned(), ignores_case, file: None, folder: None }
     }
 
     /// Whether the disk can be tested. If not, it is judged by its content.
@@ -69,24 +69,24 @@ impl Probe {
     /// A file to test with.
     fn file(&mut self) -> Option<&File> {
         let begin = || {
-            if let Some(file) = nameless(&self.root) {
+            if let Some(file) = unnamed_file(&self.root) {
                 return Some((file, None));
             }
-            let folder = Trial::begin(&self.root).ok()?;
+            let folder = ScratchFolder::begin(&self.root).ok()?;
             Some((File::create_new(folder.path.join("a")).ok()?, Some(folder)))
         };
         self.file.get_or_insert_with(begin).as_ref().map(|(file, _)| file)
     }
 
     /// A folder to test names in.
-    fn folder(&mut self) -> Option<&Trial> {
-        self.folder.get_or_insert_with(|| Trial::begin(&self.root).ok()).as_ref()
+    fn folder(&mut self) -> Option<&ScratchFolder> {
+        self.folder.get_or_insert_with(|| ScratchFolder::begin(&self.root).ok()).as_ref()
     }
 }
 
 impl Disk for Probe {
     fn kept(&mut self, time: Modified) -> Modified {
-        let is_lax = self.is_lax == Some(true);
+        let ignores_case = self.ignores_case == Some(true);
         let tried = self.file().and_then(|file| {
             time.give(file).ok()?;
             file.metadata().ok()
@@ -94,14 +94,14 @@ impl Disk for Probe {
         match tried {
             Some(metadata) => Attributes::of(&metadata).modified,
             // Of the file systems that ignore case, FAT is the least precise: it keeps every other second.
-            None if is_lax => Modified { seconds: time.seconds & !1, nanos: 0 },
+            None if ignores_case => Modified { seconds: time.seconds & !1, nanos: 0 },
             None => time,
         }
     }
 
     fn keeps_executable(&mut self) -> bool {
         // File systems that ignore case keep no permissions either.
-        let guess = self.is_lax != Some(true);
+        let guess = self.ignores_case != Some(true);
         let Some(file) = self.file() else { return guess };
         let keeps = |mode| {
             // Some file systems refuse this, others accept it and do nothing.
@@ -116,7 +116,7 @@ impl Disk for Probe {
     }
 
     fn refuses(&mut self, name: &str) -> Option<String> {
-        let is_refused = self.is_lax == Some(true) && oddity(name).is_some();
+        let is_refused = self.ignores_case == Some(true) && oddity(name).is_some();
         let Some(folder) = self.folder() else {
             return is_refused.then(|| "disks like this one do not allow such a name".to_owned());
         };
@@ -134,9 +134,9 @@ impl Disk for Probe {
         }
     }
 
-    fn takes_for_one(&mut self, names: &[&str]) -> bool {
+    fn treats_as_same(&mut self, names: &[&str]) -> bool {
         // If the folder cannot be written, other code reports that.
-        let guess = self.is_lax == Some(true);
+        let guess = self.ignores_case == Some(true);
         let Some(folder) = self.folder() else { return guess };
         let is_taken = |name: &&str| {
             let created = File::create_new(folder.path.join(name));
@@ -158,7 +158,7 @@ impl Disk for Probe {
 }
 
 /// A file without a name, which leaves no trace. Not all file systems support that.
-fn nameless(root: &Path) -> Option<File> {
+fn unnamed_file(root: &Path) -> Option<File> {
     let flags = OFlags::TMPFILE | OFlags::RDWR | OFlags::CLOEXEC;
     let file = rustix::fs::openat(CWD, existing(root), flags, Mode::from_raw_mode(0o600)).ok()?;
     Some(file.into())
@@ -172,7 +172,7 @@ fn existing(root: &Path) -> &Path {
 
 /// A hidden folder, removed when this is dropped. Walks ignore it, as they do partial files. A process that is killed leaves it behind; the
 /// next one that tests the same folder removes it.
-struct Trial {
+struct ScratchFolder {
     above: PathBuf,
     /// The modification time that the folder above had before.
     modified: Modified,
@@ -182,22 +182,22 @@ struct Trial {
 }
 
 /// What the names of these folders begin with.
-const TRIAL_PREFIX: &str = ".gossamer.";
+const SCRATCH_PREFIX: &str = ".gossamer.";
 
-impl Trial {
+impl ScratchFolder {
     fn begin(root: &Path) -> io::Result<Self> {
         let above = existing(root).to_owned();
         let modified = Attributes::of(&fs::metadata(&above)?).modified;
-        remove_left(&above);
+        remove_leftovers(&above);
         // An earlier process may have tested the parent folder, and been killed, before `above` existed.
-        above.parent().into_iter().for_each(remove_left);
+        above.parent().into_iter().for_each(remove_leftovers);
         loop {
-            let path = above.join(format!("{TRIAL_PREFIX}{:016x}.part", World::real().random.number()));
+            let path = above.join(format!("{SCRATCH_PREFIX}{:016x}.part", World::real().random.number()));
             fs::create_dir(&path)?;
             let lock = File::open(&path).and_then(|folder| folder.lock().map(|()| folder)).ok();
             // Before the folder was locked, another process may have mistaken it for a leftover and removed it.
             if path.exists() {
-                return Ok(Trial { above, modified, path, _lock: lock });
+                return Ok(ScratchFolder { above, modified, path, _lock: lock });
             }
         }
     }
@@ -214,7 +214,7 @@ impl Trial {
     }
 }
 
-impl Drop for Trial {
+impl Drop for ScratchFolder {
     fn drop(&mut self) {
         self.clear();
         if let Err(error) = fs::remove_dir(&self.path) {
@@ -225,14 +225,14 @@ impl Drop for Trial {
     }
 }
 
-/// Removes the folders of [`Trial`]s whose processes were killed.
-fn remove_left(above: &Path) {
+/// Removes the folders of [`ScratchFolder`]s whose processes were killed.
+fn remove_leftovers(above: &Path) {
     let above = if above.as_os_str().is_empty() { Path::new(".") } else { above };
     for entry in fs::read_dir(above).into_iter().flatten().flatten() {
         let name = entry.file_name();
-        let is_trial =
-            name.as_encoded_bytes().starts_with(TRIAL_PREFIX.as_bytes()) && FileSink::is_part(&name);
-        if is_trial && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+        let is_scratch =
+            name.as_encoded_bytes().starts_with(SCRATCH_PREFIX.as_bytes()) && FileSink::is_part(&name);
+        if is_scratch && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
             FileSink::remove_part(&entry.path());
         }
     }
@@ -251,7 +251,7 @@ mod tests {
             fs::create_dir_all(above.join(left)).unwrap();
             fs::write(above.join(left).join("a:b"), "").unwrap();
         }
-        let (one, other) = (Trial::begin(&root).unwrap(), Trial::begin(&root).unwrap());
+        let (one, other) = (ScratchFolder::begin(&root).unwrap(), ScratchFolder::begin(&root).unwrap());
         assert!(one.path.exists() && other.path.exists());
         assert!(!root.join(left).exists() && !folder.path().join(left).exists());
         drop((one, other));
@@ -266,13 +266,13 @@ mod tests {
         ["A", "a"].iter().for_each(|name| fs::write(root.path().join(name), "").unwrap());
         let metadata = fs::metadata(root.path().join("a")).unwrap();
         let time = Modified { seconds: 1_234_567_891, nanos: 123_456_789 };
-        for (listed, is_lax) in [(&["A", "a"][..], false), (&["a"][..], true)] {
+        for (listed, ignores_case) in [(&["A", "a"][..], false), (&["a"][..], true)] {
             let here: Vec<Entry> =
                 listed.iter().map(|name| Entry::here((*name).to_owned(), &metadata, false)).collect();
             let mut probe = Probe { file: Some(None), folder: Some(None), ..Probe::new(root.path(), &here) };
             assert!(!probe.is_tested());
-            assert_eq!((probe.kept(time) == time, probe.keeps_executable()), (!is_lax, !is_lax));
-            assert_eq!(probe.takes_for_one(&["x", "X"]), is_lax);
+            assert_eq!((probe.kept(time) == time, probe.keeps_executable()), (!ignores_case, !ignores_case));
+            assert_eq!(probe.treats_as_same(&["x", "X"]), ignores_case);
         }
     }
 
@@ -286,7 +286,7 @@ mod tests {
         let time = Modified { seconds: 1_234_567_891, nanos: 123_456_789 };
         assert_eq!(probe.kept(time), time);
         assert!(probe.keeps_executable());
-        assert!(!probe.takes_for_one(&["Käse", "käse", "KÄSE"]) && probe.takes_for_one(&["x", "x"]));
+        assert!(!probe.treats_as_same(&["Käse", "käse", "KÄSE"]) && probe.treats_as_same(&["x", "x"]));
         assert_eq!(probe.refuses("a:b?. "), None);
         assert!(probe.refuses(&"x".repeat(256)).unwrap().contains("too long"));
         drop(probe);

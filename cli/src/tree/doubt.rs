@@ -10,10 +10,10 @@ use super::Entry;
 use super::compare::Plan;
 
 /// From this many files on, losing most of a folder is worth a question. Fewer can be checked at a glance.
-pub(super) const LARGE_FILES: u64 = 20;
+pub(super) const LARGE_FOLDER_FILES: u64 = 20;
 
 /// Names, besides hidden ones, that systems create in folders without being asked.
-const LITTER: [&str; 5] =
+const SYSTEM_NAMES: [&str; 5] =
     ["lost+found", "$RECYCLE.BIN", "System Volume Information", "Thumbs.db", "desktop.ini"];
 
 /// Deletions that may not be intended.
@@ -39,17 +39,17 @@ pub(crate) enum Kind {
 }
 
 /// What was on both sides before they were compared.
-pub(crate) struct Before {
+pub(crate) struct FileCounts {
     source_has_files: bool,
-    /// Whether the source has visible files, see [`is_seen`].
-    source_shows: bool,
+    /// Whether the source has visible files, see [`is_visible`].
+    source_has_visible_files: bool,
     /// How many files the target has in each folder that both sides have, at any depth.
     held: BTreeMap<String, u64>,
     /// Folders of the source whose disks may not be mounted.
     bare: BTreeSet<String>,
 }
 
-impl Before {
+impl FileCounts {
     /// Counts the files on both sides.
     pub(crate) fn of(source: &[Entry], target: &[Entry]) -> Self {
         let folders: BTreeSet<&str> =
@@ -65,14 +65,14 @@ impl Before {
         }
         let mut files = source.iter().filter(|entry| !entry.is_folder()).peekable();
         let source_has_files = files.peek().is_some();
-        let source_shows = files.any(|file| is_seen(&file.path));
-        Before { source_has_files, source_shows, held, bare: BTreeSet::new() }
+        let source_has_visible_files = files.any(|file| is_visible(&file.path));
+        FileCounts { source_has_files, source_has_visible_files, held, bare: BTreeSet::new() }
     }
 
     /// Looks for disks that are not mounted within a local source. Emptying a folder makes it newer, so an empty one
     /// that is older than its copy is not the folder that was copied.
     pub(crate) fn with_disks(mut self, source: &[Entry], target: &[Entry]) -> Self {
-        let seen = source.iter().filter(|entry| !entry.is_folder() && is_seen(&entry.path));
+        let seen = source.iter().filter(|entry| !entry.is_folder() && is_visible(&entry.path));
         let full: BTreeSet<&str> = seen.flat_map(|entry| above(&entry.path)).collect();
         let bare = source.iter().filter(|entry| entry.is_folder() && !full.contains(entry.path.as_str()));
         let times: BTreeMap<&str, Option<Modified>> =
@@ -98,13 +98,13 @@ impl Before {
         let held = |folder: &str| self.held.get(folder).copied().unwrap_or_default();
         let is_most = |folder: &str, sum: &Sum| sum.files * 2 > held(folder);
         // A few hidden files do not make up for everything that is gone.
-        if !self.source_has_files || !self.source_shows && is_most("", all) {
+        if !self.source_has_files || !self.source_has_visible_files && is_most("", all) {
             let folder = String::new();
             return Some(Doubt { kind: Kind::NothingThere, folder, more: 0, deleted: *all, held: held("") });
         }
         let bare = deleted.iter().filter(|(folder, _)| self.bare.contains(**folder));
         let large =
-            deleted.iter().filter(|(folder, sum)| held(folder) >= LARGE_FILES && is_most(folder, sum));
+            deleted.iter().filter(|(folder, sum)| held(folder) >= LARGE_FOLDER_FILES && is_most(folder, sum));
         self.outermost(Kind::NothingThere, bare).or_else(|| self.outermost(Kind::Most, large))
     }
 
@@ -141,9 +141,9 @@ fn is_file(entry: &Entry) -> bool {
     !entry.is_folder() && entry.is_deletable()
 }
 
-/// Whether a file is visible: no part of its path is hidden or in [`LITTER`].
-pub(super) fn is_seen(path: &str) -> bool {
-    !path.split('/').any(|part| part.starts_with('.') || LITTER.contains(&part))
+/// Whether a file is visible: no part of its path is hidden or in [`SYSTEM_NAMES`].
+pub(super) fn is_visible(path: &str) -> bool {
+    !path.split('/').any(|part| part.starts_with('.') || SYSTEM_NAMES.contains(&part))
 }
 
 /// The folders that contain a path, from the top down.
@@ -177,7 +177,7 @@ mod tests {
     }
 
     fn doubt(source: &[Entry], target: &[Entry]) -> Option<Doubt> {
-        let before = Before::of(source, target);
+        let before = FileCounts::of(source, target);
         before.doubt(&Plan::new(source.to_vec(), target.to_vec(), true, &[]).unwrap())
     }
 
@@ -238,7 +238,7 @@ mod tests {
         };
         let target = at(500, &["a", "b", "c", "disk/", "disk/x", "disk/y/", "disk/y/z"]);
         let doubt = |source: &[Entry]| {
-            let before = Before::of(source, &target).with_disks(source, &target);
+            let before = FileCounts::of(source, &target).with_disks(source, &target);
             before.doubt(&Plan::new(source.to_vec(), target.clone(), true, &[]).unwrap())
         };
         for left in [&["a", "b", "c", "disk/"][..], &["a", "b", "c", "disk/", "disk/lost+found/"]] {

@@ -16,7 +16,7 @@ use super::origin::Origin;
 use super::outcome::Tally;
 use super::{Entry, Pair, blocked, kept, may_delete};
 use crate::failure::Failure;
-use crate::many::{Budget, FETCHED_SIDE_BY_SIDE, Failures, is_final, many};
+use crate::many::{Budget, FETCH_CONCURRENCY, Failures, is_final, many};
 use crate::show::progress::Bar;
 use crate::show::tell;
 
@@ -85,9 +85,9 @@ impl<O: Origin> Fetch<'_, O> {
         let files = plans.iter().flat_map(|(pair, plan)| of(plan).iter().map(move |entry| (pair, entry)));
         let files = files.filter(|(_, entry)| !entry.is_folder());
         let left = RefCell::default();
-        many(groups(files), FETCHED_SIDE_BY_SIDE, failures, |group| self.together(group, &left)).await;
+        many(groups(files), FETCH_CONCURRENCY, failures, |group| self.together(group, &left)).await;
         let left = left.into_inner();
-        many(left, FETCHED_SIDE_BY_SIDE, failures, |(pair, entry)| self.file(pair, entry)).await;
+        many(left, FETCH_CONCURRENCY, failures, |(pair, entry)| self.file(pair, entry)).await;
     }
 
     /// Fetches small files with one request. Files that the request does not deliver are added to `left`, to be fetched one by one, which

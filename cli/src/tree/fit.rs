@@ -8,18 +8,18 @@ use gossamer_world::World;
 
 use super::compare::Kinds;
 use super::disk::{Disk, Probe};
-use super::names::{self, May};
+use super::names::{self, NamePolicy};
 use super::{Entry, Options, Pair, checksum};
 use crate::failure::{FAILED, Failure, Item};
 use crate::many::Failures;
 use crate::show::{size, tell};
 
 /// How many of the names that are not deleted are printed.
-const SHOWN: usize = 10;
+const MAX_NAMES_SHOWN: usize = 10;
 /// Precision of the times that FAT keeps, in seconds.
-const COARSEST_S: u64 = 2;
+const FAT_PRECISION_S: u64 = 2;
 /// Unix times, in seconds, that every disk keeps: from two days into 1980 to the beginning of 2038.
-const USUAL_S: std::ops::Range<i64> = 315_705_600..2_145_916_800;
+const PORTABLE_TIMES_S: std::ops::Range<i64> = 315_705_600..2_145_916_800;
 
 /// Prepares a copy to this machine. Removes from `there` the entries that the local disk cannot hold, either at all or next to its existing
 /// files. Adds them to `failures`, and returns whether there were any.
@@ -30,13 +30,13 @@ pub(crate) async fn to_here(
     options: &Options,
     failures: &mut Failures,
 ) -> bool {
-    let beside = take_beside(there, &[]);
+    let beside = remove_name_clashes(there, &[]);
     for path in &beside {
         let why = "a folder has this name, too; fetch the file alone, to another path";
         failures.add(no_place(&format!("{}{path}", pair.there), &pair.here.join(path), why));
     }
-    let may = May { try_names: true, replace: options.delete };
-    let mut unfit = fit(pair, there, here, may, options, failures).await;
+    let policy = NamePolicy { try_names: true, replace: options.delete };
+    let mut unfit = fit(pair, there, here, policy, options, failures).await;
     // With --delete, what is in the way here is replaced.
     if !options.delete {
         let taken = taken(there, here, &unfit);
@@ -51,7 +51,7 @@ pub(crate) async fn to_here(
 
 /// Resolves names that are both a file and a folder in the store, which a disk cannot hold. Removes the file from `there` or, if `here` has
 /// that file, the folder with its content. Returns the paths of the removed files and folders.
-pub(super) fn take_beside(there: &mut Vec<Entry>, here: &[Entry]) -> BTreeSet<String> {
+pub(super) fn remove_name_clashes(there: &mut Vec<Entry>, here: &[Entry]) -> BTreeSet<String> {
     let kinds = Kinds::of(there);
     let is_here = |path: &str| here.binary_search_by(|entry| entry.path.as_str().cmp(path)).is_ok();
     let both = kinds.conflicts(&kinds).into_iter();
@@ -93,9 +93,9 @@ pub(crate) async fn to_store(
     options: &Options,
     failures: &mut Failures,
 ) -> Vec<String> {
-    let beside = take_beside(there, here);
-    let may = May { try_names: options.delete, replace: false };
-    let unfit = fit(pair, there, here, may, options, failures).await;
+    let beside = remove_name_clashes(there, here);
+    let policy = NamePolicy { try_names: options.delete, replace: false };
+    let unfit = fit(pair, there, here, policy, options, failures).await;
     if options.delete && !options.quiet {
         let why = |path: &str| match path.ends_with('/') {
             true => "a file there has this name, too",
@@ -106,11 +106,11 @@ pub(crate) async fn to_store(
             (path, why)
         });
         let kept: BTreeMap<String, String> = beside.chain(unfit.clone()).collect();
-        for (path, why) in kept.iter().take(SHOWN) {
+        for (path, why) in kept.iter().take(MAX_NAMES_SHOWN) {
             tell!("gossamer: {}{path} is not deleted: {why}", pair.there);
         }
-        if kept.len() > SHOWN {
-            tell!("gossamer: nor are {} more like these", kept.len() - SHOWN);
+        if kept.len() > MAX_NAMES_SHOWN {
+            tell!("gossamer: nor are {} more like these", kept.len() - MAX_NAMES_SHOWN);
         }
     }
     unfit.into_keys().collect()
@@ -120,16 +120,16 @@ async fn fit(
     pair: &Pair,
     there: &mut Vec<Entry>,
     here: &mut Vec<Entry>,
-    may: May,
+    policy: NamePolicy,
     options: &Options,
     failures: &mut Failures,
 ) -> BTreeMap<String, String> {
     let (root, stored, mut present) = (pair.here.clone(), std::mem::take(there), std::mem::take(here));
     let look = move || {
         let mut probe = Probe::new(&root, &present);
-        let mut unfit = names::unfit(&stored, &mut present, may, &mut probe);
+        let mut unfit = names::unfit(&stored, &mut present, policy, &mut probe);
         unfit.extend(too_large(&stored, &mut probe));
-        let timeless = forgive(&stored, &mut present, &mut probe);
+        let timeless = ignore_disk_limits(&stored, &mut present, &mut probe);
         (stored, present, unfit, timeless)
     };
     let (stored, present, unfit, timeless) = World::real().blocking.run(look).await;
@@ -165,7 +165,7 @@ fn too_large(there: &[Entry], disk: &mut dyn Disk) -> BTreeMap<String, String> {
 
 /// Gives local entries the times and executable bits of the store, wherever the difference is due to the limits of the disk. Returns the
 /// indexes of files that may be equal although their times differ, because the disk keeps no times.
-fn forgive(there: &[Entry], here: &mut [Entry], disk: &mut dyn Disk) -> Vec<usize> {
+fn ignore_disk_limits(there: &[Entry], here: &mut [Entry], disk: &mut dyn Disk) -> Vec<usize> {
     // If all files are executable, the disk is the most likely cause.
     let mut files = here.iter().filter(|entry| !entry.is_folder()).peekable();
     let all_executable = files.peek().is_some() && files.all(|entry| entry.executable);
@@ -199,8 +199,8 @@ fn forgive(there: &[Entry], here: &mut [Entry], disk: &mut dyn Disk) -> Vec<usiz
     }
     let (mut timeless, mut keeps_times) = (Vec::new(), is_exact.then_some(true));
     for (at, mine, time) in other_times {
-        let is_usual = USUAL_S.contains(&time.seconds);
-        let is_near = mine.seconds.abs_diff(time.seconds) <= COARSEST_S && !is_exact;
+        let is_usual = PORTABLE_TIMES_S.contains(&time.seconds);
+        let is_near = mine.seconds.abs_diff(time.seconds) <= FAT_PRECISION_S && !is_exact;
         if (is_near || !is_usual) && disk.kept(time).is_same(mine) {
             here[at].modified = Some(time);
         } else if !*keeps_times.get_or_insert_with(|| keeps_a_time(disk)) {
@@ -216,7 +216,7 @@ fn forgive(there: &[Entry], here: &mut [Entry], disk: &mut dyn Disk) -> Vec<usiz
 
 fn keeps_a_time(disk: &mut dyn Disk) -> bool {
     let time = Modified { seconds: 1_000_000_000, nanos: 0 };
-    disk.kept(time).seconds.abs_diff(time.seconds) <= COARSEST_S
+    disk.kept(time).seconds.abs_diff(time.seconds) <= FAT_PRECISION_S
 }
 
 #[cfg(test)]
@@ -226,12 +226,12 @@ mod tests {
 
     /// A disk with common limits: names that differ only in case or composition are the same, `:` is not allowed in
     /// them, times are multiples of `seconds` or, if that is 0, always the same, and all files are executable.
-    struct Lax {
+    struct LimitedDisk {
         seconds: i64,
         names: Vec<&'static str>,
     }
 
-    impl Disk for Lax {
+    impl Disk for LimitedDisk {
         fn kept(&mut self, time: Modified) -> Modified {
             let seconds = time.seconds.max(315_532_800).checked_div(self.seconds).unwrap_or(7) * self.seconds;
             Modified { seconds, nanos: 0 }
@@ -245,7 +245,7 @@ mod tests {
         fn refuses(&mut self, name: &str) -> Option<String> {
             name.contains([':', 'ł']).then(|| "no".to_owned())
         }
-        fn takes_for_one(&mut self, names: &[&str]) -> bool {
+        fn treats_as_same(&mut self, names: &[&str]) -> bool {
             names.iter().any(|one| names.iter().any(|other| one != other && fold(one) == fold(other)))
         }
         fn largest(&mut self) -> u64 {
@@ -270,11 +270,16 @@ mod tests {
         }
     }
 
-    fn fitted(there: &[Entry], here: &[Entry], may: May, disk: &mut Lax) -> (Vec<String>, Vec<Entry>, usize) {
+    fn fitted(
+        there: &[Entry],
+        here: &[Entry],
+        policy: NamePolicy,
+        disk: &mut LimitedDisk,
+    ) -> (Vec<String>, Vec<Entry>, usize) {
         let mut here = here.to_vec();
-        let mut unfit = names::unfit(there, &mut here, may, disk);
+        let mut unfit = names::unfit(there, &mut here, policy, disk);
         unfit.extend(too_large(there, disk));
-        let timeless = forgive(there, &mut here, disk);
+        let timeless = ignore_disk_limits(there, &mut here, disk);
         (unfit.into_keys().collect(), here, timeless.len())
     }
 
@@ -292,8 +297,8 @@ mod tests {
             entry("new", 5, 1_500_000_000, true),
             entry("odd", 5, 1_500_000_000, true),
         ];
-        let mut disk = Lax { seconds: 2, names: vec![] };
-        let (unfit, fitted, timeless) = fitted(&there, &here, May::default(), &mut disk);
+        let mut disk = LimitedDisk { seconds: 2, names: vec![] };
+        let (unfit, fitted, timeless) = fitted(&there, &here, NamePolicy::default(), &mut disk);
         assert_eq!((unfit.len(), timeless), (0, 0));
         let expected = [
             entry("changed", 5, 1_500_000_004, false),
@@ -310,7 +315,7 @@ mod tests {
         let there = [entry("", 0, 1_500_000_000, false), entry("a", 5, 1_500_000_000, false)];
         let here = [entry("", 0, 1_700_000_000, false), entry("a", 5, 1_700_000_000, false)];
         let (_, fitted, timeless) =
-            fitted(&there, &here, May::default(), &mut Lax { seconds: 0, names: vec![] });
+            fitted(&there, &here, NamePolicy::default(), &mut LimitedDisk { seconds: 0, names: vec![] });
         assert_eq!((fitted[0].modified, timeless), (there[0].modified, 1));
     }
 
@@ -321,9 +326,9 @@ mod tests {
         let side = |paths: &[&str]| paths.iter().map(|path| entry(path, 1, 1, false)).collect::<Vec<_>>();
         let mut there = side(&["", "a", "a.txt", "a/", "a/b", "c", "d/", "d/e", "f/", "f/g"]);
         let mut others = there.clone();
-        assert_eq!(take_beside(&mut others, &side(&["", "a"])), BTreeSet::from(["a/".to_owned()]));
+        assert_eq!(remove_name_clashes(&mut others, &side(&["", "a"])), BTreeSet::from(["a/".to_owned()]));
         assert_eq!(others, side(&["", "a", "a.txt", "c", "d/", "d/e", "f/", "f/g"]));
-        assert_eq!(take_beside(&mut there, &side(&["", "a/"])), BTreeSet::from(["a".to_owned()]));
+        assert_eq!(remove_name_clashes(&mut there, &side(&["", "a/"])), BTreeSet::from(["a".to_owned()]));
         assert_eq!(there, side(&["", "a.txt", "a/", "a/b", "c", "d/", "d/e", "f/", "f/g"]));
         let here = side(&["", "a/", "c/", "c/x", "d", "f"]);
         let unfit = BTreeMap::from([("f".to_owned(), String::new())]);
@@ -361,17 +366,17 @@ mod tests {
             file("photo", 1),
         ];
         let mut disk =
-            Lax { seconds: 1, names: vec!["D", "OTHER", "e\u{301}/", "e\u{301}/u\u{308}", "photo"] };
-        let may = May { try_names: true, replace: false };
-        let (unfit, fitted_here, _) = fitted(&there, &here, may, &mut disk);
+            LimitedDisk { seconds: 1, names: vec!["D", "OTHER", "e\u{301}/", "e\u{301}/u\u{308}", "photo"] };
+        let policy = NamePolicy { try_names: true, replace: false };
+        let (unfit, fitted_here, _) = fitted(&there, &here, policy, &mut disk);
         assert_eq!(unfit, ["A", "a", "b:c", "film", "other", "\u{142}"]);
         let paths: Vec<&str> = fitted_here.iter().map(|entry| entry.path.as_str()).collect();
         assert_eq!(paths, ["OTHER", "Photo", "d/", "d/z", "\u{e9}/", composed]);
-        let (unfit, ..) = fitted(&there, &here, May { replace: true, ..may }, &mut disk);
+        let (unfit, ..) = fitted(&there, &here, NamePolicy { replace: true, ..policy }, &mut disk);
         assert_eq!(unfit, ["A", "a", "b:c", "film", "\u{142}"]);
         // On a disk that distinguishes these names, they stay different.
-        let mut strict = Lax { seconds: 1, names: vec![] };
-        let (unfit, fitted_here, _) = fitted(&there, &here, May::default(), &mut strict);
+        let mut strict = LimitedDisk { seconds: 1, names: vec![] };
+        let (unfit, fitted_here, _) = fitted(&there, &here, NamePolicy::default(), &mut strict);
         assert_eq!((unfit.len(), &fitted_here[..]), (0, &here[..]));
     }
 }

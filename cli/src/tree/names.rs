@@ -11,14 +11,14 @@ use super::Entry;
 use super::disk::{Disk, Probe};
 
 /// Bytes of a name that every disk supports. Some that encrypt names allow less than the usual 255.
-const NAME_BYTES: usize = 140;
+const PORTABLE_NAME_BYTES: usize = 140;
 
 /// Old device names. On some disks no file may have one of them, whatever its extension.
-const DEVICES: [&str; 4] = ["con", "prn", "aux", "nul"];
+const DEVICE_NAMES: [&str; 4] = ["con", "prn", "aux", "nul"];
 
 /// What may be done to find out what the disk supports, and to resolve conflicts.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct May {
+pub(crate) struct NamePolicy {
     /// Whether names may be tried on the disk. Otherwise only what exists already is compared.
     pub(crate) try_names: bool,
     /// Whether a local file may be replaced by a stored one whose name is spelled differently, but is equal on this disk.
@@ -31,17 +31,17 @@ pub(crate) struct May {
 pub(crate) fn unfit(
     there: &[Entry],
     here: &mut [Entry],
-    may: May,
+    policy: NamePolicy,
     disk: &mut dyn Disk,
 ) -> BTreeMap<String, String> {
     compose(there, here, disk);
     let (mut unfit, mut spellings) = (BTreeMap::new(), BTreeMap::new());
-    for Alike { above, names } in alike(there, here) {
+    for SimilarNames { above, names } in alike(there, here) {
         let path = |name: &str| format!("{above}{name}");
         let is_in = |entries: &[Entry], name: &str| find(entries, &path(name)).is_some();
         let (stored, only_here): (Vec<&str>, Vec<&str>) = names.iter().partition(|name| is_in(there, name));
         let new: Vec<&str> = stored.iter().copied().filter(|name| !is_in(here, name)).collect();
-        if may.try_names && stored.len() > 1 && !new.is_empty() && disk.takes_for_one(&stored) {
+        if policy.try_names && stored.len() > 1 && !new.is_empty() && disk.treats_as_same(&stored) {
             unfit.extend(stored.iter().map(|name| (path(name), one_name(&stored))));
             continue;
         }
@@ -53,7 +53,7 @@ pub(crate) fn unfit(
                 Some((one, other, true, true)) => {
                     spellings.insert(other.path.clone(), one.path.clone());
                 }
-                Some((one, other, false, false)) if may.replace || looks_equal(one, other) => {
+                Some((one, other, false, false)) if policy.replace || looks_equal(one, other) => {
                     spellings.insert(other.path.clone(), one.path.clone());
                 }
                 _ => {
@@ -64,8 +64,8 @@ pub(crate) fn unfit(
         }
     }
     let mut taken = BTreeSet::new();
-    let mut letters = if may.try_names { taken_letters(there, here, disk) } else { BTreeSet::new() };
-    for entry in there.iter().filter(|_| may.try_names) {
+    let mut letters = if policy.try_names { accepted_letters(there, here, disk) } else { BTreeSet::new() };
+    for entry in there.iter().filter(|_| policy.try_names) {
         let path = entry.path.trim_end_matches('/');
         let name = path.rsplit('/').next().unwrap_or(path);
         let oddity = oddity(name).filter(|oddity| !taken.contains(oddity));
@@ -92,14 +92,14 @@ pub(crate) fn unfit(
 
 /// The non-ASCII characters that occur in stored names without a local entry, and that this disk is known to accept. Many are tried at
 /// once, because each attempt is slow on a network disk.
-fn taken_letters(there: &[Entry], here: &[Entry], disk: &mut dyn Disk) -> BTreeSet<char> {
+fn accepted_letters(there: &[Entry], here: &[Entry], disk: &mut dyn Disk) -> BTreeSet<char> {
     let is_new =
         |entry: &&Entry| !entry.path.is_ascii() && find(here, entry.path.trim_end_matches('/')).is_none();
     let letters = there.iter().filter(is_new).flat_map(|entry| entry.path.chars());
     let letters: BTreeSet<char> = letters.filter(|letter| !letter.is_ascii()).collect();
     let letters: Vec<char> = letters.into_iter().collect();
     // A character has at most four bytes in UTF-8.
-    let tried = letters.chunks(NAME_BYTES / 4);
+    let tried = letters.chunks(PORTABLE_NAME_BYTES / 4);
     let taken = tried.filter(|some| disk.refuses(&some.iter().collect::<String>()).is_none());
     taken.flatten().copied().collect()
 }
@@ -134,7 +134,7 @@ pub(crate) fn refused(path: &Path) -> Option<String> {
 }
 
 /// The targets whose names the disk treats as equal, each with the reason why it cannot be written.
-pub(crate) fn taken_for_one(targets: &[PathBuf]) -> BTreeMap<PathBuf, String> {
+pub(crate) fn colliding_targets(targets: &[PathBuf]) -> BTreeMap<PathBuf, String> {
     let mut alike: BTreeMap<(&Path, String), BTreeSet<&str>> = BTreeMap::new();
     for target in targets {
         let name = target.file_name().and_then(|name| name.to_str());
@@ -145,7 +145,7 @@ pub(crate) fn taken_for_one(targets: &[PathBuf]) -> BTreeMap<PathBuf, String> {
     let mut taken = BTreeMap::new();
     for ((above, _), names) in alike.into_iter().filter(|(_, names)| names.len() > 1) {
         let names: Vec<&str> = names.into_iter().collect();
-        if Probe::new(above, &[]).takes_for_one(&names) {
+        if Probe::new(above, &[]).treats_as_same(&names) {
             taken.extend(names.iter().map(|name| (above.join(name), one_name(&names))));
         }
     }
@@ -158,13 +158,13 @@ fn one_name(names: &[&str]) -> String {
 }
 
 /// Names in one folder that differ only in case, composition, or dots and spaces at the end.
-struct Alike<'a> {
+struct SimilarNames<'a> {
     /// The path of the folder, with a slash at its end or empty.
     above: &'a str,
     names: Vec<&'a str>,
 }
 
-fn alike<'a>(there: &'a [Entry], here: &'a [Entry]) -> Vec<Alike<'a>> {
+fn alike<'a>(there: &'a [Entry], here: &'a [Entry]) -> Vec<SimilarNames<'a>> {
     let hashes = RandomState::new();
     let mut paths: Vec<(u64, &str, &str)> = there
         .iter()
@@ -182,7 +182,10 @@ fn alike<'a>(there: &'a [Entry], here: &'a [Entry]) -> Vec<Alike<'a>> {
     let groups = paths.chunk_by(|one, other| (one.0, one.1) == (other.0, other.1));
     let groups = groups.filter(|group| group.len() > 1);
     groups
-        .map(|group| Alike { above: group[0].1, names: group.iter().map(|(_, _, name)| *name).collect() })
+        .map(|group| SimilarNames {
+            above: group[0].1,
+            names: group.iter().map(|(_, _, name)| *name).collect(),
+        })
         .collect()
 }
 
@@ -241,13 +244,13 @@ pub(super) fn oddity(name: &str) -> Option<String> {
     let odd: BTreeSet<char> = name.chars().filter(is_odd).collect();
     let mut oddity: String = odd.into_iter().collect();
     oddity.extend(name.chars().next_back().filter(|last| matches!(last, '.' | ' ')));
-    if name.len() > NAME_BYTES {
+    if name.len() > PORTABLE_NAME_BYTES {
         oddity += &name.len().to_string();
     }
     let stem = name.split('.').next().unwrap_or(name).trim_end().to_ascii_lowercase();
     let port = stem.strip_prefix("com").or_else(|| stem.strip_prefix("lpt"));
     let is_port = port.is_some_and(|number| matches!(number.as_bytes(), [b'0'..=b'9']));
-    if is_port || DEVICES.contains(&stem.as_str()) {
+    if is_port || DEVICE_NAMES.contains(&stem.as_str()) {
         oddity += &stem;
     }
     (!oddity.is_empty()).then_some(oddity)

@@ -9,7 +9,7 @@ use super::compare::Plan;
 use super::{Entry, Options, Pair, may_delete};
 use crate::args::Common;
 use crate::failure::Failure;
-use crate::many::{Failed, Failures};
+use crate::many::{FailureJson, Failures};
 use crate::show::{self, size, tell};
 
 /// Counters for files that are copied concurrently.
@@ -36,7 +36,7 @@ impl Count {
 
 /// What `--dry-run` prints for a file in JSON. Fields are only ever added.
 #[derive(Serialize)]
-struct Would<'a> {
+struct DryRunLine<'a> {
     /// `put`, `get` or `delete`.
     would: &'a str,
     name: &'a str,
@@ -57,7 +57,7 @@ struct Outcome<'a> {
     missing: Option<u64>,
     failed: usize,
     seconds: f64,
-    failures: Vec<Failed<'a>>,
+    failures: Vec<FailureJson<'a>>,
 }
 
 impl Tally {
@@ -125,7 +125,7 @@ impl Tally {
             missing: self.missing.as_ref().map(|missing| missing.0.get()),
             failed: failures.count(),
             seconds: self.began.elapsed().as_secs_f64(),
-            failures: failures.kept().iter().map(Failed::of).collect(),
+            failures: failures.kept().iter().map(FailureJson::of).collect(),
         };
         if common.json {
             show::unless_closed(show::json(&outcome))?;
@@ -138,7 +138,11 @@ impl Tally {
 
 /// Prints what would be done to a file.
 pub(crate) fn say(common: &Common, verb: &str, name: &str) -> Result<(), Failure> {
-    if common.json { show::json(&Would { would: verb, name }) } else { show::line(&format!("{verb} {name}")) }
+    if common.json {
+        show::json(&DryRunLine { would: verb, name })
+    } else {
+        show::line(&format!("{verb} {name}"))
+    }
 }
 
 impl Outcome<'_> {

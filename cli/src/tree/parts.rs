@@ -5,13 +5,13 @@ use std::path::Path;
 
 use gossamer_client::FileSink;
 
-use super::walk::Walked;
+use super::walk::WalkResult;
 use super::{Entry, Pair};
 use crate::failure::Failure;
 
 /// A failure for each file in the store of which only a part is here: it was not deleted here, but never arrived as a
 /// whole.
-pub(crate) fn broken_off(pair: &Pair, walked: &Walked, there: &[Entry]) -> Vec<Failure> {
+pub(crate) fn broken_off(pair: &Pair, walked: &WalkResult, there: &[Entry]) -> Vec<Failure> {
     let parts: BTreeSet<&Path> = walked.parts.iter().map(|part| part.as_path()).collect();
     let folders: BTreeSet<&Path> = parts.iter().filter_map(|part| part.parent()).collect();
     let is_here = |entry: &Entry| walked.entries.binary_search_by(|here| here.path.cmp(&entry.path)).is_ok();

@@ -8,7 +8,7 @@ use super::compare::Plan;
 use super::outcome::Tally;
 use super::{Entry, Pair, blocked, kept, may_delete};
 use crate::failure::{FAILED, Failure};
-use crate::many::{Budget, Failures, SIDE_BY_SIDE, many};
+use crate::many::{Budget, Failures, WRITE_CONCURRENCY, many};
 use crate::show::progress::Bar;
 use crate::show::tell;
 
@@ -71,7 +71,7 @@ impl Store<'_> {
             let (here, name) = (pair.here.join(&entry.path), format!("{}{}", pair.there, entry.path));
             work(pair, entry).await.map_err(|failure| failure.with(Some(&name), Some(&here)))
         };
-        many(entries, SIDE_BY_SIDE, failures, one).await;
+        many(entries, WRITE_CONCURRENCY, failures, one).await;
     }
 
     async fn entry(&self, pair: &Pair, entry: &Entry) -> Result<(), Failure> {

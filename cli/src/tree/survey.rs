@@ -10,19 +10,19 @@ use gossamer_world::World;
 
 use super::checksum;
 use super::compare::Plan;
-use super::doubt::Before;
+use super::doubt::FileCounts;
 use super::exclude::Exclude;
 use super::fit;
 use super::parts;
 use super::there::there;
-use super::walk::{Walked, walk};
+use super::walk::{WalkResult, walk};
 use super::{Entry, Options, Pair};
 use crate::failure::{FAILED, Failure, NOT_FOUND, REFUSED, USAGE};
-use crate::many::{Failures, LOOKED_AT};
+use crate::many::{Failures, LOOKUP_CONCURRENCY};
 use crate::show::{size, tell};
 
 /// How many conflicting names are shown.
-const SHOWN: usize = 10;
+const MAX_NAMES_SHOWN: usize = 10;
 
 /// Plans how to copy a local folder into the store.
 pub(crate) async fn to_store(
@@ -44,9 +44,9 @@ pub(crate) async fn to_store(
         there => there?,
     };
     client.check_free(&pair.there).await?;
-    if options.delete && lacks(&walked.entries, &there) {
+    if options.delete && lacks_any(&walked.entries, &there) {
         let again = look().await?;
-        walked = Walked { entries: both(walked.entries, again.entries, &there), ..again };
+        walked = WalkResult { entries: merge_scans(walked.entries, again.entries, &there), ..again };
     }
     let unfit = fit::to_store(pair, &mut walked.entries, &mut there, options, failures).await;
     walked.unknown.extend(unfit);
@@ -62,7 +62,7 @@ pub(crate) async fn to_store(
     }
     walked.problems.into_iter().for_each(|problem| failures.add(problem));
     let before =
-        options.delete.then(|| Before::of(&walked.entries, &there).with_disks(&walked.entries, &there));
+        options.delete.then(|| FileCounts::of(&walked.entries, &there).with_disks(&walked.entries, &there));
     let plan = Plan::new(walked.entries, there, options.delete, &walked.unknown)
         .map_err(|names| conflict(pair, &names))?;
     let doubt = before.filter(|_| !walked.incomplete).and_then(|before| before.doubt(&plan));
@@ -135,14 +135,14 @@ pub(crate) async fn listed_to_here(
 ) -> Result<Plan, Failure> {
     let mut walked = match walked(&pair.here, &options.exclude.of(pair)).await {
         Ok(walked) => walked,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Walked::default(),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => WalkResult::default(),
         Err(error) => return Err(Failure::new(FAILED, format!("{}: {error}", pair.here.display()))),
     };
     if let Some(client) = client.filter(|_| options.delete)
-        && lacks(&there, &walked.entries)
+        && lacks_any(&there, &walked.entries)
     {
         let again = super::there::there(client, &pair.there, &options.exclude.of(pair)).await?;
-        there = both(there, again, &walked.entries);
+        there = merge_scans(there, again, &walked.entries);
     }
     let is_unfit = fit::to_here(pair, &mut there, &mut walked.entries, options, failures).await;
     if options.checksum {
@@ -162,7 +162,7 @@ pub(crate) async fn listed_to_here(
         }
         unknown.extend(hidden);
     }
-    let before = options.delete.then(|| Before::of(&there, &walked.entries));
+    let before = options.delete.then(|| FileCounts::of(&there, &walked.entries));
     let plan =
         Plan::new(there, walked.entries, options.delete, &unknown).map_err(|names| conflict(pair, &names))?;
     // A local file may be one whose name in the store this disk cannot hold.
@@ -173,13 +173,13 @@ pub(crate) async fn listed_to_here(
 
 /// Whether the target has an entry that was not found in the source. During the scan, that entry may have been renamed to a name that the
 /// scan had already passed. So the source is scanned again before anything is deleted.
-fn lacks(source: &[Entry], target: &[Entry]) -> bool {
+fn lacks_any(source: &[Entry], target: &[Entry]) -> bool {
     target.iter().any(|entry| !has(source, &entry.path))
 }
 
 /// Merges two scans of the source. An entry that only the first scan found is kept if the target has it, because the second scan may have
 /// missed it. It is dropped if the second scan found a folder in place of a file, or a file in place of a folder.
-fn both(first: Vec<Entry>, second: Vec<Entry>, target: &[Entry]) -> Vec<Entry> {
+fn merge_scans(first: Vec<Entry>, second: Vec<Entry>, target: &[Entry]) -> Vec<Entry> {
     let is_replaced = |path: &str| {
         has(&second, &format!("{path}/")) || path.match_indices('/').any(|(at, _)| has(&second, &path[..at]))
     };
@@ -213,7 +213,7 @@ async fn hidden(
         let may_read = may_read(client, format!("{}{path}", pair.there)).await?;
         Ok::<_, Failure>((!may_read).then(|| path.to_owned()))
     });
-    let hidden: Vec<Option<String>> = stream::iter(asked).buffered(LOOKED_AT).try_collect().await?;
+    let hidden: Vec<Option<String>> = stream::iter(asked).buffered(LOOKUP_CONCURRENCY).try_collect().await?;
     Ok(hidden.into_iter().flatten().collect())
 }
 
@@ -230,7 +230,7 @@ async fn may_read(client: &Client, name: String) -> Result<bool, Failure> {
     }
 }
 
-async fn walked(root: &Path, exclude: &Exclude) -> io::Result<Walked> {
+async fn walked(root: &Path, exclude: &Exclude) -> io::Result<WalkResult> {
     let (root, exclude) = (root.to_owned(), exclude.clone());
     World::real().blocking.run(move || walk(&root, &exclude)).await
 }
@@ -243,8 +243,8 @@ fn check(pair: &Pair) -> Result<(), Failure> {
 
 fn conflict(pair: &Pair, paths: &[String]) -> Failure {
     let what = "a file and a folder would have the same name; nothing was written. Rename one of each:";
-    let names = paths.iter().take(SHOWN).map(|path| format!("  {}{path}", pair.there));
-    let more = Some(paths.len().saturating_sub(SHOWN)).filter(|more| *more > 0);
+    let names = paths.iter().take(MAX_NAMES_SHOWN).map(|path| format!("  {}{path}", pair.there));
+    let more = Some(paths.len().saturating_sub(MAX_NAMES_SHOWN)).filter(|more| *more > 0);
     let more = more.map(|more| format!("  and {more} more"));
     Failure::lines(FAILED, std::iter::once(what.to_owned()).chain(names).chain(more))
 }
@@ -273,8 +273,8 @@ mod tests {
         let target = side(&[("", 0), ("b", 1), ("missed", 1), ("old-name", 1), ("turned", 1)]);
         let first = side(&[("", 0), ("b", 1), ("came-and-went", 1), ("missed", 1), ("turned", 1)]);
         let second = side(&[("", 0), ("a-new-name", 1), ("b", 2), ("turned/", 0)]);
-        assert!(lacks(&first, &target) && !lacks(&target, &target));
+        assert!(lacks_any(&first, &target) && !lacks_any(&target, &target));
         let expected = side(&[("", 0), ("a-new-name", 1), ("b", 2), ("missed", 1), ("turned/", 0)]);
-        assert_eq!(both(first, second, &target), expected);
+        assert_eq!(merge_scans(first, second, &target), expected);
     }
 }

@@ -15,20 +15,20 @@ use gossamer_world::World;
 
 use super::compare::Plan;
 use super::disk::{Disk, Probe};
-use super::doubt::{LARGE_FILES, is_seen};
+use super::doubt::{LARGE_FOLDER_FILES, is_visible};
 use super::exclude::Exclude;
-use super::fit::take_beside;
+use super::fit::remove_name_clashes;
 use super::there::there;
 use super::walk::walk;
 use super::{Entry, Options, Pair, checksum};
 use crate::failure::{Failure, REFUSED};
-use crate::many::{Failures, LOOKED_AT};
+use crate::many::{Failures, LOOKUP_CONCURRENCY};
 
 /// A disk that keeps this time exactly keeps all times exactly.
-const EXACT: Modified = Modified { seconds: 1_000_000_001, nanos: 123_456_789 };
+const PROBE_TIME: Modified = Modified { seconds: 1_000_000_001, nanos: 123_456_789 };
 
 /// Names that some disks treat as equal, because they ignore case or Unicode composition.
-const ALIKE: [&str; 4] = ["a", "A", "\u{e9}", "e\u{301}"];
+const PROBE_NAMES: [&str; 4] = ["a", "A", "\u{e9}", "e\u{301}"];
 
 /// Entries by their paths.
 type Side = BTreeMap<String, Entry>;
@@ -42,7 +42,7 @@ pub(crate) fn is_exact(root: &Path) -> bool {
         let here = walk(root, &Exclude::default()).unwrap_or_default();
         disk = Probe::new(root, &here.entries);
     }
-    disk.kept(EXACT) == EXACT && disk.keeps_executable() && !disk.takes_for_one(&ALIKE)
+    disk.kept(PROBE_TIME) == PROBE_TIME && disk.keeps_executable() && !disk.treats_as_same(&PROBE_NAMES)
 }
 
 /// Plans how to copy what has changed in the store: files and folders with their new state, or `None` if they are gone.
@@ -58,7 +58,7 @@ pub(crate) async fn to_here(
     let mut emptied = BTreeSet::new();
     if options.delete {
         let gone = changed.iter_mut().filter(|(_, now)| now.is_none());
-        let gone: Vec<_> = gone.take(LARGE_FILES as usize).collect();
+        let gone: Vec<_> = gone.take(LARGE_FOLDER_FILES as usize).collect();
         if !gone.is_empty() && (are_many(gone.len()) || !shows_files_there(client, pair, &exclude).await?) {
             return Ok(None);
         }
@@ -81,7 +81,9 @@ pub(crate) async fn to_here(
     let (root, paths) = (pair.here.clone(), changed.keys().cloned().collect::<Vec<_>>());
     let gone: Vec<String> = emptied.iter().cloned().collect();
     let look = move || look(&root, paths.iter().chain(&gone).map(String::as_str));
-    let Some(Looked { mut here, folders }) = World::real().blocking.run(look).await else { return Ok(None) };
+    let Some(LocalEntries { mut here, folders }) = World::real().blocking.run(look).await else {
+        return Ok(None);
+    };
     if here.keys().any(|path| !changed.contains_key(path) && !emptied.contains(path)) {
         // A file has the name of a folder, or the other way round.
         return Ok(None);
@@ -112,7 +114,9 @@ pub(crate) async fn to_store(
     }
     let (root, paths) = (pair.here.clone(), changed.keys().cloned().collect::<Vec<_>>());
     let look = move || look(&root, paths.iter().map(String::as_str));
-    let Some(Looked { mut here, folders }) = World::real().blocking.run(look).await else { return Ok(None) };
+    let Some(LocalEntries { mut here, folders }) = World::real().blocking.run(look).await else {
+        return Ok(None);
+    };
     let is_here = |path: &str| here.contains_key(path) || here.contains_key(&format!("{path}/"));
     let gone = changed.iter().filter(|(path, is_gone)| **is_gone && options.delete && !is_here(path));
     let gone: Vec<&String> = gone.map(|(path, _)| path).collect();
@@ -138,19 +142,19 @@ pub(crate) async fn to_store(
         }
     }
     let mut missing: Vec<Entry> = stored.into_values().collect();
-    take_beside(&mut missing, &[]);
+    remove_name_clashes(&mut missing, &[]);
     let mut stored: Side = missing.into_iter().map(|entry| (entry.path.clone(), entry)).collect();
     if are_many(stored.len()) || !stored.is_empty() && !shows_files_here(&pair.here, exclude).await {
         return Ok(None);
     }
     here.extend(folders);
     let known = stream::iter(here.keys()).map(|path| known(client, pair, path));
-    let known: Vec<Known> = known.buffered(LOOKED_AT).try_collect().await?;
+    let known: Vec<StoreLookup> = known.buffered(LOOKUP_CONCURRENCY).try_collect().await?;
     for known in known {
         match known {
-            Known::Stored(entry) => drop(stored.insert(entry.path.clone(), entry)),
-            Known::Free => {}
-            Known::Taken => return Ok(None),
+            StoreLookup::Stored(entry) => drop(stored.insert(entry.path.clone(), entry)),
+            StoreLookup::Free => {}
+            StoreLookup::Taken => return Ok(None),
         }
     }
     plan(pair, here, stored, false, options, failures).await
@@ -158,7 +162,7 @@ pub(crate) async fn to_store(
 
 /// Whether so many deletions may not be intended.
 fn are_many(deletions: usize) -> bool {
-    deletions as u64 >= LARGE_FILES
+    deletions as u64 >= LARGE_FOLDER_FILES
 }
 
 /// Whether the folder in the store still has visible files.
@@ -166,7 +170,7 @@ async fn shows_files_there(client: &Client, pair: &Pair, exclude: &Exclude) -> R
     let mut listing = Listing::new(client, &pair.there);
     while let Some(info) = listing.next().await? {
         let path = info.name.strip_prefix(&pair.there).unwrap_or_default();
-        if !info.is_folder() && is_seen(path) && !exclude.fits(path) {
+        if !info.is_folder() && is_visible(path) && !exclude.fits(path) {
             return Ok(true);
         }
     }
@@ -176,17 +180,17 @@ async fn shows_files_there(client: &Client, pair: &Pair, exclude: &Exclude) -> R
 /// Whether the local folder still has visible files.
 async fn shows_files_here(root: &Path, exclude: Exclude) -> bool {
     let root = root.to_owned();
-    World::real().blocking.run(move || has_seen(&root, "", &exclude)).await
+    World::real().blocking.run(move || has_visible_file(&root, "", &exclude)).await
 }
 
-fn has_seen(root: &Path, folder: &str, exclude: &Exclude) -> bool {
+fn has_visible_file(root: &Path, folder: &str, exclude: &Exclude) -> bool {
     fs::read_dir(root.join(folder)).into_iter().flatten().flatten().any(|child| {
         let (name, kind) = (child.file_name(), child.file_type());
         let (Some(name), Ok(kind)) = (name.to_str(), kind) else { return false };
         let end = if kind.is_dir() { "/" } else { "" };
         let path = format!("{folder}{name}{end}");
-        let is_wanted = is_seen(&path) && !exclude.fits(&path);
-        is_wanted && (kind.is_file() || kind.is_dir() && has_seen(root, &path, exclude))
+        let is_wanted = is_visible(&path) && !exclude.fits(&path);
+        is_wanted && (kind.is_file() || kind.is_dir() && has_visible_file(root, &path, exclude))
     })
 }
 
@@ -208,24 +212,24 @@ async fn plan(
 }
 
 /// What the store has where a local file or folder belongs.
-enum Known {
+enum StoreLookup {
     Stored(Entry),
     Free,
     /// A file where a folder is needed, or the other way round.
     Taken,
 }
 
-async fn known(client: &Client, pair: &Pair, path: &str) -> Result<Known, Failure> {
+async fn known(client: &Client, pair: &Pair, path: &str) -> Result<StoreLookup, Failure> {
     match stat(client, pair, path).await {
-        Ok(Some(entry)) => return Ok(Known::Stored(entry)),
+        Ok(Some(entry)) => return Ok(StoreLookup::Stored(entry)),
         Ok(None) => {}
         // A key that may only write there cannot see what is there, so it is stored again.
         Err(failure) if failure.code == REFUSED => {}
         Err(failure) => return Err(failure),
     }
     match client.check_free(&format!("{}{path}", pair.there)).await {
-        Ok(()) => Ok(Known::Free),
-        Err(error) if error.kind() == Kind::Failed => Ok(Known::Taken),
+        Ok(()) => Ok(StoreLookup::Free),
+        Err(error) if error.kind() == Kind::Failed => Ok(StoreLookup::Taken),
         Err(error) => Err(error.into()),
     }
 }
@@ -245,15 +249,15 @@ async fn stat(client: &Client, pair: &Pair, path: &str) -> Result<Option<Entry>,
 }
 
 /// The local entries at some paths.
-struct Looked {
+struct LocalEntries {
     here: Side,
     /// The folders that contain these paths, as far as they exist.
     folders: Side,
 }
 
 /// Reads the local entries at these paths. Returns `None` if one of them requires a full comparison.
-fn look<'a>(root: &Path, paths: impl Iterator<Item = &'a str>) -> Option<Looked> {
-    let mut looked = Looked { here: Side::new(), folders: Side::new() };
+fn look<'a>(root: &Path, paths: impl Iterator<Item = &'a str>) -> Option<LocalEntries> {
+    let mut local = LocalEntries { here: Side::new(), folders: Side::new() };
     let mut seen = BTreeSet::new();
     for path in paths {
         let mut folder = above(path);
@@ -261,9 +265,7 @@ fn look<'a>(root: &Path, paths: impl Iterator<Item = &'a str>) -> Option<Looked>
             let there = if folder.is_empty() { fs::metadata(root).map(Some) } else { found(root, folder) };
             match there.ok()? {
                 Some(metadata) if metadata.is_dir() => {
-                    looked
-                        .folders
-                        .insert(folder.to_owned(), Entry::here(folder.to_owned(), &metadata, false));
+                    local.folders.insert(folder.to_owned(), Entry::here(folder.to_owned(), &metadata, false));
                 }
                 None => {}
                 // Behind a link, or below a file.
@@ -278,11 +280,11 @@ fn look<'a>(root: &Path, paths: impl Iterator<Item = &'a str>) -> Option<Looked>
             (_, true) if !is_folder => path.to_owned(),
             _ => return None,
         };
-        looked.here.insert(path.clone(), Entry::here(path, &metadata, false));
+        local.here.insert(path.clone(), Entry::here(path, &metadata, false));
     }
     // A folder that is itself among the paths is only in `here`.
-    looked.folders.retain(|path, _| !looked.here.contains_key(path));
-    Some(looked)
+    local.folders.retain(|path, _| !local.here.contains_key(path));
+    Some(local)
 }
 
 fn found(root: &Path, path: &str) -> io::Result<Option<Metadata>> {

@@ -16,7 +16,7 @@ use crate::here::plain;
 
 /// The result of a walk: the entries, sorted by path, and the problems with everything else.
 #[derive(Default)]
-pub(crate) struct Walked {
+pub(crate) struct WalkResult {
     pub(crate) entries: Vec<Entry>,
     pub(crate) problems: Vec<Failure>,
     /// Paths, without a trailing slash, of links whose targets may be missing only temporarily. What is at or below them is not known.
@@ -42,17 +42,17 @@ struct Walk<'a> {
     above: Vec<(u64, u64)>,
     /// The top folder, without symbolic links.
     root: PathBuf,
-    walked: Walked,
+    walked: WalkResult,
 }
 
 /// Walks `root`, which must be a folder. Blocks.
-pub(crate) fn walk(root: &Path, exclude: &Exclude) -> io::Result<Walked> {
+pub(crate) fn walk(root: &Path, exclude: &Exclude) -> io::Result<WalkResult> {
     let metadata = fs::metadata(root)?;
     if !metadata.is_dir() {
         return Err(io::ErrorKind::NotADirectory.into());
     }
     let root_itself = root.canonicalize()?;
-    let mut walk = Walk { exclude, above: Vec::new(), root: root_itself, walked: Walked::default() };
+    let mut walk = Walk { exclude, above: Vec::new(), root: root_itself, walked: WalkResult::default() };
     let top = Folder { here: root.to_owned(), path: String::new(), is_link: false, is_behind_link: false };
     // If the top folder cannot be read, the whole walk fails.
     fs::read_dir(root)?;
@@ -173,7 +173,7 @@ mod tests {
 
     use super::*;
 
-    fn paths(walked: &Walked) -> Vec<&str> {
+    fn paths(walked: &WalkResult) -> Vec<&str> {
         walked.entries.iter().map(|entry| entry.path.as_str()).collect()
     }
 

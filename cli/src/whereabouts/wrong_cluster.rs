@@ -18,11 +18,11 @@ use crate::show::tell;
 
 /// How long clusters may take to answer before this machine founds one. Each machine can answer twice in this time, because an answer may
 /// be lost or late.
-const CENSUS_TO_FOUND: Duration = Duration::from_millis(2200);
+const FOUNDING_CENSUS_TIMEOUT: Duration = Duration::from_millis(2200);
 /// How long a machine that has founded a cluster listens for an older one. A cluster that answers even later is taken for a newer one.
-const LATE: Duration = Duration::from_secs(60);
+const LATE_ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 /// Characters of a wrong address that are repeated in the error.
-const ADDRESS_SHOWN: usize = 60;
+const MAX_ADDRESS_CHARS: usize = 60;
 
 /// Checks that the queue servers that a server was told to use belong to its cluster, as far as they answer.
 pub(crate) async fn check(common: &Common, trust: &Trust) -> Result<(), Failure> {
@@ -55,7 +55,8 @@ pub(crate) async fn may_found(common: &Common, name: Option<&str>) -> Result<(),
         let text = format!("GOSSAMER_QUEUE: {error}. To create another cluster here, unset GOSSAMER_QUEUE");
         return Err(Failure::new(USAGE, text));
     }
-    let mut heard = discovery::census(discovery::Config::new(World::real(), None), CENSUS_TO_FOUND).await;
+    let mut heard =
+        discovery::census(discovery::Config::new(World::real(), None), FOUNDING_CENSUS_TIMEOUT).await;
     heard.retain(|heard| may_be_meant(heard, name));
     if heard.is_empty() {
         return Ok(());
@@ -76,13 +77,13 @@ fn may_be_meant(heard: &discovery::Heard, name: Option<&str>) -> bool {
 
 /// Tells the user of a cluster that answers only after [`may_found`] has let this machine found another one in `dir`. Stops listening once
 /// other machines have joined the new cluster, because then it is wanted.
-pub(crate) async fn hear_late(known: discovery::Handle, name: Option<String>, dir: PathBuf) {
+pub(crate) async fn warn_of_late_cluster(known: discovery::Handle, name: Option<String>, dir: PathBuf) {
     let mut found = known.found();
     let late = |found: &discovery::Found| {
         found.foreign.iter().find(|heard| may_be_meant(heard, name.as_deref())).cloned()
     };
     let is_decided = |found: &discovery::Found| !found.queue_servers.is_empty() || late(found).is_some();
-    let _ = tokio::time::timeout(LATE, found.wait_for(is_decided)).await;
+    let _ = tokio::time::timeout(LATE_ANSWER_TIMEOUT, found.wait_for(is_decided)).await;
     let late = late(&found.borrow());
     if let Some(late) = late {
         tell!(
@@ -114,7 +115,7 @@ pub(crate) fn refused(common: &Common, error: &ConnectError) -> Failure {
     match error {
         ConnectError::Address(typed) => {
             let why = address::reached(typed).err().map_or_else(|| error.to_string(), |why| why.to_string());
-            let typed: String = typed.chars().take(ADDRESS_SHOWN).collect();
+            let typed: String = typed.chars().take(MAX_ADDRESS_CHARS).collect();
             Failure::new(USAGE, format!("{from}{typed:?}: {why}"))
         }
         error => Failure::new(REFUSED, format!("{from}{error}")),

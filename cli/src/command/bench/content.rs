@@ -29,14 +29,14 @@ impl Noise {
 }
 
 /// One file, generated while it is read.
-pub(super) struct Made {
+pub(super) struct GeneratedFile {
     pub(super) noise: Arc<Noise>,
     pub(super) number: u64,
     pub(super) size: u64,
     pub(super) offset: u64,
 }
 
-impl Source for Made {
+impl Source for GeneratedFile {
     fn length(&self) -> Option<u64> {
         Some(self.size)
     }
@@ -60,9 +60,9 @@ impl Source for Made {
 }
 
 /// Discards what arrives: the client has already checked all of it against its hash.
-pub(super) struct Forgotten;
+pub(super) struct DiscardSink;
 
-impl Sink for Forgotten {
+impl Sink for DiscardSink {
     fn is_positioned(&self) -> bool {
         true
     }

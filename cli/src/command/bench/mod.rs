@@ -11,7 +11,7 @@ use gossamer_world::World;
 use serde::Serialize;
 use tokio::task::JoinSet;
 
-use self::content::{Forgotten, Made, Noise};
+use self::content::{DiscardSink, GeneratedFile, Noise};
 use super::client;
 use crate::args::{Bench, Common};
 use crate::failure::{FAILED, Failure, USAGE};
@@ -27,7 +27,7 @@ enum Action {
 }
 
 /// One run of the benchmark, with the settings of all its files.
-struct Load {
+struct Workload {
     client: Client,
     bench: Bench,
     /// Their folder in the store.
@@ -43,12 +43,12 @@ struct Report {
     size: u64,
     count: u64,
     concurrency: u64,
-    put: Measured,
-    get: Measured,
+    put: Measurement,
+    get: Measurement,
 }
 
 #[derive(Serialize)]
-struct Measured {
+struct Measurement {
     /// Megabytes, not mebibytes.
     mb_per_s: f64,
     ops_per_s: f64,
@@ -64,10 +64,10 @@ pub(super) async fn run(common: &Common, bench: Bench) -> Result<(), Failure> {
     let folder = format!("bench/{seed:016x}/");
     let client = client(common).await?;
     let (noise, has_stored) = (Noise::new(seed), AtomicBool::new(false));
-    let load = Arc::new(Load { client, bench, folder, noise, has_stored });
-    let report = measure(common, &load).await.map_err(|mut failure| {
-        if load.has_stored.load(Ordering::Relaxed) {
-            failure.message += &format!("; `gossamer rm -r {}` removes what was stored", load.folder);
+    let workload = Arc::new(Workload { client, bench, folder, noise, has_stored });
+    let report = measure(common, &workload).await.map_err(|mut failure| {
+        if workload.has_stored.load(Ordering::Relaxed) {
+            failure.message += &format!("; `gossamer rm -r {}` removes what was stored", workload.folder);
         }
         failure
     })?;
@@ -78,32 +78,32 @@ pub(super) async fn run(common: &Common, bench: Bench) -> Result<(), Failure> {
     }
 }
 
-async fn measure(common: &Common, load: &Arc<Load>) -> Result<Report, Failure> {
-    let put = load.clone().all(Action::Put, common.quiet).await?;
-    let get = load.clone().all(Action::Get, common.quiet).await?;
-    load.clone().all(Action::Remove, common.quiet).await?;
-    let Bench { size, count, concurrency } = load.bench;
+async fn measure(common: &Common, workload: &Arc<Workload>) -> Result<Report, Failure> {
+    let put = workload.clone().all(Action::Put, common.quiet).await?;
+    let get = workload.clone().all(Action::Get, common.quiet).await?;
+    workload.clone().all(Action::Remove, common.quiet).await?;
+    let Bench { size, count, concurrency } = workload.bench;
     Ok(Report { size, count, concurrency, put, get })
 }
 
-impl Load {
+impl Workload {
     /// Applies the action to every file, with up to `concurrency` tasks at a time.
-    async fn all(self: Arc<Self>, action: Action, quiet: bool) -> Result<Measured, Failure> {
+    async fn all(self: Arc<Self>, action: Action, quiet: bool) -> Result<Measurement, Failure> {
         let bar = Arc::new(Bar::of_files(self.bench.count, quiet));
         let next = Arc::new(AtomicU64::new(0));
         let began = Instant::now();
         let mut workers: JoinSet<Result<_, Failure>> = JoinSet::new();
         for _ in 0..self.bench.concurrency.min(self.bench.count) {
-            let (load, next, bar) = (self.clone(), next.clone(), bar.clone());
+            let (workload, next, bar) = (self.clone(), next.clone(), bar.clone());
             workers.spawn(async move {
                 let mut took = Vec::new();
                 loop {
                     let number = next.fetch_add(1, Ordering::Relaxed);
-                    if number >= load.bench.count {
+                    if number >= workload.bench.count {
                         return Ok(took);
                     }
                     let began = Instant::now();
-                    load.one(action, number, &bar.of_no_bytes()).await?;
+                    workload.one(action, number, &bar.of_no_bytes()).await?;
                     took.push(began.elapsed());
                     bar.step();
                 }
@@ -113,20 +113,21 @@ impl Load {
         while let Some(worker) = workers.join_next().await {
             took.extend(worker.map_err(|error| Failure::new(FAILED, error))??);
         }
-        Ok(Measured::of(took, self.bench.size, began.elapsed()))
+        Ok(Measurement::of(took, self.bench.size, began.elapsed()))
     }
 
     async fn one(&self, action: Action, number: u64, progress: &dyn Progress) -> Result<(), Failure> {
         let name = format!("{}{number}", self.folder);
         let failed = match action {
             Action::Put => {
-                let made = Made { noise: self.noise.clone(), number, size: self.bench.size, offset: 0 };
-                let stored = self.client.put(&name, made, PutOptions::default(), progress).await;
+                let generated =
+                    GeneratedFile { noise: self.noise.clone(), number, size: self.bench.size, offset: 0 };
+                let stored = self.client.put(&name, generated, PutOptions::default(), progress).await;
                 self.has_stored.fetch_or(stored.is_ok(), Ordering::Relaxed);
                 stored.err().map(|error| Failure::client(error.kind(), &error))
             }
             Action::Get => {
-                let got = self.client.get(&name, &mut Forgotten, progress).await;
+                let got = self.client.get(&name, &mut DiscardSink, progress).await;
                 got.err().map(|error| Failure::client(error.kind(), &error))
             }
             Action::Remove => {
@@ -138,20 +139,20 @@ impl Load {
     }
 }
 
-impl Measured {
+impl Measurement {
     /// `took`: the time for each file, of which there is at least one; `elapsed`: the time for all of them.
     fn of(mut took: Vec<Duration>, size: u64, elapsed: Duration) -> Self {
         took.sort_unstable();
         let ms = |part: usize| took[(took.len() * part / 100).min(took.len() - 1)].as_secs_f64() * 1e3;
         let ops_per_s = took.len() as f64 / elapsed.as_secs_f64();
-        Measured { mb_per_s: ops_per_s * size as f64 / 1e6, ops_per_s, p50_ms: ms(50), p99_ms: ms(99) }
+        Measurement { mb_per_s: ops_per_s * size as f64 / 1e6, ops_per_s, p50_ms: ms(50), p99_ms: ms(99) }
     }
 }
 
 fn lines(report: &Report) -> Vec<String> {
     let title = ["", "files/s", "MB/s", "median", "99 % within"].map(str::to_owned).to_vec();
-    let row = |name: &str, measured: &Measured| {
-        let Measured { mb_per_s, ops_per_s, p50_ms, p99_ms } = measured;
+    let row = |name: &str, measured: &Measurement| {
+        let Measurement { mb_per_s, ops_per_s, p50_ms, p99_ms } = measured;
         let [files, bytes] = [ops_per_s, mb_per_s].map(|rate| format!("{rate:.1}"));
         let [half, most] = [p50_ms, p99_ms].map(|ms| format!("{ms:.2} ms"));
         vec![name.to_owned(), files, bytes, half, most]

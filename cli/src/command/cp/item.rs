@@ -10,7 +10,7 @@ use crate::command::full_entry;
 use crate::failure::{Failure, NOT_FOUND, USAGE};
 
 /// The sources and the target, as full names.
-pub(super) struct Typed {
+pub(super) struct TypedNames {
     pub(super) sources: Vec<String>,
     /// A folder if it ends with a slash.
     pub(super) target: String,
@@ -48,7 +48,7 @@ impl Item {
 }
 
 /// Checks all names before anything is asked of the cluster.
-pub(super) fn typed(cp: &Cp) -> Result<Typed, Failure> {
+pub(super) fn typed(cp: &Cp) -> Result<TypedNames, Failure> {
     let mut names = cp.names.iter().map(|given| full_entry(given)).collect::<Result<Vec<_>, _>>()?;
     // The definition of the arguments requires at least two names.
     let target = names.pop().unwrap_or_default();
@@ -59,7 +59,7 @@ pub(super) fn typed(cp: &Cp) -> Result<Typed, Failure> {
     if let Some(source) = names.iter().find(|source| name::is_folder(source) && !cp.recursive) {
         return Err(is_folder(USAGE, source));
     }
-    Ok(Typed { sources: names, target })
+    Ok(TypedNames { sources: names, target })
 }
 
 fn is_folder(code: u8, name: &str) -> Failure {

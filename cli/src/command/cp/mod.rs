@@ -19,15 +19,15 @@ use super::abroad::{self, NamedClient};
 use super::own_client;
 use crate::args::{Common, Cp};
 use crate::failure::{Failure, NOT_FOUND, USAGE};
-use crate::many::{Failures, SIDE_BY_SIDE, many, say_failed};
+use crate::many::{Failures, WRITE_CONCURRENCY, many, say_failed};
 use crate::show::output::Output;
 use crate::show::progress::Bar;
 use crate::show::{self, size, tell};
 
 /// How many files are sent to another cluster at a time.
-const SENT_SIDE_BY_SIDE: usize = 16;
+const SEND_CONCURRENCY: usize = 16;
 /// How many names are kept in memory at a time.
-const AT_A_TIME: usize = 4_000;
+const NAMES_PER_BATCH: usize = 4_000;
 
 #[derive(Serialize)]
 struct Copied<'a> {
@@ -65,16 +65,16 @@ pub(super) async fn run(common: &Common, mut cp: Cp, remove: bool) -> Result<(),
         None => Bar::of_files(sum.files, common.quiet),
     };
     let done = Cell::default();
-    let copying = Copying { common, client: &client, there, bar, remove, if_absent: cp.if_absent, done };
+    let job = CopyJob { common, client: &client, there, bar, remove, if_absent: cp.if_absent, done };
     if cp.dry_run {
-        copying.would(&items).await?;
+        job.dry_run_all(&items).await?;
     } else if let ([file @ Item::File { .. }], true) = (&items[..], typed.sources.len() == 1) {
         // Only one file was asked for, so its failure is that of the command.
-        return copying.one(file.single(), true).await;
+        return job.one(file.single(), true).await;
     } else {
-        copying.all(&items, &mut failures).await;
+        job.all(&items, &mut failures).await;
     }
-    copying.end(&items, cp.dry_run, failures)
+    job.end(&items, cp.dry_run, failures)
 }
 
 /// Takes the clusters out of the names, and returns that of the sources and that of the target.
@@ -101,7 +101,7 @@ async fn clusters(
 /// one.
 async fn found(
     client: &Client,
-    typed: &item::Typed,
+    typed: &item::TypedNames,
     recursive: bool,
     failures: &mut Failures,
 ) -> Result<Vec<Item>, Failure> {
@@ -125,7 +125,7 @@ struct Pair {
     size: u64,
 }
 
-struct Copying<'a> {
+struct CopyJob<'a> {
     common: &'a Common,
     client: &'a Client,
     /// The target cluster, if it is another one.
@@ -136,11 +136,11 @@ struct Copying<'a> {
     done: Cell<Sum>,
 }
 
-impl Copying<'_> {
+impl CopyJob<'_> {
     /// Copies everything, single files first. Failures are collected, and the rest goes on.
     async fn all(&self, items: &[Item], failures: &mut Failures) {
         let files = items.iter().filter(|item| matches!(item, Item::File { .. })).map(Item::single);
-        many(files, self.side_by_side(), failures, |pair| self.one(pair, true)).await;
+        many(files, self.concurrency(), failures, |pair| self.one(pair, true)).await;
         for item in items {
             if let Item::Folder { from, to } = item
                 && let Err(failure) = self.folder(from, to, failures).await
@@ -154,7 +154,7 @@ impl Copying<'_> {
     async fn folder(&self, from: &str, to: &str, failures: &mut Failures) -> Result<(), Failure> {
         let mut listing = Listing::new(self.client, from);
         while !failures.is_final() {
-            let page = listing.several(AT_A_TIME).await?;
+            let page = listing.several(NAMES_PER_BATCH).await?;
             if page.is_empty() {
                 break;
             }
@@ -162,7 +162,7 @@ impl Copying<'_> {
                 let to = format!("{to}{}", &info.name[from.len()..]);
                 Pair { from: info.name, to, size: info.size }
             });
-            many(pairs, self.side_by_side(), failures, |pair| self.one(pair, self.common.verbose > 0)).await;
+            many(pairs, self.concurrency(), failures, |pair| self.one(pair, self.common.verbose > 0)).await;
         }
         Ok(())
     }
@@ -212,8 +212,8 @@ impl Copying<'_> {
 
     /// How many names are copied at a time. It is fewer if they go to another cluster: their content is sent, and has
     /// to queue there.
-    fn side_by_side(&self) -> usize {
-        if self.there.is_some() { SENT_SIDE_BY_SIDE } else { SIDE_BY_SIDE }
+    fn concurrency(&self) -> usize {
+        if self.there.is_some() { SEND_CONCURRENCY } else { WRITE_CONCURRENCY }
     }
 
     /// A target name as the user would type it.
@@ -233,25 +233,25 @@ impl Copying<'_> {
     }
 
     /// Prints each name and what it would become.
-    async fn would(&self, items: &[Item]) -> Result<(), Failure> {
+    async fn dry_run_all(&self, items: &[Item]) -> Result<(), Failure> {
         let mut out = Output::new();
         for item in items {
             if let Item::File { .. } = item {
-                self.would_be(&mut out, &item.single())?;
+                self.dry_run_one(&mut out, &item.single())?;
             }
             let Item::Folder { from, to } = item else { continue };
             let mut listing = Listing::new(self.client, from);
             while let Some(info) = listing.next().await? {
                 if !info.is_folder() {
                     let to = format!("{to}{}", &info.name[from.len()..]);
-                    self.would_be(&mut out, &Pair { from: info.name, to, size: info.size })?;
+                    self.dry_run_one(&mut out, &Pair { from: info.name, to, size: info.size })?;
                 }
             }
         }
         out.flush()
     }
 
-    fn would_be(&self, out: &mut Output, pair: &Pair) -> Result<(), Failure> {
+    fn dry_run_one(&self, out: &mut Output, pair: &Pair) -> Result<(), Failure> {
         let Pair { from, to, size } = pair;
         self.done.update(|done| done + Sum::file(*size));
         let to = self.place(to);
@@ -263,7 +263,7 @@ impl Copying<'_> {
 
     /// Reports all failures. If there are none, sums up what was done to folders or would be done by a dry run.
     fn end(self, items: &[Item], dry_run: bool, failures: Failures) -> Result<(), Failure> {
-        let Copying { bar, done, remove, common, .. } = self;
+        let CopyJob { bar, done, remove, common, .. } = self;
         drop(bar);
         let Sum { files, bytes } = done.get();
         let did = match (dry_run, remove) {

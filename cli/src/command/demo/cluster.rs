@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use gossamer_client::{Client, Config};
 use gossamer_world::World;
 
-use super::{NODES, Story, broken};
+use super::{NODES, Narrator, broken};
 use crate::args::Common;
 use crate::failure::{FAILED, Failure};
 use crate::place;
@@ -32,16 +32,16 @@ struct Node {
 }
 
 impl Cluster {
-    pub(super) async fn start(story: &Story) -> Result<Self, Failure> {
+    pub(super) async fn start(narrator: &Narrator) -> Result<Self, Failure> {
         let dir = place::temporary("demo");
         fs::create_dir_all(&dir)
             .map_err(|error| Failure::new(FAILED, format!("{}: {error}", dir.display())))?;
         let (queue, queue_addr) = start_queue(&dir)?;
-        story.tell(format_args!("queue server: pid {}, {queue_addr}", queue.id()));
+        narrator.tell(format_args!("queue server: pid {}, {queue_addr}", queue.id()));
         let mut cluster = Cluster { dir, queue, queue_addr, nodes: Vec::new() };
         for number in 1..=NODES {
             let child = cluster.start_node(number)?;
-            story.tell(format_args!("node process {number}: pid {}", child.id()));
+            narrator.tell(format_args!("node process {number}: pid {}", child.id()));
             cluster.nodes.push(Node { number, child, killed: false });
         }
         Ok(cluster)
@@ -77,12 +77,12 @@ impl Cluster {
         Ok(())
     }
 
-    pub(super) fn restart_killed(&mut self, story: &Story) -> Result<(), Failure> {
+    pub(super) fn restart_killed(&mut self, narrator: &Narrator) -> Result<(), Failure> {
         for index in 0..self.nodes.len() {
             if self.nodes[index].killed {
                 let number = self.nodes[index].number;
                 let child = self.start_node(number)?;
-                story.tell(format_args!("node process {number} started again: pid {}", child.id()));
+                narrator.tell(format_args!("node process {number} started again: pid {}", child.id()));
                 self.nodes[index] = Node { number, child, killed: false };
             }
         }
@@ -118,11 +118,11 @@ impl Cluster {
         }
     }
 
-    pub(super) async fn clean_up(mut self, story: &Story) -> Result<(), Failure> {
+    pub(super) async fn clean_up(mut self, narrator: &Narrator) -> Result<(), Failure> {
         self.stop();
         fs::remove_dir_all(&self.dir)
             .map_err(|error| broken(format_args!("{}: {error}", self.dir.display())))?;
-        story.tell("all processes stopped, all files removed");
+        narrator.tell("all processes stopped, all files removed");
         Ok(())
     }
 

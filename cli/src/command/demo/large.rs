@@ -14,7 +14,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::cluster::Cluster;
-use super::{Story, broken, rate};
+use super::{Narrator, broken, rate};
 use crate::command::noise;
 use crate::failure::Failure;
 use crate::show::size;
@@ -22,17 +22,21 @@ use crate::show::size;
 const DEFAULT_BYTES: u64 = 256 << 20;
 /// How many bytes may be sent again: a tenth of the file, but never less than this. What was in flight to the dead
 /// leader does not shrink with the file.
-const AGAIN_BYTES: u64 = DEFAULT_BYTES / 10;
+const MIN_RESEND_ALLOWANCE_BYTES: u64 = DEFAULT_BYTES / 10;
 const MIB: usize = 1 << 20;
 const NAME: &str = "demo/large";
 
-pub(super) struct Large {
+pub(super) struct LargeFile {
     path: PathBuf,
     bytes: u64,
 }
 
 /// The user's file, or a new one in which every MiB differs.
-pub(super) async fn prepare(story: &Story, dir: &Path, file: Option<PathBuf>) -> Result<Large, Failure> {
+pub(super) async fn prepare(
+    narrator: &Narrator,
+    dir: &Path,
+    file: Option<PathBuf>,
+) -> Result<LargeFile, Failure> {
     if let Some(path) = file {
         let bytes = std::fs::metadata(&path)
             .map_err(|error| broken(format_args!("{}: {error}", path.display())))?
@@ -45,25 +49,25 @@ pub(super) async fn prepare(story: &Story, dir: &Path, file: Option<PathBuf>) ->
                 size::bytes(INLINE_BYTES as u64)
             )));
         }
-        return Ok(Large { path, bytes });
+        return Ok(LargeFile { path, bytes });
     }
     let path = dir.join("large");
     let mut file = File::create(&path).map_err(broken)?;
     for number in 0..DEFAULT_BYTES / MIB as u64 {
         file.write_all(&noise::bytes(u64::MAX - number, MIB)).map_err(broken)?;
     }
-    story.tell(format_args!("made a file of {} in which every MiB differs", size::bytes(DEFAULT_BYTES)));
-    Ok(Large { path, bytes: DEFAULT_BYTES })
+    narrator.tell(format_args!("made a file of {} in which every MiB differs", size::bytes(DEFAULT_BYTES)));
+    Ok(LargeFile { path, bytes: DEFAULT_BYTES })
 }
 
 /// Counts the bytes sent, and signals once when they reach `kill_at`. The upload does not wait for the kill.
-struct Watch {
+struct KillTrigger {
     moved: AtomicU64,
     kill_at: u64,
     reached: Notify,
 }
 
-impl Progress for Watch {
+impl Progress for KillTrigger {
     fn total(&self, _: Option<u64>) {}
     fn waiting(&self, _: &str) {}
     fn moved(&self, bytes: u64) {
@@ -75,22 +79,22 @@ impl Progress for Watch {
 }
 
 pub(super) async fn put_over_a_killed_leader(
-    story: &Story,
+    narrator: &Narrator,
     client: &Client,
     cluster: &mut Cluster,
-    large: &Large,
+    large: &LargeFile,
 ) -> Result<(), Failure> {
     let before = leader(client).await?;
-    let watch = Watch { moved: AtomicU64::new(0), kill_at: large.bytes / 4, reached: Notify::new() };
+    let trigger = KillTrigger { moved: AtomicU64::new(0), kill_at: large.bytes / 4, reached: Notify::new() };
     let source = FileSource::open(&World::real(), &large.path).await.map_err(broken)?;
     let began = Instant::now();
     let killing = async {
-        watch.reached.notified().await;
+        trigger.reached.notified().await;
         // Both are checked below: the file is not committed yet, and chunks have gone to the leader that is killed now.
         let committed = client.stat(NAME).await.is_ok();
         cluster.kill(before.pid)?;
-        let moved = watch.moved.load(Ordering::Relaxed);
-        story.tell(format_args!(
+        let moved = trigger.moved.load(Ordering::Relaxed);
+        narrator.tell(format_args!(
             "kill -9 of the leader, node {} (pid {}), after {} of {}",
             before.id,
             before.pid,
@@ -102,7 +106,7 @@ pub(super) async fn put_over_a_killed_leader(
         }
         Ok(())
     };
-    let putting = client.put(NAME, source, PutOptions::default(), &watch);
+    let putting = client.put(NAME, source, PutOptions::default(), &trigger);
     let (killed, stored) = tokio::join!(killing, putting);
     killed?;
     let stored: Stored =
@@ -112,13 +116,13 @@ pub(super) async fn put_over_a_killed_leader(
         return Err(broken("no other leader finished the upload"));
     }
     let again = stored.sent_bytes.saturating_sub(large.bytes);
-    story.tell(format_args!(
+    narrator.tell(format_args!(
         "large file stored, although the leader changed to node {}: {}; {} sent again",
         after.id,
         rate(large.bytes, began),
         size::bytes(again)
     ));
-    let most = (large.bytes / 10).max(AGAIN_BYTES);
+    let most = (large.bytes / 10).max(MIN_RESEND_ALLOWANCE_BYTES);
     if again > most {
         let (again, most) = (size::bytes(again), size::bytes(most));
         return Err(broken(format_args!("{again} were sent again, more than {most}")));
@@ -140,20 +144,25 @@ async fn leader(client: &Client) -> Result<NodeReport, Failure> {
     Err(broken("no leader within 5 s"))
 }
 
-pub(super) async fn get(story: &Story, client: &Client, dir: &Path, large: &Large) -> Result<(), Failure> {
+pub(super) async fn get(
+    narrator: &Narrator,
+    client: &Client,
+    dir: &Path,
+    large: &LargeFile,
+) -> Result<(), Failure> {
     let copy = dir.join("large.copy");
     let began = Instant::now();
     let mut sink = FileSink::new(&World::real(), &copy).map_err(broken)?;
     let got = client.get(NAME, &mut sink, &Silent).await;
     let _: Got = got.map_err(|error| Failure::of("get of the large file", error.kind(), &error))?;
-    story.tell(format_args!("large file fetched: {}", rate(large.bytes, began)));
+    narrator.tell(format_args!("large file fetched: {}", rate(large.bytes, began)));
     let (one, other) = (large.path.clone(), copy);
     let equal =
         tokio::task::spawn_blocking(move || equal(&one, &other)).await.map_err(broken)?.map_err(broken)?;
     if !equal {
         return Err(broken("the fetched large file differs"));
     }
-    story.tell("large file compared, byte for byte: equal");
+    narrator.tell("large file compared, byte for byte: equal");
     Ok(())
 }
 

@@ -18,11 +18,11 @@ use cluster::Cluster;
 const NODES: usize = 3;
 
 /// Reports the demo's steps as they happen.
-pub(super) struct Story {
+pub(super) struct Narrator {
     began: Instant,
 }
 
-impl Story {
+impl Narrator {
     /// Prints a line with the time since the start. It goes to standard error, as the demo has no data to output.
     pub(super) fn tell(&self, what: impl std::fmt::Display) {
         tell!("{:7.2} s  {what}", self.began.elapsed().as_secs_f64());
@@ -41,43 +41,43 @@ pub(super) fn broken(what: impl std::fmt::Display) -> Failure {
 }
 
 pub(super) async fn run(common: &Common, file: Option<PathBuf>) -> Result<(), Failure> {
-    let story = Story { began: Instant::now() };
-    let mut cluster = Cluster::start(&story).await?;
-    let ended = show(common, &story, &mut cluster, file).await;
+    let narrator = Narrator { began: Instant::now() };
+    let mut cluster = Cluster::start(&narrator).await?;
+    let ended = show(common, &narrator, &mut cluster, file).await;
     if let Err(failure) = &ended {
-        story.tell(format_args!("FAILED: {}", failure.message));
+        narrator.tell(format_args!("FAILED: {}", failure.message));
         cluster.tell_logs();
     }
-    cluster.clean_up(&story).await?;
+    cluster.clean_up(&narrator).await?;
     if ended.is_ok() {
-        story.tell("all bytes were correct");
+        narrator.tell("all bytes were correct");
     }
     ended
 }
 
 async fn show(
     common: &Common,
-    story: &Story,
+    narrator: &Narrator,
     cluster: &mut Cluster,
     file: Option<PathBuf>,
 ) -> Result<(), Failure> {
     let client = cluster.client(common)?;
     let status = super::status::wait_for(&cluster.common(common), &client, NODES).await?;
-    story.tell(format_args!("ready: {} voters", status.voters));
-    let small = small::put(story, &client).await?;
-    let large = large::prepare(story, cluster.dir(), file).await?;
-    large::put_over_a_killed_leader(story, &client, cluster, &large).await?;
-    small::get(story, &client, &small).await?;
-    large::get(story, &client, cluster.dir(), &large).await?;
-    cluster.restart_killed(story)?;
+    narrator.tell(format_args!("ready: {} voters", status.voters));
+    let small = small::put(narrator, &client).await?;
+    let large = large::prepare(narrator, cluster.dir(), file).await?;
+    large::put_over_a_killed_leader(narrator, &client, cluster, &large).await?;
+    small::get(narrator, &client, &small).await?;
+    large::get(narrator, &client, cluster.dir(), &large).await?;
+    cluster.restart_killed(narrator)?;
     // A node that has just started reports nothing as missing, because it does not yet know of the later writes. So this also waits until
     // the node has applied everything that was written in the meantime.
-    super::status::wait_even(&cluster.common(common), &client, NODES).await?;
-    story.tell("the killed node is back, and holds everything again");
-    verify(story, &client).await
+    super::status::wait_until_caught_up(&cluster.common(common), &client, NODES).await?;
+    narrator.tell("the killed node is back, and holds everything again");
+    verify(narrator, &client).await
 }
 
-async fn verify(story: &Story, client: &Client) -> Result<(), Failure> {
+async fn verify(narrator: &Narrator, client: &Client) -> Result<(), Failure> {
     let report =
         client.verify(&mut |_| {}).await.map_err(|error| Failure::of("verify", error.kind(), &error))?;
     for node in &report.nodes {
@@ -100,7 +100,7 @@ async fn verify(story: &Story, client: &Client) -> Result<(), Failure> {
         return Err(broken(format_args!("{} nodes were verified, not {NODES}", report.nodes.len())));
     }
     let bytes = size::bytes(report.nodes.iter().map(|node| node.checked_bytes).sum());
-    story.tell(format_args!(
+    narrator.tell(format_args!(
         "verified: {NODES} equal catalogues at log index {}, {bytes} re-read from disk and hashed",
         report.index
     ));

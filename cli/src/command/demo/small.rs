@@ -4,16 +4,16 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use gossamer_client::{Client, PutOptions};
 use tokio::time::Instant;
 
-use super::{Story, broken};
+use super::{Narrator, broken};
 use crate::command::noise;
 use crate::failure::Failure;
 
-const FILES: u64 = 3000;
+const FILE_COUNT: u64 = 3000;
 /// How many files are put or got at a time.
-const SIDE_BY_SIDE: usize = 32;
+const CONCURRENCY: usize = 32;
 
 /// The number of each file and the version that was acknowledged.
-pub(super) struct Small {
+pub(super) struct SmallFiles {
     versions: Vec<(u64, u64)>,
 }
 
@@ -26,21 +26,22 @@ fn file(number: u64) -> bytes::Bytes {
     noise::bytes(number, (1024 + (number * 7919) % (15 * 1024)) as usize)
 }
 
-pub(super) async fn put(story: &Story, client: &Client) -> Result<Small, Failure> {
+pub(super) async fn put(narrator: &Narrator, client: &Client) -> Result<SmallFiles, Failure> {
     let began = Instant::now();
-    let puts = stream::iter(0..FILES).map(|number| async move {
+    let puts = stream::iter(0..FILE_COUNT).map(|number| async move {
         let stored = client.put_bytes(&name(number), file(number), PutOptions::default()).await;
         stored
             .map(|stored| (number, stored.version))
             .map_err(|error| Failure::of(name(number), error.kind(), &error))
     });
-    let versions: Vec<(u64, u64)> = puts.buffer_unordered(SIDE_BY_SIDE).try_collect().await?;
-    let rate = FILES as f64 / began.elapsed().as_secs_f64();
-    story.tell(format_args!("{FILES} small files stored, {SIDE_BY_SIDE} at a time: {rate:.0} a second"));
-    Ok(Small { versions })
+    let versions: Vec<(u64, u64)> = puts.buffer_unordered(CONCURRENCY).try_collect().await?;
+    let rate = FILE_COUNT as f64 / began.elapsed().as_secs_f64();
+    narrator
+        .tell(format_args!("{FILE_COUNT} small files stored, {CONCURRENCY} at a time: {rate:.0} a second"));
+    Ok(SmallFiles { versions })
 }
 
-pub(super) async fn get(story: &Story, client: &Client, small: &Small) -> Result<(), Failure> {
+pub(super) async fn get(narrator: &Narrator, client: &Client, small: &SmallFiles) -> Result<(), Failure> {
     let began = Instant::now();
     let gets = stream::iter(small.versions.iter().copied()).map(|(number, version)| async move {
         let expected = file(number);
@@ -51,10 +52,10 @@ pub(super) async fn get(story: &Story, client: &Client, small: &Small) -> Result
         }
         Ok(())
     });
-    gets.buffer_unordered(SIDE_BY_SIDE).try_collect::<Vec<()>>().await?;
-    let rate = FILES as f64 / began.elapsed().as_secs_f64();
-    story.tell(format_args!(
-        "{FILES} small files fetched and compared, {SIDE_BY_SIDE} at a time: {rate:.0} a second"
+    gets.buffer_unordered(CONCURRENCY).try_collect::<Vec<()>>().await?;
+    let rate = FILE_COUNT as f64 / began.elapsed().as_secs_f64();
+    narrator.tell(format_args!(
+        "{FILE_COUNT} small files fetched and compared, {CONCURRENCY} at a time: {rate:.0} a second"
     ));
     Ok(())
 }

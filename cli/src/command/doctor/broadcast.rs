@@ -15,12 +15,12 @@ use crate::args::Common;
 use crate::whereabouts;
 
 /// How long to wait for answers: each sender is answered at most once a second.
-const LISTEN: Duration = Duration::from_millis(2500);
+const LISTEN_TIME: Duration = Duration::from_millis(2500);
 
-const PLUG_IN: &str = "plug in the network: `ip -brief address` shows what is up";
+const PLUG_IN_ADVICE: &str = "plug in the network: `ip -brief address` shows what is up";
 
 /// The result of asking by broadcast.
-pub(super) enum Heard {
+pub(super) enum BroadcastResult {
     /// No request was sent, because the cluster is on this machine.
     NotAsked,
     /// There is no network to ask on: the reason, and what to do.
@@ -30,10 +30,10 @@ pub(super) enum Heard {
 }
 
 /// Asks by broadcast, unless the cluster that is meant is on this machine alone.
-pub(super) async fn listen(common: &Common, token: Option<&Token>) -> Heard {
+pub(super) async fn listen(common: &Common, token: Option<&Token>) -> BroadcastResult {
     let given = common.token.is_some() || common.token_file.is_some();
     if !given && !common.queue.is_empty() && common.queue.iter().all(|queue| is_loopback(queue)) {
-        return Heard::NotAsked;
+        return BroadcastResult::NotAsked;
     }
     let config = discovery::Config {
         listen: false,
@@ -45,41 +45,49 @@ pub(super) async fn listen(common: &Common, token: Option<&Token>) -> Heard {
             interfaces.into_iter().filter(|interface| !interface.address.is_loopback()).collect()
         }
         Err(error) => {
-            return Heard::NoInterface(format!("the interfaces cannot be listed: {error}"), PLUG_IN);
+            return BroadcastResult::NoInterface(
+                format!("the interfaces cannot be listed: {error}"),
+                PLUG_IN_ADVICE,
+            );
         }
     };
     let interfaces: Vec<Interface> = interfaces;
     if interfaces.is_empty() {
         // A machine can have addresses and still not broadcast: with IPv6 alone, or behind a VPN.
-        let next =
-            if discovery::addresses().is_empty() { PLUG_IN } else { "use --queue ADDR, as across routers" };
-        return Heard::NoInterface("no interface of this machine can broadcast".to_owned(), next);
+        let next = if discovery::addresses().is_empty() {
+            PLUG_IN_ADVICE
+        } else {
+            "use --queue ADDR, as across routers"
+        };
+        return BroadcastResult::NoInterface("no interface of this machine can broadcast".to_owned(), next);
     }
     let (handle, running) = discovery::prepare(config);
     tokio::select! {
         () = running.run(CancellationToken::new()) => {}
-        () = tokio::time::sleep(LISTEN) => {}
+        () = tokio::time::sleep(LISTEN_TIME) => {}
     }
     let found = handle.found().borrow().clone();
-    Heard::Answers(interfaces, found)
+    BroadcastResult::Answers(interfaces, found)
 }
 
-impl Heard {
+impl BroadcastResult {
     /// The queue servers that have proven to belong to the token's cluster.
     pub(super) fn queue_servers(&self) -> Vec<String> {
         match self {
-            Heard::Answers(_, found) => found.queue_servers.iter().map(ToString::to_string).collect(),
-            Heard::NotAsked | Heard::NoInterface(..) => Vec::new(),
+            BroadcastResult::Answers(_, found) => {
+                found.queue_servers.iter().map(ToString::to_string).collect()
+            }
+            BroadcastResult::NotAsked | BroadcastResult::NoInterface(..) => Vec::new(),
         }
     }
 
     pub(super) fn check(&self, token: Option<&Token>) -> Check {
         let (interfaces, found) = match self {
-            Heard::NotAsked => {
+            BroadcastResult::NotAsked => {
                 return Check::ok("broadcast", "not needed: the cluster given is on this machine");
             }
-            Heard::NoInterface(why, next) => return Check::warn("broadcast", why, *next),
-            Heard::Answers(interfaces, found) => (interfaces, found),
+            BroadcastResult::NoInterface(why, next) => return Check::warn("broadcast", why, *next),
+            BroadcastResult::Answers(interfaces, found) => (interfaces, found),
         };
         let on: Vec<String> = interfaces.iter().map(ToString::to_string).collect();
         let on = on.join(", ");

@@ -1,30 +1,30 @@
 //! The clocks of the nodes and of this machine.
 
 use super::Check;
-use super::seen::Seen;
+use super::seen::ClusterView;
 use crate::command::clocks::{Clock, median, of_nodes, worst};
 
 /// A clock that is off by this much or more makes the times of files misleading.
-const FAR_MS: u64 = 60_000;
+const FAILING_DRIFT_MS: u64 = 60_000;
 
-pub(super) fn check(seen: &Seen) -> Check {
-    let mut clocks = of_nodes(&seen.description);
+pub(super) fn check(view: &ClusterView) -> Check {
+    let mut clocks = of_nodes(&view.description);
     let Some(theirs_ms) = median(&clocks) else {
         return Check::ok("clocks", "no node reports its time");
     };
     // The nodes' times were read at an unknown moment while this machine waited for the answer. The moment that gives the smallest
     // difference is assumed.
-    let asked_ms = seen.unix_ms.saturating_sub(seen.waited.as_millis() as u64);
-    let unix_ms = theirs_ms.clamp(asked_ms, seen.unix_ms);
+    let asked_ms = view.unix_ms.saturating_sub(view.waited.as_millis() as u64);
+    let unix_ms = theirs_ms.clamp(asked_ms, view.unix_ms);
     clocks.push(Clock { whose: "this machine".to_owned(), unix_ms });
     let Some(worst) = worst(&clocks) else { return Check::ok("clocks", "there is only one clock") };
-    if worst.is_even() {
+    if worst.is_negligible() {
         return Check::ok("clocks", format!("{} clocks, none more than a second off", clocks.len()));
     }
     let found = format!("the clock of {} is {}", worst.whose, worst.distance());
     let next = format!("{}: run `timedatectl set-ntp true` there", worst.harm());
     match worst.ahead_ms.unsigned_abs() {
-        FAR_MS.. => Check::fail("clocks", found, next),
+        FAILING_DRIFT_MS.. => Check::fail("clocks", found, next),
         _ => Check::warn("clocks", found, next),
     }
 }
@@ -48,7 +48,8 @@ mod tests {
             let nodes = vec![NodeState { report, age_ms: 100, connected: true }];
             let description = Description { nodes, ..Description::default() };
             let (waited, queues) = (Duration::from_millis(waited_ms), Vec::new());
-            check(&Seen { description, unix_ms: 1_000_100, waited, queues, trust: Trust::Loopback }).verdict
+            check(&ClusterView { description, unix_ms: 1_000_100, waited, queues, trust: Trust::Loopback })
+                .verdict
         };
         let verdicts = [0, 1_000_000, 999_000, 998_999, 1_060_000].map(|unix_ms| of(unix_ms, 0));
         assert_eq!(verdicts, [Verdict::Ok, Verdict::Ok, Verdict::Ok, Verdict::Warn, Verdict::Fail]);

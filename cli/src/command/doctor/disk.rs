@@ -17,11 +17,11 @@ use super::folder::existing;
 use crate::show::size;
 
 /// How many writes are timed: enough that a single slow one does not count.
-const WRITES: usize = 7;
+const TIMED_WRITES: usize = 7;
 /// Bytes of one write: a page, as the smallest record of the log takes.
 const WRITE_BYTES: usize = 4096;
 /// A disk that takes longer is slow: storing a file waits for at least one such write on a majority.
-const SLOW_SYNC: Duration = Duration::from_millis(40);
+const SLOW_SYNC_TIME: Duration = Duration::from_millis(40);
 
 /// Checks how long a durable write takes; blocking. Writes only into a folder that exists.
 pub(super) fn writes(dir: &Path) -> Option<Check> {
@@ -46,7 +46,7 @@ fn durable(dir: &Path, written: io::Result<Duration>) -> Option<Check> {
 }
 
 /// The space on the disk of a folder.
-pub(super) struct Room {
+pub(super) struct DiskSpace {
     space: Space,
     /// Whether the folder itself exists.
     is_there: bool,
@@ -54,15 +54,15 @@ pub(super) struct Room {
     member: Option<Member>,
 }
 
-impl Room {
+impl DiskSpace {
     /// Reads the free space of the folder's disk; blocking.
-    pub(super) fn look(folder: &Path) -> Result<Room, Check> {
+    pub(super) fn look(folder: &Path) -> Result<DiskSpace, Check> {
         let (world, dir) = (World::real(), existing(folder));
         let space = world.files.space(dir).map_err(|error| {
             Check::fail("disk", format!("{}: {error}", dir.display()), "check the disk with `df`")
         })?;
         let member = gossamer_cluster_node::folder::member(&world, folder).ok().flatten();
-        Ok(Room { space, is_there: dir == folder, member })
+        Ok(DiskSpace { space, is_there: dir == folder, member })
     }
 
     /// Judges the free space against the node's reserve: the one that the cluster reports, or else the default.
@@ -94,7 +94,7 @@ impl Room {
 
 fn speed(took: Duration) -> Check {
     let found = format!("a small durable write takes {:.1} ms", took.as_secs_f64() * 1000.0);
-    if took <= SLOW_SYNC {
+    if took <= SLOW_SYNC_TIME {
         return Check::ok("disk", found);
     }
     let next = "every file write waits for this on a majority of voters: an SSD would be faster";
@@ -104,15 +104,15 @@ fn speed(took: Duration) -> Check {
 /// The median time of a few synced writes.
 fn durable_write(dir: &Path) -> io::Result<Duration> {
     let probe = Probe::new(dir)?;
-    let mut took = Vec::with_capacity(WRITES);
-    for _ in 0..WRITES {
+    let mut took = Vec::with_capacity(TIMED_WRITES);
+    for _ in 0..TIMED_WRITES {
         let began = Instant::now();
         (&probe.file).write_all(&[0; WRITE_BYTES])?;
         probe.file.sync_data()?;
         took.push(began.elapsed());
     }
     took.sort_unstable();
-    Ok(took[WRITES / 2])
+    Ok(took[TIMED_WRITES / 2])
 }
 
 /// A file that is removed when this is dropped.
@@ -160,7 +160,7 @@ mod tests {
             epoch: 0,
         };
         let space = Space { free: 3 * RESERVE_BYTES, total: 4 * RESERVE_BYTES };
-        let room = Room { space, is_there: true, member: Some(member) };
+        let room = DiskSpace { space, is_there: true, member: Some(member) };
         for (description, expected) in [
             (None, Verdict::Ok),
             (Some(cluster(7, 0)), Verdict::Ok),

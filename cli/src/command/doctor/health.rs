@@ -1,15 +1,15 @@
 //! The findings of `gossamer status`.
 
-use super::seen::{Seen, Unseen};
+use super::seen::{ClusterView, NoClusterView};
 use super::{Check, Verdict};
 use crate::command::status::{About, Status, summary};
 
-pub(super) fn checks(seen: &Result<Seen, Unseen>) -> Vec<Check> {
-    let seen = match seen {
-        Ok(seen) => seen,
-        Err(unseen) => return vec![nobody(unseen)],
+pub(super) fn checks(view: &Result<ClusterView, NoClusterView>) -> Vec<Check> {
+    let view = match view {
+        Ok(view) => view,
+        Err(no_view) => return vec![no_cluster(no_view)],
     };
-    let status = Status::of(&seen.description, false);
+    let status = Status::of(&view.description, false);
     let (text, _) = summary(&status);
     let verdict = match (status.leader, status.healthy) {
         (None, _) => Verdict::Fail,
@@ -27,13 +27,13 @@ pub(super) fn checks(seen: &Result<Seen, Unseen>) -> Vec<Check> {
     checks
 }
 
-fn nobody(unseen: &Unseen) -> Check {
-    if unseen.expected {
+fn no_cluster(no_view: &NoClusterView) -> Check {
+    if no_view.expected {
         let next =
             "check that it runs and that firewalls allow TCP 4068: run `gossamer doctor` on its machine";
-        return Check::fail("cluster", &unseen.why, next);
+        return Check::fail("cluster", &no_view.why, next);
     }
     let next =
         "`gossamer up` creates one or, with --token, joins one; `gossamer dev` runs one to try things out";
-    Check::warn("cluster", &unseen.why, next)
+    Check::warn("cluster", &no_view.why, next)
 }

@@ -31,7 +31,7 @@ use crate::unit::Unit;
 use crate::{place, show};
 
 /// How long the checks of the folder and its disk may take: a disk that hangs is a finding, too.
-const DISK_WITHIN: Duration = Duration::from_secs(3);
+const DISK_TIMEOUT: Duration = Duration::from_secs(3);
 /// The column at which the finding begins.
 const INDENT: usize = 18;
 
@@ -102,36 +102,36 @@ pub(super) async fn run(common: &Common, args: Doctor) -> Result<(), Failure> {
     findings.tell(here.checks)?;
     findings.tell(unit.map(|unit| service::check(&unit, &dir)))?;
     findings.tell([heard.check(token.as_ref())])?;
-    let seen = seen::look(common, token, heard.queue_servers()).await;
-    findings.tell(here.room.map(|room| room.check(seen.as_ref().ok().map(|seen| &seen.description))))?;
-    findings.tell(health::checks(&seen))?;
-    if let Ok(seen) = &seen {
-        findings.tell([clocks::check(seen), versions::check(&seen.description)])?;
+    let view = seen::look(common, token, heard.queue_servers()).await;
+    findings.tell(here.room.map(|room| room.check(view.as_ref().ok().map(|view| &view.description))))?;
+    findings.tell(health::checks(&view))?;
+    if let Ok(view) = &view {
+        findings.tell([clocks::check(view), versions::check(&view.description)])?;
     }
-    findings.tell(ports::checks(seen.as_ref().ok()).await)?;
+    findings.tell(ports::checks(view.as_ref().ok()).await)?;
     findings.end()
 }
 
 /// What was found in the folder and on its disk.
-struct Here {
+struct FolderChecks {
     checks: Vec<Check>,
     /// The free space. It is judged later, once the cluster has reported the node's reserve.
-    room: Option<disk::Room>,
+    room: Option<disk::DiskSpace>,
 }
 
 /// Checks the folder and its disk. `is_served`: the folder belongs to the service, and this process runs as root.
-async fn of_folder(dir: &Path, is_served: bool) -> Here {
+async fn of_folder(dir: &Path, is_served: bool) -> FolderChecks {
     let folder: PathBuf = dir.to_owned();
     let look = World::real().blocking.run(move || {
         let mut checks = folder::checks(&folder, is_served);
-        let room = disk::Room::look(&folder).map_err(|failed| checks.push(failed)).ok();
+        let room = disk::DiskSpace::look(&folder).map_err(|failed| checks.push(failed)).ok();
         checks.extend(disk::writes(&folder));
-        Here { checks, room }
+        FolderChecks { checks, room }
     });
-    tokio::time::timeout(DISK_WITHIN, look).await.unwrap_or_else(|_| {
-        let found = format!("{} does not answer within {DISK_WITHIN:?}", dir.display());
+    tokio::time::timeout(DISK_TIMEOUT, look).await.unwrap_or_else(|_| {
+        let found = format!("{} does not answer within {DISK_TIMEOUT:?}", dir.display());
         let next = "a disk or file server hangs: `dmesg` and `mount` show which";
-        Here { checks: vec![Check::fail("disk", found, next)], room: None }
+        FolderChecks { checks: vec![Check::fail("disk", found, next)], room: None }
     })
 }
 

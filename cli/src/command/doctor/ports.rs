@@ -14,44 +14,44 @@ use gossamer_world::World;
 
 use super::Check;
 use super::broadcast::is_loopback;
-use super::seen::Seen;
+use super::seen::ClusterView;
 use crate::place::{NODE_PORT, QUEUE_PORT};
 
 /// How many unreachable addresses are named.
-const NAMED: usize = 4;
+const MAX_ADDRESSES_SHOWN: usize = 4;
 
-pub(super) async fn checks(seen: Option<&Seen>) -> Vec<Check> {
+pub(super) async fn checks(view: Option<&ClusterView>) -> Vec<Check> {
     let mut checks = Vec::new();
-    if let Some(seen) = seen {
-        checks.push(reached(seen).await);
+    if let Some(view) = view {
+        checks.push(reached(view).await);
     }
-    if !seen.is_some_and(serves_here) {
+    if !view.is_some_and(serves_here) {
         checks.push(free().await);
     }
     checks
 }
 
 /// Whether a part of this cluster runs on this machine and so occupies the ports.
-fn serves_here(seen: &Seen) -> bool {
+fn serves_here(view: &ClusterView) -> bool {
     let own = discovery::addresses();
     let is_own = |addr: &str| {
         is_loopback(addr) || addr.parse::<SocketAddr>().is_ok_and(|addr| own.contains(&addr.ip()))
     };
-    seen.queues.iter().any(|queue| is_own(queue)) || there(seen).any(|report| is_own(&report.control_addr))
+    view.queues.iter().any(|queue| is_own(queue)) || there(view).any(|report| is_own(&report.control_addr))
 }
 
-fn there(seen: &Seen) -> impl Iterator<Item = &NodeReport> {
-    seen.description.nodes.iter().filter(|node| node.connected).filter_map(|node| node.report.as_ref())
+fn there(view: &ClusterView) -> impl Iterator<Item = &NodeReport> {
+    view.description.nodes.iter().filter(|node| node.connected).filter_map(|node| node.report.as_ref())
 }
 
 /// Connects to every queue server and to both ports of every node, all at once; each has a second to answer.
-async fn reached(seen: &Seen) -> Check {
-    let queues = seen.queues.iter().map(|queue| ("queue server".to_owned(), queue.clone()));
-    let nodes = there(seen).flat_map(|report| {
+async fn reached(view: &ClusterView) -> Check {
+    let queues = view.queues.iter().map(|queue| ("queue server".to_owned(), queue.clone()));
+    let nodes = there(view).flat_map(|report| {
         let whose = format!("node {}", report.id);
         [(whose.clone(), report.control_addr.clone()), (whose, report.data_addr.clone())]
     });
-    let channels = Channels::new(&World::real(), seen.trust.clone());
+    let channels = Channels::new(&World::real(), view.trust.clone());
     let probes = queues.chain(nodes).map(|(whose, addr)| {
         let channels = &channels;
         async move { channels.probe(&addr).await.map_err(|error| format!("{whose}: {error}")) }
@@ -64,9 +64,9 @@ async fn reached(seen: &Seen) -> Check {
             format!("all {} addresses of the cluster are reached from here", probed.len()),
         );
     }
-    let mut named: Vec<String> = lost.iter().take(NAMED).map(|lost| (*lost).clone()).collect();
-    if lost.len() > NAMED {
-        named.push(format!("and {} more", lost.len() - NAMED));
+    let mut named: Vec<String> = lost.iter().take(MAX_ADDRESSES_SHOWN).map(|lost| (*lost).clone()).collect();
+    if lost.len() > MAX_ADDRESSES_SHOWN {
+        named.push(format!("and {} more", lost.len() - MAX_ADDRESSES_SHOWN));
     }
     let next = "open these ports in the firewalls of those machines, or set --advertise HOST there";
     Check::fail("ports", named.join("; "), next)

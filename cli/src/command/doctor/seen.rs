@@ -17,11 +17,11 @@ use crate::failure::Failure;
 use crate::whereabouts::{self, ClusterAccess};
 
 /// How long one request to the cluster may take, and all of them together.
-const PATIENCE: Duration = Duration::from_secs(2);
-const ALL_WITHIN: Duration = Duration::from_millis(3500);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+const TOTAL_TIMEOUT: Duration = Duration::from_millis(3500);
 
 /// What a queue server reported.
-pub(super) struct Seen {
+pub(super) struct ClusterView {
     pub(super) description: Description,
     /// This machine's clock when the report came.
     pub(super) unix_ms: u64,
@@ -32,7 +32,7 @@ pub(super) struct Seen {
 }
 
 /// Why the cluster's description could not be fetched.
-pub(super) struct Unseen {
+pub(super) struct NoClusterView {
     pub(super) why: String,
     /// Whether there ought to be a cluster, because its address or token is known.
     pub(super) expected: bool,
@@ -47,19 +47,23 @@ pub(super) fn token(common: &Common, dir: &Path) -> Result<Option<Token>, Failur
 }
 
 /// Asks the cluster, through the queue servers that broadcasts have found if there are any.
-pub(super) async fn look(common: &Common, token: Option<Token>, found: Vec<String>) -> Result<Seen, Unseen> {
+pub(super) async fn look(
+    common: &Common,
+    token: Option<Token>,
+    found: Vec<String>,
+) -> Result<ClusterView, NoClusterView> {
     let expected = token.is_some() || !common.queue.is_empty();
-    let looked = tokio::time::timeout(ALL_WITHIN, ask(common, token, found)).await;
+    let looked = tokio::time::timeout(TOTAL_TIMEOUT, ask(common, token, found)).await;
     let why = match looked {
-        Ok(Ok(seen)) => return Ok(seen),
+        Ok(Ok(view)) => return Ok(view),
         Ok(Err(failure)) => failure.message,
-        Err(_) => format!("the cluster does not answer within {ALL_WITHIN:?}"),
+        Err(_) => format!("the cluster does not answer within {TOTAL_TIMEOUT:?}"),
     };
-    Err(Unseen { why, expected })
+    Err(NoClusterView { why, expected })
 }
 
-async fn ask(common: &Common, token: Option<Token>, found: Vec<String>) -> Result<Seen, Failure> {
-    let timeout = common.timeout.min(PATIENCE);
+async fn ask(common: &Common, token: Option<Token>, found: Vec<String>) -> Result<ClusterView, Failure> {
+    let timeout = common.timeout.min(REQUEST_TIMEOUT);
     let ClusterAccess { queues, trust } = match token {
         Some(token) if common.queue.is_empty() && !found.is_empty() => {
             ClusterAccess { queues: found, trust: Trust::Cluster(token.into()) }
@@ -82,5 +86,5 @@ async fn ask(common: &Common, token: Option<Token>, found: Vec<String>) -> Resul
         kind => Failure::client(kind, &error),
     })?;
     let unix_ms = World::real().clock.unix_ms();
-    Ok(Seen { description, unix_ms, waited: asked.elapsed(), queues, trust })
+    Ok(ClusterView { description, unix_ms, waited: asked.elapsed(), queues, trust })
 }

@@ -7,12 +7,12 @@ use crate::credentials;
 use crate::unit::{NAME, Unit};
 
 /// The package's unit. One in `/etc` takes precedence.
-const PACKAGED: &str = "/usr/lib/systemd/system/gossamer.service";
+const PACKAGED_UNIT: &str = "/usr/lib/systemd/system/gossamer.service";
 
 /// Whether the service runs, and will after the next boot. `dir`: the data folder.
 pub(super) fn check(unit: &Unit, dir: &Path) -> Check {
     let check = verdict(unit, credentials::file(dir).exists());
-    if check.next.is_none() && unit.folder().is_none() && Path::new(PACKAGED).exists() {
+    if check.next.is_none() && unit.folder().is_none() && Path::new(PACKAGED_UNIT).exists() {
         let found = format!("{} replaces the unit of the package", unit.get("FragmentPath"));
         return Check::warn(
             "service",

@@ -6,11 +6,11 @@ use gossamer_proto::v1::Description;
 
 use super::Check;
 
-const OWN: &str = env!("CARGO_PKG_VERSION");
+const OWN_VERSION: &str = env!("CARGO_PKG_VERSION");
 
 pub(super) fn check(description: &Description) -> Check {
     let mut whose: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    whose.entry(OWN).or_default().push("this program".to_owned());
+    whose.entry(OWN_VERSION).or_default().push("this program".to_owned());
     if !description.version.is_empty() {
         whose.entry(&description.version).or_default().push("queue server".to_owned());
     }
@@ -20,7 +20,7 @@ pub(super) fn check(description: &Description) -> Check {
         whose.entry(&report.version).or_default().push(format!("node {}", report.id));
     }
     if whose.len() == 1 {
-        return Check::ok("versions", format!("all run {OWN}"));
+        return Check::ok("versions", format!("all run {OWN_VERSION}"));
     }
     let list: Vec<String> =
         whose.iter().map(|(version, whose)| format!("{version}: {}", whose.join(", "))).collect();
@@ -47,9 +47,9 @@ mod tests {
             let nodes = nodes.iter().map(node).collect();
             check(&Description { version: queue.to_owned(), nodes, ..Description::default() }).verdict
         };
-        assert_eq!(of("", &[(OWN, true), ("0.0.9", false)]), Verdict::Ok);
-        assert_eq!(of(OWN, &[("0.0.9", true)]), Verdict::Warn);
-        assert_eq!(of("0.0.9", &[(OWN, true)]), Verdict::Warn);
+        assert_eq!(of("", &[(OWN_VERSION, true), ("0.0.9", false)]), Verdict::Ok);
+        assert_eq!(of(OWN_VERSION, &[("0.0.9", true)]), Verdict::Warn);
+        assert_eq!(of("0.0.9", &[(OWN_VERSION, true)]), Verdict::Warn);
         assert_eq!(of("0.0.9", &[("0.0.9", true)]), Verdict::Warn);
     }
 }

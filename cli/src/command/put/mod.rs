@@ -20,12 +20,12 @@ use gossamer_proto::typed::for_shell;
 use gossamer_world::{Blocking, World};
 use serde::Serialize;
 
-use self::running::Running;
+use self::running::ChildCommand;
 use self::stream::Stream;
 use super::{client, full_name};
 use crate::args::{Common, Put};
 use crate::failure::{FAILED, Failure, USAGE};
-use crate::many::{Failures, LOOKED_AT};
+use crate::many::{Failures, LOOKUP_CONCURRENCY};
 use crate::show::progress::Bar;
 use crate::show::{self, size, tell};
 use crate::tree;
@@ -167,7 +167,7 @@ async fn one(common: &Common, path: &Path, name: &str, put: &Put) -> Result<(), 
         true => None,
         false => Some(FileSource::open(&World { blocking, ..World::real() }, path).await.map_err(failed)?),
     };
-    let Some(client) = place_for(common, name, put).await? else { return Ok(()) };
+    let Some(client) = client_for(common, name, put).await? else { return Ok(()) };
     let Some(source) = source else {
         let stream = match is_standard_input(path) {
             true => Stream::standard_input(),
@@ -200,8 +200,8 @@ async fn of_command(common: &Common, name: &str, put: &Put) -> Result<(), Failur
         return Err(usage("-r is for folders; the output of a command is one file".to_owned()));
     }
     let full = full_name(name)?;
-    let Some(client) = place_for(common, &full, put).await? else { return Ok(()) };
-    let command = Running::start(&put.command).map_err(|error| {
+    let Some(client) = client_for(common, &full, put).await? else { return Ok(()) };
+    let command = ChildCommand::start(&put.command).map_err(|error| {
         let program = put.command[0].display();
         let hint = match Path::new(name).exists() {
             true => {
@@ -217,7 +217,7 @@ async fn of_command(common: &Common, name: &str, put: &Put) -> Result<(), Failur
 
 /// A client for the cluster, once it is clear that a file may have this name there. None after a dry run, which has
 /// then printed the name.
-async fn place_for(common: &Common, name: &str, put: &Put) -> Result<Option<Client>, Failure> {
+async fn client_for(common: &Common, name: &str, put: &Put) -> Result<Option<Client>, Failure> {
     let client = client(common).await?;
     client.check_free(name).await?;
     if !put.tree.choice.dry_run {
@@ -284,9 +284,9 @@ async fn many(common: &Common, paths: &[PathBuf], to: Option<&str>, put: &Put) -
     let (client, options) = (&client, &options);
     let recursive = put.tree.recursive;
     let planned = places.into_iter().map(|place| planned(client, place, options, recursive));
-    let planned: Vec<_> = iter(planned).buffered(LOOKED_AT).try_collect().await?;
+    let planned: Vec<_> = iter(planned).buffered(LOOKUP_CONCURRENCY).try_collect().await?;
     let (mut failures, mut plans, mut targets) = (Failures::default(), Vec::new(), Vec::new());
-    for Planned { plan, target, problems } in planned {
+    for PlannedCopy { plan, target, problems } in planned {
         failures.append(problems);
         targets.extend(target);
         plans.extend(plan);
@@ -298,7 +298,7 @@ async fn many(common: &Common, paths: &[PathBuf], to: Option<&str>, put: &Put) -
 
 /// The plan for one of several paths.
 #[derive(Default)]
-struct Planned {
+struct PlannedCopy {
     plan: Option<(Pair, Plan)>,
     target: Option<PathBuf>,
     problems: Failures,
@@ -309,12 +309,12 @@ async fn planned(
     place: PathKind,
     options: &Options,
     recursive: bool,
-) -> Result<Planned, Failure> {
+) -> Result<PlannedCopy, Failure> {
     let mut problems = Failures::default();
     let (pair, plan, target) = match place {
         PathKind::Nothing(failure) => {
             problems.add(failure);
-            return Ok(Planned { problems, ..Planned::default() });
+            return Ok(PlannedCopy { problems, ..PlannedCopy::default() });
         }
         PathKind::Folder(pair) => {
             let plan = survey::to_store(client, &pair, options, &mut problems).await?;
@@ -336,7 +336,7 @@ async fn planned(
             (pair, plan, name)
         }
     };
-    Ok(Planned { plan: Some((pair, plan)), target: Some(target.into()), problems })
+    Ok(PlannedCopy { plan: Some((pair, plan)), target: Some(target.into()), problems })
 }
 
 /// What one of several paths is.

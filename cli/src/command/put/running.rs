@@ -13,15 +13,15 @@ use tokio::process::{Child, Command};
 use crate::args::secret;
 
 /// How long the command may take to clean up after SIGTERM, and to be gone after SIGKILL.
-const END_WITHIN: Duration = Duration::from_secs(1);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often to check whether the command is gone.
-const LOOK_EVERY: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// Ctrl-C reaches both programs. A failure of the command waits this long, so that this program can report the
 /// interruption instead, which says more.
-const SIGNAL_WITHIN: Duration = Duration::from_millis(100);
+const INTERRUPT_GRACE_PERIOD: Duration = Duration::from_millis(100);
 
 /// A command that was started.
-pub(super) struct Running {
+pub(super) struct ChildCommand {
     child: Child,
     /// The program's name, for messages.
     program: String,
@@ -31,7 +31,7 @@ pub(super) struct Running {
 
 /// Why a command did not succeed.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Ended {
+pub(super) enum CommandError {
     /// It returned an error code, or was killed.
     #[error("{0} failed ({1})")]
     Failed(String, ExitStatus),
@@ -40,7 +40,7 @@ pub(super) enum Ended {
     Unknown(String, std::io::Error),
 }
 
-impl Running {
+impl ChildCommand {
     /// Starts `command`, a program and its arguments. It shares standard input and standard error with this program.
     pub(super) fn start(command: &[OsString]) -> std::io::Result<Self> {
         let [program, args @ ..] = command else { return Err(std::io::ErrorKind::InvalidInput.into()) };
@@ -52,9 +52,9 @@ impl Running {
         if has_group {
             start.process_group(0);
         }
-        secret::keep_from(&mut start);
+        secret::remove_hidden_arguments(&mut start);
         let program = program.to_string_lossy().into_owned();
-        Ok(Running { child: start.spawn()?, program, has_group })
+        Ok(ChildCommand { child: start.spawn()?, program, has_group })
     }
 
     /// The command's standard output; empty if it is asked for again.
@@ -66,32 +66,32 @@ impl Running {
     }
 
     /// Waits until the command ends, and fails unless its exit code is 0.
-    pub(super) async fn succeeded(&mut self) -> Result<(), Ended> {
+    pub(super) async fn succeeded(&mut self) -> Result<(), CommandError> {
         let ended = match self.child.wait().await {
             Ok(status) if status.success() => return Ok(()),
-            Ok(status) => Ended::Failed(self.program.clone(), status),
-            Err(error) => Ended::Unknown(self.program.clone(), error),
+            Ok(status) => CommandError::Failed(self.program.clone(), status),
+            Err(error) => CommandError::Unknown(self.program.clone(), error),
         };
-        tokio::time::sleep(SIGNAL_WITHIN).await;
+        tokio::time::sleep(INTERRUPT_GRACE_PERIOD).await;
         Err(ended)
     }
 
-    /// Sends a signal, and returns whether the command ended within [`END_WITHIN`].
+    /// Sends a signal, and returns whether the command ended within [`EXIT_TIMEOUT`].
     fn ends_by(&mut self, pid: Pid, signal: Signal) -> bool {
         // This fails if the process has just gone, which does not matter.
         let _ = if self.has_group { kill_process_group(pid, signal) } else { kill_process(pid, signal) };
         let began = Instant::now();
-        while began.elapsed() < END_WITHIN {
+        while began.elapsed() < EXIT_TIMEOUT {
             if !matches!(self.child.try_wait(), Ok(None)) {
                 return true;
             }
-            std::thread::sleep(LOOK_EVERY);
+            std::thread::sleep(POLL_INTERVAL);
         }
         false
     }
 }
 
-impl Drop for Running {
+impl Drop for ChildCommand {
     fn drop(&mut self) {
         // A command that has ended has no process id any more.
         let pid = self.child.id().and_then(|id| Pid::from_raw(id.cast_signed()));

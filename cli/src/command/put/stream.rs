@@ -19,19 +19,19 @@ use gossamer_proto::limits::CHUNK_BYTES;
 use gossamer_world::network::BoxFuture;
 use tokio::io::AsyncRead;
 
-use super::running::{Ended, Running};
+use super::running::{ChildCommand, CommandError};
 use crate::failure::{FAILED, Failure};
 use crate::show::progress::Bar;
 use crate::show::size;
 
 /// How often to try again to store an empty file while others write the same name.
-const TRIES: usize = 16;
+const MAX_RETRIES: usize = 16;
 
 /// Content that can be read only once.
 pub(super) struct Stream {
     content: StreamSource<Box<dyn AsyncRead + Send + Unpin>>,
     /// The command that writes the content, if that is known.
-    command: Option<Running>,
+    command: Option<ChildCommand>,
     /// A piece that was read, but not handed on yet.
     ahead: Option<Bytes>,
     /// Whether the content comes from a regular file, so that its end cannot be that of a program that has failed.
@@ -62,7 +62,7 @@ impl Stream {
     }
 
     /// The standard output of a command.
-    pub(super) fn of(mut command: Running) -> Self {
+    pub(super) fn of(mut command: ChildCommand) -> Self {
         let output = command.output();
         Stream { command: Some(command), ..Stream::new("what it writes".to_owned(), output) }
     }
@@ -103,12 +103,12 @@ impl Stream {
     ) -> Result<Stored, Failure> {
         let mut tries = 0;
         loop {
-            let condition = Some(self.harmless(client, name, given).await?);
+            let condition = Some(self.guard_condition(client, name, given).await?);
             let options = PutOptions { condition, attributes: None };
             match client.put(name, BytesSource::new(Bytes::new()), options, bar).await {
                 Ok(stored) => return Ok(stored),
                 // Another client has written the file since it was looked up, so the new version decides.
-                Err(error) if error.kind() == Kind::Condition && given.is_none() && tries < TRIES => {
+                Err(error) if error.kind() == Kind::Condition && given.is_none() && tries < MAX_RETRIES => {
                     tries += 1
                 }
                 Err(error) => return Err(Failure::client(error.kind(), &error)),
@@ -117,7 +117,7 @@ impl Stream {
     }
 
     /// The condition that keeps an empty file from replacing content. It is at least as strict as the one `given`.
-    async fn harmless(
+    async fn guard_condition(
         &self,
         client: &Client,
         name: &str,
@@ -166,7 +166,7 @@ impl Stream {
 
 fn unreadable(name: &str, error: SourceError) -> Failure {
     match error {
-        SourceError::Io(error) if error.get_ref().is_some_and(|error| error.is::<Ended>()) => {
+        SourceError::Io(error) if error.get_ref().is_some_and(|error| error.is::<CommandError>()) => {
             Failure::new(FAILED, format!("{name} was not stored: {error}"))
         }
         error => Failure::new(FAILED, format!("{name} was not stored: its source cannot be read: {error}")),

@@ -14,7 +14,7 @@ use crate::show::size;
 use crate::tree::compare::Plan;
 
 /// Bytes of a block, as `stat(2)` counts them.
-const BLOCK: u64 = 512;
+const BLOCK_BYTES: u64 = 512;
 
 /// Refuses to begin if the disk has too little room to finish.
 pub(super) async fn check(rescue: &Rescue, out: &Path, plan: &Plan) -> Result<(), Failure> {
@@ -27,7 +27,7 @@ pub(super) async fn check(rescue: &Rescue, out: &Path, plan: &Plan) -> Result<()
     for entry in &plan.files {
         let bytes = rescue.find(&entry.path).await.map_or(0, |found| found.bytes);
         let part = fs::metadata(FileSink::part_of(&out.join(&entry.path)));
-        needed += bytes.saturating_sub(part.map_or(0, |part| part.blocks() * BLOCK));
+        needed += bytes.saturating_sub(part.map_or(0, |part| part.blocks() * BLOCK_BYTES));
         if needed > space.free {
             let (all, free) =
                 (size::bytes(plan.files.iter().map(|entry| entry.size).sum()), size::bytes(space.free));

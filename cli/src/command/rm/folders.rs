@@ -10,14 +10,14 @@ use super::say;
 use crate::args::{Common, Rm};
 use crate::command::client;
 use crate::failure::{FAILED, Failure, NOT_FOUND, USAGE, combine};
-use crate::many::{Failures, SIDE_BY_SIDE, is_final, many, say_failed};
+use crate::many::{Failures, WRITE_CONCURRENCY, is_final, many, say_failed};
 use crate::question;
 use crate::show::output::Output;
 use crate::show::progress::Bar;
 use crate::show::{size, tell};
 
 /// How many names are kept in memory at a time.
-const AT_A_TIME: usize = 4_000;
+const NAMES_PER_BATCH: usize = 4_000;
 
 pub(super) async fn run(common: &Common, rm: &Rm, names: Vec<String>) -> Result<(), Failure> {
     let client = client(common).await?;
@@ -52,7 +52,7 @@ pub(super) async fn run(common: &Common, rm: &Rm, names: Vec<String>) -> Result<
 }
 
 /// What one name stands for: the file of that name, the folder, or both.
-struct Counted {
+struct RemovalTarget {
     name: String,
     file: Option<Info>,
     /// The folder's name with its slash.
@@ -74,7 +74,7 @@ fn without_inner(names: &[String]) -> Vec<&String> {
 }
 
 /// Counts everything that a name stands for.
-async fn count(client: &Client, name: &str) -> Result<Counted, Failure> {
+async fn count(client: &Client, name: &str) -> Result<RemovalTarget, Failure> {
     let file = if name::is_folder(name) { None } else { stat(client, name).await? };
     let inside = as_folder(name);
     let (mut sum, mut newest, mut is_there) = (Sum::default(), 0, false);
@@ -88,7 +88,7 @@ async fn count(client: &Client, name: &str) -> Result<Counted, Failure> {
         let what = format!("{name}: no such file or folder, nothing was removed");
         return Err(Failure::new(NOT_FOUND, what));
     }
-    Ok(Counted { name: name.to_owned(), file, folder: is_there.then_some(inside), sum, newest })
+    Ok(RemovalTarget { name: name.to_owned(), file, folder: is_there.then_some(inside), sum, newest })
 }
 
 /// The record of exactly this name, if there is one.
@@ -101,7 +101,7 @@ async fn stat(client: &Client, name: &str) -> Result<Option<Info>, Failure> {
 }
 
 /// Prints every name that would be removed.
-async fn dry_run(common: &Common, client: &Client, found: &[Counted]) -> Result<(), Failure> {
+async fn dry_run(common: &Common, client: &Client, found: &[RemovalTarget]) -> Result<(), Failure> {
     let mut out = Output::new();
     let mut sum = Sum::default();
     for counted in found {
@@ -127,7 +127,7 @@ async fn dry_run(common: &Common, client: &Client, found: &[Counted]) -> Result<
 }
 
 /// Asks before removing files that were not named one by one.
-async fn ask(found: &[Counted]) -> Result<(), Failure> {
+async fn ask(found: &[RemovalTarget]) -> Result<(), Failure> {
     let mut folders = found.iter().filter(|counted| counted.sum.files > 0);
     let Some(first) = folders.next() else { return Ok(()) };
     let (mut sum, mut more) = (first.sum, 0);
@@ -151,23 +151,23 @@ async fn ask(found: &[Counted]) -> Result<(), Failure> {
 async fn remove(
     common: &Common,
     client: &Client,
-    found: &[Counted],
+    found: &[RemovalTarget],
     mut failures: Failures,
 ) -> Result<(), Failure> {
     let files = found.iter().map(|counted| counted.sum.files + u64::from(counted.file.is_some())).sum();
     let bar = Bar::of_files(files, common.quiet);
-    let removing = Removing { common, client, bar, done: Cell::default() };
+    let job = RemoveJob { common, client, bar, done: Cell::default() };
     for counted in found {
         if let Some(file) = &counted.file {
-            many([file.clone()], 1, &mut failures, |file| removing.one(file, u64::MAX, true)).await;
+            many([file.clone()], 1, &mut failures, |file| job.one(file, u64::MAX, true)).await;
         }
         if let Some(folder) = &counted.folder
-            && let Err(failure) = removing.folder(folder, counted.newest, &mut failures).await
+            && let Err(failure) = job.folder(folder, counted.newest, &mut failures).await
         {
             failures.add(failure);
         }
     }
-    let Removing { bar, done, .. } = removing;
+    let RemoveJob { bar, done, .. } = job;
     drop(bar);
     let done = format!("removed {}", size::sum(done.get()));
     if failures.count() == 0 && !common.quiet && found.iter().any(|counted| counted.folder.is_some()) {
@@ -177,23 +177,23 @@ async fn remove(
     failures.end(common, &done)
 }
 
-struct Removing<'a> {
+struct RemoveJob<'a> {
     common: &'a Common,
     client: &'a Client,
     bar: Bar,
     done: Cell<Sum>,
 }
 
-impl Removing<'_> {
+impl RemoveJob<'_> {
     async fn folder(&self, folder: &str, newest: u64, failures: &mut Failures) -> Result<(), Failure> {
         let mut listing = Listing::new(self.client, folder);
         let shown = self.common.json || self.common.verbose > 0;
         while !failures.is_final() {
-            let names = listing.several(AT_A_TIME).await?;
+            let names = listing.several(NAMES_PER_BATCH).await?;
             if names.is_empty() {
                 break;
             }
-            many(names, SIDE_BY_SIDE, failures, |info| self.one(info, newest, shown)).await;
+            many(names, WRITE_CONCURRENCY, failures, |info| self.one(info, newest, shown)).await;
         }
         Ok(())
     }

@@ -13,17 +13,17 @@ use gossamer_proto::v1::{Barred, Description, NodeReport, NodeState};
 use serde::Serialize;
 
 use crate::command::clocks;
-use crate::command::nodes::HEARD_MS;
+use crate::command::nodes::SILENCE_TIMEOUT_MS;
 use crate::show::size;
 pub(super) use level::cluster_level;
 
 /// A node that is this many log entries behind will not catch up within a moment.
-const BEHIND: u64 = 1000;
+const MAX_LAG_ENTRIES: u64 = 1000;
 
 /// Healing that has fetched nothing for this long is stuck: repair retries at least every ten seconds.
-const STUCK_MS: u64 = 60_000;
+const HEALING_STUCK_MS: u64 = 60_000;
 /// No scrub is late before this time: the interval may just have been shortened, or the disk busy for a moment.
-const LEAST_LATE_MS: u64 = 3_600_000;
+const MIN_SCRUB_DEADLINE_MS: u64 = 3_600_000;
 
 /// Shown if the queue server that was asked does not hear all nodes.
 pub(in crate::command) const INCOMPLETE: &str = "this list is incomplete";
@@ -53,7 +53,7 @@ pub(in crate::command) enum About {
 }
 
 /// The state of the members, on which advice depends: most commands need a leader, and some help only if other nodes are connected.
-struct State<'a> {
+struct ClusterState<'a> {
     /// The report of the node that knows the members best.
     best: &'a NodeReport,
     /// Members that do not vote, connected or not.
@@ -68,7 +68,7 @@ struct State<'a> {
     silent: Vec<u64>,
 }
 
-impl<'a> State<'a> {
+impl<'a> ClusterState<'a> {
     fn of(description: &'a Description, best: &'a NodeReport) -> Self {
         let (replicas, live) = (replicas(description), live(description).collect::<Vec<_>>());
         let members = best.voters.iter().chain(&replicas).copied();
@@ -76,7 +76,7 @@ impl<'a> State<'a> {
         let tells = |id: &u64| live.iter().chain(&barred).any(|report| report.id == *id);
         let silent = members.filter(|id| !tells(id)).collect();
         let has_leader = live.iter().any(|report| report.leading);
-        State { best, replicas, live, has_leader, barred, silent }
+        ClusterState { best, replicas, live, has_leader, barred, silent }
     }
 
     /// Whether another node can vote in the place of one that is gone.
@@ -88,14 +88,14 @@ impl<'a> State<'a> {
 /// All concerns, the most urgent first. `best` is the report of the node that knows the members best.
 pub(super) fn all(description: &Description, best: Option<&NodeReport>, insecure: bool) -> Vec<Concern> {
     let Some(best) = best else { return Vec::new() };
-    let state = State::of(description, best);
-    let mut concerns: Vec<Concern> = state.barred.iter().map(|report| aside(report)).collect();
+    let state = ClusterState::of(description, best);
+    let mut concerns: Vec<Concern> = state.barred.iter().map(|report| barred_concern(report)).collect();
     concerns.extend(silent(description, &state));
     concerns.extend(full(description));
     concerns.extend(chunks(&state));
     concerns.extend(stuck(&state));
     concerns.extend(bad(&state.live));
-    concerns.extend(unread(&state));
+    concerns.extend(late_scrubs(&state));
     concerns.extend(disks(&state.live));
     concerns.extend(behind(&state.live));
     concerns.extend(trust::broken(&state, insecure));
@@ -123,14 +123,14 @@ fn barred<'a>(description: &'a Description, members: &[u64]) -> Vec<&'a NodeRepo
     let replaced = |id: u64| reports().flat_map(|report| &report.replaces).any(|former| former.node_id == id);
     let says_so = |state: &&NodeState| {
         state.report.as_ref().is_some_and(|report| {
-            let counts = members.contains(&report.id) || state.age_ms < HEARD_MS;
+            let counts = members.contains(&report.id) || state.age_ms < SILENCE_TIMEOUT_MS;
             report.barred() != Barred::NotBarred && counts && !replaced(report.id)
         })
     };
     description.nodes.iter().filter(says_so).filter_map(|state| state.report.as_ref()).collect()
 }
 
-fn aside(report: &NodeReport) -> Concern {
+fn barred_concern(report: &NodeReport) -> Concern {
     let id = report.id;
     match report.barred() {
         Barred::Suspended => {
@@ -149,18 +149,19 @@ fn aside(report: &NodeReport) -> Concern {
 }
 
 /// The concern about a second cluster with the same token, which `leader` leads.
-pub(super) fn beside(leader: &NodeReport) -> Concern {
+pub(super) fn second_cluster(leader: &NodeReport) -> Concern {
     let (id, addr) = (leader.id, &leader.control_addr);
-    let door = leader.queue_servers.first().map_or(String::new(), |queue| format!(" (`--queue {queue}`)"));
+    let queue_option =
+        leader.queue_servers.first().map_or(String::new(), |queue| format!(" (`--queue {queue}`)"));
     let next = format!(
-        "one was recovered without the other, which node {id} at {addr} leads. Choose one; fetch from the other what only that has{door}, \
+        "one was recovered without the other, which node {id} at {addr} leads. Choose one; fetch from the other what only that has{queue_option}, \
          stop its machines, empty their folders, and let them join"
     );
     concern(About::Node, true, "two clusters answer to this token", next)
 }
 
 /// Members that are not heard.
-fn silent(description: &Description, state: &State<'_>) -> Vec<Concern> {
+fn silent(description: &Description, state: &ClusterState<'_>) -> Vec<Concern> {
     if state.silent.is_empty() {
         return Vec::new();
     }
@@ -190,7 +191,7 @@ fn silent(description: &Description, state: &State<'_>) -> Vec<Concern> {
 }
 
 /// What to do if a silent machine never comes back, provided that this is possible now and loses nothing.
-fn if_gone(id: u64, votes: bool, state: &State<'_>) -> String {
+fn if_gone(id: u64, votes: bool, state: &ClusterState<'_>) -> String {
     if !state.has_leader {
         return String::new();
     }
@@ -216,7 +217,7 @@ fn full(description: &Description) -> Option<Concern> {
 }
 
 /// Chunks with too few copies.
-fn chunks(state: &State<'_>) -> Option<Concern> {
+fn chunks(state: &ClusterState<'_>) -> Option<Concern> {
     let missing: Vec<&&NodeReport> = state.live.iter().filter(|report| report.missing_chunks > 0).collect();
     let count: u64 = missing.iter().map(|report| report.missing_chunks).sum();
     let what = match count {
@@ -242,8 +243,9 @@ fn chunks(state: &State<'_>) -> Option<Concern> {
 }
 
 /// Nodes that lack chunks and do not get any.
-fn stuck(state: &State<'_>) -> Option<Concern> {
-    let is_stuck = |report: &&&NodeReport| report.missing_chunks > 0 && report.healing_idle_ms > STUCK_MS;
+fn stuck(state: &ClusterState<'_>) -> Option<Concern> {
+    let is_stuck =
+        |report: &&&NodeReport| report.missing_chunks > 0 && report.healing_idle_ms > HEALING_STUCK_MS;
     let stuck: Vec<&&NodeReport> = state.live.iter().filter(is_stuck).collect();
     let longest = stuck.iter().map(|report| report.healing_idle_ms).max()?;
     let ids: Vec<u64> = stuck.iter().map(|report| report.id).collect();
@@ -274,14 +276,14 @@ fn bad(live: &[&NodeReport]) -> Vec<Concern> {
 }
 
 /// Nodes that have not re-read everything within twice the interval that is set.
-fn unread(state: &State<'_>) -> Option<Concern> {
+fn late_scrubs(state: &ClusterState<'_>) -> Option<Concern> {
     let late = |report: &&&NodeReport| {
         let last =
             if report.scrub_finished_ms > 0 { report.scrub_finished_ms } else { report.scrub_begun_ms };
         last > 0
             && report.scrub_every_ms > 0
             && report.unix_ms.saturating_sub(last)
-                > report.scrub_every_ms.saturating_mul(2).max(LEAST_LATE_MS)
+                > report.scrub_every_ms.saturating_mul(2).max(MIN_SCRUB_DEADLINE_MS)
     };
     let ids: Vec<u64> = state.live.iter().filter(late).map(|report| report.id).collect();
     // Without a leader no setting can be changed, and there is something more urgent to do.
@@ -328,7 +330,7 @@ fn is_full(report: &NodeReport) -> bool {
 fn behind(live: &[&NodeReport]) -> Vec<Concern> {
     let newest = live.iter().map(|report| report.last_log_index).max().unwrap_or(0);
     let lag = |report: &NodeReport| newest.saturating_sub(report.applied_index);
-    let late = live.iter().filter(|report| lag(report) > BEHIND);
+    let late = live.iter().filter(|report| lag(report) > MAX_LAG_ENTRIES);
     late.map(|report| {
         let next = format!("by {} log entries: it catches up, or its disk or network is slow", lag(report));
         concern(About::Node, false, format!("node {} is behind", report.id), next)
@@ -337,7 +339,7 @@ fn behind(live: &[&NodeReport]) -> Vec<Concern> {
 }
 
 fn clocks_apart(description: &Description) -> Option<Concern> {
-    let worst = clocks::worst(&clocks::of_nodes(description)).filter(|drift| !drift.is_even())?;
+    let worst = clocks::worst(&clocks::of_nodes(description)).filter(|drift| !drift.is_negligible())?;
     let next = format!(
         "{} is {}, so {}: `timedatectl set-ntp true` there",
         worst.whose,
@@ -360,7 +362,7 @@ fn versions(live: &[&NodeReport]) -> Option<Concern> {
 }
 
 /// Too few voters for any of them to fail.
-fn spare(state: &State<'_>) -> Option<Concern> {
+fn spare(state: &ClusterState<'_>) -> Option<Concern> {
     let (best, votes) = (state.best, state.best.voters.len());
     // Without a leader no node can join, and a silent node is more urgent.
     if votes >= 3 || !state.has_leader || !state.silent.is_empty() {

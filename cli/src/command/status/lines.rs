@@ -9,11 +9,11 @@ use crate::show::size;
 use crate::show::width::{COLUMNS, cut, wrap};
 
 /// How many lines the concerns may take, including the advice for a missing leader, so that status and prompt fit on one screen.
-const CONCERN_LINES: usize = 12;
+const MAX_CONCERN_LINES: usize = 12;
 /// The column at which the text of a concern begins.
 const INDENT: usize = 12;
 /// Characters of a cluster's name that are always shown.
-const NAME_SHOWN: usize = 8;
+const MIN_NAME_CHARS: usize = 8;
 
 /// The whole status; sizes in bytes if `exact`.
 pub(super) fn lines(status: &Status, exact: bool) -> Vec<String> {
@@ -23,7 +23,7 @@ pub(super) fn lines(status: &Status, exact: bool) -> Vec<String> {
         return lines;
     }
     let waiting = waiting(status);
-    lines.extend(concerns(&status.concerns, CONCERN_LINES.saturating_sub(waiting.len())));
+    lines.extend(concerns(&status.concerns, MAX_CONCERN_LINES.saturating_sub(waiting.len())));
     lines.splice(1..1, waiting);
     lines.extend(facts(status, exact).iter().map(|line| cut(line, COLUMNS)));
     lines
@@ -52,7 +52,7 @@ pub(in crate::command) fn summary(status: &Status) -> (String, Tone) {
         (_, None) => (format!("DEGRADED; {can_lose}"), Tone::Bad),
         (_, Some(named)) => (format!("DEGRADED, {named}; {can_lose}"), Tone::Bad),
     };
-    let name = cut(&status.cluster, COLUMNS.saturating_sub(text.chars().count() + 2).max(NAME_SHOWN));
+    let name = cut(&status.cluster, COLUMNS.saturating_sub(text.chars().count() + 2).max(MIN_NAME_CHARS));
     (format!("{name}: {text}"), tone)
 }
 

@@ -17,7 +17,7 @@ use serde::Serialize;
 pub(super) use concern::{About, Concern, INCOMPLETE};
 pub(super) use lines::summary;
 pub(super) use page::health;
-pub(super) use wait::{wait_even, wait_for};
+pub(super) use wait::{wait_for, wait_until_caught_up};
 
 use super::{client, nodes};
 use crate::args::{self, Common};
@@ -215,7 +215,7 @@ async fn look(common: &Common, client: &Client) -> Result<Status, Failure> {
     let Survey { leaders_beside, unencrypted_clients } = client.survey(&description).await;
     let mut status = Status::of(&Description { unencrypted_clients, ..description }, is_insecure(common));
     for leader in leaders_beside {
-        status.concerns.insert(0, concern::beside(&leader));
+        status.concerns.insert(0, concern::second_cluster(&leader));
     }
     Ok(status)
 }

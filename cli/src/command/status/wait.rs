@@ -11,7 +11,7 @@ use crate::failure::{Failure, UNAVAILABLE};
 use crate::show::tell;
 
 /// How often the status is checked while waiting.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Waits until there is a leader, `voters` are ready and none of them is about to be replaced, but no longer than
 /// `--timeout`.
@@ -24,7 +24,7 @@ pub(in crate::command) async fn wait_for(
 }
 
 /// Waits as [`wait_for`] does, and until no node is behind. While others write, that may never be.
-pub(in crate::command) async fn wait_even(
+pub(in crate::command) async fn wait_until_caught_up(
     common: &Common,
     client: &Client,
     voters: usize,
@@ -69,7 +69,7 @@ async fn wait_until(
             let what = format!("after {:?} still waiting for {seen}; see `gossamer nodes`", common.timeout);
             return Err(Failure::new(UNAVAILABLE, what));
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -13,7 +13,7 @@ use crate::tree::carry_out::Direction;
 
 /// The two folders to make equal, and which of them is the source.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Way {
+pub(super) struct SyncRoute {
     pub(super) direction: Direction,
     pub(super) pair: Pair,
     /// The cluster of the side in the store; None is this one.
@@ -29,13 +29,13 @@ enum Side<'a> {
     Unmarked,
 }
 
-impl Way {
+impl SyncRoute {
     /// If only one side is marked, the other is the opposite. If neither is, the source is local.
-    pub(super) fn new(source: &str, target: &str) -> Result<Way, Failure> {
-        let to_store = |(cluster, name)| Way::of(Direction::ToStore, source, cluster, name);
+    pub(super) fn new(source: &str, target: &str) -> Result<SyncRoute, Failure> {
+        let to_store = |(cluster, name)| SyncRoute::of(Direction::ToStore, source, cluster, name);
         let to_here = |(cluster, name)| {
             here::check(Path::new(target))?;
-            Way::of(Direction::ToHere, target, cluster, name)
+            SyncRoute::of(Direction::ToHere, target, cluster, name)
         };
         here::check(Path::new(source))?;
         match (side(source), side(target)) {
@@ -61,9 +61,14 @@ impl Way {
         }
     }
 
-    fn of(direction: Direction, here: &str, cluster: Option<&str>, there: &str) -> Result<Way, Failure> {
+    fn of(
+        direction: Direction,
+        here: &str,
+        cluster: Option<&str>,
+        there: &str,
+    ) -> Result<SyncRoute, Failure> {
         let pair = Pair { here: here.into(), there: folder(there)? };
-        Ok(Way { direction, pair, cluster: cluster.map(str::to_owned) })
+        Ok(SyncRoute { direction, pair, cluster: cluster.map(str::to_owned) })
     }
 }
 
@@ -130,12 +135,12 @@ mod tests {
             (":trips/", "/", ToHere, "/", "trips/"),
         ] {
             let pair = Pair { here: here.into(), there: there.into() };
-            let expected = Way { direction, pair, cluster: None };
-            assert_eq!(Way::new(source, target).unwrap(), expected, "{source} {target}");
+            let expected = SyncRoute { direction, pair, cluster: None };
+            assert_eq!(SyncRoute::new(source, target).unwrap(), expected, "{source} {target}");
         }
         let clusters = [("beta:trips/", "music", ToHere), ("music", "beta:trips/", ToStore)];
         for (source, target, direction) in clusters {
-            let way = Way::new(source, target).unwrap();
+            let way = SyncRoute::new(source, target).unwrap();
             assert_eq!((way.direction, way.cluster.as_deref()), (direction, Some("beta")));
             assert_eq!(way.pair, Pair { here: "music".into(), there: "trips/".into() });
         }
@@ -160,7 +165,7 @@ mod tests {
             ("~/music", ":trips/", "$HOME"),
             (":trips/", "~/music", "$HOME"),
         ] {
-            let failure = Way::new(source, target).unwrap_err();
+            let failure = SyncRoute::new(source, target).unwrap_err();
             let is_told = failure.code == USAGE && failure.message.contains(word);
             assert!(is_told, "{source} {target}: {failure:?}");
         }

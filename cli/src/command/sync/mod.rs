@@ -15,7 +15,7 @@ use std::path::Path;
 use gossamer_client::Client;
 use gossamer_proto::typed::for_shell;
 
-use self::direction::{Way, is_marked};
+use self::direction::{SyncRoute, is_marked};
 use super::client;
 use crate::args::{Common, Sync};
 use crate::failure::{FAILED, Failure, NOT_FOUND};
@@ -36,7 +36,7 @@ struct Sides<'a> {
 }
 
 pub(super) async fn run(common: &Common, sync: Sync) -> Result<(), Failure> {
-    let Way { direction, pair, cluster } = Way::new(&sync.source, &sync.target)?;
+    let SyncRoute { direction, pair, cluster } = SyncRoute::new(&sync.source, &sync.target)?;
     let common = &Common { cluster, ..common.clone() };
     let options = Options::of(common, &sync.choice, sync.delete)?;
     if direction == Direction::ToStore {

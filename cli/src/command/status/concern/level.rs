@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gossamer_proto::level;
 use gossamer_proto::v1::{Description, NodeReport};
 
-use super::{About, Concern, State, concern, nodes};
+use super::{About, ClusterState, Concern, concern, nodes};
 
 /// The cluster's level.
 pub(in crate::command::status) fn cluster_level(live: &[&NodeReport]) -> u32 {
@@ -13,7 +13,7 @@ pub(in crate::command::status) fn cluster_level(live: &[&NodeReport]) -> u32 {
 }
 
 /// What keeps the cluster from the next level.
-pub(super) fn waits(description: &Description, state: &State<'_>) -> Vec<Concern> {
+pub(super) fn waits(description: &Description, state: &ClusterState<'_>) -> Vec<Concern> {
     let reports = description.nodes.iter().filter_map(|node| node.report.as_ref());
     let reports: BTreeMap<u64, &NodeReport> = reports.map(|report| (report.id, report)).collect();
     let holds = |id: &u64| reports.get(id).is_some_and(|report| report.holds_level);
@@ -24,7 +24,7 @@ pub(super) fn waits(description: &Description, state: &State<'_>) -> Vec<Concern
 }
 
 /// Reports members that are set to `hold` although a newer level is available.
-fn held(holding: &[u64], state: &State<'_>) -> Option<Concern> {
+fn held(holding: &[u64], state: &ClusterState<'_>) -> Option<Concern> {
     let next = state.live.iter().map(|report| report.knows).max()?;
     if holding.is_empty() || next <= cluster_level(&state.live) {
         return None;
@@ -34,7 +34,11 @@ fn held(holding: &[u64], state: &State<'_>) -> Option<Concern> {
 }
 
 /// Reports members that have not yet agreed to the next level, although others have.
-fn not_agreed(members: &[u64], reports: &BTreeMap<u64, &NodeReport>, state: &State<'_>) -> Option<Concern> {
+fn not_agreed(
+    members: &[u64],
+    reports: &BTreeMap<u64, &NodeReport>,
+    state: &ClusterState<'_>,
+) -> Option<Concern> {
     let next = state.live.iter().map(|report| report.agrees).max()?;
     if next <= cluster_level(&state.live) {
         return None;
@@ -60,7 +64,7 @@ fn not_agreed(members: &[u64], reports: &BTreeMap<u64, &NodeReport>, state: &Sta
 }
 
 /// Queue servers that do not know the level to which the leader agrees.
-fn not_known(state: &State<'_>) -> Option<Concern> {
+fn not_known(state: &ClusterState<'_>) -> Option<Concern> {
     let leader = state.live.iter().filter(|report| report.leading).max_by_key(|report| report.term)?;
     let (next, older) = (leader.agrees, &leader.older_queue_servers);
     if next <= cluster_level(&state.live) || older.is_empty() {

@@ -1,9 +1,9 @@
 //! Concerns about security: strangers may read and write, or may read the connections of clients.
 
-use super::{About, Concern, State, concern};
+use super::{About, ClusterState, Concern, concern};
 
 /// The concern that strangers may use the cluster: it has no token, or a removed machine knows the token.
-pub(super) fn broken(state: &State<'_>, insecure: bool) -> Option<Concern> {
+pub(super) fn broken(state: &ClusterState<'_>, insecure: bool) -> Option<Concern> {
     if insecure {
         let next = "nothing is proven or encrypted: anybody on this network may read and write; clusters made by \
                     `gossamer up` have a token";

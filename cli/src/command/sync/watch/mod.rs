@@ -23,7 +23,7 @@ use gossamer_proto::name;
 use gossamer_world::World;
 use tokio::time::{Instant, sleep_until};
 
-use self::notices::Notices;
+use self::notices::FolderWatcher;
 use super::Sides;
 use crate::failure::{Failure, REFUSED};
 use crate::many::Failures;
@@ -32,19 +32,19 @@ use crate::tree::carry_out::Direction;
 use crate::tree::{Entry, Options, touched};
 
 /// How often a full comparison runs even if nothing calls for one.
-const ROUTINE: Duration = Duration::from_secs(600);
+const FULL_COMPARE_INTERVAL: Duration = Duration::from_secs(600);
 /// How often a full comparison runs if neither the system nor the store reports changes.
-const UNTOLD: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// The first delay before a full comparison is retried after a failure or an unclear change. It doubles each time.
-const SOON: Duration = Duration::from_secs(1);
+const MIN_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The longest delay before a full comparison is retried.
-const LATE: Duration = Duration::from_secs(60);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 /// The pause after a full comparison is at least this many times as long as the comparison took.
 const REST_FACTOR: u32 = 19;
 
 /// Where changes in the source are reported from.
 enum Source {
-    Here(Notices),
+    Here(FolderWatcher),
     There(Watch),
     Nobody,
 }
@@ -61,12 +61,12 @@ enum Changes {
 
 /// Runs until it is interrupted. Fails if the first comparison does, or if the cluster refuses this client.
 pub(super) async fn keep_equal(sides: &Sides<'_>) -> Result<(), Failure> {
-    let (mut is_first, mut has_told, mut pause) = (true, false, SOON);
+    let (mut is_first, mut has_warned, mut pause) = (true, false, MIN_RETRY_DELAY);
     loop {
         let (began, mut failures, mut source) = (Instant::now(), Failures::default(), Source::Nobody);
         // The disk is tested before listening begins, because the test file would be reported as a change.
         let is_exact = is_exact(sides).await;
-        let compared = match Source::listen(sides, &mut has_told).await {
+        let compared = match Source::listen(sides, &mut has_warned).await {
             Ok(listening) => {
                 source = listening;
                 sides.compare(is_first, &mut failures).await
@@ -88,10 +88,10 @@ pub(super) async fn keep_equal(sides: &Sides<'_>) -> Result<(), Failure> {
         let rested = Instant::now() + rest;
         let wait = match source {
             _ if !may_delete => pause,
-            Source::Nobody => UNTOLD,
-            _ => ROUTINE,
+            Source::Nobody => POLL_INTERVAL,
+            _ => FULL_COMPARE_INTERVAL,
         };
-        pause = if may_delete { SOON } else { (pause * 2).min(LATE) };
+        pause = if may_delete { MIN_RETRY_DELAY } else { (pause * 2).min(MAX_RETRY_DELAY) };
         let mut next = rested.max(Instant::now() + wait);
         loop {
             let changes = tokio::select! {
@@ -152,20 +152,20 @@ async fn is_exact(sides: &Sides<'_>) -> bool {
 }
 
 impl Source {
-    /// Starts to listen for changes. `has_told`: whether the user has already been warned that listening is not possible.
-    async fn listen(sides: &Sides<'_>, has_told: &mut bool) -> Result<Source, Failure> {
+    /// Starts to listen for changes. `has_warned`: whether the user has already been warned that listening is not possible.
+    async fn listen(sides: &Sides<'_>, has_warned: &mut bool) -> Result<Source, Failure> {
         if sides.direction == Direction::ToHere {
             let mut watch = Watch::new(&sides.client, &sides.pair.there, None).map_err(failed)?;
             watch.next().await.map_err(failed)?;
             return Ok(Source::There(watch));
         }
-        match Notices::new(&sides.pair.here, sides.options.exclude.of(&sides.pair)).await {
-            Ok(notices) => return Ok(Source::Here(notices)),
+        match FolderWatcher::new(&sides.pair.here, sides.options.exclude.of(&sides.pair)).await {
+            Ok(watcher) => return Ok(Source::Here(watcher)),
             // This is reported when the folders are compared.
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             Err(error) => {
                 let here = sides.pair.here.display();
-                if !std::mem::replace(has_told, true) {
+                if !std::mem::replace(has_warned, true) {
                     tell!(
                         "gossamer: the system does not tell what changes in {here} ({error}), so everything is compared again \
                          and again. It may have too many folders: raise fs.inotify.max_user_watches"
@@ -179,13 +179,13 @@ impl Source {
     /// Waits for the next changes. If the call is cancelled, everything has to be compared again.
     async fn next(&mut self, sides: &Sides<'_>) -> Result<Changes, Failure> {
         match self {
-            Source::Here(notices) => Ok(match notices.next().await {
+            Source::Here(watcher) => Ok(match watcher.next().await {
                 Ok(heard) if !heard.is_incomplete => Changes::Here(heard.paths),
                 _ => Changes::Unclear,
             }),
             Source::There(watch) => loop {
                 match watch.next().await {
-                    Ok(changed) => match named(changed, &sides.pair.there) {
+                    Ok(changed) => match changes_by_path(changed, &sides.pair.there) {
                         // A heartbeat without changes.
                         Some(entries) if entries.is_empty() => {}
                         entries => return Ok(entries.map_or(Changes::Unclear, Changes::There)),
@@ -200,7 +200,7 @@ impl Source {
 }
 
 /// The changes by their paths in the folder. `None` if a name breaks the rules: it might lead out of the local folder.
-fn named(changed: Changed, folder: &str) -> Option<BTreeMap<String, Option<Entry>>> {
+fn changes_by_path(changed: Changed, folder: &str) -> Option<BTreeMap<String, Option<Entry>>> {
     let mut entries = BTreeMap::new();
     for change in changed.changes {
         let path = change.name().strip_prefix(folder)?.to_owned();

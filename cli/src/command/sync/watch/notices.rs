@@ -23,18 +23,18 @@ use tokio::time::{Instant, timeout_at};
 use crate::tree::exclude::Exclude;
 
 /// Changes are reported once there has been no further one for this long: many programs write a file in several steps.
-const QUIET: Duration = Duration::from_millis(200);
+const DEBOUNCE_DELAY: Duration = Duration::from_millis(200);
 /// Changes are reported after this long, even if further ones keep coming.
-const LONGEST: Duration = Duration::from_secs(2);
+const MAX_REPORT_DELAY: Duration = Duration::from_secs(2);
 /// A new file counts as complete when it is closed, or when nothing was written to it for this long. There is no event for the close if the
 /// file is a link, or was closed before its folder was watched.
-const WRITTEN: Duration = Duration::from_secs(3);
+const WRITE_IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Bytes of events that are read at a time.
-const BUFFER: usize = 8 << 10;
+const BUFFER_BYTES: usize = 8 << 10;
 
 /// What has changed.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Heard {
+pub(super) struct LocalChanges {
     /// Paths relative to the folder, without a trailing slash, each with whether its last event was a removal.
     pub(super) paths: BTreeMap<String, bool>,
     /// More may have changed than these.
@@ -42,14 +42,14 @@ pub(super) struct Heard {
 }
 
 /// Watches a folder for changes, from the moment when this is created.
-pub(super) struct Notices {
+pub(super) struct FolderWatcher {
     root: PathBuf,
     /// What the copy excludes. Excluded folders are not watched: there may be many, and they may change all the time.
     exclude: Exclude,
     inotify: AsyncFd<OwnedFd>,
     /// The watched folders by their watch descriptors: relative paths with a trailing slash.
     folders: HashMap<i32, String>,
-    heard: Heard,
+    heard: LocalChanges,
     /// When the first of the pending changes was seen.
     since: Option<Instant>,
     /// New files that may still be open, each with whether it came with a new folder. Such a file may be an older one under a new name.
@@ -62,7 +62,7 @@ pub(super) struct Notices {
 
 /// What there is in a folder, at any depth.
 #[derive(Default)]
-struct Found {
+struct FolderContent {
     folders: Vec<(i32, String)>,
     paths: Vec<String>,
     /// Whether there is more that cannot be read or named.
@@ -76,28 +76,28 @@ fn register(inotify: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
     Ok(unsafe { AsyncFd::register(inotify) }?)
 }
 
-impl Notices {
+impl FolderWatcher {
     /// Watches `root` and all folders in it that are not left out. Fails if there are more than the system allows.
     pub(super) async fn new(root: &Path, exclude: Exclude) -> io::Result<Self> {
         let inotify = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?;
         let (inotify, root) = (register(inotify)?, root.canonicalize()?);
-        let (folders, heard) = (HashMap::new(), Heard::default());
+        let (folders, heard) = (HashMap::new(), LocalChanges::default());
         let (open, gone) = (BTreeMap::new(), BTreeSet::new());
         let (since, look) = (None, None);
-        let mut notices = Notices { root, exclude, inotify, folders, heard, since, open, look, gone };
+        let mut watcher = FolderWatcher { root, exclude, inotify, folders, heard, since, open, look, gone };
         // What is there already is looked at when the folders are compared.
-        notices.add(vec![String::new()]).await?;
-        Ok(notices)
+        watcher.add(vec![String::new()]).await?;
+        Ok(watcher)
     }
 
     /// Waits for changes. If the call is cancelled, everything has to be compared again.
-    pub(super) async fn next(&mut self) -> io::Result<Heard> {
+    pub(super) async fn next(&mut self) -> io::Result<LocalChanges> {
         loop {
             let now = Instant::now();
-            if self.since.is_some_and(|since| since + LONGEST <= now) {
-                return Ok(self.pass_on());
+            if self.since.is_some_and(|since| since + MAX_REPORT_DELAY <= now) {
+                return Ok(self.take_changes());
             }
-            let quiet = self.since.map(|since| (now + QUIET).min(since + LONGEST));
+            let quiet = self.since.map(|since| (now + DEBOUNCE_DELAY).min(since + MAX_REPORT_DELAY));
             let due = quiet.into_iter().chain(self.look).min();
             let ready = self.inotify.readable();
             let ready = match due {
@@ -114,15 +114,15 @@ impl Notices {
                     self.open.extend(found.paths.into_iter().map(|path| (path, true)));
                 }
             } else if due == quiet {
-                return Ok(self.pass_on());
+                return Ok(self.take_changes());
             } else {
                 self.look_at_open().await;
-                self.look = (!self.open.is_empty()).then(|| Instant::now() + WRITTEN);
+                self.look = (!self.open.is_empty()).then(|| Instant::now() + WRITE_IDLE_TIMEOUT);
             }
             if !self.open.is_empty() {
-                self.look.get_or_insert_with(|| Instant::now() + QUIET);
+                self.look.get_or_insert_with(|| Instant::now() + DEBOUNCE_DELAY);
             }
-            if self.heard != Heard::default() {
+            if self.heard != LocalChanges::default() {
                 self.since.get_or_insert_with(Instant::now);
             }
         }
@@ -130,7 +130,7 @@ impl Notices {
 
     /// Returns the pending changes. Removals are held back while files that came with a new folder may still be open. These may be the same
     /// files, moved, and their old copies must not be deleted before the new ones exist.
-    fn pass_on(&mut self) -> Heard {
+    fn take_changes(&mut self) -> LocalChanges {
         self.since = None;
         let mut heard = std::mem::take(&mut self.heard);
         if self.open.values().any(|came_with_folder| *came_with_folder) {
@@ -158,7 +158,7 @@ impl Notices {
 
     /// Reads all events. Returns the folders that are new.
     fn read(&mut self) -> io::Result<Vec<String>> {
-        let (mut buffer, mut new) = ([MaybeUninit::uninit(); BUFFER], Vec::new());
+        let (mut buffer, mut new) = ([MaybeUninit::uninit(); BUFFER_BYTES], Vec::new());
         let mut events = Reader::new(self.inotify.get_ref(), &mut buffer);
         loop {
             let event = match events.next() {
@@ -207,11 +207,11 @@ impl Notices {
     }
 
     /// Watches more folders, and all folders in them. Returns what was there already.
-    async fn add(&mut self, folders: Vec<String>) -> io::Result<Found> {
+    async fn add(&mut self, folders: Vec<String>) -> io::Result<FolderContent> {
         let (inotify, root, exclude) =
             (self.inotify.get_ref().try_clone()?, self.root.clone(), self.exclude.clone());
-        let watch = move || -> io::Result<Found> {
-            let mut found = Found::default();
+        let watch = move || -> io::Result<FolderContent> {
+            let mut found = FolderContent::default();
             folders.iter().try_for_each(|folder| watch(&inotify, &root, folder, &exclude, &mut found))?;
             Ok(found)
         };
@@ -225,7 +225,7 @@ impl Notices {
 fn was_just_written(path: &Path) -> bool {
     let file = fs::symlink_metadata(path).ok().filter(fs::Metadata::is_file);
     let ago = file.and_then(|file| file.modified().ok()?.elapsed().ok());
-    ago.is_some_and(|ago| ago < WRITTEN)
+    ago.is_some_and(|ago| ago < WRITE_IDLE_TIMEOUT)
 }
 
 fn watch(
@@ -233,7 +233,7 @@ fn watch(
     root: &Path,
     folder: &str,
     exclude: &Exclude,
-    found: &mut Found,
+    found: &mut FolderContent,
 ) -> io::Result<()> {
     // The top folder itself is never left out, whatever the patterns.
     if !folder.is_empty() && exclude.fits(folder) {
@@ -285,12 +285,12 @@ mod tests {
 
     /// Collects the reported changes until `is_done`.
     async fn heard(
-        notices: &mut Notices,
+        watcher: &mut FolderWatcher,
         is_done: impl Fn(&BTreeMap<String, bool>) -> bool,
     ) -> BTreeMap<String, bool> {
         let mut all = BTreeMap::new();
         while !is_done(&all) {
-            let heard = notices.next().await.unwrap();
+            let heard = watcher.next().await.unwrap();
             assert!(!heard.is_incomplete);
             all.extend(heard.paths);
         }
@@ -306,7 +306,7 @@ mod tests {
         fs::create_dir_all(at("a/out/deep")).unwrap();
         fs::write(at("a/b/old"), "").unwrap();
         let exclude = Exclude::new(&["out/".to_owned()]).unwrap();
-        let mut notices = Notices::new(dir.path(), exclude).await.unwrap();
+        let mut watcher = FolderWatcher::new(dir.path(), exclude).await.unwrap();
         fs::write(at("a/out/deep/file"), "").unwrap();
         fs::write(at("a/b/new"), "").unwrap();
         fs::remove_file(at("a/b/old")).unwrap();
@@ -314,16 +314,16 @@ mod tests {
         fs::create_dir_all(at("c/d")).unwrap();
         fs::write(at("c/d/.y.0123456789abcdef.part"), "").unwrap();
         fs::write(at("c/d/deep"), "").unwrap();
-        let all = heard(&mut notices, |all| all.contains_key("c/d/deep")).await;
+        let all = heard(&mut watcher, |all| all.contains_key("c/d/deep")).await;
         let expected =
             [("a/b/new", false), ("a/b/old", true), ("c", false), ("c/d", false), ("c/d/deep", false)];
         assert_eq!(all, expected.map(|(path, is_gone)| (path.to_owned(), is_gone)).into());
         fs::write(at("c/d/deep"), "more").unwrap();
         fs::rename(at("c"), at("a/e")).unwrap();
-        let all = heard(&mut notices, |all| all.get("c") == Some(&true)).await;
+        let all = heard(&mut watcher, |all| all.get("c") == Some(&true)).await;
         assert!(all.contains_key("a/e/d/deep"), "its files have to be there by their new names first");
         fs::write(at("a/e/d/deep"), "even more").unwrap();
-        heard(&mut notices, |all| all.contains_key("a/e/d/deep")).await;
+        heard(&mut watcher, |all| all.contains_key("a/e/d/deep")).await;
     }
 
     /// A name that the store cannot hold makes the report incomplete, even in a new folder: the file may be one that seems to be gone.
@@ -331,9 +331,9 @@ mod tests {
     async fn a_name_that_is_not_utf8() {
         let dir = tempfile::tempdir().unwrap();
         let new = dir.path().join("new");
-        let mut notices = Notices::new(dir.path(), Exclude::default()).await.unwrap();
+        let mut watcher = FolderWatcher::new(dir.path(), Exclude::default()).await.unwrap();
         fs::create_dir(&new).unwrap();
         fs::write(new.join(OsStr::from_bytes(b"\xff")), "").unwrap();
-        assert!(notices.next().await.unwrap().is_incomplete);
+        assert!(watcher.next().await.unwrap().is_incomplete);
     }
 }
