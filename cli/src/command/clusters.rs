@@ -7,7 +7,7 @@ use gossamer_client::{Client, Neighbour, Neighbours};
 use gossamer_proto::hex;
 use serde::Serialize;
 
-use super::{abroad, own_client};
+use super::{other_clusters, own_client};
 use crate::args::Common;
 use crate::failure::Failure;
 use crate::show::{self, table, tell};
@@ -34,7 +34,7 @@ struct Row<'a> {
 
 pub(super) async fn run(common: &Common) -> Result<(), Failure> {
     let own = own_client(common).await?;
-    let known = abroad::known(&own).await?;
+    let known = other_clusters::known(&own).await?;
     let reached = join_all(known.clusters.iter().map(|cluster| reach(common, &own, &known, cluster))).await;
     let rows = known.clusters.iter().zip(reached).map(|(cluster, reached)| Row {
         name: &cluster.name,
@@ -83,7 +83,7 @@ pub(super) async fn reach(
     known: &Neighbours,
     cluster: &Neighbour,
 ) -> Result<(Client, Duration), String> {
-    let client = abroad::in_cluster(common, own.clone(), known, &cluster.name);
+    let client = other_clusters::in_cluster(common, own.clone(), known, &cluster.name);
     let client = client.map_err(|failure| failure.message)?;
     client.reach(ANSWER_TIMEOUT).await?;
     let began = Instant::now();

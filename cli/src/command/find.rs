@@ -7,7 +7,7 @@ use gossamer_client::{Client, Info, Neighbour, Neighbours};
 use gossamer_proto::name;
 
 use super::clusters::reach;
-use super::{File, abroad, own_client};
+use super::{File, other_clusters, own_client};
 use crate::args::{Common, Find};
 use crate::failure::{FAILED, Failure, NOT_FOUND, USAGE};
 use crate::pattern::Pattern;
@@ -21,7 +21,7 @@ pub(super) async fn run(common: &Common, find: Find) -> Result<(), Failure> {
     let own = own_client(common).await?;
     let (mut found, mut silent) = (false, Vec::new());
     if find.global {
-        let known = abroad::known(&own).await?;
+        let known = other_clusters::known(&own).await?;
         // All clusters are contacted at the same time.
         let reached =
             join_all(known.clusters.iter().map(|cluster| answering(common, &own, &known, cluster))).await;

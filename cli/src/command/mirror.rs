@@ -6,7 +6,7 @@ use gossamer_proto::typed;
 use serde::Serialize;
 
 use super::key::shown;
-use super::{abroad, bad_name, own_client, subscriptions};
+use super::{bad_name, other_clusters, own_client, subscriptions};
 use crate::args::{self, Common, MirrorAction};
 use crate::failure::{FAILED, Failure, REFUSED, USAGE};
 use crate::question;
@@ -38,20 +38,20 @@ async fn add(common: &Common, typed: &args::Mirror) -> Result<(), Failure> {
         )));
     }
     let (owner, source) =
-        abroad::split(source).map_or((None, source.as_str()), |(owner, rest)| (Some(owner), rest));
-    let Some((cluster, target)) = abroad::split(target) else {
+        other_clusters::split(source).map_or((None, source.as_str()), |(owner, rest)| (Some(owner), rest));
+    let Some((cluster, target)) = other_clusters::split(target) else {
         return Err(usage(format!("{target} names no other cluster; write beta:{target}")));
     };
     let source = folder(source)?;
     let target = if target.is_empty() { source.clone() } else { folder(target)? };
     let own = own_client(common).await?;
-    let known = abroad::known(&own).await?;
+    let known = other_clusters::known(&own).await?;
     if let Some(owner) = owner.filter(|owner| known.clusters.first().is_some_and(|own| own.name != *owner)) {
         let why =
             format!("the cluster that has the files keeps their mirrors: run this with the token of {owner}");
         return Err(Failure::new(REFUSED, why));
     }
-    let other = abroad::in_cluster(common, own.clone(), &known, cluster)?;
+    let other = other_clusters::in_cluster(common, own.clone(), &known, cluster)?;
     if !typed.yes && !other.list(&target, "", 1).await?.0.is_empty() {
         let is_empty = own.list(&source, "", 1).await?.0.is_empty();
         consent(&format!("{cluster}:{target}"), &source, is_empty).await?;

@@ -1,7 +1,6 @@
 //! One module per command, and some helpers: `lines` reads the input of `pub` and `chat`, `noise` generates content for `bench` and `demo`,
 //! and `prefix` completes the prefix of `ls` and `du`.
 
-mod abroad;
 mod audit;
 mod bench;
 mod broker;
@@ -27,6 +26,7 @@ mod mirror;
 mod node;
 mod nodes;
 mod noise;
+mod other_clusters;
 mod page;
 mod ping;
 mod prefix;
@@ -191,7 +191,7 @@ fn interrupted(command: &Command) -> &'static str {
 }
 
 async fn run_client(mut common: Common, mut command: Command) -> Result<(), Failure> {
-    abroad::address(&mut common, &mut command).await?;
+    other_clusters::address(&mut common, &mut command).await?;
     let common = &common;
     match command {
         Command::Put(put) => put::run(common, put).await,
@@ -244,7 +244,7 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
 /// A client for the cluster that the command's names are in.
 async fn client(common: &Common) -> Result<Client, Failure> {
     match &common.cluster {
-        Some(cluster) => abroad::client(common, cluster).await,
+        Some(cluster) => other_clusters::client(common, cluster).await,
         None => own_client(common).await,
     }
 }

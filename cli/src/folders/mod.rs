@@ -2,7 +2,7 @@
 //! server that started anyway would write to the disk below, and its files would be hidden once the disk is mounted.
 //!
 //! # Layout
-//! - [`anew`]: moves away what a diverged node left; [`place`]: which directory is at a path; [`note`]: what is noted
+//! - [`diverged`]: moves away what a diverged node left; [`fingerprint`]: which directory is at a path; [`note`]: what is noted
 //!   about a folder; [`notes`]: the file with these notes
 //!
 //! # Invariants
@@ -12,10 +12,10 @@
 //! - A missing disk goes unnoticed if the notes are lost together with it, as in a container, and `/etc/fstab` does not
 //!   name it.
 
-mod anew;
+mod diverged;
+mod fingerprint;
 mod note;
 mod notes;
-mod place;
 
 use std::fs;
 use std::io;
@@ -33,10 +33,10 @@ use gossamer_queue_server as queue_server;
 use gossamer_world::{World, mounts};
 
 use crate::failure::{Failure, REFUSED};
-pub(crate) use anew::begin_anew;
+pub(crate) use diverged::begin_anew;
+pub(crate) use fingerprint::resolved;
+use fingerprint::{Fingerprint, FolderChange};
 use note::{Note, Role};
-pub(crate) use place::resolved;
-use place::{Fingerprint, FolderChange};
 
 /// The files that list what should be mounted, and what is mounted.
 const MOUNT_TABLES: [&str; 2] = ["/etc/fstab", "/proc/self/mountinfo"];

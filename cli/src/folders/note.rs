@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use gossamer_world::mounts::{escaped, unescaped};
 
-use super::place::{Directory, Fingerprint};
+use super::fingerprint::{Directory, Fingerprint};
 
 /// A folder of this machine, as it was when a server last started there.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -13,8 +13,8 @@ use std::time::{Duration, Instant};
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 
+use super::fingerprint::resolved;
 use super::note::Note;
-use super::place::resolved;
 
 /// The environment variable that names the file.
 const NOTES_FILE_VARIABLE: &str = "GOSSAMER_KNOWN";
@@ -145,7 +145,7 @@ fn forget(lines: &mut Vec<(String, Note)>, most: usize) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::place::{Directory, Fingerprint};
+    use super::super::fingerprint::{Directory, Fingerprint};
     use super::*;
 
     fn note(folder: &Path) -> Note {

@@ -15,7 +15,7 @@ use gossamer_proto::name;
 use serde::Serialize;
 
 use self::item::Item;
-use super::abroad::{self, NamedClient};
+use super::other_clusters::{self, NamedClient};
 use super::own_client;
 use crate::args::{Common, Cp};
 use crate::failure::{Failure, NOT_FOUND, USAGE};
@@ -45,8 +45,8 @@ pub(super) async fn run(common: &Common, mut cp: Cp, remove: bool) -> Result<(),
     let (client, there) = match (&from, &to) {
         (None, None) => (own_client(common).await?, None),
         (from, to) => {
-            let from = abroad::place(common, from.as_deref()).await?;
-            let to = abroad::place(common, to.as_deref()).await?;
+            let from = other_clusters::place(common, from.as_deref()).await?;
+            let to = other_clusters::place(common, to.as_deref()).await?;
             let is_same = from.cluster == to.cluster;
             (from.client, Some(to).filter(|_| !is_same))
         }
@@ -84,15 +84,15 @@ async fn clusters(
     remove: bool,
 ) -> Result<(Option<String>, Option<String>), Failure> {
     let Some((to, from)) = cp.names.split_last_mut() else { return Ok((None, None)) };
-    let is_here = abroad::are_here(common, from.iter().map(String::as_str)).await?;
-    let source = if is_here { None } else { abroad::one(from.iter_mut().collect())? };
+    let is_here = other_clusters::are_here(common, from.iter().map(String::as_str)).await?;
+    let source = if is_here { None } else { other_clusters::one(from.iter_mut().collect())? };
     // A move never leaves the cluster, so the new name may contain a colon as well.
-    if source.is_none() && remove && abroad::are_here(common, std::iter::once(to.as_str())).await? {
+    if source.is_none() && remove && other_clusters::are_here(common, std::iter::once(to.as_str())).await? {
         return Ok((None, None));
     }
-    let target = abroad::one(vec![to])?;
+    let target = other_clusters::one(vec![to])?;
     if target.is_some() && to.is_empty() {
-        abroad::DEFAULT_FOLDER.clone_into(to);
+        other_clusters::DEFAULT_FOLDER.clone_into(to);
     }
     Ok((source, target))
 }

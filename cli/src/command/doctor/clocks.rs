@@ -1,7 +1,7 @@
 //! The clocks of the nodes and of this machine.
 
 use super::Check;
-use super::seen::ClusterView;
+use super::view::ClusterView;
 use crate::command::clocks::{Clock, median, of_nodes, worst};
 
 /// A clock that is off by this much or more makes the times of files misleading.

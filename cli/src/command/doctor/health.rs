@@ -1,6 +1,6 @@
 //! The findings of `gossamer status`.
 
-use super::seen::{ClusterView, NoClusterView};
+use super::view::{ClusterView, NoClusterView};
 use super::{Check, Verdict};
 use crate::command::status::{About, Status, summary};
 

@@ -3,7 +3,7 @@
 //!
 //! # Layout
 //! - [`folder`], [`disk`]: this machine's folder; [`service`]: the systemd service that uses it
-//! - [`broadcast`]: who answers on the LAN; [`seen`]: the cluster, as far as it answers
+//! - [`broadcast`]: who answers on the LAN; [`view`]: the cluster, as far as it answers
 //! - [`ports`], [`clocks`], [`versions`], [`health`]: checks of what the cluster reported
 
 mod broadcast;
@@ -12,9 +12,9 @@ mod disk;
 mod folder;
 mod health;
 mod ports;
-mod seen;
 mod service;
 mod versions;
+mod view;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -95,14 +95,14 @@ pub(super) async fn run(common: &Common, args: Doctor) -> Result<(), Failure> {
         (None, Some(dir)) => dir.clone(),
         (None, None) => place::base()?,
     };
-    let token = seen::token(common, &dir)?;
+    let token = view::token(common, &dir)?;
     let mut findings = Findings { json: common.json, failed: 0 };
     let is_served = served.is_some_and(|served| served == dir);
     let (here, heard) = tokio::join!(of_folder(&dir, is_served), broadcast::listen(common, token.as_ref()));
     findings.tell(here.checks)?;
     findings.tell(unit.map(|unit| service::check(&unit, &dir)))?;
     findings.tell([heard.check(token.as_ref())])?;
-    let view = seen::look(common, token, heard.queue_servers()).await;
+    let view = view::look(common, token, heard.queue_servers()).await;
     findings.tell(here.room.map(|room| room.check(view.as_ref().ok().map(|view| &view.description))))?;
     findings.tell(health::checks(&view))?;
     if let Ok(view) = &view {

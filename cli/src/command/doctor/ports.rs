@@ -14,7 +14,7 @@ use gossamer_world::World;
 
 use super::Check;
 use super::broadcast::is_loopback;
-use super::seen::ClusterView;
+use super::view::ClusterView;
 use crate::place::{NODE_PORT, QUEUE_PORT};
 
 /// How many unreachable addresses are named.

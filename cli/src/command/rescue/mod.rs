@@ -1,11 +1,11 @@
 //! `gossamer rescue FOLDER… OUT`: gets the files out of the data folders of dead machines, and writes them as `get -r`
 //! does.
 //!
-//! - [`places`]: checks the folders and makes scratch space; [`user`]: which process uses a folder
+//! - [`paths`]: checks the folders and makes scratch space; [`user`]: which process uses a folder
 //! - [`origin`]: reads the files; [`room`]: whether they fit on the disk
 
 mod origin;
-mod places;
+mod paths;
 mod room;
 mod user;
 
@@ -18,7 +18,7 @@ use gossamer_cluster_node::rescue::{self as dead, RescueError};
 use gossamer_world::World;
 
 use self::origin::Folders;
-use self::places::Scratch;
+use self::paths::Scratch;
 use crate::args::{Common, Rescue};
 use crate::failure::{FAILED, Failure, NOT_FOUND, REFUSED};
 use crate::many::Failures;
@@ -30,7 +30,7 @@ use crate::tree::{self, Entry, Options, Pair, survey, there};
 
 pub(super) async fn run(common: &Common, rescue: Rescue) -> Result<(), Failure> {
     let options = Options::of(common, &rescue.choice, false)?;
-    let (folders, out) = places::check(&rescue.folders, &rescue.out)?;
+    let (folders, out) = paths::check(&rescue.folders, &rescue.out)?;
     let scratch = Scratch::begin(&out)?;
     let world = World::real();
     let looking = Bar::looking(common.quiet);

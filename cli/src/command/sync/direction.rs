@@ -5,7 +5,7 @@ use std::path::Path;
 
 use gossamer_proto::name::DEFAULT_BUCKET;
 
-use crate::command::abroad;
+use crate::command::other_clusters;
 use crate::failure::{Failure, USAGE};
 use crate::here;
 use crate::tree::Pair;
@@ -74,7 +74,7 @@ impl SyncRoute {
 
 fn side(given: &str) -> Side<'_> {
     let begins = ["/", "./", "../", "~/"].iter().any(|begin| given.starts_with(begin));
-    match (given.strip_prefix(':'), abroad::split(given)) {
+    match (given.strip_prefix(':'), other_clusters::split(given)) {
         (Some(name), _) => Side::Store(None, name),
         (None, Some((cluster, name))) => Side::Store(Some(cluster), name),
         (None, None) if begins || matches!(given, "." | ".." | "~") => Side::Here,

@@ -1,6 +1,6 @@
 //! `gossamer sync --watch`: compares the two sides, and then keeps up with what changes in the source.
 //!
-//! - [`notices`]: detects changes in a local folder. Changes in the store come from its change feed
+//! - [`watcher`]: detects changes in a local folder. Changes in the store come from its change feed
 //!
 //! # Invariants
 //! - The command starts to listen for changes before it compares everything, so nothing is missed in between.
@@ -12,7 +12,7 @@
 //! # What it does not guarantee
 //! - Changes that others make in the target stay until the next full comparison.
 
-mod notices;
+mod watcher;
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -23,7 +23,7 @@ use gossamer_proto::name;
 use gossamer_world::World;
 use tokio::time::{Instant, sleep_until};
 
-use self::notices::FolderWatcher;
+use self::watcher::FolderWatcher;
 use super::Sides;
 use crate::failure::{Failure, REFUSED};
 use crate::many::Failures;
