@@ -8,8 +8,8 @@ use gossamer_world::network::BoxFuture;
 use prost::Message;
 
 use crate::Client;
-use crate::door::{Door, Unanswered};
 use crate::progress::Progress;
+use crate::queue_servers::{Door, Unanswered};
 use crate::retry::{AskError, RetryBudget};
 
 /// A node's answer, and the id of that node.

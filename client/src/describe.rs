@@ -14,8 +14,8 @@ use gossamer_world::network::BoxFuture;
 use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::door::{Door, Marked, queue_servers};
 use crate::kind::Kind;
+use crate::queue_servers::{Door, Marked, queue_servers};
 use crate::retry::AskError;
 use crate::{Client, Progress};
 

@@ -8,7 +8,7 @@
 //! - [`Watch`]: follows the changes of files; [`json`]: files and changes in JSON; `subscriptions`: hooks and mirrors, which pass
 //!   changes on
 //! - [`source`], [`sink`]: where content comes from and goes to; [`progress`]: how far an operation is
-//! - `ask`, `retry`, `door`, `operation`: send a task through a queue server, repeat it if necessary, and have it done once
+//! - `ask`, `retry`, `queue_servers`, `operation`: send a task through a queue server, repeat it if necessary, and have it done once
 //! - `object`: files with what S3 clients give them; [`parts`]: uploads in parts; [`memory`]: limits what many operations have in hand
 //! - [`topics`]: a client of the MQTT brokers
 //! - `http`: the code that uploads and reports of corrupt chunks share
@@ -31,7 +31,6 @@ mod config;
 mod copy;
 mod delete;
 mod describe;
-mod door;
 pub mod folders;
 pub mod get;
 mod holders;
@@ -50,6 +49,7 @@ pub mod parts;
 mod ping;
 pub mod progress;
 pub mod put;
+mod queue_servers;
 pub mod recover;
 mod remove_node;
 mod renew_token;
@@ -107,7 +107,7 @@ pub struct Client(Arc<Inner>);
 struct Inner {
     world: World,
     channels: Channels,
-    door: Arc<door::Door>,
+    door: Arc<queue_servers::Door>,
     operations: operation::Operations,
     patience: Duration,
     progress: Arc<dyn Progress>,
@@ -139,7 +139,7 @@ impl Client {
         let reached = |typed: String| address::reached(&typed).map_err(|_| ConnectError::Address(typed));
         let queues = queues.into_iter().map(reached).collect::<Result<Vec<_>, _>>()?;
         let channels = Channels::new(&world, trust);
-        let door = Arc::new(door::Door::new(&channels, &queues, &cluster, near)?);
+        let door = Arc::new(queue_servers::Door::new(&channels, &queues, &cluster, near)?);
         let operations = operation::Operations::new(session, || world.random.id(), world.clock.clone());
         let pace = get::Pace::default();
         let threads = if own_threads { get::Threads::Own } else { get::Threads::Callers(world.blocking) };

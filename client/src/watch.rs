@@ -13,8 +13,8 @@ use prost::Message;
 use tokio::time::Instant;
 
 use crate::ask::Answered;
-use crate::door::Door;
 use crate::kind::Kind;
+use crate::queue_servers::Door;
 use crate::retry::AskError;
 use crate::{Client, Info, ListError, Listing};
 

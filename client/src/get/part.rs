@@ -18,8 +18,8 @@ use tokio::time::{Instant, sleep, timeout};
 use super::assemble::{Ended, Piece};
 use super::fetch::{Fetch, FetchError};
 use super::nodes::Nodes;
-use crate::door::Door;
 use crate::progress::Progress;
+use crate::queue_servers::Door;
 use crate::retry::RetryBudget;
 use crate::{Client, Info};
 
