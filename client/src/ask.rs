@@ -9,11 +9,11 @@ use prost::Message;
 
 use crate::Client;
 use crate::progress::Progress;
-use crate::queue_servers::{Door, Unanswered};
+use crate::queue_servers::{QueueServers, Unanswered};
 use crate::retry::{AskError, RetryBudget};
 
 /// A node's answer, and the id of that node.
-pub(crate) struct Answered {
+pub(crate) struct NodeAnswer {
     pub(crate) kind: outcome::Kind,
     pub(crate) node: u64,
 }
@@ -31,24 +31,24 @@ impl Client {
         queue: Queue,
         kind: task::Kind,
         budget: &'a mut RetryBudget<'_>,
-    ) -> BoxFuture<'a, Result<Answered, AskError>> {
+    ) -> BoxFuture<'a, Result<NodeAnswer, AskError>> {
         Box::pin(async move {
             let mut task: Bytes = Task { kind: Some(kind) }.encode_to_vec().into();
             // Callers name an operation right before.
-            let (named, mut is_renamed) = (self.0.operations.now(), false);
+            let (named_at, mut is_renewed) = (self.0.operations.now(), false);
             loop {
-                let time_left = Door::turn(budget.left());
+                let time_left = QueueServers::attempt_timeout(budget.left());
                 let why = match self.ask_once(queue, &task, time_left, budget, &[]).await {
                     Ok(answered) => return Ok(answered),
                     Err(failure) if failure.is_retryable() => failure,
-                    // The operation was named long ago, or by the index of a node that was behind. It was not carried out, and this client made
-                    // no earlier attempt that may have been.
-                    Err(failure) if failure.code() == Code::Expired && !budget.uncertain && !is_renamed => {
-                        is_renamed = true;
-                        budget.moved();
-                        let renamed = Box::pin(self.named_anew(&task, named, budget)).await?;
-                        let Some(renamed) = renamed else { return Err(budget.failed(failure)) };
-                        task = renamed;
+                    // The operation was named long ago, or with the log index of a node that was behind. The cluster did not carry it out,
+                    // and no earlier attempt of this client is in doubt.
+                    Err(failure) if failure.code() == Code::Expired && !budget.uncertain && !is_renewed => {
+                        is_renewed = true;
+                        budget.note_progress();
+                        let renewed = Box::pin(self.renew_task(&task, named_at, budget)).await?;
+                        let Some(renewed) = renewed else { return Err(budget.failed(failure)) };
+                        task = renewed;
                         failure
                     }
                     Err(failure) => return Err(budget.failed(failure)),
@@ -66,7 +66,7 @@ impl Client {
         time_left: Duration,
         budget: &mut RetryBudget<'_>,
         exclude: &[u64],
-    ) -> Result<Answered, Failure> {
+    ) -> Result<NodeAnswer, Failure> {
         let copy = (self.0.duplicates && queue == Queue::LeaderQueue).then(|| {
             let (client, task) = (self.clone(), task.clone());
             tokio::spawn(async move {
@@ -97,9 +97,9 @@ impl Client {
         time_left: Duration,
         uncertain: &'a mut bool,
         exclude: &'a [u64],
-    ) -> BoxFuture<'a, Result<Answered, Failure>> {
+    ) -> BoxFuture<'a, Result<NodeAnswer, Failure>> {
         Box::pin(async move {
-            let answer = match self.0.door.submit(queue, task.clone(), time_left, exclude).await {
+            let answer = match self.0.queue_servers.submit(queue, task.clone(), time_left, exclude).await {
                 Ok(answer) => answer,
                 Err(Unanswered::NotSent(failure)) => return Err(failure),
                 Err(Unanswered::Broken(failure)) => {
@@ -123,14 +123,14 @@ impl Client {
         })
     }
 
-    fn outcome(&self, encoded: Bytes) -> Result<Answered, Failure> {
+    fn outcome(&self, encoded: Bytes) -> Result<NodeAnswer, Failure> {
         let unreadable = || Failure::new(Code::Internal, "the answer cannot be read: another version?");
         let outcome = Outcome::decode(encoded).map_err(|_| unreadable())?;
         self.0.operations.heard(outcome.applied_index);
         self.0.channels.heard_level(outcome.level);
         match outcome.kind {
             Some(outcome::Kind::Failure(failure)) => Err(failure),
-            Some(kind) => Ok(Answered { kind, node: outcome.node }),
+            Some(kind) => Ok(NodeAnswer { kind, node: outcome.node }),
             None => Err(unreadable()),
         }
     }

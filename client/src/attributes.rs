@@ -9,7 +9,7 @@ use gossamer_proto::v1;
 use rustix::io::Errno;
 
 /// Resolutions of file times, in nanoseconds: SMB and NTFS, some file systems in user space (two values), exFAT, and whole seconds.
-const GRAINS: [u32; 5] = [100, 1_000, 1_000_000, 10_000_000, 1_000_000_000];
+const RESOLUTIONS_NANOS: [u32; 5] = [100, 1_000, 1_000_000, 10_000_000, 1_000_000_000];
 
 /// The modification time and the executable bit, which are stored with the content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,8 +45,9 @@ impl Modified {
 
     /// Whether two times are equal, allowing for a file system that kept only some of the nanoseconds, or none.
     pub fn is_same(self, other: Modified) -> bool {
-        let cut = |nanos: u32, grain: u32| nanos / grain * grain;
-        let is_cut = |one: u32, other: u32| GRAINS.iter().any(|grain| one == cut(other, *grain));
+        let cut = |nanos: u32, resolution: u32| nanos / resolution * resolution;
+        let is_cut =
+            |one: u32, other: u32| RESOLUTIONS_NANOS.iter().any(|resolution| one == cut(other, *resolution));
         let (one, other_nanos) = (self.nanos, other.nanos);
         self.seconds == other.seconds
             && (one == other_nanos || is_cut(one, other_nanos) || is_cut(other_nanos, one))
@@ -57,7 +58,7 @@ impl Modified {
         let Some(modified) = self.system_time() else { return Ok(()) };
         // Both times are set, because some file systems in user space ignore a call that sets only one.
         let times = FileTimes::new().set_accessed(SystemTime::now()).set_modified(modified);
-        or_not_kept(file.set_times(times))
+        ignore_unsupported(file.set_times(times))
     }
 
     /// Converts to the system's time type; `None` if the time is outside its range.
@@ -71,8 +72,8 @@ impl Modified {
 
 /// Whether an error means that the file system does not support an operation (setting times or permissions, syncing), or not for this
 /// user.
-pub(crate) fn is_not_kept(error: &io::Error) -> bool {
-    let not_kept = [
+pub(crate) fn is_unsupported(error: &io::Error) -> bool {
+    let unsupported = [
         Errno::PERM,
         Errno::ACCESS,
         Errno::OPNOTSUPP,
@@ -81,13 +82,13 @@ pub(crate) fn is_not_kept(error: &io::Error) -> bool {
         Errno::OVERFLOW,
         Errno::RANGE,
     ];
-    Errno::from_io_error(error).is_some_and(|errno| not_kept.contains(&errno))
+    Errno::from_io_error(error).is_some_and(|errno| unsupported.contains(&errno))
 }
 
 /// Ignores errors about attributes that a file system does not keep: the content is complete without them.
-pub(crate) fn or_not_kept(given: io::Result<()>) -> io::Result<()> {
+pub(crate) fn ignore_unsupported(given: io::Result<()>) -> io::Result<()> {
     match given {
-        Err(error) if is_not_kept(&error) => Ok(()),
+        Err(error) if is_unsupported(&error) => Ok(()),
         given => given,
     }
 }

@@ -45,15 +45,15 @@ impl Client {
     /// Copies `from` to `to`, with its attributes, and returns the version of `to`. An existing `to` is replaced. A folder (a
     /// name that ends with a slash) is copied without its entries.
     pub async fn copy(&self, from: &str, to: &str, condition: Option<Condition>) -> Result<u64, CopyError> {
-        self.copied(from, to, condition, false).await
+        self.copy_or_move(from, to, condition, false).await
     }
 
     /// Moves `from` to `to` in one step and returns the version of `to`. An existing `to` is replaced.
     pub async fn rename(&self, from: &str, to: &str, condition: Option<Condition>) -> Result<u64, CopyError> {
-        self.copied(from, to, condition, true).await
+        self.copy_or_move(from, to, condition, true).await
     }
 
-    async fn copied(
+    async fn copy_or_move(
         &self,
         from: &str,
         to: &str,

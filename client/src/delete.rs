@@ -45,10 +45,10 @@ impl Client {
     /// Deletes a file, or the record of a folder, and returns the version that was removed. The deletion is applied once, however
     /// often it is sent.
     pub async fn delete(&self, name: &str, condition: Option<Condition>) -> Result<u64, DeleteError> {
-        self.deleted(name::complete_entry(name)?, condition, None).await
+        self.delete_record(name::complete_entry(name)?, condition, None).await
     }
 
-    pub(crate) async fn deleted(
+    pub(crate) async fn delete_record(
         &self,
         name: String,
         condition: Option<Condition>,

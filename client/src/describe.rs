@@ -15,20 +15,20 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::kind::Kind;
-use crate::queue_servers::{Door, Marked, queue_servers};
+use crate::queue_servers::{QueueServers, TargetedChannel, reported_addresses};
 use crate::retry::AskError;
 use crate::{Client, Progress};
 
 /// How long the other queue servers have to report on nodes that the first one does not hear.
-const OTHERS_WITHIN: Duration = Duration::from_millis(250);
+const OTHER_SERVERS_TIMEOUT: Duration = Duration::from_millis(250);
 /// How long they have to say whether they belong to another cluster with the same token. Nothing else would tell the user of it.
-const BESIDE_WITHIN: Duration = Duration::from_secs(1);
+const SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time in ms after the start of a queue server within which the nodes have reconnected to it.
-const SETTLED_MS: u64 = 3000;
+const RECONNECT_TIME_MS: u64 = 3000;
 /// How long queue servers have to say why the cluster does not answer. The user should see the reason within two seconds.
-const LOOK: Duration = Duration::from_millis(600);
+const CAUSE_TIMEOUT: Duration = Duration::from_millis(600);
 /// Shortest time between two such questions, however many requests are waiting.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const MIN_CAUSE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Why the cluster cannot be described.
 #[derive(Debug, thiserror::Error)]
@@ -54,9 +54,10 @@ pub struct Survey {
 /// The nodes that are alive: those that the queue server hears, and those that the leader hears.
 pub fn heard(description: &Description) -> BTreeSet<u64> {
     // A former leader may not know yet that it has lost the leadership.
-    let leader = there(description).filter(|report| report.leading).max_by_key(|report| report.term);
+    let leader =
+        connected_reports(description).filter(|report| report.leading).max_by_key(|report| report.term);
     let by_leader = leader.into_iter().flat_map(|leader| leader.heard.iter().copied());
-    there(description).map(|report| report.id).chain(by_leader).collect()
+    connected_reports(description).map(|report| report.id).chain(by_leader).collect()
 }
 
 /// Whether members that the queue server does not hear may be healthy: connected voters follow such a member as their leader, or the
@@ -66,8 +67,9 @@ pub fn is_incomplete(description: &Description) -> bool {
     let heard = heard(description);
     // Only voters count here, because they hear from the leader directly.
     let votes = |report: &&NodeReport| report.voters.contains(&report.id);
-    let is_followed = |id: &u64| there(description).filter(votes).any(|report| report.leader == *id);
-    let has_just_started = description.queue.is_some_and(|queue| queue.uptime_ms < SETTLED_MS);
+    let is_followed =
+        |id: &u64| connected_reports(description).filter(votes).any(|report| report.leader == *id);
+    let has_just_started = description.queue.is_some_and(|queue| queue.uptime_ms < RECONNECT_TIME_MS);
     let may_be_fine = |id: &u64| is_followed(id) || heard.contains(id);
     unheard.iter().any(|id| has_just_started || (may_be_fine(id) && !has_just_gone(description, *id)))
 }
@@ -82,11 +84,11 @@ fn has_just_gone(description: &Description, id: u64) -> bool {
 fn unheard(description: &Description) -> Vec<u64> {
     let Some(best) = best_informed(description) else { return Vec::new() };
     let members = best.voters.iter().chain(&best.replicas).chain(&best.further);
-    members.filter(|id| !there(description).any(|report| report.id == **id)).copied().collect()
+    members.filter(|id| !connected_reports(description).any(|report| report.id == **id)).copied().collect()
 }
 
 /// The reports of the connected nodes.
-fn there(description: &Description) -> impl Iterator<Item = &NodeReport> {
+fn connected_reports(description: &Description) -> impl Iterator<Item = &NodeReport> {
     description.nodes.iter().filter(|node| node.connected).filter_map(|node| node.report.as_ref())
 }
 
@@ -99,7 +101,8 @@ impl Client {
 
     /// Asks all queue servers for what the one that gave `description` cannot know.
     pub async fn survey(&self, description: &Description) -> Survey {
-        let mut others = all(self.0.door.clients_also_at(&description.apart), BESIDE_WITHIN).await;
+        let mut others =
+            describe_all(self.0.queue_servers.clients_also_at(&description.apart), SURVEY_TIMEOUT).await;
         others.retain(|other| other.cluster_id == description.cluster_id);
         let apart = others.iter().filter(|other| other.epoch != description.epoch);
         let leaders: BTreeMap<_, _> =
@@ -114,32 +117,37 @@ impl Client {
 
     /// Addresses of the cluster's queue servers, as reported by its connected nodes.
     pub async fn queue_servers(&self) -> Result<Vec<String>, DescribeError> {
-        let described = self.described(&*self.0.progress, false).await.map_err(DescribeError)?;
-        Ok(queue_servers(&described))
+        let described = self.describe_with_retries(&*self.0.progress, false).await.map_err(DescribeError)?;
+        Ok(reported_addresses(&described))
     }
 
     /// Adds queue servers to use if the configured ones fail. The client learns by itself the ones that the cluster reports.
     pub fn learn(&self, queue_servers: &[String]) {
-        self.0.door.learn(queue_servers);
+        self.0.queue_servers.learn(queue_servers);
     }
 
     /// The epoch of the cluster that this client uses, if known: after a recovery there may be two clusters. If an epoch is set, the client
     /// uses the other cluster only if this one does not answer.
     pub fn epoch(&self) -> &watch::Sender<Option<u64>> {
-        self.0.door.epoch()
+        self.0.queue_servers.epoch()
     }
 
     pub(crate) async fn description(&self, progress: &dyn Progress) -> Result<Description, AskError> {
-        self.described(progress, true).await
+        self.describe_with_retries(progress, true).await
     }
 
-    async fn described(&self, progress: &dyn Progress, is_whole: bool) -> Result<Description, AskError> {
+    async fn describe_with_retries(
+        &self,
+        progress: &dyn Progress,
+        is_whole: bool,
+    ) -> Result<Description, AskError> {
         let mut budget = self.budget(progress, "ask for the state of the cluster".to_owned());
         loop {
-            let why = match budget.explaining(describe_once(&self.0.door, is_whole)).await {
+            let why = match budget.explaining(describe_once(&self.0.queue_servers, is_whole)).await {
                 Ok(description) => {
                     self.0.operations.heard(description.known_index);
-                    there(&description).for_each(|report| self.0.channels.heard_level(report.level));
+                    connected_reports(&description)
+                        .for_each(|report| self.0.channels.heard_level(report.level));
                     return Ok(description);
                 }
                 Err(failure) => failure,
@@ -174,7 +182,7 @@ impl Client {
         Box::pin(async move {
             let mut last = self.0.last_cause.0.lock().await;
             if let Some((at, cause)) = &*last
-                && at.elapsed() < LOOK_EVERY
+                && at.elapsed() < MIN_CAUSE_INTERVAL
             {
                 return cause.clone();
             }
@@ -185,13 +193,13 @@ impl Client {
     }
 
     async fn look_for_cause(&self) -> Option<Cause> {
-        let door = &self.0.door;
-        let asked = door.clients().map(|(addr, mut client)| async move {
-            match timeout(LOOK, client.describe(DescribeRequest::default())).await {
+        let queue_servers = &self.0.queue_servers;
+        let asked = queue_servers.clients().map(|(addr, mut client)| async move {
+            match timeout(CAUSE_TIMEOUT, client.describe(DescribeRequest::default())).await {
                 Ok(Ok(description)) => Ok(description.into_inner()),
                 // Failures of learned queue servers are not reported, because the user did not name them.
-                _ if !door.is_given(&addr) => Err(None),
-                Ok(Err(status)) => Err(Some(door.unanswered(&addr, status.message()))),
+                _ if !queue_servers.is_configured(&addr) => Err(None),
+                Ok(Err(status)) => Err(Some(queue_servers.why_unanswered(&addr, status.message()))),
                 // The queue server may be gone, or behind a slow link on which the waiting data goes first.
                 Err(_) => Err(Some(format!("no answer so far from the queue server at {addr}"))),
             }
@@ -222,39 +230,43 @@ impl Client {
 /// Asks the queue servers one after the other, until one answers that knows a node. With `is_whole`, also asks the others about members
 /// that this one does not hear, and then waits for those that are gone. After a recovery two clusters may answer: the one that this client
 /// used last is preferred.
-pub(crate) fn describe_once(door: &Door, is_whole: bool) -> BoxFuture<'_, Result<Description, Failure>> {
+pub(crate) fn describe_once(
+    queue_servers: &QueueServers,
+    is_whole: bool,
+) -> BoxFuture<'_, Result<Description, Failure>> {
     Box::pin(async move {
         let mut without_nodes = None;
         let mut refusals = Vec::new();
-        for (addr, mut client) in door.clients() {
+        for (addr, mut client) in queue_servers.clients() {
             match within_rpc(client.describe(DescribeRequest { at_once: !is_whole })).await {
                 Ok(answer) if !answer.get_ref().nodes.is_empty() => {
                     let mut description = answer.into_inner();
-                    let last = *door.epoch().borrow();
+                    let last = *queue_servers.epoch().borrow();
                     if let Some(last) = last.filter(|last| *last != description.epoch) {
-                        let others = all(door.clients(), OTHERS_WITHIN).await.into_iter();
+                        let others =
+                            describe_all(queue_servers.clients(), OTHER_SERVERS_TIMEOUT).await.into_iter();
                         let same =
                             others.filter(|other| other.epoch == last && outage::leader(other).is_some());
                         description = same.last().unwrap_or(description);
                     }
-                    door.learn(&queue_servers(&description));
+                    queue_servers.learn(&reported_addresses(&description));
                     if is_whole {
-                        complete(&mut description, door, &addr).await;
+                        add_unheard_members(&mut description, queue_servers, &addr).await;
                     }
                     return Ok(description);
                 }
                 Ok(answer) => without_nodes = Some(answer.into_inner()),
-                Err(_) if !door.is_given(&addr) => {}
-                Err(failure) => refusals.push(door.unanswered(&addr, &failure.message)),
+                Err(_) if !queue_servers.is_configured(&addr) => {}
+                Err(failure) => refusals.push(queue_servers.why_unanswered(&addr, &failure.message)),
             }
         }
-        without_nodes.ok_or_else(|| door.nobody(&refusals))
+        without_nodes.ok_or_else(|| queue_servers.no_server_failure(&refusals))
     })
 }
 
 /// The answers of all these queue servers that answer in time.
-async fn all(
-    queue_servers: impl Iterator<Item = (String, DoorClient<Marked>)>,
+async fn describe_all(
+    queue_servers: impl Iterator<Item = (String, DoorClient<TargetedChannel>)>,
     within: Duration,
 ) -> Vec<Description> {
     let asked = queue_servers.map(|(_, mut client)| async move {
@@ -264,18 +276,18 @@ async fn all(
 }
 
 /// Adds what the other queue servers know of members that the one at `asked` does not hear.
-async fn complete(description: &mut Description, door: &Door, asked: &str) {
+async fn add_unheard_members(description: &mut Description, queue_servers: &QueueServers, asked: &str) {
     if unheard(description).is_empty() {
         return;
     }
-    let others = door.clients().filter(|(addr, _)| addr != asked);
+    let others = queue_servers.clients().filter(|(addr, _)| addr != asked);
     let mut answers: FuturesUnordered<_> = others
         .map(|(_, mut client)| async move { client.describe(DescribeRequest::default()).await })
         .collect();
-    let deadline = Instant::now() + OTHERS_WITHIN;
+    let deadline = Instant::now() + OTHER_SERVERS_TIMEOUT;
     while let Ok(Some(answer)) = timeout_at(deadline, answers.next()).await {
         if let Ok(answer) = answer {
-            add(description, answer.into_inner());
+            merge(description, answer.into_inner());
             if unheard(description).is_empty() {
                 return;
             }
@@ -284,7 +296,7 @@ async fn complete(description: &mut Description, door: &Door, asked: &str) {
 }
 
 /// Takes over the entries for which `other` has newer information.
-fn add(description: &mut Description, other: Description) {
+fn merge(description: &mut Description, other: Description) {
     if (&other.cluster_id, other.epoch) != (&description.cluster_id, description.epoch) {
         return;
     }
@@ -344,7 +356,7 @@ mod tests {
         let mut here = description(vec![state(2, true, 1), state(3, false, 1)]);
         let mut there = description(vec![state(1, true, 1), state(2, false, 0), state(3, false, 1)]);
         there.nodes[2].age_ms = 7;
-        add(&mut here, there);
+        merge(&mut here, there);
         let known: Vec<_> = here.nodes.iter().map(|node| (node.connected, node.age_ms)).collect();
         assert_eq!(known, [(true, 50), (true, 50), (false, 7)]);
         assert_eq!(unheard(&here), [3]);

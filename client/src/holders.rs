@@ -20,9 +20,9 @@ use crate::{Client, Info};
 
 /// How often the nodes are looked at, one heartbeat apart, while one is behind: the file may have been written a moment
 /// ago.
-const LOOKS: u32 = 3;
+const MAX_POLLS: u32 = 3;
 /// Questions to one node in progress at a time.
-const ASKED_AT_ONCE: usize = 8;
+const CONCURRENT_REQUESTS: usize = 8;
 
 /// A member of the cluster, and whether it holds a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,10 +53,10 @@ impl Client {
     /// Says for every voter and every connected replica, by id, what it holds of this version of a file or folder. The
     /// answer is as of each node's last heartbeat, at most a tenth of a second ago.
     pub async fn holders(&self, info: &Info) -> Result<Vec<Holder>, DescribeError> {
-        let (mut description, mut looks) = (self.describe().await?, 1);
-        while looks < LOOKS && reports(&description).any(|report| report.applied_index < info.version) {
+        let (mut description, mut polls) = (self.describe().await?, 1);
+        while polls < MAX_POLLS && reports(&description).any(|report| report.applied_index < info.version) {
             tokio::time::sleep(BEAT).await;
-            (description, looks) = (self.describe().await?, looks + 1);
+            (description, polls) = (self.describe().await?, polls + 1);
         }
         let everybody: BTreeSet<u64> =
             description.nodes.iter().filter_map(|node| Some(node.report.as_ref()?.id)).collect();
@@ -94,7 +94,7 @@ impl Client {
         let Some(parts) = parts else { return Holding::Unknown };
         let mut held = 0;
         let asked = stream::iter(parts).map(|part| self.serves(node, others, (name, part)));
-        let mut answers = asked.buffer_unordered(ASKED_AT_ONCE);
+        let mut answers = asked.buffer_unordered(CONCURRENT_REQUESTS);
         let count = async {
             while let Some(serves) = answers.next().await {
                 held += usize::from(serves);

@@ -9,7 +9,7 @@ use hyper::body::Incoming;
 use hyper::{Method, Request, Response, StatusCode, header, http};
 
 /// Maximum length in bytes of an error text that is read.
-const TEXT_BYTES: usize = 4 << 10;
+const MAX_TEXT_BYTES: usize = 4 << 10;
 
 /// Why a request to a node's data port failed.
 #[derive(Debug, thiserror::Error)]
@@ -62,7 +62,7 @@ pub(crate) async fn whole(
 
 /// Reads and discards the rest of an answer, so that its connection can be used again.
 pub(crate) async fn drain(response: Response<Incoming>) -> Result<(), HttpError> {
-    let body = Limited::new(response.into_body(), TEXT_BYTES).collect();
+    let body = Limited::new(response.into_body(), MAX_TEXT_BYTES).collect();
     match tokio::time::timeout(STALL, body).await {
         Ok(Ok(_)) => Ok(()),
         _ => Err(HttpError::Broken("an empty answer did not end".to_owned())),
@@ -72,7 +72,7 @@ pub(crate) async fn drain(response: Response<Incoming>) -> Result<(), HttpError>
 /// Turns an answer with a status other than 200 into an error, with the node's text for the user.
 pub(crate) async fn refusal(addr: &str, response: Response<Incoming>) -> HttpError {
     let status = response.status();
-    let body = Limited::new(response.into_body(), TEXT_BYTES).collect();
+    let body = Limited::new(response.into_body(), MAX_TEXT_BYTES).collect();
     let text = match tokio::time::timeout(STALL, body).await {
         Ok(Ok(body)) => String::from_utf8_lossy(&body.to_bytes()).trim().to_owned(),
         _ => String::new(),

@@ -11,7 +11,7 @@ use crate::{Change, Info, Modified, What};
 /// The first time that can no longer be printed, in seconds since 1970.
 pub const YEAR_10000: u64 = 253_402_300_800;
 /// The calendar repeats every 400 years; this is five times that, in seconds.
-const YEARS_2000: i64 = 5 * 146_097 * 86_400;
+const SECONDS_IN_2000_YEARS: i64 = 5 * 146_097 * 86_400;
 
 /// A file.
 #[derive(Serialize)]
@@ -75,12 +75,12 @@ pub struct Event<'a> {
     /// What has happened.
     pub change: &'static str,
     #[serde(flatten)]
-    what: Option<Named<'a>>,
+    what: Option<Subject<'a>>,
 }
 
 #[derive(Serialize)]
 #[serde(untagged)]
-enum Named<'a> {
+enum Subject<'a> {
     File(File<'a>),
     Folder(NameKind<'a>),
     Removed {
@@ -94,10 +94,10 @@ impl<'a> Event<'a> {
     /// A change of a file or folder: `created`, `replaced` or `removed`.
     pub fn changed(change: &'a Change) -> Self {
         let (kind, what) = match &change.what {
-            What::Created(info) => ("created", Named::of(info)),
-            What::Replaced(info) => ("replaced", Named::of(info)),
+            What::Created(info) => ("created", Subject::of(info)),
+            What::Replaced(info) => ("replaced", Subject::of(info)),
             What::Removed { name, version } => {
-                ("removed", Named::Removed { name: NameKind::of(name), version: *version })
+                ("removed", Subject::Removed { name: NameKind::of(name), version: *version })
             }
         };
         Event { index: Some(change.index), change: kind, what: Some(what) }
@@ -110,7 +110,7 @@ impl<'a> Event<'a> {
 
     /// A file or folder that is there. It has no index: a reader that is interrupted among them begins anew.
     pub fn listed(info: &'a Info) -> Self {
-        Event { index: None, change: "listed", what: Some(Named::of(info)) }
+        Event { index: None, change: "listed", what: Some(Subject::of(info)) }
     }
 
     /// Says that nothing else has changed before this log entry.
@@ -119,11 +119,11 @@ impl<'a> Event<'a> {
     }
 }
 
-impl<'a> Named<'a> {
+impl<'a> Subject<'a> {
     fn of(info: &'a Info) -> Self {
         match info.is_folder() {
-            true => Named::Folder(NameKind::of(&info.name)),
-            false => Named::File(info.into()),
+            true => Subject::Folder(NameKind::of(&info.name)),
+            false => Subject::File(info.into()),
         }
     }
 }
@@ -171,7 +171,7 @@ pub fn any_time(seconds: i64, print: impl Fn(u64) -> String) -> String {
     {
         return print(seconds);
     }
-    let later = seconds.checked_add(YEARS_2000).and_then(|later| u64::try_from(later).ok());
+    let later = seconds.checked_add(SECONDS_IN_2000_YEARS).and_then(|later| u64::try_from(later).ok());
     let printed = later.filter(|_| seconds < 0).map(print);
     let year = printed.as_ref().and_then(|time| time.get(..4)?.parse::<u32>().ok()?.checked_sub(2000));
     match (year, printed) {

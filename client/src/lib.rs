@@ -107,7 +107,7 @@ pub struct Client(Arc<Inner>);
 struct Inner {
     world: World,
     channels: Channels,
-    door: Arc<queue_servers::Door>,
+    queue_servers: Arc<queue_servers::QueueServers>,
     operations: operation::Operations,
     patience: Duration,
     progress: Arc<dyn Progress>,
@@ -139,14 +139,14 @@ impl Client {
         let reached = |typed: String| address::reached(&typed).map_err(|_| ConnectError::Address(typed));
         let queues = queues.into_iter().map(reached).collect::<Result<Vec<_>, _>>()?;
         let channels = Channels::new(&world, trust);
-        let door = Arc::new(queue_servers::Door::new(&channels, &queues, &cluster, near)?);
+        let queue_servers = Arc::new(queue_servers::QueueServers::new(&channels, &queues, &cluster, near)?);
         let operations = operation::Operations::new(session, || world.random.id(), world.clock.clone());
         let pace = get::Pace::default();
         let threads = if own_threads { get::Threads::Own } else { get::Threads::Callers(world.blocking) };
         Ok(Client(Arc::new(Inner {
             world,
             channels,
-            door,
+            queue_servers,
             operations,
             patience,
             progress,

@@ -12,7 +12,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 /// Memory that operations share. Clones share it, too.
 #[derive(Clone, Debug)]
 pub struct Memory {
-    places: Arc<Semaphore>,
+    slots: Arc<Semaphore>,
     spare: Arc<Semaphore>,
 }
 
@@ -21,7 +21,7 @@ pub struct Memory {
 pub struct Room {
     own: Arc<Semaphore>,
     spare: Arc<Semaphore>,
-    _place: Arc<OwnedSemaphorePermit>,
+    _slot: Arc<OwnedSemaphorePermit>,
 }
 
 /// Memory for one chunk.
@@ -49,13 +49,13 @@ pub struct Filling {
 impl Memory {
     /// Memory for one chunk of each of `operations`, and for `spare` others.
     pub fn new(operations: usize, spare: usize) -> Self {
-        Memory { places: Arc::new(Semaphore::new(operations)), spare: Arc::new(Semaphore::new(spare)) }
+        Memory { slots: Arc::new(Semaphore::new(operations)), spare: Arc::new(Semaphore::new(spare)) }
     }
 
     /// Waits until fewer operations are under way.
     pub async fn room(&self) -> Room {
-        let place = Arc::clone(&self.places).acquire_owned().await.expect("it is never closed");
-        Room { own: Arc::new(Semaphore::new(1)), spare: self.spare.clone(), _place: Arc::new(place) }
+        let slot = Arc::clone(&self.slots).acquire_owned().await.expect("it is never closed");
+        Room { own: Arc::new(Semaphore::new(1)), spare: self.spare.clone(), _slot: Arc::new(slot) }
     }
 }
 
@@ -90,7 +90,7 @@ impl Room {
 impl Taken {
     /// Ties the memory to these bytes: it is free once all their clones are dropped.
     pub fn hold(self, bytes: Bytes) -> Bytes {
-        Bytes::from_owner(Held { bytes, _taken: self })
+        Bytes::from_owner(ReservedBytes { bytes, _taken: self })
     }
 }
 
@@ -130,12 +130,12 @@ impl Filling {
     }
 }
 
-struct Held {
+struct ReservedBytes {
     bytes: Bytes,
     _taken: Taken,
 }
 
-impl AsRef<[u8]> for Held {
+impl AsRef<[u8]> for ReservedBytes {
     fn as_ref(&self) -> &[u8] {
         &self.bytes
     }

@@ -89,7 +89,7 @@ impl Client {
     /// Asks all queue servers at once, without retries, and returns the first answer that shows a leader, or else why there is
     /// none. Later calls go to that queue server first.
     pub async fn reach(&self, within: Duration) -> Result<Description, String> {
-        match tokio::time::timeout(within, self.0.door.reach()).await {
+        match tokio::time::timeout(within, self.0.queue_servers.reach()).await {
             Ok(reached) => reached,
             Err(_) => Err(format!("no answer within {within:?}")),
         }

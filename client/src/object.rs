@@ -13,7 +13,7 @@ use crate::progress::Silent;
 use crate::{AskError, Client, Condition, DeleteError, Info, ListError, StatError};
 
 /// How often a small file is asked for if its bytes do not match their hash.
-const ATTEMPTS: u32 = 4;
+const MAX_ATTEMPTS: u32 = 4;
 
 /// One version of an object.
 #[derive(Clone, Debug)]
@@ -48,7 +48,7 @@ impl Client {
     pub async fn object(&self, name: &str, to_read: bool) -> Result<Object, StatError> {
         name::check_record(name)?;
         let mut budget = self.budget(&Silent, format!("read {:?}", name::internal::owner(name)));
-        for _ in 0..ATTEMPTS {
+        for _ in 0..MAX_ATTEMPTS {
             let found = self.find(name, !to_read, &mut budget).await;
             let (found, _) = found.map_err(|error| match error.code() {
                 Some(Code::NotFound) => StatError::NotFound(name.to_owned()),
@@ -98,7 +98,7 @@ impl Client {
         operation: Option<[u8; 16]>,
     ) -> Result<u64, DeleteError> {
         name::check_record(name)?;
-        self.deleted(name.to_owned(), condition, operation).await
+        self.delete_record(name.to_owned(), condition, operation).await
     }
 
     /// Finds out what `operation` has done to the file `name`. Returns what it has written, which is empty if it has deleted the file, and

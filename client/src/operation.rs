@@ -17,7 +17,7 @@ use crate::retry::{AskError, RetryBudget};
 
 /// How long a known log index is used before the client asks for a new one, and a name can get a newer one. The cluster refuses operations
 /// that know only old ones (it forgets outcomes after two minutes at the earliest).
-const FRESH: Duration = Duration::from_secs(30);
+const MAX_INDEX_AGE: Duration = Duration::from_secs(30);
 
 /// This client's session.
 pub(crate) struct Operations {
@@ -26,12 +26,12 @@ pub(crate) struct Operations {
     pub(crate) shared: bool,
     sequence: AtomicU64,
     clock: Arc<dyn Clock>,
-    known: Mutex<Option<Known>>,
+    known: Mutex<Option<KnownIndex>>,
 }
 
 /// The highest log index that the client has heard of, and when that was.
 #[derive(Clone, Copy)]
-struct Known {
+struct KnownIndex {
     index: u64,
     heard: Moment,
 }
@@ -55,7 +55,7 @@ impl Operations {
 
     /// Notes a log index that the cluster has applied.
     pub(crate) fn heard(&self, index: u64) {
-        let now = Known { index, heard: self.now() };
+        let now = KnownIndex { index, heard: self.now() };
         let mut known = self.known.lock().expect("nothing panics while holding it");
         if index > 0 && known.is_none_or(|highest| highest.index <= index) {
             *known = Some(now);
@@ -67,9 +67,9 @@ impl Operations {
         known.filter(|known| self.is_fresh(known.heard)).map(|known| known.index)
     }
 
-    /// Whether less than [`FRESH`] has passed since then.
+    /// Whether less than [`MAX_INDEX_AGE`] has passed since then.
     fn is_fresh(&self, then: Moment) -> bool {
-        then.is_within(FRESH, &*self.clock)
+        then.is_within(MAX_INDEX_AGE, &*self.clock)
     }
 }
 
@@ -90,7 +90,7 @@ impl Client {
             if let Some(index) = operations.fresh() {
                 return Ok(index);
             }
-            let why = match budget.explaining(describe_once(&self.0.door, false)).await {
+            let why = match budget.explaining(describe_once(&self.0.queue_servers, false)).await {
                 Ok(description) if description.known_index > 0 => {
                     operations.heard(description.known_index);
                     // The index may be below the highest known one and is then not noted, but the queue server
@@ -118,35 +118,37 @@ impl Client {
     }
 
     /// What takes the place of an operation that the cluster refused as too old, and did not carry out. If other clients may have sent it,
-    /// too, it keeps its name, and gets a newer log index. `None` if it was `named` so long ago that the cluster may have forgotten what
+    /// too, it keeps its name, and gets a newer log index. `None` if it was `named_at` so long ago that the cluster may have forgotten what
     /// they have done since.
-    pub(crate) async fn renamed(
+    pub(crate) async fn renew_operation(
         &self,
         operation: Operation,
-        named: Moment,
+        named_at: Moment,
         budget: &mut RetryBudget<'_>,
     ) -> Result<Option<Operation>, AskError> {
         if !operation.shared {
             return self.operation(budget).await.map(Some);
         }
-        if !self.0.operations.is_fresh(named) {
+        if !self.0.operations.is_fresh(named_at) {
             return Ok(None);
         }
         let known_index = self.known_index(budget).await?;
         Ok(Some(Operation { known_index, ..operation }))
     }
 
-    /// The same task with a [renamed](Client::renamed) operation. `None` if it has none, or if that cannot be renamed.
-    pub(crate) async fn named_anew(
+    /// The same task with a [renamed](Client::renew_operation) operation. `None` if it has none, or if that cannot be renamed.
+    pub(crate) async fn renew_task(
         &self,
         task: &Bytes,
-        named: Moment,
+        named_at: Moment,
         budget: &mut RetryBudget<'_>,
     ) -> Result<Option<Bytes>, AskError> {
         let mut task = Task::decode(task.clone()).unwrap_or_default();
         let Some(operation) = task.kind.as_mut().and_then(operation::of) else { return Ok(None) };
-        let Some(renamed) = self.renamed(operation.clone(), named, budget).await? else { return Ok(None) };
-        *operation = renamed;
+        let Some(renewed) = self.renew_operation(operation.clone(), named_at, budget).await? else {
+            return Ok(None);
+        };
+        *operation = renewed;
         Ok(Some(task.encode_to_vec().into()))
     }
 }
@@ -168,7 +170,7 @@ mod tests {
         assert_eq!(operations.fresh(), None);
         operations.heard(5);
         assert_eq!(operations.fresh(), Some(5));
-        tokio::time::advance(FRESH).await;
+        tokio::time::advance(MAX_INDEX_AGE).await;
         assert_eq!(operations.fresh(), None);
     }
 }

@@ -24,7 +24,7 @@ use crate::progress::Silent;
 use crate::retry::AskError;
 
 /// The reason not to recover a cluster whose voters have older copies of their folders.
-const COMES_BACK: &str =
+const COMES_BACK_MESSAGE: &str =
     "the machines that do not vote now come back by themselves; `gossamer status` says for what they wait";
 
 /// Why the cluster was not recovered, or may not have been.
@@ -108,7 +108,7 @@ fn comes_back(silent: &[SilentVoter]) -> bool {
 }
 
 /// A node that runs and does not say what it holds: an older program, say, or a busy machine.
-struct Unknown {
+struct QueryFailure {
     node: u64,
     addr: String,
     failure: Failure,
@@ -116,12 +116,12 @@ struct Unknown {
 
 /// Returns what the running nodes hold. If one of them does not say, it may hold more than all others, and the reason not to recover the
 /// cluster is returned, too.
-fn told(answers: Vec<Result<Holding, Unknown>>) -> (Vec<Holding>, Option<String>) {
+fn split_answers(answers: Vec<Result<Holding, QueryFailure>>) -> (Vec<Holding>, Option<String>) {
     let (mut nodes, mut why) = (Vec::new(), None);
     for answer in answers {
         match answer {
             Ok(node) => nodes.push(node),
-            Err(Unknown { node, addr, failure }) => {
+            Err(QueryFailure { node, addr, failure }) => {
                 // Older programs do not know the question, and say no more than that.
                 let met = if failure.message.is_empty() { "its program is older" } else { &failure.message };
                 why = Some(format!(
@@ -137,7 +137,7 @@ fn told(answers: Vec<Result<Holding, Unknown>>) -> (Vec<Holding>, Option<String>
 impl Client {
     /// Finds out what is left of the cluster. Changes nothing.
     pub async fn left(&self) -> Result<Left, RecoverError> {
-        let (description, outage) = self.settled().await?;
+        let (description, outage) = self.wait_until_settled().await?;
         let cluster =
             Target { cluster: description.cluster_id.clone(), epoch: Some(description.epoch), node: 0 };
         let (silent, voters, refusal) = match outage {
@@ -146,7 +146,7 @@ impl Client {
                 (Vec::new(), 0, Some(refusal))
             }
             Some(Outage::NoMajority { silent, voters, last: None }) => {
-                let refusal = comes_back(&silent).then(|| COMES_BACK.to_owned());
+                let refusal = comes_back(&silent).then(|| COMES_BACK_MESSAGE.to_owned());
                 (silent, voters, refusal)
             }
             Some(outage) => (Vec::new(), 0, Some(outage.to_string())),
@@ -157,7 +157,10 @@ impl Client {
         };
         let known = self.known_voters(&cluster).await;
         let confirmed = |id: u64| {
-            let voter = known.voters.iter().find(|voter| voter.node_id == id && is_of(voter.epoch, &cluster));
+            let voter = known
+                .voters
+                .iter()
+                .find(|voter| voter.node_id == id && is_current_epoch(voter.epoch, &cluster));
             voter.and_then(|voter| voter.confirmed)
         };
         let lost = silent.into_iter().filter(is_lost);
@@ -170,7 +173,7 @@ impl Client {
 
     /// Returns the state of the cluster, once it is clear whether a leader has a majority. For a moment, queue servers still report a
     /// leader that is gone.
-    async fn settled(&self) -> Result<(Description, Option<Outage>), RecoverError> {
+    async fn wait_until_settled(&self) -> Result<(Description, Option<Outage>), RecoverError> {
         let begun = Instant::now();
         loop {
             let description = self.description(&*self.0.progress).await?;
@@ -188,7 +191,7 @@ impl Client {
 
     /// Returns what the queue servers remember of the voters.
     async fn known_voters(&self, cluster: &Target) -> KnownVoters {
-        let asked = self.0.door.clients().filter_map(|(addr, _)| {
+        let asked = self.0.queue_servers.clients().filter_map(|(addr, _)| {
             let channel = self.0.channels.grpc(&addr).ok()?;
             let mut client = WorkClient::with_interceptor(channel, cluster.clone());
             Some(async move { within_rpc(client.recall(KnownVoters::default())).await })
@@ -211,7 +214,7 @@ impl Client {
         let reports = description.nodes.iter().filter_map(|state| state.report.as_ref());
         let reported = reports.filter(|report| report.barred() == Barred::NotBarred);
         let reported = reported.filter_map(|report| report.confirmed);
-        let remembered = known.voters.iter().filter(|voter| is_of(voter.epoch, cluster));
+        let remembered = known.voters.iter().filter(|voter| is_current_epoch(voter.epoch, cluster));
         let remembered = remembered.filter_map(|voter| voter.confirmed);
         let mut committed: Vec<LogId> = remembered.chain(reported).collect();
         let (mut nodes, mut unknown) = (Vec::new(), None);
@@ -219,7 +222,7 @@ impl Client {
         for _ in 0..2 {
             committed.sort_unstable_by_key(|entry| Reverse(entry_order(entry)));
             committed.dedup();
-            (nodes, unknown) = told(self.ask_each(description, cluster, &committed).await);
+            (nodes, unknown) = split_answers(self.ask_each(description, cluster, &committed).await);
             committed.extend(nodes.iter().filter_map(|node| node.committed));
         }
         sort(&mut nodes);
@@ -232,25 +235,25 @@ impl Client {
         description: &Description,
         cluster: &Target,
         committed: &[LogId],
-    ) -> Vec<Result<Holding, Unknown>> {
+    ) -> Vec<Result<Holding, QueryFailure>> {
         let heard = description.nodes.iter().filter(|state| is_heard(state));
         let asked = heard.filter_map(|state| state.report.as_ref()).map(|report| {
             let (node, addr) = (report.id, report.control_addr.clone());
             let request = RecoverRequest { committed: committed.to_vec(), ..RecoverRequest::default() };
             async move {
-                let answer = self.order(cluster, node, &addr, request).await;
+                let answer = self.call_recover(cluster, node, &addr, request).await;
                 match answer {
                     Ok(RecoverAnswer { held: committed, last, missing_chunks, .. }) => {
                         Ok(Holding { node, addr, committed, last, missing_chunks })
                     }
-                    Err(failure) => Err(Unknown { node, addr, failure }),
+                    Err(failure) => Err(QueryFailure { node, addr, failure }),
                 }
             }
         });
         join_all(asked.collect::<Vec<_>>()).await
     }
 
-    async fn order(
+    async fn call_recover(
         &self,
         cluster: &Target,
         node: u64,
@@ -276,7 +279,7 @@ impl Client {
         };
         let last = left.cluster.epoch.unwrap_or(0);
         let request = RecoverRequest { begin: true, epoch: last, ..RecoverRequest::default() };
-        let order = || self.order(&left.cluster, best.node, &best.addr, request.clone());
+        let order = || self.call_recover(&left.cluster, best.node, &best.addr, request.clone());
         match order().await {
             // The node may have begun although its answer was lost.
             Err(failure) if !failure.is_retryable() => return Err(budget.failed(failure).into()),
@@ -309,7 +312,7 @@ fn is_led_since(description: &Description, time: Duration) -> bool {
 }
 
 /// Whether this is the current epoch of the cluster.
-fn is_of(epoch: u64, cluster: &Target) -> bool {
+fn is_current_epoch(epoch: u64, cluster: &Target) -> bool {
     Some(epoch) == cluster.epoch
 }
 
@@ -354,10 +357,10 @@ mod tests {
     #[test]
     fn all_must_answer() {
         let one = node(4, (2, 8), (2, 8), 0);
-        assert_eq!(told(vec![Ok(one.clone())]), (vec![one.clone()], None));
+        assert_eq!(split_answers(vec![Ok(one.clone())]), (vec![one.clone()], None));
         let failure = Failure::new(Code::Internal, "unknown call");
-        let silent = Unknown { node: 5, addr: "10.0.0.5:4168".to_owned(), failure };
-        let (nodes, why) = told(vec![Err(silent), Ok(one.clone())]);
+        let silent = QueryFailure { node: 5, addr: "10.0.0.5:4168".to_owned(), failure };
+        let (nodes, why) = split_answers(vec![Err(silent), Ok(one.clone())]);
         assert_eq!(nodes, [one]);
         assert!(why.is_some_and(|why| why.starts_with("node 5 at 10.0.0.5:4168")));
     }

@@ -95,12 +95,14 @@ impl Client {
 
     /// Stops using the queue server beside a node: it ends with the node, and a connection to another one would then need the next token.
     async fn leave_machine_of(&self, node: u64) {
-        let Ok(Ok(description)) = tokio::time::timeout(RPC, self.0.door.reach()).await else { return };
+        let Ok(Ok(description)) = tokio::time::timeout(RPC, self.0.queue_servers.reach()).await else {
+            return;
+        };
         let mut reports = description.nodes.iter().filter_map(|node| node.report.as_ref());
         if let Some(report) = reports.find(|report| report.id == node)
             && let Some((host, _)) = report.control_addr.rsplit_once(':')
         {
-            self.0.door.leave_machine(host);
+            self.0.queue_servers.leave_machine(host);
         }
     }
 

@@ -18,15 +18,15 @@ const PAUSE_MIN: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// Time after which the user is told that the client waits, and why. The message is repeated at this interval.
-const SAY_AFTER: Duration = Duration::from_secs(1);
+const WAIT_REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the client looks for a cause as long as there is none to report. A node that has just fallen silent is not noticed
 /// at once.
-const LOOK_AGAIN: Duration = Duration::from_millis(500);
+const CAUSE_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// No step of an operation takes this long, unless the process was stopped meanwhile, as with Ctrl-Z, or the step has no limit
-/// ([`RetryBudget::worked`]).
-const LONGEST_STEP: Duration = Duration::from_secs(25);
+/// ([`RetryBudget::note_long_step`]).
+const MAX_STEP_TIME: Duration = Duration::from_secs(25);
 
-const _: () = assert!(LONGEST_STEP.as_secs() > 2 * STALL.as_secs());
+const _: () = assert!(MAX_STEP_TIME.as_secs() > 2 * STALL.as_secs());
 
 /// Why the cluster did not do what it was asked.
 #[derive(Debug, thiserror::Error)]
@@ -103,7 +103,7 @@ pub(crate) struct RetryBudget<'a> {
     doing: String,
     /// Why the cluster did not answer, when the client last looked.
     cause: Option<Cause>,
-    looked: Option<Instant>,
+    cause_checked_at: Option<Instant>,
     /// What takes long in a healthy cluster, in words for the user.
     pub(crate) working: Option<&'static str>,
     /// An attempt may have been carried out, and no later answer says whether.
@@ -130,7 +130,7 @@ impl<'a> RetryBudget<'a> {
             pause: PAUSE_MIN,
             doing,
             cause: None,
-            looked: None,
+            cause_checked_at: None,
             working: None,
             uncertain: false,
             only_asks: false,
@@ -138,7 +138,7 @@ impl<'a> RetryBudget<'a> {
     }
 
     /// Something moved: the time limit starts again.
-    pub(crate) fn moved(&mut self) {
+    pub(crate) fn note_progress(&mut self) {
         self.since = Instant::now();
         self.ran = self.since;
         self.pause = PAUSE_MIN;
@@ -146,16 +146,16 @@ impl<'a> RetryBudget<'a> {
     }
 
     /// Notes that the process runs, at least once in each step. Time in which it was stopped does not count: nothing could move then.
-    pub(crate) fn runs(&mut self) {
+    pub(crate) fn note_running(&mut self) {
         let before = std::mem::replace(&mut self.ran, Instant::now());
         let step = self.ran.saturating_duration_since(before);
-        if step > LONGEST_STEP {
+        if step > MAX_STEP_TIME {
             self.since += step;
         }
     }
 
     /// Notes that the process has run since the last step, however long that is ago.
-    pub(crate) fn worked(&mut self) {
+    pub(crate) fn note_long_step(&mut self) {
         self.ran = Instant::now();
     }
 
@@ -173,30 +173,31 @@ impl<'a> RetryBudget<'a> {
     pub(crate) async fn explaining<T>(&mut self, answer: impl Future<Output = T>) -> T {
         let mut answer = pin!(answer);
         loop {
-            self.runs();
-            if let Ok(answer) = timeout(self.until_look(), &mut answer).await {
+            self.note_running();
+            if let Ok(answer) = timeout(self.until_cause_check(), &mut answer).await {
                 return answer;
             }
             tokio::select! {
                 biased;
                 answer = &mut answer => return answer,
-                cause = self.client.cause() => self.found(cause, self.working),
+                cause = self.client.cause() => self.note_cause(cause, self.working),
             }
         }
     }
 
     /// Time until the client should look why there is no answer; shorter if the time limit is short.
-    fn until_look(&self) -> Duration {
-        let first = self.since + SAY_AFTER.min(self.limit / 2);
+    fn until_cause_check(&self) -> Duration {
+        let first = self.since + WAIT_REPORT_INTERVAL.min(self.limit / 2);
         let is_clear = self.cause.as_ref().is_some_and(|cause| !cause.is_passing);
-        let again = if is_clear { SAY_AFTER } else { LOOK_AGAIN };
-        let next = self.looked.map_or(first, |looked| first.max(looked + again));
+        let again = if is_clear { WAIT_REPORT_INTERVAL } else { CAUSE_POLL_INTERVAL };
+        let next =
+            self.cause_checked_at.map_or(first, |cause_checked_at| first.max(cause_checked_at + again));
         next.saturating_duration_since(Instant::now())
     }
 
     /// `otherwise` says what the client waits for if the cluster is healthy.
-    fn found(&mut self, cause: Option<Cause>, otherwise: Option<&str>) {
-        self.looked = Some(Instant::now());
+    fn note_cause(&mut self, cause: Option<Cause>, otherwise: Option<&str>) {
+        self.cause_checked_at = Some(Instant::now());
         let before = std::mem::replace(&mut self.cause, cause);
         let why = match &self.cause {
             // A passing cause is reported only if it is found a second time.
@@ -205,17 +206,17 @@ impl<'a> RetryBudget<'a> {
             None => otherwise,
         };
         // An operation that gives up earlier has the cause in its error.
-        if let Some(why) = why.filter(|_| self.since.elapsed() >= SAY_AFTER) {
+        if let Some(why) = why.filter(|_| self.since.elapsed() >= WAIT_REPORT_INTERVAL) {
             self.progress.waiting(why);
         }
     }
 
     /// Pauses before the next attempt, or fails because the budget has run out.
     pub(crate) async fn wait(&mut self, why: &Failure) -> Result<(), AskError> {
-        self.runs();
-        if self.until_look().is_zero() {
+        self.note_running();
+        if self.until_cause_check().is_zero() {
             let cause = self.client.cause().await;
-            self.found(cause, Some(&why.message));
+            self.note_cause(cause, Some(&why.message));
         }
         let left = self.limit.saturating_sub(self.since.elapsed());
         if left.is_zero() {
@@ -287,17 +288,17 @@ mod tests {
         let client = Client::new(config).unwrap();
         let mut budget = client.budget(&Silent, "wait".to_owned());
         advance(patience * 10).await;
-        budget.runs();
+        budget.note_running();
         assert_eq!(budget.left(), patience);
         for _ in 0..4 {
             advance(patience / 3).await;
-            budget.runs();
+            budget.note_running();
         }
         assert_eq!(budget.left(), PAUSE_MIN);
-        budget.moved();
+        budget.note_progress();
         advance(patience).await;
-        budget.worked();
-        budget.runs();
+        budget.note_long_step();
+        budget.note_running();
         assert_eq!(budget.left(), PAUSE_MIN, "a slow chunk is no stop");
     }
 }

@@ -64,7 +64,7 @@ impl Client {
             }
             // After a change of leader the copy begins again and soon reaches its former position.
             if done_bytes != last || queued {
-                budget.moved();
+                budget.note_progress();
             }
             (before, last) = (before.max(done_bytes), done_bytes);
             // Any leader answers these questions, so an answer is no progress. Only moving bytes are.

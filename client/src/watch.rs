@@ -12,20 +12,20 @@ use gossamer_proto::v1::{self, ChangeKind, Code, Failure, Queue, Task, outcome, 
 use prost::Message;
 use tokio::time::Instant;
 
-use crate::ask::Answered;
+use crate::ask::NodeAnswer;
 use crate::kind::Kind;
-use crate::queue_servers::Door;
+use crate::queue_servers::QueueServers;
 use crate::retry::AskError;
 use crate::{Client, Info, ListError, Listing};
 
 /// Number of nodes that may lack the wanted changes before the client gives up. A node keeps only as many changes as fit into its files,
 /// and a new node has none from before it joined. New nodes may be asked first, because the leader is asked last.
-const ASKED: usize = 16;
+const MAX_LACKING_NODES: usize = 16;
 /// If a node lacks the changes and no other one answers for this long, the changes count as gone. A shorter silence may only mean that a
 /// queue server was away for a moment.
-const NOBODY_MS: u64 = 800;
+const NO_ANSWER_TIMEOUT_MS: u64 = 800;
 /// The client gives up after this many answers from programs without this feature. While nodes are upgraded, the next one may have it.
-const OLDER: u32 = 8;
+const MAX_UNSUPPORTED_ANSWERS: u32 = 8;
 
 /// A change of a file or folder.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -188,7 +188,7 @@ impl Watch {
     pub async fn next(&mut self) -> Result<Changed, WatchError> {
         loop {
             if let Some(first) = self.first.take() {
-                return self.heard(first);
+                return self.take_message(first);
             }
             let Some((stream, node)) = &mut self.stream else {
                 let is_new = self.next.is_none();
@@ -199,7 +199,7 @@ impl Watch {
                 continue;
             };
             match stream.next().await {
-                Ok(message) => return self.heard(message),
+                Ok(message) => return self.take_message(message),
                 Err(error) => {
                     tracing::debug!(node = *node, %error, "the changes are followed at another node");
                     self.failed.push(*node);
@@ -209,7 +209,7 @@ impl Watch {
         }
     }
 
-    fn heard(&mut self, message: v1::Changes) -> Result<Changed, WatchError> {
+    fn take_message(&mut self, message: v1::Changes) -> Result<Changed, WatchError> {
         self.failed.clear();
         let next = self.next.unwrap_or_default().max(message.upto + 1);
         self.next = Some(next);
@@ -246,9 +246,13 @@ impl Watch {
         let mut is_known = !exclude.is_empty();
         loop {
             // If no node is left to take the task, that must show soon.
-            let left = if exclude.is_empty() { Door::turn(budget.left()) } else { budget.left().min(RPC) };
+            let left = if exclude.is_empty() {
+                QueueServers::attempt_timeout(budget.left())
+            } else {
+                budget.left().min(RPC)
+            };
             let why = match client.ask_once(Queue::ReadQueue, &task, left, &mut budget, &exclude).await {
-                Ok(Answered { kind: outcome::Kind::Watching(watching), node }) => {
+                Ok(NodeAnswer { kind: outcome::Kind::Watching(watching), node }) => {
                     if !watching.ticket.is_empty() {
                         match self.follow(watching, after, node).await {
                             Ok(()) => return Ok(()),
@@ -260,7 +264,7 @@ impl Watch {
                         }
                     } else {
                         (lacking, at) = (lacking + 1, watching.applied.max(at));
-                        if lacking == ASKED {
+                        if lacking == MAX_LACKING_NODES {
                             return Err(self.compacted(at));
                         }
                         exclude.push(node);
@@ -270,7 +274,7 @@ impl Watch {
                 Ok(_) => return Err(budget.nonsense("no ticket to follow changes").into()),
                 Err(failure) if failure.is_retryable() && lacking > 0 => {
                     let since: Instant = *nobody_since.get_or_insert_with(Instant::now);
-                    if since.elapsed() >= Duration::from_millis(NOBODY_MS) {
+                    if since.elapsed() >= Duration::from_millis(NO_ANSWER_TIMEOUT_MS) {
                         if !is_known {
                             return Err(self.compacted(at));
                         }
@@ -287,7 +291,7 @@ impl Watch {
                 }
                 Err(failure) if failure.code() == Code::Invalid => {
                     older += 1;
-                    if older == OLDER {
+                    if older == MAX_UNSUPPORTED_ANSWERS {
                         let why = "the nodes have an older gossamer, which does not tell what changes; upgrade them";
                         return Err(budget.failed(Failure::new(Code::Invalid, why)).into());
                     }
@@ -302,7 +306,7 @@ impl Watch {
                 if !self.has_begun {
                     return Err(error.into());
                 }
-                budget.moved();
+                budget.note_progress();
             }
         }
     }

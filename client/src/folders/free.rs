@@ -7,7 +7,7 @@ use super::name::{ancestors, as_folder};
 use crate::{Client, Kind, ListError, StatError};
 
 /// How many folders above a name are looked up at a time: a name can have hundreds.
-const LOOKED_UP: usize = 16;
+const CONCURRENT_LOOKUPS: usize = 16;
 
 /// Why a name may not be used.
 #[derive(Debug, thiserror::Error)]
@@ -58,7 +58,7 @@ impl Client {
     /// does not see what this client may not read.
     pub async fn check_free(&self, name: &str) -> Result<(), TakenError> {
         let checks: Vec<_> = ancestors(name).map(|folder| self.check_no_file(folder, name)).collect();
-        let no_files = stream::iter(checks).buffered(LOOKED_UP).try_collect::<()>();
+        let no_files = stream::iter(checks).buffered(CONCURRENT_LOOKUPS).try_collect::<()>();
         if name::is_folder(name) {
             return no_files.await;
         }

@@ -23,12 +23,12 @@ use crate::sink::{Held, Sink};
 use crate::{Client, Info};
 
 /// Parts in memory at a time, 8 MiB each: enough to keep eight nodes busy within 64 MiB.
-const PARTS: usize = 8;
+const MAX_ORDERED_PARTS: usize = 8;
 /// Parts in progress at a time if each chunk is written as it arrives, so that only some parts are in memory.
-const PARTS_WRITTEN: usize = 16;
+const MAX_POSITIONED_PARTS: usize = 16;
 
 /// Why a version cannot be read to its end.
-pub(super) enum Ended {
+pub(super) enum Interruption {
     /// Its chunks are gone, because the file was replaced or deleted. `written` says whether the sink has
     /// received some of them.
     Replaced { written: bool },
@@ -84,17 +84,19 @@ impl<'a> Read<'a> {
     }
 
     /// Fetches and writes at the same time, until both are done. Returns how many bytes the sink already had.
-    pub(super) async fn run(mut self, sink: &mut dyn Sink) -> Result<u64, Ended> {
+    pub(super) async fn run(mut self, sink: &mut dyn Sink) -> Result<u64, Interruption> {
         self.held = sink.held();
         let progress = self.progress;
         let written = AtomicBool::new(false);
         let positioned = sink.is_positioned();
         // A part that has begun is in this channel or being written, which limits the parts in memory.
-        let (parts, begun) = mpsc::channel(PARTS - 1);
+        let (parts, begun) = mpsc::channel(MAX_ORDERED_PARTS - 1);
         let fetch = Box::pin(async {
             let result = self.fetch(parts, positioned).await;
             result.map(|()| self.resumed_bytes).map_err(|ended| match ended {
-                Ended::Replaced { .. } => Ended::Replaced { written: written.load(Ordering::Relaxed) },
+                Interruption::Replaced { .. } => {
+                    Interruption::Replaced { written: written.load(Ordering::Relaxed) }
+                }
                 other => other,
             })
         });
@@ -106,8 +108,8 @@ impl<'a> Read<'a> {
         &mut self,
         parts: mpsc::Sender<mpsc::Receiver<Piece>>,
         positioned: bool,
-    ) -> Result<(), Ended> {
-        let most = if positioned { PARTS_WRITTEN } else { PARTS };
+    ) -> Result<(), Interruption> {
+        let most = if positioned { MAX_POSITIONED_PARTS } else { MAX_ORDERED_PARTS };
         let mut running = FuturesUnordered::new();
         let mut out = None;
         let mut offset = 0;
@@ -119,13 +121,13 @@ impl<'a> Read<'a> {
                 0 if offset == 0 => top.clone(),
                 0 => break,
                 _ => match lists.next() {
-                    Some(list) => beside(Box::pin(self.list(*list, offset)), &mut running).await??,
+                    Some(list) => alongside_parts(Box::pin(self.list(*list, offset)), &mut running).await??,
                     None => break,
                 },
             };
             for (at, group) in list.chunks(PART_CHUNKS).enumerate() {
                 let start = offset + (at * PART_CHUNKS * CHUNK_BYTES) as u64;
-                for run in beside(self.missing(group, start), &mut running).await? {
+                for run in alongside_parts(self.missing(group, start), &mut running).await? {
                     while running.len() >= self.nodes.room().min(most) {
                         tokio::select! {
                             Some(ended) = running.next() => ended?,
@@ -137,7 +139,7 @@ impl<'a> Read<'a> {
                         _ => {
                             let (sender, receiver) = mpsc::channel(PART_CHUNKS);
                             // If the receiver is gone, the read has failed and is being dropped.
-                            let _ = beside(parts.send(receiver), &mut running).await?;
+                            let _ = alongside_parts(parts.send(receiver), &mut running).await?;
                             out = Some(sender.clone());
                             sender
                         }
@@ -188,7 +190,7 @@ impl<'a> Read<'a> {
     }
 
     /// The hashes that a list chunk holds. They are those of the content from `offset` on.
-    async fn list(&mut self, hash: Hash, offset: u64) -> Result<Vec<Hash>, Ended> {
+    async fn list(&mut self, hash: Hash, offset: u64) -> Result<Vec<Hash>, Interruption> {
         let chunks = chunk_list::content_chunks(self.info.size - offset) as usize;
         let length = (chunks * Hash::BYTES).min(CHUNK_BYTES);
         let (sender, mut receiver) = mpsc::channel(1);
@@ -198,16 +200,16 @@ impl<'a> Read<'a> {
         // The chunk has the expected hash and length, so it holds a whole number of hashes.
         Hash::list(&list).map_err(|_| {
             let what = "a malformed hash list";
-            Ended::Ask(AskError::Nonsense { doing: format!("get {}", self.info.name), what })
+            Interruption::Ask(AskError::Nonsense { doing: format!("get {}", self.info.name), what })
         })
     }
 }
 
 /// Runs `work` while the parts in progress continue.
-async fn beside<T>(
+async fn alongside_parts<T>(
     work: impl Future<Output = T>,
-    running: &mut FuturesUnordered<impl Future<Output = Result<(), Ended>>>,
-) -> Result<T, Ended> {
+    running: &mut FuturesUnordered<impl Future<Output = Result<(), Interruption>>>,
+) -> Result<T, Interruption> {
     let mut work = std::pin::pin!(work);
     loop {
         tokio::select! {
@@ -223,12 +225,12 @@ async fn write(
     sink: &mut dyn Sink,
     progress: &dyn Progress,
     written: &AtomicBool,
-) -> Result<(), Ended> {
+) -> Result<(), Interruption> {
     while let Some(mut part) = begun.recv().await {
         while let Some((offset, bytes)) = part.recv().await {
             let length = bytes.len() as u64;
             written.store(true, Ordering::Relaxed);
-            sink.write(offset, bytes).await.map_err(Ended::Sink)?;
+            sink.write(offset, bytes).await.map_err(Interruption::Sink)?;
             progress.moved(length);
         }
     }

@@ -40,12 +40,12 @@ impl Fetch {
         Fetch { client: client.clone(), addr, question, answer: None }
     }
 
-    /// Reads the next chunk, which must have `length` bytes. `come` is set to the number of bytes that have arrived.
+    /// Reads the next chunk, which must have `length` bytes. `arrived_bytes` is set to the number of bytes that have arrived.
     pub(super) async fn chunk(
         mut self,
         hash: Hash,
         length: usize,
-        come: Arc<AtomicUsize>,
+        arrived_bytes: Arc<AtomicUsize>,
     ) -> Result<(Self, Bytes), FetchError> {
         let threads = self.client.0.threads;
         let receive = async move {
@@ -53,7 +53,7 @@ impl Fetch {
                 Some(answer) => answer,
                 none => none.insert(self.client.0.channels.read(&self.addr, &self.question).await?),
             };
-            let chunk = answer.next(|bytes| come.store(bytes, Ordering::Relaxed)).await?;
+            let chunk = answer.next(|bytes| arrived_bytes.store(bytes, Ordering::Relaxed)).await?;
             let content = chunk.clone();
             let is_right = move || content.len() == length && Hash::of(&content) == hash;
             if threads.hashing().run(is_right).await {

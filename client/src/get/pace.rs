@@ -6,24 +6,24 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::time::{Duration, Instant};
 
 /// Shortest time after which a chunk can count as late. Most networks have transferred two chunks by then.
-const LATE_MIN: Duration = Duration::from_millis(20);
+const MIN_LATE_TIME: Duration = Duration::from_millis(20);
 /// In a part of up to this many chunks, each one matters: a chunk is late if it will take twice the usual time. In a larger part it is
 /// late at four times the usual time, because later chunks make up for the delay and a second request would take bandwidth from the
 /// others.
 const SMALL_PART_CHUNKS: usize = 2;
 /// How long a slow node is not asked. Also how long the client asks no second node after one was no quicker.
-const REMEMBERED: Duration = Duration::from_secs(10);
+const SLOWNESS_TTL: Duration = Duration::from_secs(10);
 
 /// How long chunks take, and which nodes others have overtaken. All reads of a client share it.
 #[derive(Default)]
-pub(crate) struct Pace(Mutex<State>);
+pub(crate) struct Pace(Mutex<PaceState>);
 
 #[derive(Default)]
-struct State {
+struct PaceState {
     /// Moving average over all nodes.
     average: Duration,
     slow: BTreeMap<u64, Instant>,
-    in_vain: Option<Instant>,
+    no_gain: Option<Instant>,
 }
 
 impl Pace {
@@ -43,29 +43,29 @@ impl Pace {
     /// network is slow, or all nodes are.
     pub(super) fn half(&self, chunks: usize) -> Option<Duration> {
         let state = self.state();
-        let in_vain = state.in_vain.is_some_and(|at| at.elapsed() < REMEMBERED);
+        let no_gain = state.no_gain.is_some_and(|at| at.elapsed() < SLOWNESS_TTL);
         let times = if chunks <= SMALL_PART_CHUNKS { 1 } else { 2 };
-        (!in_vain).then_some(LATE_MIN.max(state.average) * times)
+        (!no_gain).then_some(MIN_LATE_TIME.max(state.average) * times)
     }
 
     /// Records that `node` was overtaken: another node was asked later for the same chunk and delivered it sooner.
-    pub(super) fn passed(&self, node: u64) {
+    pub(super) fn note_overtaken(&self, node: u64) {
         self.state().slow.insert(node, Instant::now());
     }
 
     /// Records that a second node was asked and did not deliver the chunk soon either.
-    pub(super) fn in_vain(&self) {
-        self.state().in_vain = Some(Instant::now());
+    pub(super) fn note_no_gain(&self) {
+        self.state().no_gain = Some(Instant::now());
     }
 
     /// The nodes that others have overtaken recently.
     pub(super) fn slow(&self) -> Vec<u64> {
         let mut state = self.state();
-        state.slow.retain(|_, at| at.elapsed() < REMEMBERED);
+        state.slow.retain(|_, at| at.elapsed() < SLOWNESS_TTL);
         state.slow.keys().copied().collect()
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, PaceState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -15,11 +15,11 @@ use prost::Message;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::assemble::{Ended, Piece};
+use super::assemble::{Interruption, Piece};
 use super::fetch::{Fetch, FetchError};
 use super::nodes::Nodes;
 use crate::progress::Progress;
-use crate::queue_servers::Door;
+use crate::queue_servers::QueueServers;
 use crate::retry::RetryBudget;
 use crate::{Client, Info};
 
@@ -39,7 +39,7 @@ pub(super) struct Part<'a> {
     /// Whether nodes that are busy with other parts are left out.
     is_fair: bool,
     /// Whether the current chunk has failed before.
-    forgiven: bool,
+    has_chunk_failed: bool,
 }
 
 impl<'a> Part<'a> {
@@ -55,8 +55,8 @@ impl<'a> Part<'a> {
     ) -> Self {
         let budget = client.budget(progress, format!("get {}", internal::owner(&info.name)));
         let (exclude, nodes) = (client.0.pace.slow(), nodes.clone());
-        let (done, is_fair, forgiven) = (0, true, false);
-        Part { client, info, hashes, offset, length, budget, exclude, done, nodes, is_fair, forgiven }
+        let (done, is_fair, has_chunk_failed) = (0, true, false);
+        Part { client, info, hashes, offset, length, budget, exclude, done, nodes, is_fair, has_chunk_failed }
     }
 
     /// Sends the chunks to `out` in order. `serving` is a ticket that came with an earlier answer; it is used if it fits.
@@ -64,7 +64,7 @@ impl<'a> Part<'a> {
         mut self,
         serving: Option<Serving>,
         out: mpsc::Sender<Piece>,
-    ) -> BoxFuture<'a, Result<(), Ended>> {
+    ) -> BoxFuture<'a, Result<(), Interruption>> {
         Box::pin(async move {
             let list = Hash::join(&self.hashes);
             let mut serving =
@@ -79,15 +79,14 @@ impl<'a> Part<'a> {
                         Ok(()) => return Ok(()),
                         Err((node, error)) => {
                             // On a slow link, a chunk may take any time.
-                            self.budget.worked();
+                            self.budget.note_long_step();
                             if matches!(error, FetchError::Read(ReadError::Gone(_))) {
-                                self.still_there().await?;
+                                self.check_version().await?;
                             }
-                            if !self.forgiven {
-                                // The chunk may have been slow and not stuck, so the next attempt gets the full retry budget instead of what is
-                                // left.
-                                self.budget.moved();
-                                self.forgiven = true;
+                            if !self.has_chunk_failed {
+                                // The chunk may have been slow and not stuck, so the next attempt gets the full retry budget.
+                                self.budget.note_progress();
+                                self.has_chunk_failed = true;
                             }
                             // Another node may answer at once. Only a node that failed before is worth a pause.
                             let pause = self.exclude.contains(&node);
@@ -98,7 +97,7 @@ impl<'a> Part<'a> {
                     Err(failure) => {
                         if !self.is_fair && self.exclude.is_empty() {
                             // All nodes were asked, and none has the chunks.
-                            self.still_there().await?;
+                            self.check_version().await?;
                         }
                         // No other node is available, and those that failed may have recovered.
                         self.exclude.clear();
@@ -107,7 +106,7 @@ impl<'a> Part<'a> {
                     }
                 };
                 if pause {
-                    self.budget.wait(&why).await.map_err(Ended::Ask)?;
+                    self.budget.wait(&why).await.map_err(Interruption::Ask)?;
                 } else {
                     self.budget.progress().waiting(&why.message);
                 }
@@ -116,7 +115,11 @@ impl<'a> Part<'a> {
     }
 
     /// Asks for a node other than `not` that will serve this part. The inner error is retryable.
-    async fn serve(&mut self, list: &Bytes, not: Option<u64>) -> Result<Result<Serving, Failure>, Ended> {
+    async fn serve(
+        &mut self,
+        list: &Bytes,
+        not: Option<u64>,
+    ) -> Result<Result<Serving, Failure>, Interruption> {
         // A node that is late may also be replaced by a busy one, because usually all are busy.
         let busy = if self.is_fair && not.is_none() { self.nodes.busy() } else { Vec::new() };
         let exclude: Vec<u64> = self.exclude.iter().copied().chain(not).chain(busy).collect();
@@ -125,18 +128,18 @@ impl<'a> Part<'a> {
         let task = Task { kind: Some(serve) }.encode_to_vec().into();
         // If no node is left to take the task, that must show soon: the excluded ones may have recovered.
         let left = self.budget.left();
-        let left = if exclude.is_empty() { Door::turn(left) } else { left.min(RPC) };
+        let left = if exclude.is_empty() { QueueServers::attempt_timeout(left) } else { left.min(RPC) };
         match self.client.ask_once(Queue::ReadQueue, &task, left, &mut self.budget, &exclude).await {
             Ok(answered) => match answered.kind {
                 outcome::Kind::Serving(serving) if serving.hashes == *list => Ok(Ok(serving)),
-                _ => Err(Ended::Ask(self.budget.nonsense("no ticket for the chunks asked for"))),
+                _ => Err(Interruption::Ask(self.budget.nonsense("no ticket for the chunks asked for"))),
             },
             Err(failure) if failure.code() == Code::NotFound => {
-                self.still_there().await?;
+                self.check_version().await?;
                 Ok(Err(failure))
             }
             Err(failure) if failure.is_retryable() => Ok(Err(failure)),
-            Err(failure) => Err(Ended::Ask(self.budget.failed(failure))),
+            Err(failure) => Err(Interruption::Ask(self.budget.failed(failure))),
         }
     }
 
@@ -147,42 +150,46 @@ impl<'a> Part<'a> {
         list: &Bytes,
         out: &mpsc::Sender<Piece>,
     ) -> Result<(), (u64, FetchError)> {
-        let (mut fetch, mut serves) = (None, self.nodes.begin(serving.node));
+        let (mut fetch, mut guard) = (None, self.nodes.begin(serving.node));
         while self.done < self.hashes.len() {
             let at = self.done * CHUNK_BYTES;
             let length = (self.length - at).min(CHUNK_BYTES);
-            let (number, hash, come) = (self.done, self.hashes[self.done], Arc::default());
-            let next = Next { client: self.client, list, number, hash, length, come };
-            let (bytes, passed) = {
+            let (number, hash, arrived_bytes) = (self.done, self.hashes[self.done], Arc::default());
+            let next = NextChunk { client: self.client, list, number, hash, length, arrived_bytes };
+            let (bytes, overtaker) = {
                 let first = pin!(next.from(fetch.take(), &serving));
-                let (chunk, passed) = tokio::select! {
+                let (chunk, overtaker) = tokio::select! {
                     chunk = first => (chunk, None),
-                    Some((serving, chunk)) = self.pass(&next, serving.node) => (Ok(chunk), Some(serving)),
+                    Some((serving, chunk)) = self.ask_second_node(&next, serving.node) => (Ok(chunk), Some(serving)),
                 };
                 let (rest, bytes) = chunk.map_err(|error| (serving.node, error))?;
                 fetch = Some(rest);
-                (bytes, passed)
+                (bytes, overtaker)
             };
-            if let Some(other) = passed {
-                self.client.0.pace.passed(serving.node);
+            if let Some(other) = overtaker {
+                self.client.0.pace.note_overtaken(serving.node);
                 self.exclude.push(serving.node);
                 serving = other;
-                serves = self.nodes.begin(serving.node);
+                guard = self.nodes.begin(serving.node);
             }
-            self.budget.moved();
-            (self.done, self.forgiven) = (self.done + 1, false);
+            self.budget.note_progress();
+            (self.done, self.has_chunk_failed) = (self.done + 1, false);
             // If the receiver is gone, the read has failed and is being dropped.
             let _ = out.send((self.offset + at as u64, bytes)).await;
         }
-        drop(serves);
+        drop(guard);
         Ok(())
     }
 
     /// Asks another node for a chunk as soon as it is late. `None` if that did not help: there is no other node, or it is late as well.
-    async fn pass(&mut self, next: &Next<'a, '_>, slow: u64) -> Option<(Serving, (Fetch, Bytes))> {
+    async fn ask_second_node(
+        &mut self,
+        next: &NextChunk<'a, '_>,
+        slow: u64,
+    ) -> Option<(Serving, (Fetch, Bytes))> {
         let half = self.client.0.pace.half(self.hashes.len())?;
         sleep(half).await;
-        if next.come.load(Ordering::Relaxed) >= next.length / 2 {
+        if next.arrived_bytes.load(Ordering::Relaxed) >= next.length / 2 {
             sleep(half).await;
         }
         if let Ok(Ok(serving)) = self.serve(next.list, Some(slow)).await
@@ -190,40 +197,42 @@ impl<'a> Part<'a> {
         {
             return Some((serving, chunk));
         }
-        self.client.0.pace.in_vain();
+        self.client.0.pace.note_no_gain();
         None
     }
 
     /// Checks that the file still has this version. If not, its chunks may be gone, and there is nothing to wait for.
-    async fn still_there(&mut self) -> Result<(), Ended> {
+    async fn check_version(&mut self) -> Result<(), Interruption> {
         match self.client.find(&self.info.name, true, &mut self.budget).await {
             Ok((found, _)) => {
                 let same = found.record.is_some_and(|record| record.version == self.info.version);
-                if same { Ok(()) } else { Err(Ended::Replaced { written: false }) }
+                if same { Ok(()) } else { Err(Interruption::Replaced { written: false }) }
             }
-            Err(error) if error.code() == Some(Code::NotFound) => Err(Ended::Replaced { written: false }),
-            Err(error) => Err(Ended::Ask(error)),
+            Err(error) if error.code() == Some(Code::NotFound) => {
+                Err(Interruption::Replaced { written: false })
+            }
+            Err(error) => Err(Interruption::Ask(error)),
         }
     }
 }
 
 /// The chunk that is wanted now. `number` is its position in `list`.
-struct Next<'a, 'b> {
+struct NextChunk<'a, 'b> {
     client: &'a Client,
     list: &'b Bytes,
     number: usize,
     hash: Hash,
     length: usize,
     /// Bytes of the chunk that have arrived.
-    come: Arc<AtomicUsize>,
+    arrived_bytes: Arc<AtomicUsize>,
 }
 
-impl Next<'_, '_> {
+impl NextChunk<'_, '_> {
     /// Takes the chunk from an open answer that has reached it, or asks the node for this chunk and the following ones.
     async fn from(&self, fetch: Option<Fetch>, serving: &Serving) -> Result<(Fetch, Bytes), FetchError> {
         let began = Instant::now();
         let fetch = fetch.unwrap_or_else(|| Fetch::new(self.client, serving, self.list, self.number));
-        let (fetch, bytes) = fetch.chunk(self.hash, self.length, self.come.clone()).await?;
+        let (fetch, bytes) = fetch.chunk(self.hash, self.length, self.arrived_bytes.clone()).await?;
         self.client.0.pace.note(began.elapsed());
         Ok((fetch, bytes))
     }

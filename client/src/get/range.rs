@@ -11,7 +11,7 @@ use gossamer_proto::v1::Serving;
 use tokio::sync::mpsc;
 
 use super::GetError;
-use super::assemble::Ended;
+use super::assemble::Interruption;
 use super::nodes::Nodes;
 use super::part::Part;
 use crate::memory::Room;
@@ -19,7 +19,7 @@ use crate::progress::Silent;
 use crate::{Client, Object};
 
 /// Length of a chunk, to compute with positions in files.
-const CHUNK: u64 = CHUNK_BYTES as u64;
+const CHUNK_BYTES_U64: u64 = CHUNK_BYTES as u64;
 
 /// The pieces of a range, in order. An error is the last one.
 pub type Pieces = mpsc::Receiver<Result<Bytes, GetError>>;
@@ -32,7 +32,7 @@ struct Hashes {
     list: Vec<Hash>,
 }
 
-struct Reading<'a> {
+struct RangeReader<'a> {
     client: &'a Client,
     object: &'a Object,
     nodes: Nodes,
@@ -45,8 +45,8 @@ impl Client {
         let (out, pieces) = mpsc::channel(PART_CHUNKS);
         let client = self.clone();
         tokio::spawn(async move {
-            let reading = Reading { client: &client, object: &object, nodes: Nodes::default() };
-            let read = Box::pin(reading.run(range, room, &out));
+            let reader = RangeReader { client: &client, object: &object, nodes: Nodes::default() };
+            let read = Box::pin(reader.run(range, room, &out));
             let ended = tokio::select! {
                 ended = read => ended,
                 () = out.closed() => return,
@@ -61,24 +61,24 @@ impl Client {
 
     /// The hashes of all chunks of an object.
     pub async fn chunks_of(&self, object: &Object) -> Result<Vec<Hash>, GetError> {
-        let reading = Reading { client: self, object, nodes: Nodes::default() };
+        let reader = RangeReader { client: self, object, nodes: Nodes::default() };
         let (count, mut all) = (content_chunks(object.info.size), Vec::new());
         while (all.len() as u64) < count {
-            let known = reading.hashes(all.len() as u64).await?;
+            let known = reader.hashes(all.len() as u64).await?;
             all.extend(known.list);
         }
         Ok(all)
     }
 }
 
-impl Reading<'_> {
+impl RangeReader<'_> {
     async fn run(
         &self,
         range: Range<u64>,
         room: Room,
         out: &mpsc::Sender<Result<Bytes, GetError>>,
     ) -> Result<(), GetError> {
-        let Reading { client, object, nodes } = self;
+        let RangeReader { client, object, nodes } = self;
         if range.is_empty() {
             return Ok(());
         }
@@ -87,7 +87,7 @@ impl Reading<'_> {
             let _ = out.send(Ok(piece)).await;
             return Ok(());
         }
-        let (mut at, end) = (range.start / CHUNK, range.end.div_ceil(CHUNK));
+        let (mut at, end) = (range.start / CHUNK_BYTES_U64, range.end.div_ceil(CHUNK_BYTES_U64));
         let (mut known, mut serving) = (Hashes::default(), object.serving.clone());
         while at < end {
             if !(known.first..known.first + known.list.len() as u64).contains(&at) {
@@ -96,14 +96,14 @@ impl Reading<'_> {
             let rest = &known.list[(at - known.first) as usize..];
             let most = rest.len().min((end - at) as usize).min(PART_CHUNKS);
             let taken = room.take(most).await;
-            let (count, offset) = (taken.len(), at * CHUNK);
+            let (count, offset) = (taken.len(), at * CHUNK_BYTES_U64);
             let length = (count * CHUNK_BYTES).min((object.info.size - offset) as usize);
             let hashes = rest[..count].to_vec();
-            let (sender, mut come) = mpsc::channel::<(u64, Bytes)>(PART_CHUNKS);
+            let (sender, mut receiver) = mpsc::channel::<(u64, Bytes)>(PART_CHUNKS);
             let part = Part::new(client, &object.info, hashes, offset, length, &Silent, nodes);
             let pass_on = async {
                 for taken in taken {
-                    let Some((offset, bytes)) = come.recv().await else { return };
+                    let Some((offset, bytes)) = receiver.recv().await else { return };
                     let until = range.end.saturating_sub(offset).min(bytes.len() as u64);
                     let from = range.start.saturating_sub(offset).min(until);
                     let piece = taken.hold(bytes.slice(from as usize..until as usize));
@@ -132,11 +132,11 @@ impl Reading<'_> {
         let first = number * HASHES_PER_CHUNK as u64;
         let holds = *named.get(number as usize).ok_or_else(nonsense)?;
         let length = ((content_chunks(record.size) - first) as usize * Hash::BYTES).min(CHUNK_BYTES);
-        let (sender, mut come) = mpsc::channel(1);
+        let (sender, mut receiver) = mpsc::channel(1);
         let info = &self.object.info;
         let part = Part::new(self.client, info, vec![holds], 0, length, &Silent, &self.nodes);
         part.run(None::<Serving>, sender).await.map_err(|ended| self.failed(ended))?;
-        let (_, list) = come.recv().await.ok_or_else(nonsense)?;
+        let (_, list) = receiver.recv().await.ok_or_else(nonsense)?;
         Ok(Hashes { first, list: Hash::list(&list).map_err(|_| nonsense())? })
     }
 
@@ -145,12 +145,12 @@ impl Reading<'_> {
         self.client.budget(&Silent, format!("get {name}")).nonsense(what).into()
     }
 
-    fn failed(&self, ended: Ended) -> GetError {
+    fn failed(&self, ended: Interruption) -> GetError {
         let name = internal::owner(&self.object.info.name).to_owned();
         match ended {
-            Ended::Replaced { .. } => GetError::Replaced(name),
-            Ended::Sink(error) => GetError::Sink { name, error },
-            Ended::Ask(error) => error.into(),
+            Interruption::Replaced { .. } => GetError::Replaced(name),
+            Interruption::Sink(error) => GetError::Sink { name, error },
+            Interruption::Ask(error) => error.into(),
         }
     }
 }

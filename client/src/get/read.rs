@@ -7,13 +7,13 @@ use gossamer_proto::v1::{Code, Failure, Found};
 use gossamer_world::network::BoxFuture;
 
 use super::GetError;
-use super::assemble::{Ended, Read};
+use super::assemble::{Interruption, Read};
 use crate::progress::{Progress, Silent};
 use crate::sink::{BytesSink, Sink};
 use crate::{Client, Info};
 
 /// How often a read may start when the file is replaced again and again.
-const STARTS: u32 = 8;
+const MAX_STARTS: u32 = 8;
 
 /// The result of a read.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,7 +52,7 @@ impl Client {
     ) -> BoxFuture<'a, Result<Got, GetError>> {
         Box::pin(async move {
             let mut ended = GetError::Replaced(name.to_owned());
-            for _ in 0..STARTS {
+            for _ in 0..MAX_STARTS {
                 let mut budget = self.budget(progress, format!("get {name}"));
                 let (found, _) =
                     self.find(name, false, &mut budget).await.map_err(|error| match error.code() {
@@ -83,10 +83,10 @@ impl Client {
                 let read = Read::new(self, &info, &record, serving, progress)?;
                 let resumed_bytes = match read.run(sink).await {
                     Ok(bytes) => bytes,
-                    Err(Ended::Replaced { written }) if !written || sink.is_positioned() => continue,
-                    Err(Ended::Replaced { .. }) => return Err(GetError::Replaced(name.to_owned())),
-                    Err(Ended::Sink(error)) => return Err(sink_failed(error)),
-                    Err(Ended::Ask(error)) => return Err(error.into()),
+                    Err(Interruption::Replaced { written }) if !written || sink.is_positioned() => continue,
+                    Err(Interruption::Replaced { .. }) => return Err(GetError::Replaced(name.to_owned())),
+                    Err(Interruption::Sink(error)) => return Err(sink_failed(error)),
+                    Err(Interruption::Ask(error)) => return Err(error.into()),
                 };
                 sink.finish(&info).await.map_err(sink_failed)?;
                 return Ok(Got { info, resumed_bytes });

@@ -11,13 +11,13 @@ use tokio::runtime::{Builder, Runtime};
 use tokio_util::task::AbortOnDropHandle;
 
 /// Maximum number of threads. They receive more than a link of 100 Gbit/s carries.
-const THREADS: usize = 8;
+const MAX_THREADS: usize = 8;
 
 /// Started for the first chunk, and shared by all clients of the process. `None` if the system refuses.
 static RUNTIME: LazyLock<Option<Runtime>> = LazyLock::new(|| {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let mut builder = Builder::new_multi_thread();
-    builder.worker_threads(cores.min(THREADS)).thread_name("receive").enable_all().build().ok()
+    builder.worker_threads(cores.min(MAX_THREADS)).thread_name("receive").enable_all().build().ok()
 });
 
 /// Where a client receives chunks.

@@ -6,13 +6,13 @@ use gossamer_proto::limits::{CHUNK_BYTES, READ_TOGETHER};
 use gossamer_proto::v1;
 
 use super::stored::StoredSource;
-use super::whole::{Tree, joined};
+use super::whole::{Tree, hash_of_parts};
 use crate::get::GetError;
 use crate::memory::Room;
 use crate::{Client, Joined, Kind, Object, ObjectOptions, PutError, SourceError, StatError, Stored};
 
 /// Maximum number of questions for parts that are under way at a time.
-const QUESTIONS: usize = 8;
+const CONCURRENT_LOOKUPS: usize = 8;
 
 /// Why parts were not joined.
 #[derive(Debug, thiserror::Error)]
@@ -47,7 +47,7 @@ pub async fn look_up(client: &Client, names: &[String]) -> Result<Vec<Option<Obj
     let groups: Vec<Vec<String>> = names.chunks(READ_TOGETHER).map(<[String]>::to_vec).collect();
     let look_up = |names: Vec<String>| async move { client.objects(&names).await };
     let found: Result<Vec<Vec<Option<Object>>>, _> =
-        stream::iter(groups.into_iter().map(look_up)).buffered(QUESTIONS).try_collect().await;
+        stream::iter(groups.into_iter().map(look_up)).buffered(CONCURRENT_LOOKUPS).try_collect().await;
     let mut objects = Vec::new();
     for (name, found) in names.iter().zip(found.map_err(StatError::Ask)?.into_iter().flatten()) {
         objects.push(match found {
@@ -94,7 +94,7 @@ pub async fn join(
     }
     let blake3 = match &parts[..] {
         [single] => single.info.blake3,
-        _ => joined(trees).ok_or(JoinError::Hash)?,
+        _ => hash_of_parts(trees).ok_or(JoinError::Hash)?,
     };
     let source = StoredSource::new(client, parts, given, room);
     Ok(client.put_joined(name, Joined { size, blake3, chunks }, source, options).await?)

@@ -5,7 +5,7 @@ use futures_util::{StreamExt, stream};
 use crate::{Client, DeleteError, Kind};
 
 /// Parts that are removed at a time. The leader writes them together.
-const AT_ONCE: usize = 64;
+const CONCURRENT_REMOVALS: usize = 64;
 
 /// Removes objects. It is no error if one is not there.
 pub async fn remove(client: Client, names: Vec<String>) -> Result<(), DeleteError> {
@@ -20,6 +20,6 @@ pub async fn remove(client: Client, names: Vec<String>) -> Result<(), DeleteErro
         }
     };
     let removed: Vec<_> =
-        stream::iter(names.into_iter().map(remove)).buffer_unordered(AT_ONCE).collect().await;
+        stream::iter(names.into_iter().map(remove)).buffer_unordered(CONCURRENT_REMOVALS).collect().await;
     removed.into_iter().collect()
 }

@@ -14,11 +14,11 @@ use super::remove;
 use crate::{Client, Config, DeleteError, ListError};
 
 /// How often uploads are looked at.
-const EVERY: Duration = Duration::from_secs(3600);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
 /// How long an upload may take.
-const WEEK: Duration = Duration::from_secs(7 * 24 * 3600);
+const MAX_UPLOAD_AGE: Duration = Duration::from_secs(7 * 24 * 3600);
 /// Uploads that are remembered. Others are seen once these are gone.
-const KNOWN: usize = 100_000;
+const MAX_TRACKED_UPLOADS: usize = 100_000;
 
 /// Why a round was not completed.
 #[derive(Debug, thiserror::Error)]
@@ -33,7 +33,7 @@ enum SweepError {
 pub async fn sweep(config: Config) {
     let mut seen = BTreeMap::new();
     loop {
-        tokio::time::sleep(EVERY).await;
+        tokio::time::sleep(SWEEP_INTERVAL).await;
         // Each round has connections of its own. Otherwise they would be tested three times a second until the next one.
         let done = match Client::new(config.clone()) {
             Ok(member) => round(&member, &mut seen).await.map_err(|error| error.to_string()),
@@ -58,10 +58,10 @@ async fn round(member: &Client, seen: &mut BTreeMap<String, Instant>) -> Result<
             // The parts of an upload count from when the upload was seen, also if it is gone by now.
             let upload = internal::upload(owner, rest.split(MARK).next().unwrap_or(rest));
             let since = seen.get(&upload).copied().unwrap_or(now);
-            if now.duration_since(since) >= WEEK {
+            if now.duration_since(since) >= MAX_UPLOAD_AGE {
                 expired.push(file.name);
             }
-            if found.len() < KNOWN {
+            if found.len() < MAX_TRACKED_UPLOADS {
                 found.insert(upload, since);
             }
         }

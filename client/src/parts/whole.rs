@@ -93,7 +93,7 @@ impl Tree {
 }
 
 /// The BLAKE3 of a content that consists of these parts, at least two.
-pub(super) fn joined(parts: Vec<Tree>) -> Option<Hash> {
+pub(super) fn hash_of_parts(parts: Vec<Tree>) -> Option<Hash> {
     let mut subtrees: Vec<Subtree> = parts.into_iter().flat_map(|part| part.subtrees).collect();
     // The last one is kept apart, because joining it could give the root, which is hashed in another way.
     let last = subtrees.pop()?;
@@ -129,7 +129,7 @@ mod tests {
                 }
                 let parts = content.chunks(part * MIB).enumerate();
                 let parts: Vec<Tree> = parts.map(|(at, bytes)| tree(at * part * MIB, bytes)).collect();
-                assert_eq!(joined(parts), Some(Hash::of(content)), "{part} MiB, {length} bytes");
+                assert_eq!(hash_of_parts(parts), Some(Hash::of(content)), "{part} MiB, {length} bytes");
             }
         }
         assert_eq!(Tree::of_part(3, 5 << 20), Some(Tree::at(10 << 20)));

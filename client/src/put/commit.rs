@@ -10,16 +10,16 @@ use gossamer_proto::v1::{Code, CommitWrite, Failure, Missing, Operation, Queue, 
 use super::PutError;
 use super::upload::Upload;
 use super::window::{Chunk, Content, WINDOW_CHUNKS, Window};
-use crate::ask::Answered;
+use crate::ask::NodeAnswer;
 use crate::retry::AskError;
 use crate::source::{Source, SourceError};
 
 /// Bytes that a cluster certainly seals in a second, even on spinning disks. Large files get more time for it.
-const SEALED_A_SECOND: u64 = 32 << 20;
+const SEALED_BYTES_PER_SECOND: u64 = 32 << 20;
 /// How often missing chunks are sent again before the client concludes that the cluster cannot keep them.
-const ROUNDS: u32 = 16;
+const MAX_RESEND_ROUNDS: u32 = 16;
 /// How often a refused commit is tried again with the current leader.
-const REFUSALS: u32 = 3;
+const MAX_REFUSALS: u32 = 3;
 
 impl Upload<'_> {
     /// Commits like [`Upload::commit_all`]. While an attempt is in doubt, a later error does not mean that the file was not stored.
@@ -45,7 +45,7 @@ impl Upload<'_> {
             PutError::Ask(AskError::Nonsense { what, .. }) => what.to_owned(),
             other => return other,
         };
-        PutError::Ask(AskError::Unknown { doing: format!("put {}", self.put.shown()), last })
+        PutError::Ask(AskError::Unknown { doing: format!("put {}", self.put.display_name()), last })
     }
 
     /// Commits, sends missing chunks again, and commits again. `lists` are the chunks of the hash list, if it has any.
@@ -56,9 +56,9 @@ impl Upload<'_> {
         lists: &[Chunk],
         source: &mut dyn Source,
     ) -> Result<Written, PutError> {
-        self.budget.moved();
-        self.budget.extend(Duration::from_secs(content.size / SEALED_A_SECOND));
-        let mut named = self.put.client.0.operations.now();
+        self.budget.note_progress();
+        self.budget.extend(Duration::from_secs(content.size / SEALED_BYTES_PER_SECOND));
+        let mut named_at = self.put.client.0.operations.now();
         let mut commit = CommitWrite {
             operation: Some(self.operation().await?),
             upload_id: self.id.clone(),
@@ -74,10 +74,10 @@ impl Upload<'_> {
         let mut rounds = 0;
         loop {
             let why = match self.try_commit(&commit).await {
-                Ok(Answered { kind: outcome::Kind::Written(written), .. }) => return Ok(written),
-                Ok(Answered { kind: outcome::Kind::Missing(missing), .. }) => {
+                Ok(NodeAnswer { kind: outcome::Kind::Written(written), .. }) => return Ok(written),
+                Ok(NodeAnswer { kind: outcome::Kind::Missing(missing), .. }) => {
                     rounds += 1;
-                    if rounds > ROUNDS {
+                    if rounds > MAX_RESEND_ROUNDS {
                         return Err(PutError::Ask(
                             self.budget.exhausted("the cluster keeps losing what it is sent"),
                         ));
@@ -86,7 +86,7 @@ impl Upload<'_> {
                     // The cluster forgets operations after a while, and sending may have taken longer. A new name is safe only if no
                     // copy of this commit can still be on its way.
                     if !self.budget.uncertain {
-                        named = self.put.client.0.operations.now();
+                        named_at = self.put.client.0.operations.now();
                         commit.operation = Some(self.operation().await?);
                     }
                     Failure::new(Code::Unavailable, "chunks were missing")
@@ -98,19 +98,20 @@ impl Upload<'_> {
                 // The operation was named before the chunks were sealed, which may take longer than the cluster remembers
                 // operations. This attempt was not carried out, and this client made no earlier one that may have been.
                 Err(failure)
-                    if failure.code() == Code::Expired && !self.budget.uncertain && rounds < REFUSALS =>
+                    if failure.code() == Code::Expired && !self.budget.uncertain && rounds < MAX_REFUSALS =>
                 {
                     rounds += 1;
-                    self.budget.moved();
+                    self.budget.note_progress();
                     let operation = commit.operation.take().unwrap_or_default();
-                    let renamed = self.put.client.renamed(operation, named, &mut self.budget).await;
-                    commit.operation = renamed.map_err(PutError::Ask)?;
+                    let renewed =
+                        self.put.client.renew_operation(operation, named_at, &mut self.budget).await;
+                    commit.operation = renewed.map_err(PutError::Ask)?;
                     if commit.operation.is_none() {
                         return Err(self.put.failed(self.budget.failed(failure)));
                     }
                     failure
                 }
-                Err(failure) if failure.code() == Code::Refused && rounds < REFUSALS => {
+                Err(failure) if failure.code() == Code::Refused && rounds < MAX_REFUSALS => {
                     // A new leader may not know this upload. It is opened there, and no chunk is sent.
                     rounds += 1;
                     self.ticket = None;
@@ -127,7 +128,7 @@ impl Upload<'_> {
         self.put.operation(&mut self.budget).await.map_err(PutError::Ask)
     }
 
-    async fn try_commit(&mut self, commit: &CommitWrite) -> Result<Answered, Failure> {
+    async fn try_commit(&mut self, commit: &CommitWrite) -> Result<NodeAnswer, Failure> {
         let task = gossamer_proto::v1::Task { kind: Some(task::Kind::CommitWrite(commit.clone())) };
         let task = prost::Message::encode_to_vec(&task).into();
         self.committing = true;
@@ -163,7 +164,7 @@ impl Upload<'_> {
                     (None, None) => {
                         let what = "missing chunks that do not belong to this file";
                         return Err(PutError::Ask(AskError::Nonsense {
-                            doing: format!("put {}", self.put.shown()),
+                            doing: format!("put {}", self.put.display_name()),
                             what,
                         }));
                     }
@@ -187,7 +188,7 @@ impl Upload<'_> {
         let length = (content.size - offset).min(CHUNK_BYTES as u64) as usize;
         let bytes = source.again(offset, length).await.map_err(|error| match error {
             SourceError::Stream => {
-                PutError::Stream { name: self.put.shown(), bytes: (missing * CHUNK_BYTES) as u64 }
+                PutError::Stream { name: self.put.display_name(), bytes: (missing * CHUNK_BYTES) as u64 }
             }
             error => self.put.unreadable(error),
         })?;

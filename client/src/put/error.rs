@@ -89,11 +89,11 @@ impl PutError {
 
 impl Put<'_> {
     pub(super) fn too_large(&self) -> PutError {
-        PutError::TooLarge { name: self.shown() }
+        PutError::TooLarge { name: self.display_name() }
     }
 
     pub(super) fn unreadable(&self, error: SourceError) -> PutError {
-        let name = self.shown();
+        let name = self.display_name();
         match error {
             SourceError::Io(error) => PutError::Source { name, error },
             SourceError::Changed(how) => PutError::Changed { name, how },
@@ -102,7 +102,7 @@ impl Put<'_> {
     }
 
     pub(super) fn failed(&self, error: AskError) -> PutError {
-        let name = self.shown();
+        let name = self.display_name();
         match error {
             AskError::Failure { failure, .. } if failure.code() == Code::Condition => {
                 PutError::Condition { name, why: failure.message }

@@ -33,7 +33,7 @@ impl Client {
         options: ObjectOptions,
     ) -> Result<Stored, PutError> {
         name::check_record(name)?;
-        self.object_at(name, options).joined(joined, &mut source).await
+        self.new_object_put(name, options).joined(joined, &mut source).await
     }
 }
 

@@ -9,28 +9,28 @@ use tokio::time::Instant;
 use super::send::UploadTicket;
 
 /// Time between two questions. At this rate the chunks of two TiB are covered in less than ten minutes.
-const PAUSE: Duration = Duration::from_millis(250);
+const OFFER_INTERVAL: Duration = Duration::from_millis(250);
 /// Shortest time between the beginnings of two rounds over all chunks.
-const ROUND: Duration = Duration::from_secs(5);
+const MIN_ROUND_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The chunks of an upload that have arrived.
 ///
 /// The cluster frees chunks that no file names some time after a client last asked about them (at the second Collect: after ten
 /// minutes by default, after seconds when disks are nearly full). An upload may take longer, or its source may pause.
-pub(super) struct Arrived {
+pub(super) struct ArrivedChunks {
     pub(super) hashes: Vec<Hash>,
     /// Number of chunks that were asked about in this round.
     asked: usize,
     round_began: Instant,
-    /// When the next question is due. It is kept between calls of [`Arrived::keep`], because a window may take less than the time
+    /// When the next question is due. It is kept between calls of [`ArrivedChunks::keep`], because a window may take less than the time
     /// between two questions.
     next: Instant,
 }
 
-impl Arrived {
+impl ArrivedChunks {
     pub(super) fn new() -> Self {
         let now = Instant::now();
-        Arrived { hashes: Vec::new(), asked: 0, round_began: now, next: now + PAUSE }
+        ArrivedChunks { hashes: Vec::new(), asked: 0, round_began: now, next: now + OFFER_INTERVAL }
     }
 
     /// Asks about the chunks, round after round, and returns when a question fails: the ticket expires after a while, and the
@@ -39,11 +39,12 @@ impl Arrived {
         loop {
             tokio::time::sleep_until(self.next).await;
             if self.asked >= self.hashes.len() {
-                tokio::time::sleep_until(self.round_began + ROUND).await;
+                tokio::time::sleep_until(self.round_began + MIN_ROUND_INTERVAL).await;
                 (self.asked, self.round_began) = (0, Instant::now());
             }
             let from = self.asked;
-            (self.asked, self.next) = ((from + HAVE_HASHES).min(self.hashes.len()), Instant::now() + PAUSE);
+            (self.asked, self.next) =
+                ((from + HAVE_HASHES).min(self.hashes.len()), Instant::now() + OFFER_INTERVAL);
             let answer = tokio::time::timeout(RPC, ticket.offer(&self.hashes[from..self.asked])).await;
             if !matches!(answer, Ok(Ok(_))) {
                 return;

@@ -89,17 +89,17 @@ impl Client {
         options: PutOptions,
         progress: &dyn Progress,
     ) -> Result<Stored, PutError> {
-        let put = self.named(name::complete(name)?, options, progress);
+        let put = self.new_put(name::complete(name)?, options, progress);
         put.run(&mut source).await
     }
 
     /// Stores a folder, whose `name` ends with a slash. This keeps its attributes, and keeps the folder even if it is empty.
     pub async fn put_folder(&self, name: &str, options: PutOptions) -> Result<Stored, PutError> {
         name::check_entry(name)?;
-        self.named(name.to_owned(), options, &*self.0.progress).inline(Bytes::new(), Bytes::new()).await
+        self.new_put(name.to_owned(), options, &*self.0.progress).inline(Bytes::new(), Bytes::new()).await
     }
 
-    fn named<'a>(&'a self, name: String, options: PutOptions, progress: &'a dyn Progress) -> Put<'a> {
+    fn new_put<'a>(&'a self, name: String, options: PutOptions, progress: &'a dyn Progress) -> Put<'a> {
         let PutOptions { condition, attributes } = options;
         Put { client: self, name, condition, attributes, operation: None, progress }
     }
@@ -112,10 +112,10 @@ impl Client {
         options: ObjectOptions,
     ) -> Result<Stored, PutError> {
         name::check_record(name)?;
-        self.object_at(name, options).run(&mut source).await
+        self.new_object_put(name, options).run(&mut source).await
     }
 
-    fn object_at<'a>(&'a self, name: &str, options: ObjectOptions) -> Put<'a> {
+    fn new_object_put<'a>(&'a self, name: &str, options: ObjectOptions) -> Put<'a> {
         let ObjectOptions { condition, attributes, operation } = options;
         let (name, progress) = (name.to_owned(), &Silent);
         Put { client: self, name, condition, attributes, operation, progress }
@@ -147,7 +147,7 @@ impl<'a> Put<'a> {
     }
 
     /// The name as errors show it: that of the object for what belongs to its upload.
-    fn shown(&self) -> String {
+    fn display_name(&self) -> String {
         name::internal::owner(&self.name).to_owned()
     }
 

@@ -23,7 +23,7 @@ use crate::http::{self, HttpError};
 /// link.
 const PIECE_BYTES: usize = 256 << 10;
 /// How often a running upload reports its progress.
-const REPORT: Duration = Duration::from_millis(100);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
 /// One opening of an upload: the address for the chunks, and the ticket that allows sending them.
 #[derive(Clone)]
@@ -63,7 +63,7 @@ impl UploadTicket {
         Ok(held)
     }
 
-    /// Sends chunks in one body and waits until the node has stored them. `moved` is called every [`REPORT`] with the
+    /// Sends chunks in one body and waits until the node has stored them. `moved` is called every [`PROGRESS_INTERVAL`] with the
     /// number of bytes that went out since then, which may be 0.
     pub(super) async fn upload(
         &self,
@@ -76,7 +76,7 @@ impl UploadTicket {
         let mut response = self.channels.send(&self.addr, request);
         let mut reported = 0;
         loop {
-            let result = tokio::time::timeout(REPORT, &mut response).await;
+            let result = tokio::time::timeout(PROGRESS_INTERVAL, &mut response).await;
             let total = gone.load(Ordering::Relaxed);
             moved(total - reported);
             reported = total;

@@ -9,7 +9,7 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, HASHES_INLINE};
 use gossamer_proto::v1::{Code, Failure, OpenWrite, Queue, outcome, task};
 
-use super::keep::Arrived;
+use super::keep::ArrivedChunks;
 use super::send::UploadTicket;
 use super::window::{Chunk, Reader, WINDOW_CHUNKS, Window};
 use super::{Put, PutError, Stored};
@@ -39,7 +39,7 @@ impl<'a> Put<'a> {
     ) -> Result<Stored, PutError> {
         let mut upload = Upload::new(self, source.length());
         let mut reader = Reader::new(self, source, first);
-        let mut arrived = Arrived::new();
+        let mut arrived = ArrivedChunks::new();
         let mut window = reader.fill().await?;
         while !window.chunks.is_empty() {
             // The next window is read, hashed and offered while this one is sent.
@@ -51,14 +51,14 @@ impl<'a> Put<'a> {
                 }
                 Ok::<_, PutError>(next)
             });
-            let read = upload.deliver_beside(&mut window, next.as_mut(), &mut arrived).await?;
+            let read = upload.deliver_while_reading(&mut window, next.as_mut(), &mut arrived).await?;
             arrived.hashes.extend(window.hashes());
             // The source may wait for this memory.
             window.chunks.clear();
             window = match read {
                 Some(read) => read?,
                 None => {
-                    let read = upload.keep_beside(next, &mut arrived).await;
+                    let read = upload.keep_while_reading(next, &mut arrived).await;
                     // Nothing was committed yet, so an interrupted attempt leaves no doubt.
                     upload.budget.uncertain = false;
                     read??
@@ -88,7 +88,7 @@ async fn offer_early(ticket: &UploadTicket, window: &mut Window) {
 impl<'a> Upload<'a> {
     pub(super) fn new(put: &'a Put<'a>, length: Option<u64>) -> Self {
         let id = Bytes::copy_from_slice(&put.client.0.world.random.id());
-        let budget = put.client.budget(put.progress, format!("put {}", put.shown()));
+        let budget = put.client.budget(put.progress, format!("put {}", put.display_name()));
         Upload {
             put,
             id,
@@ -105,11 +105,11 @@ impl<'a> Upload<'a> {
 
     /// Runs [`Upload::deliver`] while `next` continues and the chunks that have arrived are kept. Returns the result of `next`
     /// if it has ended.
-    async fn deliver_beside<T>(
+    async fn deliver_while_reading<T>(
         &mut self,
         window: &mut Window,
         next: impl Future<Output = T> + Unpin,
-        arrived: &mut Arrived,
+        arrived: &mut ArrivedChunks,
     ) -> Result<Option<T>, PutError> {
         let ticket = self.ticket.clone();
         let keep = async {
@@ -131,10 +131,10 @@ impl<'a> Upload<'a> {
     }
 
     /// Waits for `next`, however long the source takes, and keeps the chunks that have arrived.
-    async fn keep_beside<T>(
+    async fn keep_while_reading<T>(
         &mut self,
         mut next: impl Future<Output = T> + Unpin,
-        arrived: &mut Arrived,
+        arrived: &mut ArrivedChunks,
     ) -> Result<T, PutError> {
         loop {
             if let Some(ticket) = self.ticket.clone() {
@@ -163,7 +163,7 @@ impl<'a> Upload<'a> {
     pub(super) async fn deliver(&mut self, window: &mut Window) -> Result<(), PutError> {
         // The source may have been slow, which is not the cluster's fault. Opening the upload does not count as progress, or an
         // unreachable data port would be tried for ever.
-        self.budget.moved();
+        self.budget.note_progress();
         loop {
             let why = match self.ticket.clone() {
                 None => {
@@ -219,12 +219,12 @@ impl<'a> Upload<'a> {
             Some((number, held)) if number == ticket.number => held,
             _ => ticket.offer(&window.hashes()).await?,
         };
-        self.budget.runs();
+        self.budget.note_running();
         // Sending bytes again is no progress, because they may be refused again. Chunks that have arrived are progress.
         let arrived = held.iter().filter(|held| **held).count();
         if arrived > window.arrived {
             window.arrived = arrived;
-            self.budget.moved();
+            self.budget.note_progress();
         }
         let mut missing = Vec::new();
         let mut seen = BTreeSet::new();
@@ -240,7 +240,7 @@ impl<'a> Upload<'a> {
             chunk.counted = true;
         }
         if missing.is_empty() {
-            self.budget.moved();
+            self.budget.note_progress();
             return Ok(());
         }
         // Bytes that are sent again are not shown to the user as progress.
@@ -249,18 +249,18 @@ impl<'a> Upload<'a> {
         let (sent_bytes, budget, progress) = (&mut self.sent_bytes, &mut self.budget, self.put.progress);
         let result = ticket
             .upload(missing, |bytes| {
-                budget.runs();
+                budget.note_running();
                 *sent_bytes += bytes;
                 let shown = bytes.min(fresh);
                 fresh -= shown;
                 if shown > 0 {
-                    budget.moved();
+                    budget.note_progress();
                     progress.moved(shown);
                 }
             })
             .await;
         if result.is_ok() {
-            self.budget.moved();
+            self.budget.note_progress();
         }
         result
     }
@@ -286,6 +286,6 @@ impl<'a> Upload<'a> {
     }
 
     fn no_space(&self, why: String) -> PutError {
-        PutError::NoSpace { name: self.put.shown(), why }
+        PutError::NoSpace { name: self.put.display_name(), why }
     }
 }

@@ -16,7 +16,7 @@ pub(super) const WINDOW_CHUNKS: usize = 32;
 
 /// Chunks of the first window, which is small so that sending begins soon. The second has twice as many, the third the rest
 /// of a full window.
-const FIRST_CHUNKS: usize = 4;
+const FIRST_WINDOW_CHUNKS: usize = 4;
 
 /// One chunk in memory.
 #[derive(Clone)]
@@ -82,8 +82,8 @@ impl<'a> Reader<'a> {
     pub(super) async fn fill(&mut self) -> Result<Window, PutError> {
         let mut window = Window::default();
         let most = match self.chunks {
-            0 => FIRST_CHUNKS,
-            FIRST_CHUNKS => 2 * FIRST_CHUNKS,
+            0 => FIRST_WINDOW_CHUNKS,
+            FIRST_WINDOW_CHUNKS => 2 * FIRST_WINDOW_CHUNKS,
             before => WINDOW_CHUNKS - before % WINDOW_CHUNKS,
         };
         while window.chunks.len() < most {

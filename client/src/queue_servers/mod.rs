@@ -24,25 +24,25 @@ use quicker::Comparisons;
 use server::{Server, Stream};
 
 /// Maximum number of queue servers that a client learns beside the configured ones. More than that do not fail at the same time.
-const LEARNED: usize = 16;
+const MAX_LEARNED_SERVERS: usize = 16;
 
-/// See [`Door::turn`]. Longer than a leader waits for a proposal, so that the leader's own answer arrives first.
-const TURN: Duration = Duration::from_secs(12);
+/// See [`QueueServers::attempt_timeout`]. Longer than a leader waits for a proposal, so that the leader's own answer arrives first.
+const MAX_ATTEMPT_TIME: Duration = Duration::from_secs(12);
 
-const _: () = assert!(TURN.as_millis() > PROPOSE.as_millis());
+const _: () = assert!(MAX_ATTEMPT_TIME.as_millis() > PROPOSE.as_millis());
 
 /// A channel on which every call names the cluster that it is meant for.
-pub(crate) type Marked = InterceptedService<Channel, Target>;
+pub(crate) type TargetedChannel = InterceptedService<Channel, Target>;
 
 /// The client's connections to the queue servers.
-pub(crate) struct Door {
+pub(crate) struct QueueServers {
     channels: Channels,
     /// The id of the expected cluster; empty accepts any.
     cluster: Bytes,
     /// The configured queue servers, then the learned ones. An entry may be replaced but is never removed, so positions stay
     /// valid.
     servers: RwLock<Arc<Vec<Arc<Server>>>>,
-    given: usize,
+    configured: usize,
     /// Position of the queue server in use.
     current: AtomicUsize,
     /// The node on this machine: [`Config::near`](crate::Config::near).
@@ -60,7 +60,7 @@ pub(crate) enum Unanswered {
     Broken(Failure),
 }
 
-impl Door {
+impl QueueServers {
     /// `cluster` is the id of the expected cluster, for use where no token names it.
     pub(crate) fn new(
         channels: &Channels,
@@ -69,18 +69,19 @@ impl Door {
         near: Arc<AtomicU64>,
     ) -> Result<Self, ConnectError> {
         let proven = channels.cluster();
-        let door = Door {
+        let queue_servers = QueueServers {
             channels: channels.clone(),
             cluster: if proven.is_empty() { cluster.clone() } else { proven },
             servers: RwLock::default(),
-            given: queues.len(),
+            configured: queues.len(),
             current: AtomicUsize::new(0),
             near,
             comparisons: Comparisons::new(),
             epoch: watch::Sender::default(),
         };
-        let servers = queues.iter().map(|addr| door.server(addr)).collect::<Result<_, ConnectError>>()?;
-        Ok(Door { servers: RwLock::new(Arc::new(servers)), ..door })
+        let servers =
+            queues.iter().map(|addr| queue_servers.server(addr)).collect::<Result<_, ConnectError>>()?;
+        Ok(QueueServers { servers: RwLock::new(Arc::new(servers)), ..queue_servers })
     }
 
     fn server(&self, addr: &str) -> Result<Arc<Server>, ConnectError> {
@@ -95,13 +96,13 @@ impl Door {
     }
 
     /// The configured queue servers.
-    fn given(&self) -> Vec<Arc<Server>> {
-        self.servers().iter().take(self.given).cloned().collect()
+    fn configured(&self) -> Vec<Arc<Server>> {
+        self.servers().iter().take(self.configured).cloned().collect()
     }
 
     /// Whether the queue server at `addr` was configured.
-    pub(crate) fn is_given(&self, addr: &str) -> bool {
-        self.given().iter().any(|server| server.addr == addr)
+    pub(crate) fn is_configured(&self, addr: &str) -> bool {
+        self.configured().iter().any(|server| server.addr == addr)
     }
 
     /// Learns addresses of queue servers. They replace learned ones that are no longer reported.
@@ -116,16 +117,16 @@ impl Door {
             let Ok(server) = self.server(addr) else { continue };
             let current = self.current.load(Ordering::Relaxed);
             let is_gone = |at: &usize| *at != current && !told.contains(&servers[*at].addr);
-            match (self.given..servers.len()).find(is_gone) {
+            match (self.configured..servers.len()).find(is_gone) {
                 Some(gone) => servers[gone] = server,
-                None if servers.len() < self.given + LEARNED => servers.push(server),
+                None if servers.len() < self.configured + MAX_LEARNED_SERVERS => servers.push(server),
                 None => return,
             }
         }
     }
 
     /// Address and client of each queue server, starting with the one in use.
-    pub(crate) fn clients(&self) -> impl Iterator<Item = (String, DoorClient<Marked>)> {
+    pub(crate) fn clients(&self) -> impl Iterator<Item = (String, DoorClient<TargetedChannel>)> {
         // Read before the list: the list only grows, so the position stays valid.
         let current = self.current.load(Ordering::Relaxed);
         let mut servers = self.servers().to_vec();
@@ -133,11 +134,11 @@ impl Door {
         servers.into_iter().map(|server| (server.addr.clone(), server.client.clone()))
     }
 
-    /// Like [`Door::clients`], and then clients of the queue servers at `others`, which are not learned.
+    /// Like [`QueueServers::clients`], and then clients of the queue servers at `others`, which are not learned.
     pub(crate) fn clients_also_at(
         &self,
         others: &[String],
-    ) -> impl Iterator<Item = (String, DoorClient<Marked>)> {
+    ) -> impl Iterator<Item = (String, DoorClient<TargetedChannel>)> {
         let known: Vec<_> = self.clients().collect();
         let is_new = |addr: &&String| !known.iter().any(|(known, _)| known == *addr);
         let others = others.iter().filter(is_new).filter_map(|addr| self.server(addr).ok());
@@ -169,7 +170,7 @@ impl Door {
                 }
                 Ok(_) => why = "it has no leader now".to_owned(),
                 Err(status) => {
-                    why = self.unanswered(&servers[at].addr, status.message());
+                    why = self.why_unanswered(&servers[at].addr, status.message());
                 }
             }
         }
@@ -199,20 +200,20 @@ impl Door {
         let failure = answer.as_ref().map(|answer| answer.failure.as_ref().map(Failure::code));
         let has_no_nodes = is_for_all && matches!(failure, Ok(Some(Code::Unavailable | Code::Deadline)));
         if failure.is_err() || has_no_nodes {
-            self.leave(server);
+            self.switch_to_next(server);
         }
         answer
     }
 
     /// How long one queue server may keep a task that is not long work. A queue server that runs but has no nodes would otherwise
     /// keep the task until the retry budget is used up, while another could have it done.
-    pub(crate) fn turn(left: Duration) -> Duration {
-        left.min(TURN)
+    pub(crate) fn attempt_timeout(left: Duration) -> Duration {
+        left.min(MAX_ATTEMPT_TIME)
     }
 
     /// Switches to the queue server after this one.
-    fn leave(&self, server: usize) {
-        self.change(server, (server + 1) % self.servers().len());
+    fn switch_to_next(&self, server: usize) {
+        self.switch(server, (server + 1) % self.servers().len());
     }
 
     /// Switches to a queue server on another machine if the one in use is on this one.
@@ -223,13 +224,13 @@ impl Door {
         if is_there(&current)
             && let Some(other) = (0..servers.len()).find(|at| !is_there(at))
         {
-            self.change(current, other);
+            self.switch(current, other);
         }
     }
 
     /// Switches to `next`, unless another request has already switched away from `server`: if many requests fail at once, only one
     /// of them may switch.
-    fn change(&self, server: usize, next: usize) {
+    fn switch(&self, server: usize, next: usize) {
         let _ = self.current.compare_exchange(server, next, Ordering::Relaxed, Ordering::Relaxed);
     }
 
@@ -239,7 +240,7 @@ impl Door {
     }
 
     /// Whether a stream leads to the preferred cluster. Without a preference the first stream decides.
-    fn is_same(&self, stream: &Stream) -> bool {
+    fn has_preferred_epoch(&self, stream: &Stream) -> bool {
         let Some(epoch) = stream.epoch else { return true };
         self.epoch.send_if_modified(|last| last.is_none() && last.replace(epoch).is_none());
         *self.epoch.borrow() == Some(epoch)
@@ -251,18 +252,19 @@ impl Door {
         let first = self.current.load(Ordering::Relaxed);
         let (servers, mut refusals, mut beside) = (self.servers(), Vec::new(), None);
         let order = (0..servers.len()).map(|step| (first + step) % servers.len());
-        let (in_turn, learned): (Vec<_>, Vec<_>) = order.partition(|at| *at == first || *at < self.given);
+        let (in_turn, learned): (Vec<_>, Vec<_>) =
+            order.partition(|at| *at == first || *at < self.configured);
         for at in in_turn {
             let server = &servers[at];
             match server.stream().await {
-                Ok(stream) if !self.is_same(&stream) => beside = Some((at, stream)),
+                Ok(stream) if !self.has_preferred_epoch(&stream) => beside = Some((at, stream)),
                 Ok(stream) => {
                     // Another request may have switched meanwhile.
-                    self.change(first, at);
+                    self.switch(first, at);
                     return Ok((at, stream));
                 }
                 // Failures of learned queue servers are not reported, because the user did not name them.
-                Err(why) if at < self.given => {
+                Err(why) if at < self.configured => {
                     refusals.push(self.refusal(&server.addr).unwrap_or(why));
                 }
                 Err(_) => {}
@@ -278,9 +280,9 @@ impl Door {
             .collect();
         while let Some((at, stream)) = asked.next().await {
             match stream {
-                Ok(stream) if !self.is_same(&stream) => beside = Some((at, stream)),
+                Ok(stream) if !self.has_preferred_epoch(&stream) => beside = Some((at, stream)),
                 Ok(stream) => {
-                    self.change(first, at);
+                    self.switch(first, at);
                     return Ok((at, stream));
                 }
                 Err(_) => {}
@@ -288,22 +290,22 @@ impl Door {
         }
         if let Some((at, stream)) = beside {
             self.epoch.send_replace(stream.epoch);
-            self.change(first, at);
+            self.switch(first, at);
             return Ok((at, stream));
         }
-        Err(self.nobody(&refusals))
+        Err(self.no_server_failure(&refusals))
     }
 
     /// The failure to report when no queue server answers, with the reason for each.
-    pub(crate) fn nobody(&self, refusals: &[String]) -> Failure {
+    pub(crate) fn no_server_failure(&self, refusals: &[String]) -> Failure {
         // If every configured queue server refused the connection, waiting does not help.
         let is_strange = |server: &Arc<Server>| self.refusal(&server.addr).is_some();
-        let code = if self.given().iter().all(is_strange) { Code::Refused } else { Code::Unavailable };
+        let code = if self.configured().iter().all(is_strange) { Code::Refused } else { Code::Unavailable };
         Failure::new(code, refusals.join("; "))
     }
 
     /// Why a queue server did not answer: it refused the connection, or else the call failed with the error `met`.
-    pub(crate) fn unanswered(&self, addr: &str, met: &str) -> String {
+    pub(crate) fn why_unanswered(&self, addr: &str, met: &str) -> String {
         self.refusal(addr).unwrap_or_else(|| format!("no queue server at {addr} ({met})"))
     }
 
@@ -314,7 +316,7 @@ impl Door {
 }
 
 /// Addresses of queue servers, as reported by the connected nodes.
-pub(crate) fn queue_servers(description: &Description) -> Vec<String> {
+pub(crate) fn reported_addresses(description: &Description) -> Vec<String> {
     let there =
         description.nodes.iter().filter(|node| node.connected).filter_map(|node| node.report.as_ref());
     let mut told: Vec<String> = Vec::new();

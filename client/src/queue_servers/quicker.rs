@@ -15,29 +15,29 @@ use gossamer_proto::limits::{RPC, SILENCE};
 use gossamer_proto::v1::{DescribeRequest, NodeState, Request};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Door, queue_servers};
+use super::{QueueServers, reported_addresses};
 
 /// Delay of the first comparison. Most commands are done by then.
-const FIRST_AFTER: Duration = Duration::from_millis(100);
+const FIRST_COMPARISON_DELAY: Duration = Duration::from_millis(100);
 /// Time between two later comparisons.
-const COMPARE_EVERY: Duration = Duration::from_secs(1);
+const COMPARISON_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of comparisons after which the client asks the cluster again for its queue servers.
-const LEARN_EVERY: usize = 10;
+const COMPARISONS_PER_REFRESH: usize = 10;
 /// How many times quicker another queue server must be before the client switches: where all are about equally quick, a switch gains
 /// nothing.
 const SWITCH_FACTOR: u32 = 4;
 /// A queue server that answers within this time is quick enough.
-const QUICK_ANSWER: Duration = Duration::from_millis(2);
+const QUICK_ANSWER_TIME: Duration = Duration::from_millis(2);
 /// How long the client remembers how quick a queue server was in use.
-const REMEMBERED: Duration = Duration::from_secs(60);
+const LATENCY_TTL: Duration = Duration::from_secs(60);
 
 /// When the next comparison is due, and the results of the last ones.
 pub(super) struct Comparisons {
-    state: Mutex<State>,
+    state: Mutex<ComparisonState>,
     began: AtomicBool,
 }
 
-struct State {
+struct ComparisonState {
     due: Instant,
     turn: usize,
     /// For each server, when it was last in use and how long it took to answer then.
@@ -46,7 +46,11 @@ struct State {
 
 impl Comparisons {
     pub(super) fn new() -> Self {
-        let state = State { due: Instant::now() + FIRST_AFTER, turn: 0, in_use: BTreeMap::new() };
+        let state = ComparisonState {
+            due: Instant::now() + FIRST_COMPARISON_DELAY,
+            turn: 0,
+            in_use: BTreeMap::new(),
+        };
         Comparisons { state: Mutex::new(state), began: AtomicBool::new(false) }
     }
 
@@ -54,53 +58,53 @@ impl Comparisons {
     fn next(&self) -> Option<usize> {
         let (mut state, now) = (self.state(), Instant::now());
         (now >= state.due).then(|| {
-            state.due = now + COMPARE_EVERY;
+            state.due = now + COMPARISON_INTERVAL;
             state.turn += 1;
             state.turn
         })
     }
 
-    fn took(&self, server: usize, took: Duration) {
-        self.state().in_use.insert(server, (Instant::now(), took));
+    fn note_latency(&self, server: usize, latency: Duration) {
+        self.state().in_use.insert(server, (Instant::now(), latency));
     }
 
-    fn remembered(&self, server: usize) -> Option<Duration> {
+    fn last_latency(&self, server: usize) -> Option<Duration> {
         let state = self.state();
-        let (at, took) = state.in_use.get(&server)?;
-        (at.elapsed() < REMEMBERED).then_some(*took)
+        let (at, latency) = state.in_use.get(&server)?;
+        (at.elapsed() < LATENCY_TTL).then_some(*latency)
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, ComparisonState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Door {
+impl QueueServers {
     /// If it is time, starts a task that looks for other queue servers and checks whether another configured one is quicker than the one in
     /// use. Requests do not wait for that task.
     pub(super) fn look_for_others(self: &Arc<Self>, current: usize) {
         if !self.comparisons.began.swap(true, Ordering::Relaxed) {
             // The queue server in use may never be able to have the first request done, so the client looks for others soon.
-            let door = Arc::downgrade(self);
+            let queue_servers = Arc::downgrade(self);
             tokio::spawn(async move {
-                sleep(FIRST_AFTER).await;
-                if let Some(door) = door.upgrade() {
-                    door.ask_for_others(current).await;
+                sleep(FIRST_COMPARISON_DELAY).await;
+                if let Some(queue_servers) = queue_servers.upgrade() {
+                    queue_servers.ask_for_others(current).await;
                 }
             });
         }
         if let Some(turn) = self.comparisons.next() {
-            let others = (0..self.given).filter(|at| *at != current);
+            let others = (0..self.configured).filter(|at| *at != current);
             let other = others.clone().nth(turn % others.count().max(1));
-            let door = self.clone();
+            let queue_servers = self.clone();
             tokio::spawn(async move {
-                if turn % LEARN_EVERY == 0 {
-                    door.ask_for_others(current).await;
+                if turn % COMPARISONS_PER_REFRESH == 0 {
+                    queue_servers.ask_for_others(current).await;
                 }
                 if let Some(other) = other
-                    && door.is_quicker(other, current).await == Some(true)
+                    && queue_servers.is_quicker(other, current).await == Some(true)
                 {
-                    door.change(current, other);
+                    queue_servers.switch(current, other);
                 }
             });
         }
@@ -109,17 +113,17 @@ impl Door {
     async fn ask_for_others(&self, current: usize) {
         let mut client = self.servers()[current].client.clone();
         if let Ok(description) = within_rpc(client.describe(DescribeRequest::default())).await {
-            self.learn(&queue_servers(description.get_ref()));
+            self.learn(&reported_addresses(description.get_ref()));
         }
     }
 
     /// Whether `other` answers much sooner than `current`, and knows a leader. `None` if one of them cannot be reached.
     async fn is_quicker(&self, other: usize, current: usize) -> Option<bool> {
-        let (here, there) = tokio::join!(self.answers_within(current), self.answers_within(other));
+        let (here, there) = tokio::join!(self.measure_latency(current), self.measure_latency(other));
         let (here, there) = (here?, there?);
-        self.comparisons.took(current, here);
-        let there = there.max(self.comparisons.remembered(other).unwrap_or_default());
-        if here < QUICK_ANSWER.max(there * SWITCH_FACTOR) {
+        self.comparisons.note_latency(current, here);
+        let there = there.max(self.comparisons.last_latency(other).unwrap_or_default());
+        if here < QUICK_ANSWER_TIME.max(there * SWITCH_FACTOR) {
             return Some(false);
         }
         // A queue server that is cut off from the nodes answers quickly, too.
@@ -131,7 +135,7 @@ impl Door {
     }
 
     /// How long a queue server takes for a request that it refuses at once; at most [`RPC`].
-    async fn answers_within(&self, server: usize) -> Option<Duration> {
+    async fn measure_latency(&self, server: usize) -> Option<Duration> {
         let stream = self.servers()[server].stream().await.ok()?;
         let began = Instant::now();
         match timeout(RPC, stream.ask(Request::default())).await {

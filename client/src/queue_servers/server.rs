@@ -15,18 +15,18 @@ use tokio::time::timeout;
 use tonic::Streaming;
 
 use super::coalesce::CoalescedRequests;
-use super::{Marked, Unanswered};
+use super::{TargetedChannel, Unanswered};
 
 /// Maximum number of requests that wait for the socket. Each has at most 64 KiB and a header.
-const REQUESTS: usize = 64;
+const MAX_QUEUED_REQUESTS: usize = 64;
 /// Maximum number of waits for one answer, if others arrive meanwhile. That is minutes, in which even a slow link carries all that a queue
 /// server keeps for one client.
-const WAITS: u32 = 64;
+const MAX_ANSWER_WAITS: u32 = 64;
 
 /// A queue server, and the stream to it if one is open.
 pub(super) struct Server {
     pub(super) addr: String,
-    pub(super) client: DoorClient<Marked>,
+    pub(super) client: DoorClient<TargetedChannel>,
     link: tokio::sync::Mutex<Link>,
     /// Number of failed attempts to open a stream.
     failed: AtomicU64,
@@ -42,7 +42,7 @@ struct Link {
 /// A live stream. The task that reads its answers holds only `waiting` and `outcomes`, so the stream ends when its last user drops it.
 pub(super) struct Stream {
     requests: mpsc::Sender<Request>,
-    waiting: Arc<Mutex<Waiting>>,
+    waiting: Arc<Mutex<PendingAnswers>>,
     /// Number of outcomes that have arrived.
     outcomes: Arc<AtomicU64>,
     ids: AtomicU64,
@@ -51,10 +51,10 @@ pub(super) struct Stream {
 }
 
 /// Where to deliver each expected answer, by request id; `None` once the stream has broken.
-type Waiting = Option<BTreeMap<u64, oneshot::Sender<Answer>>>;
+type PendingAnswers = Option<BTreeMap<u64, oneshot::Sender<Answer>>>;
 
 impl Server {
-    pub(super) fn new(addr: String, client: DoorClient<Marked>) -> Self {
+    pub(super) fn new(addr: String, client: DoorClient<TargetedChannel>) -> Self {
         Server { addr, client, link: tokio::sync::Mutex::default(), failed: AtomicU64::new(0) }
     }
 
@@ -84,7 +84,7 @@ impl Server {
     }
 
     async fn open(&self) -> Result<Arc<Stream>, String> {
-        let (requests, queued) = mpsc::channel(REQUESTS);
+        let (requests, queued) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let mut client = self.client.clone();
         let answers = timeout(CONNECT + RPC, client.submit(CoalescedRequests::new(queued)))
             .await
@@ -123,7 +123,7 @@ impl Stream {
         request: Request,
     ) -> Option<Result<Answer, Unanswered>> {
         let mut answer = pin!(self.ask(request));
-        for _ in 0..WAITS {
+        for _ in 0..MAX_ANSWER_WAITS {
             let before = self.outcomes.load(Ordering::Relaxed);
             if let Ok(answer) = timeout(patience, &mut answer).await {
                 return Some(answer);
@@ -159,7 +159,11 @@ impl Drop for Cancel<'_> {
 }
 
 /// Delivers each answer to its caller, until the stream breaks.
-async fn deliver(mut answers: Streaming<Answer>, waiting: Arc<Mutex<Waiting>>, outcomes: Arc<AtomicU64>) {
+async fn deliver(
+    mut answers: Streaming<Answer>,
+    waiting: Arc<Mutex<PendingAnswers>>,
+    outcomes: Arc<AtomicU64>,
+) {
     while let Ok(Some(answer)) = answers.message().await {
         // A queue server refuses requests also while it can do nothing else.
         outcomes.fetch_add(u64::from(answer.failure.is_none()), Ordering::Relaxed);

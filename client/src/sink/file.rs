@@ -16,7 +16,7 @@ use gossamer_world::files;
 use gossamer_world::network::BoxFuture;
 
 use super::holes::{self, Run};
-use super::part::{Part, lock, shown};
+use super::part::{PartFile, lock, name_prefix};
 use super::{Held, Sink};
 use crate::Info;
 
@@ -32,7 +32,7 @@ pub struct FileSink {
     world: World,
     path: PathBuf,
     sync: bool,
-    part: Option<Arc<Part>>,
+    part: Option<Arc<PartFile>>,
     /// Bytes written since write-back was last started.
     dirty: u64,
 }
@@ -62,7 +62,7 @@ impl FileSink {
     pub fn part_of(path: &Path) -> PathBuf {
         let name = path.file_name().unwrap_or_default();
         let hash = Hash::of(name.as_encoded_bytes()).to_string();
-        path.with_file_name(format!(".{}.{}.part", shown(name), &hash[..16]))
+        path.with_file_name(format!(".{}.{}.part", name_prefix(name), &hash[..16]))
     }
 
     /// Whether a file of this name is one of our temporary files.
@@ -80,7 +80,7 @@ impl FileSink {
     pub fn remove_part(path: &Path) {
         let is_folder = fs::symlink_metadata(path).is_ok_and(|there| there.is_dir());
         let removed = if is_folder {
-            remove_tried(path)
+            remove_probe_folder(path)
         } else {
             lock(path, 0o600).and_then(|locked| match locked {
                 Some(_) => fs::remove_file(path),
@@ -100,7 +100,7 @@ impl FileSink {
     }
 
     /// The temporary file that [`Sink::begin`] has made.
-    fn part(&self) -> io::Result<Arc<Part>> {
+    fn part(&self) -> io::Result<Arc<PartFile>> {
         self.part.clone().ok_or_else(|| io::Error::other("nothing was begun"))
     }
 
@@ -119,7 +119,7 @@ impl FileSink {
 
 /// Removes a folder of empty files, unless a process that uses it has locked it. A folder with anything else in it belongs to the user,
 /// whatever its name.
-fn remove_tried(folder: &Path) -> io::Result<()> {
+fn remove_probe_folder(folder: &Path) -> io::Result<()> {
     let lock = fs::File::open(folder)?;
     if lock.try_lock().is_err() {
         return Ok(());
@@ -142,7 +142,7 @@ fn remove_tried(folder: &Path) -> io::Result<()> {
 fn write_at_once(
     world: &World,
     target: &Path,
-    before: Option<Arc<Part>>,
+    before: Option<Arc<PartFile>>,
     info: &Info,
     content: &[u8],
     sync: bool,
@@ -153,7 +153,7 @@ fn write_at_once(
     if is_new && write_nameless(target, info, content, sync).is_ok() {
         return Ok(());
     }
-    let mut part = Part::open_after(world, target, before)?;
+    let mut part = PartFile::open_after(world, target, before)?;
     part.expect(info.size)?;
     part.write(content, 0)?;
     part.finish(target, info, sync)
@@ -204,7 +204,7 @@ impl Sink for FileSink {
         Box::pin(async move {
             let (world, path, before) = (self.world.clone(), self.path.clone(), self.part.take());
             let begin = move || {
-                let mut part = Part::open_after(&world, &path, before)?;
+                let mut part = PartFile::open_after(&world, &path, before)?;
                 part.expect(size)?;
                 Ok(Arc::new(part))
             };

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 /// Size in bytes of the smallest hole: a block on most file systems.
-const BLOCK: usize = 4 << 10;
+const BLOCK_BYTES: usize = 4 << 10;
 
 /// A range of a piece.
 #[derive(Debug, PartialEq, Eq)]
@@ -37,8 +37,8 @@ pub(super) fn runs(piece: &[u8], offset: u64) -> impl Iterator<Item = Run> {
 
 /// The end of the block that contains position `at` of a piece.
 fn end_of_block(length: usize, offset: u64, at: usize) -> usize {
-    let into = (offset % BLOCK as u64) as usize + at;
-    (at + BLOCK - into % BLOCK).min(length)
+    let into = (offset % BLOCK_BYTES as u64) as usize + at;
+    (at + BLOCK_BYTES - into % BLOCK_BYTES).min(length)
 }
 
 /// Whether all bytes are zero. Stops at the first that is not.
@@ -61,15 +61,25 @@ mod tests {
         };
         let of = |piece: &[u8], offset| runs(piece, offset).collect::<Vec<_>>();
         assert_eq!(of(&[], 0), []);
-        assert_eq!(of(&piece(3 * BLOCK, &[]), 0), [Run::Zeros(0..3 * BLOCK)]);
+        assert_eq!(of(&piece(3 * BLOCK_BYTES, &[]), 0), [Run::Zeros(0..3 * BLOCK_BYTES)]);
         assert_eq!(
-            of(&piece(5 * BLOCK, &[BLOCK, 3 * BLOCK - 1]), 0),
-            [Run::Zeros(0..BLOCK), Run::Data(BLOCK..3 * BLOCK), Run::Zeros(3 * BLOCK..5 * BLOCK)]
+            of(&piece(5 * BLOCK_BYTES, &[BLOCK_BYTES, 3 * BLOCK_BYTES - 1]), 0),
+            [
+                Run::Zeros(0..BLOCK_BYTES),
+                Run::Data(BLOCK_BYTES..3 * BLOCK_BYTES),
+                Run::Zeros(3 * BLOCK_BYTES..5 * BLOCK_BYTES)
+            ]
         );
         // The first byte of the piece is the last of a block.
-        let shifted = of(&piece(2 * BLOCK, &[1]), BLOCK as u64 - 1);
-        assert_eq!(shifted, [Run::Zeros(0..1), Run::Data(1..BLOCK + 1), Run::Zeros(BLOCK + 1..2 * BLOCK)]);
-        assert_eq!(of(&piece(BLOCK + 5, &[0]), 0), [Run::Data(0..BLOCK), Run::Zeros(BLOCK..BLOCK + 5)]);
+        let shifted = of(&piece(2 * BLOCK_BYTES, &[1]), BLOCK_BYTES as u64 - 1);
+        assert_eq!(
+            shifted,
+            [Run::Zeros(0..1), Run::Data(1..BLOCK_BYTES + 1), Run::Zeros(BLOCK_BYTES + 1..2 * BLOCK_BYTES)]
+        );
+        assert_eq!(
+            of(&piece(BLOCK_BYTES + 5, &[0]), 0),
+            [Run::Data(0..BLOCK_BYTES), Run::Zeros(BLOCK_BYTES..BLOCK_BYTES + 5)]
+        );
         assert_eq!(of(&piece(9, &[8]), 0), [Run::Data(0..9)]);
     }
 }

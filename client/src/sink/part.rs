@@ -16,14 +16,14 @@ use gossamer_world::{File, World};
 use super::holes::{self, Run};
 use super::{FileSink, Held};
 use crate::Info;
-use crate::attributes::{is_not_kept, or_not_kept};
+use crate::attributes::{ignore_unsupported, is_unsupported};
 
 /// How often the client tries again if another process seems to have renamed the temporary file. Where inode numbers change from one
 /// look to the next, it seems so each time.
-const LOOKS: u32 = 8;
+const MAX_OPEN_ATTEMPTS: u32 = 8;
 
 /// The temporary file. The process that writes to it holds a lock, so that no two processes write to the same one.
-pub(super) struct Part {
+pub(super) struct PartFile {
     world: World,
     path: PathBuf,
     locked: fs::File,
@@ -38,7 +38,7 @@ pub(super) struct Part {
     stays: AtomicBool,
 }
 
-impl Drop for Part {
+impl Drop for PartFile {
     fn drop(&mut self) {
         if !self.stays.load(Ordering::Relaxed)
             && let Err(error) = self.world.files.remove(&self.path)
@@ -50,25 +50,26 @@ impl Drop for Part {
 
 /// Characters and bytes of a file's name that its temporary name begins with. The temporary name then has at most 123 bytes: encrypted
 /// file systems allow 143, others 255.
-const SHOWN: usize = 50;
-const SHOWN_BYTES: usize = 100;
+const MAX_PREFIX_CHARS: usize = 50;
+const MAX_PREFIX_BYTES: usize = 100;
 
 /// Cuts a long name, so that the temporary name is no longer than file systems allow.
-pub(super) fn shown(name: &OsStr) -> String {
+pub(super) fn name_prefix(name: &OsStr) -> String {
     let name = name.to_string_lossy();
     let ends = name.char_indices().map(|(at, letter)| at + letter.len_utf8());
-    let end = ends.take(SHOWN).take_while(|end| *end <= SHOWN_BYTES).last().unwrap_or_default();
+    let end =
+        ends.take(MAX_PREFIX_CHARS).take_while(|end| *end <= MAX_PREFIX_BYTES).last().unwrap_or_default();
     name[..end].to_owned()
 }
 
-impl Part {
+impl PartFile {
     /// Opens the temporary file that an earlier attempt left, or makes a new one. If another process is writing it, makes one with
     /// another name.
-    fn open(world: &World, target: &Path) -> io::Result<Part> {
+    fn open(world: &World, target: &Path) -> io::Result<PartFile> {
         let path = FileSink::part_of(target);
         // Content that will replace a private file must not be readable by others meanwhile.
         let mode = if target.exists() { 0o600 } else { 0o666 };
-        for _ in 0..LOOKS {
+        for _ in 0..MAX_OPEN_ATTEMPTS {
             let Some(locked) = lock(&path, mode)? else { break };
             let file = match world.files.open(&path, Mode::Write) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
@@ -76,36 +77,40 @@ impl Part {
             };
             // The process that had the lock before may have renamed or removed the file.
             if is_same(&locked, &path)? {
-                let mut part = Part::of(world, path, locked, file);
+                let mut part = PartFile::of(world, path, locked, file);
                 (part.before, part.is_known) = (part.file.len()?, true);
                 return Ok(part);
             }
         }
-        Part::private(world, target)
+        PartFile::private(world, target)
     }
 
     /// Makes a new temporary file after `before`, which held another version. A write to the old one may still be running on another
     /// thread. It must end in a file that nobody will see, not among the bytes of this version.
-    pub(super) fn open_after(world: &World, target: &Path, before: Option<Arc<Part>>) -> io::Result<Part> {
-        let Some(before) = before else { return Part::open(world, target) };
+    pub(super) fn open_after(
+        world: &World,
+        target: &Path,
+        before: Option<Arc<PartFile>>,
+    ) -> io::Result<PartFile> {
+        let Some(before) = before else { return PartFile::open(world, target) };
         before.stays.store(true, Ordering::Relaxed);
         world.files.remove(&before.path)?;
-        Part::private(world, target)
+        PartFile::private(world, target)
     }
 
     /// Makes a temporary file with a random name.
-    fn private(world: &World, target: &Path) -> io::Result<Part> {
-        let name = shown(target.file_name().unwrap_or_default());
+    fn private(world: &World, target: &Path) -> io::Result<PartFile> {
+        let name = name_prefix(target.file_name().unwrap_or_default());
         let path = target.with_file_name(format!(".{name}.{:016x}.part", world.random.number()));
         let mode = if target.exists() { 0o600 } else { 0o666 };
         let locked = OpenOptions::new().write(true).read(true).create_new(true).mode(mode).open(&path)?;
         let file = world.files.open(&path, Mode::Write)?;
-        Ok(Part::of(world, path, locked, file))
+        Ok(PartFile::of(world, path, locked, file))
     }
 
-    fn of(world: &World, path: PathBuf, locked: fs::File, file: Arc<dyn File>) -> Part {
+    fn of(world: &World, path: PathBuf, locked: fs::File, file: Arc<dyn File>) -> PartFile {
         let (world, stays) = (world.clone(), AtomicBool::new(false));
-        Part { world, path, locked, file, before: 0, has_length: false, is_known: false, stays }
+        PartFile { world, path, locked, file, before: 0, has_length: false, is_known: false, stays }
     }
 
     /// Prepares the file for `size` bytes.
@@ -176,7 +181,7 @@ impl Part {
         let may_read = (mode & 0o444) >> 2;
         let mode = if info.is_executable() { mode | may_read } else { mode & !0o111 };
         if mode != own {
-            or_not_kept(self.locked.set_permissions(fs::Permissions::from_mode(mode)))?;
+            ignore_unsupported(self.locked.set_permissions(fs::Permissions::from_mode(mode)))?;
         }
         info.modified().give(&self.locked)?;
         self.world.files.rename(&self.path, target)?;
@@ -187,7 +192,7 @@ impl Part {
     /// Syncs the file. If the file system cannot sync single files, syncs all of the file system.
     fn sync(&self) -> io::Result<()> {
         match self.file.sync_data() {
-            Err(error) if is_not_kept(&error) => sync_disk(&self.locked, &self.path),
+            Err(error) if is_unsupported(&error) => sync_disk(&self.locked, &self.path),
             synced => synced,
         }
     }
@@ -197,7 +202,7 @@ impl Part {
 /// returns no error.
 pub fn sync_disk(file: &fs::File, shown: &Path) -> io::Result<()> {
     match rustix::fs::syncfs(file).map_err(io::Error::from) {
-        Err(error) if is_not_kept(&error) => {
+        Err(error) if is_unsupported(&error) => {
             let path = shown.display();
             tracing::warn!(%path, %error, "this disk does not confirm that everything is written; unmount it before unplugging it");
             Ok(())
@@ -206,7 +211,7 @@ pub fn sync_disk(file: &fs::File, shown: &Path) -> io::Result<()> {
     }
 }
 
-impl Held for Part {
+impl Held for PartFile {
     fn read(&self, offset: u64, length: usize) -> io::Result<Bytes> {
         let mut piece = vec![0; length];
         self.file.read_exact_at(&mut piece, offset)?;

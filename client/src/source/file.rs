@@ -18,14 +18,14 @@ use crate::Attributes;
 /// A regular file that must not change while it is read. A small one is read completely when it is opened, so later changes do
 /// not matter.
 pub struct FileSource {
-    opened: Arc<Opened>,
+    opened: Arc<OpenFile>,
     /// The whole content of a small file.
     content: Option<Bytes>,
     blocking: Blocking,
     offset: u64,
 }
 
-struct Opened {
+struct OpenFile {
     file: File,
     path: PathBuf,
     identity: Identity,
@@ -70,7 +70,7 @@ impl FileSource {
                 return Err(io::Error::new(io::ErrorKind::InvalidInput, why));
             }
             let (identity, attributes) = (Identity::of(&metadata), Attributes::of(&metadata));
-            let opened = Opened { file, path, identity, attributes };
+            let opened = OpenFile { file, path, identity, attributes };
             let is_small = metadata.len() <= INLINE_BYTES as u64;
             // If this fails, the read is repeated when the content is requested, and the error is returned then.
             let content = is_small.then(|| opened.read(0, metadata.len() as usize).ok()).flatten();
@@ -91,7 +91,7 @@ impl FileSource {
     }
 }
 
-impl Opened {
+impl OpenFile {
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, SourceError> {
         let read = read_new(&self.file, length, offset);
         // The metadata is read after the content, so that a change during the read shows.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use gossamer_proto::limits::TOPIC_MESSAGE_BYTES;
 use gossamer_proto::typed::for_shell;
 
-use super::FILES;
+use super::FILES_PREFIX;
 use crate::{DescribeError, Kind};
 
 /// How errors name publishing.
@@ -34,7 +34,7 @@ pub enum TopicsError {
     /// The key of this client lacks a right.
     #[error(
         "this key may not {what} {topic}. The token can grant it: gossamer key grant NAME {}",
-        granting(what, topic)
+        grant_option(what, topic)
     )]
     Refused {
         /// What it may not do.
@@ -58,8 +58,8 @@ pub enum TopicsError {
 }
 
 /// The option that grants this. Files are topics, too, but for them the rights to files count.
-fn granting(what: &str, topic: &str) -> String {
-    match topic.strip_prefix(FILES) {
+fn grant_option(what: &str, topic: &str) -> String {
+    match topic.strip_prefix(FILES_PREFIX) {
         Some(_) if what == PUBLISH => "--write FOLDER/".to_owned(),
         Some(_) => "--read FOLDER/".to_owned(),
         None => format!("--topics {}", for_shell(topic)),

@@ -9,7 +9,7 @@ use gossamer_proto::limits::TOPIC_KEPT_BYTES;
 use super::message::{FROM, Message};
 
 /// Memory of the messages that wait for the caller: all that brokers keep may arrive while another filter is added.
-const WAITING_BYTES: usize = TOPIC_KEPT_BYTES;
+const MAX_WAITING_BYTES: usize = TOPIC_KEPT_BYTES;
 
 #[derive(Default)]
 pub(super) struct Inbox {
@@ -66,7 +66,7 @@ impl Inbox {
     fn keep(&mut self, message: Message) {
         self.waiting_bytes += message.bytes();
         self.waiting.push_back(message);
-        while self.waiting_bytes > WAITING_BYTES {
+        while self.waiting_bytes > MAX_WAITING_BYTES {
             let Some(oldest) = self.pop() else { return };
             let Some(next) = self.waiting.front_mut() else { return };
             next.lost = next.lost.saturating_add(oldest.lost).saturating_add(1);

@@ -10,18 +10,18 @@ use gossamer_world::Stream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, timeout};
 
-use super::{FILES, REFUSALS, TopicsError};
+use super::{FILES_PREFIX, FIRST_FAILURE_CODE, TopicsError};
 
 /// A broker that is silent for this long gets a ping. If it stays silent for as long again, the connection counts as lost.
-const SILENCE: Duration = Duration::from_secs(2);
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a broker that stores a file may leave a ping unanswered: it reads nothing until the file is stored, and gives up after half a
 /// minute.
-const STORING: Duration = Duration::from_secs(40);
+const STORE_TIMEOUT: Duration = Duration::from_secs(40);
 /// The keep-alive that the broker is told, in seconds. If it hears nothing for one and a half times as long, the machine of this client has
 /// vanished, and its place is free again.
 const KEEP_ALIVE_S: u16 = 60;
 /// How long a broker may take to let this client in, or to take what is sent.
-const ANSWER: Duration = Duration::from_secs(5);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct Link {
     stream: Stream,
@@ -29,7 +29,7 @@ pub(super) struct Link {
     /// Encoded packets that are still to be sent. If a call is cancelled, the next one sends the rest.
     leaving: BytesMut,
     /// When the last packet was encoded.
-    said_at: Instant,
+    enqueued_at: Instant,
     /// Whether the broker has yet to answer a ping.
     is_asked: bool,
     /// Whether it has yet to answer a message that is stored as a file.
@@ -39,14 +39,14 @@ pub(super) struct Link {
 impl Link {
     /// Signs in to the broker at the other end. Returns the connection and the broker's answer.
     pub(super) async fn open(stream: Stream, connect: Connect) -> Result<(Link, ConnAck), TopicsError> {
-        let (arrived, leaving, said_at) = (BytesMut::new(), BytesMut::new(), Instant::now());
-        let mut link = Link { stream, arrived, leaving, said_at, is_asked: false, is_storing: false };
-        link.say(&Packet::Connect(Box::new(Connect { keep_alive: KEEP_ALIVE_S, ..connect })));
-        let answer = timeout(ANSWER, link.next()).await;
+        let (arrived, leaving, enqueued_at) = (BytesMut::new(), BytesMut::new(), Instant::now());
+        let mut link = Link { stream, arrived, leaving, enqueued_at, is_asked: false, is_storing: false };
+        link.enqueue(&Packet::Connect(Box::new(Connect { keep_alive: KEEP_ALIVE_S, ..connect })));
+        let answer = timeout(ANSWER_TIMEOUT, link.next()).await;
         let unavailable = |why: &str| TopicsError::Unavailable(why.to_owned());
         let answer = answer.map_err(|_| unavailable("the broker does not answer"))?;
         let Some(Packet::ConnAck(ack)) = answer else { return Err(unavailable("it has no broker")) };
-        if ack.reason >= REFUSALS {
+        if ack.reason >= FIRST_FAILURE_CODE {
             let why = format!("the broker refuses this client, reason {:#x}", ack.reason);
             return Err(TopicsError::Unavailable(why));
         }
@@ -54,29 +54,30 @@ impl Link {
     }
 
     /// Queues a packet, which the next call of [`Link::next`] sends.
-    pub(super) fn say(&mut self, packet: &Packet) {
-        self.is_storing |= matches!(packet, Packet::Publish(publish) if publish.topic.starts_with(FILES));
+    pub(super) fn enqueue(&mut self, packet: &Packet) {
+        self.is_storing |=
+            matches!(packet, Packet::Publish(publish) if publish.topic.starts_with(FILES_PREFIX));
         encode(packet, Version::V5, &mut self.leaving);
-        self.said_at = Instant::now();
+        self.enqueued_at = Instant::now();
     }
 
     fn ping(&mut self) {
         self.is_asked = true;
-        self.say(&Packet::PingReq);
+        self.enqueue(&Packet::PingReq);
     }
 
     /// Sends all queued packets, and returns the next one that arrives; `None` if the connection is lost.
     pub(super) async fn next(&mut self) -> Option<Packet> {
         loop {
             // Messages of QoS 0 get no answer. The broker would not hear from a client that gets one after the other.
-            if self.said_at.elapsed() >= Duration::from_secs(KEEP_ALIVE_S.into()) / 2 {
+            if self.enqueued_at.elapsed() >= Duration::from_secs(KEEP_ALIVE_S.into()) / 2 {
                 self.ping();
             }
             while !self.leaving.is_empty() {
-                timeout(ANSWER, self.stream.write_buf(&mut self.leaving)).await.ok()?.ok()?;
+                timeout(ANSWER_TIMEOUT, self.stream.write_buf(&mut self.leaving)).await.ok()?.ok()?;
             }
-            timeout(ANSWER, self.stream.flush()).await.ok()?.ok()?;
-            let silence = if self.is_asked && self.is_storing { STORING } else { SILENCE };
+            timeout(ANSWER_TIMEOUT, self.stream.flush()).await.ok()?.ok()?;
+            let silence = if self.is_asked && self.is_storing { STORE_TIMEOUT } else { SILENCE_TIMEOUT };
             match decode(&mut self.arrived, Version::V5, 2 * TOPIC_PACKET_BYTES) {
                 Ok(Some(Packet::PingResp)) => self.is_asked = false,
                 Ok(Some(packet)) => {
@@ -134,16 +135,16 @@ mod tests {
     impl Connection for Stuck {}
 
     fn link(stream: impl Connection) -> Link {
-        let (arrived, leaving, said_at) = (BytesMut::new(), BytesMut::new(), Instant::now());
-        Link { stream: Box::new(stream), arrived, leaving, said_at, is_asked: false, is_storing: false }
+        let (arrived, leaving, enqueued_at) = (BytesMut::new(), BytesMut::new(), Instant::now());
+        Link { stream: Box::new(stream), arrived, leaving, enqueued_at, is_asked: false, is_storing: false }
     }
 
     /// A connection counts as lost if the broker does not take what is sent. The clock of this test jumps to the next deadline.
     #[tokio::test(start_paused = true)]
     async fn broker_takes_nothing() {
         let mut link = link(Stuck);
-        link.say(&Packet::PingReq);
-        assert!(matches!(timeout(ANSWER * 2, link.next()).await, Ok(None)));
+        link.enqueue(&Packet::PingReq);
+        assert!(matches!(timeout(ANSWER_TIMEOUT * 2, link.next()).await, Ok(None)));
     }
 
     /// The broker hears from a client that gets messages all the time and has to answer none of them.
@@ -160,7 +161,7 @@ mod tests {
             sleep(Duration::from_secs(1)).await;
         }
         let mut heard = BytesMut::new();
-        timeout(ANSWER, broker.read_buf(&mut heard)).await.unwrap().unwrap();
+        timeout(ANSWER_TIMEOUT, broker.read_buf(&mut heard)).await.unwrap().unwrap();
         assert_eq!(decode(&mut heard, Version::V5, TOPIC_PACKET_BYTES), Ok(Some(Packet::PingReq)));
     }
 
@@ -171,7 +172,7 @@ mod tests {
             let (here, mut broker) = duplex(4096);
             let mut link = link(here);
             let topic = topic.to_owned();
-            link.say(&Packet::Publish(Box::new(Publish {
+            link.enqueue(&Packet::Publish(Box::new(Publish {
                 id: 1,
                 qos: Qos::Least,
                 topic,

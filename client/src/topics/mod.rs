@@ -35,15 +35,15 @@ pub use error::TopicsError;
 pub use message::{FROM, Message};
 
 /// How long a broker keeps the session while this client looks for another one, in seconds.
-const SESSION_S: u32 = 60;
+const SESSION_EXPIRY_S: u32 = 60;
 /// First pause between two attempts. Each further one is twice as long.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
 /// Longest pause.
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 /// From this reason code on, something has failed.
-const REFUSALS: u8 = 0x80;
+const FIRST_FAILURE_CODE: u8 = 0x80;
 /// The topics of files begin with this. A message that is published there is stored.
-const FILES: &str = "$files/";
+const FILES_PREFIX: &str = "$files/";
 
 /// A client with subscriptions.
 pub struct Topics {
@@ -164,9 +164,9 @@ impl Topics {
     async fn ask(&mut self, id: u16, mut packet: Packet) -> Result<Vec<u8>, TopicsError> {
         let deadline = Instant::now() + self.patience;
         loop {
-            let connected = self.connected(Some(deadline)).await;
-            connected.map_err(|why| given_up(&packet, why, self.patience))?;
-            self.say(&packet);
+            let connected = self.ensure_connected(Some(deadline)).await;
+            connected.map_err(|why| give_up_error(&packet, why, self.patience))?;
+            self.enqueue(&packet);
             if let Some(reasons) = self.answer(id).await? {
                 return Ok(reasons);
             }
@@ -175,7 +175,7 @@ impl Topics {
             }
             if Instant::now() >= deadline {
                 let why = TopicsError::Unavailable("the broker does not answer".to_owned());
-                return Err(given_up(&packet, why, self.patience));
+                return Err(give_up_error(&packet, why, self.patience));
             }
         }
     }
@@ -201,7 +201,7 @@ impl Topics {
         match packet {
             Packet::Publish(publish) => {
                 if publish.qos == Qos::Least {
-                    self.say(&Packet::Ack(Step::Acknowledged, Ack::new(publish.id, 0)));
+                    self.enqueue(&Packet::Ack(Step::Acknowledged, Ack::new(publish.id, 0)));
                 }
                 self.inbox.take(*publish);
             }
@@ -227,7 +227,7 @@ impl Topics {
     /// The next packet; `None` if the connection is lost.
     async fn packet(&mut self) -> Result<Option<Packet>, TopicsError> {
         let deadline = (!self.has_begun).then(|| Instant::now() + self.patience);
-        self.connected(deadline).await?;
+        self.ensure_connected(deadline).await?;
         let Some(link) = &mut self.link else { return Ok(None) };
         match link.next().await {
             Some(packet) => Ok(Some(packet)),
@@ -238,9 +238,9 @@ impl Topics {
         }
     }
 
-    fn say(&mut self, packet: &Packet) {
+    fn enqueue(&mut self, packet: &Packet) {
         if let Some(link) = &mut self.link {
-            link.say(packet);
+            link.enqueue(packet);
         }
     }
 
@@ -250,7 +250,7 @@ impl Topics {
     }
 
     /// Makes sure that there is a connection. Without a deadline, this waits as long as it takes, unless the cluster refuses this client.
-    async fn connected(&mut self, deadline: Option<Instant>) -> Result<(), TopicsError> {
+    async fn ensure_connected(&mut self, deadline: Option<Instant>) -> Result<(), TopicsError> {
         while self.link.is_none() {
             match self.connect().await {
                 Ok(link) => (self.link, self.has_begun, self.pause) = (Some(link), true, PAUSE_MIN),
@@ -270,7 +270,7 @@ impl Topics {
 
     async fn connect(&mut self) -> Result<Link, TopicsError> {
         let stream = self.brokers.connect().await?;
-        let session_s = if self.subscribes { SESSION_S } else { 0 };
+        let session_s = if self.subscribes { SESSION_EXPIRY_S } else { 0 };
         let properties = Properties::default().with_number(Key::SessionExpiry, session_s);
         let client = self.name.clone();
         let connect = Connect { client, is_clean: !self.has_begun, properties, ..Connect::default() };
@@ -280,7 +280,7 @@ impl Topics {
             if !ack.is_present {
                 self.inbox.miss();
             }
-            link.say(&Packet::Subscribe(self.repeat()));
+            link.enqueue(&Packet::Subscribe(self.repeat()));
         }
         Ok(link)
     }
@@ -299,7 +299,7 @@ fn wish() -> Wish {
 }
 
 /// The error for a packet that is given up. If it is a message that was sent before, subscribers may get it.
-fn given_up(packet: &Packet, why: TopicsError, waited: Duration) -> TopicsError {
+fn give_up_error(packet: &Packet, why: TopicsError, waited: Duration) -> TopicsError {
     match (packet, why) {
         (Packet::Publish(publish), TopicsError::Unavailable(_)) if publish.is_again => {
             TopicsError::Unconfirmed { topic: publish.topic.clone(), waited }
@@ -311,7 +311,7 @@ fn given_up(packet: &Packet, why: TopicsError, waited: Duration) -> TopicsError 
 /// Whether the broker has done what it was asked for. `reasons` is its answer.
 fn check(what: &'static str, topic: &str, reasons: &[u8]) -> Result<(), TopicsError> {
     let topic = topic.to_owned();
-    match reasons.iter().copied().find(|reason| *reason >= REFUSALS) {
+    match reasons.iter().copied().find(|reason| *reason >= FIRST_FAILURE_CODE) {
         None => Ok(()),
         Some(reason::NOT_AUTHORIZED) => Err(TopicsError::Refused { what, topic }),
         Some(reason) => Err(TopicsError::Rejected { what, topic, reason }),

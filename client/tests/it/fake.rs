@@ -27,13 +27,13 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Response, Status, Streaming};
 
-use state::State;
-pub(crate) use state::Trick;
+use state::ClusterState;
+pub(crate) use state::CommitFault;
 
 /// The queue server's address and the state that it shares with the nodes' data ports.
 #[derive(Clone)]
 pub(crate) struct Fake {
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<ClusterState>>,
     pub(crate) queue: String,
     /// The delay before each answer of this queue server to a task.
     slowness: Duration,
@@ -53,17 +53,17 @@ impl Fake {
 
     /// Adds a queue server to the same cluster that delays each answer to a task by this much.
     pub(crate) async fn queue_server(&self, slowness: Duration) -> Self {
-        let door = bind(&World::real()).await;
-        let fake = Fake { queue: door.addr().to_string(), slowness, ..self.clone() };
+        let port = bind(&World::real()).await;
+        let fake = Fake { queue: port.addr().to_string(), slowness, ..self.clone() };
         tokio::spawn(
             server(KEEP_ALIVE)
                 .add_service(DoorServer::new(fake.clone()))
-                .serve_with_incoming(door.incoming()),
+                .serve_with_incoming(port.incoming()),
         );
         fake
     }
 
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, ClusterState> {
         self.state.lock().unwrap()
     }
 
@@ -82,7 +82,7 @@ impl Fake {
     }
 
     /// The number of requests for this queue that reached this queue server.
-    pub(crate) fn had(&self, queue: v1::Queue) -> usize {
+    pub(crate) fn requests_for(&self, queue: v1::Queue) -> usize {
         self.state().requests.get(&(self.queue.clone(), queue)).copied().unwrap_or_default()
     }
 

@@ -95,13 +95,13 @@ async fn quicker_queue_server() {
     let client = Fake::client_of(&[&slow, &quick]);
     client.put_bytes("a", content(1), PutOptions::default()).await.unwrap();
     // The next comparison starts a second after the previous one, which has ended long before.
-    while quick.had(Queue::Unspecified) < 2 {
+    while quick.requests_for(Queue::Unspecified) < 2 {
         client.stat("a").await.unwrap();
     }
-    assert_eq!(quick.had(Queue::ReadQueue), 0, "it went to one without a leader");
+    assert_eq!(quick.requests_for(Queue::ReadQueue), 0, "it went to one without a leader");
     quick.state().heard = led();
-    while quick.had(Queue::ReadQueue) == 0 {
-        assert!(quick.had(Queue::Unspecified) < 20, "it stays with the slow one");
+    while quick.requests_for(Queue::ReadQueue) == 0 {
+        assert!(quick.requests_for(Queue::Unspecified) < 20, "it stays with the slow one");
         client.stat("a").await.unwrap();
     }
 }
@@ -116,12 +116,12 @@ async fn equal_queue_servers() {
     let [first, second] = [fake.queue_server(first).await, fake.queue_server(second).await];
     let client = Fake::client_of(&[&first, &second]);
     client.put_bytes("a", content(1), PutOptions::default()).await.unwrap();
-    while second.had(Queue::ReadQueue) == 0 {
+    while second.requests_for(Queue::ReadQueue) == 0 {
         client.stat("a").await.unwrap();
     }
-    let (before, compared) = (first.had(Queue::ReadQueue), first.had(Queue::Unspecified));
-    while first.had(Queue::Unspecified) < compared + 3 {
+    let (before, compared) = (first.requests_for(Queue::ReadQueue), first.requests_for(Queue::Unspecified));
+    while first.requests_for(Queue::Unspecified) < compared + 3 {
         client.stat("a").await.unwrap();
     }
-    assert_eq!(first.had(Queue::ReadQueue), before, "it went back");
+    assert_eq!(first.requests_for(Queue::ReadQueue), before, "it went back");
 }

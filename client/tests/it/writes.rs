@@ -13,7 +13,7 @@ use gossamer_proto::v1::{Code, Failure};
 use gossamer_world::network::BoxFuture;
 use tokio::io::AsyncWriteExt;
 
-use crate::fake::{Fake, Trick};
+use crate::fake::{CommitFault, Fake};
 
 const MIB: usize = 1 << 20;
 
@@ -64,7 +64,7 @@ async fn same_operation_again() {
     let stored = client.put_bytes("a", content(9), PutOptions::default()).await.unwrap();
     assert_eq!((stored.name.as_str(), stored.version), ("files/a", 1));
     // This commit is applied, but its answer is lost. Its condition is not checked again when it is repeated.
-    fake.state().tricks.push_back(Trick::AppliedUnknown);
+    fake.state().commit_faults.push_back(CommitFault::AppliedUnknown);
     let if_absent = PutOptions { condition: Some(Condition::IfAbsent), ..PutOptions::default() };
     let stored = client.put_bytes("b", content(3 * MIB), if_absent).await.unwrap();
     assert_eq!((stored.version, fake.state().version), (2, 2));
@@ -88,7 +88,7 @@ async fn too_old() {
         assert!(operations.len() == 2 && operations[0] != operations[1], "{operations:?}");
     }
     fake.state().failures.push_back(old.clone());
-    fake.state().tricks.push_back(Trick::TooOld);
+    fake.state().commit_faults.push_back(CommitFault::TooOld);
     for (name, length) in [(1, 9), (2, 3 * MIB)] {
         let options = ObjectOptions { operation: Some([name; 16]), ..ObjectOptions::default() };
         client.put_object(&format!("abc/{name}"), BytesSource::new(content(length)), options).await.unwrap();
@@ -177,14 +177,14 @@ async fn missing_at_commit() {
     let fake = Fake::start().await;
     let client = fake.client();
     let bytes = content(5 * MIB + 5);
-    fake.state().tricks.push_back(Trick::LostChunks);
+    fake.state().commit_faults.push_back(CommitFault::LostChunks);
     // Spawned as a task to prove that the future is `Send`.
     let (put, content) = (client.clone(), bytes.clone());
     let put = tokio::spawn(async move { put.put_bytes("a", content, PutOptions::default()).await });
     let stored = put.await.unwrap().unwrap();
     assert_eq!(stored.sent_bytes, 2 * bytes.len() as u64);
     assert!(client.get_bytes("a", 1 << 30).await.unwrap().1 == bytes);
-    fake.state().tricks.push_back(Trick::LostChunks);
+    fake.state().commit_faults.push_back(CommitFault::LostChunks);
     let error =
         client.put("b", StreamSource::new(&bytes[..]), PutOptions::default(), &Silent).await.unwrap_err();
     assert!(matches!(error, PutError::Stream { .. }), "{error}");
@@ -197,7 +197,7 @@ async fn doubt() {
     let fake = Fake::start().await;
     let client = fake.client();
     let bytes = content(2 * MIB);
-    let lose = |fake: &Fake| fake.state().tricks.push_back(Trick::LostInDoubt);
+    let lose = |fake: &Fake| fake.state().commit_faults.push_back(CommitFault::LostInDoubt);
     lose(&fake);
     client.put_bytes("a", bytes.clone(), PutOptions::default()).await.unwrap();
     {
@@ -286,7 +286,7 @@ async fn long_lists() {
     let client = fake.client();
     let chunks: Vec<Bytes> = (0..3).map(|at| content(3 * MIB).slice(at * MIB..(at + 1) * MIB)).collect();
     let source = Repeated { chunks: chunks.clone(), at: 0, end: 1026 };
-    fake.state().tricks.push_back(Trick::LostChunks);
+    fake.state().commit_faults.push_back(CommitFault::LostChunks);
     let stored = client.put("long", source, PutOptions::default(), &Silent).await.unwrap();
     assert_eq!(stored.size, 1026 << 20);
     let record = fake.state().files["files/long"].clone();

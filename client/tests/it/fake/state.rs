@@ -12,7 +12,7 @@ use prost::Message;
 
 /// What happens to the next commit.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Trick {
+pub(crate) enum CommitFault {
     /// It is applied, but answered as unknown.
     AppliedUnknown,
     /// The node is no longer the leader, and has lost all its chunks.
@@ -26,7 +26,7 @@ pub(crate) enum Trick {
 
 /// The content of the cluster, and its faults.
 #[derive(Default)]
-pub(crate) struct State {
+pub(crate) struct ClusterState {
     pub(crate) files: BTreeMap<String, v1::FileRecord>,
     pub(crate) inline: BTreeMap<String, Bytes>,
     pub(crate) chunks: BTreeMap<Hash, Bytes>,
@@ -34,7 +34,7 @@ pub(crate) struct State {
     pub(crate) version: u64,
     /// Failures with which to answer the next tasks of the leader queue, in place of performing them.
     pub(crate) failures: VecDeque<Failure>,
-    pub(crate) tricks: VecDeque<Trick>,
+    pub(crate) commit_faults: VecDeque<CommitFault>,
     /// The next answer says that an earlier delivery was lost.
     pub(crate) in_doubt: bool,
     /// The next upload breaks off after this many chunks.
@@ -72,7 +72,7 @@ pub(crate) struct State {
     turn: usize,
 }
 
-impl State {
+impl ClusterState {
     pub(super) fn is_forbidden(&self) -> bool {
         self.opened.len() < self.forbidden_until
     }
@@ -140,16 +140,16 @@ impl State {
             task::Kind::OpenWrite(open) => self.open(open)?,
             task::Kind::Put(put) => self.put(put)?,
             task::Kind::CommitWrite(commit) => {
-                let trick = self.tricks.pop_front();
-                if trick == Some(Trick::TooOld) {
+                let fault = self.commit_faults.pop_front();
+                if fault == Some(CommitFault::TooOld) {
                     return Err(Failure::new(Code::Expired, "too old"));
                 }
-                if matches!(trick, Some(Trick::LostChunks | Trick::LostInDoubt)) {
+                if matches!(fault, Some(CommitFault::LostChunks | CommitFault::LostInDoubt)) {
                     self.chunks.clear();
                 }
-                self.in_doubt = trick == Some(Trick::LostInDoubt);
+                self.in_doubt = fault == Some(CommitFault::LostInDoubt);
                 let written = self.commit(commit)?;
-                if trick == Some(Trick::AppliedUnknown) {
+                if fault == Some(CommitFault::AppliedUnknown) {
                     self.remember(operation, &written);
                     return Err(Failure::new(Code::Unknown, "the leader died"));
                 }
