@@ -43,7 +43,7 @@ impl Access {
 
     /// Makes these the credentials of a member. The token comes first: a machine that was struck cannot come back with the former one.
     pub fn take(&self, credentials: &Credentials) {
-        let _turn = credentials.turn();
+        let _guard = credentials.update_lock();
         let before = credentials.token();
         if let Some(current) = self.tokens(&before).into_iter().next().filter(|current| *current != before) {
             credentials.replace_token(current);

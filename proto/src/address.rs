@@ -21,7 +21,7 @@ use crate::typed::{is_around, is_blank, narrow};
 pub const QUEUE_PORT: u16 = 4068;
 
 /// The host if only a port was typed.
-const HERE: Host = Host::Ip(IpAddr::V4(Ipv4Addr::LOCALHOST));
+const LOOPBACK: Host = Host::Ip(IpAddr::V4(Ipv4Addr::LOCALHOST));
 
 /// Makes `host:port` to connect to. The address for all interfaces (`0.0.0.0`, as a server prints it) and a port alone
 /// mean this machine.
@@ -39,7 +39,7 @@ pub fn reached_at(typed: &str, usual: u16) -> Result<String, AddressError> {
     }
     match port.unwrap_or(usual) {
         0 => Err(AddressError::PortZero),
-        port => Ok(format!("{}:{port}", host.map_or(HERE, Host::reached))),
+        port => Ok(format!("{}:{port}", host.map_or(LOOPBACK, Host::reached))),
     }
 }
 

@@ -14,10 +14,10 @@ use crate::machine_key::PublicKey;
 
 /// The open connections of a process. Clones share them.
 #[derive(Clone, Default)]
-pub(crate) struct Admissions(Arc<Mutex<Open>>);
+pub(crate) struct Admissions(Arc<Mutex<OpenConnections>>);
 
 #[derive(Default)]
-struct Open {
+struct OpenConnections {
     /// Number of the next connection.
     next: u64,
     /// By the machine's key, if it has shown one, and the connection's number.
@@ -26,7 +26,7 @@ struct Open {
 
 /// What a connection was admitted for.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Ground {
+pub(crate) enum AdmittedAs {
     /// The cluster's token, or the key of a machine.
     #[default]
     Member,
@@ -37,7 +37,7 @@ pub(crate) enum Ground {
 /// Tells the tasks that read and write on a connection that it has ended.
 #[derive(Default)]
 struct Revocation {
-    ground: Ground,
+    admitted_as: AdmittedAs,
     is_revoked: AtomicBool,
     /// Set once the token that was proven has been replaced. No timer is needed: the connection fails when it is next used.
     expires: OnceLock<Instant>,
@@ -47,13 +47,13 @@ struct Revocation {
 
 impl Admissions {
     /// Admits a connection to the machine with this key.
-    pub(crate) fn admit(&self, key: Option<PublicKey>, ground: Ground) -> Admission {
-        let revocation = Arc::new(Revocation { ground, ..Revocation::default() });
+    pub(crate) fn admit(&self, key: Option<PublicKey>, admitted_as: AdmittedAs) -> Admission {
+        let revocation = Arc::new(Revocation { admitted_as, ..Revocation::default() });
         let mut open = self.open();
-        let place = (key, open.next);
+        let id = (key, open.next);
         open.next += 1;
-        open.connections.insert(place, revocation.clone());
-        Admission { all: self.clone(), place, revocation }
+        open.connections.insert(id, revocation.clone());
+        Admission { all: self.clone(), id, revocation }
     }
 
     /// Ends all connections to this machine.
@@ -70,13 +70,14 @@ impl Admissions {
     /// Lets the connections of members end at this time, unless they end sooner or lead to one of these `machines`.
     pub(crate) fn expire(&self, at: Instant, machines: &BTreeSet<PublicKey>) {
         for ((key, _), revocation) in &self.open().connections {
-            if revocation.ground == Ground::Member && key.is_none_or(|key| !machines.contains(&key)) {
+            if revocation.admitted_as == AdmittedAs::Member && key.is_none_or(|key| !machines.contains(&key))
+            {
                 revocation.expires.get_or_init(|| at);
             }
         }
     }
 
-    fn open(&self) -> MutexGuard<'_, Open> {
+    fn open(&self) -> MutexGuard<'_, OpenConnections> {
         self.0.lock().expect("nothing panics while holding it")
     }
 }
@@ -84,7 +85,7 @@ impl Admissions {
 /// The permission for one connection, which belongs to it.
 pub(crate) struct Admission {
     all: Admissions,
-    place: (Option<PublicKey>, u64),
+    id: (Option<PublicKey>, u64),
     revocation: Arc<Revocation>,
 }
 
@@ -116,6 +117,6 @@ impl Admission {
 
 impl Drop for Admission {
     fn drop(&mut self) {
-        self.all.open().connections.remove(&self.place);
+        self.all.open().connections.remove(&self.id);
     }
 }

@@ -10,17 +10,17 @@ use tokio::time::Instant;
 use crate::channel::{Channels, ConnectError};
 
 /// How long a connection is kept for its first request. The server may have closed an older one.
-const FRESH: Duration = Duration::from_millis(100);
+const MAX_AGE: Duration = Duration::from_millis(100);
 
 /// The connection, the address that it leads to, and when it was made.
 #[derive(Default)]
-pub(crate) struct Ahead(Mutex<Option<(String, Instant, Stream)>>);
+pub(crate) struct EarlyConnection(Mutex<Option<(String, Instant, Stream)>>);
 
-impl Ahead {
+impl EarlyConnection {
     /// Keeps a connection, unless there is one that was made just before.
     pub(crate) fn keep(&self, addr: &str, stream: Stream) {
         let mut kept = self.kept();
-        if kept.as_ref().is_none_or(|(_, made, _)| made.elapsed() >= FRESH) {
+        if kept.as_ref().is_none_or(|(_, made, _)| made.elapsed() >= MAX_AGE) {
             *kept = Some((addr.to_owned(), Instant::now(), stream));
         }
     }
@@ -28,7 +28,7 @@ impl Ahead {
     /// Takes the connection, if it leads to `addr`.
     pub(crate) fn take(&self, addr: &str) -> Option<Stream> {
         let (_, made, stream) = self.kept().take_if(|(to, ..)| to == addr)?;
-        (made.elapsed() < FRESH).then_some(stream)
+        (made.elapsed() < MAX_AGE).then_some(stream)
     }
 
     fn kept(&self) -> MutexGuard<'_, Option<(String, Instant, Stream)>> {

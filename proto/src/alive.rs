@@ -24,16 +24,16 @@ use crate::limits::{KEEP_ALIVE, KEEP_ALIVE_ANSWER, STALL};
 use crate::listener::Origin;
 
 /// How long hyper waits for an answer to its PING. This is so long that hyper never closes a connection for it.
-pub(crate) const HYPER_WAITS: Duration = Duration::from_secs(24 * 3600);
+pub(crate) const HYPER_PING_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
 /// A connection that fails with `TimedOut` when the other side is silent. One task has to read and write, as in hyper, because only
 /// the last task that polled is woken for the next check.
-pub struct Alive<Who = ()> {
+pub struct Alive<Peer = ()> {
     stream: Stream,
     /// The other end, for handlers that need to know it.
-    who: Who,
+    peer: Peer,
     questions: Questions,
-    pace: Pace,
+    schedule: CheckSchedule,
     /// Bytes written so far.
     written: u64,
     /// Value of `written` at the end of the question that is not answered yet.
@@ -54,24 +54,24 @@ enum Questions {
 }
 
 /// How often a connection is checked while an answer or room for a write is awaited.
-struct Pace {
-    look: Duration,
+struct CheckSchedule {
+    interval: Duration,
     /// Number of checks in a row without movement that end a connection after a question.
-    looks: u32,
+    checks: u32,
     /// Number of checks in a row without movement that end a connection on which nothing can be written, not even a question.
     blocked: u32,
 }
 
-impl Pace {
-    const fn new(looks: u32, answer: Duration, silence: Duration) -> Self {
-        let look = answer.as_millis() / looks as u128;
-        let blocked = (silence.as_millis() + answer.as_millis()) / look;
-        Pace { look: Duration::from_millis(look as u64), looks, blocked: blocked as u32 }
+impl CheckSchedule {
+    const fn new(checks: u32, answer: Duration, silence: Duration) -> Self {
+        let interval = answer.as_millis() / checks as u128;
+        let blocked = (silence.as_millis() + answer.as_millis()) / interval;
+        CheckSchedule { interval: Duration::from_millis(interval as u64), checks, blocked: blocked as u32 }
     }
 }
 
-const GRPC: Pace = Pace::new(7, KEEP_ALIVE_ANSWER, KEEP_ALIVE);
-const DATA: Pace = Pace::new(10, STALL, Duration::ZERO);
+const GRPC_SCHEDULE: CheckSchedule = CheckSchedule::new(7, KEEP_ALIVE_ANSWER, KEEP_ALIVE);
+const DATA_SCHEDULE: CheckSchedule = CheckSchedule::new(10, STALL, Duration::ZERO);
 
 /// The checks of a connection on which something is awaited.
 struct Watch {
@@ -88,12 +88,12 @@ impl Alive {
     /// A gRPC connection, on the side that connected.
     pub(crate) fn grpc_client(stream: Stream) -> Self {
         let pings = Questions::Pings(Frames::after(PREFACE_BYTES), Frames::after(0));
-        Alive::new(stream, (), pings, GRPC)
+        Alive::new(stream, (), pings, GRPC_SCHEDULE)
     }
 
     /// An HTTP/1.1 connection, on the side that sends requests.
     pub(crate) fn data_client(stream: Stream) -> Self {
-        Alive::new(stream, (), Questions::Requests, DATA)
+        Alive::new(stream, (), Questions::Requests, DATA_SCHEDULE)
     }
 }
 
@@ -101,29 +101,39 @@ impl Alive<Origin> {
     /// A gRPC connection, on the side that accepted it.
     pub(crate) fn grpc_server(stream: Stream, from: Origin) -> Self {
         let pings = Questions::Pings(Frames::after(0), Frames::after(PREFACE_BYTES));
-        Alive::new(stream, from, pings, GRPC)
+        Alive::new(stream, from, pings, GRPC_SCHEDULE)
     }
 }
 
 impl Connected for Alive<Origin> {
     type ConnectInfo = Origin;
     fn connect_info(&self) -> Origin {
-        self.who
+        self.peer
     }
 }
 
-impl<Who> Alive<Who> {
-    fn new(stream: Stream, who: Who, questions: Questions, pace: Pace) -> Self {
+impl<Peer> Alive<Peer> {
+    fn new(stream: Stream, peer: Peer, questions: Questions, schedule: CheckSchedule) -> Self {
         let (written, asked, watch) = (0, None, None);
-        Alive { stream, who, questions, pace, written, asked, is_blocked: false, has_heard: false, watch }
+        Alive {
+            stream,
+            peer,
+            questions,
+            schedule,
+            written,
+            asked,
+            is_blocked: false,
+            has_heard: false,
+            watch,
+        }
     }
 
     /// Fails if the other side is silent. Otherwise the task is woken for the next check, as long as something is awaited.
-    fn look(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
+    fn poll_checks(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
         let is_awaited = self.asked.is_some() || self.is_blocked;
         if self.watch.is_none() && is_awaited {
             self.has_heard = false;
-            let next = Box::pin(sleep(self.pace.look));
+            let next = Box::pin(sleep(self.schedule.interval));
             let (confirmed, arrived) = (self.confirmed(), self.stream.arrived());
             self.watch = Some(Watch { next, silent: 0, confirmed, arrived });
         }
@@ -135,26 +145,26 @@ impl<Who> Alive<Who> {
                 self.watch = None;
                 break;
             }
-            watch.next.as_mut().reset(Instant::now() + self.pace.look);
-            self.judge()?;
+            watch.next.as_mut().reset(Instant::now() + self.schedule.interval);
+            self.check_movement()?;
         }
         Ok(())
     }
 
-    fn judge(&mut self) -> io::Result<()> {
+    fn check_movement(&mut self) -> io::Result<()> {
         let (confirmed, arrived) = (self.confirmed(), self.stream.arrived());
         let Some(watch) = &mut self.watch else { return Ok(()) };
         let gets_through = confirmed > watch.confirmed && self.asked.is_none_or(|asked| confirmed < asked);
         let has_moved = std::mem::take(&mut self.has_heard) || arrived > watch.arrived || gets_through;
         watch.silent = if has_moved { 0 } else { watch.silent + 1 };
         (watch.confirmed, watch.arrived) = (confirmed, arrived);
-        let looks = if self.asked.is_some() { self.pace.looks } else { self.pace.blocked };
-        if watch.silent < looks {
+        let checks = if self.asked.is_some() { self.schedule.checks } else { self.schedule.blocked };
+        if watch.silent < checks {
             return Ok(());
         }
         Err(io::Error::new(
             io::ErrorKind::TimedOut,
-            format!("nothing moved for {:?}", self.pace.look * looks),
+            format!("nothing moved for {:?}", self.schedule.interval * checks),
         ))
     }
 
@@ -197,12 +207,12 @@ impl<Who> Alive<Who> {
                 }
             }
         }
-        self.look(cx)?;
+        self.poll_checks(cx)?;
         result
     }
 }
 
-impl<Who: Unpin> AsyncRead for Alive<Who> {
+impl<Peer: Unpin> AsyncRead for Alive<Peer> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -211,7 +221,7 @@ impl<Who: Unpin> AsyncRead for Alive<Who> {
         let before = into.filled().len();
         let result = Pin::new(&mut self.stream).poll_read(cx, into);
         if result.is_pending() {
-            self.look(cx)?;
+            self.poll_checks(cx)?;
             return result;
         }
         let this = &mut *self;
@@ -232,7 +242,7 @@ impl<Who: Unpin> AsyncRead for Alive<Who> {
     }
 }
 
-impl<Who: Unpin> AsyncWrite for Alive<Who> {
+impl<Peer: Unpin> AsyncWrite for Alive<Peer> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, from: &[u8]) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.stream).poll_write(cx, from);
         self.wrote(cx, result, [from])
@@ -253,7 +263,7 @@ impl<Who: Unpin> AsyncWrite for Alive<Who> {
         let result = Pin::new(&mut self.stream).poll_flush(cx);
         self.is_blocked = result.is_pending();
         if self.is_blocked {
-            self.look(cx)?;
+            self.poll_checks(cx)?;
         }
         result
     }

@@ -21,13 +21,13 @@ use tokio::time::Instant;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 /// Longest file that is read, in bytes. A certificate with those that have signed it takes some KiB.
-const FILE_BYTES: usize = 1 << 20;
+const MAX_FILE_BYTES: usize = 1 << 20;
 /// The files are read at most this often.
-const READ_EVERY: Duration = Duration::from_secs(1);
+const READ_INTERVAL: Duration = Duration::from_secs(1);
 /// A certificate that ends within this time should have been renewed, in hours.
-const RENEWED_HOURS: u64 = 48;
+const EXPIRY_WARNING_HOURS: u64 = 48;
 /// How often that is logged.
-const WARN_EVERY: Duration = Duration::from_secs(24 * 3600);
+const WARN_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
 /// Why a certificate cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -51,10 +51,10 @@ pub struct Certificate {
     world: World,
     chain: PathBuf,
     key: PathBuf,
-    current: Mutex<Current>,
+    current: Mutex<LoadedCertificate>,
 }
 
-struct Current {
+struct LoadedCertificate {
     /// What was in the files, or why they could not be read.
     found: Result<[Vec<u8>; 2], String>,
     /// Whether `acceptor` was made from it, and not from what was there before.
@@ -74,10 +74,11 @@ impl Certificate {
         let content = [read(world, chain)?, read(world, key)?];
         let acceptor = acceptor(&content, chain, key)?;
         let (ends_s, warned_at, read_at) = (ends_s(&content[0]), None, Instant::now());
-        let current = Current { found: Ok(content), is_usable: true, acceptor, ends_s, warned_at, read_at };
+        let current =
+            LoadedCertificate { found: Ok(content), is_usable: true, acceptor, ends_s, warned_at, read_at };
         let (world, chain, key) = (world.clone(), chain.to_owned(), key.to_owned());
         let certificate = Certificate { world, chain, key, current: Mutex::new(current) };
-        certificate.warn_of_end();
+        certificate.warn_of_expiry();
         Ok(certificate)
     }
 
@@ -87,7 +88,7 @@ impl Certificate {
             let certificate = self.clone();
             let renew = move || {
                 certificate.refresh();
-                certificate.warn_of_end();
+                certificate.warn_of_expiry();
             };
             self.world.blocking.run(renew).await;
         }
@@ -97,7 +98,7 @@ impl Certificate {
     /// Whether the caller has to read the files. Others that ask meanwhile do not.
     fn is_due(&self) -> bool {
         let mut current = self.current();
-        let is_due = current.read_at.elapsed() >= READ_EVERY;
+        let is_due = current.read_at.elapsed() >= READ_INTERVAL;
         if is_due {
             current.read_at = Instant::now();
         }
@@ -130,12 +131,12 @@ impl Certificate {
     }
 
     /// Logs if the certificate in use has ended, or soon will.
-    fn warn_of_end(&self) {
+    fn warn_of_expiry(&self) {
         let now_s = self.world.clock.unix_ms() / 1000;
         let mut current = self.current();
-        let is_due = current.warned_at.is_none_or(|at| at.elapsed() >= WARN_EVERY);
+        let is_due = current.warned_at.is_none_or(|at| at.elapsed() >= WARN_INTERVAL);
         let ends_s = current.ends_s.filter(|_| is_due);
-        let Some(end) = ends_s.and_then(|ends_s| end(ends_s, now_s)) else { return };
+        let Some(end) = ends_s.and_then(|ends_s| expiry_warning(ends_s, now_s)) else { return };
         current.warned_at = Some(Instant::now());
         let file = self.chain.display();
         tracing::warn!("the certificate in {file} {end}; a new one in its place is used without a restart");
@@ -145,7 +146,7 @@ impl Certificate {
         Ok([read(&self.world, &self.chain)?, read(&self.world, &self.key)?])
     }
 
-    fn current(&self) -> MutexGuard<'_, Current> {
+    fn current(&self) -> MutexGuard<'_, LoadedCertificate> {
         // Every change leaves it valid.
         self.current.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -153,7 +154,7 @@ impl Certificate {
 
 fn read(world: &World, path: &Path) -> Result<Vec<u8>, CertificateError> {
     let failed = |error| CertificateError::Io(path.to_owned(), error);
-    let read = small_file::read_bytes(world, path, FILE_BYTES).map_err(failed)?;
+    let read = small_file::read_bytes(world, path, MAX_FILE_BYTES).map_err(failed)?;
     read.ok_or_else(|| failed(std::io::ErrorKind::NotFound.into()))
 }
 
@@ -210,11 +211,11 @@ fn ends_s(pem: &[u8]) -> Option<u64> {
     }
 }
 
-/// Says that a certificate has ended, or will within [`RENEWED_HOURS`].
-fn end(ends_s: u64, now_s: u64) -> Option<String> {
+/// Says that a certificate has ended, or will within [`EXPIRY_WARNING_HOURS`].
+fn expiry_warning(ends_s: u64, now_s: u64) -> Option<String> {
     let hours = ends_s.abs_diff(now_s) / 3600;
     match ends_s > now_s {
-        true => (hours < RENEWED_HOURS).then(|| format!("ends in {hours} hours")),
+        true => (hours < EXPIRY_WARNING_HOURS).then(|| format!("ends in {hours} hours")),
         false => Some(format!("ended {hours} hours ago by the clock of this machine, so clients refuse it")),
     }
 }
@@ -229,8 +230,8 @@ mod tests {
         let ends = ends_s(include_bytes!("../../cli/tests/it/drip/node.pem")).unwrap();
         assert_eq!(ends, 4_951_477_144);
         assert_eq!(ends_s(b"no certificate"), None);
-        assert_eq!(end(ends, ends - 48 * 3600), None);
-        assert_eq!(end(ends, ends - 7200).unwrap(), "ends in 2 hours");
-        assert!(end(ends, ends + 3 * 3600).unwrap().starts_with("ended 3 hours ago"));
+        assert_eq!(expiry_warning(ends, ends - 48 * 3600), None);
+        assert_eq!(expiry_warning(ends, ends - 7200).unwrap(), "ends in 2 hours");
+        assert!(expiry_warning(ends, ends + 3 * 3600).unwrap().starts_with("ended 3 hours ago"));
     }
 }

@@ -21,7 +21,7 @@ use crate::read::TICKET_BYTES;
 use crate::v1;
 
 /// Memory in bytes that is kept free for what arrives next.
-const AHEAD_BYTES: usize = 16 << 10;
+const READ_AHEAD_BYTES: usize = 16 << 10;
 
 /// What a client wants to follow.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,7 +103,7 @@ impl ChangeStream {
                 }
                 return Ok(message);
             }
-            self.arrived.reserve(AHEAD_BYTES);
+            self.arrived.reserve(READ_AHEAD_BYTES);
             if within_stall(self.stream.read_buf(&mut self.arrived)).await? == 0 {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }

@@ -19,7 +19,7 @@ use tonic::{Status, transport};
 
 use crate::alive::{self, Alive};
 use crate::dial::Dial;
-use crate::idle::{Idle, State};
+use crate::idle::{Idle, IdleState};
 use crate::level::MACHINE_KEYS;
 use crate::limits::{CONNECT, FRAME_BYTES, KEEP_ALIVE, RPC, STALL, STANDING_KEEP_ALIVE};
 use crate::proof::{ProofError, Protocol};
@@ -249,7 +249,7 @@ impl Channels {
             .connect_timeout(CONNECT)
             // Without keep-alive a channel does not recover from a partition of 3 s.
             .http2_keep_alive_interval(keep_alive)
-            .keep_alive_timeout(alive::HYPER_WAITS)
+            .keep_alive_timeout(alive::HYPER_PING_TIMEOUT)
             .keep_alive_while_idle(true)
             .initial_stream_window_size(4 << 20)
             .initial_connection_window_size(16 << 20)
@@ -273,9 +273,9 @@ impl Channels {
     ) -> BoxFuture<'a, Result<Response<hyper::body::Incoming>, ConnectError>> {
         Box::pin(async move {
             let state = |connection: &mut SendRequest<Body>| match connection.is_closed() {
-                true => State::Closed,
-                false if connection.is_ready() => State::Ready,
-                false => State::Busy,
+                true => IdleState::Closed,
+                false if connection.is_ready() => IdleState::Ready,
+                false => IdleState::Busy,
             };
             let mut connection = match self.idle.take(addr, state) {
                 Some(connection) => connection,

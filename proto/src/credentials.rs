@@ -12,8 +12,8 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use tokio::time::Instant;
 
-use crate::admission::{Admission, Admissions, Ground};
-use crate::ahead::Ahead;
+use crate::admission::{Admission, Admissions, AdmittedAs};
+use crate::ahead::EarlyConnection;
 use crate::limits::FORMER_TOKEN;
 use crate::machine_key::{MachineKey, PublicKey};
 use crate::tls::Tls;
@@ -22,22 +22,22 @@ use crate::token::{SECRET_BYTES, Token};
 /// The token and key of a member, and the machines that it knows. Clones share them, so a change holds for all connections that are
 /// made or accepted afterwards.
 #[derive(Clone)]
-pub struct Credentials(Arc<Shared>);
+pub struct Credentials(Arc<CredentialsInner>);
 
-struct Shared {
+struct CredentialsInner {
     key: MachineKey,
     tls: Tls,
-    current: Mutex<Current>,
-    /// See [`Credentials::turn`].
-    turn: Mutex<()>,
+    current: Mutex<AcceptedProofs>,
+    /// See [`Credentials::update_lock`].
+    update_lock: Mutex<()>,
     admissions: Admissions,
-    ahead: Ahead,
+    ahead: EarlyConnection,
     /// See [`Credentials::insist_on_encryption`].
     insists: AtomicBool,
     on_insisting: OnceLock<Box<dyn Fn() + Send + Sync>>,
 }
 
-struct Current {
+struct AcceptedProofs {
     token: Token,
     machines: BTreeSet<PublicKey>,
     /// Shared, so that it can be compared without the lock, which each new connection takes.
@@ -65,10 +65,21 @@ impl Credentials {
         let of_client = token.client_key();
         let is_known = is_known || of_client.is_some();
         let key = of_client.unwrap_or(key);
-        let (tls, admissions, ahead) = (Tls::new(&key, is_known), Admissions::default(), Ahead::default());
-        let current = Mutex::new(Current { token, machines: BTreeSet::new(), clients: Arc::default() });
-        let (turn, insists, on_insisting) = Default::default();
-        Credentials(Arc::new(Shared { key, tls, current, turn, admissions, ahead, insists, on_insisting }))
+        let (tls, admissions, ahead) =
+            (Tls::new(&key, is_known), Admissions::default(), EarlyConnection::default());
+        let current =
+            Mutex::new(AcceptedProofs { token, machines: BTreeSet::new(), clients: Arc::default() });
+        let (update_lock, insists, on_insisting) = Default::default();
+        Credentials(Arc::new(CredentialsInner {
+            key,
+            tls,
+            current,
+            update_lock,
+            admissions,
+            ahead,
+            insists,
+            on_insisting,
+        }))
     }
 
     /// The current token.
@@ -142,8 +153,8 @@ impl Credentials {
 
     /// Held while token, machines and clients are replaced together. If two tasks did that at once, the former token could stay for a
     /// moment beside the present machines, and an expelled machine that connects with it would keep its connection.
-    pub(crate) fn turn(&self) -> MutexGuard<'_, ()> {
-        self.0.turn.lock().expect("nothing panics while holding it")
+    pub(crate) fn update_lock(&self) -> MutexGuard<'_, ()> {
+        self.0.update_lock.lock().expect("nothing panics while holding it")
     }
 
     /// Encrypted sessions with the key of this machine.
@@ -152,7 +163,7 @@ impl Credentials {
     }
 
     /// A connection on which these credentials were proven, and which is kept for its first request.
-    pub(crate) fn ahead(&self) -> &Ahead {
+    pub(crate) fn ahead(&self) -> &EarlyConnection {
         &self.0.ahead
     }
 
@@ -162,12 +173,12 @@ impl Credentials {
         let current = self.current();
         let has_token = proven == Some(&current.token);
         let is_known = key.is_some_and(|key| current.machines.contains(&key));
-        (has_token || is_known).then(|| self.0.admissions.admit(key, Ground::Member))
+        (has_token || is_known).then(|| self.0.admissions.admit(key, AdmittedAs::Member))
     }
 
     /// Admits a connection to a guest, who has proven another token.
     pub(crate) fn admit_guest(&self, key: Option<PublicKey>) -> Admission {
-        self.0.admissions.admit(key, Ground::Other)
+        self.0.admissions.admit(key, AdmittedAs::Other)
     }
 
     /// The person or program with this key.
@@ -179,10 +190,10 @@ impl Credentials {
     pub(crate) fn admit_client(&self, key: PublicKey, client: Client) -> Option<Admission> {
         let current = self.current();
         (current.clients.get(&key) == Some(&client))
-            .then(|| self.0.admissions.admit(Some(key), Ground::Other))
+            .then(|| self.0.admissions.admit(Some(key), AdmittedAs::Other))
     }
 
-    fn current(&self) -> MutexGuard<'_, Current> {
+    fn current(&self) -> MutexGuard<'_, AcceptedProofs> {
         self.0.current.lock().expect("nothing panics while holding it")
     }
 }

@@ -26,9 +26,9 @@ use downgrades::Downgrades;
 /// How often TLS is tried for one connection if it breaks although the server can encrypt.
 const TLS_ATTEMPTS: u32 = 3;
 /// Pause before TLS is tried again. It grows with each attempt. On a slow link, [`CONNECT`] runs out before the last attempt.
-const PAUSE: Duration = Duration::from_millis(100);
+const TLS_RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// Pause before TLS is tried again with a server that cannot encrypt. Each attempt costs a connection.
-const PLAIN: Duration = Duration::from_secs(60);
+const PLAIN_SERVER_TTL: Duration = Duration::from_secs(60);
 
 /// Makes connections and proves them.
 pub(crate) struct Dial {
@@ -150,7 +150,7 @@ impl Dial {
             match greeted {
                 Err(ConnectError::Unencrypted(_)) if broken < TLS_ATTEMPTS => {
                     self.plain().remove(addr);
-                    sleep(PAUSE * broken).await;
+                    sleep(TLS_RETRY_PAUSE * broken).await;
                 }
                 greeted => {
                     if greeted.is_ok() {
@@ -185,7 +185,7 @@ impl Dial {
     fn remember_plain(&self, addr: &str) {
         let (now, mut plain) = (Instant::now(), self.plain());
         plain.retain(|_, until| now < *until);
-        plain.entry(addr.to_owned()).or_insert(now + PLAIN);
+        plain.entry(addr.to_owned()).or_insert(now + PLAIN_SERVER_TTL);
     }
 
     fn plain(&self) -> MutexGuard<'_, BTreeMap<String, Instant>> {

@@ -37,7 +37,7 @@ use gossamer_world::{Blocking, Connection, File};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 
 pub(crate) use self::direct_writer::DirectWriter;
-pub(crate) use self::incoming::Greeting;
+pub(crate) use self::incoming::HandshakeBuffer;
 pub(crate) use self::plain_answers::PlainReader;
 pub(crate) use self::records::Records;
 use crate::admission::Admission;

@@ -9,7 +9,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, duplex};
 
 use crate::credentials::Credentials;
 use crate::encrypted::cipher::{HEADER_BYTES, Keys, OVERHEAD_BYTES};
-use crate::encrypted::{Greeting, Records};
+use crate::encrypted::{HandshakeBuffer, Records};
 use crate::proof::{self, Protocol, bound, plain};
 use crate::read::{self, Refusal};
 use crate::trust::{Guests, PlainChunks, Trust};
@@ -44,7 +44,7 @@ pub async fn decrypted(insides: &[&[u8]], after: &[u8], room: usize) -> Vec<u8> 
     let (here, mut there) = duplex(sent.len() + 1);
     there.write_all(&sent).await.expect("there is room for all of it");
     drop(there);
-    let mut records = Records::new(Box::new(here), (keys(), Greeting::new(&[])), (keys(), &[]));
+    let mut records = Records::new(Box::new(here), (keys(), HandshakeBuffer::new(&[])), (keys(), &[]));
     records.admit();
     let (mut all, mut piece) = (Vec::new(), vec![0; room]);
     while let Ok(count @ 1..) = records.read(&mut piece).await {
@@ -55,5 +55,5 @@ pub async fn decrypted(insides: &[&[u8]], after: &[u8], room: usize) -> Vec<u8> 
 
 /// Reads the beginning of an answer to a request for chunks: their lengths.
 pub async fn heading(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Result<Vec<u32>, Refusal>> {
-    read::hear(stream).await
+    read::read_heading(stream).await
 }

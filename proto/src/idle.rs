@@ -14,21 +14,21 @@ use crate::limits::STALL;
 
 /// Idle connections that are kept for each address: as many as the files that a client transfers side by side. Making a new connection
 /// takes at least as long as sending half a megabyte.
-const MOST: usize = 32;
+const MAX_IDLE_PER_ADDRESS: usize = 32;
 
 /// Idle connections by their addresses. Clones share them.
 pub(crate) struct Idle<C> {
     clock: Arc<dyn Clock>,
-    waiting: Arc<Mutex<BTreeMap<String, Vec<Waiting<C>>>>>,
+    waiting: Arc<Mutex<BTreeMap<String, Vec<IdleConnection<C>>>>>,
 }
 
-struct Waiting<C> {
+struct IdleConnection<C> {
     connection: C,
     since: Moment,
 }
 
 /// What an idle connection is good for.
-pub(crate) enum State {
+pub(crate) enum IdleState {
     /// It can take a request.
     Ready,
     /// Its last answer is still being read.
@@ -43,16 +43,17 @@ impl<C> Idle<C> {
     }
 
     /// Takes the connection to `addr` that has waited least of those that are ready.
-    pub(crate) fn take(&self, addr: &str, state: impl Fn(&mut C) -> State) -> Option<C> {
+    pub(crate) fn take(&self, addr: &str, state: impl Fn(&mut C) -> IdleState) -> Option<C> {
         let mut waiting = self.waiting();
         let waiting = waiting.get_mut(addr)?;
         for at in (0..waiting.len()).rev() {
             let one = &mut waiting[at];
-            let found = if self.is_over(one.since) { State::Closed } else { state(&mut one.connection) };
+            let found =
+                if self.has_expired(one.since) { IdleState::Closed } else { state(&mut one.connection) };
             match found {
-                State::Ready => return Some(waiting.swap_remove(at).connection),
-                State::Busy => {}
-                State::Closed => drop(waiting.swap_remove(at)),
+                IdleState::Ready => return Some(waiting.swap_remove(at).connection),
+                IdleState::Busy => {}
+                IdleState::Closed => drop(waiting.swap_remove(at)),
             }
         }
         None
@@ -62,18 +63,18 @@ impl<C> Idle<C> {
     pub(crate) fn put(&self, addr: &str, connection: C) {
         let mut waiting = self.waiting();
         let waiting = waiting.entry(addr.to_owned()).or_default();
-        waiting.retain(|other| !self.is_over(other.since));
-        if waiting.len() < MOST {
-            waiting.push(Waiting { connection, since: Moment::now(&*self.clock) });
+        waiting.retain(|other| !self.has_expired(other.since));
+        if waiting.len() < MAX_IDLE_PER_ADDRESS {
+            waiting.push(IdleConnection { connection, since: Moment::now(&*self.clock) });
         }
     }
 
     /// Whether the other side has closed a connection that has waited since then.
-    fn is_over(&self, since: Moment) -> bool {
+    fn has_expired(&self, since: Moment) -> bool {
         !since.is_within(STALL, &*self.clock)
     }
 
-    fn waiting(&self) -> MutexGuard<'_, BTreeMap<String, Vec<Waiting<C>>>> {
+    fn waiting(&self) -> MutexGuard<'_, BTreeMap<String, Vec<IdleConnection<C>>>> {
         self.waiting.lock().expect("nothing panics while holding it")
     }
 }
@@ -99,14 +100,14 @@ mod tests {
         let clock = Arc::new(AtomicU64::new(1_700_000_000_000));
         let idle = Idle::new(clock.clone());
         let state = |number: &mut u8| match number {
-            1 => State::Ready,
-            2 => State::Busy,
-            _ => State::Closed,
+            1 => IdleState::Ready,
+            2 => IdleState::Busy,
+            _ => IdleState::Closed,
         };
         let keep = || (1..4).for_each(|number| idle.put("lab:1", number));
         keep();
         assert_eq!([idle.take("lab:2", state), idle.take("lab:1", state)], [None, Some(1)]);
-        assert_eq!(idle.take("lab:1", |_| State::Ready), Some(2), "the closed one is forgotten");
+        assert_eq!(idle.take("lab:1", |_| IdleState::Ready), Some(2), "the closed one is forgotten");
         keep();
         advance(STALL).await;
         assert_eq!(idle.take("lab:1", state), None);

@@ -22,7 +22,7 @@ pub const FILE_BYTES: usize = 64 << 10;
 /// Length of a storage id in bytes.
 const ID_BYTES: usize = 16;
 /// Largest number of ids in a list. Fewer nodes vote, even while the voters change, and a folder remembers fewer former nodes.
-const LISTED: usize = 16;
+const MAX_LISTED_IDS: usize = 16;
 
 /// Facts that were not known before, the most urgent last.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,8 +58,8 @@ impl KnownVoter {
             run: report.run,
             vote: report.vote,
             confirmed: report.confirmed,
-            voters: report.voters.iter().take(LISTED).copied().collect(),
-            replaces: report.replaces.iter().take(LISTED).map(|former| former.node_id).collect(),
+            voters: report.voters.iter().take(MAX_LISTED_IDS).copied().collect(),
+            replaces: report.replaces.iter().take(MAX_LISTED_IDS).map(|former| former.node_id).collect(),
             epoch,
         })
     }
@@ -76,7 +76,7 @@ impl KnownVoter {
     }
 
     fn is_possible(&self) -> bool {
-        self.storage_id.len() == ID_BYTES && self.voters.len().max(self.replaces.len()) <= LISTED
+        self.storage_id.len() == ID_BYTES && self.voters.len().max(self.replaces.len()) <= MAX_LISTED_IDS
     }
 
     /// Returns the log index that its cluster had at least reached when the voter was last heard. Ids of nodes are indexes of the log, too.

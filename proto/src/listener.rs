@@ -27,7 +27,7 @@ pub use places::{Place, Places};
 pub use seats::{Seat, Seats};
 
 /// How often a listener logs that it can accept no connection. It tries twenty times a second.
-const WARN_EVERY: Duration = Duration::from_secs(60);
+const WARN_INTERVAL: Duration = Duration::from_secs(60);
 /// EMFILE, for which std has no error kind.
 const TOO_MANY_FILES: i32 = 24;
 
@@ -146,7 +146,7 @@ impl Bound {
     fn is_to_warn(&self) -> bool {
         // Every change leaves it valid.
         let mut warned_at = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_due = warned_at.is_none_or(|at| at.elapsed() >= WARN_EVERY);
+        let is_due = warned_at.is_none_or(|at| at.elapsed() >= WARN_INTERVAL);
         if is_due {
             *warned_at = Some(Instant::now());
         }
@@ -200,7 +200,7 @@ async fn prove(
 pub fn server(keep_alive: Duration) -> Server {
     Server::builder()
         .http2_keepalive_interval(Some(keep_alive))
-        .http2_keepalive_timeout(Some(alive::HYPER_WAITS))
+        .http2_keepalive_timeout(Some(alive::HYPER_PING_TIMEOUT))
         .initial_stream_window_size(4 << 20)
         .initial_connection_window_size(16 << 20)
         .max_frame_size(FRAME_BYTES)
@@ -273,7 +273,7 @@ mod tests {
     async fn warnings() {
         let bound = Bound::bind(&World::real(), ([127, 0, 0, 1], 0).into(), &Trust::Loopback).await.unwrap();
         assert!(bound.is_to_warn() && !bound.is_to_warn());
-        tokio::time::advance(WARN_EVERY).await;
+        tokio::time::advance(WARN_INTERVAL).await;
         assert!(bound.is_to_warn());
     }
 }

@@ -13,9 +13,9 @@ use ring::signature::{Ed25519KeyPair, KeyPair};
 use crate::hex;
 
 /// What precedes the private half in PKCS #8, and what lies between the halves (RFC 5958, RFC 8410).
-const PRIVATE: [u8; 16] =
+const PKCS8_PREFIX: [u8; 16] =
     [0x30, 0x51, 0x02, 0x01, 0x01, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20];
-const PUBLIC: [u8; 3] = [0x81, 0x21, 0x00];
+const PKCS8_SEPARATOR: [u8; 3] = [0x81, 0x21, 0x00];
 
 /// The private half of a machine's key. Cheap to clone. `Debug` shows only the public half.
 #[derive(Clone)]
@@ -73,7 +73,7 @@ impl Pair {
     fn of_seed(seed: &[u8; 32]) -> Self {
         let pair = Ed25519KeyPair::from_seed_unchecked(seed).expect("any 32 bytes are a private half");
         let public: &[u8] = pair.public_key().as_ref();
-        let pkcs8 = [&PRIVATE[..], seed, &PUBLIC, public].concat();
+        let pkcs8 = [&PKCS8_PREFIX[..], seed, &PKCS8_SEPARATOR, public].concat();
         let public = PublicKey::try_from(public).expect("a public half has 32 bytes");
         Pair { pkcs8, public }
     }
@@ -138,7 +138,7 @@ mod tests {
         assert_eq!(format!("{key:?}"), format!("MachineKey({}, secret)", key.public()));
         let written = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new()).unwrap();
         let by_ring: &[u8] = written.as_ref();
-        let seed = by_ring[PRIVATE.len()..][..32].try_into().unwrap();
+        let seed = by_ring[PKCS8_PREFIX.len()..][..32].try_into().unwrap();
         assert_eq!(MachineKey::of_seed(seed).pkcs8(), by_ring, "the format is that of ring");
         let mut damaged = key.pkcs8().to_vec();
         damaged[20] ^= 1;

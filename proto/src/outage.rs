@@ -12,11 +12,11 @@ use crate::limits::{CALM_BEAT, SILENCE};
 use crate::v1::{Barred, Description, NodeReport, NodeState};
 
 /// A node that was not heard for this long counts as silent, whatever its heartbeat interval: the queues give it no more tasks.
-const SILENT: Duration = Duration::from_millis((CALM_BEAT.as_millis() + SILENCE.as_millis()) as u64);
+const SILENCE_TIMEOUT: Duration = Duration::from_millis((CALM_BEAT.as_millis() + SILENCE.as_millis()) as u64);
 
 /// Time after which a node that fell silent is known to be gone: by then the others have noticed and reported it, whatever their heartbeat
 /// interval.
-const NOTICED: Duration = Duration::from_secs(3);
+const DETECTION_TIME: Duration = Duration::from_secs(3);
 
 /// Why nothing can be read or written.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -143,12 +143,12 @@ pub fn is_heard(state: &NodeState) -> bool {
 
 /// Whether the node has reported recently, even if only that it takes no part.
 pub fn is_lately(state: &NodeState) -> bool {
-    u128::from(state.age_ms) <= SILENT.as_millis()
+    u128::from(state.age_ms) <= SILENCE_TIMEOUT.as_millis()
 }
 
 /// Whether the node fell silent only a moment ago, so that the others may not have noticed yet.
 pub fn has_just_gone(state: &NodeState) -> bool {
-    !is_heard(state) && u128::from(state.age_ms) < NOTICED.as_millis()
+    !is_heard(state) && u128::from(state.age_ms) < DETECTION_TIME.as_millis()
 }
 
 /// The report that knows best which nodes are members. Connected nodes come first, then voters, because others do not report all members,

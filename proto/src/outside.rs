@@ -34,7 +34,7 @@ impl Outside {
         Ok(first == TLS_HANDSHAKE)
     }
 
-    fn judge<T>(&mut self, cx: &mut Context<'_>, wrote: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+    fn check_stall<T>(&mut self, cx: &mut Context<'_>, wrote: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         if wrote.is_ready() {
             self.late = None;
             return wrote;
@@ -63,7 +63,7 @@ impl AsyncRead for Outside {
 impl AsyncWrite for Outside {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, from: &[u8]) -> Poll<io::Result<usize>> {
         let wrote = Pin::new(&mut self.stream).poll_write(cx, from);
-        self.judge(cx, wrote)
+        self.check_stall(cx, wrote)
     }
 
     fn poll_write_vectored(
@@ -72,7 +72,7 @@ impl AsyncWrite for Outside {
         from: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let wrote = Pin::new(&mut self.stream).poll_write_vectored(cx, from);
-        self.judge(cx, wrote)
+        self.check_stall(cx, wrote)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -81,11 +81,11 @@ impl AsyncWrite for Outside {
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let flushed = Pin::new(&mut self.stream).poll_flush(cx);
-        self.judge(cx, flushed)
+        self.check_stall(cx, flushed)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let ended = Pin::new(&mut self.stream).poll_shutdown(cx);
-        self.judge(cx, ended)
+        self.check_stall(cx, ended)
     }
 }

@@ -151,7 +151,7 @@ pub(crate) async fn accept(
 /// The token that a client of this mode has to prove, and that is proven to it. If no guests are admitted, a guest gets a proof that
 /// does not fit, like a client with another token. Fails as long as it is not known whether there are guests: a connection that is
 /// closed without an answer is no refusal, so the guest tries again.
-fn expected(mode: Mode, trust: &Trust, guests: Option<&Guests>) -> Result<Option<Token>, ProofError> {
+fn expected_token(mode: Mode, trust: &Trust, guests: Option<&Guests>) -> Result<Option<Token>, ProofError> {
     match (mode, guests) {
         (Mode::Open | Mode::Member, _) | (Mode::Client, Some(_)) => Ok(trust.token()),
         (Mode::Guest, Some(guests)) if guests.is_known() => Ok(guests.token().or_else(|| trust.token())),

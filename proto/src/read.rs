@@ -21,14 +21,14 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 
 use crate::channel::{Channels, ConnectError, within_stall};
 use crate::hash::Hash;
-use crate::idle::{Idle, State};
+use crate::idle::{Idle, IdleState};
 use crate::limits::{CHUNK_BYTES, QUESTION_CHUNKS};
 use crate::proof::Protocol;
 
 /// Longest ticket, in bytes.
 pub(crate) const TICKET_BYTES: usize = 256;
 /// Small chunks are read from the connection together, up to this many bytes at a time.
-const AHEAD_BYTES: usize = 64 << 10;
+const READ_AHEAD_BYTES: usize = 64 << 10;
 
 /// A request for chunks.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -130,29 +130,29 @@ pub struct ChunkStream {
 }
 
 impl ChunkStream {
-    /// Reads the next chunk; empty after the last one. The caller has to check its hash. `come` is called with the number of its
+    /// Reads the next chunk; empty after the last one. The caller has to check its hash. `on_progress` is called with the number of its
     /// bytes that have arrived.
-    pub async fn next(&mut self, come: impl Fn(usize)) -> Result<Bytes, ReadError> {
+    pub async fn next(&mut self, on_progress: impl Fn(usize)) -> Result<Bytes, ReadError> {
         let (Some(length), Some(stream)) = (self.lengths.pop(), &mut self.stream) else {
             return Ok(Bytes::new());
         };
         let (length, ahead) = (length as usize, &mut self.ahead);
         if ahead.len() < length {
-            let together = length + with(length, &self.lengths);
+            let together = length + read_ahead_length(length, &self.lengths);
             match ahead.len() {
                 0 => *ahead = BytesMut::with_capacity(together),
-                come => ahead.reserve(together - come),
+                buffered => ahead.reserve(together - buffered),
             }
             while ahead.len() < length {
                 let left = together - ahead.len();
                 match within_stall(stream.read_buf(&mut (&mut *ahead).limit(left))).await {
                     Ok(0) => return Err(broken(&self.addr, &io::ErrorKind::UnexpectedEof.into())),
-                    Ok(_) => come(ahead.len().min(length)),
+                    Ok(_) => on_progress(ahead.len().min(length)),
                     Err(error) => return Err(broken(&self.addr, &error)),
                 }
             }
         } else {
-            come(length);
+            on_progress(length);
         }
         if self.lengths.is_empty()
             && let Some(stream) = self.stream.take()
@@ -164,11 +164,11 @@ impl ChunkStream {
 }
 
 /// Bytes of the chunks that are read together with one of `length`. The next chunks are at the end of `lengths`.
-fn with(length: usize, lengths: &[u32]) -> usize {
+fn read_ahead_length(length: usize, lengths: &[u32]) -> usize {
     let mut sum = length;
     let fits = |next: &usize| {
         sum += next;
-        sum <= AHEAD_BYTES
+        sum <= READ_AHEAD_BYTES
     };
     lengths.iter().rev().map(|next| *next as usize).take_while(fits).sum()
 }
@@ -185,8 +185,8 @@ impl Channels {
             let mut answered = Err(io::ErrorKind::NotConnected.into());
             // No request is open, so anything that arrives can only be the end of the connection.
             let state = |stream: &mut Stream| match stream.read_u8().now_or_never() {
-                None => State::Ready,
-                Some(_) => State::Closed,
+                None => IdleState::Ready,
+                Some(_) => IdleState::Closed,
             };
             if let Some(stream) = self.idle_reads().take(addr, state) {
                 answered = self.ask(addr, stream, &said).await;
@@ -214,7 +214,7 @@ impl Channels {
         let heard = within_stall(async {
             stream.write_all(said).await?;
             stream.flush().await?;
-            hear(&mut stream).await
+            read_heading(&mut stream).await
         });
         match heard.await? {
             Ok(mut lengths) => {
@@ -236,7 +236,9 @@ impl Channels {
 }
 
 /// Reads the beginning of an answer, or the refusal that comes instead.
-pub(crate) async fn hear(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Result<Vec<u32>, Refusal>> {
+pub(crate) async fn read_heading(
+    stream: &mut (impl AsyncRead + Unpin),
+) -> io::Result<Result<Vec<u32>, Refusal>> {
     let count = usize::from(stream.read_u16_le().await?);
     if count == 0 {
         let is_gone = stream.read_u8().await? == 1;

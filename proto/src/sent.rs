@@ -16,11 +16,11 @@ use tokio::runtime::Handle;
 use tokio::time::{Instant, timeout};
 
 /// How much is discarded, in bytes: at least one part of an upload, as usual clients send them.
-const DISCARDED_BYTES: usize = 64 << 20;
+const MAX_DISCARDED_BYTES: usize = 64 << 20;
 /// How long that may take.
-const DISCARDED: Duration = Duration::from_secs(10);
+const DISCARD_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long curl and the SDKs for Python and Go wait for "100 Continue". Then they send the body all the same.
-const WAITING: Duration = Duration::from_secs(1);
+const CONTINUE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// See the module.
 pub struct Sent {
@@ -33,7 +33,7 @@ pub struct Sent {
 impl Sent {
     /// The body of the request that has these headers.
     pub fn new(headers: &HeaderMap, body: Incoming) -> Self {
-        let waits_until = headers.contains_key(EXPECT).then(|| Instant::now() + WAITING);
+        let waits_until = headers.contains_key(EXPECT).then(|| Instant::now() + CONTINUE_TIMEOUT);
         Sent { body: Some(body), waits_until }
     }
 }
@@ -69,7 +69,7 @@ impl Drop for Sent {
         let waits = self.waits_until.is_some_and(|until| Instant::now() < until);
         let unread = self.body.take().filter(|body| !waits && !body.is_end_stream());
         if let (Some(body), Ok(runtime)) = (unread, Handle::try_current()) {
-            runtime.spawn(async { timeout(DISCARDED, discard(body)).await });
+            runtime.spawn(async { timeout(DISCARD_TIMEOUT, discard(body)).await });
         }
     }
 }
@@ -83,7 +83,7 @@ pub fn end_after_refusal<B>(may_wait: bool, answer: &mut Response<B>) {
 }
 
 async fn discard(mut body: Incoming) {
-    let mut left = DISCARDED_BYTES;
+    let mut left = MAX_DISCARDED_BYTES;
     while left > 0
         && let Some(Ok(frame)) = body.frame().await
     {

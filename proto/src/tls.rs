@@ -66,7 +66,7 @@ pub(crate) struct Session {
 
 /// TLS with the key of this machine, as client and as server.
 pub(crate) struct Tls {
-    own: Arc<Own>,
+    own: Arc<OwnKey>,
     client: ClientConfig,
     /// Made for the first connection that arrives. A command gets none.
     server: OnceLock<ServerConfig>,
@@ -76,7 +76,7 @@ impl Tls {
     /// `is_known`: others may know this machine by its key, so it also shows the key as a client.
     pub(crate) fn new(key: &MachineKey, is_known: bool) -> Self {
         let provider = provider();
-        let own = Arc::new(Own { key: key.clone(), is_known, shown: OnceLock::new() });
+        let own = Arc::new(OwnKey { key: key.clone(), is_known, shown: OnceLock::new() });
         let any_key = Arc::new(AnyKey(provider.signature_verification_algorithms));
         let mut client = ClientConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&TLS13])
@@ -183,14 +183,14 @@ pub(crate) fn has_aes() -> bool {
 
 /// The key of this machine.
 #[derive(Debug)]
-struct Own {
+struct OwnKey {
     key: MachineKey,
     is_known: bool,
     /// `key` in the form in which TLS shows it, and signs with it.
     shown: OnceLock<Arc<CertifiedKey>>,
 }
 
-impl Own {
+impl OwnKey {
     fn shown(&self) -> Arc<CertifiedKey> {
         let make = || {
             let shown = CertificateDer::from([&KEY_INFO[..], self.key.public().as_bytes()].concat());
@@ -207,7 +207,7 @@ impl Own {
     }
 }
 
-impl ResolvesClientCert for Own {
+impl ResolvesClientCert for OwnKey {
     fn resolve(&self, _: &[&[u8]], _: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
         self.of_client()
     }
@@ -221,7 +221,7 @@ impl ResolvesClientCert for Own {
     }
 }
 
-impl ResolvesServerCert for Own {
+impl ResolvesServerCert for OwnKey {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         Some(self.shown())
     }

@@ -7,9 +7,9 @@ use super::QUEUE_PORT;
 use crate::typed::{self, digits, is_blank};
 
 /// Longest name of a host in bytes, as in DNS.
-const NAME_BYTES: usize = 253;
+const MAX_NAME_BYTES: usize = 253;
 /// Characters of a wrong address that an error repeats.
-const SHOWN: usize = 60;
+const MAX_SHOWN_CHARS: usize = 60;
 
 /// What is wrong with an address.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -105,11 +105,11 @@ impl Parts {
             return match port.strip_prefix(':') {
                 Some(port) => Ok(Parts { host, port: port_of(port)? }),
                 None if port.is_empty() => Ok(Parts { host, port: None }),
-                None => Err(AddressError::Rest(shown(port))),
+                None => Err(AddressError::Rest(excerpt(port))),
             };
         }
         if let Some(host) = Host::v6(text) {
-            undoubted(text)?;
+            refuse_ambiguous(text)?;
             return Ok(Parts { host: Some(host), port: None });
         }
         match text.rsplit_once(':') {
@@ -132,7 +132,7 @@ fn bare(mut text: &str) -> Result<&str, AddressError> {
     }
     if let Some((scheme, rest)) = text.split_once("://") {
         if !["http", "tcp", "grpc", "gossamer"].contains(&scheme.to_ascii_lowercase().as_str()) {
-            return Err(AddressError::Scheme(shown(scheme)));
+            return Err(AddressError::Scheme(excerpt(scheme)));
         }
         text = rest;
     }
@@ -141,7 +141,7 @@ fn bare(mut text: &str) -> Result<&str, AddressError> {
         return Err(AddressError::Rest("what is before the @".to_owned()));
     }
     match text.find(|letter: char| matches!(letter, '/' | '?' | '#') || is_blank(letter)) {
-        Some(end) => Err(AddressError::Rest(format!("{:?}", shown(&text[end..])))),
+        Some(end) => Err(AddressError::Rest(format!("{:?}", excerpt(&text[end..])))),
         None if text.is_empty() => Err(AddressError::Empty),
         None => Ok(text),
     }
@@ -156,7 +156,7 @@ impl Host {
             return Err(AddressError::Empty);
         }
         if text.contains(':') {
-            return Err(AddressError::V6(shown(text)));
+            return Err(AddressError::V6(excerpt(text)));
         }
         if text == "*" {
             return Ok(Host::Ip(Ipv4Addr::UNSPECIFIED.into()));
@@ -167,14 +167,14 @@ impl Host {
         let name = text.strip_suffix('.').unwrap_or(text);
         // Resolvers accept 127.1 as an address, too, but few people know which one it is.
         if name.rsplit('.').next().is_some_and(is_number) {
-            return Err(AddressError::V4(shown(text)));
+            return Err(AddressError::V4(excerpt(text)));
         }
         let is_label = |label: &str| {
             let plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
             !label.is_empty() && label.bytes().all(plain)
         };
-        if name.len() > NAME_BYTES || !name.split('.').all(is_label) {
-            return Err(AddressError::Name(shown(text)));
+        if name.len() > MAX_NAME_BYTES || !name.split('.').all(is_label) {
+            return Err(AddressError::Name(excerpt(text)));
         }
         Ok(Host::Name(text.to_ascii_lowercase()))
     }
@@ -195,7 +195,7 @@ impl Host {
 
 /// Refuses an IPv6 address whose end may be a port: it is the default port, or the whole would be an address that no
 /// machine has, as in `::1:5000`.
-fn undoubted(text: &str) -> Result<(), AddressError> {
+fn refuse_ambiguous(text: &str) -> Result<(), AddressError> {
     let Some((host, port)) = text.rsplit_once(':') else { return Ok(()) };
     let (Ok(_), Ok(port)) = (host.parse::<Ipv6Addr>(), port.parse::<u16>()) else { return Ok(()) };
     let is_nobodys = text.parse::<Ipv6Addr>().is_ok_and(|ip| ip.segments()[..6] == [0; 6]);
@@ -210,13 +210,13 @@ fn port_of(text: &str) -> Result<Option<u16>, AddressError> {
     if text.is_empty() {
         return Ok(None);
     }
-    digits(text).map(Some).ok_or_else(|| AddressError::Port(shown(text)))
+    digits(text).map(Some).ok_or_else(|| AddressError::Port(excerpt(text)))
 }
 
 fn is_number(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-fn shown(text: &str) -> String {
-    text.chars().filter(|letter| !letter.is_control()).take(SHOWN).collect()
+fn excerpt(text: &str) -> String {
+    text.chars().filter(|letter| !letter.is_control()).take(MAX_SHOWN_CHARS).collect()
 }

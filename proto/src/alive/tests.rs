@@ -83,7 +83,7 @@ fn data(length: u32) -> Vec<u8> {
 
 /// Sends a megabyte, a PING and then 200 bytes every 5 ms. Returns what was read or the error, and after how many milliseconds.
 async fn ask(link: Stream) -> (Result<usize, io::ErrorKind>, u128) {
-    let mut alive = Alive::new(link, (), Questions::Pings(Frames::after(0), Frames::after(0)), GRPC);
+    let mut alive = Alive::new(link, (), Questions::Pings(Frames::after(0), Frames::after(0)), GRPC_SCHEDULE);
     let began = Instant::now();
     alive.write_all(&data(1_000_000)).await.unwrap();
     alive.write_all(&PING_FRAME).await.unwrap();
@@ -135,7 +135,7 @@ async fn bytes_that_cannot_be_read_yet_are_life() {
 async fn a_question_begins_anew() {
     let hiccup = |after: Duration| if after.as_millis() < 950 { 0 } else { u64::MAX };
     let link = Link::with_room(1000, hiccup, Duration::from_millis(1300));
-    let mut alive = Alive::new(link, (), Questions::Pings(Frames::after(0), Frames::after(0)), GRPC);
+    let mut alive = Alive::new(link, (), Questions::Pings(Frames::after(0), Frames::after(0)), GRPC_SCHEDULE);
     alive.write_all(&data(1000)).await.unwrap();
     let asked = loop {
         let asked = tokio::time::timeout(Duration::from_millis(5), alive.write_all(&PING_FRAME)).await;

@@ -103,7 +103,7 @@ async fn servers_that_cannot_encrypt() {
         dial.connect("lab:1", Protocol::Http).await.unwrap();
         assert_eq!(servers.made(), connections);
     }
-    tokio::time::sleep(PLAIN).await;
+    tokio::time::sleep(PLAIN_SERVER_TTL).await;
     dial.connect("lab:1", Protocol::Http).await.unwrap();
     assert_eq!(servers.made(), 2);
     servers.become_one_that(Server::Encrypts);

@@ -8,8 +8,8 @@ use std::ops::{Deref, DerefMut};
 use super::cipher::RECORD_BYTES;
 
 /// Full records that a buffer has room for.
-pub(super) const RECORDS: usize = 16;
-const BYTES: usize = RECORDS * RECORD_BYTES;
+pub(super) const BUFFER_RECORDS: usize = 16;
+const BUFFER_BYTES: usize = BUFFER_RECORDS * RECORD_BYTES;
 /// Buffers that a thread keeps: one for each direction.
 const SPARE_BUFFERS: usize = 2;
 
@@ -22,9 +22,9 @@ thread_local! {
 pub(super) struct Buffer(Box<[u8]>);
 
 impl Buffer {
-    /// Has room for [`RECORDS`] records, and may still contain those of another connection.
+    /// Has room for [`BUFFER_RECORDS`] records, and may still contain those of another connection.
     pub(super) fn large() -> Self {
-        Buffer(SPARE.with_borrow_mut(Vec::pop).unwrap_or_else(|| vec![0; BYTES].into()))
+        Buffer(SPARE.with_borrow_mut(Vec::pop).unwrap_or_else(|| vec![0; BUFFER_BYTES].into()))
     }
 
     /// Has exactly this length.
@@ -33,7 +33,7 @@ impl Buffer {
     }
 
     pub(super) fn is_large(&self) -> bool {
-        self.len() == BYTES
+        self.len() == BUFFER_BYTES
     }
 }
 

@@ -5,7 +5,7 @@
 //!
 //! # Invariants
 //! - Only content whose tag was right is passed on. After a bad record nothing more is read.
-//! - Until the other side is admitted, it can send less than [`STRANGER_BYTES`], and gets no buffer that is larger.
+//! - Until the other side is admitted, it can send less than [`MAX_UNPROVEN_BYTES`], and gets no buffer that is larger.
 
 use std::io;
 use std::ops::Range;
@@ -24,27 +24,27 @@ use super::cipher::{
 
 /// A connection ends if the other side sends this many bytes before it has proven itself. The handshake and proof of our programs take a
 /// quarter of it.
-const STRANGER_BYTES: usize = 4 << 10;
+const MAX_UNPROVEN_BYTES: usize = 4 << 10;
 /// A reader with at least this much room gets the records straight from the kernel.
-const STRAIGHT_BYTES: usize = 3 * RECORD_BYTES;
+const MIN_DIRECT_READ_BYTES: usize = 3 * RECORD_BYTES;
 /// Maximum number of bytes that are read at a time. They stay in the processor's cache until they are decrypted.
-const READ_BYTES: usize = 256 << 10;
+const MAX_READ_BYTES: usize = 256 << 10;
 /// Maximum number of records in a row that have no data. They cost time, and the reader never gets a turn to end the connection.
-const EMPTY_RECORDS: u32 = 32;
+const MAX_EMPTY_RECORDS: u32 = 32;
 
 /// The bytes that arrive during a handshake.
-pub(crate) struct Greeting {
+pub(crate) struct HandshakeBuffer {
     buffer: Buffer,
     /// The part of `buffer` that has arrived and is not taken yet.
     left: Range<usize>,
 }
 
-impl Greeting {
+impl HandshakeBuffer {
     /// `first` is what was already read from the connection.
     pub(crate) fn new(first: &[u8]) -> Self {
-        let mut buffer = Buffer::small(STRANGER_BYTES);
+        let mut buffer = Buffer::small(MAX_UNPROVEN_BYTES);
         buffer[..first.len()].copy_from_slice(first);
-        Greeting { buffer, left: 0..first.len() }
+        HandshakeBuffer { buffer, left: 0..first.len() }
     }
 
     /// Whether anything has arrived.
@@ -68,7 +68,7 @@ impl Greeting {
                 0 => return Err(io::ErrorKind::UnexpectedEof.into()),
                 count => self.left.end += count,
             }
-            if self.left.end == STRANGER_BYTES {
+            if self.left.end == MAX_UNPROVEN_BYTES {
                 return Err(RecordError::Bad.into());
             }
         }
@@ -76,7 +76,7 @@ impl Greeting {
 }
 
 /// Decrypts the records of one direction in their order.
-struct Opener {
+struct Decryptor {
     keys: Keys,
     /// How the direction has ended, if it has.
     end: Option<Result<(), RecordError>>,
@@ -86,7 +86,7 @@ struct Opener {
     empty: u32,
 }
 
-impl Opener {
+impl Decryptor {
     /// Decrypts all whole records in `bytes`. Returns the length of their data, which is now at the beginning, and where the rest begins.
     fn open_all(&mut self, bytes: &mut [u8]) -> (usize, usize) {
         let (mut data, mut next) = (0, 0);
@@ -126,13 +126,13 @@ impl Opener {
             _ => return Err(RecordError::Bad),
         }
         self.empty += 1;
-        if self.empty > EMPTY_RECORDS { Err(RecordError::Bad) } else { Ok(0) }
+        if self.empty > MAX_EMPTY_RECORDS { Err(RecordError::Bad) } else { Ok(0) }
     }
 }
 
 /// The direction of a connection that is read.
 pub(super) struct Incoming {
-    opener: Opener,
+    decryptor: Decryptor,
     buffer: Buffer,
     /// The part of `buffer` that is decrypted, and that the reader has not taken yet.
     data: Range<usize>,
@@ -145,11 +145,11 @@ pub(super) struct Incoming {
 
 impl Incoming {
     /// What is left of `greeting` are the first records.
-    pub(super) fn new(keys: Keys, Greeting { buffer, left }: Greeting) -> Self {
-        let opener = Opener { keys, end: None, is_update_requested: false, empty: 0 };
+    pub(super) fn new(keys: Keys, HandshakeBuffer { buffer, left }: HandshakeBuffer) -> Self {
+        let decryptor = Decryptor { keys, end: None, is_update_requested: false, empty: 0 };
         let arrived = left.end as u64;
         let mut incoming =
-            Incoming { opener, buffer, data: 0..0, partial: left, arrived, is_admitted: false };
+            Incoming { decryptor, buffer, data: 0..0, partial: left, arrived, is_admitted: false };
         incoming.open_buffer();
         incoming
     }
@@ -166,12 +166,12 @@ impl Incoming {
 
     /// Whether the reader has taken everything that has arrived.
     pub(super) fn is_all_read(&self) -> bool {
-        self.data.is_empty() && self.partial.is_empty() && self.opener.end.is_none()
+        self.data.is_empty() && self.partial.is_empty() && self.decryptor.end.is_none()
     }
 
     /// Whether the other side has asked for a new key since the last call.
     pub(super) fn take_update_request(&mut self) -> bool {
-        std::mem::take(&mut self.opener.is_update_requested)
+        std::mem::take(&mut self.decryptor.is_update_requested)
     }
 
     /// The end of `stream` is the end of what can be read, whether TLS has announced it or not.
@@ -206,10 +206,10 @@ impl Incoming {
                 let count = self.data.len().min(into.remaining());
                 into.put_slice(&self.buffer[self.data.start..][..count]);
                 self.data.start += count;
-            } else if let Some(end) = self.opener.end {
+            } else if let Some(end) = self.decryptor.end {
                 return Poll::Ready(Ok(end?));
-            } else if self.is_admitted && into.remaining() >= STRAIGHT_BYTES {
-                ready!(self.poll_straight(stream, cx, into))?;
+            } else if self.is_admitted && into.remaining() >= MIN_DIRECT_READ_BYTES {
+                ready!(self.poll_direct(stream, cx, into))?;
             } else {
                 ready!(self.poll_buffer(stream, cx))?;
             }
@@ -218,7 +218,7 @@ impl Incoming {
     }
 
     /// Reads into the reader's own memory, and leaves only data there.
-    fn poll_straight(
+    fn poll_direct(
         &mut self,
         stream: &mut Stream,
         cx: &mut Context<'_>,
@@ -226,12 +226,12 @@ impl Incoming {
     ) -> Poll<io::Result<()>> {
         let start = into.filled().len();
         into.put_slice(&self.buffer[self.partial.clone()]);
-        let read = pin!(stream.read_buf(&mut (&mut *into).limit(READ_BYTES))).poll(cx);
+        let read = pin!(stream.read_buf(&mut (&mut *into).limit(MAX_READ_BYTES))).poll(cx);
         let mut length = 0;
         if let Poll::Ready(Ok(count)) = read {
             let bytes = &mut into.filled_mut()[start..];
             let rest;
-            (length, rest) = self.opener.open_all(bytes);
+            (length, rest) = self.decryptor.open_all(bytes);
             self.keep(Buffer::from(&bytes[rest..]));
             self.count(count);
         }
@@ -242,7 +242,7 @@ impl Incoming {
     /// Reads into the buffer, in which no data is left.
     fn poll_buffer(&mut self, stream: &mut Stream, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let length = self.partial.len();
-        let room = if self.is_admitted { READ_BYTES } else { STRANGER_BYTES };
+        let room = if self.is_admitted { MAX_READ_BYTES } else { MAX_UNPROVEN_BYTES };
         if self.buffer.len() < room {
             let mut buffer = if self.is_admitted { Buffer::large() } else { Buffer::small(room) };
             buffer[..length].copy_from_slice(&self.buffer[self.partial.clone()]);
@@ -263,7 +263,7 @@ impl Incoming {
     /// Decrypts the records that have become whole in the buffer.
     fn open_buffer(&mut self) {
         let start = self.partial.start;
-        let (length, rest) = self.opener.open_all(&mut self.buffer[self.partial.clone()]);
+        let (length, rest) = self.decryptor.open_all(&mut self.buffer[self.partial.clone()]);
         self.data = start..start + length;
         self.partial.start += rest;
     }
@@ -271,10 +271,10 @@ impl Incoming {
     /// Notes the result of a read.
     fn count(&mut self, bytes: usize) {
         self.arrived += bytes as u64;
-        if !self.is_admitted && self.arrived >= STRANGER_BYTES as u64 {
-            (self.data, self.opener.end) = (0..0, Some(Err(RecordError::Bad)));
+        if !self.is_admitted && self.arrived >= MAX_UNPROVEN_BYTES as u64 {
+            (self.data, self.decryptor.end) = (0..0, Some(Err(RecordError::Bad)));
         } else if bytes == 0 {
-            self.opener.end.get_or_insert(Ok(()));
+            self.decryptor.end.get_or_insert(Ok(()));
         }
     }
 

@@ -23,11 +23,11 @@ use super::cipher::{
 use crate::limits::{FRAME_BYTES, STALL, carried};
 
 /// Bytes that are encrypted at a time, and then sent with one system call: an HTTP/2 frame with its head fits.
-pub(super) const HELD_BYTES: usize = 128 << 10;
+pub(super) const MAX_WRITE_BYTES: usize = 128 << 10;
 /// Bytes of a file that are read at a time: more than are written at a time, because each piece costs a change to another thread and back.
-const PIECE_BYTES: usize = buffer::RECORDS * CONTENT_BYTES;
+const PIECE_BYTES: usize = buffer::BUFFER_RECORDS * CONTENT_BYTES;
 
-const _: () = assert!(HELD_BYTES > FRAME_BYTES as usize && HELD_BYTES < PIECE_BYTES);
+const _: () = assert!(MAX_WRITE_BYTES > FRAME_BYTES as usize && MAX_WRITE_BYTES < PIECE_BYTES);
 const _: () = assert!(carried(PIECE_BYTES).as_millis() < STALL.as_millis());
 
 /// The length of the records that have `content` bytes together.
@@ -36,7 +36,7 @@ fn sealed_bytes(content: usize) -> usize {
 }
 
 /// The places for `content` bytes in the records with which `buffer` begins.
-fn places(buffer: &mut [u8], content: usize) -> impl Iterator<Item = &mut [u8]> {
+fn content_slots(buffer: &mut [u8], content: usize) -> impl Iterator<Item = &mut [u8]> {
     let records = buffer[..sealed_bytes(content)].chunks_mut(RECORD_BYTES);
     records.map(|record| {
         let length = record.len() - OVERHEAD_BYTES;
@@ -58,7 +58,7 @@ impl Piece {
 
     /// Fills the piece from `offset`. Blocks.
     pub(super) fn read(mut self, file: &dyn File, offset: u64) -> io::Result<Self> {
-        let mut parts: Vec<_> = places(&mut self.buffer, self.length).map(IoSliceMut::new).collect();
+        let mut parts: Vec<_> = content_slots(&mut self.buffer, self.length).map(IoSliceMut::new).collect();
         file.read_parts_at(&mut parts, offset)?;
         Ok(self)
     }
@@ -104,7 +104,7 @@ impl Outgoing {
             ready!(self.poll_flush(stream, cx))?;
         }
         self.check_open()?;
-        let length = from.iter().map(|part| part.len()).sum::<usize>().min(HELD_BYTES);
+        let length = from.iter().map(|part| part.len()).sum::<usize>().min(MAX_WRITE_BYTES);
         self.add(DATA, from, length);
         match self.poll_flush(stream, cx) {
             Poll::Ready(Err(error)) => Poll::Ready(Err(error)),
@@ -183,14 +183,14 @@ impl Outgoing {
     fn add(&mut self, kind: u8, from: &[IoSlice<'_>], length: usize) {
         let mut parts = from.iter();
         let mut part: &[u8] = &[];
-        for mut place in places(self.room(sealed_bytes(length)), length) {
-            while !place.is_empty() {
+        for mut slot in content_slots(self.room(sealed_bytes(length)), length) {
+            while !slot.is_empty() {
                 if part.is_empty() {
                     part = parts.next().expect("`from` has `length` bytes");
                 }
-                let (now, later) = part.split_at(part.len().min(place.len()));
+                let (now, later) = part.split_at(part.len().min(slot.len()));
                 let filled;
-                (filled, place) = place.split_at_mut(now.len());
+                (filled, slot) = slot.split_at_mut(now.len());
                 filled.copy_from_slice(now);
                 part = later;
             }
@@ -209,7 +209,7 @@ impl Outgoing {
         &mut self.buffer[self.held.end..needed]
     }
 
-    /// Encrypts `length` bytes that are in their [`places`] after what is held.
+    /// Encrypts `length` bytes that are in their [`content_slots`] after what is held.
     fn seal(&mut self, kind: u8, length: usize) {
         let records = &mut self.buffer[self.held.end..][..sealed_bytes(length)];
         for record in records.chunks_mut(RECORD_BYTES) {

@@ -8,7 +8,7 @@ use gossamer_world::Stream;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::cipher::Keys;
-use super::incoming::{Greeting, Incoming};
+use super::incoming::{HandshakeBuffer, Incoming};
 use super::outgoing::{Outgoing, Piece};
 
 /// A connection whose handshake is complete.
@@ -20,7 +20,7 @@ pub(crate) struct Records {
 
 impl Records {
     /// Each direction has its keys, and what the handshake has left: bytes that have arrived after it, and its last messages to be sent.
-    pub(crate) fn new(stream: Stream, incoming: (Keys, Greeting), outgoing: (Keys, &[u8])) -> Self {
+    pub(crate) fn new(stream: Stream, incoming: (Keys, HandshakeBuffer), outgoing: (Keys, &[u8])) -> Self {
         let incoming = Incoming::new(incoming.0, incoming.1);
         Records { stream, incoming, outgoing: Outgoing::new(outgoing.0, outgoing.1) }
     }

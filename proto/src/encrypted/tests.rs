@@ -11,7 +11,7 @@ use gossamer_world::{Files, Stream, World};
 use tokio::io::{AsyncReadExt, DuplexStream, copy_bidirectional, duplex, split};
 use tokio::net::{TcpListener, TcpStream};
 
-use super::outgoing::HELD_BYTES;
+use super::outgoing::MAX_WRITE_BYTES;
 use super::*;
 use crate::credentials::{Client, Credentials};
 use crate::machine_key::MachineKey;
@@ -147,7 +147,7 @@ async fn what_waits_is_counted() {
     for _ in 0..20 {
         let before = there.arrived();
         let written = here.write(&content).await.unwrap();
-        assert!((1..=HELD_BYTES).contains(&written));
+        assert!((1..=MAX_WRITE_BYTES).contains(&written));
         assert!((written - 5000..written + 1000).contains(&here.unconfirmed()), "{}", here.unconfirmed());
         let mut arrived = vec![0; written];
         let early = there.read(&mut arrived).now_or_never();

@@ -21,18 +21,18 @@ use tokio::time::{Instant, sleep_until};
 use crate::limits::PROOF_QUICK;
 
 /// A limited number of places for connections.
-pub struct Places(Arc<Shared>);
+pub struct Places(Arc<Pool>);
 
-struct Shared {
+struct Pool {
     all: usize,
-    of_one: usize,
-    taken: Mutex<Taken>,
+    per_address: usize,
+    taken: Mutex<Occupancy>,
     /// Signals that a place is free again.
     freed: Notify,
 }
 
 #[derive(Default)]
-struct Taken {
+struct Occupancy {
     /// The connections from each network, oldest first.
     networks: BTreeMap<IpAddr, VecDeque<Connection>>,
     next: u64,
@@ -47,10 +47,10 @@ struct Connection {
 }
 
 impl Places {
-    /// This many places, of which one address may have `of_one`.
-    pub fn new(all: usize, of_one: usize) -> Self {
+    /// This many places, of which one address may have `per_address`.
+    pub fn new(all: usize, per_address: usize) -> Self {
         let (taken, freed) = (Mutex::default(), Notify::new());
-        Places(Arc::new(Shared { all, of_one, taken, freed }))
+        Places(Arc::new(Pool { all, per_address, taken, freed }))
     }
 
     /// Waits until there is a place for a new connection.
@@ -77,10 +77,10 @@ impl Places {
     pub fn take(&self, from: IpAddr, now: Instant) -> Option<Place> {
         let (network, mut taken) = (network(from), self.0.taken());
         let neighbours = taken.networks.get(&network).into_iter().flatten();
-        if neighbours.filter(|other| other.from == from).count() >= self.0.of_one {
-            taken.end_longest(now, |other| other.from == from)?;
+        if neighbours.filter(|other| other.from == from).count() >= self.0.per_address {
+            taken.evict_oldest(now, |other| other.from == from)?;
         } else if taken.count() >= self.0.all {
-            taken.end_longest(now, |_| true)?;
+            taken.evict_oldest(now, |_| true)?;
         }
         let ((keep, lost), number) = (oneshot::channel(), taken.next);
         taken.next += 1;
@@ -91,19 +91,19 @@ impl Places {
     }
 }
 
-impl Shared {
-    fn taken(&self) -> MutexGuard<'_, Taken> {
+impl Pool {
+    fn taken(&self) -> MutexGuard<'_, Occupancy> {
         self.taken.lock().expect("nothing panics while holding it")
     }
 }
 
-impl Taken {
+impl Occupancy {
     fn count(&self) -> usize {
         self.networks.values().map(VecDeque::len).sum()
     }
 
     /// Ends the oldest of the connections that may go, in the network with the most. `None` if none is old enough.
-    fn end_longest(&mut self, now: Instant, may_go: impl Fn(&Connection) -> bool) -> Option<()> {
+    fn evict_oldest(&mut self, now: Instant, may_go: impl Fn(&Connection) -> bool) -> Option<()> {
         let longest = |all: &VecDeque<Connection>| {
             let oldest = all.iter().position(&may_go)?;
             (all[oldest].since + PROOF_QUICK <= now).then_some(oldest)
@@ -124,7 +124,7 @@ fn network(of: IpAddr) -> IpAddr {
 
 /// The place of one connection. It is free again when this is dropped.
 pub struct Place {
-    places: Arc<Shared>,
+    places: Arc<Pool>,
     network: IpAddr,
     number: u64,
     lost: oneshot::Receiver<()>,
@@ -174,11 +174,11 @@ mod tests {
     #[test]
     fn friends_get_in() {
         const ALL: usize = 64;
-        const OF_ONE: usize = 48;
+        const PER_ADDRESS: usize = 48;
         for seed in 0..30u8 {
             let mut steps = [0; 3 * 4000];
             blake3::Hasher::new().update(&[seed]).finalize_xof().fill(&mut steps);
-            let (places, mut now) = (Places::new(ALL, OF_ONE), Instant::now());
+            let (places, mut now) = (Places::new(ALL, PER_ADDRESS), Instant::now());
             let (mut strangers, mut friends, mut let_in) = (Vec::new(), Vec::new(), 0);
             for [wait, who, address] in steps.as_chunks::<3>().0 {
                 now += Duration::from_millis(u64::from(wait % (2 + seed % 3)));
@@ -200,7 +200,7 @@ mod tests {
                 assert!(!friends.iter_mut().any(|(_, place)| is_lost(place)), "seed {seed}");
                 assert!(strangers.len() + friends.len() <= ALL, "seed {seed}");
                 assert!(
-                    strangers.iter().filter(|(other, _)| *other == from).count() <= OF_ONE,
+                    strangers.iter().filter(|(other, _)| *other == from).count() <= PER_ADDRESS,
                     "seed {seed}"
                 );
             }

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 #[derive(Clone)]
 pub struct Seats {
     all: usize,
-    of_one: usize,
+    per_address: usize,
     /// How many connections each address has.
     taken: Arc<Mutex<BTreeMap<IpAddr, usize>>>,
 }
@@ -20,19 +20,19 @@ pub struct Seat {
 }
 
 impl Seats {
-    /// This many places, of which one address may have `of_one`.
-    pub fn new(all: usize, of_one: usize) -> Self {
-        Seats { all, of_one, taken: Arc::default() }
+    /// This many places, of which one address may have `per_address`.
+    pub fn new(all: usize, per_address: usize) -> Self {
+        Seats { all, per_address, taken: Arc::default() }
     }
 
     /// Takes a place for a connection from this address, if there is one.
     pub fn take(&self, from: IpAddr) -> Option<Seat> {
         let mut taken = self.taken();
-        let of_one = taken.get(&from).copied().unwrap_or_default();
-        if of_one >= self.of_one || taken.values().sum::<usize>() >= self.all {
+        let count = taken.get(&from).copied().unwrap_or_default();
+        if count >= self.per_address || taken.values().sum::<usize>() >= self.all {
             return None;
         }
-        taken.insert(from, of_one + 1);
+        taken.insert(from, count + 1);
         drop(taken);
         Some(Seat { seats: self.clone(), from })
     }

@@ -6,7 +6,7 @@ use super::{Outage, SilentVoter};
 use crate::v1::Barred;
 
 /// Voters named in one sentence. No cluster has more, except while its voters change.
-const NAMED: usize = 7;
+const MAX_NAMED_VOTERS: usize = 7;
 
 impl Outage {
     /// What is wrong, in a few words.
@@ -52,10 +52,11 @@ impl fmt::Display for Outage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.sentence())?;
         if let Outage::NoMajority { silent, .. } = self {
-            let named: Vec<String> = silent.iter().take(NAMED).map(SilentVoter::to_string).collect();
+            let named: Vec<String> =
+                silent.iter().take(MAX_NAMED_VOTERS).map(SilentVoter::to_string).collect();
             write!(f, ": {}", named.join(", "))?;
-            if silent.len() > NAMED {
-                write!(f, " and {} more", silent.len() - NAMED)?;
+            if silent.len() > MAX_NAMED_VOTERS {
+                write!(f, " and {} more", silent.len() - MAX_NAMED_VOTERS)?;
             }
         }
         match (self, self.advice()) {

@@ -25,16 +25,16 @@ use gossamer_world::Stream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::head::{self, Admits, HEAD_BYTES, MAC_BYTES, SERVER_BYTES, Server, Side, proof};
-use super::{Mode, ProofError, Protocol, Proven, expected};
+use super::{Mode, ProofError, Protocol, Proven, expected_token};
 use crate::credentials::Credentials;
 use crate::encrypted::{DirectWriter, Encrypted, PlainReader};
 use crate::rights::{GUESTS, MEMBER};
 use crate::tls::{BINDING_BYTES, Session};
 use crate::trust::{Guests, PlainChunks, Trust};
 
-const KEY: &str = "gossamer 2026-11 proof within an encrypted session";
+const KEY_CONTEXT: &str = "gossamer 2026-11 proof within an encrypted session";
 /// Everything that both sides know in the end.
-const KNOWN_BYTES: usize = BINDING_BYTES + HEAD_BYTES + MAC_BYTES + SERVER_BYTES + MAC_BYTES;
+const TRANSCRIPT_BYTES: usize = BINDING_BYTES + HEAD_BYTES + MAC_BYTES + SERVER_BYTES + MAC_BYTES;
 
 /// The client's part. Returns the connection within the session. The caller limits the time.
 pub(crate) async fn connect(
@@ -47,20 +47,20 @@ pub(crate) async fn connect(
     let own = credentials.token();
     let mode = if own.client().is_some() { Mode::Client } else { Mode::of(trust) };
     let token = own.greeting();
-    let mut known = BytesMut::with_capacity(KNOWN_BYTES);
-    known.put_slice(&binding);
-    known.put_slice(&head::client(mode, true, protocol));
-    let mac = proof(&token, KEY, Side::Client, &known);
-    known.put_slice(mac.as_bytes());
-    stream.write_all(&known[BINDING_BYTES..]).await?;
+    let mut transcript = BytesMut::with_capacity(TRANSCRIPT_BYTES);
+    transcript.put_slice(&binding);
+    transcript.put_slice(&head::client(mode, true, protocol));
+    let mac = proof(&token, KEY_CONTEXT, Side::Client, &transcript);
+    transcript.put_slice(mac.as_bytes());
+    stream.write_all(&transcript[BINDING_BYTES..]).await?;
     stream.flush().await?;
     let mut hello = [0; SERVER_BYTES];
     stream.read_exact(&mut hello).await?;
     let mut mac = [0; MAC_BYTES];
     stream.read_exact(&mut mac).await?;
     let server = Server::read(&hello)?;
-    known.put_slice(&hello);
-    let has_token = proof(&token, KEY, Side::Server, &known) == mac;
+    transcript.put_slice(&hello);
+    let has_token = proof(&token, KEY_CONTEXT, Side::Server, &transcript) == mac;
     match (credentials.admit(peer, has_token.then_some(&own)), server.admits) {
         (Some(admission), Admits::Encrypted) => Ok(Box::new(Encrypted::new(stream, admission))),
         (Some(admission), Admits::Plain) => {
@@ -86,7 +86,7 @@ pub(super) async fn accept(
     let mut mac = [0; MAC_BYTES];
     stream.read_exact(&mut mac).await?;
     let (mode, protocol) = head::read_client(&hello)?;
-    let token = expected(mode, trust, guests)?.ok_or(ProofError::Stranger)?;
+    let token = expected_token(mode, trust, guests)?.ok_or(ProofError::Stranger)?;
     let key = peer.filter(|_| mode == Mode::Client);
     let client = key.and_then(|key| Some((key, credentials.client(key)?)));
     // A client that is not known gets a proof that does not fit.
@@ -94,10 +94,10 @@ pub(super) async fn accept(
         Some((_, client)) => token.with_secret(client.greeting),
         None => token,
     };
-    let mut known = BytesMut::with_capacity(KNOWN_BYTES);
-    known.put_slice(&binding);
-    known.put_slice(&hello);
-    let has_token = proof(&token, KEY, Side::Client, &known) == mac;
+    let mut transcript = BytesMut::with_capacity(TRANSCRIPT_BYTES);
+    transcript.put_slice(&binding);
+    transcript.put_slice(&hello);
+    let has_token = proof(&token, KEY_CONTEXT, Side::Client, &transcript) == mac;
     let admission = match mode {
         Mode::Member => credentials.admit(peer, has_token.then_some(&token)),
         _ if !has_token => None,
@@ -110,18 +110,18 @@ pub(super) async fn accept(
         None if mode == Mode::Guest => GUESTS,
         None => MEMBER,
     };
-    known.put_slice(&mac);
-    let answer = known.len();
+    transcript.put_slice(&mac);
+    let answer = transcript.len();
     let reads_chunks = mode == Mode::Member && protocol == Protocol::Read;
     let admits = match admission {
         None => Admits::Not,
         Some(_) if reads_chunks && plain.are_allowed() => Admits::Plain,
         Some(_) => Admits::Encrypted,
     };
-    head::put_server(&mut known, trust, true, admits);
-    let mac = proof(&token, KEY, Side::Server, &known);
-    known.put_slice(mac.as_bytes());
-    stream.write_all(&known[answer..]).await?;
+    head::put_server(&mut transcript, trust, true, admits);
+    let mac = proof(&token, KEY_CONTEXT, Side::Server, &transcript);
+    transcript.put_slice(mac.as_bytes());
+    stream.write_all(&transcript[answer..]).await?;
     stream.flush().await?;
     let admission = admission.ok_or_else(|| ProofError::Other(String::new()))?;
     let encrypted = Encrypted::new(stream, admission);

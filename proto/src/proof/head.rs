@@ -45,13 +45,13 @@ pub(super) enum Side {
 }
 
 /// The proof that `side` has the token: keyed BLAKE3 of everything that both sides know so far. `context` separates the greetings.
-pub(super) fn proof(token: &Token, context: &str, side: Side, known: &[u8]) -> blake3::Hash {
+pub(super) fn proof(token: &Token, context: &str, side: Side, transcript: &[u8]) -> blake3::Hash {
     let mut hasher = blake3::Hasher::new_keyed(&token.key(context));
     hasher.update(match side {
         Side::Client => b"client",
         Side::Server => b"server",
     });
-    hasher.update(known);
+    hasher.update(transcript);
     hasher.finalize()
 }
 

@@ -19,14 +19,14 @@ use gossamer_world::Random;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use super::head::{self, Admits, HEAD_BYTES, MAC_BYTES, SERVER_BYTES, Server, Side, proof};
-use super::{Mode, ProofError, Protocol, expected};
+use super::{Mode, ProofError, Protocol, expected_token};
 use crate::trust::{Guests, Trust};
 
 const NONCE_BYTES: usize = 32;
 /// Length of the client's first message. A client that begins with TLS sends more than that, too.
 pub(crate) const CLIENT_HELLO_BYTES: usize = HEAD_BYTES + NONCE_BYTES;
 const SERVER_HELLO_BYTES: usize = SERVER_BYTES + NONCE_BYTES;
-const KEY: &str = "gossamer 2026-11 proof at the beginning of a connection";
+const KEY_CONTEXT: &str = "gossamer 2026-11 proof at the beginning of a connection";
 
 /// Whether a client can encrypt, and so which servers it refuses on a plain connection.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -47,11 +47,11 @@ pub(crate) async fn connect<S: AsyncRead + AsyncWrite + Unpin>(
     protocol: Protocol,
     random: &dyn Random,
 ) -> Result<(), ProofError> {
-    let mut said = BytesMut::with_capacity(CLIENT_HELLO_BYTES + SERVER_HELLO_BYTES + MAC_BYTES);
+    let mut transcript = BytesMut::with_capacity(CLIENT_HELLO_BYTES + SERVER_HELLO_BYTES + MAC_BYTES);
     let encrypts = encryption != Encryption::Impossible;
-    said.put_slice(&head::client(Mode::of(trust), encrypts, protocol));
-    put_nonce(&mut said, random);
-    stream.write_all(&said).await?;
+    transcript.put_slice(&head::client(Mode::of(trust), encrypts, protocol));
+    put_nonce(&mut transcript, random);
+    stream.write_all(&transcript).await?;
     let mut hello = [0; SERVER_HELLO_BYTES + MAC_BYTES];
     stream.read_exact(&mut hello).await?;
     let (hello, mac) = hello.split_at(SERVER_HELLO_BYTES);
@@ -64,12 +64,14 @@ pub(crate) async fn connect<S: AsyncRead + AsyncWrite + Unpin>(
             Err(ProofError::Unencrypted)
         }
         (Some(token), true) => {
-            said.extend_from_slice(hello);
-            if server.cluster != *token.cluster() || proof(&token, KEY, Side::Server, &said) != *mac {
+            transcript.extend_from_slice(hello);
+            if server.cluster != *token.cluster()
+                || proof(&token, KEY_CONTEXT, Side::Server, &transcript) != *mac
+            {
                 return Err(ProofError::Other(server.name));
             }
-            said.extend_from_slice(mac);
-            stream.write_all(proof(&token, KEY, Side::Client, &said).as_bytes()).await?;
+            transcript.extend_from_slice(mac);
+            stream.write_all(proof(&token, KEY_CONTEXT, Side::Client, &transcript).as_bytes()).await?;
             Ok(())
         }
     }
@@ -88,15 +90,15 @@ pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
     if mode == Mode::Client {
         return Err(ProofError::Stranger);
     }
-    let token = expected(mode, trust, guests)?;
-    let mut said = BytesMut::with_capacity(CLIENT_HELLO_BYTES + SERVER_HELLO_BYTES + MAC_BYTES);
-    said.put_slice(hello);
-    head::put_server(&mut said, trust, encrypts, Admits::Not);
-    put_nonce(&mut said, random);
-    let mac = token.as_ref().map(|token| proof(token, KEY, Side::Server, &said));
+    let token = expected_token(mode, trust, guests)?;
+    let mut transcript = BytesMut::with_capacity(CLIENT_HELLO_BYTES + SERVER_HELLO_BYTES + MAC_BYTES);
+    transcript.put_slice(hello);
+    head::put_server(&mut transcript, trust, encrypts, Admits::Not);
+    put_nonce(&mut transcript, random);
+    let mac = token.as_ref().map(|token| proof(token, KEY_CONTEXT, Side::Server, &transcript));
     let mac = mac.map_or([0; MAC_BYTES], |mac| *mac.as_bytes());
-    said.extend_from_slice(&mac);
-    stream.write_all(&said[CLIENT_HELLO_BYTES..]).await?;
+    transcript.extend_from_slice(&mac);
+    stream.write_all(&transcript[CLIENT_HELLO_BYTES..]).await?;
     match (token, mode) {
         (None, Mode::Open) => Ok((mode, protocol)),
         (None, _) | (Some(_), Mode::Open) => Err(ProofError::Open),
@@ -104,7 +106,7 @@ pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
             let mut theirs = [0; MAC_BYTES];
             stream.read_exact(&mut theirs).await?;
             // blake3 compares hashes in constant time.
-            let good = proof(&token, KEY, Side::Client, &said) == theirs;
+            let good = proof(&token, KEY_CONTEXT, Side::Client, &transcript) == theirs;
             if good { Ok((mode, protocol)) } else { Err(ProofError::Other(String::new())) }
         }
     }

@@ -14,7 +14,7 @@ use rustls::{CipherSuite, Connection, KeyLog};
 use tokio::io::AsyncWriteExt;
 
 use crate::encrypted::cipher::Keys;
-use crate::encrypted::{Greeting, Records};
+use crate::encrypted::{HandshakeBuffer, Records};
 
 /// The traffic secrets of one session. rustls gives them out only to a key log; the keys alone could not be updated.
 #[derive(Debug, Default)]
@@ -37,13 +37,13 @@ impl KeyLog for Secrets {
 pub(super) struct Handshake {
     session: Connection,
     stream: Stream,
-    greeting: Greeting,
+    received: HandshakeBuffer,
 }
 
 impl Handshake {
     /// `first` is what was already read from the connection.
     pub(super) fn new(session: Connection, stream: Stream, first: &[u8]) -> Self {
-        Handshake { session, stream, greeting: Greeting::new(first) }
+        Handshake { session, stream, received: HandshakeBuffer::new(first) }
     }
 
     pub(super) fn session(&self) -> &Connection {
@@ -52,16 +52,16 @@ impl Handshake {
 
     /// Whether anything has arrived.
     pub(super) fn has_heard(&self) -> bool {
-        self.greeting.has_begun()
+        self.received.has_begun()
     }
 
     /// Completes the handshake. The client's last messages are not sent yet: they go together with its proof.
     pub(super) async fn run(&mut self) -> io::Result<()> {
         while self.session.is_handshaking() {
-            if self.greeting.needs_more() {
+            if self.received.needs_more() {
                 self.send().await?;
             }
-            let mut record = self.greeting.next(&mut self.stream).await?;
+            let mut record = self.received.next(&mut self.stream).await?;
             while !record.is_empty() && self.session.read_tls(&mut record)? > 0 {}
             if let Err(error) = self.session.process_new_packets() {
                 // The alert tells the other side why. Whether it arrives changes nothing here.
@@ -102,6 +102,6 @@ impl Handshake {
             Connection::Server(_) => (keys(&secrets.client), keys(&secrets.server)),
         };
         let last = self.take_messages()?;
-        Ok(Records::new(self.stream, (incoming, self.greeting), (outgoing, &last)))
+        Ok(Records::new(self.stream, (incoming, self.received), (outgoing, &last)))
     }
 }

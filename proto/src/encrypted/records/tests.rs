@@ -7,7 +7,7 @@ use super::*;
 use crate::encrypted::cipher::{DATA, HANDSHAKE, HEADER_BYTES, KEY_UPDATE, OVERHEAD_BYTES, RECORD_BYTES};
 
 /// Room of a reader that gets its data out of the buffer, and of one that gets the records straight.
-const ROOMS: [usize; 2] = [100, 100_000];
+const READER_BUFFER_BYTES: [usize; 2] = [100, 100_000];
 
 fn keys() -> Keys {
     Keys::new(&AES_128_GCM, Prk::new_less_safe(HKDF_SHA256, &[7; 32]))
@@ -23,7 +23,7 @@ fn record(keys: &mut Keys, kind: u8, content: &[u8]) -> Vec<u8> {
 /// A connection that has not admitted the other side, and the bare other end. `outgoing` is what it writes with.
 fn connection(outgoing: Keys) -> (Records, DuplexStream) {
     let (here, there) = duplex(1 << 20);
-    (Records::new(Box::new(here), (keys(), Greeting::new(&[])), (outgoing, &[])), there)
+    (Records::new(Box::new(here), (keys(), HandshakeBuffer::new(&[])), (outgoing, &[])), there)
 }
 
 /// What a reader with this room gets of these bytes, and whether it ends without an error.
@@ -51,7 +51,7 @@ async fn no_change_goes_unnoticed() {
     let mut keys = keys();
     let [one, two, three] = [b"one", b"two", b"and"].map(|content| record(&mut keys, DATA, content));
     let all = [&one[..], &two, &three].concat();
-    for room in ROOMS {
+    for room in READER_BUFFER_BYTES {
         assert_eq!(read(&all, room).await, (b"onetwoand".to_vec(), true));
         for bit in one.len() * 8..(one.len() + two.len()) * 8 {
             let mut changed = all.clone();
@@ -104,7 +104,7 @@ async fn keys_change_in_time() {
 #[tokio::test]
 async fn any_split_is_read() {
     let content: Vec<u8> = (0..40_000_u32).map(|number| (number * 7 / 3) as u8).collect();
-    for room in ROOMS {
+    for room in READER_BUFFER_BYTES {
         for split in [3, 1448, RECORD_BYTES - 1, RECORD_BYTES + 1, 100_000] {
             let ((mut here, mut there), mut keys) = (connection(keys()), keys());
             here.admit();
@@ -128,7 +128,7 @@ async fn any_split_is_read() {
 /// A side that has proven nothing gets no large buffer, and cannot go on for long.
 #[tokio::test]
 async fn strangers_get_little() {
-    for room in ROOMS {
+    for room in READER_BUFFER_BYTES {
         let ((mut here, mut there), mut piece) = (connection(keys()), vec![0; room]);
         let sent = record(&mut keys(), DATA, &[1; 5000]);
         there.write_all(&sent[..4000]).await.unwrap();
