@@ -34,7 +34,7 @@ impl Client {
     ) -> BoxFuture<'a, Result<NodeAnswer, AskError>> {
         Box::pin(async move {
             let mut task: Bytes = Task { kind: Some(kind) }.encode_to_vec().into();
-            // Callers name an operation right before.
+            // Callers create the task's operation just before this call, so its age counts from now.
             let (named_at, mut is_renewed) = (self.0.operations.now(), false);
             loop {
                 let time_left = QueueServers::attempt_timeout(budget.left());
@@ -88,8 +88,7 @@ impl Client {
         answered
     }
 
-    /// Sends the task once. Sets `uncertain` if the attempt failed and the task may have been carried out all
-    /// the same.
+    /// Sends the task once. Sets `uncertain` if the attempt failed and the task may still have been carried out.
     pub(crate) fn attempt<'a>(
         &'a self,
         queue: Queue,

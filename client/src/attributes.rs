@@ -85,7 +85,7 @@ pub(crate) fn is_unsupported(error: &io::Error) -> bool {
     Errno::from_io_error(error).is_some_and(|errno| unsupported.contains(&errno))
 }
 
-/// Ignores errors about attributes that a file system does not keep: the content is complete without them.
+/// Ignores the error if the file system does not support an attribute: the content is complete without it.
 pub(crate) fn ignore_unsupported(given: io::Result<()>) -> io::Result<()> {
     match given {
         Err(error) if is_unsupported(&error) => Ok(()),

@@ -29,13 +29,13 @@ pub struct Config {
     pub session: Option<[u8; 16]>,
     /// How long an operation continues without any progress before it gives up.
     pub patience: Duration,
-    /// The node on this machine, which should serve what this client reads; 0 if there is none, or as long as it is not known. Another node
-    /// serves it if that one is busy or lacks something.
+    /// The id of the node on this machine, which is preferred for this client's reads; 0 if there is none, or it is not known yet. Another
+    /// node serves a read if the preferred one is busy or lacks the data.
     pub near: Arc<AtomicU64>,
     /// Receives the progress of operations that are called without a [`Progress`] of their own.
     pub progress: Arc<dyn Progress>,
-    /// Whether chunks are received, decrypted and checked on threads of this library, one for each core. That makes large reads faster.
-    /// The threads are started for the first chunk, and stay. Only for the real [`World`].
+    /// Whether chunks are received, decrypted and checked on threads of this library, one for each core. That makes large reads faster. The
+    /// threads start with the first chunk and run until the process ends. Only for the real [`World`].
     pub own_threads: bool,
     /// Sends every change twice, like a network that duplicates messages. For the simulation.
     #[doc(hidden)]

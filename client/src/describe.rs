@@ -21,13 +21,13 @@ use crate::{Client, Progress};
 
 /// How long the other queue servers have to report on nodes that the first one does not hear.
 const OTHER_SERVERS_TIMEOUT: Duration = Duration::from_millis(250);
-/// How long they have to say whether they belong to another cluster with the same token. Nothing else would tell the user of it.
+/// How long the queue servers have to answer a [survey](Client::survey). Only their answers reveal another cluster with the same token.
 const SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time in ms after the start of a queue server within which the nodes have reconnected to it.
 const RECONNECT_TIME_MS: u64 = 3000;
 /// How long queue servers have to say why the cluster does not answer. The user should see the reason within two seconds.
 const CAUSE_TIMEOUT: Duration = Duration::from_millis(600);
-/// Shortest time between two such questions, however many requests are waiting.
+/// Shortest time between two checks of why the cluster does not answer, however many requests are waiting.
 const MIN_CAUSE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Why the cluster cannot be described.
@@ -45,7 +45,7 @@ impl DescribeError {
 /// What the queue servers of a cluster know together, beyond the description that one of them gives.
 #[derive(Debug)]
 pub struct Survey {
-    /// The leaders of other clusters with the same token. There are such clusters if one was recovered without the other.
+    /// The leaders of other clusters with the same token. Such clusters exist if one part of a cluster was recovered without the rest.
     pub leaders_beside: Vec<NodeReport>,
     /// IP addresses of the clients that have lately used a queue server without encryption.
     pub unencrypted_clients: Vec<String>,
@@ -99,7 +99,7 @@ impl Client {
         Ok(self.description(&*self.0.progress).await?)
     }
 
-    /// Asks all queue servers for what the one that gave `description` cannot know.
+    /// Asks all queue servers, to find out what a single server's `description` cannot show.
     pub async fn survey(&self, description: &Description) -> Survey {
         let mut others =
             describe_all(self.0.queue_servers.clients_also_at(&description.apart), SURVEY_TIMEOUT).await;
@@ -121,7 +121,7 @@ impl Client {
         Ok(reported_addresses(&described))
     }
 
-    /// Adds queue servers to use if the configured ones fail. The client learns by itself the ones that the cluster reports.
+    /// Adds queue servers to use if the configured ones fail. Queue servers that the cluster reports are added automatically.
     pub fn learn(&self, queue_servers: &[String]) {
         self.0.queue_servers.learn(queue_servers);
     }
@@ -171,13 +171,13 @@ pub(crate) struct Cause {
     pub(crate) is_passing: bool,
 }
 
-/// What the client found when it last looked why the cluster does not answer, and when that was.
+/// The cached result of the last check of why the cluster does not answer, and the time of that check.
 #[derive(Default)]
 pub(crate) struct LastCause(Mutex<Option<(Instant, Option<Cause>)>>);
 
 impl Client {
     /// Why the cluster does not answer, as far as can be known; `None` means that there is a leader, so it should answer. Concurrent
-    /// requests share the result: on a slow link, the questions of a hundred requests would delay the very answers that they wait for.
+    /// requests share the result: on a slow link, a hundred separate checks would delay the answers that the requests wait for.
     pub(crate) fn cause(&self) -> BoxFuture<'_, Option<Cause>> {
         Box::pin(async move {
             let mut last = self.0.last_cause.0.lock().await;
@@ -200,7 +200,7 @@ impl Client {
                 // Failures of learned queue servers are not reported, because the user did not name them.
                 _ if !queue_servers.is_configured(&addr) => Err(None),
                 Ok(Err(status)) => Err(Some(queue_servers.why_unanswered(&addr, status.message()))),
-                // The queue server may be gone, or behind a slow link on which the waiting data goes first.
+                // The queue server may be gone, or behind a slow link on which this request waits behind other data.
                 Err(_) => Err(Some(format!("no answer so far from the queue server at {addr}"))),
             }
         });
@@ -227,9 +227,9 @@ impl Client {
     }
 }
 
-/// Asks the queue servers one after the other, until one answers that knows a node. With `is_whole`, also asks the others about members
-/// that this one does not hear, and then waits for those that are gone. After a recovery two clusters may answer: the one that this client
-/// used last is preferred.
+/// Asks the queue servers one after the other, until one of them reports a node. With `is_whole`, also asks the other queue servers about
+/// members that this one does not hear, which takes up to [`OTHER_SERVERS_TIMEOUT`] if a server is down. After a recovery two clusters may
+/// answer: the one that this client used last is preferred.
 pub(crate) fn describe_once(
     queue_servers: &QueueServers,
     is_whole: bool,
@@ -264,7 +264,7 @@ pub(crate) fn describe_once(
     })
 }
 
-/// The answers of all these queue servers that answer in time.
+/// Asks these queue servers at once, and returns the descriptions that arrive in time.
 async fn describe_all(
     queue_servers: impl Iterator<Item = (String, DoorClient<TargetedChannel>)>,
     within: Duration,
@@ -330,8 +330,8 @@ mod tests {
         Description { nodes, queue, ..Description::default() }
     }
 
-    /// A queue server that hears only a follower of an unheard leader does not know how the other nodes are. One that hears the leader
-    /// knows, and so does one whose nodes have no leader.
+    /// A description is incomplete if the queue server hears only a follower of a leader that it does not hear. It is complete if the queue
+    /// server hears the leader, or if its nodes have no leader.
     #[test]
     fn incomplete() {
         let one = description(vec![state(2, true, 1)]);

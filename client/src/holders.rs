@@ -18,10 +18,9 @@ use crate::describe::DescribeError;
 use crate::verify::members;
 use crate::{Client, Info};
 
-/// How often the nodes are looked at, one heartbeat apart, while one is behind: the file may have been written a moment
-/// ago.
+/// How often the nodes' reports are polled, one heartbeat apart, while a node is behind: the file may have been written a moment ago.
 const MAX_POLLS: u32 = 3;
-/// Questions to one node in progress at a time.
+/// Maximum number of concurrent requests to one node.
 const CONCURRENT_REQUESTS: usize = 8;
 
 /// A member of the cluster, and whether it holds a file.
@@ -113,7 +112,7 @@ impl Client {
     /// Whether this node gives a ticket for these chunks, which it does only if it holds all of them. The other nodes are
     /// excluded.
     async fn serves(&self, node: u64, others: &[u64], (name, hashes): (&str, &Bytes)) -> bool {
-        // All of them stand in the record itself, so their position does not matter.
+        // All hashes are in the record itself, so their position does not matter.
         let serve = Serve { hashes: hashes.clone(), name: name.to_owned(), first: 0 };
         let serve = task::Kind::Serve(serve);
         let task: Bytes = Task { kind: Some(serve) }.encode_to_vec().into();

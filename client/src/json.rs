@@ -67,7 +67,7 @@ impl<'a> NameKind<'a> {
     }
 }
 
-/// A change, or a file in a list of all that are there.
+/// A change, or one entry of a complete listing.
 #[derive(Serialize)]
 pub struct Event<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -103,12 +103,12 @@ impl<'a> Event<'a> {
         Event { index: Some(change.index), change: kind, what: Some(what) }
     }
 
-    /// Says that all files that are there follow, so that a reader has to forget what it knows.
+    /// Announces a complete listing. The reader has to forget the files that it knows.
     pub fn listing() -> Self {
         Event { index: None, change: "listing", what: None }
     }
 
-    /// A file or folder that is there. It has no index: a reader that is interrupted among them begins anew.
+    /// A file or folder in a complete listing. It has no index: a reader that is interrupted during the listing has to start over.
     pub fn listed(info: &'a Info) -> Self {
         Event { index: None, change: "listed", what: Some(Subject::of(info)) }
     }
@@ -137,13 +137,13 @@ pub fn time(unix_ms: u64) -> String {
 /// Reads a time by RFC 3339 as Unix time in milliseconds, also with a blank for the T. Without a time zone it is in UTC.
 pub fn read_time(text: &str) -> Option<u64> {
     let (there, ahead_ms) = split_zone(text).unwrap_or((text, 0));
-    // The parser accepts some zones, and takes the time for that in UTC all the same.
+    // The parser accepts some zones but ignores them, so a text that still has one is refused.
     let time = humantime::parse_rfc3339_weak(there).ok().filter(|_| !there.contains('+'))?;
     let unix_ms = time.duration_since(UNIX_EPOCH).ok()?.as_millis() as u64;
     unix_ms.checked_add_signed(-ahead_ms)
 }
 
-/// Splits `18:00:00+02:00` into the time there and the milliseconds that it is ahead of UTC. `None` if there is no zone.
+/// Splits `18:00:00+02:00` into the local time and the milliseconds that it is ahead of UTC. `None` if there is no zone.
 fn split_zone(text: &str) -> Option<(&str, i64)> {
     let (there, zone) = text.split_at_checked(text.len().checked_sub("+02:00".len())?)?;
     let (sign, zone) = match zone.split_at_checked(1)? {
@@ -184,7 +184,7 @@ pub fn any_time(seconds: i64, print: impl Fn(u64) -> String) -> String {
 mod tests {
     use super::*;
 
-    /// What was printed is read again. Times in other zones are the same ones in UTC, and what is no zone is refused.
+    /// A printed time can be parsed again. Times in other zones are converted to UTC, and an invalid zone is refused.
     #[test]
     fn read() {
         for unix_ms in [0, 86_401_007, 1_798_000_000_000, YEAR_10000 * 1000 - 1] {

@@ -11,8 +11,7 @@ use gossamer_proto::v1::{
 use crate::Client;
 use crate::retry::AskError;
 
-/// The key of a person or program. [`GUESTS_NAME`](gossamer_proto::rights::GUESTS_NAME) stands for guests, once somebody has decided
-/// about them.
+/// The key of a person or program. [`GUESTS_NAME`](gossamer_proto::rights::GUESTS_NAME) stands for guests, once their rights have been set.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct KeyInfo {
@@ -20,15 +19,15 @@ pub struct KeyInfo {
     pub name: String,
     /// What it may do, by [scope](gossamer_proto::rights), sorted.
     pub grants: Vec<(String, Rights)>,
-    /// When it ends, as Unix time in milliseconds.
+    /// When it expires, as Unix time in milliseconds.
     pub until_ms: Option<u64>,
-    /// The id with which programs prove themselves, if they can.
+    /// The id with which programs sign in, if the key has one.
     pub id: Option<String>,
 }
 
 impl Client {
-    /// Lets in a client with this key, which [`Token::for_client`] has made. The cluster does not learn its secret. A queue server may need
-    /// a moment more to know the key.
+    /// Adds a key that [`Token::for_client`] has made. The cluster does not learn its secret. A queue server may need a moment more to know
+    /// the key.
     pub async fn add_key(
         &self,
         key: &Token,
@@ -38,8 +37,8 @@ impl Client {
         self.add_login(key, ("", ""), grants, until_ms).await
     }
 
-    /// Lets in a client with this key, and programs that prove themselves by an id and a secret. These belong together:
-    /// [`Token::of_secret`]. The cluster keeps both.
+    /// Adds a key, and an id and a secret with which programs sign in as that key. [`Token::of_secret`] has to derive the key from this
+    /// secret. The cluster stores both id and secret.
     pub async fn add_login(
         &self,
         key: &Token,
@@ -63,7 +62,7 @@ impl Client {
         self.change_key(format!("add the key {name}"), Change::Add(add)).await
     }
 
-    /// Name and secret of the key with this id. For members of the cluster.
+    /// Name and secret of the key with this id. Only members of the cluster may ask.
     pub async fn login(&self, id: &str) -> Result<Option<(String, String)>, AskError> {
         let mut budget = self.budget(&*self.0.progress, "look up a key".to_owned());
         let read = ReadKeys { id: id.to_owned(), ..ReadKeys::default() };
@@ -76,7 +75,7 @@ impl Client {
         }
     }
 
-    /// Takes all rights in some scopes from a key, and then adds others. What it may do elsewhere stays.
+    /// Removes all rights of a key in the `revoked` scopes, and then adds `grants`. Its rights in other scopes stay.
     pub async fn grant_key(
         &self,
         name: &str,
@@ -87,7 +86,7 @@ impl Client {
         self.change_key(format!("change the key {name}"), Change::Grant(grant)).await
     }
 
-    /// Ends a key for ever. Its clients lose their connections.
+    /// Revokes a key for ever. Its clients lose their connections.
     pub async fn end_key(&self, name: &str) -> Result<(), AskError> {
         let end = EndKey { name: name.to_owned(), number: 0 };
         self.change_key(format!("end the key {name}"), Change::End(end)).await
@@ -103,7 +102,8 @@ impl Client {
         }
     }
 
-    /// All keys. A client whose key does not own everything sees that key, and what others may do where it owns something.
+    /// Lists all keys. A client whose key does not own everything sees only its own key, and the rights of other keys in the scopes that it
+    /// owns.
     pub async fn keys(&self) -> Result<Vec<KeyInfo>, AskError> {
         let mut budget = self.budget(&*self.0.progress, "list the keys".to_owned());
         let (mut keys, mut from) = (Vec::<KeyInfo>::new(), Some(ReadKeys::default()));
@@ -130,7 +130,7 @@ impl Client {
         Ok(keys)
     }
 
-    /// The last changes of keys, machines, settings and the token, the latest one first. For the token, and keys that own everything.
+    /// The last changes of keys, machines, settings and the token, the latest one first. Requires the token, or a key that owns everything.
     pub async fn noted_changes(&self) -> Result<Vec<NotedChange>, AskError> {
         let mut budget = self.budget(&*self.0.progress, "read the last changes".to_owned());
         let mut changes = Vec::<NotedChange>::new();

@@ -13,7 +13,7 @@ pub enum Kind {
     NotFound,
     /// The condition (if-absent or if-version) was not met.
     Condition,
-    /// There was no cluster, or no quorum, within the patience; nothing was changed.
+    /// There was no cluster, or no quorum, within the time limit; nothing was changed.
     Unavailable,
     /// The cluster refused the request.
     Refused,

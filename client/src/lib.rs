@@ -4,12 +4,12 @@
 //! - [`Client`], [`Config`]: the entry points. Each operation has a file: [`put`], [`get`], `stat`, `holders`, `list`, `copy`,
 //!   `delete`, `describe`, [`verify`], `settings`, `remove_node`, `renew_token`, `keys`, [`recover`]; `neighbours`, `ping` and
 //!   `send_file` deal with other clusters
-//! - [`Listing`]: lists all names, page by page; [`folders`]: the folders that names form, and how much is in them
+//! - [`Listing`]: lists all names, page by page; [`folders`]: the folders that names form, and their sizes
 //! - [`Watch`]: follows the changes of files; [`json`]: files and changes in JSON; `subscriptions`: hooks and mirrors, which pass
 //!   changes on
 //! - [`source`], [`sink`]: where content comes from and goes to; [`progress`]: how far an operation is
 //! - `ask`, `retry`, `queue_servers`, `operation`: send a task through a queue server, repeat it if necessary, and have it done once
-//! - `object`: files with what S3 clients give them; [`parts`]: uploads in parts; [`memory`]: limits what many operations have in hand
+//! - `object`: files with their S3 metadata; [`parts`]: uploads in parts; [`memory`]: limits the memory of concurrent operations
 //! - [`topics`]: a client of the MQTT brokers
 //! - `http`: the code that uploads and reports of corrupt chunks share
 //! - [`kind`]: what an error means to a program

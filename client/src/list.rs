@@ -11,7 +11,7 @@ use crate::{Client, Info};
 /// Why files cannot be listed.
 #[derive(Debug, thiserror::Error)]
 pub enum ListError {
-    /// No name can begin like this.
+    /// The prefix is invalid.
     #[error("{0}")]
     Prefix(#[from] NameError),
     /// The cluster did not answer, or answered with a failure.
@@ -30,9 +30,9 @@ impl ListError {
 }
 
 impl Client {
-    /// Lists up to `limit` (at most 1000) files and folders whose full names begin with `prefix` and come after `after`
-    /// (exclusive), and says whether there are more. The list includes every change acknowledged before the call. Of the
-    /// changes made while the list is put together, it may show a later one and not an earlier one.
+    /// Lists up to `limit` (at most 1000) files and folders whose full names begin with `prefix` and come after `after` (exclusive), and
+    /// says whether there are more. The list includes every change acknowledged before the call. If changes are made while the list is put
+    /// together, it may show a later change but miss an earlier one.
     pub async fn list(
         &self,
         prefix: &str,

@@ -87,7 +87,7 @@ impl Listing {
         self.next = Some(tokio::spawn(async move { client.list(&prefix, &after, LIST_PAGE).await }));
     }
 
-    /// The error if the runtime that was fetching the next page has ended. That of the caller may be another one.
+    /// The error if the tokio runtime that was fetching the next page has shut down. The caller may run on a different runtime.
     fn ended(&self) -> ListError {
         let (doing, last) = (format!("list {:?}", self.prefix), "its tokio runtime has ended".to_owned());
         AskError::Unavailable { doing, waited: Duration::ZERO, last }.into()

@@ -2,7 +2,7 @@
 //! further chunks, so that a few operations are fast and many stay within the limit.
 //!
 //! # Invariants
-//! - No operation waits for memory while it holds the only chunk of another one, so there is no deadlock.
+//! - No operation can take the chunk that is reserved for another one, so there is no deadlock.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ pub struct Memory {
     spare: Arc<Semaphore>,
 }
 
-/// The part of one operation.
+/// One operation's share of the memory.
 #[derive(Clone, Debug)]
 pub struct Room {
     own: Arc<Semaphore>,
@@ -30,11 +30,11 @@ pub struct Taken {
     _permit: OwnedSemaphorePermit,
 }
 
-/// Memory for a content that arrives and is cut into chunks.
+/// Cuts arriving content into chunks, within one operation's share of the memory.
 #[derive(Debug)]
 pub struct Arriving {
     room: Room,
-    /// For the next chunk.
+    /// Memory that is reserved for the next chunk.
     taken: Option<Taken>,
 }
 
@@ -47,12 +47,12 @@ pub struct Filling {
 }
 
 impl Memory {
-    /// Memory for one chunk of each of `operations`, and for `spare` others.
+    /// Memory for one chunk of each of `operations`, and for `spare` further chunks that they share.
     pub fn new(operations: usize, spare: usize) -> Self {
         Memory { slots: Arc::new(Semaphore::new(operations)), spare: Arc::new(Semaphore::new(spare)) }
     }
 
-    /// Waits until fewer operations are under way.
+    /// Waits for a free slot, and returns the share of one operation.
     pub async fn room(&self) -> Room {
         let slot = Arc::clone(&self.slots).acquire_owned().await.expect("it is never closed");
         Room { own: Arc::new(Semaphore::new(1)), spare: self.spare.clone(), _slot: Arc::new(slot) }
@@ -60,7 +60,7 @@ impl Memory {
 }
 
 impl Room {
-    /// Waits for memory for one chunk, and takes that of up to `most` if there is some.
+    /// Waits for memory for one chunk. Takes memory for up to `most` chunks in total if it is free.
     pub async fn take(&self, most: usize) -> Vec<Taken> {
         let mut taken = vec![self.take_one().await];
         while taken.len() < most
@@ -95,12 +95,12 @@ impl Taken {
 }
 
 impl Arriving {
-    /// Memory from the part of one operation.
+    /// Takes its memory from `room`.
     pub fn new(room: Room) -> Self {
         Arriving { room, taken: None }
     }
 
-    /// Whether there is memory for the next chunk. If so, it is kept for that.
+    /// Whether there is memory for the next chunk. If so, this call reserves it.
     pub fn has_room(&mut self) -> bool {
         self.taken = self.taken.take().or_else(|| self.room.try_take());
         self.taken.is_some()
@@ -145,8 +145,8 @@ impl AsRef<[u8]> for ReservedBytes {
 mod tests {
     use super::*;
 
-    /// An operation always gets one chunk, and others only as long as there are some. Memory is free when the last clone of its bytes is
-    /// dropped.
+    /// An operation always gets one chunk, and further ones only while spare memory is left. Memory is free when the last clone of its
+    /// bytes is dropped.
     #[tokio::test]
     async fn shared_out() {
         let memory = Memory::new(2, 1);

@@ -27,7 +27,7 @@ pub struct Neighbour {
     pub name: String,
     /// Its id.
     pub cluster_id: Vec<u8>,
-    /// The last known leader: higher for a later one.
+    /// Identifies its last known leader; a later leader has a higher number.
     pub epoch: u64,
     /// Its queue servers, `host:port`.
     pub queues: Vec<String>,
@@ -64,8 +64,8 @@ impl Neighbour {
         Some(Neighbour { name, cluster_id: cluster_id.to_vec(), epoch, queues, age, is_stale: stale, trust })
     }
 
-    /// A client of that cluster, as a guest: it can do with files what every client can, and nothing with the cluster itself.
-    /// `like` provides the settings that are the same for all clusters.
+    /// A client of that cluster, as a guest: it can work with files like any client, but cannot administer the cluster. `like` provides the
+    /// settings that are the same for all clusters.
     pub fn client(&self, like: Config) -> Result<Client, ConnectError> {
         let cluster = Bytes::copy_from_slice(&self.cluster_id);
         Client::new(Config { queues: self.queues.clone(), trust: self.trust.clone(), cluster, ..like })

@@ -1,4 +1,4 @@
-//! Objects: files with what S3 clients have given them besides their content. Only the S3 gateway and the page need them.
+//! Objects: files with the metadata that S3 clients store besides the content. Only the S3 gateway and the page need them.
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
@@ -20,7 +20,7 @@ const MAX_ATTEMPTS: u32 = 4;
 pub struct Object {
     /// The file.
     pub info: Info,
-    /// What it was given.
+    /// Its S3 metadata.
     pub given: v1::Object,
     pub(crate) record: FileRecord,
     /// The content, if it is small and was asked for.
@@ -43,8 +43,8 @@ impl Object {
 }
 
 impl Client {
-    /// Looks up an object. `name` may be [internal](gossamer_proto::name::internal). With `to_read`, the answer has a small content with
-    /// it, or what is needed to begin with a large one.
+    /// Looks up an object. `name` may be [internal](gossamer_proto::name::internal). With `to_read`, the answer includes the content of a
+    /// small object, or the ticket for the first chunks of a large one.
     pub async fn object(&self, name: &str, to_read: bool) -> Result<Object, StatError> {
         name::check_record(name)?;
         let mut budget = self.budget(&Silent, format!("read {:?}", name::internal::owner(name)));
@@ -73,8 +73,8 @@ impl Client {
         }
     }
 
-    /// Looks up many objects, at most [`READ_TOGETHER`](gossamer_proto::limits::READ_TOGETHER), without their content. None for those that
-    /// are not there, and for others that have to be looked up by themselves.
+    /// Looks up many objects, at most [`READ_TOGETHER`](gossamer_proto::limits::READ_TOGETHER), without their content. An entry is `None`
+    /// if the object does not exist, or has to be looked up separately.
     pub async fn objects(&self, names: &[String]) -> Result<Vec<Option<Object>>, AskError> {
         let mut budget = self.budget(&Silent, format!("read {} objects", names.len()));
         let many = task::Kind::ReadMany(ReadMany { names: names.to_vec() });
@@ -89,8 +89,8 @@ impl Client {
         }
     }
 
-    /// Deletes an object. `name` may be [internal](gossamer_proto::name::internal). `operation` names the deletion, as
-    /// [`ObjectOptions::operation`](crate::ObjectOptions::operation) does a write.
+    /// Deletes an object. `name` may be [internal](gossamer_proto::name::internal). `operation` makes the deletion safe to repeat; see
+    /// [`ObjectOptions::operation`](crate::ObjectOptions::operation).
     pub async fn delete_object(
         &self,
         name: &str,
@@ -136,7 +136,7 @@ impl Client {
         Ok((files, listing.more))
     }
 
-    /// The next page of a list, which then asks for the one after it; `None` after the last, and after an error.
+    /// Fetches the page that `list` asks for, and advances `list` to the following page. Returns `None` after the last, and after an error.
     pub async fn next_page(&self, list: &mut Option<List>) -> Result<Option<Vec<Listed>>, ListError> {
         let Some(asked) = list.take() else { return Ok(None) };
         let (listed, more) = self.list_objects(asked.clone()).await?;

@@ -15,8 +15,8 @@ use crate::Client;
 use crate::describe::describe_once;
 use crate::retry::{AskError, RetryBudget};
 
-/// How long a known log index is used before the client asks for a new one, and a name can get a newer one. The cluster refuses operations
-/// that know only old ones (it forgets outcomes after two minutes at the earliest).
+/// How long the client uses a known log index before it asks for a new one. A shared operation can be renewed for the same time. The
+/// cluster refuses operations with an old index, because it may forget outcomes after two minutes.
 const MAX_INDEX_AGE: Duration = Duration::from_secs(30);
 
 /// This client's session.
@@ -67,7 +67,7 @@ impl Operations {
         known.filter(|known| self.is_fresh(known.heard)).map(|known| known.index)
     }
 
-    /// Whether less than [`MAX_INDEX_AGE`] has passed since then.
+    /// Whether less than [`MAX_INDEX_AGE`] has passed since `then`.
     fn is_fresh(&self, then: Moment) -> bool {
         then.is_within(MAX_INDEX_AGE, &*self.clock)
     }
@@ -117,9 +117,9 @@ impl Client {
         Ok(Operation { session, sequence: 1, shared: true, ..operation })
     }
 
-    /// What takes the place of an operation that the cluster refused as too old, and did not carry out. If other clients may have sent it,
-    /// too, it keeps its name, and gets a newer log index. `None` if it was `named_at` so long ago that the cluster may have forgotten what
-    /// they have done since.
+    /// Replaces an operation that the cluster refused as too old and did not carry out. A shared operation, which other clients may send
+    /// too, keeps its name and gets a newer log index. Returns `None` for a shared operation if `named_at` is so long ago that the cluster
+    /// may have forgotten what those clients have done since.
     pub(crate) async fn renew_operation(
         &self,
         operation: Operation,
@@ -136,7 +136,8 @@ impl Client {
         Ok(Some(Operation { known_index, ..operation }))
     }
 
-    /// The same task with a [renamed](Client::renew_operation) operation. `None` if it has none, or if that cannot be renamed.
+    /// Returns `task` with a [renewed](Client::renew_operation) operation. `None` if the task has no operation, or its operation cannot be
+    /// renewed.
     pub(crate) async fn renew_task(
         &self,
         task: &Bytes,
@@ -157,7 +158,7 @@ impl Client {
 mod tests {
     use super::*;
 
-    /// A log index is asked for anew after a while, and after the machine has slept, although its monotonic clock then stood still.
+    /// The client asks for a new log index after a while, and after the machine has slept, although its monotonic clock then stood still.
     /// Otherwise the cluster would refuse the next write as too old.
     #[tokio::test(start_paused = true)]
     async fn after_a_sleep() {

@@ -1,4 +1,4 @@
-//! Asks who is there: the leader, its nodes and, around the ring of names, other clusters.
+//! Pings the leader, its nodes and other clusters. Clusters pass a ping on in a ring, in the order of their names.
 
 use std::time::Duration;
 
@@ -10,8 +10,8 @@ use crate::Client;
 use crate::retry::AskError;
 
 impl Client {
-    /// Makes the leader ask who is there, and retries until there is a leader. Each attempt has an id of its own, so that no
-    /// cluster takes it for a ping that it has already answered; `ping.id` is ignored.
+    /// Makes the leader send a ping, and retries until there is a leader. Each attempt has an id of its own, so that no cluster takes it
+    /// for a ping that it has already answered; `ping.id` is ignored.
     pub async fn ping(&self, ping: Ping) -> Result<Pinged, AskError> {
         let mut budget = self.budget(&*self.0.progress, "ping".to_owned());
         loop {

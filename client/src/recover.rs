@@ -42,7 +42,7 @@ impl RecoverError {
 /// The nodes of a cluster that are left, and those that are lost.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Left {
-    /// The nodes that answer. The first one holds most, and is to go on.
+    /// The nodes that answer. The first one holds the most, and will continue the cluster.
     pub nodes: Vec<Holding>,
     /// The voters that do not answer, or have diverged. All of them must be lost for ever, or their files safe.
     pub lost: Vec<Lost>,
@@ -80,14 +80,14 @@ pub struct Lost {
 }
 
 impl Left {
-    /// Whether a lost voter had a committed entry that the node that is to go on lacks: then acknowledged changes are missing.
+    /// Whether a lost voter had a committed entry that the best remaining node lacks. If so, acknowledged changes are missing.
     pub fn lacks(&self) -> bool {
         let best = self.nodes.first().and_then(|node| node.committed).as_ref().map(entry_order);
         self.lost.iter().any(|lost| lost.confirmed.as_ref().map(entry_order) > best)
     }
 }
 
-/// Puts the node that holds most first. Entries that are known to be committed count before the end of the log, which may be by a
+/// Puts the node that holds most first. Entries that are known to be committed count more than the end of the log, which may come from a
 /// leader that no other node followed any more.
 fn sort(nodes: &mut [Holding]) {
     let entry = |entry: &Option<LogId>| entry.as_ref().map(entry_order);
@@ -114,8 +114,8 @@ struct QueryFailure {
     failure: Failure,
 }
 
-/// Returns what the running nodes hold. If one of them does not say, it may hold more than all others, and the reason not to recover the
-/// cluster is returned, too.
+/// Splits the answers into what the running nodes hold, and a reason not to recover the cluster. There is such a reason if a node does not
+/// answer the question, because it may hold more than all others.
 fn split_answers(answers: Vec<Result<Holding, QueryFailure>>) -> (Vec<Holding>, Option<String>) {
     let (mut nodes, mut why) = (Vec::new(), None);
     for answer in answers {
@@ -286,11 +286,11 @@ impl Client {
             _ => {}
         }
         budget.uncertain = true;
-        // Queue servers that had a leader until a moment ago do not follow at once.
+        // Queue servers that had a leader until a moment ago do not accept the recovery at once.
         budget.extend(LEADERLESS);
         self.0.progress.waiting(&format!("node {} to go on alone", best.node));
         loop {
-            // Machines that are gone may take half a minute not to answer.
+            // Requests to machines that are gone may take half a minute to time out.
             let description = budget.explaining(Box::pin(self.description(&Silent))).await?;
             if count(description.epoch) > count(last) && outage::leader(&description).is_some() {
                 self.epoch().send_replace(Some(description.epoch));

@@ -93,7 +93,8 @@ impl Client {
         self.expel_node(node, fewer_voters).await.map(|(removal, _)| removal)
     }
 
-    /// Stops using the queue server beside a node: it ends with the node, and a connection to another one would then need the next token.
+    /// Switches away from the queue server on the machine of `node`. That server stops with the node, and by then a new connection to
+    /// another one would need the new token.
     async fn leave_machine_of(&self, node: u64) {
         let Ok(Ok(description)) = tokio::time::timeout(RPC, self.0.queue_servers.reach()).await else {
             return;

@@ -9,7 +9,7 @@ use crate::retry::AskError;
 
 impl Client {
     /// Replaces the secret of the cluster's token. Open connections stay; new ones need the new token, or the machine key of a member.
-    /// Returns the members whose keys the cluster does not know yet: one that is off now has to be given the new token.
+    /// Returns the members whose keys the cluster does not know yet: if such a member is off now, it has to be given the new token.
     ///
     /// The change is applied once, however often it is sent.
     pub async fn renew_token(&self, secret: [u8; SECRET_BYTES]) -> Result<Vec<u64>, AskError> {

@@ -22,7 +22,7 @@ const WAIT_REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the client looks for a cause as long as there is none to report. A node that has just fallen silent is not noticed
 /// at once.
 const CAUSE_POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// No step of an operation takes this long, unless the process was stopped meanwhile, as with Ctrl-Z, or the step has no limit
+/// No step of an operation takes longer than this, unless the process was stopped meanwhile, as with Ctrl-Z, or the step has no limit
 /// ([`RetryBudget::note_long_step`]).
 const MAX_STEP_TIME: Duration = Duration::from_secs(25);
 
@@ -97,16 +97,16 @@ pub(crate) struct RetryBudget<'a> {
     progress: &'a dyn Progress,
     limit: Duration,
     since: Instant,
-    /// When this process was last known to run.
+    /// When this process was last known to be running.
     ran: Instant,
     pause: Duration,
     doing: String,
-    /// Why the cluster did not answer, when the client last looked.
+    /// Why the cluster did not answer, at the last check.
     cause: Option<Cause>,
     cause_checked_at: Option<Instant>,
-    /// What takes long in a healthy cluster, in words for the user.
+    /// What to tell the user if the request is slow although the cluster is healthy.
     pub(crate) working: Option<&'static str>,
-    /// An attempt may have been carried out, and no later answer says whether.
+    /// An attempt may have been carried out, and no later answer has settled that.
     pub(crate) uncertain: bool,
     /// The request changes nothing, so that a lost answer leaves no doubt.
     pub(crate) only_asks: bool,
@@ -137,7 +137,7 @@ impl<'a> RetryBudget<'a> {
         }
     }
 
-    /// Something moved: the time limit starts again.
+    /// Restarts the time limit, because the operation has made progress.
     pub(crate) fn note_progress(&mut self) {
         self.since = Instant::now();
         self.ran = self.since;
@@ -145,7 +145,8 @@ impl<'a> RetryBudget<'a> {
         self.cause = None;
     }
 
-    /// Notes that the process runs, at least once in each step. Time in which it was stopped does not count: nothing could move then.
+    /// Notes that the process is running; call it at least once in each step. Time in which the process was stopped does not count against
+    /// the budget.
     pub(crate) fn note_running(&mut self) {
         let before = std::mem::replace(&mut self.ran, Instant::now());
         let step = self.ran.saturating_duration_since(before);
@@ -154,7 +155,7 @@ impl<'a> RetryBudget<'a> {
         }
     }
 
-    /// Notes that the process has run since the last step, however long that is ago.
+    /// Notes that the process was running during the whole last step, however long it took, so that the step is not mistaken for a stop.
     pub(crate) fn note_long_step(&mut self) {
         self.ran = Instant::now();
     }
@@ -185,7 +186,7 @@ impl<'a> RetryBudget<'a> {
         }
     }
 
-    /// Time until the client should look why there is no answer; shorter if the time limit is short.
+    /// Time until the client should check why there is no answer; shorter if the time limit is short.
     fn until_cause_check(&self) -> Duration {
         let first = self.since + WAIT_REPORT_INTERVAL.min(self.limit / 2);
         let is_clear = self.cause.as_ref().is_some_and(|cause| !cause.is_passing);
@@ -195,7 +196,7 @@ impl<'a> RetryBudget<'a> {
         next.saturating_duration_since(Instant::now())
     }
 
-    /// `otherwise` says what the client waits for if the cluster is healthy.
+    /// Stores the cause and reports it to the user. `otherwise` says what the client waits for if the cluster is healthy.
     fn note_cause(&mut self, cause: Option<Cause>, otherwise: Option<&str>) {
         self.cause_checked_at = Some(Instant::now());
         let before = std::mem::replace(&mut self.cause, cause);

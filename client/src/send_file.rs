@@ -1,4 +1,4 @@
-//! Copies files to another cluster. The bytes go directly from cluster to cluster, and the client hears how far they are.
+//! Copies files to another cluster. The bytes go directly from cluster to cluster, and the client polls the progress.
 
 use bytes::Bytes;
 use gossamer_proto::name;

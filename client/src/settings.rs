@@ -68,7 +68,7 @@ impl Client {
         self.change(setting.key(), 0, text.to_owned()).await
     }
 
-    /// Decides when the cluster may rise to the next [`level`]. Clusters of older programs refuse this.
+    /// Decides when the cluster may rise to the next [`level`]. Clusters that run an older version refuse this.
     pub async fn configure_level(&self, wish: Wish) -> Result<(), SettingsError> {
         self.change(level::KEY, 0, wish.name().to_owned()).await
     }

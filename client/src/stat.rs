@@ -39,8 +39,8 @@ impl Client {
         Ok(self.stat_with_key(name).await?.0)
     }
 
-    /// Like [`Client::stat`], with the name of the key that wrote the file. None if it was written with the token of the cluster or before
-    /// there were keys.
+    /// Returns the result of [`Client::stat`], and the name of the key that wrote the file. The key is `None` if the file was written with
+    /// the token of the cluster or before there were keys.
     pub async fn stat_with_key(&self, name: &str) -> Result<(Info, Option<String>), StatError> {
         let name = name::complete_entry(name)?;
         let mut budget = self.budget(&*self.0.progress, format!("stat {name}"));

@@ -1,4 +1,4 @@
-//! Hooks and mirrors: to where the cluster passes on changes of files.
+//! Hooks and mirrors: the targets to which the cluster passes on changes of files.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use gossamer_proto::webhook;
 use crate::Client;
 use crate::retry::AskError;
 
-/// A hook or mirror, and how far it is.
+/// A hook or mirror, and its progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Subscription {
@@ -22,21 +22,21 @@ pub struct Subscription {
     pub number: u64,
     /// What the names of the files begin with.
     pub prefix: String,
-    /// To where their changes are passed on.
+    /// Where the changes of these files go.
     pub target: Target,
     /// The key that added it. `None`: the token.
     pub by: Option<String>,
     /// All changes up to this log entry have been passed on.
     pub index: u64,
-    /// All files are being passed on. What has changed since `index` comes then.
+    /// A complete listing is being passed on. The changes since `index` follow afterwards.
     pub is_listing: bool,
-    /// How old the first change is that has yet to be passed on. Zero if there is none.
+    /// The age of the oldest change that has not been passed on yet. Zero if there is none.
     pub lag: Duration,
-    /// Why it does not go on; empty if it does.
+    /// Why it is stuck; empty if it is not.
     pub problem: String,
 }
 
-/// To where changes are passed on.
+/// The target to which changes are passed on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target {
     /// They are posted to a URL, shown without its query.
@@ -54,8 +54,8 @@ pub enum Target {
 }
 
 impl Client {
-    /// Has each change of names with this prefix posted to a URL. With `list`, all files that are there come first. Returns the number of
-    /// the hook, and the secret with which posts are signed. The cluster never shows it again.
+    /// Adds a hook: the cluster posts each change of a name with this prefix to a URL. With `list`, it posts all existing files first.
+    /// Returns the number of the hook, and the secret with which posts are signed. The cluster never shows it again.
     pub async fn add_hook(&self, prefix: &str, url: &str, list: bool) -> Result<(u64, String), AskError> {
         let mut secret = [0; SECRET_BYTES];
         self.0.world.random.fill(&mut secret);
@@ -103,7 +103,7 @@ impl Client {
         }
     }
 
-    /// All hooks and mirrors in folders that this client owns, and the mirrors of those that it may read.
+    /// All hooks and mirrors in folders that this client owns, and the mirrors of folders that it may read.
     pub async fn subscriptions(&self) -> Result<Vec<Subscription>, AskError> {
         let mut budget = self.budget(&*self.0.progress, "list hooks and mirrors".to_owned());
         budget.only_asks = true;
@@ -112,7 +112,7 @@ impl Client {
         let outcome::Kind::Subscriptions(all) = answered.kind else {
             return Err(budget.nonsense("no hooks and mirrors in the answer"));
         };
-        // Those that only a later version knows are left out.
+        // Kinds of subscriptions that only a later version knows are left out.
         Ok(all.subscriptions.into_iter().filter_map(Subscription::of_wire).collect())
     }
 }

@@ -21,22 +21,22 @@ use crate::{Client, Info, ListError, Listing};
 /// Number of nodes that may lack the wanted changes before the client gives up. A node keeps only as many changes as fit into its files,
 /// and a new node has none from before it joined. New nodes may be asked first, because the leader is asked last.
 const MAX_LACKING_NODES: usize = 16;
-/// If a node lacks the changes and no other one answers for this long, the changes count as gone. A shorter silence may only mean that a
+/// If a node lacks the changes and no other node answers for this long, the changes count as gone. A shorter silence may only mean that a
 /// queue server was away for a moment.
 const NO_ANSWER_TIMEOUT_MS: u64 = 800;
-/// The client gives up after this many answers from programs without this feature. While nodes are upgraded, the next one may have it.
+/// The client gives up after this many answers from nodes that are too old for watches. During an upgrade, the next node may support them.
 const MAX_UNSUPPORTED_ANSWERS: u32 = 8;
 
 /// A change of a file or folder.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// The log entry that made the change. No entry changes a name twice, so the two together name a change.
+    /// The log entry that made the change. No entry changes a name twice, so index and name together identify a change.
     pub index: u64,
     /// What has become of the file or folder.
     pub what: What,
 }
 
-/// What has become of a file or folder. A file that was moved is one that was removed and one that was written.
+/// What has become of a file or folder. A move appears as one removal and one write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum What {
     /// There was nothing of this name.
@@ -64,7 +64,7 @@ pub struct Changed {
 /// Why changes cannot be followed.
 #[derive(Debug, thiserror::Error)]
 pub enum WatchError {
-    /// No name can begin like this.
+    /// The prefix is invalid.
     #[error("{0}")]
     Prefix(#[from] NameError),
     /// The changes that were asked for are no longer known, or belong to another cluster.
@@ -97,8 +97,8 @@ impl WatchError {
 
 /// Follows the changes of all names with the same prefix, in the order of the log and without a gap.
 ///
-/// A node sends them. If it fails, or is cut off from its cluster, the watch goes on at another one. Once it has begun, it also waits for a
-/// cluster that is away, for as long as that takes.
+/// One node sends the changes. If it fails, or is cut off from its cluster, the watch continues at another node. Once a watch has begun, it
+/// waits for an unreachable cluster without a time limit.
 ///
 /// A program that needs all files, and not only what changes, begins with [`Watch::list`] and then applies each change:
 ///
@@ -128,7 +128,7 @@ pub struct Watch {
     next: Option<u64>,
     /// The messages of a node, and its id.
     stream: Option<(ChangeStream, u64)>,
-    /// The first message, by which the node has agreed.
+    /// The node's first message, which shows that it has accepted the watch.
     first: Option<v1::Changes>,
     /// Nodes that have just failed.
     failed: Vec<u64>,
@@ -156,13 +156,13 @@ impl Watch {
         })
     }
 
-    /// Begins anew with a listing of all names, which [`Watch::listed`] returns. Then [`Watch::next`] goes on with what has changed since.
+    /// Starts over with a listing of all names, which [`Watch::listed`] returns. Then [`Watch::next`] goes on with what has changed since.
     /// This is the way out of [`WatchError::Compacted`].
     pub async fn list(&mut self) -> Result<(), WatchError> {
         self.next = None;
         self.listed.clear();
         self.open().await?;
-        // The node would wait in vain until the listing is read.
+        // The stream is closed for now, because nothing would read it until the listing is done.
         (self.stream, self.first) = (None, None);
         self.listing = Some(Listing::new(&self.client, &self.prefix));
         Ok(())
@@ -183,8 +183,8 @@ impl Watch {
         Ok(info)
     }
 
-    /// Waits for the next changes. Without any, it returns every few seconds with how far the log has been followed, and at first with
-    /// where it begins. Nothing is lost if the call is cancelled.
+    /// Waits for the next changes. If there are none, it still returns every few seconds, to say how far the log has been followed. A watch
+    /// without a starting point first returns where it begins. Nothing is lost if the call is cancelled.
     pub async fn next(&mut self) -> Result<Changed, WatchError> {
         loop {
             if let Some(first) = self.first.take() {
@@ -242,10 +242,10 @@ impl Watch {
         let mut budget = client.budget(&*client.0.progress, format!("watch {:?}", self.prefix));
         let (mut exclude, mut lacking, mut at, mut older) = (std::mem::take(&mut self.failed), 0, 0, 0);
         let mut nobody_since = None;
-        // Whether a node has the changes, but cannot be followed at the moment. Those that have just failed had them.
+        // Whether a node has the changes, but cannot be followed at the moment. The nodes that have just failed had the changes.
         let mut is_known = !exclude.is_empty();
         loop {
-            // If no node is left to take the task, that must show soon.
+            // With excluded nodes the timeout is short, because there may be no other node to take the task.
             let left = if exclude.is_empty() {
                 QueueServers::attempt_timeout(budget.left())
             } else {
@@ -278,7 +278,7 @@ impl Watch {
                         if !is_known {
                             return Err(self.compacted(at));
                         }
-                        // It may only have had no place, or have started again, so all are asked once more.
+                        // The node with the changes may only have had no free slot, or have restarted, so all nodes are asked once more.
                         (is_known, lacking, nobody_since) = (false, 0, None);
                         exclude.clear();
                     }

@@ -1,8 +1,7 @@
 //! Finds files that have the name of a folder: `a` must not exist beside `a/b`.
 
-/// Finds a file beside a folder of the same name, among names that are given in order. It keeps only files that may
-/// still get such a neighbour, at most one for each character of a name: between `a` and `a/b` there may be any number
-/// of names like `a.txt`.
+/// Finds a file that has the same name as a folder, among names that are given in order. It keeps only the files for which such a folder
+/// may still follow, at most one for each character of a name: between `a` and `a/b` there may be any number of names like `a.txt`.
 #[derive(Default)]
 pub struct Beside {
     files: Vec<String>,
@@ -25,8 +24,8 @@ impl Beside {
         !self.files.is_empty()
     }
 
-    /// Drops files that no later name can begin with: names that begin with a file's name come before all others that
-    /// follow it.
+    /// Drops the files whose names are not a prefix of `name`. The names are sorted, so no later name can begin with those files' names
+    /// either.
     fn forget_before(&mut self, name: &str) {
         while self.files.last().is_some_and(|file| !name.starts_with(file.as_str())) {
             self.files.pop();

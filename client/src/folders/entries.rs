@@ -17,7 +17,7 @@ pub enum Entry {
 /// The entries of a folder in the order of their names. The content of its folders is skipped, not read.
 pub struct Entries {
     listing: Listing,
-    /// Where the entries' own parts begin in their names.
+    /// Length of the listed folder's name. In a full name, the name of the entry begins there.
     own: usize,
     found: bool,
 }
@@ -55,12 +55,12 @@ impl Entries {
         }
     }
 
-    /// Whether there was anything at all: an empty folder has no entries, but it exists.
+    /// Whether the listing has found any name, even the folder's own record: an empty folder has no entries, but it exists.
     pub fn found(&self) -> bool {
         self.found
     }
 
-    /// Whether the next entry may take a while.
+    /// Whether the current page is used up, so that the next entry may have to be fetched.
     pub fn is_page_done(&self) -> bool {
         self.listing.is_page_done()
     }

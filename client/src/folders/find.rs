@@ -7,8 +7,8 @@ use super::name::as_folder;
 use crate::{Client, Kind, ListError};
 
 impl Client {
-    /// Whether there is a folder of this name, with a record or with anything in it. The name may lack its slash. What this client may not
-    /// read is as if it did not exist.
+    /// Whether there is a folder of this name, with a record or with anything in it. The name may lack its slash. A folder that this client
+    /// may not read counts as missing.
     pub async fn has_folder(&self, name: &str) -> Result<bool, ListError> {
         let folder = as_folder(name);
         // A file's name can be so long that no folder can have it.

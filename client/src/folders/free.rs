@@ -28,7 +28,7 @@ pub enum TakenError {
         /// The file.
         file: String,
     },
-    /// It cannot be found out whether there is such a file.
+    /// The check for a conflicting file failed.
     #[error("{name} was not stored: {error}")]
     Stat {
         /// Full name.
@@ -36,7 +36,7 @@ pub enum TakenError {
         /// Why not.
         error: StatError,
     },
-    /// It cannot be found out whether there is such a folder.
+    /// The check for a conflicting folder failed.
     #[error(transparent)]
     List(#[from] ListError),
 }
@@ -53,9 +53,9 @@ impl TakenError {
 }
 
 impl Client {
-    /// Checks whether a new file or, if `name` ends with a slash, a folder may have this full name. Fails if there is a file with
-    /// the name of that folder or of one above, or a folder with the name of the file. It does not keep others from creating one, and
-    /// does not see what this client may not read.
+    /// Checks whether a new file or, if `name` ends with a slash, a folder may have this full name. Fails if a file has the name of a
+    /// folder that `name` needs, or if a folder has the name of the new file. The check does not stop other clients from creating a
+    /// conflict later, and does not see names that this client may not read.
     pub async fn check_free(&self, name: &str) -> Result<(), TakenError> {
         let checks: Vec<_> = ancestors(name).map(|folder| self.check_no_file(folder, name)).collect();
         let no_files = stream::iter(checks).buffered(CONCURRENT_LOOKUPS).try_collect::<()>();

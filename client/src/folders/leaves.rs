@@ -12,12 +12,12 @@ pub struct Leaves {
 }
 
 impl Leaves {
-    /// Lists those that begin with `prefix`. Must be called within a tokio runtime.
+    /// Lists the files and empty folders whose names begin with `prefix`. Must be called within a tokio runtime.
     pub fn new(client: &Client, prefix: &str) -> Self {
         Leaves { listing: Listing::new(client, prefix), folder: None, file: None }
     }
 
-    /// The next one; `None` after the last, and after an error. Nothing is lost if the call is cancelled.
+    /// The next file or empty folder; `None` after the last, and after an error. Nothing is lost if the call is cancelled.
     pub async fn next(&mut self) -> Result<Option<Info>, ListError> {
         loop {
             if let Some(file) = self.file.take() {
@@ -26,7 +26,7 @@ impl Leaves {
             let next = match self.listing.next().await {
                 Ok(next) => next,
                 Err(error) => {
-                    // It may have content.
+                    // The pending folder may have content, so it must not be returned as empty.
                     self.folder = None;
                     return Err(error);
                 }
@@ -44,7 +44,7 @@ impl Leaves {
         }
     }
 
-    /// Whether the next one may take a while.
+    /// Whether the current page is used up, so that the next entry may have to be fetched.
     pub fn is_page_done(&self) -> bool {
         self.file.is_none() && self.listing.is_page_done()
     }

@@ -3,7 +3,7 @@
 //!
 //! - `name`: the parts of names; `find`: whether there is a folder
 //! - [`Entries`]: one folder without the content of its folders; [`Leaves`]: all files and empty folders
-//! - [`Sum`], [`Sums`]: how much there is
+//! - [`Sum`], [`Sums`]: count files and bytes
 //! - `free`: whether a single name may be used; [`Beside`]: finds files with the name of a folder among many names
 
 mod beside;

@@ -9,13 +9,13 @@ pub fn last_part(name: &str) -> &str {
     name.rsplit('/').next().unwrap_or(name)
 }
 
-/// The length of the folder part of a prefix. In names directly in that folder, the own part begins there.
+/// The length of the folder part of a prefix. In a full name, the name of the folder's entry begins there.
 pub(super) fn own_part(prefix: &str) -> usize {
     prefix.rfind('/').map_or(0, |slash| slash + 1)
 }
 
-/// The file or folder directly in a folder that a name stands for, or is in; `own` is from [`own_part`]. `None` for the
-/// record of the folder itself.
+/// The entry of a folder that `name` belongs to: the file itself, or the subfolder that contains it. `own` is the length of the folder's
+/// name, from [`own_part`]. `None` for the record of the folder itself.
 pub(super) fn entry(name: &str, own: usize) -> Option<&str> {
     let end = name.get(own..)?.find('/').map_or(name.len(), |slash| own + slash + 1);
     (end > own).then_some(&name[..end])
@@ -36,8 +36,7 @@ pub fn ancestors(name: &str) -> impl Iterator<Item = &str> {
     name.match_indices('/').skip(1).map(|(at, _)| &name[..at])
 }
 
-/// The last of all possible names in a folder. For `a/` that is not `a0`: this comes right after the folder, and may be
-/// a file.
+/// The last of all possible names in a folder. For `a/`, the name `a0` would not do: it sorts right after the folder, and may be a file.
 pub fn last_within(folder: &str) -> String {
     let mut last = folder.to_owned();
     // The greatest characters of each length in UTF-8. Among those of one byte, DEL is not allowed in names.

@@ -1,4 +1,4 @@
-//! How much there is.
+//! Counts files and their bytes.
 
 use std::ops::Add;
 
@@ -34,9 +34,9 @@ impl Add for Sum {
     }
 }
 
-/// How much there is in each entry of a folder, in a single pass over a [`Listing`](crate::Listing) of all that is in it.
+/// Counts the files and bytes in each entry of a folder, in a single pass over a [`Listing`](crate::Listing) of the folder's whole content.
 pub struct Sums {
-    /// Where the entries' own parts begin in their names.
+    /// Length of the listed folder's name. In a full name, the name of the entry begins there.
     own: usize,
     /// The entry that is being summed up: all its names follow each other.
     current: Option<(String, Sum)>,

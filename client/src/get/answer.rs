@@ -1,4 +1,4 @@
-//! What programs need that pass files on by HTTP: which bytes a request wants, and the body of the answer.
+//! Helpers for programs that serve files by HTTP: the byte range of a request, and the body of the response.
 
 use std::io;
 use std::ops::Range;
@@ -44,7 +44,7 @@ pub fn body(pieces: Pieces) -> Body {
 mod tests {
     use super::*;
 
-    /// All forms of a single range, and what is none.
+    /// Covers every form of a single range, and headers that are no valid range.
     #[test]
     fn forms() {
         let of = |header: &str| wanted(header, 10);

@@ -24,7 +24,7 @@ use crate::{Client, Info};
 
 /// Parts in memory at a time, 8 MiB each: enough to keep eight nodes busy within 64 MiB.
 const MAX_ORDERED_PARTS: usize = 8;
-/// Parts in progress at a time if each chunk is written as it arrives, so that only some parts are in memory.
+/// Parts in progress at a time for a positioned sink. It writes each chunk as it arrives, so only some of these parts are in memory.
 const MAX_POSITIONED_PARTS: usize = 16;
 
 /// Why a version cannot be read to its end.
@@ -189,7 +189,7 @@ impl<'a> Read<'a> {
         runs
     }
 
-    /// The hashes that a list chunk holds. They are those of the content from `offset` on.
+    /// Fetches a list chunk and returns its hashes, which cover the content from `offset` on.
     async fn list(&mut self, hash: Hash, offset: u64) -> Result<Vec<Hash>, Interruption> {
         let chunks = chunk_list::content_chunks(self.info.size - offset) as usize;
         let length = (chunks * Hash::BYTES).min(CHUNK_BYTES);

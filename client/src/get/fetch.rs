@@ -23,7 +23,7 @@ pub(super) enum FetchError {
     Corrupt { addr: String, hash: Hash },
 }
 
-/// A question to a node, and its answer as far as it was read.
+/// A request for chunks to one node, and the stream of its answer.
 pub(super) struct Fetch {
     client: Client,
     addr: String,

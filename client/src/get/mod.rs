@@ -1,7 +1,6 @@
-//! Reads files: first the record ([`read`]), then the [`part`]s, from several nodes in parallel. Each part
-//! is [`fetch`]ed, by commands on several [`threads`], and [`assemble`]d in the sink. A node that is slow by the client's [`pace`] is
-//! replaced by another. Gateways read a [`range`], and [`answer`] requests by HTTP with it. Many small files are read [`together`], with
-//! one request.
+//! Reads files: first the record ([`read`]), then the [`part`]s, from several nodes in parallel. Each part is [`fetch`]ed, optionally on
+//! several [`threads`], and [`assemble`]d in the sink. The client tracks the [`pace`] of the nodes and replaces a slow one. Gateways read a
+//! [`range`], and [`answer`] HTTP requests with it. Many small files are read [`together`], with one request.
 
 pub mod answer;
 mod assemble;

@@ -7,11 +7,10 @@ use tokio::time::{Duration, Instant};
 
 /// Shortest time after which a chunk can count as late. Most networks have transferred two chunks by then.
 const MIN_LATE_TIME: Duration = Duration::from_millis(20);
-/// In a part of up to this many chunks, each one matters: a chunk is late if it will take twice the usual time. In a larger part it is
-/// late at four times the usual time, because later chunks make up for the delay and a second request would take bandwidth from the
-/// others.
+/// In a part of up to this many chunks, a chunk is late if it will take twice the usual time. In a larger part it is late at four times the
+/// usual time, because later chunks make up for the delay and a second request would take bandwidth from the others.
 const SMALL_PART_CHUNKS: usize = 2;
-/// How long a slow node is not asked. Also how long the client asks no second node after one was no quicker.
+/// How long a slow node is not asked. Also how long the client stops asking second nodes after doing so brought no gain.
 const SLOWNESS_TTL: Duration = Duration::from_secs(10);
 
 /// How long chunks take, and which nodes others have overtaken. All reads of a client share it.

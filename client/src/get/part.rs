@@ -88,7 +88,7 @@ impl<'a> Part<'a> {
                                 self.budget.note_progress();
                                 self.has_chunk_failed = true;
                             }
-                            // Another node may answer at once. Only a node that failed before is worth a pause.
+                            // Another node may answer at once. The client pauses only if this node has failed before.
                             let pause = self.exclude.contains(&node);
                             self.exclude.push(node);
                             (Failure::new(Code::Unavailable, error.to_string()), pause)
@@ -126,7 +126,7 @@ impl<'a> Part<'a> {
         let (name, first) = (self.info.name.clone(), self.offset / CHUNK_BYTES as u64);
         let serve = task::Kind::Serve(Serve { hashes: list.clone(), name, first });
         let task = Task { kind: Some(serve) }.encode_to_vec().into();
-        // If no node is left to take the task, that must show soon: the excluded ones may have recovered.
+        // With excluded nodes the timeout is short: there may be no other node to take the task, and the excluded ones may have recovered.
         let left = self.budget.left();
         let left = if exclude.is_empty() { QueueServers::attempt_timeout(left) } else { left.min(RPC) };
         match self.client.ask_once(Queue::ReadQueue, &task, left, &mut self.budget, &exclude).await {

@@ -21,7 +21,7 @@ use crate::{Client, Object};
 /// Length of a chunk, to compute with positions in files.
 const CHUNK_BYTES_U64: u64 = CHUNK_BYTES as u64;
 
-/// The pieces of a range, in order. An error is the last one.
+/// The pieces of a range, in order. Nothing follows an error.
 pub type Pieces = mpsc::Receiver<Result<Bytes, GetError>>;
 
 /// Consecutive hashes of a file's chunks.
@@ -39,8 +39,8 @@ struct RangeReader<'a> {
 }
 
 impl Client {
-    /// Reads the bytes in `range`, which has to lie within the object. Each was checked against a hash. Reading ends when the pieces are
-    /// dropped. Must be called within a tokio runtime.
+    /// Reads the bytes in `range`, which has to lie within the object. Every byte is checked against a hash. Reading ends when the pieces
+    /// are dropped. Must be called within a tokio runtime.
     pub fn read_range(&self, object: Object, range: Range<u64>, room: Room) -> Pieces {
         let (out, pieces) = mpsc::channel(PART_CHUNKS);
         let client = self.clone();
@@ -119,7 +119,7 @@ impl RangeReader<'_> {
         Ok(())
     }
 
-    /// The hashes of the chunk at this position and of others after it.
+    /// Returns a run of consecutive hashes that includes the chunk at position `at`.
     async fn hashes(&self, at: u64) -> Result<Hashes, GetError> {
         let record = &self.object.record;
         let nonsense = || self.nonsense("a malformed list of chunks");

@@ -12,7 +12,7 @@ use crate::progress::{Progress, Silent};
 use crate::sink::{BytesSink, Sink};
 use crate::{Client, Info};
 
-/// How often a read may start when the file is replaced again and again.
+/// Maximum number of times that a read starts, if the file keeps being replaced.
 const MAX_STARTS: u32 = 8;
 
 /// The result of a read.

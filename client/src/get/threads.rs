@@ -1,8 +1,8 @@
 //! The threads on which chunks are received, decrypted and checked. In the caller's task, all parts of a file would be decrypted on one
 //! core, and each chunk would move to another core to be hashed.
 //!
-//! The caller's runtime needs no more threads for this, which would make its small requests slower: its tasks would wake each other across
-//! cores.
+//! These threads have a runtime of their own. More threads in the caller's runtime would make its small requests slower, because its tasks
+//! would wake each other across cores.
 
 use std::sync::LazyLock;
 
@@ -42,7 +42,7 @@ impl Threads {
         ended.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
     }
 
-    /// Where a chunk is hashed that has arrived within [`Threads::run`].
+    /// Where to hash a chunk that was received within [`Threads::run`].
     pub(super) fn hashing(self) -> Blocking {
         match self {
             Threads::Callers(blocking) => blocking,

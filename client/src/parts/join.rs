@@ -1,5 +1,5 @@
 //! Makes an object of parts. Their chunks become its chunks, so no content moves, unless a part in the middle does not end with a whole
-//! MiB. Then all of it is cut into chunks again.
+//! MiB. In that case the whole content is cut into chunks again.
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use gossamer_proto::limits::{CHUNK_BYTES, READ_TOGETHER};
@@ -11,16 +11,16 @@ use crate::get::GetError;
 use crate::memory::Room;
 use crate::{Client, Joined, Kind, Object, ObjectOptions, PutError, SourceError, StatError, Stored};
 
-/// Maximum number of questions for parts that are under way at a time.
+/// Maximum number of concurrent requests that look up parts.
 const CONCURRENT_LOOKUPS: usize = 8;
 
 /// Why parts were not joined.
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
-    /// The whole was not stored.
+    /// The joined object was not stored.
     #[error(transparent)]
     Put(#[from] PutError),
-    /// The chunks of a part cannot be found out.
+    /// The chunk list of a part cannot be read.
     #[error(transparent)]
     Get(#[from] GetError),
     /// A part cannot be read again.
@@ -65,7 +65,7 @@ pub fn are_whole(parts: &[Object]) -> bool {
     sizes.rev().skip(1).all(|size| size.is_multiple_of(CHUNK_BYTES as u64))
 }
 
-/// Stores an object that consists of `parts`, with what it is `given`.
+/// Stores an object that consists of `parts`, with the metadata `given`.
 pub async fn join(
     client: &Client,
     name: &str,

@@ -1,10 +1,10 @@
 //! Uploads in parts, as S3 clients and browsers make them. An upload and its parts are [internal](gossamer_proto::name::internal) files
-//! until an object is put together of the chunks that they have.
+//! until their chunks are joined into an object.
 //!
-//! - [`Tree`]: what is computed of a part while it arrives, so that the BLAKE3 of the whole is known without reading it again
+//! - [`Tree`]: hashes a part while it arrives, so that the BLAKE3 of the whole object is known without reading the part again
 //! - [`list`], [`look_up`], [`are_whole`], [`join`]: find the parts, and make an object of them; [`StoredSource`]: content that is stored
 //!   already
-//! - [`remove`]: removes parts; [`sweep`]: those of uploads that nobody completes
+//! - [`remove`]: removes parts; [`sweep`]: removes the parts of uploads that nobody completes
 
 mod join;
 mod list;

@@ -16,7 +16,7 @@ use crate::{Client, Object, Source, SourceError};
 pub struct StoredSource {
     client: Client,
     objects: Vec<Object>,
-    /// Which part of them.
+    /// The bytes of the joined contents that this source returns.
     range: Range<u64>,
     given: Bytes,
     room: Room,
@@ -24,14 +24,14 @@ pub struct StoredSource {
 }
 
 impl StoredSource {
-    /// `given` is what the new object gets beside the content.
+    /// `given` is the metadata of the new object.
     pub fn new(client: &Client, objects: Vec<Object>, given: &v1::Object, room: Room) -> Self {
         let range = 0..objects.iter().map(|object| object.info.size).sum();
         let given = given.encode_to_vec().into();
         StoredSource { client: client.clone(), objects, range, given, room, next: 0 }
     }
 
-    /// Only this part of the contents.
+    /// Limits the source to this range of the joined contents.
     pub fn within(self, range: Range<u64>) -> Self {
         StoredSource { range, ..self }
     }

@@ -1,7 +1,7 @@
 //! Aborts uploads that nobody completes, and removes parts whose upload is gone.
 //!
-//! No clock decides: an upload ends once this process has seen it for a week. After a restart the week begins anew, so uploads can live
-//! longer but never shorter.
+//! The wall clock plays no part: an upload expires once this process has seen it for a week. After a restart the week starts again, so an
+//! upload may live longer than a week, but never shorter.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,11 +13,11 @@ use tokio::time::Instant;
 use super::remove;
 use crate::{Client, Config, DeleteError, ListError};
 
-/// How often uploads are looked at.
+/// Time between two checks of all uploads.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
 /// How long an upload may take.
 const MAX_UPLOAD_AGE: Duration = Duration::from_secs(7 * 24 * 3600);
-/// Uploads that are remembered. Others are seen once these are gone.
+/// Maximum number of uploads whose age is tracked. Further uploads are tracked once these are gone.
 const MAX_TRACKED_UPLOADS: usize = 100_000;
 
 /// Why a round was not completed.
@@ -29,12 +29,12 @@ enum SweepError {
     Delete(#[from] DeleteError),
 }
 
-/// Looks every hour, for ever. `config` is that of a member of the cluster.
+/// Removes expired uploads every hour, and never returns. `config` has to be that of a member of the cluster.
 pub async fn sweep(config: Config) {
     let mut seen = BTreeMap::new();
     loop {
         tokio::time::sleep(SWEEP_INTERVAL).await;
-        // Each round has connections of its own. Otherwise they would be tested three times a second until the next one.
+        // Each round has connections of its own. If they stayed open, they would be pinged three times a second until the next round.
         let done = match Client::new(config.clone()) {
             Ok(member) => round(&member, &mut seen).await.map_err(|error| error.to_string()),
             Err(error) => Err(error.to_string()),
@@ -45,7 +45,7 @@ pub async fn sweep(config: Config) {
     }
 }
 
-/// `seen` has the names of uploads, and since when each is known.
+/// Removes the expired uploads. `seen` maps the name of each upload to the time when it was first seen.
 async fn round(member: &Client, seen: &mut BTreeMap<String, Instant>) -> Result<(), SweepError> {
     let (now, mut found) = (Instant::now(), BTreeMap::new());
     let mut list = Some(List { prefix: MARK.to_string(), ..List::default() });
@@ -55,7 +55,7 @@ async fn round(member: &Client, seen: &mut BTreeMap<String, Instant>) -> Result<
             let Some((owner, rest)) = internal::parts(&file.name).filter(|(_, rest)| !rest.is_empty()) else {
                 continue;
             };
-            // The parts of an upload count from when the upload was seen, also if it is gone by now.
+            // A part is as old as its upload, even if the upload is gone by now.
             let upload = internal::upload(owner, rest.split(MARK).next().unwrap_or(rest));
             let since = seen.get(&upload).copied().unwrap_or(now);
             if now.duration_since(since) >= MAX_UPLOAD_AGE {

@@ -29,7 +29,8 @@ struct Subtree {
 }
 
 impl Tree {
-    /// The tree of part `number`, if it has `length` bytes and so have all before it. None if such a part does not begin with a whole MiB.
+    /// The tree of part `number`, assuming that it and all earlier parts have `length` bytes each. `None` if the part would not begin at a
+    /// multiple of 1 MiB.
     pub fn of_part(number: u32, length: u64) -> Option<Tree> {
         let before = u64::from(number.checked_sub(1)?).checked_mul(length)?;
         before.is_multiple_of(CHUNK_BYTES as u64).then(|| Tree::at(before))
@@ -70,7 +71,7 @@ impl Tree {
         !self.subtrees.is_empty() && self.first * CHUNK_BYTES as u64 == offset
     }
 
-    /// The form in which it is kept with its part.
+    /// Encodes the tree, to be stored with its part.
     pub fn encode(self) -> Vec<u8> {
         let mut encoded = self.first.to_le_bytes().to_vec();
         for subtree in self.subtrees {

@@ -22,7 +22,8 @@ const MAX_RESEND_ROUNDS: u32 = 16;
 const MAX_REFUSALS: u32 = 3;
 
 impl Upload<'_> {
-    /// Commits like [`Upload::commit_all`]. While an attempt is in doubt, a later error does not mean that the file was not stored.
+    /// Commits the upload with [`Upload::commit_all`]. If an attempt is in doubt, a later error is reported as an unknown outcome: the file
+    /// may have been stored.
     pub(super) async fn commit(
         &mut self,
         content: &Content,
@@ -95,8 +96,8 @@ impl Upload<'_> {
                     return Err(PutError::Ask(self.budget.nonsense("it was not written and did not fail")));
                 }
                 Err(failure) if failure.is_retryable() => failure,
-                // The operation was named before the chunks were sealed, which may take longer than the cluster remembers
-                // operations. This attempt was not carried out, and this client made no earlier one that may have been.
+                // The operation was named before the chunks were sealed, which may take longer than the cluster remembers operations. This
+                // attempt was not carried out, and no earlier attempt of this client is in doubt.
                 Err(failure)
                     if failure.code() == Code::Expired && !self.budget.uncertain && rounds < MAX_REFUSALS =>
                 {

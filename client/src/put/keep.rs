@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::send::UploadTicket;
 
-/// Time between two questions. At this rate the chunks of two TiB are covered in less than ten minutes.
+/// Time between two requests that ask the leader about chunks. At this rate the chunks of two TiB are covered in less than ten minutes.
 const OFFER_INTERVAL: Duration = Duration::from_millis(250);
 /// Shortest time between the beginnings of two rounds over all chunks.
 const MIN_ROUND_INTERVAL: Duration = Duration::from_secs(5);
@@ -22,8 +22,8 @@ pub(super) struct ArrivedChunks {
     /// Number of chunks that were asked about in this round.
     asked: usize,
     round_began: Instant,
-    /// When the next question is due. It is kept between calls of [`ArrivedChunks::keep`], because a window may take less than the time
-    /// between two questions.
+    /// When the next request is due. It is kept between calls of [`ArrivedChunks::keep`], because a window may take less than
+    /// [`OFFER_INTERVAL`].
     next: Instant,
 }
 
@@ -33,8 +33,8 @@ impl ArrivedChunks {
         ArrivedChunks { hashes: Vec::new(), asked: 0, round_began: now, next: now + OFFER_INTERVAL }
     }
 
-    /// Asks about the chunks, round after round, and returns when a question fails: the ticket expires after a while, and the
-    /// leader may change.
+    /// Asks about the chunks, round after round, and returns when a request fails: the ticket expires after a while, and the leader may
+    /// change.
     pub(super) async fn keep(&mut self, ticket: &UploadTicket) {
         loop {
             tokio::time::sleep_until(self.next).await;

@@ -146,7 +146,7 @@ impl<'a> Put<'a> {
         })
     }
 
-    /// The name as errors show it: that of the object for what belongs to its upload.
+    /// The name to show in errors. For the internal files of an upload in parts, this is the name of the object.
     fn display_name(&self) -> String {
         name::internal::owner(&self.name).to_owned()
     }

@@ -25,13 +25,13 @@ const PIECE_BYTES: usize = 256 << 10;
 /// How often a running upload reports its progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
-/// One opening of an upload: the address for the chunks, and the ticket that allows sending them.
+/// The result of opening an upload: the address for the chunks, and the ticket that allows sending them.
 #[derive(Clone)]
 pub(super) struct UploadTicket {
     channels: Channels,
     addr: String,
     ticket: String,
-    /// Number of this opening within the upload.
+    /// How often the upload had been opened when this ticket was issued.
     pub(super) number: u64,
 }
 

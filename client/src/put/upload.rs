@@ -103,8 +103,8 @@ impl<'a> Upload<'a> {
         }
     }
 
-    /// Runs [`Upload::deliver`] while `next` continues and the chunks that have arrived are kept. Returns the result of `next`
-    /// if it has ended.
+    /// Runs [`Upload::deliver`] and polls `next` at the same time, while it keeps the `arrived` chunks from being freed. Returns the result
+    /// of `next` if it has ended.
     async fn deliver_while_reading<T>(
         &mut self,
         window: &mut Window,
@@ -130,7 +130,7 @@ impl<'a> Upload<'a> {
         }
     }
 
-    /// Waits for `next`, however long the source takes, and keeps the chunks that have arrived.
+    /// Waits for `next`, however long the source takes, and keeps the `arrived` chunks from being freed.
     async fn keep_while_reading<T>(
         &mut self,
         mut next: impl Future<Output = T> + Unpin,
@@ -143,7 +143,7 @@ impl<'a> Upload<'a> {
                     () = arrived.keep(&ticket) => self.ticket = None,
                 }
             }
-            // From here on the current leader is asked.
+            // There is no valid ticket, so the upload is opened again at the current leader.
             let mut nothing = Window::default();
             let open = pin!(self.deliver(&mut nothing));
             match select(&mut next, open).await {

@@ -39,7 +39,7 @@ impl Chunk {
 #[derive(Default)]
 pub(super) struct Window {
     pub(super) chunks: Vec<Chunk>,
-    /// Which of the chunks the node holds: the number of the opening that said so, and one flag for each chunk.
+    /// Which of the chunks the node holds: the number of the ticket with which the node was asked, and one flag for each chunk.
     pub(super) held: Option<(u64, Vec<bool>)>,
     /// The most of these chunks that any node was found to hold.
     pub(super) arrived: usize,

@@ -23,10 +23,12 @@ use tonic::transport::Channel;
 use quicker::Comparisons;
 use server::{Server, Stream};
 
-/// Maximum number of queue servers that a client learns beside the configured ones. More than that do not fail at the same time.
+/// Maximum number of queue servers that a client learns in addition to the configured ones. It is unlikely that so many fail at the same
+/// time.
 const MAX_LEARNED_SERVERS: usize = 16;
 
-/// See [`QueueServers::attempt_timeout`]. Longer than a leader waits for a proposal, so that the leader's own answer arrives first.
+/// Upper limit of [`QueueServers::attempt_timeout`]. It is longer than a leader waits for a proposal, so that the leader's own answer
+/// arrives first.
 const MAX_ATTEMPT_TIME: Duration = Duration::from_secs(12);
 
 const _: () = assert!(MAX_ATTEMPT_TIME.as_millis() > PROPOSE.as_millis());
@@ -134,7 +136,7 @@ impl QueueServers {
         servers.into_iter().map(|server| (server.addr.clone(), server.client.clone()))
     }
 
-    /// Like [`QueueServers::clients`], and then clients of the queue servers at `others`, which are not learned.
+    /// Address and client of each known queue server, followed by those at the addresses `others`. The client does not remember `others`.
     pub(crate) fn clients_also_at(
         &self,
         others: &[String],
@@ -205,18 +207,18 @@ impl QueueServers {
         answer
     }
 
-    /// How long one queue server may keep a task that is not long work. A queue server that runs but has no nodes would otherwise
-    /// keep the task until the retry budget is used up, while another could have it done.
+    /// How long one queue server may keep a task that should finish quickly. A queue server that runs but has no nodes would otherwise keep
+    /// the task until the retry budget is used up, while another could have it done.
     pub(crate) fn attempt_timeout(left: Duration) -> Duration {
         left.min(MAX_ATTEMPT_TIME)
     }
 
-    /// Switches to the queue server after this one.
+    /// Switches to the queue server that follows `server` in the list.
     fn switch_to_next(&self, server: usize) {
         self.switch(server, (server + 1) % self.servers().len());
     }
 
-    /// Switches to a queue server on another machine if the one in use is on this one.
+    /// Switches to a queue server on another machine if the one in use runs on `host`.
     pub(crate) fn leave_machine(&self, host: &str) {
         // Read before the list: the list only grows, so the position stays valid.
         let (current, servers) = (self.current.load(Ordering::Relaxed), self.servers());
@@ -246,8 +248,8 @@ impl QueueServers {
         *self.epoch.borrow() == Some(epoch)
     }
 
-    /// A live stream and the position of its queue server: the one in use, or else the first that answers. A queue server of the other
-    /// cluster, if a recovery has left two, is used only if none of this one answers.
+    /// A live stream and the position of its queue server: the one in use, or else the first that answers. If a recovery has left two
+    /// clusters, a queue server of the other cluster is used only if none of the preferred cluster answers.
     async fn stream(&self) -> Result<(usize, Arc<Stream>), Failure> {
         let first = self.current.load(Ordering::Relaxed);
         let (servers, mut refusals, mut beside) = (self.servers(), Vec::new(), None);
@@ -309,7 +311,7 @@ impl QueueServers {
         self.refusal(addr).unwrap_or_else(|| format!("no queue server at {addr} ({met})"))
     }
 
-    /// Why waiting for the queue server at `addr` does not help, if that is so.
+    /// Why the queue server at `addr` cannot be used; `None` if a retry may succeed.
     fn refusal(&self, addr: &str) -> Option<String> {
         self.channels.refusal(addr).or_else(|| self.channels.hindrance(addr))
     }

@@ -2,8 +2,8 @@
 //!
 //! The difference shows only under load, so it is unknown when the first queue server is chosen. While there are requests, the one in use
 //! is compared with one other at a time: two choices are almost as good as all of them (Mitzenmacher, "The Power of Two Choices in
-//! Randomized Load Balancing", 2001), and cost little. The other one is idle for this client, and answers sooner for that reason alone. So
-//! the client tries it once, and from then on counts how quick it was in use.
+//! Randomized Load Balancing", 2001), and cost little. The other server carries no load from this client, and answers sooner for that
+//! reason alone. So the client tries it once, and afterwards judges it by the latency that it had while in use.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -84,7 +84,7 @@ impl QueueServers {
     /// use. Requests do not wait for that task.
     pub(super) fn look_for_others(self: &Arc<Self>, current: usize) {
         if !self.comparisons.began.swap(true, Ordering::Relaxed) {
-            // The queue server in use may never be able to have the first request done, so the client looks for others soon.
+            // The queue server in use may be unable to get even the first request done, so the client looks for others soon.
             let queue_servers = Arc::downgrade(self);
             tokio::spawn(async move {
                 sleep(FIRST_COMPARISON_DELAY).await;

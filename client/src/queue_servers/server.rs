@@ -19,8 +19,8 @@ use super::{TargetedChannel, Unanswered};
 
 /// Maximum number of requests that wait for the socket. Each has at most 64 KiB and a header.
 const MAX_QUEUED_REQUESTS: usize = 64;
-/// Maximum number of waits for one answer, if others arrive meanwhile. That is minutes, in which even a slow link carries all that a queue
-/// server keeps for one client.
+/// How often the timeout for one answer may restart because other answers have arrived. This adds up to minutes, in which even a slow link
+/// carries everything that a queue server buffers for one client.
 const MAX_ANSWER_WAITS: u32 = 64;
 
 /// A queue server, and the stream to it if one is open.
@@ -65,8 +65,8 @@ impl Server {
         if let Some(stream) = link.stream.as_ref().filter(|stream| stream.is_live()) {
             return Ok(stream.clone());
         }
-        // A caller that waited for the lock while another's attempt failed takes over that result. If each made an attempt
-        // of its own, one after the other, a server that hangs would use up the retry budget of all but the first few.
+        // A caller that waited for the lock while another's attempt failed shares that result. If each caller made its own attempt, one
+        // after the other, a server that hangs would use up the retry budget of all but the first few.
         if self.failed.load(Ordering::Relaxed) > failed {
             return Err(link.why.clone());
         }
@@ -115,8 +115,8 @@ impl Stream {
         answer.await.map_err(|_| Unanswered::Broken(broken()))
     }
 
-    /// Like [`Stream::ask`], but returns `None` once nothing has come for `patience`. On a slow link, request and answer may be behind
-    /// those of others. As long as these arrive, sending the request again would only add to what is on its way.
+    /// Sends one request and waits for its answer. Returns `None` once no outcome of any request has arrived for `patience`. On a slow
+    /// link, a request or its answer may be queued behind others. While those still arrive, a retry would only add traffic.
     pub(super) async fn ask_within(
         &self,
         patience: Duration,
@@ -165,7 +165,7 @@ async fn deliver(
     outcomes: Arc<AtomicU64>,
 ) {
     while let Ok(Some(answer)) = answers.message().await {
-        // A queue server refuses requests also while it can do nothing else.
+        // Refusals do not count: a queue server sends them even while it cannot get any task done.
         outcomes.fetch_add(u64::from(answer.failure.is_none()), Ordering::Relaxed);
         let mut waiting = waiting.lock().expect("nothing panics while holding it");
         if let Some(waiter) = waiting.as_mut().and_then(|waiting| waiting.remove(&answer.id)) {

@@ -149,7 +149,7 @@ fn write_at_once(
 ) -> io::Result<()> {
     let is_new = before.is_none()
         && [target, &FileSink::part_of(target)].iter().all(|path| fs::symlink_metadata(path).is_err());
-    // Not all file systems can do that. Any other error will occur again below.
+    // Not all file systems support files without a name. Any other error will occur again below.
     if is_new && write_nameless(target, info, content, sync).is_ok() {
         return Ok(());
     }

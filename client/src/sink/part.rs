@@ -18,8 +18,8 @@ use super::{FileSink, Held};
 use crate::Info;
 use crate::attributes::{ignore_unsupported, is_unsupported};
 
-/// How often the client tries again if another process seems to have renamed the temporary file. Where inode numbers change from one
-/// look to the next, it seems so each time.
+/// How often the client tries again if another process seems to have renamed the temporary file. On file systems with unstable inode
+/// numbers, every attempt looks like such a rename.
 const MAX_OPEN_ATTEMPTS: u32 = 8;
 
 /// The temporary file. The process that writes to it holds a lock, so that no two processes write to the same one.
@@ -48,8 +48,8 @@ impl Drop for PartFile {
     }
 }
 
-/// Characters and bytes of a file's name that its temporary name begins with. The temporary name then has at most 123 bytes: encrypted
-/// file systems allow 143, others 255.
+/// How much of a file's name, in characters and in bytes, its temporary name begins with. The temporary name then has at most 123 bytes:
+/// encrypted file systems allow 143, others 255.
 const MAX_PREFIX_CHARS: usize = 50;
 const MAX_PREFIX_BYTES: usize = 100;
 
@@ -115,7 +115,7 @@ impl PartFile {
 
     /// Prepares the file for `size` bytes.
     pub(super) fn expect(&mut self, size: u64) -> io::Result<()> {
-        // Seeking moves no data. It asks whether a file may be that long, before all of it has arrived.
+        // Seeking moves no data. It checks that the file system allows a file of this size, before the content is fetched.
         if (&self.locked).seek(SeekFrom::Start(size)).is_err() {
             let why =
                 "this disk cannot hold a file of that size (on FAT32, less than 4 GiB); choose another disk";
@@ -127,7 +127,7 @@ impl PartFile {
         }
         // Pieces come in any order, and a late one may extend the file first. A single chunk comes with one write.
         self.has_length = self.resumed() || size > CHUNK_BYTES as u64;
-        // A small file is fetched again sooner than found.
+        // A small file is not kept: fetching it again is quicker than resuming it.
         self.stays.store(self.is_known && size > CHUNK_BYTES as u64, Ordering::Relaxed);
         Ok(())
     }
@@ -224,7 +224,7 @@ pub(super) fn lock(path: &Path, mode: u32) -> io::Result<Option<fs::File>> {
     let open =
         || OpenOptions::new().write(true).read(true).create(true).truncate(false).mode(mode).open(path);
     let file = match open() {
-        // The file may have got its final permissions, and then not its name. It is still ours.
+        // An earlier attempt may have set the final permissions and stopped before the rename. The file is still ours.
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
             if fs::set_permissions(path, fs::Permissions::from_mode(0o600)).is_err() {
                 return Ok(None);

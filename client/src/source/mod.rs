@@ -47,8 +47,8 @@ pub trait Source: Send {
     fn has_room(&mut self) -> bool {
         true
     }
-    /// What an S3 client has given the file besides its content, as an encoded [`Object`](gossamer_proto::v1::Object); empty if there is
-    /// nothing. Called after [`Source::check`].
+    /// The file's S3 metadata, as an encoded [`Object`](gossamer_proto::v1::Object); empty if there is nothing. Called after
+    /// [`Source::check`].
     fn object(&mut self) -> Bytes {
         Bytes::new()
     }

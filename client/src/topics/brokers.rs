@@ -8,12 +8,12 @@ use crate::{Client, Kind};
 /// Finds the brokers of a cluster.
 pub struct Brokers {
     pub(super) client: Client,
-    /// Counts the attempts, so that each goes to another one.
+    /// Counts the attempts, so that each goes to another broker.
     attempts: usize,
 }
 
 impl Brokers {
-    /// The brokers of the cluster that this client uses, with the same proof.
+    /// The brokers of the cluster that this client uses, reached with its credentials.
     pub fn new(client: Client) -> Self {
         let attempts = client.0.world.random.number() as usize % 1024;
         Brokers { client, attempts }

@@ -28,7 +28,7 @@ pub enum TopicsError {
         /// The time limit that was reached.
         waited: Duration,
     },
-    /// The cluster lets this client in no more: its key has ended, for example.
+    /// The cluster no longer admits this client, for example because its key was revoked.
     #[error(transparent)]
     Denied(DescribeError),
     /// The key of this client lacks a right.
@@ -57,7 +57,7 @@ pub enum TopicsError {
     TooLong,
 }
 
-/// The option that grants this. Files are topics, too, but for them the rights to files count.
+/// The option of `gossamer key grant` that gives the missing right. The topics of files need rights to those files.
 fn grant_option(what: &str, topic: &str) -> String {
     match topic.strip_prefix(FILES_PREFIX) {
         Some(_) if what == PUBLISH => "--write FOLDER/".to_owned(),

@@ -1,4 +1,4 @@
-//! Messages that have arrived while the caller did something else: each once, and with the number of those that are missing before it.
+//! Buffers messages until the caller takes them. Drops duplicates, and counts the messages that are missing before each one.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -8,14 +8,15 @@ use gossamer_proto::limits::TOPIC_KEPT_BYTES;
 
 use super::message::{FROM, Message};
 
-/// Memory of the messages that wait for the caller: all that brokers keep may arrive while another filter is added.
+/// Maximum size of the messages that wait for the caller. All retained messages of the brokers may arrive while another filter is being
+/// added.
 const MAX_WAITING_BYTES: usize = TOPIC_KEPT_BYTES;
 
 #[derive(Default)]
 pub(super) struct Inbox {
     waiting: VecDeque<Message>,
     waiting_bytes: usize,
-    /// The last message from each source.
+    /// The number of the last message from each source.
     seen: BTreeMap<u64, u64>,
     /// Messages that are missing before the next one, as far as anybody knows.
     lost: u64,
@@ -34,7 +35,7 @@ impl Inbox {
         self.lost = self.lost.saturating_add(1);
     }
 
-    /// Takes what a broker has sent, unless it has come before.
+    /// Adds a message from a broker, unless it is a duplicate.
     pub(super) fn take(&mut self, publish: Publish) {
         let Publish { retain, topic, properties, payload, .. } = publish;
         // The publisher may have given the message properties with the same names. Those of the broker come last.
@@ -42,14 +43,14 @@ impl Inbox {
             let told = properties.pairs().filter(|(name, _)| *name == wanted);
             told.last().map(|(_, text)| text)
         };
-        // A message that comes again is left out, but what is missing before it may be news.
+        // A duplicate is dropped, but the gap that it reports may be new.
         let lost: u64 = told(LOST).and_then(|lost| lost.parse().ok()).unwrap_or_default();
         self.lost = self.lost.saturating_add(lost);
         let source = told(ID).and_then(|id| id.split_once('-'));
         let read =
             |(source, number): (&str, &str)| Some((source.parse::<u64>().ok()?, number.parse::<u64>().ok()?));
         let source = source.and_then(read);
-        // What was kept for later subscribers is from before.
+        // A retained message is older than the subscription, so its number says nothing about duplicates.
         if let Some((source, number)) = source.filter(|_| !retain) {
             let seen = self.seen.entry(source).or_default();
             if number <= *seen {
@@ -88,7 +89,7 @@ mod tests {
         Publish { payload: Bytes::from_static(text.as_bytes()), properties, ..Publish::default() }
     }
 
-    /// A message that comes again is left out, but not the gap that the broker tells of with it. A publisher's own `id` leaves nothing out.
+    /// A duplicate is dropped, but the gap that the broker reports with it still counts. A publisher's own `id` property causes no drop.
     #[test]
     fn each_once() {
         let mut inbox = Inbox::default();

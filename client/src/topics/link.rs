@@ -17,8 +17,8 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a broker that stores a file may leave a ping unanswered: it reads nothing until the file is stored, and gives up after half a
 /// minute.
 const STORE_TIMEOUT: Duration = Duration::from_secs(40);
-/// The keep-alive that the broker is told, in seconds. If it hears nothing for one and a half times as long, the machine of this client has
-/// vanished, and its place is free again.
+/// The keep-alive that the broker is told, in seconds. If the broker hears nothing for one and a half times as long, it assumes that this
+/// client is gone and frees its slot.
 const KEEP_ALIVE_S: u16 = 60;
 /// How long a broker may take to let this client in, or to take what is sent.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -32,7 +32,7 @@ pub(super) struct Link {
     enqueued_at: Instant,
     /// Whether the broker has yet to answer a ping.
     is_asked: bool,
-    /// Whether it has yet to answer a message that is stored as a file.
+    /// Whether the broker has yet to answer a message that is stored as a file.
     is_storing: bool,
 }
 
@@ -69,7 +69,8 @@ impl Link {
     /// Sends all queued packets, and returns the next one that arrives; `None` if the connection is lost.
     pub(super) async fn next(&mut self) -> Option<Packet> {
         loop {
-            // Messages of QoS 0 get no answer. The broker would not hear from a client that gets one after the other.
+            // Messages of QoS 0 get no answer. Without this ping, the broker would never hear from a client that receives a steady stream
+            // of them.
             if self.enqueued_at.elapsed() >= Duration::from_secs(KEEP_ALIVE_S.into()) / 2 {
                 self.ping();
             }

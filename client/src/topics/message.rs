@@ -13,14 +13,14 @@ pub struct Message {
     pub payload: Bytes,
     /// The name that its author has given with it.
     pub from: Option<String>,
-    /// Whether it is from before the subscription.
+    /// Whether it is a retained message, published before the subscription.
     pub is_kept: bool,
     /// How many messages are missing before it.
     pub lost: u64,
 }
 
 impl Message {
-    /// Bytes that it takes in memory, about.
+    /// Its approximate size in memory, in bytes.
     pub(super) fn bytes(&self) -> usize {
         let from = self.from.as_ref().map_or(0, String::len);
         size_of::<Message>() + self.topic.len() + self.payload.len() + from

@@ -1,4 +1,4 @@
-//! A client of the brokers. It goes on at another one when its own is gone, and gets everything once.
+//! A client of the MQTT brokers. It switches to another broker when its own is gone, and receives each message once.
 //!
 //! It speaks MQTT within connections that prove the token or key, as all of ours do. So it needs neither port 1883 nor a certificate.
 //!
@@ -53,7 +53,7 @@ pub struct Topics {
     link: Option<Link>,
     /// Whether there was ever a connection.
     has_begun: bool,
-    /// Whether it has ever subscribed. Until then, no broker has to keep anything for it.
+    /// Whether this client has ever subscribed. Until then, no broker has to keep anything for it.
     subscribes: bool,
     /// How long the first connection may take, and later each request.
     patience: Duration,
@@ -62,7 +62,7 @@ pub struct Topics {
     last_id: u16,
     /// The SUBSCRIBE that has repeated all filters on a new connection, until the broker answers it. Meanwhile `filters` may change.
     repeated: Subscribe,
-    /// The answer to it, with the reason code of each filter. [`Topics::next`] checks them.
+    /// The broker's answer to `repeated`: the reason code of each filter. [`Topics::next`] checks them.
     reasons: VecDeque<(String, u8)>,
     inbox: Inbox,
 }
@@ -160,7 +160,7 @@ impl Topics {
         self.inbox.pop()
     }
 
-    /// Says something until a broker has answered it, or until the patience of this client is over.
+    /// Sends a packet, again after each reconnect, until a broker answers it or `patience` runs out.
     async fn ask(&mut self, id: u16, mut packet: Packet) -> Result<Vec<u8>, TopicsError> {
         let deadline = Instant::now() + self.patience;
         loop {
@@ -294,11 +294,11 @@ impl Topics {
 }
 
 fn wish() -> Wish {
-    // Marks what was kept, and sends it only to new subscriptions.
+    // The broker flags only retained messages, and sends them only to new subscriptions.
     Wish { qos: Qos::Least, keeps_retain: false, retained: 1, no_local: false }
 }
 
-/// The error for a packet that is given up. If it is a message that was sent before, subscribers may get it.
+/// The error for a packet that is given up. If it is a message that was already sent, the outcome is unknown: subscribers may get it.
 fn give_up_error(packet: &Packet, why: TopicsError, waited: Duration) -> TopicsError {
     match (packet, why) {
         (Packet::Publish(publish), TopicsError::Unavailable(_)) if publish.is_again => {
@@ -308,7 +308,7 @@ fn give_up_error(packet: &Packet, why: TopicsError, waited: Duration) -> TopicsE
     }
 }
 
-/// Whether the broker has done what it was asked for. `reasons` is its answer.
+/// Fails if one of the broker's reason codes is a failure.
 fn check(what: &'static str, topic: &str, reasons: &[u8]) -> Result<(), TopicsError> {
     let topic = topic.to_owned();
     match reasons.iter().copied().find(|reason| *reason >= FIRST_FAILURE_CODE) {

@@ -90,7 +90,7 @@ impl Fake {
         loop {
             let accepted = bound.accept().await;
             if accepted.protocol() == Protocol::Changes {
-                // There is no place for watchers.
+                // This node never has a free slot for watchers.
                 continue;
             }
             let fake = self.clone();

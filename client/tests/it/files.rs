@@ -171,7 +171,7 @@ async fn holes_where_something_was() {
 }
 
 /// Removes partial files, and the hidden folders in which names were tried. A folder with such a name whose files have content belongs to
-/// somebody and stays as it is.
+/// the user and stays as it is.
 #[test]
 fn remains() {
     let folder = tempfile::tempdir().unwrap();

@@ -20,8 +20,8 @@ async fn client_of(names: impl IntoIterator<Item = String>) -> Client {
     fake.client()
 }
 
-/// One level has each folder once, however much is in it, and can be continued after any entry. The leaves are all files, and folders
-/// only if they are empty.
+/// The entries of a folder show each subfolder once, however much is in it, and the listing can be continued after any entry. The leaves
+/// are all files, and folders only if they are empty.
 #[tokio::test]
 async fn levels() {
     let large = (0..1_500).map(|number| format!("abc/b/{number:04}"));
@@ -50,8 +50,8 @@ async fn levels() {
     assert_eq!(names[1_501..], ["abc/b/1499", "abc/c/", "abc/d/x"]);
 }
 
-/// Nothing is lost if a call is cancelled between two pages, also not the folder at the end of the first. Nothing comes again, whatever is
-/// skipped.
+/// Nothing is lost if a call is cancelled between two pages, not even the folder at the end of the first page. No name is returned twice,
+/// whatever is skipped.
 #[tokio::test]
 async fn between_pages() {
     let first = (1..LIST_PAGE).map(|number| format!("abc/{number:04}"));

@@ -75,7 +75,8 @@ async fn waiting_side_by_side() {
     assert!((1..=most).contains(&described), "asked {described} times, expected at most {most}");
 }
 
-/// On a slow link, an answer may be behind those to other requests. As long as these arrive, even an impatient client waits for it.
+/// On a slow link, an answer may be queued behind the answers to other requests. While those arrive, even a client with a short timeout
+/// keeps waiting.
 #[tokio::test]
 async fn answers_behind_others() {
     let fake = Fake::start().await;

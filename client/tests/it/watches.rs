@@ -6,7 +6,7 @@ use gossamer_client::{Watch, WatchError};
 
 use crate::fake::Fake;
 
-/// Changes do not count as gone while a node has them, and only has no place for another watcher.
+/// Changes do not count as gone if a node has them but has no free slot for another watcher.
 #[tokio::test]
 async fn no_place() {
     let fake = Fake::start().await;

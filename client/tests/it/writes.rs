@@ -75,7 +75,7 @@ async fn same_operation_again() {
 }
 
 /// The cluster refuses an operation whose name is too old, as it may have forgotten the outcome. The client then gives the operation a new
-/// name, unless an earlier attempt may have been carried out. A name that other clients may have used, too, stays.
+/// name, unless an earlier attempt may have been carried out. An operation that other clients may have sent too keeps its name.
 #[tokio::test]
 async fn too_old() {
     let fake = Fake::start().await;
@@ -249,7 +249,7 @@ async fn ends() {
     let error = hasty.delete("a", None).await.unwrap_err();
     assert_eq!(error.kind(), Kind::Unknown);
     assert!(error.to_string().contains("UNKNOWN"), "{error}");
-    // There is no doubt about a question.
+    // A request that changes nothing never has an unknown outcome.
     fake.state().failures.push_front(Failure::new(Code::Unknown, "the leader died"));
     assert_eq!(hasty.subscriptions().await.unwrap_err().kind(), Kind::Unavailable);
 }
