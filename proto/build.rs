@@ -15,7 +15,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let descriptors = protox::compile(files, ["wire", "../records/wire"])?;
     // Every bytes field becomes `Bytes`, so that decoding shares the receive buffer and copies nothing.
     let mut builder = tonic_prost_build::configure().bytes(".").codec_path("crate::codec::Codec");
-    // It is by far the largest result, and all others would take as much memory.
+    // `Found` is by far the largest outcome. Without a box, every other outcome would take as much memory.
     builder = builder.boxed(".gossamer.v1.Outcome.kind.found");
     // The messages of the crate `records` are used, not generated again.
     for file in descriptors.file.iter().filter(|file| file.name() == "records.proto") {

@@ -41,7 +41,8 @@ impl Access {
         known.collect()
     }
 
-    /// Makes these the credentials of a member. The token comes first: a machine that was struck cannot come back with the former one.
+    /// Updates a member's credentials with this token and these keys. The token is replaced first, so that a removed machine cannot
+    /// reconnect with the former token.
     pub fn take(&self, credentials: &Credentials) {
         let _guard = credentials.update_lock();
         let before = credentials.token();
@@ -60,7 +61,7 @@ mod tests {
     use super::*;
     use crate::machine_key::MachineKey;
 
-    /// A member follows the token and the machines. Where the log has never replaced the token, it stays.
+    /// A member takes over the token and the machine keys. It keeps its token if the log has never replaced it.
     #[test]
     fn followed() {
         let [token, machine] = [Token::draw("lab", &Kernel).unwrap(), Token::draw("x", &Kernel).unwrap()];

@@ -1,5 +1,5 @@
-//! The open encrypted connections by their machines, so that a machine that is no longer known loses them at once. Those that have
-//! proven only a token end some time after it was replaced.
+//! Tracks the open encrypted connections by machine, so that a machine that is no longer known loses them at once. Connections that have
+//! proven only a token end some time after that token was replaced.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -24,7 +24,7 @@ struct OpenConnections {
     connections: BTreeMap<(Option<PublicKey>, u64), Arc<Revocation>>,
 }
 
-/// What a connection was admitted for.
+/// The kind of credential with which a connection was admitted.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum AdmittedAs {
     /// The cluster's token, or the key of a machine.
@@ -67,7 +67,7 @@ impl Admissions {
         }
     }
 
-    /// Lets the connections of members end at this time, unless they end sooner or lead to one of these `machines`.
+    /// Makes the connections of members expire at this time, unless they end sooner or lead to one of these `machines`.
     pub(crate) fn expire(&self, at: Instant, machines: &BTreeSet<PublicKey>) {
         for ((key, _), revocation) in &self.open().connections {
             if revocation.admitted_as == AdmittedAs::Member && key.is_none_or(|key| !machines.contains(&key))
@@ -90,12 +90,12 @@ pub(crate) struct Admission {
 }
 
 impl Admission {
-    /// Fails if the connection has to end. Otherwise the task that reads is woken when it has to.
+    /// Fails if the connection has to end. Otherwise registers the reading task, to be woken if the connection is revoked.
     pub(crate) fn check_reader(&self, cx: &Context<'_>) -> io::Result<()> {
         self.check(&self.revocation.reader, cx)
     }
 
-    /// Like [`Admission::check_reader`], for the task that writes.
+    /// Fails if the connection has to end. Otherwise registers the writing task, to be woken if the connection is revoked.
     pub(crate) fn check_writer(&self, cx: &Context<'_>) -> io::Result<()> {
         self.check(&self.revocation.writer, cx)
     }

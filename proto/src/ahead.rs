@@ -37,8 +37,9 @@ impl EarlyConnection {
 }
 
 impl Channels {
-    /// Like [`Channels::probe`], but with a token the connection stays open. The next request to `addr` with the same credentials uses it,
-    /// if it follows at once. Of several connections that are made at the same time, only the first is kept.
+    /// Connects and exchanges proofs. Unlike [`Channels::probe`], it keeps the connection open if there is a token. The next request to
+    /// `addr` with the same credentials uses it, if it follows at once. Of several connections that are made at the same time, only the
+    /// first is kept.
     pub async fn connect_ahead(&self, addr: &str) -> Result<(), ConnectError> {
         self.dial.connect_ahead(addr).await
     }

@@ -7,8 +7,8 @@
 //!
 //! The other machine's kernel acknowledges bytes even for a process that hangs, so bytes sent after the question prove nothing.
 //!
-//! On gRPC connections the questions are HTTP/2 PINGs. hyper sends one when it has received nothing for a while, and is configured to
-//! leave the decision to this module. On connections of the data plane the questions are the requests.
+//! On gRPC connections the questions are HTTP/2 PINGs. hyper sends one when it has received nothing for a while, and leaves the timeout to
+//! this module. On connections of the data plane the questions are the requests.
 
 use std::io;
 use std::pin::Pin;
@@ -38,7 +38,7 @@ pub struct Alive<Peer = ()> {
     written: u64,
     /// Value of `written` at the end of the question that is not answered yet.
     asked: Option<u64>,
-    /// The last write or flush found no room in the buffers.
+    /// The last write or flush was blocked by full buffers.
     is_blocked: bool,
     /// Something arrived since the last check.
     has_heard: bool,
@@ -73,7 +73,7 @@ impl CheckSchedule {
 const GRPC_SCHEDULE: CheckSchedule = CheckSchedule::new(7, KEEP_ALIVE_ANSWER, KEEP_ALIVE);
 const DATA_SCHEDULE: CheckSchedule = CheckSchedule::new(10, STALL, Duration::ZERO);
 
-/// The checks of a connection on which something is awaited.
+/// The state of the periodic checks, while a connection waits for an answer or for room to write.
 struct Watch {
     next: Pin<Box<Sleep>>,
     /// Number of checks in a row that saw nothing move.
@@ -192,7 +192,7 @@ impl<Peer> Alive<Peer> {
         if let Poll::Ready(Ok(count)) = result {
             self.written += count as u64;
             match &mut self.questions {
-                // Where a request ends is not determined.
+                // The end of a request is not known here, so every acknowledged byte counts as movement.
                 Questions::Requests => self.ask(u64::MAX),
                 Questions::Pings(sent, _) => {
                     let (mut left, mut has_asked) = (count, false);

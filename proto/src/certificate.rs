@@ -1,10 +1,10 @@
 //! The certificate by which browsers and clients of S3, MQTT and DRiP recognize this machine, because they do not know Gossamer's keys.
 //!
-//! It and its key are in two files that may be replaced at any time. New connections get the new certificate, soon after.
+//! The certificate and its key are in two files that may be replaced at any time. Soon afterwards, new connections get the new certificate.
 //!
 //! # Invariants
 //! - If what is in the files cannot be used, the former certificate stays. This is logged once for each change of the files.
-//! - A certificate that nobody has renewed in time is logged once a day. Its clients only say that they do not trust this machine.
+//! - A certificate that nobody has renewed in time is logged once a day. Clients would only report that they do not trust this machine.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -24,9 +24,9 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 const MAX_FILE_BYTES: usize = 1 << 20;
 /// The files are read at most this often.
 const READ_INTERVAL: Duration = Duration::from_secs(1);
-/// A certificate that ends within this time should have been renewed, in hours.
+/// A warning is logged if the certificate expires within this many hours.
 const EXPIRY_WARNING_HOURS: u64 = 48;
-/// How often that is logged.
+/// Time between two warnings that the certificate expires.
 const WARN_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
 /// Why a certificate cannot be used.
@@ -46,7 +46,7 @@ pub enum CertificateError {
     Rustls(#[from] rustls::Error),
 }
 
-/// A certificate and its key. See the module.
+/// A certificate and its key, which are reloaded when their files change.
 pub struct Certificate {
     world: World,
     chain: PathBuf,
@@ -57,12 +57,12 @@ pub struct Certificate {
 struct LoadedCertificate {
     /// What was in the files, or why they could not be read.
     found: Result<[Vec<u8>; 2], String>,
-    /// Whether `acceptor` was made from it, and not from what was there before.
+    /// Whether `acceptor` was made from `found`, and not from earlier files.
     is_usable: bool,
     acceptor: TlsAcceptor,
-    /// When the certificate in use ends, as Unix time in seconds; `None` if that is not known.
+    /// When the certificate in use expires, as Unix time in seconds; `None` if that is not known.
     ends_s: Option<u64>,
-    /// When it was last logged that this is soon.
+    /// When the last warning about the expiry was logged.
     warned_at: Option<Instant>,
     /// When the files were last read.
     read_at: Instant,
@@ -82,7 +82,7 @@ impl Certificate {
         Ok(certificate)
     }
 
-    /// Returns what encrypts a new connection.
+    /// Returns the TLS acceptor for a new connection.
     pub async fn acceptor(self: &Arc<Self>) -> TlsAcceptor {
         if self.is_due() {
             let certificate = self.clone();
@@ -95,7 +95,7 @@ impl Certificate {
         self.current().acceptor.clone()
     }
 
-    /// Whether the caller has to read the files. Others that ask meanwhile do not.
+    /// Whether the caller has to read the files. Only one caller in each interval gets `true`.
     fn is_due(&self) -> bool {
         let mut current = self.current();
         let is_due = current.read_at.elapsed() >= READ_INTERVAL;
@@ -130,7 +130,7 @@ impl Certificate {
         }
     }
 
-    /// Logs if the certificate in use has ended, or soon will.
+    /// Logs if the certificate in use has expired, or soon will.
     fn warn_of_expiry(&self) {
         let now_s = self.world.clock.unix_ms() / 1000;
         let mut current = self.current();
@@ -147,7 +147,7 @@ impl Certificate {
     }
 
     fn current(&self) -> MutexGuard<'_, LoadedCertificate> {
-        // Every change leaves it valid.
+        // A poisoned lock is harmless: every change leaves the value valid.
         self.current.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -196,11 +196,12 @@ pub(crate) fn algorithms() -> CryptoProvider {
     ring::default_provider()
 }
 
-/// When the first certificate in a file ends, as Unix time in seconds; `None` if it cannot be read.
+/// When the first certificate in a file expires, as Unix time in seconds; `None` if it cannot be read.
 fn ends_s(pem: &[u8]) -> Option<u64> {
     let certificate = CertificateDer::from_pem_slice(pem).ok()?;
     let certificate = ParsedCertificate::try_from(&certificate).ok()?;
-    // Once all time is over, every certificate has ended, and the error tells when. Nothing else is checked before that.
+    // Verification at the latest possible time always fails, and the error has the date of expiry. The verifier checks the date before
+    // anything else.
     let last = UnixTime::since_unix_epoch(Duration::MAX);
     let nobody = RootCertStore::empty();
     let judged = verify_server_cert_signed_by_trust_anchor(&certificate, &nobody, &[], last, &[]);
@@ -211,7 +212,7 @@ fn ends_s(pem: &[u8]) -> Option<u64> {
     }
 }
 
-/// Says that a certificate has ended, or will within [`EXPIRY_WARNING_HOURS`].
+/// The text of a warning, if the certificate has expired or expires within [`EXPIRY_WARNING_HOURS`].
 fn expiry_warning(ends_s: u64, now_s: u64) -> Option<String> {
     let hours = ends_s.abs_diff(now_s) / 3600;
     match ends_s > now_s {
@@ -224,7 +225,7 @@ fn expiry_warning(ends_s: u64, now_s: u64) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// A certificate tells when it ends, and is complained about only shortly before that, and afterwards.
+    /// The expiry is read from a certificate. There is a warning only shortly before it, and after it.
     #[test]
     fn ends() {
         let ends = ends_s(include_bytes!("../../cli/tests/it/drip/node.pem")).unwrap();

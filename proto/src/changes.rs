@@ -1,5 +1,5 @@
 //! Following the changes of files at a data port, with a protocol of its own ([`Protocol::Changes`]). The client asks once. Then the node
-//! sends one message after the other, the first at once. Those without changes are signs of life, which say that nothing was missed.
+//! sends one message after the other, the first at once. Messages without changes are heartbeats, which say that nothing was missed.
 //! Integers are little-endian.
 //!
 //! ```text
@@ -48,7 +48,7 @@ impl Question {
         question.freeze()
     }
 
-    /// Reads a question. Fails with `InvalidData` if it is none of ours.
+    /// Reads a question. Fails with `InvalidData` if it is malformed or too long.
     pub async fn receive(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Question> {
         let lengths = [stream.read_u16_le().await?, stream.read_u16_le().await?].map(usize::from);
         let after = stream.read_u64_le().await?;
@@ -65,7 +65,7 @@ impl Question {
     }
 }
 
-/// A message with changes up to the log entry `upto`. They are encoded already, as the field of the message.
+/// A message with changes up to the log entry `upto`. `changes` is already encoded as the protobuf field of that name.
 pub fn message(changes: &[u8], upto: u64) -> Bytes {
     encoded(changes, &v1::Changes { upto, ..v1::Changes::default() })
 }
@@ -127,7 +127,7 @@ pub(crate) fn take(arrived: &mut BytesMut) -> io::Result<Option<v1::Changes>> {
 }
 
 impl Channels {
-    /// Asks the data port at `addr`.
+    /// Begins to follow changes at the data port at `addr`.
     pub async fn follow(&self, addr: &str, question: &Question) -> Result<ChangeStream, ConnectError> {
         let mut stream = self.connect(addr, Protocol::Changes).await?;
         let asked = within_stall(async {

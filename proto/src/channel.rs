@@ -219,7 +219,7 @@ impl Channels {
         self.dial.expulsion(addr)
     }
 
-    /// Connects, exchanges proofs and closes the connection, to find out who is there.
+    /// Connects, exchanges proofs and closes the connection, to check which server is at `addr`.
     pub async fn probe(&self, addr: &str) -> Result<(), ConnectError> {
         self.dial.connect(addr, Protocol::Http).await.map(drop)
     }

@@ -60,7 +60,7 @@ impl Credentials {
         Credentials::with(token, key, true)
     }
 
-    /// `is_known`: others may know `key`.
+    /// `is_known` says whether other machines may know `key`.
     fn with(token: Token, key: MachineKey, is_known: bool) -> Self {
         let of_client = token.client_key();
         let is_known = is_known || of_client.is_some();
@@ -97,8 +97,8 @@ impl Credentials {
         }
     }
 
-    /// Makes no further connection without encryption. At the level of machine keys, every server of a cluster can encrypt. One that
-    /// says otherwise is a stray older program, to which somebody on the way may lead the connection in order to read it.
+    /// Makes no further connection without encryption. At the level of machine keys, every server of a cluster can encrypt. A server that
+    /// says otherwise is a stray older program. An attacker could redirect the connection there in order to read it.
     pub fn insist_on_encryption(&self) {
         if !self.insists_on_encryption()
             && !self.0.insists.swap(true, Ordering::Relaxed)
@@ -108,8 +108,8 @@ impl Credentials {
         }
     }
 
-    /// Has `remember` called when these credentials begin to insist on encryption, so that later processes can insist from their start.
-    /// Only the first such function counts.
+    /// Registers `remember` to be called when these credentials begin to insist on encryption, so that later processes can insist from
+    /// their start. Only the first such function counts.
     pub fn on_insisting(&self, remember: impl Fn() + Send + Sync + 'static) {
         self.0.on_insisting.get_or_init(|| Box::new(remember));
     }
@@ -176,7 +176,7 @@ impl Credentials {
         (has_token || is_known).then(|| self.0.admissions.admit(key, AdmittedAs::Member))
     }
 
-    /// Admits a connection to a guest, who has proven another token.
+    /// Admits a connection to a guest, which has proven the token for guests.
     pub(crate) fn admit_guest(&self, key: Option<PublicKey>) -> Admission {
         self.0.admissions.admit(key, AdmittedAs::Other)
     }
@@ -186,7 +186,7 @@ impl Credentials {
         self.current().clients.get(&key).copied()
     }
 
-    /// Admits a connection to a person or program, unless its key has just ended, even if it was added again.
+    /// Admits a connection to a person or program, unless its key was revoked during the proof, even if it has been added again.
     pub(crate) fn admit_client(&self, key: PublicKey, client: Client) -> Option<Admission> {
         let current = self.current();
         (current.clients.get(&key) == Some(&client))
@@ -198,7 +198,8 @@ impl Credentials {
     }
 }
 
-/// Credentials with the key of a person or program, or with one that only this process has, and that it shows only as a server.
+/// Uses the key pair of a person or program if the token has one. Otherwise draws a key that only this process has, and shows it only as a
+/// server.
 impl From<Token> for Credentials {
     fn from(token: Token) -> Self {
         Credentials::with(token, MachineKey::draw(), false)

@@ -1,8 +1,8 @@
 //! Makes a single connection, and exchanges proofs on it. With a token it is encrypted.
 //!
-//! Programs that cannot encrypt close a connection that begins with TLS. They get a second one, with the plain greeting. If such a
-//! server then says that it can encrypt, it has just been started, or closes connections because they are too many, or something on the
-//! way keeps the two from encrypting. The client tries again, and never proves or sends anything on such a connection. A client that
+//! Programs that cannot encrypt close a connection that begins with TLS. The client then makes a second connection, with the plain
+//! greeting. If the server says there that it can encrypt, then it has just started, or it is closing connections under overload, or
+//! something on the network blocks TLS. The client tries again, and never proves or sends anything on such a connection. A client that
 //! [insists on encryption](Credentials::insist_on_encryption) treats every server like that.
 
 mod downgrades;
@@ -47,7 +47,7 @@ pub(crate) struct Dial {
 /// Why an address refused a connection.
 struct Refusal {
     why: String,
-    /// It belongs to a member of the cluster, which does not know this machine.
+    /// The address belongs to a member of the cluster, which does not know this machine.
     expels: bool,
 }
 
@@ -63,7 +63,7 @@ impl Dial {
         Dial { network, random, trust, credentials, refusals, plain, downgrades }
     }
 
-    /// Which servers are connected to.
+    /// Which servers this side may connect to.
     pub(crate) fn trust(&self) -> &Trust {
         &self.trust
     }

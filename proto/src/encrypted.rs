@@ -17,7 +17,8 @@
 //! # What it does not guarantee
 //! - That written bytes are on their way before they are flushed. A connection that is dropped before that loses the last ones.
 //! - That the other side hears why a connection ends: a bad record is not answered with an alert.
-//! - That the end of the connection was meant: a machine on the way can end it. So every protocol says how long its messages are.
+//! - That the other side intended the end of the connection: a machine on the way can end it. So every protocol says how long its messages
+//!   are.
 
 mod buffer;
 pub(crate) mod cipher;
@@ -73,8 +74,8 @@ impl Connection for Encrypted {
         })
     }
 
-    /// Counts encrypted bytes, which are 22 more for each record of up to 16 KiB. These no longer count once they are acknowledged, so
-    /// they do not add up.
+    /// Counts encrypted bytes: each record of up to 16 KiB adds 22. The extra bytes stop counting once they are acknowledged, so the
+    /// difference does not accumulate.
     fn unconfirmed(&self) -> usize {
         self.records.unconfirmed()
     }

@@ -5,7 +5,7 @@
 
 /// Number of lower bits, which distinguish recoveries with the same count.
 const RANDOM_BITS: u32 = 40;
-/// Number of bits of a term. One that begins with the time has 65,536 times the seconds since 1970, which fits until 2106.
+/// Number of bits of a term. A term that is derived from the clock is 65,536 times the seconds since 1970, which fits until 2106.
 const TERM_BITS: u32 = 48;
 
 /// How often a cluster in this epoch was recovered.
@@ -18,8 +18,8 @@ pub fn next(last: u64, random: u64) -> u64 {
     ((count(last) + 1) << RANDOM_BITS) | (random >> (u64::BITS - RANDOM_BITS))
 }
 
-/// Returns a number that is higher for a later leader of a cluster. Its term alone does not tell: the first one after a recovery may be
-/// lower than the last one before.
+/// Returns a number that is higher for a later leader of a cluster. The term alone is not enough: the first term after a recovery may be
+/// lower than the last term before it.
 pub fn leader(epoch: u64, term: u64) -> u64 {
     (count(epoch) << TERM_BITS) | term
 }

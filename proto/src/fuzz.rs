@@ -30,7 +30,8 @@ pub async fn is_believed_encrypted(stream: Stream, credentials: &Credentials) ->
     bound::connect(stream, &trust, credentials, Protocol::Http).await.is_ok()
 }
 
-/// What a reader with `room` gets of records with these `insides`, which are content, type and padding, and of the bytes `after` them.
+/// Encrypts each of `insides` (content, type and padding) as a record, and appends the raw bytes `after`. Returns what a reader with a
+/// buffer of `room` bytes gets.
 pub async fn decrypted(insides: &[&[u8]], after: &[u8], room: usize) -> Vec<u8> {
     let keys = || Keys::new(&AES_128_GCM, Prk::new_less_safe(HKDF_SHA256, &[7; 32]));
     let (mut sender, mut sent) = (keys(), Vec::new());

@@ -1,8 +1,8 @@
 //! Connections of the data plane that wait for their next request.
 //!
 //! A node closes a connection on which nothing is asked for [`STALL`]. This machine does not hear of that if it sleeps or is cut off
-//! meanwhile. A request on such a connection would fail, often only after as long again, and the next one would get another of them. So a
-//! connection that has waited for so long is not used any more.
+//! meanwhile. A request on such a connection would fail, often only after another timeout, and its retry would get the next dead
+//! connection. So a connection that has been idle for that long is not used any more.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -27,7 +27,7 @@ struct IdleConnection<C> {
     since: Moment,
 }
 
-/// What an idle connection is good for.
+/// Whether an idle connection can be used.
 pub(crate) enum IdleState {
     /// It can take a request.
     Ready,
@@ -69,7 +69,7 @@ impl<C> Idle<C> {
         }
     }
 
-    /// Whether the other side has closed a connection that has waited since then.
+    /// Whether a connection that has been idle from `since` on is so old that the other side has closed it.
     fn has_expired(&self, since: Moment) -> bool {
         !since.is_within(STALL, &*self.clock)
     }

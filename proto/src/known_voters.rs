@@ -24,7 +24,7 @@ const ID_BYTES: usize = 16;
 /// Largest number of ids in a list. Fewer nodes vote, even while the voters change, and a folder remembers fewer former nodes.
 const MAX_LISTED_IDS: usize = 16;
 
-/// Facts that were not known before, the most urgent last.
+/// What a report adds to the known facts. The variants are ordered by urgency, the most urgent last.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum News {
     /// Nothing.
@@ -79,7 +79,8 @@ impl KnownVoter {
         self.storage_id.len() == ID_BYTES && self.voters.len().max(self.replaces.len()) <= MAX_LISTED_IDS
     }
 
-    /// Returns the log index that its cluster had at least reached when the voter was last heard. Ids of nodes are indexes of the log, too.
+    /// Returns a lower bound of the cluster's log index at the time when the voter was last heard. Ids of nodes are indexes of the log,
+    /// too.
     fn heard_at(&self) -> u64 {
         self.node_id.max(self.confirmed.map_or(0, |entry| entry.index))
     }
@@ -181,7 +182,7 @@ mod tests {
         assert_eq!((KnownVoters::of_file(&file), KnownVoters::of_file(&[])), (None, None));
     }
 
-    /// A node that went on with an older copy is not accused again of what the copy lacks, but of everything later.
+    /// If a node was allowed to go on with an older copy, what that copy lacks no longer counts against it. Everything later still does.
     #[test]
     fn forgiven() {
         let forgiven = KnownVoter { epoch: 5, ..voter(1, 3, 7, 40) };

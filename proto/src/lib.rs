@@ -19,8 +19,9 @@
 //! - [`channel`], [`listener`]: the only places that make and accept connections; `dial`: makes a single one; `ahead`: opens a connection
 //!   in advance; `idle`: pools idle connections; `alive`: finds out whether they are alive
 //! - `tls`, `encrypted`: sessions between the keys of two machines, and connections that are encrypted by them
-//! - [`source`]: where a connection or a request comes from, so that limited places are shared fairly
-//! - [`read`]: the protocol for reading chunks; [`changes`]: that for following the changes of files; `topics`: connections to MQTT brokers
+//! - [`source`]: where a connection or a request comes from, so that limited slots are shared fairly
+//! - [`read`]: the protocol for reading chunks; [`changes`]: the protocol for following the changes of files; `topics`: connections to MQTT
+//!   brokers
 //! - [`webhook`]: signs what is posted to a hook; [`certificate`], [`outside`], [`sent`]: for clients of other protocols
 //!
 //! # Invariants

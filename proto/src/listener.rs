@@ -51,9 +51,9 @@ pub struct Bound {
     /// Also lets in guests, and people and programs with keys.
     guests: Option<Guests>,
     plain: PlainChunks,
-    /// Places for the connections that are proving themselves.
+    /// Slots for the connections that are proving themselves.
     places: Places,
-    /// These connections, side by side, so that a silent one delays no other.
+    /// The proofs in progress. They run concurrently, so that a silent connection delays no other.
     proving: tokio::sync::Mutex<JoinSet<Option<Accepted>>>,
     /// When it was last logged that a connection could not be accepted.
     warned_at: Mutex<Option<Instant>>,
@@ -121,7 +121,7 @@ impl Bound {
         })
     }
 
-    /// The next connection, without any proof. For what people and their monitoring may see.
+    /// The next connection, without any proof. For ports that serve people and their monitoring.
     pub async fn accept_plain(&self) -> Accepted {
         loop {
             match self.listener.accept().await {
@@ -144,7 +144,7 @@ impl Bound {
     }
 
     fn is_to_warn(&self) -> bool {
-        // Every change leaves it valid.
+        // A poisoned lock is harmless: every change leaves the value valid.
         let mut warned_at = self.warned_at.lock().unwrap_or_else(PoisonError::into_inner);
         let is_due = warned_at.is_none_or(|at| at.elapsed() >= WARN_INTERVAL);
         if is_due {
@@ -158,7 +158,7 @@ impl Bound {
         self.incoming_after(Some)
     }
 
-    /// The accepted connections that `sort` returns, for a gRPC server. It may pass on others.
+    /// The accepted connections that `sort` returns, for a gRPC server. `sort` may hand the others to another server.
     pub fn incoming_after(
         self,
         sort: impl FnMut(Accepted) -> Option<Accepted>,
@@ -219,7 +219,7 @@ pub struct Accepted {
 pub struct Origin {
     /// The address that the connection comes from.
     pub addr: SocketAddr,
-    /// The number of the other end: [`rights`](crate::rights).
+    /// The number that identifies the other end when its [`rights`](crate::rights) are checked.
     pub by: u64,
     /// The key that the other end has proven; `None` if it has only the token, or the connection is not encrypted.
     pub key: Option<PublicKey>,
@@ -233,12 +233,12 @@ impl Accepted {
         self.from.addr
     }
 
-    /// The number of the other end: [`rights`](crate::rights).
+    /// The number that identifies the other end when its [`rights`](crate::rights) are checked.
     pub fn by(&self) -> u64 {
         self.from.by
     }
 
-    /// The source of the connection, by which limited places are shared out.
+    /// The source of the connection, by which limited slots are shared fairly.
     pub fn source(&self) -> Source {
         self.from.into()
     }
@@ -268,7 +268,7 @@ impl Accepted {
 mod tests {
     use super::*;
 
-    /// A lack of files is logged once a minute, not with each attempt.
+    /// A lack of file descriptors is logged once a minute, not with each attempt.
     #[tokio::test(start_paused = true)]
     async fn warnings() {
         let bound = Bound::bind(&World::real(), ([127, 0, 0, 1], 0).into(), &Trust::Loopback).await.unwrap();

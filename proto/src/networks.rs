@@ -1,4 +1,4 @@
-//! Networks as people type them: addresses, each with an optional number of bits that count, such as `10.1.0.0/16`.
+//! Networks as people type them: addresses, each with an optional prefix length, such as `10.1.0.0/16`.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -36,7 +36,7 @@ impl Network {
     fn contains(self, ip: IpAddr) -> bool {
         match (self.ip, ip) {
             (IpAddr::V4(own), IpAddr::V4(ip)) => {
-                // Shifting by all bits would overflow: then every address is the same.
+                // A shift by all bits would overflow. That is a prefix of length 0, which matches every address.
                 (own.to_bits() ^ ip.to_bits()).checked_shr(32 - self.bits).unwrap_or_default() == 0
             }
             (IpAddr::V6(own), IpAddr::V6(ip)) => {

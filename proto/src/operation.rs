@@ -3,7 +3,7 @@
 use crate::v1::Operation;
 use crate::v1::task::Kind;
 
-/// Returns the operation in a task. None if the task names none, as those do that change nothing.
+/// Returns the operation in a task. `None` if the task has none, for example because it changes nothing.
 pub fn of(task: &mut Kind) -> Option<&mut Operation> {
     let operation = match task {
         Kind::Put(task) => &mut task.operation,

@@ -48,8 +48,8 @@ pub struct SilentVoter {
     pub id: u64,
     /// Its last known address; `None` if the queue server has not heard it since it started.
     pub addr: Option<String>,
-    /// Why the node takes no part, if it said so. One with an older copy comes back by itself, but only while it runs: afterwards it is as
-    /// silent as any other.
+    /// Why the node takes no part, if it said so. A node with an older copy of its folder comes back by itself, but only while it runs.
+    /// Once it stops, it counts as an ordinary silent voter.
     pub barred: Barred,
 }
 

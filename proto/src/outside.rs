@@ -1,5 +1,5 @@
-//! A connection of a browser or another program that is not one of ours. It fails when the other side takes nothing of what it was sent for
-//! [`PAGE_STALL`]: a download that nobody reads must not last for ever.
+//! A connection of a browser or another program that is not one of ours. It fails when the other side reads nothing for [`PAGE_STALL`]: a
+//! download that nobody reads must not last for ever.
 
 use std::io;
 use std::pin::Pin;
@@ -12,12 +12,12 @@ use tokio::time::{Sleep, sleep};
 use crate::limits::PAGE_STALL;
 use crate::proof::TLS_HANDSHAKE;
 
-/// See the module.
+/// A connection from a third-party client, with a timeout on blocked writes.
 pub struct Outside {
     /// The first byte, if it was read to learn the protocol, until it is read again.
     first: Option<u8>,
     stream: Stream,
-    /// Ends when the other side has taken nothing for too long. Set while something waits.
+    /// Fires when the other side has read nothing for too long. Set while a write is blocked.
     late: Option<Pin<Box<Sleep>>>,
 }
 

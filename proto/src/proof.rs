@@ -12,7 +12,7 @@
 //!
 //! # Invariants
 //! - Two sides that can encrypt never go on without it. Both say in the plain greeting whether they can, and its proofs cover that. Only
-//!   chunks may be sent as they are, if the user trusts the network ([`PlainChunks`]).
+//!   chunks may be sent unencrypted, if the user trusts the network ([`PlainChunks`]).
 
 pub(crate) mod bound;
 mod head;
@@ -139,7 +139,7 @@ pub(crate) async fn accept(
     if let Trust::Cluster(credentials) = trust
         && first[0] == TLS_HANDSHAKE
     {
-        // A handshake is large, and a connection that never sends anything should be small.
+        // Boxed, because the future of a handshake is large, and a connection that never sends anything should take little memory.
         return Box::pin(bound::accept(stream, &first, trust, credentials, guests, plain)).await;
     }
     let encrypts = matches!(trust, Trust::Cluster(_));

@@ -130,8 +130,8 @@ pub struct ChunkStream {
 }
 
 impl ChunkStream {
-    /// Reads the next chunk; empty after the last one. The caller has to check its hash. `on_progress` is called with the number of its
-    /// bytes that have arrived.
+    /// Reads the next chunk; empty after the last one. The caller has to check its hash. `on_progress` is called with the number of the
+    /// chunk's bytes that have arrived.
     pub async fn next(&mut self, on_progress: impl Fn(usize)) -> Result<Bytes, ReadError> {
         let (Some(length), Some(stream)) = (self.lengths.pop(), &mut self.stream) else {
             return Ok(Bytes::new());

@@ -1,7 +1,7 @@
 //! The body of a request of a browser or another program that is not one of ours.
 //!
-//! Many of them read the answer only after they have sent everything, and closing a connection that has unread bytes resets it. So the rest
-//! of a body that nobody wants is read and discarded. Otherwise, they would not learn why they were refused, and would try again.
+//! Many such clients read the answer only after they have sent everything, and closing a connection that has unread bytes resets it. So the
+//! rest of a body that nobody wants is read and discarded. Otherwise, they would not learn why they were refused, and would try again.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -15,18 +15,18 @@ use hyper::{HeaderMap, Response};
 use tokio::runtime::Handle;
 use tokio::time::{Instant, timeout};
 
-/// How much is discarded, in bytes: at least one part of an upload, as usual clients send them.
+/// Maximum number of bytes that are discarded: enough for one part of an upload from common clients.
 const MAX_DISCARDED_BYTES: usize = 64 << 20;
-/// How long that may take.
+/// How long discarding a body may take.
 const DISCARD_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long curl and the SDKs for Python and Go wait for "100 Continue". Then they send the body all the same.
 const CONTINUE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// See the module.
+/// A request body whose unread remainder is discarded when it is dropped.
 pub struct Sent {
-    /// None after its end.
+    /// `None` once the body has ended.
     body: Option<Incoming>,
-    /// Until then, the client sends nothing before the body is asked for, and reads the answer if that comes first.
+    /// Until this time the client waits for "100 Continue": it sends no body unless asked, and reads an early answer.
     waits_until: Option<Instant>,
 }
 

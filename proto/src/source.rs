@@ -1,4 +1,4 @@
-//! Where a connection or a request comes from. When there are too many of them, the source with the most gives way.
+//! Where a connection or a request comes from. When there are too many of them, the source that has the most loses one.
 
 use std::net::{IpAddr, Ipv4Addr};
 

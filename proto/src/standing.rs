@@ -1,4 +1,4 @@
-//! How far a server has come since its start, for the supervisor that started it.
+//! The progress of a starting server, as reported to its supervisor.
 
 /// What a started server lacks. Each text completes "waiting for ...".
 #[derive(Clone, Debug, PartialEq, Eq)]

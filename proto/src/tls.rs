@@ -1,8 +1,8 @@
 //! TLS 1.3 between machine keys: raw public keys (RFC 7250) on both sides, without certificates, names or dates.
 //!
-//! A handshake proves that each side has the private half of the key that it shows, and accepts every key. Which machines are let in
-//! is decided afterwards, within the session, by `proof::bound`. A client that has only the token shows no key: nobody could know it by
-//! one, and a command would have to wait for its signature.
+//! A handshake proves that each side has the private half of the key that it shows, and accepts every key. Which machines are let in is
+//! decided afterwards, within the session, by `proof::bound`. A client that has only the token shows no key: no server would know that key,
+//! and signing with it would slow down every command.
 //!
 //! - `handshake`: runs the handshake of rustls, and passes its keys on to [`Records`]
 //!
@@ -68,12 +68,12 @@ pub(crate) struct Session {
 pub(crate) struct Tls {
     own: Arc<OwnKey>,
     client: ClientConfig,
-    /// Made for the first connection that arrives. A command gets none.
+    /// Created for the first incoming connection. A command accepts no connections, so it never needs this.
     server: OnceLock<ServerConfig>,
 }
 
 impl Tls {
-    /// `is_known`: others may know this machine by its key, so it also shows the key as a client.
+    /// With `is_known`, other machines may know this one by its key, so it shows the key as a client, too.
     pub(crate) fn new(key: &MachineKey, is_known: bool) -> Self {
         let provider = provider();
         let own = Arc::new(OwnKey { key: key.clone(), is_known, shown: OnceLock::new() });
@@ -99,7 +99,7 @@ impl Tls {
                 .with_cert_resolver(self.own.clone());
             server.send_tls13_tickets = 0;
             server.session_storage = Arc::new(NoServerSessionStorage {});
-            // A client without AES instructions gets the cipher that it prefers, and so does such a server.
+            // If either side lacks AES instructions, that side's preference decides the cipher.
             server.ignore_client_order = !has_aes();
             server
         })
@@ -113,7 +113,7 @@ impl Tls {
         config.key_log = secrets.clone();
         let session = ClientConnection::new(Arc::new(config), name).map_err(io::Error::other)?;
         let mut handshake = Handshake::new(session.into(), stream, &[]);
-        // The handshake needs the key only after the other side's answer, so it is made meanwhile.
+        // The handshake needs the key only after the other side's answer, so the key is prepared while the client waits.
         let making = async { drop(self.own.of_client()) };
         match join(handshake.run(), making).await.0 {
             Err(_) if !handshake.has_heard() => return Err(TlsError::Unanswered),

@@ -9,9 +9,9 @@
 //! error from a wrong token.
 //!
 //! The key of a person or program has the same form, with its own name before that of the cluster: `anna@lab.…`. So it can be given
-//! wherever a client takes a token. It lets nobody become a machine of the cluster, and its secret never leaves the client: two others
-//! are derived from it. One is the client's key pair, of which the cluster knows the public half. By the other, the
-//! [greeting](Token::greeting), both sides prove themselves.
+//! wherever a client takes a token. It lets nobody become a machine of the cluster, and its secret never leaves the client: two other
+//! secrets are derived from it. One is the client's key pair, of which the cluster knows the public half. The other is the
+//! [greeting](Token::greeting), with which both sides prove themselves.
 
 use std::fmt;
 use std::str::FromStr;
@@ -103,7 +103,8 @@ impl Token {
         Some(MachineKey::of_seed(&self.key("gossamer 2026-11 key pair of a client")))
     }
 
-    /// What both sides of a connection prove to have: the token itself, or for the key of a person or program what is derived from it.
+    /// The secret that both sides of a connection prove. For a cluster's token it is the token itself; for the key of a person or program
+    /// it is derived from the key.
     pub fn greeting(&self) -> Self {
         if self.client.is_none() {
             return self.clone();

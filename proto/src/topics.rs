@@ -13,7 +13,7 @@ impl Channels {
         self.connect(addr, Protocol::Topics).await
     }
 
-    /// A channel from one MQTT broker to that of the node with this control port. It is for nothing else.
+    /// A gRPC channel to the MQTT broker of the node with this control port. It is only for traffic between brokers.
     pub fn links(&self, addr: &str) -> Result<Channel, ConnectError> {
         self.grpc_alive(addr, STANDING_KEEP_ALIVE, Protocol::Links)
     }

@@ -97,12 +97,12 @@ impl Guests {
     }
 }
 
-/// Whether a server may send chunks to members as they are, because the user trusts the network that far. By default it may not.
+/// Whether a server may send chunks to members without encryption, because the user trusts the network. By default it may not.
 #[derive(Clone, Default)]
 pub struct PlainChunks(Option<Arc<dyn Fn() -> bool + Send + Sync>>);
 
 impl PlainChunks {
-    /// As a setting says at each moment.
+    /// Allows plain chunks whenever `setting` returns true.
     pub fn follow(setting: impl Fn() -> bool + Send + Sync + 'static) -> Self {
         PlainChunks(Some(Arc::new(setting)))
     }

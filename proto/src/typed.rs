@@ -1,4 +1,4 @@
-//! Removes what has no meaning in text that people type, paste and export. Quotes what they are told to type. Reads plain numbers.
+//! Strips stray blanks and quotes from text that people type, paste or export. Quotes words for a shell. Parses plain numbers.
 
 use std::borrow::Cow;
 use std::str::FromStr;
@@ -68,7 +68,7 @@ mod tests {
         }
     }
 
-    /// Words that mean the same without quotes have none. In the others, a shell replaces nothing.
+    /// Words that need no quotes get none. All other words are quoted so that a shell expands nothing in them.
     #[test]
     fn quoted() {
         for plain in ["photos/2026/", "files/ü-漢字_1.jpg", "beta:a@b,c+d%"] {

@@ -8,7 +8,7 @@ use crate::typed::{self, digits, is_blank};
 
 /// Longest name of a host in bytes, as in DNS.
 const MAX_NAME_BYTES: usize = 253;
-/// Characters of a wrong address that an error repeats.
+/// Maximum number of characters of an invalid address that an error quotes.
 const MAX_SHOWN_CHARS: usize = 60;
 
 /// What is wrong with an address.

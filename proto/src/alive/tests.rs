@@ -122,7 +122,8 @@ async fn bytes_that_move_are_life() {
     assert!((600..=900).contains(&after), "{after} ms");
 }
 
-/// On an encrypted connection, bytes can be read only when their whole record is there. Those that arrive before are life as well.
+/// On an encrypted connection, bytes can be read only when their whole record is there. Bytes of an incomplete record still show that the
+/// other side is alive.
 #[tokio::test(start_paused = true)]
 async fn bytes_that_cannot_be_read_yet_are_life() {
     let mut link = Link::new(usize::MAX, |_| u64::MAX, Duration::from_secs(5));

@@ -1,4 +1,5 @@
-//! For which cluster and node a call is meant. Two machines may have swapped addresses, and a cluster may have been recovered since.
+//! Names the cluster and the node that a call is meant for. Two machines may have swapped addresses, and a cluster may have been recovered
+//! since.
 
 use bytes::Bytes;
 use tonic::Status;

@@ -141,8 +141,8 @@ async fn made_ahead() {
     }
 }
 
-/// If only the plain greeting gets through to a server that can encrypt, nothing is proven on it. The client blames the way only when this
-/// has lasted, and not once a connection was encrypted.
+/// If only the plain greeting gets through to a server that can encrypt, nothing is proven on it. The client blames the network only if
+/// this persists, and no longer once a connection is encrypted.
 #[tokio::test(start_paused = true)]
 async fn nobody_can_keep_two_sides_from_encrypting() {
     let (servers, dial) = Servers::new(Server::Relayed);

@@ -7,7 +7,7 @@ use std::ops::{Deref, DerefMut};
 
 use super::cipher::RECORD_BYTES;
 
-/// Full records that a buffer has room for.
+/// Number of full records that fit into a large buffer.
 pub(super) const BUFFER_RECORDS: usize = 16;
 const BUFFER_BYTES: usize = BUFFER_RECORDS * RECORD_BYTES;
 /// Buffers that a thread keeps: one for each direction.
@@ -17,7 +17,7 @@ thread_local! {
     static SPARE: RefCell<Vec<Box<[u8]>>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Bytes with arbitrary content. The default has none.
+/// A buffer whose initial content is arbitrary. The default buffer is empty.
 #[derive(Default)]
 pub(super) struct Buffer(Box<[u8]>);
 

@@ -40,7 +40,7 @@ pub(crate) const KEY_UPDATE: [u8; 5] = [24, 0, 0, 1, 0];
 /// The handshake message that announces the next key, and asks the other side to change its key too.
 pub(crate) const KEY_UPDATE_REQUESTED: [u8; 5] = [24, 0, 0, 1, 1];
 
-/// Why nothing more is read of a session.
+/// Why no more records can be read from a session.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 pub(crate) enum RecordError {
     #[error("received bytes that do not belong to the encrypted connection")]

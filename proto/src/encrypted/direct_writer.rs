@@ -29,7 +29,7 @@ pub(crate) struct DirectWriter {
 
 enum Answers {
     Plain(PlainChunks),
-    /// The kernel encrypts them, and has made about so many records.
+    /// The kernel encrypts the answers. `records` estimates how many records it has made.
     Encrypted {
         records: u64,
     },
@@ -119,7 +119,7 @@ impl AsyncWrite for DirectWriter {
 mod tests {
     use super::*;
 
-    /// The kernel's key is given up after 128 GiB of files, and sooner after short answers, each of which is a record.
+    /// The kernel's key is used up after 128 GiB of files, and sooner after short answers, each of which is a record.
     #[test]
     fn a_key_is_used_up() {
         for (bytes, calls) in [(1 << 20, 128 << 10), (1, RECORDS_PER_KEY)] {

@@ -1,7 +1,7 @@
 //! Reads records and decrypts them.
 //!
-//! A reader with much room gets the records straight from the kernel, and the cipher closes the gaps between their contents as it decrypts
-//! them. For other readers as much as there is goes into a buffer, so that short reads need no system call each.
+//! If the reader has a large buffer, the records are read straight into it, and the cipher closes the gaps between their contents as it
+//! decrypts them. Otherwise all available bytes go into an internal buffer, so that short reads do not need a system call each.
 //!
 //! # Invariants
 //! - Only content whose tag was right is passed on. After a bad record nothing more is read.
@@ -144,7 +144,7 @@ pub(super) struct Incoming {
 }
 
 impl Incoming {
-    /// What is left of `greeting` are the first records.
+    /// The bytes that the handshake has left in its buffer are the first records.
     pub(super) fn new(keys: Keys, HandshakeBuffer { buffer, left }: HandshakeBuffer) -> Self {
         let decryptor = Decryptor { keys, end: None, is_update_requested: false, empty: 0 };
         let arrived = left.end as u64;
@@ -182,14 +182,14 @@ impl Incoming {
         into: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let read = self.poll_data(stream, cx, into);
-        // The other side may be silent from now on.
+        // The other side may be silent from now on, so only the beginning of the next record is kept in memory.
         if self.data.is_empty() && (self.partial.is_empty() || read.is_pending() && self.buffer.is_large()) {
             self.keep(Buffer::from(&self.buffer[self.partial.clone()]));
         }
         read
     }
 
-    /// Keeps nothing but this beginning of a record.
+    /// Replaces the buffer with `partial`, the beginning of the next record.
     fn keep(&mut self, partial: Buffer) {
         (self.data, self.partial, self.buffer) = (0..0, 0..partial.len(), partial);
     }

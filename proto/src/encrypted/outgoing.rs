@@ -1,7 +1,7 @@
 //! Encrypts records and writes them.
 //!
-//! Content is put into a buffer with gaps for what the records add, and is encrypted there. The kernel reads a file straight into
-//! these places.
+//! Content is put into a buffer with gaps for each record's header, type and tag, and is encrypted there. The kernel reads a file straight
+//! into the slots between the gaps.
 //!
 //! # Invariants
 //! - Nothing is added while earlier records wait, except after the last messages of the handshake.
@@ -24,18 +24,18 @@ use crate::limits::{FRAME_BYTES, STALL, carried};
 
 /// Bytes that are encrypted at a time, and then sent with one system call: an HTTP/2 frame with its head fits.
 pub(super) const MAX_WRITE_BYTES: usize = 128 << 10;
-/// Bytes of a file that are read at a time: more than are written at a time, because each piece costs a change to another thread and back.
+/// Bytes of a file that are read at a time: more than are written at a time, because each piece costs a switch to another thread and back.
 const PIECE_BYTES: usize = buffer::BUFFER_RECORDS * CONTENT_BYTES;
 
 const _: () = assert!(MAX_WRITE_BYTES > FRAME_BYTES as usize && MAX_WRITE_BYTES < PIECE_BYTES);
 const _: () = assert!(carried(PIECE_BYTES).as_millis() < STALL.as_millis());
 
-/// The length of the records that have `content` bytes together.
+/// The total length of the records that carry `content` bytes.
 fn sealed_bytes(content: usize) -> usize {
     content + content.div_ceil(CONTENT_BYTES) * OVERHEAD_BYTES
 }
 
-/// The places for `content` bytes in the records with which `buffer` begins.
+/// The slots for `content` bytes of content, one in each record at the beginning of `buffer`.
 fn content_slots(buffer: &mut [u8], content: usize) -> impl Iterator<Item = &mut [u8]> {
     let records = buffer[..sealed_bytes(content)].chunks_mut(RECORD_BYTES);
     records.map(|record| {
@@ -51,7 +51,8 @@ pub(super) struct Piece {
 }
 
 impl Piece {
-    /// Room for the first of `length` bytes. Call it on the thread that will send them, which also gets the buffer back.
+    /// Room for `length` bytes, or for [`PIECE_BYTES`] if that is less. Call it on the thread that will send them, which also gets the
+    /// buffer back.
     pub(super) fn new(length: usize) -> Self {
         Piece { buffer: Buffer::large(), length: length.min(PIECE_BYTES) }
     }
@@ -131,7 +132,7 @@ impl Outgoing {
                     Poll::Ready(0) => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
                     Poll::Ready(count) => self.held.start += count,
                     Poll::Pending => {
-                        // The other side may never read again.
+                        // The other side may never read again, so a few remaining bytes must not hold on to a large buffer.
                         if held.len() <= RECORD_BYTES && self.buffer.is_large() {
                             (self.held, self.buffer) = (0..held.len(), Buffer::from(held));
                         }

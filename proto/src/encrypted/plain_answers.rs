@@ -2,9 +2,9 @@
 //! them straight from a file. This is the client's end; the server's is a [`DirectWriter`](super::DirectWriter).
 //!
 //! # Invariants
-//! - Nobody else can ask: each question is still part of the session in which the client has proven itself.
+//! - No other party can send requests: each question is still part of the session in which the client has proven itself.
 //! - No byte of an answer gets into the buffers of the encryption. The server sends nothing between the greeting and the first question,
-//!   and from then on the client reads past them.
+//!   and from then on the client bypasses those buffers.
 //!
 //! # What it does not guarantee
 //! - That an answer is right or secret. A machine between the two can read and replace it.

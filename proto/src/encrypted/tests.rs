@@ -138,8 +138,8 @@ async fn files_arrive_over_tcp() {
     assert_eq!(answering.await.unwrap(), io::ErrorKind::UnexpectedEof);
 }
 
-/// What waits for the other side counts as not confirmed, and is little. What has arrived counts before a whole record can be read.
-/// Afterwards nothing is left over.
+/// Bytes that wait to be sent count as unconfirmed, and there are few of them. Received bytes count as arrived even before their record is
+/// complete. After a flush, nothing is unconfirmed.
 #[tokio::test]
 async fn what_waits_is_counted() {
     let (mut here, mut there) = connection(5000).await;
@@ -160,7 +160,7 @@ async fn what_waits_is_counted() {
     }
 }
 
-/// Passes on what two sides send, until both are gone. Returns it.
+/// Relays bytes in both directions until both sides are gone. Returns what each side has sent.
 async fn relay(near: DuplexStream, far: DuplexStream) -> (Vec<u8>, Vec<u8>) {
     let ((from_near, to_near), (from_far, to_far)) = (split(near), split(far));
     tokio::join!(pass_on(from_near, to_far), pass_on(from_far, to_near))
@@ -177,8 +177,8 @@ async fn pass_on(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unp
     all
 }
 
-/// If the user trusts the network, a member gets answers that can be read on the way. Its questions cannot, and neither can what a guest,
-/// or a person with a key, is answered.
+/// If the user trusts the network, a member gets answers that can be read on the way. Its questions stay encrypted, and so do the answers
+/// to a guest or to a person with a key.
 #[tokio::test]
 async fn only_answers_to_members_are_plain() {
     const QUESTION: &[u8] = b"something that a client asks";

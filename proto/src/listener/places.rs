@@ -1,4 +1,5 @@
-//! Places for connections that have proven nothing yet, so that silent ones keep nobody out.
+//! Limits the connections that have proven nothing yet, so that silent ones cannot keep others out. Each connection takes one slot, a
+//! [`Place`].
 //!
 //! When all places are taken, a new connection replaces one that has been silent for longer than [`PROOF_QUICK`]: the oldest one in the
 //! network that has the most connections. If there is none, all connections have just arrived, as after a restart of this process. A place
@@ -47,7 +48,7 @@ struct Connection {
 }
 
 impl Places {
-    /// This many places, of which one address may have `per_address`.
+    /// Makes `all` places, of which one address may have `per_address`.
     pub fn new(all: usize, per_address: usize) -> Self {
         let (taken, freed) = (Mutex::default(), Notify::new());
         Places(Arc::new(Pool { all, per_address, taken, freed }))
@@ -208,8 +209,8 @@ mod tests {
         }
     }
 
-    /// The network with the most gives way first, even if its machines have one connection each. An address that has as many places as it
-    /// may gives way itself, although others are free.
+    /// The network with the most connections loses one first, even if each of its machines has only one. An address at its limit replaces
+    /// its own connections, although other places are free.
     #[test]
     fn who_gives_way() {
         let began = Instant::now();

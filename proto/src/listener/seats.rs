@@ -1,10 +1,10 @@
-//! Places for connections that may last. One address cannot have all of them.
+//! Limits long-lived connections. Each takes one slot, a [`Seat`], and one address cannot have all slots.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// A limited number of places. Clones share them.
+/// A limited number of slots. Clones share them.
 #[derive(Clone)]
 pub struct Seats {
     all: usize,
@@ -13,19 +13,19 @@ pub struct Seats {
     taken: Arc<Mutex<BTreeMap<IpAddr, usize>>>,
 }
 
-/// The place of one connection. It is free again when this is dropped.
+/// The slot of one connection. It is free again when this is dropped.
 pub struct Seat {
     seats: Seats,
     from: IpAddr,
 }
 
 impl Seats {
-    /// This many places, of which one address may have `per_address`.
+    /// Makes `all` slots, of which one address may have `per_address`.
     pub fn new(all: usize, per_address: usize) -> Self {
         Seats { all, per_address, taken: Arc::default() }
     }
 
-    /// Takes a place for a connection from this address, if there is one.
+    /// Takes a slot for a connection from this address, if one is free.
     pub fn take(&self, from: IpAddr) -> Option<Seat> {
         let mut taken = self.taken();
         let count = taken.get(&from).copied().unwrap_or_default();
@@ -38,7 +38,7 @@ impl Seats {
     }
 
     fn taken(&self) -> MutexGuard<'_, BTreeMap<IpAddr, usize>> {
-        // Every change leaves it valid.
+        // A poisoned lock is harmless: every change leaves the value valid.
         self.taken.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -57,7 +57,7 @@ impl Drop for Seat {
 mod tests {
     use super::*;
 
-    /// However many connections one address wants, another one gets in. A place that was left can be taken again.
+    /// However many connections one address wants, another one gets in. A slot that was freed can be taken again.
     #[test]
     fn shared_out() {
         let (seats, [busy, other]) = (Seats::new(8, 6), [1, 2].map(|host| IpAddr::from([10, 0, 0, host])));

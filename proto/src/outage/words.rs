@@ -1,4 +1,4 @@
-//! What people are told of an outage: one sentence for each state, and one advice.
+//! What people are told of an outage: one sentence for each state, and one piece of advice.
 
 use std::fmt;
 
@@ -93,7 +93,7 @@ fn for_majority(silent: &[SilentVoter], voters: usize) -> Option<String> {
         return Some("once their files are safe, `gossamer recover` lets the others go on".to_owned());
     }
     let start = match (wanted, silent.len() - barred) {
-        // Those with older copies go on as soon as all others are there.
+        // Voters with older copies resume as soon as all other voters are running.
         (wanted, others) if others == 0 || (others < wanted && diverged > 0) => return None,
         _ if !all_known(silent) => "start those that do not run".to_owned(),
         (_, 1) => "start it again".to_owned(),
@@ -101,6 +101,6 @@ fn for_majority(silent: &[SilentVoter], voters: usize) -> Option<String> {
         (1, _) => "start them again, one is enough to go on".to_owned(),
         (wanted, _) => format!("start them again, {wanted} are enough to go on"),
     };
-    // No other node need have the files of a single voter.
+    // Recovery is not suggested for a single voter: it might be the only node that has the files.
     Some(if voters > 1 { start + ", or `gossamer recover` if that can never be" } else { start })
 }

@@ -10,12 +10,12 @@
 //! sessions with two bindings, so a proof from one of them does not fit the other. The client speaks first, and gives nothing away:
 //! the secret in a token has 128 bits, so nobody finds it by trying.
 //!
-//! Each side is satisfied if the other one has the current token or the key of a known machine ([`Credentials`]). So a machine that has
-//! only an earlier token comes back. Guests always need their token.
+//! Each side is satisfied if the other one has the current token or the key of a known machine ([`Credentials`]). So a known machine can
+//! reconnect even if it has only an earlier token. Guests always need their token.
 //!
 //! A person or program has a key of its own, and the server knows its public half. Instead of the token both prove the
-//! [greeting](crate::token::Token::greeting) that belongs to this key. So a server cannot be made to believe another client, and a client
-//! tells its cluster from others.
+//! [greeting](crate::token::Token::greeting) that belongs to this key. So no other client can pose as this one, and the client can tell its
+//! cluster from others.
 //!
 //! The server's answer also says whether it will encrypt what it sends afterwards. It does, except to members that read chunks while the
 //! user trusts the network ([`PlainChunks`]).
@@ -33,7 +33,7 @@ use crate::tls::{BINDING_BYTES, Session};
 use crate::trust::{Guests, PlainChunks, Trust};
 
 const KEY_CONTEXT: &str = "gossamer 2026-11 proof within an encrypted session";
-/// Everything that both sides know in the end.
+/// Length of the complete transcript: the session's binding and both messages.
 const TRANSCRIPT_BYTES: usize = BINDING_BYTES + HEAD_BYTES + MAC_BYTES + SERVER_BYTES + MAC_BYTES;
 
 /// The client's part. Returns the connection within the session. The caller limits the time.

@@ -44,7 +44,7 @@ pub(super) enum Side {
     Server,
 }
 
-/// The proof that `side` has the token: keyed BLAKE3 of everything that both sides know so far. `context` separates the greetings.
+/// The proof that `side` has the token: keyed BLAKE3 of the transcript so far. `context` separates the greetings.
 pub(super) fn proof(token: &Token, context: &str, side: Side, transcript: &[u8]) -> blake3::Hash {
     let mut hasher = blake3::Hasher::new_keyed(&token.key(context));
     hasher.update(match side {
@@ -146,7 +146,7 @@ impl Server {
                 2 => Admits::Plain,
                 _ => Admits::Not,
             },
-            // Nothing has been proven yet, so it may hold anything.
+            // Nothing has been proven yet, so the name may hold any bytes.
             name: name.escape_ascii().to_string(),
             cluster: *cluster.first_chunk().ok_or(ProofError::Stranger)?,
         })
@@ -157,7 +157,7 @@ impl Server {
 mod tests {
     use super::*;
 
-    /// A server reads which protocol a client has named. A program without a broker takes that of brokers for HTTP.
+    /// A server reads which protocol a client has named. A program without a broker takes the brokers' protocol for HTTP.
     #[test]
     fn protocols() {
         use Protocol::{Changes, Http, Links, Read, Topics};

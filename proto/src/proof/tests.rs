@@ -151,8 +151,8 @@ fn flip(bytes: &mut [u8], bit: usize) {
     }
 }
 
-/// A man in the middle has an encrypted session with each side, and passes on the proofs of two sides that have the same token. Both
-/// refuse him.
+/// A man in the middle has an encrypted session with each side, and passes on the proofs of two sides that have the same token. Both sides
+/// refuse the connection.
 #[tokio::test]
 async fn proofs_do_not_fit_other_sessions() {
     let (lab, of_middle) = (&Trust::Cluster(token("lab")), token("middle"));
@@ -263,8 +263,8 @@ async fn connections_of_a_former_token() {
     }
 }
 
-/// A person or program is let in by its key, and known by its number, where clients may connect. It is no machine of the cluster, and not
-/// let in where only those are. A server that does not have its greeting is not believed. When the key ends, open connections end, too.
+/// A person or program is let in by its key, and known by its number, where clients may connect. It is not let in where only machines of
+/// the cluster may connect. The client rejects a server that does not have its greeting. When the key ends, open connections end, too.
 #[tokio::test]
 async fn people_have_keys() {
     let lab = Token::draw("lab", &Kernel).unwrap();

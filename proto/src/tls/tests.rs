@@ -49,7 +49,7 @@ async fn pass(from: &mut (impl AsyncWrite + Unpin), to: &mut (impl AsyncRead + U
     assert!(arrived == sent, "{length}");
 }
 
-/// In either role and with either cipher, both directions carry every length, change their keys, and end as TLS 1.3 has it.
+/// In either role and with either cipher, both directions carry every length, change their keys, and end as TLS 1.3 specifies.
 #[tokio::test]
 async fn rustls_agrees() {
     for suite in [TLS13_AES_128_GCM_SHA256, TLS13_CHACHA20_POLY1305_SHA256] {
@@ -75,7 +75,7 @@ async fn rustls_agrees() {
     }
 }
 
-/// After its hello a client sends nothing until it has data, so that a new connection takes two packets of it.
+/// After its hello a client sends nothing until it has data, so that it sends only two packets to open a connection.
 #[tokio::test]
 async fn the_last_messages_go_with_the_first_data() {
     let tls = Tls::new(&MachineKey::draw(), true);

@@ -6,7 +6,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use super::*;
 use crate::encrypted::cipher::{DATA, HANDSHAKE, HEADER_BYTES, KEY_UPDATE, OVERHEAD_BYTES, RECORD_BYTES};
 
-/// Room of a reader that gets its data out of the buffer, and of one that gets the records straight.
+/// Buffer sizes of two readers: one is served from the internal buffer, the other gets the records directly.
 const READER_BUFFER_BYTES: [usize; 2] = [100, 100_000];
 
 fn keys() -> Keys {
@@ -45,7 +45,7 @@ async fn read(bytes: &[u8], room: usize) -> (Vec<u8>, bool) {
     }
 }
 
-/// Nothing is read from the first record on that was changed in any bit, cut off, repeated or left out. What came before it is.
+/// Reading stops at the first record that has a changed bit, or was cut off, repeated or left out. The records before it are read.
 #[tokio::test]
 async fn no_change_goes_unnoticed() {
     let mut keys = keys();
