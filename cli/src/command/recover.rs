@@ -152,7 +152,7 @@ fn tell(common: &Common, left: &Left, recovered: bool) -> Result<(), Failure> {
     }
     if recovered {
         let Some(best) = best else { return Ok(()) };
-        return show::safe_line(&format!("{}; {}", goes_on(best), missing(left, best)));
+        return show::line(&format!("{}; {}", goes_on(best), missing(left, best)));
     }
     for node in &left.nodes {
         let chunks = match node.missing_chunks {
@@ -160,14 +160,14 @@ fn tell(common: &Common, left: &Left, recovered: bool) -> Result<(), Failure> {
             1 => ", lacks 1 chunk".to_owned(),
             count => format!(", lacks {count} chunks"),
         };
-        show::safe_line(&format!("here  node {} at {}: {}{chunks}", node.node, node.addr, entry(node.last)))?;
+        show::line(&format!("here  node {} at {}: {}{chunks}", node.node, node.addr, entry(node.last)))?;
     }
     for lost in &left.lost {
-        show::safe_line(&format!("lost  {}: {}", describe_lost(lost), entry(lost.confirmed)))?;
+        show::line(&format!("lost  {}: {}", describe_lost(lost), entry(lost.confirmed)))?;
     }
     if let (Some(best), None) = (best, &left.refusal) {
         let ids: Vec<String> = left.lost.iter().map(|lost| lost.node.to_string()).collect();
-        show::safe_line(&format!(
+        show::line(&format!(
             "If these are lost for ever: `gossamer recover --lost {}`; {}; {}",
             ids.join(","),
             goes_on(best),
