@@ -1,5 +1,5 @@
-//! One module per command, and some helpers: `lines` reads the input of `pub` and `chat`, `noise` generates content for `bench` and `demo`,
-//! and `prefix` completes the prefix of `ls` and `du`.
+//! One module per command, and a few that commands share: `dry_run` checks conditions, `lines` reads the input of `pub` and `chat`,
+//! `noise` generates content for `bench` and `demo`, and `prefix` completes the prefix of `ls` and `du`.
 
 mod audit;
 mod bench;
@@ -14,6 +14,7 @@ mod dev;
 mod discover;
 mod doctor;
 mod drip;
+mod dry_run;
 mod du;
 mod find;
 mod get;

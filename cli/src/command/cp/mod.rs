@@ -10,13 +10,13 @@ mod item;
 use std::cell::Cell;
 
 use gossamer_client::folders::{Sum, is_bucket};
-use gossamer_client::{Client, Condition, DeleteError, Listing};
+use gossamer_client::{Client, Condition, DeleteError, Kind, Listing};
 use gossamer_proto::name;
 use serde::Serialize;
 
 use self::item::Item;
 use super::other_clusters::{self, NamedClient};
-use super::own_client;
+use super::{dry_run, own_client};
 use crate::args::{Common, Cp};
 use crate::failure::{Failure, NOT_FOUND, USAGE};
 use crate::many::{Failures, WRITE_CONCURRENCY, many, say_failed};
@@ -66,11 +66,16 @@ pub(super) async fn run(common: &Common, mut cp: Cp, remove: bool) -> Result<(),
     };
     let done = Cell::default();
     let job = CopyJob { common, client: &client, there, bar, remove, if_absent: cp.if_absent, done };
-    if cp.dry_run {
-        job.dry_run_all(&items).await?;
-    } else if let ([file @ Item::File { .. }], true) = (&items[..], typed.sources.len() == 1) {
+    if let ([file @ Item::File { .. }], true) = (&items[..], typed.sources.len() == 1) {
         // Only one file was asked for, so its failure is that of the command.
-        return job.one(file.single(), true).await;
+        if !cp.dry_run {
+            return job.one(file.single(), true).await;
+        }
+        let mut out = Output::new();
+        job.dry_run_one(&mut out, &file.single(), None).await?;
+        out.flush()?;
+    } else if cp.dry_run {
+        job.dry_run_all(&items, &mut failures).await?;
     } else {
         job.all(&items, &mut failures).await;
     }
@@ -233,26 +238,45 @@ impl CopyJob<'_> {
     }
 
     /// Prints each name and what it would become.
-    async fn dry_run_all(&self, items: &[Item]) -> Result<(), Failure> {
+    async fn dry_run_all(&self, items: &[Item], failures: &mut Failures) -> Result<(), Failure> {
         let mut out = Output::new();
         for item in items {
             if let Item::File { .. } = item {
-                self.dry_run_one(&mut out, &item.single())?;
+                self.dry_run_one(&mut out, &item.single(), Some(failures)).await?;
             }
             let Item::Folder { from, to } = item else { continue };
             let mut listing = Listing::new(self.client, from);
             while let Some(info) = listing.next().await? {
                 if !info.is_folder() {
                     let to = format!("{to}{}", &info.name[from.len()..]);
-                    self.dry_run_one(&mut out, &Pair { from: info.name, to, size: info.size })?;
+                    self.dry_run_one(
+                        &mut out,
+                        &Pair { from: info.name, to, size: info.size },
+                        Some(failures),
+                    )
+                    .await?;
                 }
             }
         }
         out.flush()
     }
 
-    fn dry_run_one(&self, out: &mut Output, pair: &Pair) -> Result<(), Failure> {
+    /// Prints one name. A failed condition is added to `failures` if that is given, so that the other names are still printed.
+    async fn dry_run_one(
+        &self,
+        out: &mut Output,
+        pair: &Pair,
+        failures: Option<&mut Failures>,
+    ) -> Result<(), Failure> {
         let Pair { from, to, size } = pair;
+        let target = self.there.as_ref().map_or(self.client, |there| &there.client);
+        match (dry_run::check(target, to, self.if_absent.then_some(Condition::IfAbsent)).await, failures) {
+            (Err(failure), Some(failures)) if failure.code == Kind::Condition.exit_code() => {
+                failures.add(failure.apart_from(&[from, to]).with(Some(from), None));
+                return Ok(());
+            }
+            (checked, _) => checked?,
+        }
         self.done.update(|done| done + Sum::file(*size));
         let to = self.place(to);
         match self.common.json {

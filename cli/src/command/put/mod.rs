@@ -22,7 +22,7 @@ use serde::Serialize;
 
 use self::running::ChildCommand;
 use self::stream::Stream;
-use super::{client, full_name};
+use super::{client, dry_run, full_name};
 use crate::args::{Common, Put};
 use crate::failure::{FAILED, Failure, USAGE};
 use crate::many::{Failures, LOOKUP_CONCURRENCY};
@@ -223,6 +223,7 @@ async fn client_for(common: &Common, name: &str, put: &Put) -> Result<Option<Cli
     if !put.tree.choice.dry_run {
         return Ok(Some(client));
     }
+    dry_run::check(&client, name, condition(put)).await?;
     if common.json { say(common, "put", name) } else { show::line(name) }.map(|()| None)
 }
 

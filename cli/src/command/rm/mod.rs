@@ -5,7 +5,7 @@ mod folders;
 use gossamer_client::{Client, Condition, DeleteError, StatError};
 use serde::Serialize;
 
-use super::{client, full_entry, full_name};
+use super::{client, dry_run, full_entry, full_name};
 use crate::args::{Common, Rm};
 use crate::failure::{Failure, NOT_FOUND, USAGE};
 use crate::many::one_by_one;
@@ -43,14 +43,15 @@ fn is_folder(code: u8, name: &str) -> Failure {
 
 /// Removes one file or, for a dry run, only looks it up. Returns its version.
 async fn remove(client: &Client, name: &str, rm: &Rm) -> Result<u64, Failure> {
+    let condition = rm.if_version.map(Condition::IfVersion);
     let failure = if rm.dry_run {
         match client.stat(name).await {
-            Ok(info) => return Ok(info.version),
+            Ok(info) => return dry_run::check(client, name, condition).await.map(|()| info.version),
             Err(error @ StatError::NotFound(_)) => Failure::client(error.kind(), &error),
             Err(error) => return Err(Failure::client(error.kind(), &error)),
         }
     } else {
-        match client.delete(name, rm.if_version.map(Condition::IfVersion)).await {
+        match client.delete(name, condition).await {
             Ok(version) => return Ok(version),
             Err(error @ DeleteError::NotFound(_)) => Failure::client(error.kind(), &error),
             Err(error) => return Err(Failure::client(error.kind(), &error)),

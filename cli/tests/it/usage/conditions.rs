@@ -30,6 +30,26 @@ fn conditions() {
     user.feed(&["put", "-", name, "--if-absent"], &large).fails(4, name);
 }
 
+/// A dry run fails where the real one would, and changes nothing where it would succeed.
+#[test]
+fn dry_runs() {
+    let user = User::new();
+    user.fill(["dry-runs/from/a", "dry-runs/from/b", "dry-runs/to/a"].map(str::to_owned));
+    let (taken, free) = ("dry-runs/to/a", "dry-runs/to/b");
+    let version = user.run(&["stat", "--json", taken]).ok().json()[0]["version"].as_u64().unwrap();
+    let (right, wrong) = (version.to_string(), (version + 1).to_string());
+    user.run(&["rm", "-n", taken, "--if-version", &wrong]).fails(4, &right);
+    user.run(&["rm", "-n", taken, "--if-version", &right]).ok();
+    user.feed(&["put", "-n", "-", taken, "--if-absent"], b"x").fails(4, taken);
+    user.feed(&["put", "-n", "-", free, "--if-version", &right], b"x").fails(4, "does not exist");
+    user.feed(&["put", "-n", "-", free, "--if-absent"], b"x").ok();
+    user.run(&["mv", "-n", "dry-runs/from/a", taken, "--if-absent"]).fails(4, taken);
+    let both =
+        user.run(&["cp", "-n", "dry-runs/from/a", "dry-runs/from/b", "dry-runs/to/", "--if-absent"]).exit(1);
+    assert_eq!(both.text(), format!("dry-runs/from/b -> {free}\n"));
+    assert_eq!(user.all("dry-runs/to/"), [taken]);
+}
+
 /// A missing file gives exit code 3 and its name. If several files are to be removed, the existing files are still removed.
 #[test]
 fn not_found() {

@@ -1,0 +1,22 @@
+//! Checks the condition of a change that is only shown, so that a dry run fails where the real one would.
+
+use gossamer_client::{Client, Condition, Kind, StatError};
+
+use crate::failure::Failure;
+
+/// Fails with the exit code of a failed condition unless the file `name` meets it now.
+pub(super) async fn check(client: &Client, name: &str, condition: Option<Condition>) -> Result<(), Failure> {
+    let Some(condition) = condition else { return Ok(()) };
+    let version = match client.stat(name).await {
+        Ok(info) => Some(info.version),
+        Err(StatError::NotFound(_)) => None,
+        Err(error) => return Err(Failure::client(error.kind(), &error)),
+    };
+    let found = match (condition, version) {
+        (Condition::IfAbsent, None) => return Ok(()),
+        (Condition::IfVersion(wanted), Some(version)) if wanted == version => return Ok(()),
+        (_, Some(version)) => format!("it exists, with version {version}"),
+        (_, None) => "it does not exist".to_owned(),
+    };
+    Err(Failure::client(Kind::Condition, format!("{name} would not be changed: {found}")))
+}
