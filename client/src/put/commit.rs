@@ -72,13 +72,13 @@ impl Upload<'_> {
             attributes: self.put.attributes.map(Into::into),
             object: source.object(),
         };
-        let mut rounds = 0;
+        let (mut resends, mut refusals) = (0, 0);
         loop {
             let why = match self.try_commit(&commit).await {
                 Ok(NodeAnswer { kind: outcome::Kind::Written(written), .. }) => return Ok(written),
                 Ok(NodeAnswer { kind: outcome::Kind::Missing(missing), .. }) => {
-                    rounds += 1;
-                    if rounds > MAX_RESEND_ROUNDS {
+                    resends += 1;
+                    if resends > MAX_RESEND_ROUNDS {
                         return Err(PutError::Ask(
                             self.budget.exhausted("the cluster keeps losing what it is sent"),
                         ));
@@ -99,9 +99,11 @@ impl Upload<'_> {
                 // The operation was named before the chunks were sealed, which may take longer than the cluster remembers operations. This
                 // attempt was not carried out, and no earlier attempt of this client is in doubt.
                 Err(failure)
-                    if failure.code() == Code::Expired && !self.budget.uncertain && rounds < MAX_REFUSALS =>
+                    if failure.code() == Code::Expired
+                        && !self.budget.uncertain
+                        && refusals < MAX_REFUSALS =>
                 {
-                    rounds += 1;
+                    refusals += 1;
                     self.budget.note_progress();
                     let operation = commit.operation.take().unwrap_or_default();
                     let renewed =
@@ -112,9 +114,9 @@ impl Upload<'_> {
                     }
                     failure
                 }
-                Err(failure) if failure.code() == Code::Refused && rounds < MAX_REFUSALS => {
+                Err(failure) if failure.code() == Code::Refused && refusals < MAX_REFUSALS => {
                     // A new leader may not know this upload. It is opened there, and no chunk is sent.
-                    rounds += 1;
+                    refusals += 1;
                     self.ticket = None;
                     self.deliver(&mut Window::default()).await?;
                     failure
