@@ -63,10 +63,18 @@ impl FromStr for Network {
         let (ip, bits) = plain.split_once('/').map_or((plain.as_str(), None), |(ip, bits)| (ip, Some(bits)));
         let wrong = || NetworkError(typed.to_owned());
         let ip: IpAddr = ip.trim_matches(['[', ']']).parse().map_err(|_| wrong())?;
-        let ip = ip.to_canonical();
-        let all = if ip.is_ipv4() { 32 } else { 128 };
-        let bits = bits.map_or(Some(all), digits).ok_or_else(wrong)?;
-        if bits <= all { Ok(Network { ip, bits }) } else { Err(wrong()) }
+        let length = |ip: IpAddr| if ip.is_ipv4() { 32 } else { 128 };
+        let bits = bits
+            .map_or_else(|| Some(length(ip)), digits)
+            .filter(|bits| *bits <= length(ip))
+            .ok_or_else(wrong)?;
+        // An IPv4 address in IPv6 notation, such as ::ffff:10.9.0.0, loses its first 96 bits.
+        let dropped = length(ip) - length(ip.to_canonical());
+        if bits < dropped {
+            Err(wrong())
+        } else {
+            Ok(Network { ip: ip.to_canonical(), bits: bits - dropped })
+        }
     }
 }
 
@@ -103,8 +111,11 @@ mod tests {
         assert!(["1.2.3.4", "fd00::1"].iter().all(|ip| everything.contain(ip.parse().unwrap())));
         let mapped: Networks = "::ffff:10.9.0.7".parse().unwrap();
         assert!(mapped.contain("10.9.0.7".parse().unwrap()));
+        assert_eq!("::ffff:10.9.0.0/112".parse::<Networks>(), "10.9.0.0/16".parse());
         assert_eq!("".parse(), Ok(Networks::default()));
-        for wrong in ["10.1.0.0/33", "10.1", "lab", "10.1.0.0/", "10.1.0.0/x", "10.1.0.0/+8"] {
+        for wrong in
+            ["10.1.0.0/33", "10.1", "lab", "10.1.0.0/", "10.1.0.0/x", "10.1.0.0/+8", "::ffff:10.9.0.0/16"]
+        {
             assert!(wrong.parse::<Networks>().is_err(), "{wrong}");
         }
     }
