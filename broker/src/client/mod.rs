@@ -5,8 +5,8 @@
 
 mod connect;
 mod incoming;
-mod leaving;
 mod outgoing;
+mod send_buffer;
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, timeout};
 
-use self::leaving::Leaving;
+use self::send_buffer::Leaving;
 use crate::codec::packet::{Ack, Packet, Version, reason};
 use crate::codec::{CodecError, decode, encode};
 

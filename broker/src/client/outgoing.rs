@@ -7,7 +7,7 @@ use tokio::io::AsyncWrite;
 use tokio::task::yield_now;
 use tokio::time::{Instant, timeout};
 
-use super::leaving::Leaving;
+use super::send_buffer::Leaving;
 use super::{Client, End};
 use crate::codec::packet::{Version, reason};
 use crate::codec::properties::{Key, Properties, Value};
