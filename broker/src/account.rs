@@ -7,7 +7,7 @@ use crate::files;
 use crate::topic::{covers, shared};
 
 /// The prefix of topics that stand for files.
-pub(crate) const FILES: &str = "$files/";
+pub(crate) const FILES_PREFIX: &str = "$files/";
 
 /// A client that has signed in.
 #[derive(Clone, Debug, Default)]
@@ -38,13 +38,13 @@ impl Account {
     /// Whether it may subscribe to a filter. For files, the right to read is checked for each message.
     pub(crate) fn may_subscribe(&self, filter: &str) -> bool {
         let filter = shared(filter).map_or(filter, |(_, filter)| filter);
-        filter.starts_with(FILES) || self.has(Rights::READ, filter)
+        filter.starts_with(FILES_PREFIX) || self.has(Rights::READ, filter)
     }
 
     /// Whether it may get the messages of a topic.
     pub(crate) fn may_get(&self, topic: &str) -> bool {
         match files::is_file(topic) {
-            true => files::plain(topic).is_some_and(|name| self.may(Rights::READ, &name)),
+            true => files::decode_name(topic).is_some_and(|name| self.may(Rights::READ, &name)),
             false => self.has(Rights::READ, topic),
         }
     }

@@ -12,22 +12,22 @@ use gossamer_proto::{hex, name};
 use gossamer_world::World;
 use tokio::time::Instant;
 
-use crate::Shared;
-use crate::account::FILES;
-use crate::client::wait;
+use crate::BrokerContext;
+use crate::account::FILES_PREFIX;
+use crate::client::wait_for_subscribers;
 use crate::cluster::Cluster;
 
 /// Random bytes in the name of a file that has no name of its own.
-const NAME_BYTES: usize = 4;
+const RANDOM_SUFFIX_BYTES: usize = 4;
 
 /// Whether a topic stands for files.
 pub(crate) fn is_file(topic: &str) -> bool {
-    topic.starts_with(FILES)
+    topic.starts_with(FILES_PREFIX)
 }
 
 /// The name of the file that a topic stands for; `None` if there can be none.
-pub(crate) fn plain(topic: &str) -> Option<String> {
-    let mut parts = topic.strip_prefix(FILES)?.split('%');
+pub(crate) fn decode_name(topic: &str) -> Option<String> {
+    let mut parts = topic.strip_prefix(FILES_PREFIX)?.split('%');
     let mut name = parts.next()?.as_bytes().to_vec();
     for part in parts {
         let (digits, rest) = part.split_at_checked(2)?;
@@ -39,18 +39,18 @@ pub(crate) fn plain(topic: &str) -> Option<String> {
 
 /// The full name of the file for a published message. If the topic is a folder, this is a new name that sorts after all earlier ones.
 pub(crate) fn name(topic: &str, world: &World) -> Option<String> {
-    let name = plain(topic)?;
+    let name = decode_name(topic)?;
     if !name.ends_with('/') {
         return name::complete(&name).ok();
     }
-    let mut random = [0; NAME_BYTES];
+    let mut random = [0; RANDOM_SUFFIX_BYTES];
     world.random.fill(&mut random);
     Some(format!("{name}{:013}-{}", world.clock.unix_ms(), hex(&random)))
 }
 
 /// The topic that stands for a file.
 fn topic(name: &str) -> String {
-    let mut topic = FILES.to_owned();
+    let mut topic = FILES_PREFIX.to_owned();
     for letter in name.chars() {
         match letter {
             '+' => topic.push_str("%2B"),
@@ -63,7 +63,7 @@ fn topic(name: &str) -> String {
 }
 
 /// Tells clients of all changes of files, as this machine's node learns of them.
-pub(crate) async fn follow(shared: &Arc<Shared>, cluster: &Arc<dyn Cluster>) {
+pub(crate) async fn follow(context: &Arc<BrokerContext>, cluster: &Arc<dyn Cluster>) {
     let (mut changed, mut applied, mut rights) =
         (cluster.changed(), cluster.changed(), cluster.rights_changed());
     // They may have changed since the present clients have signed in.
@@ -71,17 +71,17 @@ pub(crate) async fn follow(shared: &Arc<Shared>, cluster: &Arc<dyn Cluster>) {
     let mut after = *changed.borrow_and_update();
     while changed.changed().await.is_ok() {
         let upto = *changed.borrow_and_update();
-        if !shared.state().wants_files() {
+        if !context.state().wants_files() {
             after = upto;
         }
         while after < upto {
             let asked = cluster.clone();
-            let Some((changes, last)) = shared.world.blocking.run(move || asked.changes(after)).await else {
+            let Some((changes, last)) = context.world.blocking.run(move || asked.changes(after)).await else {
                 tracing::warn!(
                     after,
                     "changes of files are no longer known, and are not told to MQTT clients"
                 );
-                shared.state().miss_files();
+                context.state().miss_files();
                 after = upto;
                 break;
             };
@@ -89,18 +89,18 @@ pub(crate) async fn follow(shared: &Arc<Shared>, cluster: &Arc<dyn Cluster>) {
             if applied.wait_for(|applied| *applied >= last).await.is_err() {
                 return;
             }
-            let pressed = {
-                let (mut state, now) = (shared.state(), Instant::now());
+            let congested = {
+                let (mut state, now) = (context.state(), Instant::now());
                 if rights.has_changed().unwrap_or_default() {
                     rights.mark_unchanged();
-                    state.judge(|by| cluster.grants(by));
+                    state.recheck_rights(|by| cluster.grants(by));
                 }
                 for (name, json) in changes {
                     state.publish_file(topic(&name), json, now);
                 }
-                state.take_pressed()
+                state.take_congested()
             };
-            wait(shared, &pressed).await;
+            wait_for_subscribers(context, &congested).await;
             after = last.max(after + 1);
         }
     }
@@ -116,11 +116,11 @@ mod tests {
         for name in ["files/a", "trips/rome 1+1#%41.jpg", "a/ü"] {
             let topic = topic(name);
             assert!(crate::topic::is_topic(&topic));
-            assert_eq!(plain(&topic).as_deref(), Some(name));
+            assert_eq!(decode_name(&topic).as_deref(), Some(name));
         }
         assert_eq!(topic("files/1+1"), "$files/files/1%2B1");
         for bad in ["files/a", "$files/a%2", "$files/a%zz", "$files/a%ff", "$files/%ü"] {
-            assert_eq!(plain(bad), None, "{bad}");
+            assert_eq!(decode_name(bad), None, "{bad}");
         }
         let world = World::real();
         let [one, other] = [(); 2].map(|()| name("$files/log/l1/", &world).unwrap());

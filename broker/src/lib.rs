@@ -52,22 +52,22 @@ use tokio_util::sync::CancellationToken;
 use self::account::Account;
 use self::cluster::Cluster;
 use self::codec::packet::reason;
-use self::state::State;
+use self::state::BrokerState;
 
 pub use state::Counts;
 
 /// How long a client may take for its first packet. Some devices are slow, and their network is slower.
-const FIRST: Duration = CONNECT.saturating_mul(5);
+const CONNECT_TIMEOUT: Duration = CONNECT.saturating_mul(5);
 /// Maximum number of clients that have not signed in yet.
-const ARRIVING: usize = 1024;
+const MAX_PENDING_CLIENTS: usize = 1024;
 /// Interval between two ticks, at which timers are checked, while there are sessions.
-const TICK: Duration = Duration::from_millis(100);
+const TICK_INTERVAL: Duration = Duration::from_millis(100);
 /// Interval between two checks of rights and expired data, and between two ticks while there are no sessions.
-const SECOND: Duration = Duration::from_secs(1);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval between two saves of retained messages.
-const SAVE: Duration = Duration::from_secs(10);
+const SAVE_INTERVAL: Duration = Duration::from_secs(10);
 /// How long clients may take to leave when the broker stops. Other brokers then have as long to take the remaining messages.
-const STOP: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The user property with which clients are told how many messages are missing.
 pub const LOST: &str = "lost";
@@ -79,31 +79,31 @@ pub const OWN: &str = "gossamer-";
 
 /// The broker of a machine. Clones share it.
 #[derive(Clone)]
-pub struct Broker(Arc<Shared>);
+pub struct Broker(Arc<BrokerContext>);
 
 /// What all tasks of a broker share.
-pub(crate) struct Shared {
+pub(crate) struct BrokerContext {
     pub(crate) world: World,
-    state: Mutex<State>,
+    state: Mutex<BrokerState>,
     cluster: watch::Sender<Option<Arc<dyn Cluster>>>,
     /// The folder for the file with retained messages.
     dir: PathBuf,
     /// Cancelled once that file was read, and clients may connect.
     ready: CancellationToken,
     /// Places for large packets that are arriving.
-    pub(crate) places: Semaphore,
+    pub(crate) large_packet_slots: Semaphore,
     /// Cancelled when the broker stops, once its clients have left.
-    pub(crate) leaves: CancellationToken,
+    pub(crate) stopping: CancellationToken,
     /// Where its tasks run.
     runtime: OnceLock<Handle>,
     /// A copy of the counters, for threads that must not wait for `state`: those of the broker may have a low priority.
-    figures: watch::Sender<Counts>,
+    counts_snapshot: watch::Sender<Counts>,
     /// The addresses at which it serves clients.
     served: Mutex<Vec<SocketAddr>>,
 }
 
-impl Shared {
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+impl BrokerContext {
+    pub(crate) fn state(&self) -> MutexGuard<'_, BrokerState> {
         self.state.lock().expect("nothing panics while holding it")
     }
 
@@ -117,20 +117,20 @@ impl Broker {
     /// A broker that keeps what has to survive a restart in `dir`. It lets no clients in before it has a cluster.
     pub fn new(world: &World, dir: PathBuf) -> Self {
         // Zero stands for no process.
-        let state = Mutex::new(State::new(world.random.number().max(1)));
+        let state = Mutex::new(BrokerState::new(world.random.number().max(1)));
         let (world, runtime) = (world.clone(), OnceLock::new());
-        let (cluster, ready, leaves, figures, served) = Default::default();
-        let places = Semaphore::new(TOPIC_ARRIVING);
-        Broker(Arc::new(Shared {
+        let (cluster, ready, stopping, counts_snapshot, served) = Default::default();
+        let large_packet_slots = Semaphore::new(TOPIC_ARRIVING);
+        Broker(Arc::new(BrokerContext {
             world,
             state,
             cluster,
             dir,
             ready,
-            places,
-            leaves,
+            large_packet_slots,
+            stopping,
             runtime,
-            figures,
+            counts_snapshot,
             served,
         }))
     }
@@ -142,7 +142,7 @@ impl Broker {
 
     /// The counters since the start, as of the last tick.
     pub fn counts(&self) -> Counts {
-        *self.0.figures.borrow()
+        *self.0.counts_snapshot.borrow()
     }
 
     /// The address at which clients of other machines reach this one, if `host` does; if that is this machine itself, its own clients.
@@ -166,18 +166,18 @@ impl Broker {
         self.0.state().end_all(reason::SHUTTING_DOWN);
         let left = async {
             while self.0.state().connected_clients() > 0 {
-                sleep(TICK / 10).await;
+                sleep(TICK_INTERVAL / 10).await;
             }
         };
-        let _ = timeout(STOP, left).await;
+        let _ = timeout(SHUTDOWN_TIMEOUT, left).await;
         saved::write(&self.0, true).await;
-        self.0.leaves.cancel();
+        self.0.stopping.cancel();
         let told = async {
             while self.0.state().is_taken_from() {
-                sleep(TICK / 10).await;
+                sleep(TICK_INTERVAL / 10).await;
             }
         };
-        let _ = timeout(STOP, told).await;
+        let _ = timeout(SHUTDOWN_TIMEOUT, told).await;
     }
 
     /// Serves clients at an address until shutdown.
@@ -187,7 +187,7 @@ impl Broker {
         certificate: Option<Arc<Certificate>>,
         shutdown: CancellationToken,
     ) {
-        let places = Places::new(ARRIVING, ARRIVING / 4 * 3);
+        let places = Places::new(MAX_PENDING_CLIENTS, MAX_PENDING_CLIENTS / 4 * 3);
         self.0.served.lock().unwrap_or_else(PoisonError::into_inner).push(bound.addr());
         loop {
             let next = async {
@@ -212,24 +212,24 @@ impl Broker {
     /// Serves a client that has proven who it is. It needs no password.
     pub fn welcome(&self, mut accepted: Accepted) {
         let Some(runtime) = self.0.runtime.get() else { return };
-        let (shared, from, by) = (self.0.clone(), accepted.from(), accepted.by());
+        let (context, from, by) = (self.0.clone(), accepted.from(), accepted.by());
         let account = if by == MEMBER {
             Some(Account::of_everybody())
         } else {
-            let grants = shared.cluster().and_then(|cluster| cluster.grants(by));
+            let grants = context.cluster().and_then(|cluster| cluster.grants(by));
             grants.map(|grants| Account { by, key: None, grants })
         };
         if account.is_some() {
             runtime.spawn(async move {
                 accepted.change_runtime();
-                serve(shared, accepted.into_stream(), from, None, account).await;
+                serve(context, accepted.into_stream(), from, None, account).await;
             });
         }
     }
 
     async fn tick(&self) {
         let woken = self.0.state().woken.clone();
-        let mut ticks = interval(TICK);
+        let mut ticks = interval(TICK_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let (mut swept_at, mut saved_at) = (Instant::now(), Instant::now());
         loop {
@@ -240,22 +240,22 @@ impl Broker {
                 state.tick(now);
                 (state.counts(), state.is_idle())
             };
-            self.0.figures.send_replace(counts);
-            if now >= swept_at + SECOND {
+            self.0.counts_snapshot.send_replace(counts);
+            if now >= swept_at + SWEEP_INTERVAL {
                 swept_at = now;
                 let cluster = self.0.cluster();
                 let mut state = self.0.state();
                 state.sweep(now);
                 if let Some(cluster) = cluster {
-                    state.judge(|by| cluster.grants(by));
+                    state.recheck_rights(|by| cluster.grants(by));
                 }
             }
-            if now >= saved_at + SAVE {
+            if now >= saved_at + SAVE_INTERVAL {
                 saved_at = now;
                 saved::write(&self.0, false).await;
             }
             if is_idle {
-                let _ = timeout(SECOND, woken.notified()).await;
+                let _ = timeout(SWEEP_INTERVAL, woken.notified()).await;
             }
         }
     }
@@ -289,18 +289,18 @@ impl Broker {
 
 /// Serves one client, which keeps its place until it has proven who it is.
 async fn receive(
-    shared: Arc<Shared>,
+    context: Arc<BrokerContext>,
     accepted: Accepted,
     certificate: Option<Arc<Certificate>>,
     mut place: Place,
 ) {
     let from = accepted.from();
     match certificate {
-        None => serve(shared, accepted.into_stream(), from, Some(place), None).await,
+        None => serve(context, accepted.into_stream(), from, Some(place), None).await,
         Some(certificate) => {
             let accepting = async { certificate.acceptor().await.accept(accepted.into_stream()).await };
-            match place.hold(timeout(FIRST, Box::pin(accepting))).await {
-                Some(Ok(Ok(stream))) => serve(shared, stream, from, Some(place), None).await,
+            match place.hold(timeout(CONNECT_TIMEOUT, Box::pin(accepting))).await {
+                Some(Ok(Ok(stream))) => serve(context, stream, from, Some(place), None).await,
                 Some(Ok(Err(error))) => {
                     tracing::debug!(%from, %error, "the TLS handshake of a client failed");
                 }
@@ -312,7 +312,7 @@ async fn receive(
 
 /// Serves a client. `known` says who it is if it gives no password.
 async fn serve<S>(
-    shared: Arc<Shared>,
+    context: Arc<BrokerContext>,
     mut stream: S,
     from: SocketAddr,
     place: Option<Place>,
@@ -321,7 +321,7 @@ async fn serve<S>(
     S: AsyncRead + AsyncWrite + Send + Unpin,
 {
     let mut arrived = BytesMut::new();
-    let connecting = timeout(FIRST, client::connect(&shared, known, &mut stream, &mut arrived));
+    let connecting = timeout(CONNECT_TIMEOUT, client::connect(&context, known, &mut stream, &mut arrived));
     let connected = match place {
         Some(mut place) => place.hold(connecting).await,
         None => Some(connecting.await),

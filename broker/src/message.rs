@@ -34,12 +34,12 @@ pub(crate) struct Message {
 }
 
 /// Memory that a message takes beside its content, in bytes.
-const MESSAGE_BYTES: usize = 256;
+const MESSAGE_OVERHEAD_BYTES: usize = 256;
 
 impl Message {
     /// Bytes that it takes in memory, about.
     pub(crate) fn bytes(&self) -> usize {
-        MESSAGE_BYTES + self.sent_bytes() + self.by.as_ref().map_or(0, |by| by.len())
+        MESSAGE_OVERHEAD_BYTES + self.sent_bytes() + self.by.as_ref().map_or(0, |by| by.len())
     }
 
     /// Bytes that it takes on the wire, about.

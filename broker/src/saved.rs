@@ -12,20 +12,20 @@ use gossamer_world::{World, small_file};
 use prost::Message;
 use tokio::time::Instant;
 
-use crate::Shared;
+use crate::BrokerContext;
 
 /// Name of the file.
-const FILE: &str = "topics";
+const FILE_NAME: &str = "topics";
 
 /// Reads what was saved. If it cannot be read, the broker begins with nothing.
-pub(crate) async fn read(shared: &Arc<Shared>) {
-    let (world, path) = (shared.world.clone(), shared.dir.join(FILE));
-    let saved = shared.world.blocking.run(move || load(&world, &path)).await;
+pub(crate) async fn read(context: &Arc<BrokerContext>) {
+    let (world, path) = (context.world.clone(), context.dir.join(FILE_NAME));
+    let saved = context.world.blocking.run(move || load(&world, &path)).await;
     match saved {
         Ok(saved) => {
-            let (mut state, now) = (shared.state(), Instant::now());
+            let (mut state, now) = (context.state(), Instant::now());
             // If this process is killed, the next one must not find these sessions again.
-            state.restore_kept(&saved.kept, !saved.sessions.is_empty(), now);
+            state.restore_retained(&saved.kept, !saved.sessions.is_empty(), now);
             for session in &saved.sessions {
                 state.restore(session, now);
             }
@@ -44,21 +44,21 @@ fn load(world: &World, path: &Path) -> io::Result<SavedTopics> {
 
 /// Saves retained messages if they have changed. With `stops`, it also saves sessions. At other times the file has none, as they would soon
 /// be outdated.
-pub(crate) async fn write(shared: &Arc<Shared>, stops: bool) {
+pub(crate) async fn write(context: &Arc<BrokerContext>, stops: bool) {
     let now = Instant::now();
     let (kept, sessions) = {
-        let mut state = shared.state();
-        let sessions = if stops { state.only_here(now) } else { Vec::new() };
-        (state.changed_kept(stops), sessions)
+        let mut state = context.state();
+        let sessions = if stops { state.sessions_to_save(now) } else { Vec::new() };
+        (state.changed_retained(stops), sessions)
     };
     let Some(kept) = kept else { return };
-    let (world, dir) = (shared.world.clone(), shared.dir.clone());
+    let (world, dir) = (context.world.clone(), context.dir.clone());
     let save = move || {
         let kept = kept.iter().map(|message| message.to_wire(now)).collect();
-        small_file::replace(&world, &dir, FILE, SavedTopics { kept, sessions }.encode_to_vec())
+        small_file::replace(&world, &dir, FILE_NAME, SavedTopics { kept, sessions }.encode_to_vec())
     };
-    if let Err(error) = shared.world.blocking.run(save).await {
-        shared.state().save_again();
+    if let Err(error) = context.world.blocking.run(save).await {
+        context.state().save_again();
         tracing::warn!(%error, "retained MQTT messages cannot be saved");
     }
 }

@@ -10,55 +10,55 @@ use gossamer_proto::rights::MEMBER;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::Instant;
 
-use super::{End, next, say};
+use super::{End, next, send_packet};
 use crate::account::{Account, Refusal};
 use crate::codec::packet::{ConnAck, Connect, Packet, Publish, Version, reason};
 use crate::codec::properties::{Key, Properties, Value};
 use crate::files;
 use crate::links;
 use crate::signal::Signal;
-use crate::state::{Handle, Opening};
+use crate::state::{ConnectionHandle, OpenRequest};
 use crate::topic::is_topic;
-use crate::{OWN, Shared};
+use crate::{BrokerContext, OWN};
 
 /// Longest client id, in bytes. Every session keeps one.
-const NAME_BYTES: usize = 1024;
+const MAX_CLIENT_ID_BYTES: usize = 1024;
 /// Keep-alive in seconds that clients with version 5 are told to use if they chose a longer one, so that one that has vanished is noticed
 /// soon. Some widely used clients ignore it, so none is disconnected before its own keep-alive is over.
-const KEEP_ALIVE_S: u16 = 60;
+const SERVER_KEEP_ALIVE_S: u16 = 60;
 /// Maximum number of topic aliases that a client may use.
-pub(super) const ALIASES: u16 = 64;
+pub(super) const MAX_ALIASES: u16 = 64;
 
 /// A client that was let in. When this is dropped, its connection counts as lost.
 pub(crate) struct Client {
-    pub(super) shared: Arc<Shared>,
-    pub(super) by: Handle,
+    pub(super) context: Arc<BrokerContext>,
+    pub(super) by: ConnectionHandle,
     pub(super) name: String,
     pub(super) version: Version,
     /// Whether it is another broker.
     pub(super) is_bridge: bool,
     pub(super) account: Arc<Account>,
     /// How long it may be silent.
-    pub(super) silence: Option<Duration>,
+    pub(super) idle_timeout: Option<Duration>,
     pub(super) signal: Arc<Signal>,
     /// Whether it is told the id of each message.
     pub(super) tells_ids: bool,
     /// Largest packet that it takes, in bytes.
-    pub(super) most: usize,
+    pub(super) max_packet_bytes: usize,
     /// Maximum number of topic aliases that it accepts.
     pub(super) aliases: usize,
 }
 
 impl Drop for Client {
     fn drop(&mut self) {
-        self.shared.state().leave(self.by, false, None, Instant::now());
+        self.context.state().leave(self.by, false, None, Instant::now());
     }
 }
 
 /// Reads the first packet and answers it. `known` says who the client is if it gives no password. Returns `None` if the client was refused,
 /// or is gone.
 pub(crate) async fn connect(
-    shared: &Arc<Shared>,
+    context: &Arc<BrokerContext>,
     known: Option<Account>,
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
     arrived: &mut BytesMut,
@@ -66,39 +66,39 @@ pub(crate) async fn connect(
     let refused = |reason| Packet::ConnAck(ConnAck { reason, ..ConnAck::default() });
     let connect = match next(stream, arrived, Version::V5).await {
         Ok(Packet::Connect(connect)) => *connect,
-        Err(End::Ended(reason)) => {
-            let version = match level(arrived) {
+        Err(End::ByBroker(reason)) => {
+            let version = match protocol_level(arrived) {
                 5.. => Version::V5,
                 // Earlier versions have a reason code only for this.
                 _ if reason == reason::VERSION => Version::V3,
                 _ => return None,
             };
-            let _ = say(stream, &refused(reason), version).await;
+            let _ = send_packet(stream, &refused(reason), version).await;
             return None;
         }
         _ => return None,
     };
     let version = connect.version;
-    match admit(shared, known, connect).await {
+    match admit(context, known, connect).await {
         Ok((client, ack)) => {
-            say(stream, &Packet::ConnAck(ack), version).await.ok()?;
+            send_packet(stream, &Packet::ConnAck(ack), version).await.ok()?;
             Some(client)
         }
         Err(reason) => {
-            let _ = say(stream, &refused(reason), version).await;
+            let _ = send_packet(stream, &refused(reason), version).await;
             None
         }
     }
 }
 
 /// The version in a first packet that cannot be read; 0 if there is none. Its length takes one to four bytes.
-fn level(arrived: &[u8]) -> u8 {
+fn protocol_level(arrived: &[u8]) -> u8 {
     let at = |at: usize| arrived.get(at..)?.strip_prefix(b"\0\x04MQTT")?.first().copied();
     if arrived.first() == Some(&0x10) { (2..=5).find_map(at).unwrap_or_default() } else { 0 }
 }
 
 async fn admit(
-    shared: &Arc<Shared>,
+    context: &Arc<BrokerContext>,
     known: Option<Account>,
     connect: Connect,
 ) -> Result<(Client, ConnAck), u8> {
@@ -110,7 +110,7 @@ async fn admit(
     if properties.has(Key::AuthData) {
         return Err(reason::PROTOCOL);
     }
-    let cluster = shared.cluster().ok_or(reason::UNAVAILABLE)?;
+    let cluster = context.cluster().ok_or(reason::UNAVAILABLE)?;
     let tells_ids = known.is_some() && name.starts_with(OWN);
     // Many devices always send a password, and an empty one if they have none.
     let password = password.filter(|password| !password.is_empty());
@@ -124,22 +124,22 @@ async fn admit(
     })?);
     let mut told = Properties::default()
         .with_number(Key::ReceiveMaximum, TOPIC_FLIGHT.into())
-        .with_number(Key::AliasMaximum, ALIASES.into())
+        .with_number(Key::AliasMaximum, MAX_ALIASES.into())
         .with_number(Key::MaximumPacket, TOPIC_PACKET_BYTES as u32);
-    if version == Version::V5 && keep_alive > KEEP_ALIVE_S {
-        told = told.with_number(Key::ServerKeepAlive, KEEP_ALIVE_S.into());
+    if version == Version::V5 && keep_alive > SERVER_KEEP_ALIVE_S {
+        told = told.with_number(Key::ServerKeepAlive, SERVER_KEEP_ALIVE_S.into());
     }
     let name = match name.len() {
         0 if version == Version::V3 && !is_clean => return Err(reason::CLIENT_ID),
         0 => {
-            let name = format!("auto-{}", hex(&shared.world.random.id()));
+            let name = format!("auto-{}", hex(&context.world.random.id()));
             told = told.with(Key::AssignedClient, Value::Text(name.clone()));
             name
         }
-        1..=NAME_BYTES => name,
+        1..=MAX_CLIENT_ID_BYTES => name,
         _ => return Err(reason::CLIENT_ID),
     };
-    let will = will.map_or(Ok(None), |will| judge(*will, &account))?;
+    let will = will.map_or(Ok(None), |will| check_will(*will, &account))?;
     let asked_s = match version {
         Version::V3 if is_clean => 0,
         Version::V3 => TOPIC_SESSION_S,
@@ -150,7 +150,7 @@ async fn admit(
     }
     // Clients with different keys can use the same client id. None can take over the session of another, or end its connection.
     let session = format!("{}/{name}", account.by);
-    let claimed = links::claim(shared, &*cluster, &session, is_clean).await;
+    let claimed = links::claim(context, &*cluster, &session, is_clean).await;
     // This may have taken seconds. A client whose rights have changed meanwhile has to sign in again.
     if account.by != MEMBER && cluster.grants(account.by).as_ref() != Some(&account.grants) {
         return Err(reason::UNAVAILABLE);
@@ -158,8 +158,8 @@ async fn admit(
     let signal: Arc<Signal> = Arc::default();
     // A broker that cannot be reached may have an earlier session of this client. An epoch from the clock makes this session the later one
     // when the two meet, unless clocks differ by more than the earlier one has lasted.
-    let epoch = if claimed.epoch > 0 { claimed.epoch } else { shared.world.clock.unix_ms() };
-    let opening = Opening {
+    let epoch = if claimed.epoch > 0 { claimed.epoch } else { context.world.clock.unix_ms() };
+    let request = OpenRequest {
         client: session.clone(),
         epoch,
         is_clean,
@@ -169,26 +169,40 @@ async fn admit(
         will,
         signal: signal.clone(),
     };
-    let opened = shared.state().open(opening, Instant::now())?;
-    claimed.forget(shared, &session, opened.epoch);
+    let opened = context.state().open(request, Instant::now())?;
+    claimed.forget(context, &session, opened.epoch);
     // The standard has the server wait for one and a half times the keep-alive.
-    let silence = Some(keep_alive)
+    let idle_timeout = Some(keep_alive)
         .filter(|seconds| *seconds > 0)
         .map(|seconds| Duration::from_millis(u64::from(seconds) * 1500));
     let ack = ConnAck { is_present: opened.is_present, reason: reason::SUCCESS, properties: told };
-    let most = properties.number(Key::MaximumPacket).map_or(usize::MAX, |most| most as usize);
+    let max_packet_bytes = properties
+        .number(Key::MaximumPacket)
+        .map_or(usize::MAX, |max_packet_bytes| max_packet_bytes as usize);
     // If a packet is left out because of its size, the client does not learn for which topic its alias stands.
-    let aliases = properties.number(Key::AliasMaximum).filter(|_| most == usize::MAX).unwrap_or_default();
-    let aliases = aliases.min(ALIASES.into()) as usize;
-    let (shared, by) = (shared.clone(), opened.by);
-    let client =
-        Client { shared, by, name, version, is_bridge, account, silence, signal, tells_ids, most, aliases };
+    let aliases =
+        properties.number(Key::AliasMaximum).filter(|_| max_packet_bytes == usize::MAX).unwrap_or_default();
+    let aliases = aliases.min(MAX_ALIASES.into()) as usize;
+    let (context, by) = (context.clone(), opened.by);
+    let client = Client {
+        context,
+        by,
+        name,
+        version,
+        is_bridge,
+        account,
+        idle_timeout,
+        signal,
+        tells_ids,
+        max_packet_bytes,
+        aliases,
+    };
     Ok((client, ack))
 }
 
 /// Checks a client's will. Returns it with its delay in seconds, or `None` if its topic is reserved for servers. Bridges of Mosquitto have
 /// such a will, and could not connect if it were refused.
-fn judge(mut will: Publish, account: &Account) -> Result<Option<(Publish, u32)>, u8> {
+fn check_will(mut will: Publish, account: &Account) -> Result<Option<(Publish, u32)>, u8> {
     if !is_topic(&will.topic) || will.payload.len() > TOPIC_MESSAGE_BYTES {
         return Err(reason::TOPIC);
     }
@@ -229,7 +243,7 @@ mod tests {
         let broker = Broker::new(&world, PathBuf::new());
         let channels = Channels::new(&world, Trust::Loopback);
         broker.join(Some(Arc::new(StaticPeers::new(1, BTreeMap::new(), channels))));
-        broker.0.state().know(1, &BTreeSet::new(), Instant::now());
+        broker.0.state().set_nodes(1, &BTreeSet::new(), Instant::now());
         let (mut here, mut there) = duplex(4096);
         let mut bytes = BytesMut::new();
         encode(&Packet::Connect(Box::new(first)), Version::V5, &mut bytes);

@@ -12,37 +12,37 @@ use tokio::io::AsyncRead;
 use tokio::task::yield_now;
 use tokio::time::{Instant, timeout};
 
-use super::connect::ALIASES;
-use super::{Client, End, SMALL_BYTES, read};
-use crate::Shared;
+use super::connect::MAX_ALIASES;
+use super::{Client, End, SMALL_PACKET_BYTES, read};
+use crate::BrokerContext;
 use crate::codec::packet::{Ack, Packet, Publish, Qos, Step, Version, Wish, reason};
 use crate::codec::properties::Key;
 use crate::codec::{CodecError, decode};
 use crate::files;
-use crate::state::{Pressed, State};
+use crate::state::{BrokerState, CongestedQueues};
 use crate::topic::{is_topic, shared};
 
 /// Maximum number of packets that are carried out at a time. After that many, other tasks run before the next read.
-const BATCH: usize = 64;
+const MAX_BATCH_PACKETS: usize = 64;
 /// Longest pause between two checks of whether subscribers have caught up.
-const POLL: Duration = Duration::from_millis(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// After this time, a publisher goes on in any case.
-const PATIENCE: Duration = Duration::from_millis(100);
+const MAX_BACKPRESSURE_WAIT: Duration = Duration::from_millis(100);
 
 /// Carries out the client's packets until the connection ends.
 pub(super) async fn run(
-    shared: &Arc<Shared>,
+    context: &Arc<BrokerContext>,
     client: &Client,
     reader: &mut (impl AsyncRead + Unpin),
     arrived: BytesMut,
 ) -> End {
-    let mut incoming = Incoming { shared, client, aliases: HashMap::new() };
+    let mut incoming = Incoming { context, client, aliases: HashMap::new() };
     let Err(end) = incoming.serve(reader, arrived).await;
     end
 }
 
 struct Incoming<'a> {
-    shared: &'a Arc<Shared>,
+    context: &'a Arc<BrokerContext>,
     client: &'a Client,
     /// Topics by the client's aliases.
     aliases: HashMap<u32, String>,
@@ -54,20 +54,20 @@ impl Incoming<'_> {
         reader: &mut (impl AsyncRead + Unpin),
         mut arrived: BytesMut,
     ) -> Result<Infallible, End> {
-        let shared = self.shared;
-        // `place` is for a large packet that is arriving.
-        let (mut carried, mut place) = (0, None);
+        let context = self.context;
+        // `slot` is held while a large packet arrives.
+        let (mut carried, mut slot) = (0, None);
         loop {
             let mut packets = Vec::new();
-            while packets.len() < BATCH {
-                let most = if place.is_some() { TOPIC_PACKET_BYTES } else { SMALL_BYTES };
-                match decode(&mut arrived, self.client.version, most) {
+            while packets.len() < MAX_BATCH_PACKETS {
+                let max_packet_bytes = if slot.is_some() { TOPIC_PACKET_BYTES } else { SMALL_PACKET_BYTES };
+                match decode(&mut arrived, self.client.version, max_packet_bytes) {
                     Ok(Some(packet)) => packets.push(packet),
                     // Waits here, because the decoder allocates room for the whole packet as soon as it accepts the length.
                     Err(CodecError::TooLong(length))
-                        if packets.is_empty() && place.is_none() && length <= TOPIC_PACKET_BYTES =>
+                        if packets.is_empty() && slot.is_none() && length <= TOPIC_PACKET_BYTES =>
                     {
-                        place = Some(shared.places.acquire().await.map_err(|_| End::Broken)?);
+                        slot = Some(context.large_packet_slots.acquire().await.map_err(|_| End::Broken)?);
                     }
                     Err(error) if packets.is_empty() => return Err(error.into()),
                     // What precedes a bad packet is carried out. The bad one is found again afterwards.
@@ -75,22 +75,22 @@ impl Incoming<'_> {
                 }
             }
             if packets.is_empty() {
-                if std::mem::take(&mut carried) >= BATCH {
+                if std::mem::take(&mut carried) >= MAX_BATCH_PACKETS {
                     // The client may have sent as many again. Other tasks must not wait for those, too.
                     yield_now().await;
                 }
                 // Others may wait for the place.
-                let stall = place.as_ref().map(|_| STALL);
-                match self.client.silence.into_iter().chain(stall).min() {
-                    Some(silence) => {
-                        let read = timeout(silence, read(reader, &mut arrived)).await;
-                        read.unwrap_or(Err(End::Ended(reason::TIMEOUT)))?;
+                let stall = slot.as_ref().map(|_| STALL);
+                match self.client.idle_timeout.into_iter().chain(stall).min() {
+                    Some(idle_timeout) => {
+                        let read = timeout(idle_timeout, read(reader, &mut arrived)).await;
+                        read.unwrap_or(Err(End::ByBroker(reason::TIMEOUT)))?;
                     }
                     None => read(reader, &mut arrived).await?,
                 }
                 continue;
             }
-            if place.take().is_some() {
+            if slot.take().is_some() {
                 // This frees the room of the large packet.
                 arrived = BytesMut::from(&arrived[..]);
             }
@@ -107,33 +107,38 @@ impl Incoming<'_> {
         &mut self,
         packets: &mut impl Iterator<Item = Packet>,
     ) -> Result<Option<Publish>, End> {
-        let (file, pressed) = {
-            let shared = self.shared;
-            let (mut state, now) = (shared.state(), Instant::now());
+        let (file, congested) = {
+            let context = self.context;
+            let (mut state, now) = (context.state(), Instant::now());
             let mut file = None;
             while file.is_none()
                 && let Some(packet) = packets.next()
             {
                 file = self.packet(&mut state, packet, now)?;
             }
-            (file, state.take_pressed())
+            (file, state.take_congested())
         };
-        wait(self.shared, &pressed).await;
+        wait_for_subscribers(self.context, &congested).await;
         Ok(file)
     }
 
-    fn packet(&mut self, state: &mut State, packet: Packet, now: Instant) -> Result<Option<Publish>, End> {
+    fn packet(
+        &mut self,
+        state: &mut BrokerState,
+        packet: Packet,
+        now: Instant,
+    ) -> Result<Option<Publish>, End> {
         let by = self.client.by;
         match packet {
             Packet::Publish(publish) => return self.publish(state, *publish, now),
             Packet::Ack(Step::Released, ack) => state.release(by, ack.id),
             Packet::Ack(step, ack) => state.acknowledge(by, step, &ack),
             Packet::Subscribe(subscribe) if subscribe.filters.iter().any(is_forbidden) => {
-                return Err(End::Ended(reason::PROTOCOL));
+                return Err(End::ByBroker(reason::PROTOCOL));
             }
             Packet::Subscribe(mut subscribe) => {
                 if self.client.is_bridge {
-                    subscribe.filters.iter_mut().for_each(suit_bridge);
+                    subscribe.filters.iter_mut().for_each(add_bridge_options);
                 }
                 state.subscribe(by, subscribe, now);
             }
@@ -142,32 +147,32 @@ impl Incoming<'_> {
             Packet::Disconnect(ack) => {
                 let expiry_s = ack.properties.number(Key::SessionExpiry);
                 if expiry_s.is_some_and(|expiry_s| expiry_s > 0) && !state.lasts(by) {
-                    return Err(End::Ended(reason::PROTOCOL));
+                    return Err(End::ByBroker(reason::PROTOCOL));
                 }
-                return Err(End::Said { keeps_will: ack.reason != reason::SUCCESS, expiry_s });
+                return Err(End::ByClient { keeps_will: ack.reason != reason::SUCCESS, expiry_s });
             }
-            _ => return Err(End::Ended(reason::PROTOCOL)),
+            _ => return Err(End::ByBroker(reason::PROTOCOL)),
         }
         Ok(None)
     }
 
     fn publish(
         &mut self,
-        state: &mut State,
+        state: &mut BrokerState,
         mut publish: Publish,
         now: Instant,
     ) -> Result<Option<Publish>, End> {
         self.resolve(&mut publish)?;
         let answers = publish.properties.text(Key::ResponseTopic);
         if publish.properties.has(Key::SubscriptionId) || answers.is_some_and(|topic| !is_topic(topic)) {
-            return Err(End::Ended(reason::PROTOCOL));
+            return Err(End::ByBroker(reason::PROTOCOL));
         }
         if !is_topic(&publish.topic) {
-            return Err(End::Ended(reason::TOPIC));
+            return Err(End::ByBroker(reason::TOPIC));
         }
         if publish.payload.len() > TOPIC_MESSAGE_BYTES {
             // Many clients report a message as sent that is only refused.
-            return Err(End::Ended(reason::TOO_LARGE));
+            return Err(End::ByBroker(reason::TOO_LARGE));
         }
         if files::is_file(&publish.topic) {
             let is_again = publish.qos == Qos::Exactly && state.has_received(self.client.by, publish.id);
@@ -184,7 +189,7 @@ impl Incoming<'_> {
             state.publish(by, publish, now);
             // Earlier versions cannot tell a client how many it may send.
             if is_new && state.unreleased(by) > usize::from(TOPIC_FLIGHT) {
-                return Err(End::Ended(reason::RECEIVE_MAXIMUM));
+                return Err(End::ByBroker(reason::RECEIVE_MAXIMUM));
             }
         }
         Ok(None)
@@ -194,13 +199,13 @@ impl Incoming<'_> {
     fn resolve(&mut self, publish: &mut Publish) -> Result<(), End> {
         let Some(alias) = publish.properties.number(Key::Alias) else {
             let is_missing = publish.topic.is_empty() && self.client.version == Version::V5;
-            return if is_missing { Err(End::Ended(reason::PROTOCOL)) } else { Ok(()) };
+            return if is_missing { Err(End::ByBroker(reason::PROTOCOL)) } else { Ok(()) };
         };
-        if alias == 0 || alias > u32::from(ALIASES) {
-            return Err(End::Ended(reason::ALIAS));
+        if alias == 0 || alias > u32::from(MAX_ALIASES) {
+            return Err(End::ByBroker(reason::ALIAS));
         }
         if publish.topic.is_empty() {
-            let known = self.aliases.get(&alias).ok_or(End::Ended(reason::PROTOCOL))?;
+            let known = self.aliases.get(&alias).ok_or(End::ByBroker(reason::PROTOCOL))?;
             publish.topic.clone_from(known);
         } else {
             self.aliases.insert(alias, publish.topic.clone());
@@ -210,10 +215,10 @@ impl Incoming<'_> {
 
     /// Tells the client that its message was not published. Before version 5, only the end of the connection can say that. There, messages
     /// to topics that begin with `$` are acknowledged all the same, as the standard reserves these topics for servers.
-    fn refuse(&self, state: &mut State, publish: &Publish, why: u8) -> Result<(), End> {
+    fn refuse(&self, state: &mut BrokerState, publish: &Publish, why: u8) -> Result<(), End> {
         let is_reserved = publish.topic.starts_with('$') && !files::is_file(&publish.topic);
         let step = match publish.qos {
-            _ if self.client.version == Version::V3 && !is_reserved => return Err(End::Ended(why)),
+            _ if self.client.version == Version::V3 && !is_reserved => return Err(End::ByBroker(why)),
             Qos::Most => return Ok(()),
             Qos::Least => Step::Acknowledged,
             Qos::Exactly => Step::Received,
@@ -224,9 +229,9 @@ impl Incoming<'_> {
 
     /// Stores a file. The client is answered once it is on the disks of a majority.
     async fn store(&self, publish: Publish) -> Result<(), End> {
-        let cluster = self.shared.cluster().ok_or(End::Ended(reason::UNAVAILABLE))?;
+        let cluster = self.context.cluster().ok_or(End::ByBroker(reason::UNAVAILABLE))?;
         let account = &self.client.account;
-        let stored = match files::name(&publish.topic, &self.shared.world) {
+        let stored = match files::name(&publish.topic, &self.context.world) {
             // Some clients have no key of their own, and this machine stores the file for them.
             Some(name) if !account.may(Rights::WRITE, &name) => {
                 Err((reason::NOT_AUTHORIZED, format!("the client may not write {name}")))
@@ -237,7 +242,7 @@ impl Incoming<'_> {
             }
             None => Err((reason::TOPIC, "this is not a valid file name".to_owned())),
         };
-        let mut state = self.shared.state();
+        let mut state = self.context.state();
         if let Err((code, why)) = stored {
             tracing::debug!(client = %self.client.name, topic = %publish.topic, %why, "a file was not stored");
             return self.refuse(&mut state, &publish, code);
@@ -261,23 +266,23 @@ fn is_forbidden((filter, wish): &(String, Wish)) -> bool {
 }
 
 /// Adds the options that another broker would choose if its version had them.
-fn suit_bridge((filter, wish): &mut (String, Wish)) {
+fn add_bridge_options((filter, wish): &mut (String, Wish)) {
     (wish.keeps_retain, wish.no_local) = (true, shared(filter).is_none());
 }
 
 /// Waits for subscribers that are a little slower, so that they lose nothing.
-pub(crate) async fn wait(shared: &Arc<Shared>, pressed: &Pressed) {
-    if pressed.is_empty() {
+pub(crate) async fn wait_for_subscribers(context: &Arc<BrokerContext>, congested: &CongestedQueues) {
+    if congested.is_empty() {
         return;
     }
-    let (began, eased) = (Instant::now(), shared.state().eased.clone());
+    let (began, congestion_eased) = (Instant::now(), context.state().congestion_eased.clone());
     loop {
         // Made before the check, so that it also resolves if a subscriber catches up in between.
-        let next = eased.notified();
+        let next = congestion_eased.notified();
         let now = Instant::now();
-        if now >= began + PATIENCE || !shared.state().is_pressed(pressed, now) {
+        if now >= began + MAX_BACKPRESSURE_WAIT || !context.state().is_congested(congested, now) {
             return;
         }
-        let _ = timeout(POLL, next).await;
+        let _ = timeout(POLL_INTERVAL, next).await;
     }
 }

@@ -1,7 +1,7 @@
 //! A client's connection, from its first packet to its last.
 //!
-//! `connect` lets the client in. Then `incoming` reads what it sends, and `outgoing` writes what it gets, side by side, so that a client
-//! that does not read can still send packets. `leaving` is what `outgoing` still has to write.
+//! `connect` accepts the client. Then `incoming` reads from it and `outgoing` writes to it concurrently, so that a client that does not
+//! read can still send packets. `send_buffer` holds what `outgoing` still has to write.
 
 mod connect;
 mod incoming;
@@ -14,40 +14,40 @@ use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, timeout};
 
-use self::send_buffer::Leaving;
+use self::send_buffer::SendBuffer;
 use crate::codec::packet::{Ack, Packet, Version, reason};
 use crate::codec::{CodecError, decode, encode};
 
 pub(crate) use connect::{Client, connect};
-pub(crate) use incoming::wait;
+pub(crate) use incoming::wait_for_subscribers;
 
 /// How long a client may take to receive its last packet.
-const LAST: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long the broker reads what a client sends after it was disconnected. A client that is still sending a thousand answers reads the
 /// reason late.
-const LISTENS: Duration = Duration::from_secs(5);
-/// Largest packet in bytes that needs no place, see [`Shared::places`](crate::Shared::places). The first one of a client is no longer: it
-/// has at most five texts of 64 KiB, and properties.
-const SMALL_BYTES: usize = 384 << 10;
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
+/// Largest packet, in bytes, that needs none of the [`large_packet_slots`](crate::BrokerContext::large_packet_slots). A CONNECT packet
+/// fits: it has at most five strings of 64 KiB, and properties.
+const SMALL_PACKET_BYTES: usize = 384 << 10;
 /// Bytes that are read at a time while more is there.
 const READ_BYTES: usize = 64 << 10;
 /// Size of the buffer for a client that is silent, as most are for most of the time.
-const WAITING_BYTES: usize = 4 << 10;
+const IDLE_BUFFER_BYTES: usize = 4 << 10;
 
 /// Why a connection ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum End {
     /// The client has sent DISCONNECT, possibly with another session expiry.
-    Said { keeps_will: bool, expiry_s: Option<u32> },
+    ByClient { keeps_will: bool, expiry_s: Option<u32> },
     /// The connection is broken.
     Broken,
     /// The broker ends it, for this reason.
-    Ended(u8),
+    ByBroker(u8),
 }
 
 impl From<CodecError> for End {
     fn from(error: CodecError) -> Self {
-        End::Ended(match error {
+        End::ByBroker(match error {
             CodecError::Malformed => reason::MALFORMED,
             CodecError::Forbidden => reason::PROTOCOL,
             CodecError::TooLong(_) => reason::TOO_LARGE,
@@ -61,44 +61,44 @@ pub(crate) async fn serve<S>(client: Client, stream: S, arrived: BytesMut)
 where
     S: AsyncRead + AsyncWrite + Send + Unpin,
 {
-    let shared = &client.shared;
+    let context = &client.context;
     let (mut reader, mut writer) = tokio::io::split(stream);
-    let mut leaving = Leaving::default();
+    let mut send_buffer = SendBuffer::default();
     let ended = tokio::select! {
-        end = incoming::run(shared, &client, &mut reader, arrived) => end,
-        end = outgoing::run(shared, &client, &mut writer, &mut leaving) => end,
-        reason = client.signal.ended() => End::Ended(reason),
+        end = incoming::run(context, &client, &mut reader, arrived) => end,
+        end = outgoing::run(context, &client, &mut writer, &mut send_buffer) => end,
+        reason = client.signal.ended() => End::ByBroker(reason),
     };
     let ended = match ended {
         // Only the answer to the first packet can name these reasons.
-        End::Ended(reason::VERSION) => End::Ended(reason::PROTOCOL),
-        End::Ended(reason::UNAVAILABLE) => End::Ended(reason::UNSPECIFIED),
+        End::ByBroker(reason::VERSION) => End::ByBroker(reason::PROTOCOL),
+        End::ByBroker(reason::UNAVAILABLE) => End::ByBroker(reason::UNSPECIFIED),
         ended => ended,
     };
     let (has_said_so, expiry_s) = match ended {
-        End::Said { keeps_will, expiry_s } => (!keeps_will, expiry_s),
+        End::ByClient { keeps_will, expiry_s } => (!keeps_will, expiry_s),
         // The client goes on at another broker. If it does not, its will is published there.
-        End::Ended(reason::SHUTTING_DOWN) => (!shared.state().reachable().is_empty(), None),
-        End::Broken | End::Ended(_) => (false, None),
+        End::ByBroker(reason::SHUTTING_DOWN) => (!context.state().reachable().is_empty(), None),
+        End::Broken | End::ByBroker(_) => (false, None),
     };
-    shared.state().leave(client.by, has_said_so, expiry_s, Instant::now());
-    if let End::Ended(reason) = ended {
+    context.state().leave(client.by, has_said_so, expiry_s, Instant::now());
+    if let End::ByBroker(reason) = ended {
         tracing::debug!(client = %client.name, reason, "a client is disconnected");
         // Before version 5, a server cannot say why.
         if client.version == Version::V5 {
             // The client may have only the beginning of a packet, so the rest of that comes first.
-            encode(&Packet::Disconnect(Ack::new(0, reason)), client.version, leaving.end());
-            let _ = timeout(LAST, leaving.send(&mut writer)).await;
+            encode(&Packet::Disconnect(Ack::new(0, reason)), client.version, send_buffer.end());
+            let _ = timeout(CLOSE_TIMEOUT, send_buffer.send(&mut writer)).await;
         }
     }
-    let _ = timeout(LAST, writer.shutdown()).await;
+    let _ = timeout(CLOSE_TIMEOUT, writer.shutdown()).await;
     if ended != End::Broken {
         // If the connection were closed while something is unread, the client might not get the reason.
-        let _ = timeout(LISTENS, tokio::io::copy(&mut reader, &mut tokio::io::sink())).await;
+        let _ = timeout(DRAIN_TIMEOUT, tokio::io::copy(&mut reader, &mut tokio::io::sink())).await;
     }
 }
 
-async fn say(
+async fn send_packet(
     writer: &mut (impl AsyncWrite + Unpin),
     packet: &Packet,
     version: Version,
@@ -109,14 +109,14 @@ async fn say(
     writer.flush().await
 }
 
-/// Reads a packet of [`SMALL_BYTES`] at most. Nothing is lost if the call is cancelled.
+/// Reads a packet of [`SMALL_PACKET_BYTES`] at most. Nothing is lost if the call is cancelled.
 async fn next(
     reader: &mut (impl AsyncRead + Unpin),
     arrived: &mut BytesMut,
     version: Version,
 ) -> Result<Packet, End> {
     loop {
-        if let Some(packet) = decode(arrived, version, SMALL_BYTES)? {
+        if let Some(packet) = decode(arrived, version, SMALL_PACKET_BYTES)? {
             return Ok(packet);
         }
         read(reader, arrived).await?;
@@ -124,14 +124,14 @@ async fn next(
 }
 
 async fn read(reader: &mut (impl AsyncRead + Unpin), arrived: &mut BytesMut) -> Result<(), End> {
-    if arrived.is_empty() && arrived.capacity() > WAITING_BYTES {
+    if arrived.is_empty() && arrived.capacity() > IDLE_BUFFER_BYTES {
         *arrived = BytesMut::new();
     }
     let was_silent = arrived.is_empty();
     // The decoder has made room for all of a large packet. To make more, what has arrived would be copied.
-    let has_room = arrived.capacity() > SMALL_BYTES && arrived.len() < arrived.capacity();
+    let has_room = arrived.capacity() > SMALL_PACKET_BYTES && arrived.len() < arrived.capacity();
     if !has_room {
-        arrived.reserve(if was_silent { WAITING_BYTES } else { READ_BYTES });
+        arrived.reserve(if was_silent { IDLE_BUFFER_BYTES } else { READ_BYTES });
     }
     if let Ok(0) | Err(_) = reader.read_buf(arrived).await {
         return Err(End::Broken);

@@ -7,48 +7,48 @@ use tokio::io::AsyncWrite;
 use tokio::task::yield_now;
 use tokio::time::{Instant, timeout};
 
-use super::send_buffer::Leaving;
+use super::send_buffer::SendBuffer;
 use super::{Client, End};
 use crate::codec::packet::{Version, reason};
 use crate::codec::properties::{Key, Properties, Value};
 use crate::codec::{Delivery, encode, encode_delivery, encode_head};
-use crate::state::{Outgoing, STUCK, Sending};
-use crate::{ID, LOST, Shared};
+use crate::state::{CLIENT_STALL_TIMEOUT, Outgoing, OutgoingMessage};
+use crate::{BrokerContext, ID, LOST};
 
 /// Length in bytes from which content is not copied for each client that gets it.
-const LARGE_BYTES: usize = 64 << 10;
+const LARGE_PAYLOAD_BYTES: usize = 64 << 10;
 
 pub(super) async fn run(
-    shared: &Arc<Shared>,
+    context: &Arc<BrokerContext>,
     client: &Client,
     writer: &mut (impl AsyncWrite + Unpin),
-    leaving: &mut Leaving,
+    send_buffer: &mut SendBuffer,
 ) -> End {
     let (mut outgoing, mut aliases) = (Outgoing::default(), HashMap::new());
     loop {
         let now = Instant::now();
-        if !shared.state().take(client.by, now, &mut outgoing) {
-            return End::Ended(reason::TAKEN_OVER);
+        if !context.state().take(client.by, now, &mut outgoing) {
+            return End::ByBroker(reason::TAKEN_OVER);
         }
         // Reserved at once, as the buffer would otherwise be copied each time it grows.
-        let messages = outgoing.messages.iter().map(|sending| &sending.message);
-        let copied = messages.filter(|message| message.payload.len() < LARGE_BYTES);
-        leaving.end().reserve(copied.map(|message| message.bytes()).sum());
-        outgoing.replies.drain(..).for_each(|packet| encode(&packet, client.version, leaving.end()));
+        let messages = outgoing.messages.iter().map(|outgoing_message| &outgoing_message.message);
+        let copied = messages.filter(|message| message.payload.len() < LARGE_PAYLOAD_BYTES);
+        send_buffer.end().reserve(copied.map(|message| message.bytes()).sum());
+        outgoing.replies.drain(..).for_each(|packet| encode(&packet, client.version, send_buffer.end()));
         for at in 0..outgoing.messages.len() {
-            let before = leaving.len();
-            put(&outgoing.messages[at], client, &mut aliases, now, leaving);
-            if leaving.len() - before > client.most {
-                leaving.truncate(before);
-                shared.state().leave_out(client.by, &mut outgoing.messages[at..]);
+            let before = send_buffer.len();
+            put(&outgoing.messages[at], client, &mut aliases, now, send_buffer);
+            if send_buffer.len() - before > client.max_packet_bytes {
+                send_buffer.truncate(before);
+                context.state().leave_out(client.by, &mut outgoing.messages[at..]);
             }
         }
         outgoing.messages.clear();
-        let sent = match timeout(STUCK, leaving.send(writer)).await {
+        let sent = match timeout(CLIENT_STALL_TIMEOUT, send_buffer.send(writer)).await {
             Ok(sent) => sent,
             Err(_) => {
-                shared.state().mark_stuck(client.by);
-                leaving.send(writer).await
+                context.state().mark_stuck(client.by);
+                send_buffer.send(writer).await
             }
         };
         if sent.is_err() {
@@ -59,27 +59,27 @@ pub(super) async fn run(
             yield_now().await;
         } else {
             // Frees the send buffer while the client is idle.
-            *leaving = Leaving::default();
+            *send_buffer = SendBuffer::default();
             client.signal.woken().await;
         }
     }
 }
 
 fn put(
-    sending: &Sending,
+    outgoing_message: &OutgoingMessage,
     client: &Client,
     aliases: &mut HashMap<Box<str>, u32>,
     now: Instant,
-    into: &mut Leaving,
+    into: &mut SendBuffer,
 ) {
-    let (message, version) = (&sending.message, client.version);
+    let (message, version) = (&outgoing_message.message, client.version);
     let (mut topic, mut own) = (&*message.topic, Properties::default());
     if version == Version::V5 {
         if let Some((alias, is_known)) = alias(topic, aliases, client.aliases) {
             own = own.with_number(Key::Alias, alias);
             topic = if is_known { "" } else { topic };
         }
-        for id in &sending.ids {
+        for id in &outgoing_message.ids {
             own = own.with_number(Key::SubscriptionId, *id);
         }
         if let Some(expires) = message.expires {
@@ -87,25 +87,25 @@ fn put(
             let left_s = expires.saturating_duration_since(now).as_millis().div_ceil(1000);
             own = own.with_number(Key::MessageExpiry, left_s as u32);
         }
-        if sending.lost > 0 {
-            own = own.with(Key::User, Value::Pair(LOST.to_owned(), sending.lost.to_string()));
+        if outgoing_message.lost > 0 {
+            own = own.with(Key::User, Value::Pair(LOST.to_owned(), outgoing_message.lost.to_string()));
         }
-        if client.tells_ids && !sending.is_shared {
+        if client.tells_ids && !outgoing_message.is_shared {
             let id = format!("{}-{}", message.source, message.number);
             own = own.with(Key::User, Value::Pair(ID.to_owned(), id));
         }
     }
     let delivery = Delivery {
-        is_again: sending.is_again,
-        qos: sending.qos,
-        retain: sending.retain,
-        id: sending.id,
+        is_again: outgoing_message.is_again,
+        qos: outgoing_message.qos,
+        retain: outgoing_message.retain,
+        id: outgoing_message.id,
         topic,
         properties: &message.properties,
         own: &own,
         payload: &message.payload,
     };
-    if message.payload.len() < LARGE_BYTES {
+    if message.payload.len() < LARGE_PAYLOAD_BYTES {
         return encode_delivery(&delivery, version, into.end());
     }
     encode_head(&delivery, version, into.end());

@@ -7,13 +7,13 @@ use tokio::io::{AsyncWrite, AsyncWriteExt};
 
 /// Encoded packets. The content of the last one may be shared with other clients that get the same message.
 #[derive(Default)]
-pub(super) struct Leaving {
+pub(super) struct SendBuffer {
     encoded: BytesMut,
     /// What follows `encoded`.
     shared: Bytes,
 }
 
-impl Leaving {
+impl SendBuffer {
     pub(super) fn len(&self) -> usize {
         self.encoded.len() + self.shared.len()
     }
@@ -57,20 +57,20 @@ mod tests {
     /// Everything arrives in its order, whether it was copied or not. What was removed does not.
     #[tokio::test]
     async fn in_order() {
-        let mut leaving = Leaving::default();
-        leaving.end().extend_from_slice(b"one ");
-        leaving.share("two ".into());
-        leaving.end().extend_from_slice(b"three ");
-        let length = leaving.len();
-        leaving.end().extend_from_slice(b"removed");
-        leaving.share("also".into());
-        leaving.truncate(length);
-        leaving.share("four!".into());
-        leaving.truncate(length + 4);
+        let mut send_buffer = SendBuffer::default();
+        send_buffer.end().extend_from_slice(b"one ");
+        send_buffer.share("two ".into());
+        send_buffer.end().extend_from_slice(b"three ");
+        let length = send_buffer.len();
+        send_buffer.end().extend_from_slice(b"removed");
+        send_buffer.share("also".into());
+        send_buffer.truncate(length);
+        send_buffer.share("four!".into());
+        send_buffer.truncate(length + 4);
         let (mut here, mut there) = duplex(5);
         let mut arrived = String::new();
         let sent = async {
-            leaving.send(&mut here).await.unwrap();
+            send_buffer.send(&mut here).await.unwrap();
             drop(here);
         };
         let ((), read) = tokio::join!(sent, there.read_to_string(&mut arrived));

@@ -10,7 +10,7 @@ use super::packet::{
 use super::properties::{self, Key, Properties};
 
 /// Maximum number of filters in a packet, many more than a client may have: each takes more memory than on the wire.
-const FILTERS: usize = 16 * TOPIC_FILTERS;
+const MAX_FILTERS: usize = 16 * TOPIC_FILTERS;
 
 /// Takes the first packet from what has arrived; `None` if it is not complete yet. `most` is the largest length of a packet in bytes. The
 /// version counts for all packets but the first one of a client, which says its own.
@@ -171,7 +171,7 @@ fn subscribe(reader: &mut Reader<'_>, version: Version) -> Result<Subscribe, Cod
         let error = if is_new && flags < 0x40 { CodecError::Forbidden } else { CodecError::Malformed };
         let wish = Wish::of(flags).filter(|_| is_new || flags < 3).ok_or(error)?;
         filters.push((filter, wish));
-        if filters.len() > FILTERS {
+        if filters.len() > MAX_FILTERS {
             return Err(CodecError::Forbidden);
         }
     }
@@ -183,7 +183,7 @@ fn unsubscribe(reader: &mut Reader<'_>, version: Version) -> Result<Unsubscribe,
     let mut filters = Vec::new();
     while !reader.0.is_empty() {
         filters.push(reader.text()?.to_owned());
-        if filters.len() > FILTERS {
+        if filters.len() > MAX_FILTERS {
             return Err(CodecError::Forbidden);
         }
     }

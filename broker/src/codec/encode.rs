@@ -44,7 +44,7 @@ pub fn encode(packet: &Packet, version: Version, into: &mut BytesMut) {
         Packet::ConnAck(ack) => {
             body.put_u8(ack.is_present.into());
             let is_same = version == Version::V5 || ack.reason < reason::UNSPECIFIED;
-            body.put_u8(if is_same { ack.reason } else { former(ack.reason) });
+            body.put_u8(if is_same { ack.reason } else { v3_return_code(ack.reason) });
             put_properties(&mut body, version, &ack.properties);
             0x20
         }
@@ -165,7 +165,7 @@ fn put_reason(body: &mut BytesMut, version: Version, ack: &Ack) {
 }
 
 /// Why a client was refused, in the codes from before version 5.
-fn former(reason: u8) -> u8 {
+fn v3_return_code(reason: u8) -> u8 {
     match reason {
         reason::VERSION => 1,
         reason::CLIENT_ID => 2,

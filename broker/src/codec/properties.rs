@@ -126,7 +126,7 @@ pub(super) const OF_UNSUBSCRIBE: &[Key] = &[User];
 pub(super) const OF_DISCONNECT: &[Key] = &[SessionExpiry, ServerReference, Reason, User];
 
 /// Maximum number of properties in a packet: each takes more memory than on the wire.
-const MOST: usize = 1024;
+const MAX_PROPERTIES: usize = 1024;
 
 /// The value of a property.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -244,7 +244,7 @@ impl Properties {
             // A message may be for several subscriptions.
             let may_repeat = key == User || key == SubscriptionId && allowed.contains(&Alias);
             let repeats = !may_repeat && properties.0.iter().any(|(known, _)| *known == key);
-            if repeats || properties.0.len() == MOST {
+            if repeats || properties.0.len() == MAX_PROPERTIES {
                 return Err(CodecError::Forbidden);
             }
             let value = match form {

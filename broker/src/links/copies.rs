@@ -8,27 +8,27 @@ use gossamer_proto::limits::{TOPIC_GIVE_UP, TOPIC_SESSION_BYTES};
 use gossamer_proto::v1;
 use tokio::time::{Instant, timeout};
 
-use crate::Shared;
+use crate::BrokerContext;
 use crate::cluster::Cluster;
 
 /// Longest time until a copy knows what its client has acknowledged. If the broker dies before, the client gets these messages once more.
-const PROGRESS: Duration = Duration::from_millis(200);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Keeps the copies up to date.
-pub(crate) async fn run(shared: &Arc<Shared>, cluster: &Arc<dyn Cluster>) {
-    let due = shared.state().copies_due.clone();
+pub(crate) async fn run(context: &Arc<BrokerContext>, cluster: &Arc<dyn Cluster>) {
+    let due = context.state().copies_due.clone();
     loop {
-        let is_idle = shared.state().is_idle();
+        let is_idle = context.state().is_idle();
         if is_idle {
             due.notified().await;
         } else {
             // Copies are completed when one is due, and at this interval.
-            let _ = timeout(PROGRESS, due.notified()).await;
+            let _ = timeout(PROGRESS_INTERVAL, due.notified()).await;
         }
-        let copies = shared.state().copies(Instant::now());
+        let copies = context.state().pending_copies(Instant::now());
         let keep = copies.into_iter().map(|(node, keep)| async move {
             let outdated = ask(&**cluster, node, &keep).await;
-            shared.state().copied(node, &keep, outdated.as_deref(), Instant::now());
+            context.state().finish_copying(node, &keep, outdated.as_deref(), Instant::now());
         });
         join_all(keep).await;
     }

@@ -1,7 +1,7 @@
 //! Connections to the brokers of the other nodes.
 //!
 //! Every broker subscribes at every other one to the filters of its own clients. So a message crosses the network once for each broker that
-//! has subscribers for it. [`State`](crate::state::State) decides what is sent; here are only the tasks that send it.
+//! has subscribers for it. [`BrokerState`](crate::state::BrokerState) decides what is sent; this module has only the tasks that send it.
 //!
 //! - `take`: gets messages from another broker; `serve`: gives them
 //! - `claim`: takes over the session of a client that connects; `copies`: keeps copies of sessions at a second broker
@@ -19,7 +19,7 @@ use gossamer_proto::limits::TOPIC_GIVE_UP;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::Shared;
+use crate::BrokerContext;
 use crate::cluster::Cluster;
 
 pub(crate) use claim::claim;
@@ -27,35 +27,35 @@ pub(crate) use copies::run as copy;
 pub(crate) use serve::serve;
 
 /// Pause between two checks of which other nodes there are, after the start and after an unknown broker has called.
-const LOOK: Duration = Duration::from_millis(250);
+const FAST_DISCOVERY_INTERVAL: Duration = Duration::from_millis(250);
 /// Usual pause between two checks for other nodes. A new broker is noticed sooner, when it asks this one for messages.
-const LOOK_SELDOM: Duration = Duration::from_secs(1);
+const DISCOVERY_INTERVAL: Duration = Duration::from_secs(1);
 /// Pause between two checks of whether the others know of a change that somebody waits for.
-const HEARD: Duration = Duration::from_millis(1);
+const CONFIRMATION_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// Keeps a connection to each other broker.
-pub(crate) async fn follow(shared: &Arc<Shared>, cluster: &Arc<dyn Cluster>) {
+pub(crate) async fn follow(context: &Arc<BrokerContext>, cluster: &Arc<dyn Cluster>) {
     let mut links: BTreeMap<u64, AbortOnDropHandle<()>> = BTreeMap::new();
-    let (newcomer, mut is_called) = (shared.state().newcomer.clone(), false);
+    let (newcomer, mut is_called) = (context.state().newcomer.clone(), false);
     loop {
         let (others, now) = (cluster.others(), Instant::now());
-        shared.state().know(cluster.node(), &others, now);
-        let is_new = shared.state().is_new(now);
+        context.state().set_nodes(cluster.node(), &others, now);
+        let is_new = context.state().is_new(now);
         links.retain(|node, _| others.contains(node));
         for node in others {
             links.entry(node).or_insert_with(|| {
-                AbortOnDropHandle::new(tokio::spawn(take::run(shared.clone(), cluster.clone(), node)))
+                AbortOnDropHandle::new(tokio::spawn(take::run(context.clone(), cluster.clone(), node)))
             });
         }
-        let pause = if is_called || is_new { LOOK } else { LOOK_SELDOM };
+        let pause = if is_called || is_new { FAST_DISCOVERY_INTERVAL } else { DISCOVERY_INTERVAL };
         is_called = timeout(pause, newcomer.notified()).await.is_ok();
     }
 }
 
 /// Waits until all brokers that answer know of these changes, but for [`TOPIC_GIVE_UP`] at most.
-async fn heard(shared: &Shared, changes: &[(u64, u64)]) {
+async fn wait_until_confirmed(context: &BrokerContext, changes: &[(u64, u64)]) {
     let deadline = Instant::now() + TOPIC_GIVE_UP;
-    while !shared.state().has_heard(changes) && Instant::now() < deadline {
-        sleep(HEARD).await;
+    while !context.state().has_heard(changes) && Instant::now() < deadline {
+        sleep(CONFIRMATION_POLL_INTERVAL).await;
     }
 }

@@ -14,20 +14,20 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::service::InterceptorLayer;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::heard;
-use crate::Shared;
+use super::wait_until_confirmed;
+use crate::BrokerContext;
 
 /// Messages to another broker that may wait for the network.
-const QUEUE: usize = 2;
+const CHANNEL_CAPACITY: usize = 2;
 
 /// Where messages to another broker go.
-type To = mpsc::Sender<Result<v1::Parcels, Status>>;
+type ParcelSender = mpsc::Sender<Result<v1::Parcels, Status>>;
 
 /// Begins to serve another broker on a connection. The connection gets a task of its own, in the runtime of the caller.
-pub(crate) async fn serve(shared: Arc<Shared>, mut accepted: Accepted, expect: Expect) {
+pub(crate) async fn serve(context: Arc<BrokerContext>, mut accepted: Accepted, expect: Expect) {
     let (from, node) = (accepted.from(), expect.0.node);
     accepted.change_runtime();
-    let service = TopicsServer::new(Service { shared, node })
+    let service = TopicsServer::new(Service { context, node })
         .max_decoding_message_size(TOPIC_SESSION_BYTES)
         .max_encoding_message_size(TOPIC_SESSION_BYTES);
     let served = listener::server(STANDING_KEEP_ALIVE)
@@ -41,7 +41,7 @@ pub(crate) async fn serve(shared: Arc<Shared>, mut accepted: Accepted, expect: E
 
 /// What other brokers ask of this one.
 struct Service {
-    shared: Arc<Shared>,
+    context: Arc<BrokerContext>,
     /// This machine's node id when the other broker connected.
     node: u64,
 }
@@ -54,17 +54,17 @@ impl Topics for Service {
         &self,
         request: Request<Streaming<v1::Want>>,
     ) -> Result<Response<Self::TakeStream>, Status> {
-        if self.shared.leaves.is_cancelled() {
+        if self.context.stopping.is_cancelled() {
             return Err(Status::unavailable("the broker stops"));
         }
-        if self.shared.cluster().is_some_and(|cluster| cluster.node() != self.node) {
+        if self.context.cluster().is_some_and(|cluster| cluster.node() != self.node) {
             return Err(Status::unavailable("this machine is another node now"));
         }
         let mut wants = request.into_inner();
         let first =
             wants.message().await?.ok_or_else(|| Status::invalid_argument("the first request is missing"))?;
-        let (to, answers) = mpsc::channel(QUEUE);
-        tokio::spawn(attend(self.shared.clone(), self.node, first, wants, to));
+        let (to, answers) = mpsc::channel(CHANNEL_CAPACITY);
+        tokio::spawn(serve_stream(self.context.clone(), self.node, first, wants, to));
         Ok(Response::new(ReceiverStream::new(answers)))
     }
 
@@ -72,62 +72,68 @@ impl Topics for Service {
         &self,
         request: Request<v1::ClaimSession>,
     ) -> Result<Response<v1::ClaimedSession>, Status> {
-        let session = self.shared.state().claimed(&request.into_inner(), Instant::now());
+        let session = self.context.state().answer_claim(&request.into_inner(), Instant::now());
         Ok(Response::new(v1::ClaimedSession { session }))
     }
 
     async fn keep(&self, request: Request<v1::KeepSessions>) -> Result<Response<v1::KeptSessions>, Status> {
-        let (outdated, changes) = self.shared.state().keep(&request.into_inner(), Instant::now());
-        heard(&self.shared, &changes).await;
+        let (outdated, changes) = self.context.state().keep(&request.into_inner(), Instant::now());
+        wait_until_confirmed(&self.context, &changes).await;
         Ok(Response::new(v1::KeptSessions { outdated }))
     }
 }
 
 /// Gives messages to another broker until that one closes the stream or opens a later one, or this broker stops, or its machine is no
 /// longer the node `here`.
-async fn attend(shared: Arc<Shared>, here: u64, first: v1::Want, mut wants: Streaming<v1::Want>, to: To) {
+async fn serve_stream(
+    context: Arc<BrokerContext>,
+    here: u64,
+    first: v1::Want,
+    mut wants: Streaming<v1::Want>,
+    to: ParcelSender,
+) {
     let node = first.node;
-    let (stream, wake) = shared.state().open_outlet(&first, Instant::now());
-    let leaves = tokio::select! {
-        () = hear(&shared, node, &mut wants) => false,
-        () = give(&shared, node, stream, &wake, to) => shared.leaves.is_cancelled(),
-        () = replaced(&shared, here) => false,
+    let (stream, wake) = context.state().open_outlet(&first, Instant::now());
+    let stopping = tokio::select! {
+        () = receive_wants(&context, node, &mut wants) => false,
+        () = give(&context, node, stream, &wake, to) => context.stopping.is_cancelled(),
+        () = replaced(&context, here) => false,
     };
-    if leaves {
+    if stopping {
         // The other broker closes its side once it has taken everything.
-        hear(&shared, node, &mut wants).await;
+        receive_wants(&context, node, &mut wants).await;
     }
-    shared.state().close_outlet(node, stream, Instant::now());
+    context.state().close_outlet(node, stream, Instant::now());
 }
 
 /// Resolves when this machine's node id is no longer `node`.
-async fn replaced(shared: &Shared, node: u64) {
-    let mut joined = shared.cluster.subscribe();
+async fn replaced(context: &BrokerContext, node: u64) {
+    let mut joined = context.cluster.subscribe();
     let _ = joined.wait_for(|now| now.as_ref().is_some_and(|cluster| cluster.node() != node)).await;
 }
 
 /// Receives the subscriptions and confirmations of another broker until it closes the stream.
-async fn hear(shared: &Shared, node: u64, wants: &mut Streaming<v1::Want>) {
+async fn receive_wants(context: &BrokerContext, node: u64, wants: &mut Streaming<v1::Want>) {
     while let Ok(Some(want)) = wants.message().await {
-        shared.state().wanted(node, &want);
+        context.state().receive_want(node, &want);
     }
 }
 
 /// Sends messages to another broker until that one has a later connection, or until this broker stops and has sent the remaining ones.
-async fn give(shared: &Shared, node: u64, stream: u64, wake: &Notify, to: To) {
+async fn give(context: &BrokerContext, node: u64, stream: u64, wake: &Notify, to: ParcelSender) {
     loop {
         // Waits for room in the channel first, so that each batch is as large as possible.
-        let Ok(place) = to.reserve().await else { return };
-        let next = shared.state().parcels(node, stream, Instant::now());
+        let Ok(permit) = to.reserve().await else { return };
+        let next = context.state().parcels(node, stream, Instant::now());
         match next {
             Err(_replaced) => return,
-            Ok(Some(parcels)) => place.send(Ok(parcels)),
+            Ok(Some(parcels)) => permit.send(Ok(parcels)),
             Ok(None) => {
-                drop(place);
+                drop(permit);
                 tokio::select! {
                     biased;
                     () = wake.notified() => {}
-                    () = shared.leaves.cancelled() => return,
+                    () = context.stopping.cancelled() => return,
                 }
             }
         }

@@ -14,25 +14,25 @@ use tokio::time::{Instant, sleep};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
-use crate::Shared;
-use crate::client::wait;
+use crate::BrokerContext;
+use crate::client::wait_for_subscribers;
 use crate::cluster::Cluster;
 
 /// First and longest pause between two attempts.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
+const RECONNECT_DELAYS: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
 /// Messages that may wait to be sent.
-const QUEUE: usize = 4;
+const CHANNEL_CAPACITY: usize = 4;
 
 /// Takes messages from another broker, and reconnects whenever the connection ends.
-pub(super) async fn run(shared: Arc<Shared>, cluster: Arc<dyn Cluster>, node: u64) {
-    let mut pause = PAUSES.0;
+pub(super) async fn run(context: Arc<BrokerContext>, cluster: Arc<dyn Cluster>, node: u64) {
+    let mut pause = RECONNECT_DELAYS.0;
     loop {
         let mut has_begun = false;
-        let Err(why) = take(&shared, &*cluster, node, &mut has_begun).await;
+        let Err(why) = take(&context, &*cluster, node, &mut has_begun).await;
         tracing::debug!(node, %why, "the connection to another broker has ended");
         let is_doubtful = !has_begun && is_cut_off(&why);
-        shared.state().close_inlet(node, is_doubtful, Instant::now());
-        pause = if has_begun { PAUSES.0 } else { (pause * 2).min(PAUSES.1) };
+        context.state().close_inlet(node, is_doubtful, Instant::now());
+        pause = if has_begun { RECONNECT_DELAYS.0 } else { (pause * 2).min(RECONNECT_DELAYS.1) };
         sleep(pause).await;
     }
 }
@@ -58,15 +58,15 @@ fn is_cut_off(why: &Status) -> bool {
 }
 
 async fn take(
-    shared: &Arc<Shared>,
+    context: &Arc<BrokerContext>,
     cluster: &dyn Cluster,
     node: u64,
     has_begun: &mut bool,
 ) -> Result<Infallible, Status> {
     let caller = cluster.caller(node).ok_or_else(|| Status::unavailable("its address is not known"))?;
     let mut caller = caller.max_decoding_message_size(MESSAGE_BYTES);
-    let (first, wake) = shared.state().open_inlet(node);
-    let (wants, stream) = mpsc::channel(QUEUE);
+    let (first, wake) = context.state().open_inlet(node);
+    let (wants, stream) = mpsc::channel(CHANNEL_CAPACITY);
     let closed = |_| Status::unavailable("the connection is closed");
     wants.send(first).await.map_err(closed)?;
     let mut stream = caller.take(ReceiverStream::new(stream)).await?.into_inner();
@@ -76,16 +76,16 @@ async fn take(
             parcels = stream.message() => {
                 let parcels = parcels?.ok_or_else(|| Status::unavailable("the other broker has stopped"))?;
                 (*has_begun, has_more) = (true, parcels.more);
-                let pressed = {
-                    let mut state = shared.state();
-                    state.took(node, &parcels, Instant::now());
-                    state.take_pressed()
+                let congested = {
+                    let mut state = context.state();
+                    state.receive_parcels(node, &parcels, Instant::now());
+                    state.take_congested()
                 };
-                wait(shared, &pressed).await;
+                wait_for_subscribers(context, &congested).await;
             }
             () = wake.notified() => {}
         }
-        let want = shared.state().want(node);
+        let want = context.state().want(node);
         if let Some(want) = want {
             wants.send(want).await.map_err(closed)?;
         }

@@ -6,15 +6,15 @@ use std::time::Duration;
 use gossamer_proto::limits::{TOPIC_CLIENTS, TOPIC_SESSION_S};
 use tokio::time::Instant;
 
-use super::session::{Connection, Lacks, Place, Queued, Session};
+use super::session::{Connection, CopyLacks, Location, Queued, Session};
 use super::wills::Will;
-use super::{Handle, State};
+use super::{BrokerState, ConnectionHandle};
 use crate::account::Account;
 use crate::codec::packet::{Publish, Qos, reason};
 use crate::signal::Signal;
 
 /// A client that connects.
-pub(crate) struct Opening {
+pub(crate) struct OpenRequest {
     pub(crate) client: String,
     /// How often it has connected, as far as other brokers know.
     pub(crate) epoch: u64,
@@ -32,38 +32,38 @@ pub(crate) struct Opening {
 
 /// A client that was let in.
 #[derive(Clone, Copy)]
-pub(crate) struct Opened {
-    pub(crate) by: Handle,
+pub(crate) struct OpenedSession {
+    pub(crate) by: ConnectionHandle,
     /// Whether its former session goes on.
     pub(crate) is_present: bool,
     /// Counts how often the client has connected.
     pub(crate) epoch: u64,
 }
 
-impl State {
+impl BrokerState {
     /// Opens the session of a client. An error is the reason code of the refusal.
-    pub(crate) fn open(&mut self, opening: Opening, now: Instant) -> Result<Opened, u8> {
-        let known = self.clients.get(opening.client.as_str()).copied();
+    pub(crate) fn open(&mut self, request: OpenRequest, now: Instant) -> Result<OpenedSession, u8> {
+        let known = self.clients.get(request.client.as_str()).copied();
         // Otherwise the new session would later be taken for the one that has ended.
-        let mut epoch = opening.epoch.max(self.just_ended(&opening.client).unwrap_or_default());
+        let mut epoch = request.epoch.max(self.just_ended(&request.client).unwrap_or_default());
         if let Some(at) = known {
             epoch = self.session(at).map_or(epoch, |session| session.epoch.max(epoch));
-            self.resume(at, opening.is_clean, now);
+            self.resume(at, request.is_clean, now);
         }
         if self.connected_clients() >= TOPIC_CLIENTS {
             return Err(reason::QUOTA);
         }
-        if let Some(at) = self.clients.get(opening.client.as_str()).copied() {
-            self.own(at, now);
+        if let Some(at) = self.clients.get(request.client.as_str()).copied() {
+            self.promote_copy(at, now);
         }
-        let (at, is_present) = match self.clients.get(opening.client.as_str()) {
+        let (at, is_present) = match self.clients.get(request.client.as_str()) {
             Some(at) => (*at, true),
-            None => (self.add(Session::new(&opening.client))?, false),
+            None => (self.add(Session::new(&request.client))?, false),
         };
-        self.confine(at, &opening.account, now);
+        self.drop_forbidden(at, &request.account, now);
         self.connections += 1;
         let number = self.connections;
-        let Opening { account, window, signal, .. } = opening;
+        let OpenRequest { account, window, signal, .. } = request;
         let connection = Connection {
             number,
             account,
@@ -77,25 +77,25 @@ impl State {
         };
         let Some(session) = self.session(at) else { return Err(reason::UNSPECIFIED) };
         session.epoch = session.epoch.max(epoch) + 1;
-        session.expiry_s = opening.expiry_s.min(TOPIC_SESSION_S);
-        session.will = opening.will.map(|(publish, delay_s)| Will { publish, delay_s, due: None });
-        (session.until, session.heir_of) = (None, None);
+        session.expiry_s = request.expiry_s.min(TOPIC_SESSION_S);
+        session.will = request.will.map(|(publish, delay_s)| Will { publish, delay_s, due: None });
+        (session.until, session.inherited_from) = (None, None);
         // Its move to this broker was interrupted, and some messages may have stayed behind.
         session.lost += u64::from(std::mem::take(&mut session.is_arriving));
-        session.lacks = Lacks::All;
-        session.place = Place::Here(Box::new(connection));
+        session.lacks = CopyLacks::All;
+        session.location = Location::Here(Box::new(connection));
         let epoch = session.epoch;
         if !is_present {
             session.began = epoch;
         }
         self.recount(at);
         self.send_owed(at, now);
-        Ok(Opened { by: Handle { session: at, connection: number }, is_present, epoch })
+        Ok(OpenedSession { by: ConnectionHandle { session: at, connection: number }, is_present, epoch })
     }
 
     /// Removes subscriptions and messages that the client may no longer read: it may have lost rights while it was away. Messages from
     /// shared subscriptions go to other members of the groups.
-    fn confine(&mut self, at: u32, account: &Account, now: Instant) {
+    fn drop_forbidden(&mut self, at: u32, account: &Account, now: Instant) {
         let Some(session) = self.session(at) else { return };
         let denied = session.filters.keys().filter(|filter| !account.may_subscribe(filter));
         let denied: Vec<String> = denied.cloned().collect();
@@ -124,7 +124,13 @@ impl State {
     }
 
     /// A client has closed its connection, or lost it. It may say how long its session lasts.
-    pub(crate) fn leave(&mut self, by: Handle, has_said_so: bool, expiry_s: Option<u32>, now: Instant) {
+    pub(crate) fn leave(
+        &mut self,
+        by: ConnectionHandle,
+        has_said_so: bool,
+        expiry_s: Option<u32>,
+        now: Instant,
+    ) {
         let Some(session) = self.connected(by) else { return };
         if let Some(expiry_s) = expiry_s.filter(|_| session.lasts()) {
             session.expiry_s = expiry_s.min(TOPIC_SESSION_S);
@@ -132,11 +138,11 @@ impl State {
         if has_said_so {
             session.will = None;
         }
-        self.part(by.session, now);
+        self.detach_client(by.session, now);
     }
 
     /// Whether the session of a client goes on without a connection. Otherwise its last packet cannot change that.
-    pub(crate) fn lasts(&mut self, by: Handle) -> bool {
+    pub(crate) fn lasts(&mut self, by: ConnectionHandle) -> bool {
         self.connected(by).is_some_and(|session| session.lasts())
     }
 
@@ -144,7 +150,7 @@ impl State {
     pub(super) fn resume(&mut self, at: u32, is_clean: bool, now: Instant) -> bool {
         self.take_over(at, now);
         let Some(session) = self.session(at) else { return false };
-        if session.heir_of.is_some() {
+        if session.inherited_from.is_some() {
             // Its broker is gone, and it has come back in time.
             session.will = None;
         }
@@ -160,20 +166,20 @@ impl State {
         let Some(session) = self.session(at) else { return };
         if let Some(connection) = session.connection() {
             connection.signal.end(reason::TAKEN_OVER);
-            self.part(at, now);
+            self.detach_client(at, now);
         }
     }
 
     /// The client of a session has left.
-    fn part(&mut self, at: u32, now: Instant) {
+    fn detach_client(&mut self, at: u32, now: Instant) {
         let Some(session) = self.session(at) else { return };
-        session.place = Place::Away;
-        session.kept.clear();
-        session.lost = session.untold();
+        session.location = Location::Away;
+        session.retained.clear();
+        session.lost = session.unreported_losses();
         session.flight.iter_mut().for_each(|flight| (flight.is_sent, flight.lost) = (false, 0));
         session.until = Some(now + Duration::from_secs(session.expiry_s.into()));
         // The copy has to know whether there still is a will.
-        session.lacks = session.lacks.max(Lacks::Progress);
+        session.lacks = session.lacks.max(CopyLacks::Progress);
         let is_over = !session.lasts();
         if let Some(will) = &mut session.will {
             will.due = Some(now + Duration::from_secs(will.delay_s.into()));

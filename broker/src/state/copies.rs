@@ -7,21 +7,21 @@ use gossamer_proto::limits::{MESSAGE_BYTES, TOPIC_CLIENTS, TOPIC_SESSION_S};
 use gossamer_proto::v1;
 use tokio::time::Instant;
 
-use super::merge::mark_passed;
-use super::moves::{COPY, Changes};
-use super::session::{Flight, Lacks, Place, Session};
-use super::stored::{received, skipped};
-use super::{State, Ticket};
+use super::merge::mark_overtaken;
+use super::moves::{COPY_RETENTION, Changes};
+use super::session::{CopyLacks, InFlight, Location, Session};
+use super::stored::{last_id_after_move, received};
+use super::{AnswerTicket, BrokerState};
 
 /// How often a broker confirms each session to the broker that has its copy.
-pub(super) const REFRESH: Duration = Duration::from_secs(60);
+pub(super) const COPY_REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 /// Bytes of sessions that are copied at a time, unless it is a single session.
-const TOGETHER_BYTES: usize = MESSAGE_BYTES / 2;
+const MAX_BATCH_BYTES: usize = MESSAGE_BYTES / 2;
 
-impl State {
+impl BrokerState {
     /// Notes that copies lack something: everything, or only a sign that the sessions are still there. `of` names the broker that has the
     /// copies; `None` means all.
-    pub(super) fn copy_again(&mut self, of: Option<u64>, lacks: Lacks) {
+    pub(super) fn copy_again(&mut self, of: Option<u64>, lacks: CopyLacks) {
         for session in self.sessions.iter_mut().flatten().filter(|session| session.is_copied()) {
             if of.is_none() || session.keeper == of {
                 session.lacks = session.lacks.max(lacks);
@@ -32,13 +32,13 @@ impl State {
     /// This broker has received what it had missed, so the copies of its sessions are made again.
     pub(super) fn complete_copies(&mut self) {
         for session in self.sessions.iter_mut().flatten().filter(|session| session.is_partly_copied) {
-            session.lacks = Lacks::All;
+            session.lacks = CopyLacks::All;
         }
         self.copies_due.notify_one();
     }
 
     /// Lets an answer wait until the copy of a session has everything, if there is to be one.
-    pub(super) fn await_copy(&mut self, at: u32, ticket: Ticket) {
+    pub(super) fn await_copy(&mut self, at: u32, ticket: AnswerTicket) {
         let has_others = self.inlets.values().any(|inlet| inlet.is_heard);
         let Some(session) = self.session(at).filter(|session| has_others && session.lasts()) else { return };
         session.awaits_copy.push(ticket);
@@ -47,7 +47,7 @@ impl State {
     }
 
     /// What the copies of sessions lack, by the broker that has them.
-    pub(crate) fn copies(&mut self, now: Instant) -> BTreeMap<u64, v1::KeepSessions> {
+    pub(crate) fn pending_copies(&mut self, now: Instant) -> BTreeMap<u64, v1::KeepSessions> {
         let open = self.reachable();
         // Each broker has the copies of the one before it.
         let next = open.iter().find(|node| **node > self.node).or_else(|| open.first()).copied();
@@ -66,31 +66,31 @@ impl State {
             if session.keeper.is_none_or(|keeper| !open.contains(&keeper)) {
                 session.former.extend(session.keeper);
                 session.former.retain(|former| Some(*former) != next);
-                (session.keeper, session.lacks) = (next, Lacks::All);
+                (session.keeper, session.lacks) = (next, CopyLacks::All);
             }
             let (Some(keeper), lacks) = (session.keeper, session.lacks) else {
                 alone.append(&mut session.awaits_copy);
                 continue;
             };
-            if lacks == Lacks::Nothing {
+            if lacks == CopyLacks::Nothing {
                 continue;
             }
-            let own = if lacks == Lacks::All { session.stored_bytes() } else { 0 };
+            let own = if lacks == CopyLacks::All { session.stored_bytes() } else { 0 };
             // What goes together has to fit into one message. The largest session does so alone.
-            if !all.is_empty() && bytes + own > TOGETHER_BYTES {
+            if !all.is_empty() && bytes + own > MAX_BATCH_BYTES {
                 left.get_or_insert(at);
                 continue;
             }
             bytes += own;
-            session.lacks = Lacks::Nothing;
+            session.lacks = CopyLacks::Nothing;
             // A broker that has only taken the place of another one knows no more than its copy did.
-            session.version += u64::from(!session.is_second());
+            session.version += u64::from(!session.is_standby());
             let Some(stored) = self.stored(at, lacks, now) else { continue };
-            if let Some(session) = self.session(at).filter(|_| lacks == Lacks::All) {
+            if let Some(session) = self.session(at).filter(|_| lacks == CopyLacks::All) {
                 session.is_partly_copied = !stored.unheard.is_empty();
             }
             let keep = all.entry(keeper).or_insert_with(|| from.clone());
-            let list = if lacks == Lacks::All { &mut keep.sessions } else { &mut keep.progress };
+            let list = if lacks == CopyLacks::All { &mut keep.sessions } else { &mut keep.progress };
             list.push(stored);
         }
         self.first_copied = left.unwrap_or_default();
@@ -106,7 +106,7 @@ impl State {
     fn forget_ended(&mut self, now: Instant) {
         let inlets = &self.inlets;
         self.ended.retain(|keeper, ended| {
-            ended.retain(|(_, _, since)| *since + COPY > now);
+            ended.retain(|(_, _, since)| *since + COPY_RETENTION > now);
             // The latest ones matter most.
             ended.drain(..ended.len().saturating_sub(TOPIC_CLIENTS));
             inlets.contains_key(keeper) && !ended.is_empty()
@@ -114,7 +114,7 @@ impl State {
     }
 
     /// The copies at a broker have what they lacked, or it could not be reached. Sessions of which it has a later one end here.
-    pub(crate) fn copied(
+    pub(crate) fn finish_copying(
         &mut self,
         keeper: u64,
         kept: &v1::KeepSessions,
@@ -132,8 +132,8 @@ impl State {
         for stored in &kept.sessions {
             let Some(session) = self.of_client(&stored.client) else { continue };
             if outdated.is_none() {
-                session.lacks = Lacks::All;
-            } else if session.lacks == Lacks::All {
+                session.lacks = CopyLacks::All;
+            } else if session.lacks == CopyLacks::All {
                 // It has changed since, and later answers wait for that.
                 self.copies_due.notify_one();
                 continue;
@@ -143,7 +143,7 @@ impl State {
         }
         for stored in kept.progress.iter().filter(|_| outdated.is_none()) {
             let Some(session) = self.of_client(&stored.client) else { continue };
-            session.lacks = session.lacks.max(Lacks::Progress);
+            session.lacks = session.lacks.max(CopyLacks::Progress);
         }
         let outdated: BTreeSet<&String> = outdated.unwrap_or_default().iter().collect();
         let told = kept.sessions.iter().chain(&kept.progress);
@@ -173,7 +173,7 @@ impl State {
             // The other broker has started again, and this one has not reached it yet. The copies that are here already belong to the
             // former process, and those that come now do not. From now on, it has as long to answer as any other.
             (inlet.next, inlet.closed) = (keep.process, inlet.closed.map(|_| now));
-            self.own_all(keep.node, now);
+            self.promote_copies_of(keep.node, now);
         }
         let (mut outdated, mut changes) = (Vec::new(), Vec::new());
         for client in &keep.ended {
@@ -186,7 +186,7 @@ impl State {
             }
         }
         for stored in &keep.sessions {
-            if let Some(heard) = self.install(stored, Place::Copy(keep.node), now) {
+            if let Some(heard) = self.install(stored, Location::Copy(keep.node), now) {
                 changes.extend(heard);
                 continue;
             }
@@ -208,7 +208,7 @@ impl State {
     fn progress(&mut self, node: u64, progress: &v1::StoredSession, now: Instant) -> bool {
         let Some(at) = self.clients.get(progress.client.as_str()).copied() else { return true };
         let Some(session) = self.session(at) else { return true };
-        if !matches!(session.place, Place::Copy(owner) if owner == node) {
+        if !matches!(session.location, Location::Copy(owner) if owner == node) {
             return session.epoch <= progress.epoch || session.is_arriving;
         }
         for v1::StoredProgress { source, number } in &progress.done {
@@ -217,11 +217,11 @@ impl State {
                 *known = (*known).max(*number);
             }
         }
-        (session.lost, session.until) = (progress.lost, Some(now + COPY));
+        (session.lost, session.until) = (progress.lost, Some(now + COPY_RETENTION));
         session.version = session.version.max(progress.version);
         // A client may change it when it leaves.
         session.expiry_s = progress.expiry_s.min(TOPIC_SESSION_S);
-        (session.last_id, session.received) = (skipped(progress), received(progress));
+        (session.last_id, session.received) = (last_id_after_move(progress), received(progress));
         if progress.caught_up {
             session.missing.clear();
         }
@@ -233,22 +233,24 @@ impl State {
         }
         // Messages that were sent return to the queue, so that `merge` removes those that the client has acknowledged.
         let sent = std::mem::take(&mut session.flight);
-        let (sent, released): (VecDeque<Flight>, VecDeque<Flight>) =
+        let (sent, released): (VecDeque<InFlight>, VecDeque<InFlight>) =
             sent.into_iter().partition(|flight| flight.queued.is_some());
         session.flight = released;
         let sent = sent.into_iter().rev().filter_map(|flight| flight.queued);
         sent.for_each(|queued| session.queue.push_front(queued));
-        mark_passed(session.queue.iter_mut(), &session.done);
+        mark_overtaken(session.queue.iter_mut(), &session.done);
         self.merge(at, Vec::new());
         true
     }
 
     /// All persistent sessions, if no other broker can have copies of them. A broker that stops saves them.
-    pub(crate) fn only_here(&mut self, now: Instant) -> Vec<v1::StoredSession> {
+    pub(crate) fn sessions_to_save(&mut self, now: Instant) -> Vec<v1::StoredSession> {
         if !self.reachable().is_empty() {
             return Vec::new();
         }
         let all = 0..self.sessions.len() as u32;
-        all.filter_map(|at| self.stored(at, Lacks::All, now)).filter(|stored| stored.expiry_s > 0).collect()
+        all.filter_map(|at| self.stored(at, CopyLacks::All, now))
+            .filter(|stored| stored.expiry_s > 0)
+            .collect()
     }
 }

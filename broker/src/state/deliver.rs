@@ -6,33 +6,33 @@ use std::time::Duration;
 use gossamer_proto::limits::{TOPIC_FLIGHT, TOPIC_QUEUE, TOPIC_QUEUE_BYTES};
 use tokio::time::Instant;
 
-use super::route::CROWDED;
-use super::session::{Connection, Flight, Lacks, Queued, Session};
-use super::{Handle, State};
+use super::route::CROWDED_DIVISOR;
+use super::session::{Connection, CopyLacks, InFlight, Queued, Session};
+use super::{BrokerState, ConnectionHandle};
 use crate::codec::packet::{Ack, Packet, Qos, Step, reason};
 use crate::message::Message;
 
 /// Bytes of messages that are sent to a client at a time.
-const TOGETHER_BYTES: usize = 64 << 10;
+const MAX_BATCH_BYTES: usize = 64 << 10;
 /// Messages that are sent to a client at a time.
-const TOGETHER: usize = 512;
+const MAX_BATCH_MESSAGES: usize = 512;
 /// Bytes of messages that a client may leave unacknowledged, unless it is a single message.
-const FLIGHT_BYTES: usize = TOPIC_QUEUE_BYTES / 2;
+const MAX_IN_FLIGHT_BYTES: usize = TOPIC_QUEUE_BYTES / 2;
 /// A client that has read or acknowledged nothing for this long holds up no publisher. On a busy machine, one that is well may not run for
 /// a while.
-pub(crate) const STUCK: Duration = Duration::from_millis(100);
+pub(crate) const CLIENT_STALL_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// What is to be sent to a client now. The answers come first.
 #[derive(Default)]
 pub(crate) struct Outgoing {
     pub(crate) replies: Vec<Packet>,
-    pub(crate) messages: Vec<Sending>,
+    pub(crate) messages: Vec<OutgoingMessage>,
     /// Whether to ask again at once. Otherwise the signal of the connection tells when there is more.
     pub(crate) has_more: bool,
 }
 
 /// A message that is to be sent.
-pub(crate) struct Sending {
+pub(crate) struct OutgoingMessage {
     pub(crate) message: Arc<Message>,
     pub(crate) qos: Qos,
     pub(crate) retain: bool,
@@ -50,28 +50,29 @@ pub(crate) struct Sending {
 
 fn is_long(session: &Session, is_crowded: bool) -> bool {
     // If all queues together are long, publishers wait earlier, before this client loses messages.
-    let part = if is_crowded { 4 * CROWDED } else { 4 };
+    let part = if is_crowded { 4 * CROWDED_DIVISOR } else { 4 };
     session.queue.len() > TOPIC_QUEUE / part || session.bytes > TOPIC_QUEUE_BYTES / part
 }
 
 /// Whether publishers should wait for this client: its queue is long, but it keeps taking messages.
-pub(super) fn is_pressed(session: &Session, is_crowded: bool, now: Instant) -> bool {
+pub(super) fn is_congested(session: &Session, is_crowded: bool, now: Instant) -> bool {
     // While the broker is busy, a client with nothing to acknowledge may have to wait long for its turn. That does not make it stuck.
-    let answers = |connection: &Connection| session.flight.is_empty() || now < connection.moved + STUCK;
+    let answers =
+        |connection: &Connection| session.flight.is_empty() || now < connection.moved + CLIENT_STALL_TIMEOUT;
     is_long(session, is_crowded)
         && session.connection().is_some_and(|connection| !connection.is_stuck && answers(connection))
 }
 
 impl Queued {
-    fn sending(self, id: u16, is_again: bool, lost: u64) -> Sending {
+    fn to_outgoing(self, id: u16, is_again: bool, lost: u64) -> OutgoingMessage {
         let Queued { message, qos, retain, ids, shared, .. } = self;
-        Sending { message, qos, retain, ids, id, is_again, lost, is_shared: shared.is_some() }
+        OutgoingMessage { message, qos, retain, ids, id, is_again, lost, is_shared: shared.is_some() }
     }
 }
 
-impl State {
+impl BrokerState {
     /// Takes what can be sent to a client now. Returns false if the connection is not the client's present one any more.
-    pub(crate) fn take(&mut self, by: Handle, now: Instant, into: &mut Outgoing) -> bool {
+    pub(crate) fn take(&mut self, by: ConnectionHandle, now: Instant, into: &mut Outgoing) -> bool {
         let is_crowded = self.is_crowded();
         let Some(session) = self.connected(by) else { return false };
         let was_long = is_long(session, is_crowded);
@@ -83,7 +84,7 @@ impl State {
         // A client that has come back may take fewer at a time than before.
         let mut sent = session.flight.iter().filter(|flight| flight.is_sent).count();
         for flight in session.flight.iter_mut().filter(|flight| !flight.is_sent) {
-            if bytes >= TOGETHER_BYTES || flight.queued.is_some() && sent >= window {
+            if bytes >= MAX_BATCH_BYTES || flight.queued.is_some() && sent >= window {
                 break;
             }
             (flight.is_sent, sent) = (true, sent + 1);
@@ -92,16 +93,17 @@ impl State {
                 continue;
             };
             bytes += queued.message.sent_bytes();
-            into.messages.push(queued.clone().sending(flight.id, true, 0));
+            into.messages.push(queued.clone().to_outgoing(flight.id, true, 0));
         }
         // Only counted if there may be too many. Otherwise, all that waits may be in flight, too.
-        let may_be_long = session.bytes > FLIGHT_BYTES || !session.kept.is_empty();
+        let may_be_long = session.bytes > MAX_IN_FLIGHT_BYTES || !session.retained.is_empty();
         let mut flight_bytes = if may_be_long { session.flight_bytes() } else { 0 };
-        while bytes < TOGETHER_BYTES && into.messages.len() < TOGETHER {
-            let is_kept = !session.kept.is_empty();
-            let queue = if is_kept { &mut session.kept } else { &mut session.queue };
+        while bytes < MAX_BATCH_BYTES && into.messages.len() < MAX_BATCH_MESSAGES {
+            let is_retained = !session.retained.is_empty();
+            let queue = if is_retained { &mut session.retained } else { &mut session.queue };
             let is_free = |next: &Queued| {
-                let has_room = flight_bytes == 0 || flight_bytes + next.message.bytes() <= FLIGHT_BYTES;
+                let has_room =
+                    flight_bytes == 0 || flight_bytes + next.message.bytes() <= MAX_IN_FLIGHT_BYTES;
                 has_room && session.flight.len() < window
             };
             if queue.front().is_some_and(|next| next.qos > Qos::Most && !is_free(next)) {
@@ -112,9 +114,9 @@ impl State {
             let is_sent = !next.message.has_expired(now);
             // Kept messages count only while they are in flight.
             if is_sent && next.qos > Qos::Most {
-                added += if is_kept { length } else { 0 };
+                added += if is_retained { length } else { 0 };
             } else {
-                freed += if is_kept { 0 } else { length };
+                freed += if is_retained { 0 } else { length };
             }
             if !is_sent {
                 continue;
@@ -124,16 +126,16 @@ impl State {
             let lost = std::mem::take(&mut session.lost);
             if id > 0 {
                 flight_bytes += length;
-                session.flight.push_back(Flight { id, queued: Some(next.clone()), is_sent: true, lost });
+                session.flight.push_back(InFlight { id, queued: Some(next.clone()), is_sent: true, lost });
             }
-            into.messages.push(next.sending(id, false, lost));
+            into.messages.push(next.to_outgoing(id, false, lost));
         }
         session.bytes = session.bytes + added - freed;
-        if session.kept.is_empty() && !session.owed.is_empty() {
+        if session.retained.is_empty() && !session.owed.is_empty() {
             session.owed.clear();
-            session.lacks = session.lacks.max(Lacks::Progress);
+            session.lacks = session.lacks.max(CopyLacks::Progress);
         }
-        let is_full = bytes >= TOGETHER_BYTES || into.messages.len() >= TOGETHER;
+        let is_full = bytes >= MAX_BATCH_BYTES || into.messages.len() >= MAX_BATCH_MESSAGES;
         into.has_more = is_full && session.has_waiting();
         if !into.messages.is_empty()
             && let Some(connection) = session.connection_mut()
@@ -141,7 +143,7 @@ impl State {
             connection.moved = now;
         }
         if was_long && !is_long(session, is_crowded) {
-            self.eased.notify_waiters();
+            self.congestion_eased.notify_waiters();
         }
         self.queued = self.queued + added - freed;
         self.counts.delivered += into.messages.len() as u64;
@@ -150,7 +152,7 @@ impl State {
 
     /// The first of these messages is too large for its client. The standard has the broker go on as if the client had got it. With the
     /// next message, the client is told how many were missing before this one.
-    pub(crate) fn leave_out(&mut self, by: Handle, messages: &mut [Sending]) {
+    pub(crate) fn leave_out(&mut self, by: ConnectionHandle, messages: &mut [OutgoingMessage]) {
         let [large, rest @ ..] = messages else { return };
         let Some(session) = self.connected(by) else { return };
         match rest.first_mut() {
@@ -166,8 +168,8 @@ impl State {
         self.acknowledge(by, Step::Acknowledged, &Ack::new(large.id, 0));
     }
 
-    /// A client has not read for [`STUCK`] what was sent to it. Publishers do not wait for it until it takes something again.
-    pub(crate) fn mark_stuck(&mut self, by: Handle) {
+    /// Marks a client that has not read anything for [`CLIENT_STALL_TIMEOUT`]. Publishers do not wait for it until it reads again.
+    pub(crate) fn mark_stuck(&mut self, by: ConnectionHandle) {
         if let Some(connection) = self.connection(by) {
             connection.is_stuck = true;
             // Its task takes again as soon as the client has read this, even if nothing has come meanwhile.
@@ -176,11 +178,11 @@ impl State {
     }
 
     /// Takes a client's answer to a message: PUBACK, PUBREC or PUBCOMP.
-    pub(crate) fn acknowledge(&mut self, by: Handle, step: Step, ack: &Ack) {
+    pub(crate) fn acknowledge(&mut self, by: ConnectionHandle, step: Step, ack: &Ack) {
         let Some(session) = self.connected(by) else { return };
         // If a client refuses a message, no further packets about it follow.
         let is_complete = step != Step::Received || ack.reason >= 0x80;
-        let (is_known, freed) = session.is_done(ack.id, is_complete);
+        let (is_known, freed) = session.mark_acknowledged(ack.id, is_complete);
         // There may be room now for what waits.
         if session.has_waiting()
             && let Some(connection) = session.connection()

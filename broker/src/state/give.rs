@@ -8,27 +8,27 @@ use gossamer_proto::v1;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::State;
+use super::BrokerState;
 use super::links::{Outlet, Replaced};
-use super::shared::{Taker, To};
+use super::shared::{Recipient, Subscriber};
 use crate::codec::packet::{Qos, Wish};
 use crate::topic::is_filter;
 
 /// Bytes of messages that another broker gets at a time.
-const TOGETHER_BYTES: usize = 256 << 10;
+const MAX_BATCH_BYTES: usize = 256 << 10;
 /// Publishers do not wait for a broker that has taken nothing for this long.
-const STUCK: Duration = Duration::from_millis(50);
+const BROKER_STALL_TIMEOUT: Duration = Duration::from_millis(50);
 /// How long messages are kept for a broker that is away. Then they are only counted.
-const AWAY: Duration = Duration::from_secs(60);
+const QUEUE_RETENTION: Duration = Duration::from_secs(60);
 /// After this time, a broker that is away is forgotten.
-const GONE: Duration = Duration::from_secs(3600);
+const OUTLET_RETENTION: Duration = Duration::from_secs(3600);
 
 /// Whether publishers should wait for another broker: its queue is long, but it keeps taking messages.
-pub(super) fn is_pressed(outlet: &Outlet, now: Instant) -> bool {
-    outlet.is_full() && outlet.stream.is_some() && now < outlet.moved + STUCK
+pub(super) fn is_congested(outlet: &Outlet, now: Instant) -> bool {
+    outlet.is_full() && outlet.stream.is_some() && now < outlet.moved + BROKER_STALL_TIMEOUT
 }
 
-impl State {
+impl BrokerState {
     /// Another broker begins to take messages, or goes on after an interruption. Returns the number of the connection, and what wakes the
     /// task that serves it.
     pub(crate) fn open_outlet(&mut self, want: &v1::Want, now: Instant) -> (u64, Arc<Notify>) {
@@ -62,19 +62,19 @@ impl State {
         for filter in unwanted {
             self.change_wish(node, &filter, 0);
         }
-        self.wanted(node, want);
+        self.receive_want(node, want);
         (stream, wake)
     }
 
     /// Another broker changes its subscriptions, and confirms what it has received.
-    pub(crate) fn wanted(&mut self, node: u64, want: &v1::Want) {
+    pub(crate) fn receive_want(&mut self, node: u64, want: &v1::Want) {
         for change in &want.changes {
             self.change_wish(node, &change.filter, change.takers);
         }
         let Some(outlet) = self.outlets.get_mut(&node) else { return };
         outlet.heard = want.number;
         if want.kept {
-            outlet.kept_after = Some("".into());
+            outlet.retained_after = Some("".into());
         }
         let confirmed = if want.of == self.process { outlet.confirm(want.received) } else { Vec::new() };
         if outlet.has_news() {
@@ -83,18 +83,18 @@ impl State {
         self.settle_all(confirmed);
     }
 
-    fn change_wish(&mut self, node: u64, filter: &str, takers: u32) {
+    fn change_wish(&mut self, node: u64, filter: &str, subscribers: u32) {
         let Some(outlet) = self.outlets.get_mut(&node) else { return };
-        if takers == 0 {
+        if subscribers == 0 {
             outlet.filters.remove(filter);
-            return self.remove_taker(filter, To::Node(node));
+            return self.remove_subscriber(filter, Recipient::Node(node));
         }
         if !is_filter(filter) {
             return;
         }
         outlet.filters.insert(filter.to_owned());
         let wish = Wish { qos: Qos::Exactly, ..Wish::default() };
-        self.add_taker(filter, Taker { to: To::Node(node), wish, id: 0 }, takers - 1);
+        self.add_subscriber(filter, Subscriber { to: Recipient::Node(node), wish, id: 0 }, subscribers - 1);
     }
 
     /// The next messages for another broker; `None` if there are none.
@@ -119,7 +119,7 @@ impl State {
         (outlet.told, outlet.moved) = (outlet.heard, now);
         let mut bytes = 0;
         for parcel in outlet.queue.range(outlet.sent..) {
-            if bytes >= TOGETHER_BYTES {
+            if bytes >= MAX_BATCH_BYTES {
                 break;
             }
             bytes += parcel.message.bytes();
@@ -129,11 +129,11 @@ impl State {
         }
         outlet.sent += parcels.messages.len();
         parcels.more = outlet.sent < outlet.queue.len();
-        if let Some(after) = outlet.kept_after.take() {
+        if let Some(after) = outlet.retained_after.take() {
             let mut last = after.clone();
             parcels.kept_all = true;
-            for message in self.kept.after(&after, false) {
-                if bytes >= TOGETHER_BYTES {
+            for message in self.retained.after(&after, false) {
+                if bytes >= MAX_BATCH_BYTES {
                     parcels.kept_all = false;
                     break;
                 }
@@ -141,7 +141,7 @@ impl State {
                 parcels.kept.push(message.to_wire(now));
                 last = message.topic.clone();
             }
-            outlet.kept_after = Some(last).filter(|_| !parcels.kept_all);
+            outlet.retained_after = Some(last).filter(|_| !parcels.kept_all);
         }
         Ok(Some(parcels))
     }
@@ -162,9 +162,9 @@ impl State {
     pub(super) fn sweep_outlets(&mut self, now: Instant) {
         let mut gone = Vec::new();
         for (node, outlet) in self.outlets.iter_mut().filter(|(_, outlet)| outlet.stream.is_none()) {
-            if outlet.moved + GONE < now {
+            if outlet.moved + OUTLET_RETENTION < now {
                 gone.push(*node);
-            } else if outlet.moved + AWAY < now {
+            } else if outlet.moved + QUEUE_RETENTION < now {
                 outlet.forget();
             }
         }
@@ -174,7 +174,7 @@ impl State {
     fn forget_outlet(&mut self, node: u64) {
         let Some(mut outlet) = self.outlets.remove(&node) else { return };
         for filter in &outlet.filters {
-            self.remove_taker(filter, To::Node(node));
+            self.remove_subscriber(filter, Recipient::Node(node));
         }
         self.settle_all(outlet.awaited.give_up_at_once());
     }

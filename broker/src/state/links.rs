@@ -10,7 +10,7 @@ use gossamer_proto::limits::{TOPIC_GIVE_UP, TOPIC_LINK_BYTES};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::Ticket;
+use super::AnswerTicket;
 use crate::message::Message;
 
 /// A message for another broker.
@@ -23,8 +23,8 @@ pub(super) struct Parcel {
 
 /// Answers that wait for another broker to confirm something, with its number, the oldest first.
 #[derive(Default)]
-pub(super) struct Awaited {
-    tickets: VecDeque<(u64, Ticket, Instant)>,
+pub(super) struct PendingAnswers {
+    tickets: VecDeque<(u64, AnswerTicket, Instant)>,
     confirmed: u64,
     /// Whether the other broker has been silent for so long that answers no longer wait for it.
     is_given_up: bool,
@@ -34,14 +34,14 @@ pub(super) struct Awaited {
 #[derive(Debug)]
 pub(crate) struct Replaced;
 
-impl Awaited {
+impl PendingAnswers {
     /// Whether this number need not be waited for.
     pub(super) fn is_confirmed(&self, number: u64) -> bool {
         self.is_given_up || number <= self.confirmed
     }
 
     /// Adds an answer. Returns false if it need not wait.
-    pub(super) fn add(&mut self, number: u64, ticket: Ticket, now: Instant) -> bool {
+    pub(super) fn add(&mut self, number: u64, ticket: AnswerTicket, now: Instant) -> bool {
         let waits = !self.is_confirmed(number);
         if waits {
             self.tickets.push_back((number, ticket, now));
@@ -50,14 +50,14 @@ impl Awaited {
     }
 
     /// Notes that everything up to this number is confirmed. Returns the answers that waited for it.
-    pub(super) fn confirm(&mut self, number: u64) -> Vec<Ticket> {
+    pub(super) fn confirm(&mut self, number: u64) -> Vec<AnswerTicket> {
         (self.is_given_up, self.confirmed) = (false, number.max(self.confirmed));
         let confirmed = self.tickets.iter().take_while(|(waits, _, _)| *waits <= number).count();
         self.tickets.drain(..confirmed).map(|(_, ticket, _)| ticket).collect()
     }
 
     /// Returns all answers if the first one has waited for too long.
-    pub(super) fn give_up(&mut self, now: Instant) -> Vec<Ticket> {
+    pub(super) fn give_up(&mut self, now: Instant) -> Vec<AnswerTicket> {
         match self.tickets.front() {
             Some((_, _, since)) if *since + TOPIC_GIVE_UP <= now => self.give_up_at_once(),
             _ => Vec::new(),
@@ -65,7 +65,7 @@ impl Awaited {
     }
 
     /// Returns all answers, and waits for none until the other broker confirms something.
-    pub(super) fn give_up_at_once(&mut self) -> Vec<Ticket> {
+    pub(super) fn give_up_at_once(&mut self) -> Vec<AnswerTicket> {
         self.is_given_up = true;
         self.tickets.drain(..).map(|(_, ticket, _)| ticket).collect()
     }
@@ -83,7 +83,7 @@ pub(super) struct Outlet {
     pub(super) first: u64,
     /// How many of `queue` were sent on this connection.
     pub(super) sent: usize,
-    pub(super) awaited: Awaited,
+    pub(super) awaited: PendingAnswers,
     /// Number of the last change of its filters that has arrived.
     pub(super) heard: u64,
     /// Number of the last change that was confirmed to it.
@@ -91,7 +91,7 @@ pub(super) struct Outlet {
     /// Number of the connection; `None` while there is none.
     pub(super) stream: Option<u64>,
     /// Retained messages of topics after this one are still to be sent.
-    pub(super) kept_after: Option<Box<str>>,
+    pub(super) retained_after: Option<Box<str>>,
     pub(super) is_new: bool,
     /// When it last took something, or lost its connection.
     pub(super) moved: Instant,
@@ -107,11 +107,11 @@ impl Outlet {
             bytes: 0,
             first: 1,
             sent: 0,
-            awaited: Awaited::default(),
+            awaited: PendingAnswers::default(),
             heard: 0,
             told: 0,
             stream: None,
-            kept_after: None,
+            retained_after: None,
             is_new: true,
             moved: now,
             wake: Arc::default(),
@@ -135,7 +135,7 @@ impl Outlet {
     }
 
     /// Forgets what the other broker has.
-    pub(super) fn confirm(&mut self, received: u64) -> Vec<Ticket> {
+    pub(super) fn confirm(&mut self, received: u64) -> Vec<AnswerTicket> {
         while self.first <= received && !self.queue.is_empty() {
             self.pop();
         }
@@ -152,7 +152,7 @@ impl Outlet {
     /// Whether there is something to send on this connection.
     pub(super) fn has_news(&self) -> bool {
         let has_messages = self.sent < self.queue.len();
-        has_messages || self.is_new || self.heard > self.told || self.kept_after.is_some()
+        has_messages || self.is_new || self.heard > self.told || self.retained_after.is_some()
     }
 
     /// Whether so much waits for the other broker that publishers should wait, too.
@@ -195,16 +195,16 @@ pub(super) struct Inlet {
     pub(super) changes: BTreeMap<String, u32>,
     /// Number of the last change.
     pub(super) number: u64,
-    pub(super) awaited: Awaited,
+    pub(super) awaited: PendingAnswers,
     /// Whether to ask the other broker for all retained messages.
-    pub(super) wants_kept: bool,
+    pub(super) wants_retained: bool,
     pub(super) wake: Arc<Notify>,
 }
 
 impl Inlet {
     pub(super) fn new() -> Self {
         // Answers do not wait for a broker that has never answered: the machine may have an older program.
-        let awaited = Awaited { is_given_up: true, ..Awaited::default() };
+        let awaited = PendingAnswers { is_given_up: true, ..PendingAnswers::default() };
         Inlet {
             process: 0,
             next: 0,
@@ -219,19 +219,19 @@ impl Inlet {
             changes: BTreeMap::new(),
             number: 0,
             awaited,
-            wants_kept: false,
+            wants_retained: false,
             wake: Arc::default(),
         }
     }
 
     /// Notes that this broker has so many subscribers for a filter now. Returns the number of this change.
-    pub(super) fn want(&mut self, filter: &str, takers: u32) -> u64 {
+    pub(super) fn want(&mut self, filter: &str, subscribers: u32) -> u64 {
         self.number += 1;
         if self.is_open {
-            self.changes.insert(filter.to_owned(), takers);
+            self.changes.insert(filter.to_owned(), subscribers);
             self.wake.notify_one();
         }
-        self.has_missed |= !self.is_heard && takers > 0;
+        self.has_missed |= !self.is_heard && subscribers > 0;
         self.number
     }
 }

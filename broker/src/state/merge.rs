@@ -6,18 +6,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::State;
+use super::BrokerState;
 use super::session::{Queued, Session};
 use crate::topic::shared;
 use crate::topic::tree::Tree;
 
-impl State {
+impl BrokerState {
     /// Adds messages to those that wait for a client, each once, and in the order of their publishers.
     pub(super) fn merge(&mut self, at: u32, earlier: Vec<Queued>) {
         let Some(session) = self.session(at) else { return };
         let name = |queued: &Queued| (queued.message.source, queued.message.number);
         let in_flight = session.flight.iter().filter_map(|flight| flight.queued.as_ref());
-        let mut known: BTreeSet<(u64, u64)> = in_flight.filter(|queued| !queued.is_kept).map(name).collect();
+        let mut known: BTreeSet<(u64, u64)> =
+            in_flight.filter(|queued| !queued.is_retained).map(name).collect();
         // Messages that other brokers send once more must not be queued again.
         for queued in &earlier {
             let seen = session.seen.entry(queued.message.source).or_default();
@@ -33,10 +34,10 @@ impl State {
         let mut merged: Vec<Queued> = earlier.into_iter().chain(later).collect();
         // The session itself knows better than its copy whether a message is still to come.
         let expected: BTreeSet<(u64, u64)> =
-            merged.iter().filter(|queued| !queued.is_passed).map(name).collect();
+            merged.iter().filter(|queued| !queued.is_overtaken).map(name).collect();
         // A copy does not hear which retained messages the client has acknowledged, and later it may have newer ones.
-        merged.retain(|queued| !queued.is_kept && !is_done(queued) && known.insert(name(queued)));
-        merged.iter_mut().for_each(|queued| queued.is_passed &= !expected.contains(&name(queued)));
+        merged.retain(|queued| !queued.is_retained && !is_done(queued) && known.insert(name(queued)));
+        merged.iter_mut().for_each(|queued| queued.is_overtaken &= !expected.contains(&name(queued)));
         if !is_sorted {
             merged = in_order(merged);
         }
@@ -47,12 +48,12 @@ impl State {
     }
 
     /// Leaves out messages that would come too late, and has the client told that they are missing.
-    pub(super) fn drop_passed(&mut self, at: u32) {
+    pub(super) fn drop_overtaken(&mut self, at: u32) {
         let Some(session) = self.session(at) else { return };
         let (before, mut freed) = (session.queue.len(), 0);
         session.queue.retain(|queued| {
-            freed += if queued.is_passed { queued.message.bytes() } else { 0 };
-            !queued.is_passed
+            freed += if queued.is_overtaken { queued.message.bytes() } else { 0 };
+            !queued.is_overtaken
         });
         let dropped = (before - session.queue.len()) as u64;
         // A damaged file may say any number.
@@ -71,7 +72,7 @@ impl Session {
         }
         let mut wanted = Tree::default();
         for filter in self.filters.keys() {
-            wanted.takers(shared(filter).map_or(filter.as_str(), |(_, topics)| topics)).push(());
+            wanted.subscribers(shared(filter).map_or(filter.as_str(), |(_, topics)| topics)).push(());
         }
         queue.retain(|queued| {
             let mut is_wanted = false;
@@ -82,15 +83,15 @@ impl Session {
 }
 
 /// Marks the messages of a copy that arrived there before others that the client has acknowledged.
-pub(super) fn mark_passed<'a>(
+pub(super) fn mark_overtaken<'a>(
     queue: impl DoubleEndedIterator<Item = &'a mut Queued>,
     done: &BTreeMap<u64, u64>,
 ) {
     let mut is_behind = false;
-    for queued in queue.rev().filter(|queued| !queued.is_kept) {
+    for queued in queue.rev().filter(|queued| !queued.is_retained) {
         let message = &queued.message;
         is_behind |= done.get(&message.source).is_some_and(|at| message.number <= *at);
-        queued.is_passed |= is_behind;
+        queued.is_overtaken |= is_behind;
     }
 }
 

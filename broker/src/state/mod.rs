@@ -7,7 +7,7 @@
 //! - `session`: the session of a client; `connect`: clients that connect and disconnect
 //! - `route`: passes messages on to subscribers; `subscribe`: subscriptions; `shared`: those that share messages
 //! - `deliver`: what is sent to a client, and what it acknowledges
-//! - `kept`: messages for later subscribers
+//! - `retained`: messages that are retained for later subscribers
 //! - `links`: what is on its way between two brokers; `give`, `take`: the two sides of that
 //! - `moves`: sessions that follow their client; `copies`: those at a second broker
 //! - `stored`: the form in which brokers exchange sessions; `merge`: one queue of what several brokers have
@@ -47,21 +47,21 @@ use gossamer_proto::v1;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-pub(crate) use connect::Opening;
-pub(crate) use deliver::{Outgoing, STUCK, Sending};
+pub(crate) use connect::OpenRequest;
+pub(crate) use deliver::{CLIENT_STALL_TIMEOUT, Outgoing, OutgoingMessage};
 pub(crate) use moves::rank;
 
 use self::links::{Inlet, Outlet};
-use self::retained::Kept;
-use self::session::{Connection, Lacks, Session};
-use self::shared::{Group, Taker};
+use self::retained::RetainedMessages;
+use self::session::{Connection, CopyLacks, Session};
+use self::shared::{Group, Subscriber};
 use crate::codec::packet::{Packet, Step, reason};
 use crate::message::Message;
 use crate::topic::tree::Tree;
 
 /// See the module.
 #[derive(Default)]
-pub(crate) struct State {
+pub(crate) struct BrokerState {
     /// Drawn when the broker starts.
     process: u64,
     /// The node on this machine; 0 until it is known.
@@ -74,18 +74,18 @@ pub(crate) struct State {
     sessions: Vec<Option<Session>>,
     free: Vec<u32>,
     clients: HashMap<Arc<str>, u32>,
-    tree: Tree<Taker>,
+    tree: Tree<Subscriber>,
     groups: BTreeMap<u32, Group>,
     shared: HashMap<Arc<str>, u32>,
     /// The filters to which sessions of this broker subscribe, with the number of these sessions.
     wanted: BTreeMap<String, u32>,
     /// Length of these filters together.
     wanted_bytes: usize,
-    kept: Kept,
+    retained: RetainedMessages,
     /// When the broker became part of a cluster.
     joined: Option<Instant>,
     /// Whether another broker has sent all its retained messages.
-    has_kept: bool,
+    has_all_retained: bool,
     outlets: BTreeMap<u64, Outlet>,
     inlets: BTreeMap<u64, Inlet>,
     /// Sessions that have ended, by the broker that has a copy and has not confirmed the end. Each has the client, the epoch, and the time
@@ -106,12 +106,12 @@ pub(crate) struct State {
     /// Bytes of the messages that wait for clients.
     queued: usize,
     /// The clients and brokers whose queues have become long since this was last taken.
-    pressed: Pressed,
+    congested: CongestedQueues,
     /// Tells publishers that wait when the queue of a client is no longer long.
-    pub(crate) eased: Arc<Notify>,
+    pub(crate) congestion_eased: Arc<Notify>,
     counts: Counts,
     /// Reused for each message, so that it is allocated only once.
-    hits: Vec<Taker>,
+    hits: Vec<Subscriber>,
 }
 
 /// What has happened since the start.
@@ -131,34 +131,34 @@ pub struct Counts {
 
 /// A connection of a client. It is no longer valid once the client has another one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Handle {
+pub(crate) struct ConnectionHandle {
     session: u32,
     connection: u64,
 }
 
 /// An answer that a client waits for.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Ticket {
-    by: Handle,
+pub(crate) struct AnswerTicket {
+    by: ConnectionHandle,
     answer: u64,
 }
 
 /// Clients and brokers whose queues are long, although they take messages all the time.
 #[derive(Debug, Default)]
-pub(crate) struct Pressed {
+pub(crate) struct CongestedQueues {
     sessions: Vec<u32>,
     nodes: Vec<u64>,
 }
 
-impl Pressed {
+impl CongestedQueues {
     pub(crate) fn is_empty(&self) -> bool {
         self.sessions.is_empty() && self.nodes.is_empty()
     }
 }
 
-impl State {
+impl BrokerState {
     pub(crate) fn new(process: u64) -> Self {
-        State { process, ..State::default() }
+        BrokerState { process, ..BrokerState::default() }
     }
 
     pub(crate) fn counts(&self) -> Counts {
@@ -167,22 +167,22 @@ impl State {
     }
 
     /// The retained messages, if they have changed since the last call, or `in_any_case`.
-    pub(crate) fn changed_kept(&mut self, in_any_case: bool) -> Option<Vec<Arc<Message>>> {
-        let is_changed = std::mem::take(&mut self.kept.is_changed);
-        (is_changed || in_any_case).then(|| self.kept.after("", true).cloned().collect())
+    pub(crate) fn changed_retained(&mut self, in_any_case: bool) -> Option<Vec<Arc<Message>>> {
+        let is_changed = std::mem::take(&mut self.retained.is_changed);
+        (is_changed || in_any_case).then(|| self.retained.after("", true).cloned().collect())
     }
 
     /// The messages that are kept could not be saved.
     pub(crate) fn save_again(&mut self) {
-        self.kept.is_changed = true;
+        self.retained.is_changed = true;
     }
 
     /// Keeps messages that were saved. With `is_outdated`, they are soon saved again.
-    pub(crate) fn restore_kept(&mut self, saved: &[v1::TopicMessage], is_outdated: bool, now: Instant) {
+    pub(crate) fn restore_retained(&mut self, saved: &[v1::TopicMessage], is_outdated: bool, now: Instant) {
         for message in saved.iter().filter_map(|message| Message::of_wire(message, now)) {
-            self.kept.keep(&Arc::new(message), now);
+            self.retained.keep(&Arc::new(message), now);
         }
-        self.kept.is_changed = is_outdated;
+        self.retained.is_changed = is_outdated;
     }
 
     /// The clients that are connected.
@@ -191,7 +191,7 @@ impl State {
     }
 
     /// Disconnects clients whose rights have changed. `grants` returns the present rights of a key by its number.
-    pub(crate) fn judge(&self, grants: impl Fn(u64) -> Option<Vec<(String, Rights)>>) {
+    pub(crate) fn recheck_rights(&self, grants: impl Fn(u64) -> Option<Vec<(String, Rights)>>) {
         let connections = self.sessions.iter().flatten().filter_map(Session::connection);
         let mut known = BTreeMap::new();
         for connection in connections.filter(|connection| connection.account.by != MEMBER) {
@@ -217,33 +217,33 @@ impl State {
     }
 
     /// The session of a connection that is still the client's present one.
-    fn connected(&mut self, by: Handle) -> Option<&mut Session> {
+    fn connected(&mut self, by: ConnectionHandle) -> Option<&mut Session> {
         let is_present = |session: &&mut Session| {
             session.connection().is_some_and(|connection| connection.number == by.connection)
         };
         self.session(by.session).filter(is_present)
     }
 
-    fn connection(&mut self, by: Handle) -> Option<&mut Connection> {
+    fn connection(&mut self, by: ConnectionHandle) -> Option<&mut Connection> {
         self.connected(by)?.connection_mut()
     }
 
-    /// Queues an answer to a client. It is sent after all earlier ones, once it has all its confirmations: see [`State::settle`].
-    fn await_answer(&mut self, by: Handle, packet: Packet) -> Option<Ticket> {
+    /// Queues an answer to a client. It is sent after all earlier ones, once it has all its confirmations: see [`BrokerState::settle`].
+    fn await_answer(&mut self, by: ConnectionHandle, packet: Packet) -> Option<AnswerTicket> {
         let connection = self.connection(by)?;
         connection.answers.push_back((packet, 1));
-        Some(Ticket { by, answer: connection.first_answer + connection.answers.len() as u64 - 1 })
+        Some(AnswerTicket { by, answer: connection.first_answer + connection.answers.len() as u64 - 1 })
     }
 
     /// Lets an answer wait for one more confirmation.
-    fn hold(&mut self, ticket: Ticket) {
+    fn hold(&mut self, ticket: AnswerTicket) {
         if let Some((_, count)) = self.answer(ticket) {
             *count += 1;
         }
     }
 
     /// Notes one confirmation of an answer, and sends the answers that wait for nothing any more.
-    fn settle(&mut self, ticket: Ticket) {
+    fn settle(&mut self, ticket: AnswerTicket) {
         let mut is_received = false;
         if let Some((packet, count)) = self.answer(ticket) {
             *count = count.saturating_sub(1);
@@ -251,7 +251,7 @@ impl State {
         }
         // The copy has to know this message, because the client may repeat it.
         if is_received && let Some(session) = self.connected(ticket.by) {
-            session.lacks = session.lacks.max(Lacks::Progress);
+            session.lacks = session.lacks.max(CopyLacks::Progress);
         }
         let Some(connection) = self.connection(ticket.by) else { return };
         let before = connection.replies.len();
@@ -261,54 +261,55 @@ impl State {
             connection.first_answer += 1;
         }
         if connection.replies.len() > before {
-            connection.tell();
+            connection.wake_sender();
         }
     }
 
     /// Answers a client after all earlier answers.
-    pub(crate) fn answer_in_turn(&mut self, by: Handle, packet: Packet) {
+    pub(crate) fn answer_in_turn(&mut self, by: ConnectionHandle, packet: Packet) {
         if let Some(ticket) = self.await_answer(by, packet) {
             self.settle(ticket);
         }
     }
 
-    fn answer(&mut self, ticket: Ticket) -> Option<&mut (Packet, u32)> {
+    fn answer(&mut self, ticket: AnswerTicket) -> Option<&mut (Packet, u32)> {
         let connection = self.connection(ticket.by)?;
         let at = ticket.answer.checked_sub(connection.first_answer)?;
         connection.answers.get_mut(at as usize)
     }
 
-    fn settle_all(&mut self, tickets: Vec<Ticket>) {
+    fn settle_all(&mut self, tickets: Vec<AnswerTicket>) {
         tickets.into_iter().for_each(|ticket| self.settle(ticket));
     }
 
     /// Puts a packet at the end of what a client gets next.
-    pub(crate) fn reply(&mut self, by: Handle, packet: Packet) {
+    pub(crate) fn reply(&mut self, by: ConnectionHandle, packet: Packet) {
         if let Some(connection) = self.connection(by) {
             connection.replies.push(packet);
-            connection.tell();
+            connection.wake_sender();
         }
     }
 
     /// Whether a publisher should wait for subscribers that are a little slower.
-    pub(crate) fn is_pressed(&self, pressed: &Pressed, now: Instant) -> bool {
+    pub(crate) fn is_congested(&self, congested: &CongestedQueues, now: Instant) -> bool {
         let is_crowded = self.is_crowded();
         let is_long = |at: &u32| {
             let session = self.sessions.get(*at as usize).and_then(Option::as_ref);
-            session.is_some_and(|session| deliver::is_pressed(session, is_crowded, now))
+            session.is_some_and(|session| deliver::is_congested(session, is_crowded, now))
         };
-        let is_full = |node: &u64| self.outlets.get(node).is_some_and(|outlet| give::is_pressed(outlet, now));
-        pressed.sessions.iter().any(is_long) || pressed.nodes.iter().any(is_full)
+        let is_full =
+            |node: &u64| self.outlets.get(node).is_some_and(|outlet| give::is_congested(outlet, now));
+        congested.sessions.iter().any(is_long) || congested.nodes.iter().any(is_full)
     }
 
     /// The clients and brokers whose queues have become long since the last call.
-    pub(crate) fn take_pressed(&mut self) -> Pressed {
-        let pressed = std::mem::take(&mut self.pressed);
-        for at in &pressed.sessions {
+    pub(crate) fn take_congested(&mut self) -> CongestedQueues {
+        let congested = std::mem::take(&mut self.congested);
+        for at in &congested.sessions {
             if let Some(session) = self.session(*at) {
                 session.is_noted = false;
             }
         }
-        pressed
+        congested
     }
 }

@@ -15,16 +15,16 @@ use gossamer_proto::limits::TOPIC_SESSION_S;
 use gossamer_proto::v1;
 use tokio::time::Instant;
 
-use super::State;
-use super::merge::mark_passed;
-use super::session::{Lacks, Place, Queued, Session};
-use super::stored::{read_queue, received, skipped};
+use super::BrokerState;
+use super::merge::mark_overtaken;
+use super::session::{CopyLacks, Location, Queued, Session};
+use super::stored::{last_id_after_move, read_queue, received};
 use super::wills::Will;
 use crate::codec::packet::Wish;
 use crate::topic::{is_filter, shared};
 
 /// How long a copy is kept if the broker of the session does not confirm it.
-pub(super) const COPY: Duration = Duration::from_secs(600);
+pub(super) const COPY_RETENTION: Duration = Duration::from_secs(600);
 
 /// Of several sessions of a client, the one with the highest rank counts: the latest, and an original before its copies.
 pub(crate) fn rank(stored: &v1::StoredSession) -> (u64, bool, u64) {
@@ -34,7 +34,7 @@ pub(crate) fn rank(stored: &v1::StoredSession) -> (u64, bool, u64) {
 /// Changes that other brokers have to be told: the broker, and the number of the change.
 pub(super) type Changes = Vec<(u64, u64)>;
 
-impl State {
+impl BrokerState {
     /// Whether there is a session of this client here, or a copy.
     pub(crate) fn knows(&self, client: &str) -> bool {
         self.clients.contains_key(client)
@@ -47,7 +47,11 @@ impl State {
 
     /// Gives the session of a client to the broker to which it has connected. A copy stays here until that broker decides about it. A
     /// session that has ended lasts for 0 seconds.
-    pub(crate) fn claimed(&mut self, claim: &v1::ClaimSession, now: Instant) -> Option<v1::StoredSession> {
+    pub(crate) fn answer_claim(
+        &mut self,
+        claim: &v1::ClaimSession,
+        now: Instant,
+    ) -> Option<v1::StoredSession> {
         let client = claim.client.as_str();
         // Other brokers may still have a copy of a session that has ended here. Its epoch tells which copies are too old.
         let ended = |epoch| v1::StoredSession { client: client.to_owned(), epoch, ..Default::default() };
@@ -59,7 +63,7 @@ impl State {
         if !self.resume(at, claim.clean, now) {
             return Some(ended(epoch));
         }
-        let stored = self.stored(at, Lacks::All, now)?;
+        let stored = self.stored(at, CopyLacks::All, now)?;
         if self.session(at).is_some_and(|session| !session.is_copy()) {
             self.give_away(at, claim.node, now);
         }
@@ -69,7 +73,7 @@ impl State {
     /// Makes a session the copy of one that another broker has now.
     fn give_away(&mut self, at: u32, node: u64, now: Instant) {
         let Some(session) = self.session(at) else { return };
-        (session.place, session.until) = (Place::Copy(node), Some(now + COPY));
+        (session.location, session.until) = (Location::Copy(node), Some(now + COPY_RETENTION));
         (session.will, session.keeper) = (None, None);
         session.former.clear();
         let waiting = std::mem::take(&mut session.awaits_copy);
@@ -82,11 +86,11 @@ impl State {
     }
 
     /// Makes the copy of a session the session itself.
-    pub(super) fn own(&mut self, at: u32, now: Instant) {
+    pub(super) fn promote_copy(&mut self, at: u32, now: Instant) {
         let Some(session) = self.session(at).filter(|session| session.is_copy()) else { return };
-        session.place = Place::Away;
+        session.location = Location::Away;
         session.until = Some(now + Duration::from_secs(session.expiry_s.into()));
-        (session.keeper, session.lacks) = (None, Lacks::All);
+        (session.keeper, session.lacks) = (None, CopyLacks::All);
         if !std::mem::take(&mut session.missing).is_empty() {
             session.lost = session.lost.max(1);
         }
@@ -99,22 +103,23 @@ impl State {
         for (filter, (wish, id)) in groups {
             self.route_to(at, &filter, wish, id, true);
         }
-        self.drop_passed(at);
+        self.drop_overtaken(at);
     }
 
     /// Another broker has died, and with it all sessions of which there are copies here.
-    pub(super) fn own_all(&mut self, node: u64, now: Instant) {
-        let is_of_node = |session: &Session| matches!(session.place, Place::Copy(owner) if owner == node);
+    pub(super) fn promote_copies_of(&mut self, node: u64, now: Instant) {
+        let is_of_node =
+            |session: &Session| matches!(session.location, Location::Copy(owner) if owner == node);
         let sessions = self.sessions.iter().enumerate();
         let copies: Vec<u32> = sessions
             .filter(|(_, session)| session.as_ref().is_some_and(is_of_node))
             .map(|(at, _)| at as u32)
             .collect();
         for at in copies {
-            self.own(at, now);
+            self.promote_copy(at, now);
             if let Some(session) = self.session(at) {
-                session.heir_of = Some(node);
-                session.expect_back(now);
+                session.inherited_from = Some(node);
+                session.schedule_will(now);
             }
         }
     }
@@ -122,17 +127,17 @@ impl State {
     /// Takes back a session that this broker has saved. It may have been the copy of one whose broker had died.
     pub(crate) fn restore(&mut self, stored: &v1::StoredSession, now: Instant) {
         // Taken over like a copy, so that its client is told what may be missing, and gets nothing too late.
-        self.install(stored, Place::Copy(stored.of), now);
+        self.install(stored, Location::Copy(stored.of), now);
         let Some(at) = self.clients.get(stored.client.as_str()).copied() else { return };
-        self.own(at, now);
+        self.promote_copy(at, now);
         if let Some(session) = self.session(at) {
-            session.heir_of = stored.copy.then_some(stored.of);
-            session.expect_back(now);
+            session.inherited_from = stored.copy.then_some(stored.of);
+            session.schedule_will(now);
         }
     }
 
     /// Takes over a session from another broker, or returns `None` if it has ended, or if there is a later one here. The other brokers have
-    /// to be told of the changes before the session gets all messages. What has come in between is added by [`State::complete`].
+    /// to be told of the changes before the session gets all messages. What has come in between is added by [`BrokerState::complete`].
     pub(crate) fn adopt(&mut self, stored: &v1::StoredSession, now: Instant) -> Option<Changes> {
         let client = stored.client.as_str();
         if stored.expiry_s == 0
@@ -146,7 +151,7 @@ impl State {
         if has_ended || stored.expiry_s == 0 {
             return None;
         }
-        let changes = self.install(stored, Place::Away, now)?;
+        let changes = self.install(stored, Location::Away, now)?;
         if let Some(session) = self.of_client(client) {
             session.is_arriving = true;
         }
@@ -174,15 +179,15 @@ impl State {
             let mut queue: Vec<Queued> =
                 flight.into_iter().filter_map(|flight| flight.queued).chain(queue).collect();
             if let Some(session) = self.session(at) {
-                mark_passed(queue.iter_mut(), &session.done);
+                mark_overtaken(queue.iter_mut(), &session.done);
                 session.drop_unsubscribed(&mut queue);
             }
             self.merge(at, queue);
         }
-        self.drop_passed(at);
+        self.drop_overtaken(at);
         // Messages that none of them could receive are missing, and so may be those that came after the first answers. The last ones may no
         // longer say what was missing before, because these brokers may have got copies of what is here since.
-        let is_incomplete = last.is_empty() || lack_the_same(first) || lack_the_same(last);
+        let is_incomplete = last.is_empty() || all_lack_one_source(first) || all_lack_one_source(last);
         if let Some(session) = self.session(at) {
             session.is_arriving = false;
             if is_incomplete {
@@ -195,7 +200,7 @@ impl State {
     pub(super) fn install(
         &mut self,
         stored: &v1::StoredSession,
-        place: Place,
+        location: Location,
         now: Instant,
     ) -> Option<Changes> {
         let (here, known) = (self.node, self.clients.get(stored.client.as_str()).copied());
@@ -204,19 +209,19 @@ impl State {
             let session = self.session(at)?;
             // Of two sessions with the same epoch, the one whose client is connected counts, an original before a copy, and the later one
             // of two copies.
-            let counts = match (session.is_second(), stored.copy) {
+            let counts = match (session.is_standby(), stored.copy) {
                 (false, true) => true,
-                (true, true) if session.version == stored.version => match &place {
+                (true, true) if session.version == stored.version => match &location {
                     // If two brokers have taken the place of the same one, each may ask the other at the same time.
-                    Place::Copy(owner) => !session.is_copy() && here > *owner,
+                    Location::Copy(owner) => !session.is_copy() && here > *owner,
                     _ => !session.is_copy(),
                 },
                 (true, true) => session.version > stored.version,
                 (_, false) => session.connection().is_some(),
             };
             // The broker that has the session decides what its copy is, even if the session has begun anew there.
-            let is_update = match (&session.place, &place) {
-                (Place::Copy(known), Place::Copy(owner)) => known == owner,
+            let is_update = match (&session.location, &location) {
+                (Location::Copy(known), Location::Copy(owner)) => known == owner,
                 _ => false,
             };
             let is_later = session.epoch > stored.epoch || session.epoch == stored.epoch && counts;
@@ -237,7 +242,7 @@ impl State {
             }
         }
         let (earlier, flight) = read_queue(stored, now);
-        let is_copy = matches!(place, Place::Copy(_));
+        let is_copy = matches!(location, Location::Copy(_));
         let done: BTreeMap<u64, u64> =
             stored.done.iter().map(|progress| (progress.source, progress.number)).collect();
         let mut session = Session {
@@ -257,14 +262,16 @@ impl State {
             lost: stored.lost,
             will: stored.will.as_ref().and_then(Will::of_wire),
             missing: if is_copy { stored.unheard.clone() } else { Vec::new() },
-            place,
-            until: Some(now + if is_copy { COPY } else { Duration::from_secs(stored.expiry_s.into()) }),
-            lacks: Lacks::All,
-            last_id: skipped(stored),
+            location,
+            until: Some(
+                now + if is_copy { COPY_RETENTION } else { Duration::from_secs(stored.expiry_s.into()) },
+            ),
+            lacks: CopyLacks::All,
+            last_id: last_id_after_move(stored),
             ..Session::new(&stored.client)
         };
         if !is_copy {
-            session.expect_back(now);
+            session.schedule_will(now);
         }
         let bytes = session.bytes;
         let at = self.add(session).ok()?;
@@ -283,7 +290,7 @@ impl State {
             }
         }
         if let Some(session) = self.session(at) {
-            mark_passed(live.iter_mut(), &session.done);
+            mark_overtaken(live.iter_mut(), &session.done);
             session.drop_unsubscribed(&mut live);
         }
         self.merge(at, live);
@@ -293,7 +300,7 @@ impl State {
 }
 
 /// Whether there is a process whose latest messages none of the brokers with these sessions may have.
-fn lack_the_same(sessions: &[v1::StoredSession]) -> bool {
+fn all_lack_one_source(sessions: &[v1::StoredSession]) -> bool {
     let lasting = || sessions.iter().filter(|stored| stored.expiry_s > 0);
     let is_unheard = |process: &u64| lasting().all(|stored| stored.unheard.contains(process));
     lasting().next().is_some_and(|stored| stored.unheard.iter().any(is_unheard))

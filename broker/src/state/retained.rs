@@ -15,10 +15,10 @@ use crate::message::Message;
 use crate::topic::{covers, literal};
 
 /// How long it is remembered that a message was removed. Brokers that were cut off for longer may bring it back.
-const REMOVED: Duration = Duration::from_secs(3600);
+const TOMBSTONE_RETENTION: Duration = Duration::from_secs(3600);
 
 #[derive(Default)]
-pub(super) struct Kept {
+pub(super) struct RetainedMessages {
     /// By topic. One without content stands for a message that was removed.
     messages: BTreeMap<Box<str>, (Arc<Message>, Instant)>,
     bytes: usize,
@@ -28,7 +28,7 @@ pub(super) struct Kept {
     pub(super) is_changed: bool,
 }
 
-impl Kept {
+impl RetainedMessages {
     /// Replaces the message of a topic. Returns false if the present one is later, or if there is no room.
     pub(super) fn keep(&mut self, message: &Arc<Message>, now: Instant) -> bool {
         self.stamp = self.stamp.max(message.stamp);
@@ -73,7 +73,7 @@ impl Kept {
     pub(super) fn sweep(&mut self, now: Instant) {
         let bytes = &mut self.bytes;
         self.messages.retain(|_, (message, since)| {
-            let is_old = message.payload.is_empty() && *since + REMOVED < now;
+            let is_old = message.payload.is_empty() && *since + TOMBSTONE_RETENTION < now;
             let is_gone = is_old || message.has_expired(now);
             *bytes -= if is_gone { message.bytes() } else { 0 };
             !is_gone

@@ -9,20 +9,20 @@ use tokio::time::Instant;
 
 use super::deliver;
 use super::links::Parcel;
-use super::session::{Lacks, Queued, Session};
-use super::shared::{Taker, To};
-use super::{Handle, State, Ticket};
-use crate::account::FILES;
+use super::session::{CopyLacks, Queued, Session};
+use super::shared::{Recipient, Subscriber};
+use super::{AnswerTicket, BrokerState, ConnectionHandle};
+use crate::account::FILES_PREFIX;
 use crate::codec::packet::{Ack, Packet, Publish, Qos, Step, reason};
 use crate::codec::properties::{Key, OF_MESSAGE};
 use crate::message::Message;
 
 /// Divides the limits of each client's queue while all queues together are too long.
-pub(super) const CROWDED: usize = 16;
+pub(super) const CROWDED_DIVISOR: usize = 16;
 
-impl State {
+impl BrokerState {
     /// Publishes what a client has sent. It is answered once all brokers with subscribers have the message.
-    pub(crate) fn publish(&mut self, by: Handle, publish: Publish, now: Instant) {
+    pub(crate) fn publish(&mut self, by: ConnectionHandle, publish: Publish, now: Instant) {
         let (qos, id) = (publish.qos, publish.id);
         let Some(session) = self.connected(by) else { return };
         let is_new = qos != Qos::Exactly || session.received.insert(id);
@@ -47,28 +47,28 @@ impl State {
     }
 
     /// Whether a client has sent a message of [`Qos::Exactly`] before, and not released its number.
-    pub(crate) fn has_received(&mut self, by: Handle, id: u16) -> bool {
+    pub(crate) fn has_received(&mut self, by: ConnectionHandle, id: u16) -> bool {
         self.connected(by).is_some_and(|session| session.received.contains(&id))
     }
 
     /// Notes the number of a message of [`Qos::Exactly`], so that a repetition is recognized.
-    pub(crate) fn receive(&mut self, by: Handle, id: u16) {
+    pub(crate) fn receive(&mut self, by: ConnectionHandle, id: u16) {
         if let Some(session) = self.connected(by) {
             session.received.insert(id);
         }
     }
 
     /// A client releases the number of a message that it has sent.
-    pub(crate) fn release(&mut self, by: Handle, id: u16) {
+    pub(crate) fn release(&mut self, by: ConnectionHandle, id: u16) {
         let Some(session) = self.connected(by) else { return };
         let reason = if session.received.remove(&id) { reason::SUCCESS } else { reason::UNKNOWN_ID };
         // A copy that still had the number would take the next message with it for a repetition.
-        session.lacks = session.lacks.max(Lacks::Progress);
+        session.lacks = session.lacks.max(CopyLacks::Progress);
         self.reply(by, Packet::Ack(Step::Complete, Ack::new(id, reason)));
     }
 
     /// How many messages of [`Qos::Exactly`] a client has sent and not released.
-    pub(crate) fn unreleased(&mut self, by: Handle) -> usize {
+    pub(crate) fn unreleased(&mut self, by: ConnectionHandle) -> usize {
         self.connected(by).map_or(0, |session| session.received.len())
     }
 
@@ -88,7 +88,8 @@ impl State {
     /// Changes of files are not known any more. With the next message, clients that want to hear of files are told that some are missing.
     pub(crate) fn miss_files(&mut self) {
         let hears = |session: &&mut Session| {
-            session.connection().is_some() && session.filters.keys().any(|filter| filter.starts_with(FILES))
+            session.connection().is_some()
+                && session.filters.keys().any(|filter| filter.starts_with(FILES_PREFIX))
         };
         for session in self.sessions.iter_mut().flatten().filter(hears) {
             session.lost += 1;
@@ -98,7 +99,10 @@ impl State {
 
     /// Whether a client of this broker wants to hear of files.
     pub(crate) fn wants_files(&self) -> bool {
-        self.wanted.range(FILES.to_owned()..).next().is_some_and(|(filter, _)| filter.starts_with(FILES))
+        self.wanted
+            .range(FILES_PREFIX.to_owned()..)
+            .next()
+            .is_some_and(|(filter, _)| filter.starts_with(FILES_PREFIX))
     }
 
     fn message(&mut self, publish: Publish, now: Instant) -> Message {
@@ -107,7 +111,7 @@ impl State {
         let expires = expiry.and_then(|expiry| now.checked_add(Duration::from_secs(expiry.into())));
         properties.retain(OF_MESSAGE);
         self.number += 1;
-        self.kept.stamp += u64::from(retain);
+        self.retained.stamp += u64::from(retain);
         Message {
             source: self.process,
             number: self.number,
@@ -115,7 +119,7 @@ impl State {
             payload,
             qos,
             retain,
-            stamp: self.kept.stamp,
+            stamp: self.retained.stamp,
             properties,
             expires,
             by: None,
@@ -123,10 +127,10 @@ impl State {
     }
 
     /// Passes a message that was published here on to all subscribers. `ticket` waits for the other brokers.
-    fn route(&mut self, message: Message, ticket: Option<Ticket>, now: Instant) {
+    fn route(&mut self, message: Message, ticket: Option<AnswerTicket>, now: Instant) {
         let message = Arc::new(message);
         if message.retain {
-            self.kept.keep(&message, now);
+            self.retained.keep(&message, now);
             // All brokers keep it, whether they have subscribers or not.
             let nodes: Vec<u64> = self.outlets.keys().copied().collect();
             nodes.into_iter().for_each(|node| self.give(node, &message, None, ticket, now));
@@ -134,7 +138,7 @@ impl State {
         let mut hits = self.find(&message.topic);
         let mut groups = Vec::new();
         hits.retain(|hit| match hit.to {
-            To::Group(group) => {
+            Recipient::Group(group) => {
                 groups.extend(self.groups.get(&group).map(|group| group.filter.clone()));
                 false
             }
@@ -143,10 +147,10 @@ impl State {
         for filter in groups {
             self.pass_to_one(&filter, &message, false, ticket, now);
         }
-        for takers in hits.chunk_by(|one, other| one.to == other.to) {
-            match takers[0].to {
-                To::Session(at) => self.deliver(at, &message, takers, None, now),
-                To::Node(node) if !message.retain => self.give(node, &message, None, ticket, now),
+        for subscribers in hits.chunk_by(|one, other| one.to == other.to) {
+            match subscribers[0].to {
+                Recipient::Session(at) => self.deliver(at, &message, subscribers, None, now),
+                Recipient::Node(node) if !message.retain => self.give(node, &message, None, ticket, now),
                 _ => {}
             }
         }
@@ -161,9 +165,9 @@ impl State {
             return self.pass_to_one(filter, message, true, None, now);
         }
         let mut hits = self.find(&message.topic);
-        for takers in hits.chunk_by(|one, other| one.to == other.to) {
-            if let To::Session(at) = takers[0].to {
-                self.deliver(at, message, takers, None, now);
+        for subscribers in hits.chunk_by(|one, other| one.to == other.to) {
+            if let Recipient::Session(at) = subscribers[0].to {
+                self.deliver(at, message, subscribers, None, now);
             }
         }
         hits.clear();
@@ -171,15 +175,15 @@ impl State {
     }
 
     /// All subscriptions for a topic, those of one subscriber side by side.
-    fn find(&mut self, topic: &str) -> Vec<Taker> {
+    fn find(&mut self, topic: &str) -> Vec<Subscriber> {
         let (mut hits, mut filters) = (std::mem::take(&mut self.hits), 0);
-        self.tree.find(topic, &mut |takers: &[Taker]| {
-            hits.extend_from_slice(takers);
+        self.tree.find(topic, &mut |subscribers: &[Subscriber]| {
+            hits.extend_from_slice(subscribers);
             filters += 1;
         });
         // No filter has a subscriber twice.
         if filters > 1 {
-            hits.sort_unstable_by_key(|taker| taker.to);
+            hits.sort_unstable_by_key(|subscriber| subscriber.to);
         }
         hits
     }
@@ -191,30 +195,30 @@ impl State {
         filter: &str,
         message: &Arc<Message>,
         is_given: bool,
-        ticket: Option<Ticket>,
+        ticket: Option<AnswerTicket>,
         now: Instant,
     ) {
         let Some((filter, group)) = self.shared.get_key_value(filter) else { return };
         let (filter, group) = (filter.clone(), *group);
         let here = if is_given { self.choose(group, true) } else { None };
-        let Some(taker) = here.or_else(|| self.choose(group, false)) else { return };
-        match taker.to {
-            To::Session(at) => self.deliver(at, message, &[taker], Some(filter), now),
-            To::Node(node) => self.give(node, message, Some(filter), ticket, now),
-            To::Group(_) => {}
+        let Some(subscriber) = here.or_else(|| self.choose(group, false)) else { return };
+        match subscriber.to {
+            Recipient::Session(at) => self.deliver(at, message, &[subscriber], Some(filter), now),
+            Recipient::Node(node) => self.give(node, message, Some(filter), ticket, now),
+            Recipient::Group(_) => {}
         }
     }
 
-    fn choose(&mut self, group: u32, only_here: bool) -> Option<Taker> {
+    fn choose(&mut self, group: u32, only_here: bool) -> Option<Subscriber> {
         let (sessions, outlets) = (&self.sessions, &self.outlets);
-        let is_there = |to: To| match to {
-            To::Session(at) => {
+        let is_there = |to: Recipient| match to {
+            Recipient::Session(at) => {
                 let session = sessions.get(at as usize).and_then(Option::as_ref);
                 session.is_some_and(|session| session.connection().is_some())
             }
             // A broker that is away may be dead, and nobody else would get what waits for it.
-            To::Node(node) => outlets.get(&node).is_some_and(|outlet| outlet.stream.is_some()),
-            To::Group(_) => false,
+            Recipient::Node(node) => outlets.get(&node).is_some_and(|outlet| outlet.stream.is_some()),
+            Recipient::Group(_) => false,
         };
         self.groups.get_mut(&group)?.next(is_there, only_here)
     }
@@ -225,13 +229,13 @@ impl State {
         node: u64,
         message: &Arc<Message>,
         shared: Option<Arc<str>>,
-        ticket: Option<Ticket>,
+        ticket: Option<AnswerTicket>,
         now: Instant,
     ) {
         let Some(outlet) = self.outlets.get_mut(&node) else { return };
         let position = outlet.push(Parcel { message: message.clone(), shared });
-        if outlet.is_full() && !self.pressed.nodes.contains(&node) {
-            self.pressed.nodes.push(node);
+        if outlet.is_full() && !self.congested.nodes.contains(&node) {
+            self.congested.nodes.push(node);
         }
         if let Some(ticket) = ticket
             && outlet.awaited.add(position, ticket, now)
@@ -241,7 +245,7 @@ impl State {
     }
 
     /// Lets an answer wait until the other brokers have everything that is on its way to them.
-    fn await_all(&mut self, ticket: Ticket, now: Instant) {
+    fn await_all(&mut self, ticket: AnswerTicket, now: Instant) {
         let mut waits = 0;
         for outlet in self.outlets.values_mut() {
             let last = outlet.last();
@@ -260,16 +264,16 @@ impl State {
         &mut self,
         at: u32,
         message: &Arc<Message>,
-        takers: &[Taker],
+        subscribers: &[Subscriber],
         shared: Option<Arc<str>>,
         now: Instant,
     ) {
-        let crowded = if self.queued > TOPIC_QUEUES_BYTES { CROWDED } else { 1 };
+        let crowded = if self.queued > TOPIC_QUEUES_BYTES { CROWDED_DIVISOR } else { 1 };
         let is_crowded = self.is_crowded();
         let Some(session) = self.sessions.get_mut(at as usize).and_then(Option::as_mut) else { return };
         let is_own = message.by.as_ref() == Some(&session.client);
-        let wanted = || takers.iter().filter(move |taker| !(is_own && taker.wish.no_local));
-        let Some(qos) = wanted().map(|taker| taker.wish.qos).max() else { return };
+        let wanted = || subscribers.iter().filter(move |subscriber| !(is_own && subscriber.wish.no_local));
+        let Some(qos) = wanted().map(|subscriber| subscriber.wish.qos).max() else { return };
         let qos = qos.min(message.qos);
         // A message of a group may come late, after another member has left without it.
         let is_seen = shared.is_none()
@@ -280,7 +284,7 @@ impl State {
             return;
         }
         // Only clients that may read a file get its changes.
-        if message.topic.starts_with(FILES) && !may_read_file(session, &message.topic) {
+        if message.topic.starts_with(FILES_PREFIX) && !may_read_file(session, &message.topic) {
             return;
         }
         let takes = session.connection().is_some_and(|connection| !connection.is_stuck);
@@ -290,16 +294,23 @@ impl State {
             self.counts.lost += 1;
             return;
         }
-        let retain = message.retain && wanted().any(|taker| taker.wish.keeps_retain);
-        let ids = wanted().map(|taker| taker.id).filter(|id| *id > 0).collect();
+        let retain = message.retain && wanted().any(|subscriber| subscriber.wish.keeps_retain);
+        let ids = wanted().map(|subscriber| subscriber.id).filter(|id| *id > 0).collect();
         let lost = session.lost;
-        let queued =
-            Queued { message: message.clone(), qos, retain, ids, shared, is_passed: false, is_kept: false };
+        let queued = Queued {
+            message: message.clone(),
+            qos,
+            retain,
+            ids,
+            shared,
+            is_overtaken: false,
+            is_retained: false,
+        };
         let freed = session.push(queued, TOPIC_QUEUE / crowded, TOPIC_QUEUE_BYTES / crowded);
         self.counts.lost += session.lost - lost;
-        if !session.is_noted && deliver::is_pressed(session, is_crowded, now) {
+        if !session.is_noted && deliver::is_congested(session, is_crowded, now) {
             session.is_noted = true;
-            self.pressed.sessions.push(at);
+            self.congested.sessions.push(at);
         }
         self.queued = self.queued + message.bytes() - freed;
     }

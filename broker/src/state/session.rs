@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use super::Ticket;
+use super::AnswerTicket;
 use super::wills::Will;
 use crate::account::Account;
 use crate::codec::packet::{Packet, Qos, Wish, reason};
@@ -13,7 +13,7 @@ use crate::message::Message;
 use crate::signal::Signal;
 
 /// Maximum number of brokers that a session remembers as sources of messages. A broker is another source after each restart.
-const SOURCES: usize = 256;
+const MAX_SOURCES: usize = 256;
 
 /// A client's session.
 #[derive(Default)]
@@ -30,13 +30,13 @@ pub(super) struct Session {
     /// The client's subscriptions by filter, each with the number that the client has given to it.
     pub(super) filters: BTreeMap<String, (Wish, u32)>,
     /// Retained messages, which are sent before those in `queue`.
-    pub(super) kept: VecDeque<Queued>,
-    /// The filters that `kept` is for. If the client leaves before it has got everything, it gets their retained messages when it is back.
+    pub(super) retained: VecDeque<Queued>,
+    /// The filters that `retained` is for. If the client leaves before it has got everything, it gets their retained messages when it is back.
     /// Only for persistent sessions.
     pub(super) owed: BTreeSet<String>,
     pub(super) queue: VecDeque<Queued>,
     /// Messages that were sent and are not acknowledged yet.
-    pub(super) flight: VecDeque<Flight>,
+    pub(super) flight: VecDeque<InFlight>,
     /// Bytes of `queue` and `flight`.
     pub(super) bytes: usize,
     /// Number of the last packet.
@@ -54,7 +54,7 @@ pub(super) struct Session {
     /// Whether its long queue is already noted for the next publisher.
     pub(super) is_noted: bool,
     pub(super) will: Option<Will>,
-    pub(super) place: Place,
+    pub(super) location: Location,
     /// When it ends, once its client has left.
     pub(super) until: Option<Instant>,
     /// The broker that has a copy of the session.
@@ -62,21 +62,21 @@ pub(super) struct Session {
     /// Brokers that could not be reached, and may still have an earlier copy.
     pub(super) former: Vec<u64>,
     /// The broker that had the session, if this was its copy and the client has not come here yet.
-    pub(super) heir_of: Option<u64>,
+    pub(super) inherited_from: Option<u64>,
     /// What the copy lacks.
-    pub(super) lacks: Lacks,
+    pub(super) lacks: CopyLacks,
     /// Whether the copy was made while this broker had lost its connection to another one, and so may have lacked messages.
     pub(super) is_partly_copied: bool,
     /// Only for a copy: the processes whose latest messages it may lack. Either the session lacked them when it was copied, or they were
     /// left out here.
     pub(super) missing: Vec<u64>,
     /// Answers that wait for the copy to be complete.
-    pub(super) awaits_copy: Vec<Ticket>,
+    pub(super) awaits_copy: Vec<AnswerTicket>,
 }
 
 /// Where the client of a session is.
 #[derive(Default)]
-pub(super) enum Place {
+pub(super) enum Location {
     /// Connected here.
     Here(Box<Connection>),
     /// It has left.
@@ -88,7 +88,7 @@ pub(super) enum Place {
 
 /// How much the copy of a session lacks.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Lacks {
+pub(super) enum CopyLacks {
     #[default]
     Nothing,
     /// What the client has acknowledged.
@@ -116,12 +116,12 @@ pub(super) struct Connection {
 }
 
 /// Maximum number of answers that wait for a client. A client that sends requests without reading the answers is disconnected.
-const REPLIES: usize = 16_384;
+const MAX_PENDING_REPLIES: usize = 16_384;
 
 impl Connection {
     /// Wakes the task that sends answers to the client.
-    pub(super) fn tell(&self) {
-        if self.replies.len() > REPLIES {
+    pub(super) fn wake_sender(&self) {
+        if self.replies.len() > MAX_PENDING_REPLIES {
             self.signal.end(reason::QUOTA);
         }
         self.signal.wake();
@@ -139,13 +139,13 @@ pub(super) struct Queued {
     /// The shared filter, if this client gets the message for its whole group.
     pub(super) shared: Option<Arc<str>>,
     /// Only in a copy: the client has got later messages without this one. It would come too late.
-    pub(super) is_passed: bool,
+    pub(super) is_overtaken: bool,
     /// Whether it was retained, and is sent because the client has subscribed. It may overtake earlier messages.
-    pub(super) is_kept: bool,
+    pub(super) is_retained: bool,
 }
 
 /// A message that a client has not acknowledged.
-pub(super) struct Flight {
+pub(super) struct InFlight {
     pub(super) id: u16,
     /// `None` once the client has the message, and only its number is still in use.
     pub(super) queued: Option<Queued>,
@@ -166,33 +166,33 @@ impl Session {
     }
 
     pub(super) fn connection(&self) -> Option<&Connection> {
-        match &self.place {
-            Place::Here(connection) => Some(connection),
+        match &self.location {
+            Location::Here(connection) => Some(connection),
             _ => None,
         }
     }
 
     pub(super) fn connection_mut(&mut self) -> Option<&mut Connection> {
-        match &mut self.place {
-            Place::Here(connection) => Some(connection),
+        match &mut self.location {
+            Location::Here(connection) => Some(connection),
             _ => None,
         }
     }
 
     pub(super) fn is_copy(&self) -> bool {
-        matches!(self.place, Place::Copy(_))
+        matches!(self.location, Location::Copy(_))
     }
 
     /// If this is a copy, the broker that has the session itself, or had it until that broker was gone.
     pub(super) fn owner(&self) -> Option<u64> {
-        match self.place {
-            Place::Copy(owner) => Some(owner),
-            _ => self.heir_of,
+        match self.location {
+            Location::Copy(owner) => Some(owner),
+            _ => self.inherited_from,
         }
     }
 
     /// Whether it is the copy of another broker's session, or was until that broker was gone. No client has connected to it.
-    pub(super) fn is_second(&self) -> bool {
+    pub(super) fn is_standby(&self) -> bool {
         self.owner().is_some()
     }
 
@@ -204,7 +204,7 @@ impl Session {
     }
 
     /// Messages that were lost, and that the client may not have been told of: it has not acknowledged what it was told with.
-    pub(super) fn untold(&self) -> u64 {
+    pub(super) fn unreported_losses(&self) -> u64 {
         let unsure = self.flight.iter().filter(|flight| flight.queued.is_some());
         self.lost + u64::from(self.is_arriving) + unsure.map(|flight| flight.lost).sum::<u64>()
     }
@@ -231,8 +231,8 @@ impl Session {
 
     /// Whether messages wait to be sent. Those in flight are sent in their order, so the last one tells whether any is left.
     pub(super) fn has_waiting(&self) -> bool {
-        let is_unsent = |last: &Flight| !last.is_sent;
-        !self.kept.is_empty() || !self.queue.is_empty() || self.flight.back().is_some_and(is_unsent)
+        let is_unsent = |last: &InFlight| !last.is_sent;
+        !self.retained.is_empty() || !self.queue.is_empty() || self.flight.back().is_some_and(is_unsent)
     }
 
     /// Counts messages of a process that are left out. The broker of a session does not know what its copy lacks, so the copy notes that.
@@ -277,7 +277,7 @@ impl Session {
     }
 
     /// Notes that the client has the message with this number. Returns whether it was in flight, and how many bytes that frees.
-    pub(super) fn is_done(&mut self, id: u16, is_complete: bool) -> (bool, usize) {
+    pub(super) fn mark_acknowledged(&mut self, id: u16, is_complete: bool) -> (bool, usize) {
         let Some(at) = self.flight.iter().position(|flight| flight.id == id) else { return (false, 0) };
         let queued = self.flight[at].queued.take();
         if is_complete {
@@ -287,14 +287,14 @@ impl Session {
         let bytes = queued.message.bytes();
         self.bytes -= bytes;
         if self.lasts() {
-            self.lacks = self.lacks.max(Lacks::Progress);
+            self.lacks = self.lacks.max(CopyLacks::Progress);
         }
         // One that has overtaken others does not show that the client has those, too.
-        if self.lasts() && !queued.is_kept {
+        if self.lasts() && !queued.is_retained {
             let source = queued.message.source;
             let done = self.done.entry(source).or_default();
             *done = queued.message.number.max(*done);
-            while self.done.len() > SOURCES {
+            while self.done.len() > MAX_SOURCES {
                 // Forgets the next source in circular order. If it were always the first one, sources in use would displace each
                 // other for ever.
                 let next = self.done.range(source..).nth(1).or_else(|| self.done.first_key_value());

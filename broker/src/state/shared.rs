@@ -6,7 +6,7 @@ use crate::codec::packet::Wish;
 
 /// A receiver of the messages of a filter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum To {
+pub(super) enum Recipient {
     /// A session of this broker.
     Session(u32),
     /// Another broker.
@@ -17,8 +17,8 @@ pub(super) enum To {
 
 /// A subscription.
 #[derive(Clone, Copy)]
-pub(super) struct Taker {
-    pub(super) to: To,
+pub(super) struct Subscriber {
+    pub(super) to: Recipient,
     pub(super) wish: Wish,
     /// The number that the client has given to it; 0: none.
     pub(super) id: u32,
@@ -29,7 +29,7 @@ pub(super) struct Group {
     /// The filter with the name of the group.
     pub(super) filter: Arc<str>,
     /// The members, each with its number of subscribers; another broker may have several.
-    pub(super) members: Vec<(Taker, u32)>,
+    pub(super) members: Vec<(Subscriber, u32)>,
     turn: u64,
 }
 
@@ -39,11 +39,15 @@ impl Group {
     }
 
     /// The member whose turn it is. Members that are not connected come last.
-    pub(super) fn next(&mut self, is_there: impl Fn(To) -> bool, only_here: bool) -> Option<Taker> {
-        let weight = |(taker, count): &(Taker, u32)| match taker.to {
-            To::Node(_) if only_here => 0,
+    pub(super) fn next(
+        &mut self,
+        is_there: impl Fn(Recipient) -> bool,
+        only_here: bool,
+    ) -> Option<Subscriber> {
+        let weight = |(subscriber, count): &(Subscriber, u32)| match subscriber.to {
+            Recipient::Node(_) if only_here => 0,
             to if !is_there(to) => 0,
-            To::Session(_) => 1,
+            Recipient::Session(_) => 1,
             _ => u64::from(*count),
         };
         let all: u64 = self.members.iter().map(weight).sum();
@@ -56,12 +60,12 @@ impl Group {
                 weight => turn -= weight,
             }
         }
-        let rank = |taker: &Taker| match taker.to {
-            To::Session(_) => 0,
+        let rank = |subscriber: &Subscriber| match subscriber.to {
+            Recipient::Session(_) => 0,
             to if is_there(to) => 1,
             _ => 2,
         };
         let members = self.members.iter().map(|member| member.0);
-        members.filter(|taker| !only_here || rank(taker) == 0).min_by_key(rank)
+        members.filter(|subscriber| !only_here || rank(subscriber) == 0).min_by_key(rank)
     }
 }

@@ -10,19 +10,19 @@ use std::sync::Arc;
 use gossamer_proto::v1;
 use tokio::time::Instant;
 
-use super::State;
-use super::session::{Flight, Lacks, Queued};
+use super::BrokerState;
+use super::session::{CopyLacks, InFlight, Queued};
 use super::wills::Will;
 use crate::codec::packet::{Packet, Qos, Step};
 use crate::message::Message;
 
 /// How many packet numbers are skipped after a move. The client may still use the last ones that its former broker has assigned, which are
 /// not known here.
-const SKIPPED: u16 = 8192;
+const SKIPPED_PACKET_IDS: u16 = 8192;
 
-impl State {
+impl BrokerState {
     /// A session in the form in which brokers exchange it: all of it, or only what the client has acknowledged.
-    pub(super) fn stored(&mut self, at: u32, lacks: Lacks, now: Instant) -> Option<v1::StoredSession> {
+    pub(super) fn stored(&mut self, at: u32, lacks: CopyLacks, now: Instant) -> Option<v1::StoredSession> {
         let mut unheard = self.unheard();
         let session = self.session(at)?;
         unheard.extend(&session.missing);
@@ -42,8 +42,8 @@ impl State {
             version: session.version,
             expiry_s: session.expiry_s,
             done: done.map(|(source, number)| v1::StoredProgress { source, number }).collect(),
-            lost: session.untold(),
-            copy: session.is_second(),
+            lost: session.unreported_losses(),
+            copy: session.is_standby(),
             of: session.owner().unwrap_or_default(),
             packet: session.last_id.into(),
             received: session.received.difference(&unconfirmed).map(|id| (*id).into()).collect(),
@@ -52,7 +52,7 @@ impl State {
             caught_up: unheard.is_empty() && session.bytes == 0,
             ..v1::StoredSession::default()
         };
-        if lacks != Lacks::All {
+        if lacks != CopyLacks::All {
             return Some(progress);
         }
         let will = session.will.as_ref().map(Will::to_wire);
@@ -66,8 +66,8 @@ impl State {
             ids: queued.ids.clone(),
             packet: packet.into(),
             released: false,
-            passed: queued.is_passed,
-            kept: queued.is_kept,
+            passed: queued.is_overtaken,
+            kept: queued.is_retained,
         };
         let flight = session.flight.iter().map(|flight| match &flight.queued {
             Some(queued) => delivery(queued, flight.id),
@@ -94,8 +94,8 @@ impl State {
 }
 
 /// The last packet number that may be in use after a move.
-pub(super) fn skipped(stored: &v1::StoredSession) -> u16 {
-    (stored.packet as u16).wrapping_add(SKIPPED)
+pub(super) fn last_id_after_move(stored: &v1::StoredSession) -> u16 {
+    (stored.packet as u16).wrapping_add(SKIPPED_PACKET_IDS)
 }
 
 /// The packets of [`Qos::Exactly`] that the client has not released yet.
@@ -104,23 +104,23 @@ pub(super) fn received(stored: &v1::StoredSession) -> BTreeSet<u16> {
 }
 
 /// The messages of a session from another broker: those that wait, and those that were sent.
-pub(super) fn read_queue(stored: &v1::StoredSession, now: Instant) -> (Vec<Queued>, VecDeque<Flight>) {
+pub(super) fn read_queue(stored: &v1::StoredSession, now: Instant) -> (Vec<Queued>, VecDeque<InFlight>) {
     let (mut queue, mut flight) = (Vec::new(), VecDeque::new());
     for delivery in &stored.queue {
         let id = u16::try_from(delivery.packet).unwrap_or_default();
         if delivery.released && id > 0 {
-            flight.push_back(Flight { id, queued: None, is_sent: false, lost: 0 });
+            flight.push_back(InFlight { id, queued: None, is_sent: false, lost: 0 });
             continue;
         }
         let message = delivery.message.as_ref().and_then(|message| Message::of_wire(message, now));
         let qos = u8::try_from(delivery.qos).ok().and_then(Qos::of);
         let (Some(message), Some(qos)) = (message, qos) else { continue };
         let (message, ids) = (Arc::new(message), delivery.ids.clone());
-        let (retain, is_passed, is_kept) = (delivery.retain, delivery.passed, delivery.kept);
-        let queued = Queued { message, qos, retain, ids, shared: None, is_passed, is_kept };
+        let (retain, is_overtaken, is_retained) = (delivery.retain, delivery.passed, delivery.kept);
+        let queued = Queued { message, qos, retain, ids, shared: None, is_overtaken, is_retained };
         match id {
             0 => queue.push(queued),
-            id => flight.push_back(Flight { id, queued: Some(queued), is_sent: false, lost: 0 }),
+            id => flight.push_back(InFlight { id, queued: Some(queued), is_sent: false, lost: 0 }),
         }
     }
     (queue, flight)

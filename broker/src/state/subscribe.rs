@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use gossamer_proto::limits::{MESSAGE_BYTES, TOPIC_FILTERS, TOPIC_QUEUE};
 use tokio::time::Instant;
 
-use super::session::{Lacks, Queued};
-use super::shared::{Group, Taker, To};
-use super::{Handle, State, Ticket};
+use super::session::{CopyLacks, Queued};
+use super::shared::{Group, Recipient, Subscriber};
+use super::{AnswerTicket, BrokerState, ConnectionHandle};
 use crate::codec::packet::{Ack, Packet, Qos, Subscribe, Unsubscribe, Wish, reason};
 use crate::codec::properties::Key;
 use crate::files;
@@ -16,13 +16,13 @@ use crate::topic::{is_filter, shared};
 
 /// Maximum length of all different filters here together, in bytes. Another broker gets them in one message, and those of a session in one
 /// with its queue.
-const FILTERS_BYTES: usize = MESSAGE_BYTES / 8 * 3;
+const MAX_TOTAL_FILTER_BYTES: usize = MESSAGE_BYTES / 8 * 3;
 
-impl State {
+impl BrokerState {
     /// Adds subscriptions, and sends the retained messages for them.
-    pub(crate) fn subscribe(&mut self, by: Handle, subscribe: Subscribe, now: Instant) {
+    pub(crate) fn subscribe(&mut self, by: ConnectionHandle, subscribe: Subscribe, now: Instant) {
         let id = subscribe.properties.number(Key::SubscriptionId).unwrap_or_default();
-        let mut room = FILTERS_BYTES.saturating_sub(self.wanted_bytes);
+        let mut room = MAX_TOTAL_FILTER_BYTES.saturating_sub(self.wanted_bytes);
         let Some(session) = self.connected(by) else { return };
         let Some(account) = session.connection().map(|connection| connection.account.clone()) else { return };
         let (mut reasons, mut added) = (Vec::new(), Vec::new());
@@ -47,7 +47,7 @@ impl State {
                 added.push((filter, wish, is_known));
             }
         }
-        session.lacks = Lacks::All;
+        session.lacks = CopyLacks::All;
         let Some(ticket) = self.await_answer(by, Packet::SubAck(Ack::new(subscribe.id, 0), reasons)) else {
             return;
         };
@@ -56,19 +56,19 @@ impl State {
             let changes = self.route_to(by.session, filter, *wish, id, !is_known);
             self.await_heard(&changes, ticket, now);
             if shared(filter).is_none() && (wish.retained == 0 || wish.retained == 1 && !is_known) {
-                self.send_kept(by.session, filter, *wish, id, now);
+                self.send_retained(by.session, filter, *wish, id, now);
             }
         }
         self.settle(ticket);
     }
 
     /// Ends subscriptions.
-    pub(crate) fn unsubscribe(&mut self, by: Handle, unsubscribe: &Unsubscribe) {
+    pub(crate) fn unsubscribe(&mut self, by: ConnectionHandle, unsubscribe: &Unsubscribe) {
         let mut reasons = Vec::new();
         for filter in &unsubscribe.filters {
             let Some(session) = self.connected(by) else { return };
             let is_known = session.filters.remove(filter).is_some();
-            session.lacks = Lacks::All;
+            session.lacks = CopyLacks::All;
             reasons.push(if is_known { reason::SUCCESS } else { reason::NO_SUBSCRIPTION });
             if is_known {
                 self.unroute(by.session, filter, false);
@@ -90,27 +90,27 @@ impl State {
         id: u32,
         is_new: bool,
     ) -> Vec<(u64, u64)> {
-        let taker = Taker { to: To::Session(at), wish, id };
-        self.add_taker(filter, taker, 1);
+        let subscriber = Subscriber { to: Recipient::Session(at), wish, id };
+        self.add_subscriber(filter, subscriber, 1);
         self.count_wish(filter, is_new.into())
     }
 
-    /// Undoes [`State::route_to`]. The copy of a session takes no part in groups.
+    /// Undoes [`BrokerState::route_to`]. The copy of a session takes no part in groups.
     pub(super) fn unroute(&mut self, at: u32, filter: &str, is_copy: bool) -> Vec<(u64, u64)> {
         if is_copy && shared(filter).is_some() {
             return Vec::new();
         }
-        self.remove_taker(filter, To::Session(at));
+        self.remove_subscriber(filter, Recipient::Session(at));
         self.count_wish(filter, -1)
     }
 
     /// Adds a taker of a filter, or changes what it wants.
-    pub(super) fn add_taker(&mut self, filter: &str, taker: Taker, count: u32) {
+    pub(super) fn add_subscriber(&mut self, filter: &str, subscriber: Subscriber, count: u32) {
         let Some((_, topics)) = shared(filter) else {
-            let takers = self.tree.takers(filter);
-            match takers.iter_mut().find(|known| known.to == taker.to) {
-                Some(known) => *known = taker,
-                None => takers.push(taker),
+            let subscribers = self.tree.subscribers(filter);
+            match subscribers.iter_mut().find(|known| known.to == subscriber.to) {
+                Some(known) => *known = subscriber,
+                None => subscribers.push(subscriber),
             }
             return;
         };
@@ -122,28 +122,32 @@ impl State {
                 self.shared.insert(group.filter.clone(), number);
                 self.groups.insert(number, group);
                 let all = Wish { qos: Qos::Exactly, ..Wish::default() };
-                self.tree.takers(topics).push(Taker { to: To::Group(number), wish: all, id: 0 });
+                self.tree.subscribers(topics).push(Subscriber {
+                    to: Recipient::Group(number),
+                    wish: all,
+                    id: 0,
+                });
                 number
             }
         };
         let Some(group) = self.groups.get_mut(&number) else { return };
-        match group.members.iter_mut().find(|(known, _)| known.to == taker.to) {
-            Some(known) => *known = (taker, count),
-            None => group.members.push((taker, count)),
+        match group.members.iter_mut().find(|(known, _)| known.to == subscriber.to) {
+            Some(known) => *known = (subscriber, count),
+            None => group.members.push((subscriber, count)),
         }
     }
 
-    pub(super) fn remove_taker(&mut self, filter: &str, to: To) {
+    pub(super) fn remove_subscriber(&mut self, filter: &str, to: Recipient) {
         let Some((_, topics)) = shared(filter) else {
-            return self.tree.remove(filter, |taker| taker.to == to);
+            return self.tree.remove(filter, |subscriber| subscriber.to == to);
         };
         let Some(number) = self.shared.get(filter).copied() else { return };
         let Some(group) = self.groups.get_mut(&number) else { return };
-        group.members.retain(|(taker, _)| taker.to != to);
+        group.members.retain(|(subscriber, _)| subscriber.to != to);
         if group.members.is_empty() {
             self.groups.remove(&number);
             self.shared.remove(filter);
-            self.tree.remove(topics, |taker| taker.to == To::Group(number));
+            self.tree.remove(topics, |subscriber| subscriber.to == Recipient::Group(number));
         }
     }
 
@@ -172,19 +176,19 @@ impl State {
     }
 
     fn tell_wish(&mut self, filter: &str) -> Vec<(u64, u64)> {
-        let takers = self.takers_here(filter);
-        self.inlets.iter_mut().map(|(node, inlet)| (*node, inlet.want(filter, takers))).collect()
+        let subscribers = self.subscriber_count(filter);
+        self.inlets.iter_mut().map(|(node, inlet)| (*node, inlet.want(filter, subscribers))).collect()
     }
 
     /// The number that other brokers are told for a filter: 0 if no session here subscribes to it, otherwise 1. For a shared filter, the
     /// number of connected members of its group here is added.
-    pub(super) fn takers_here(&self, filter: &str) -> u32 {
+    pub(super) fn subscriber_count(&self, filter: &str) -> u32 {
         if self.wanted.get(filter).is_none_or(|count| *count == 0) {
             return 0;
         }
         let group = self.shared.get(filter).and_then(|number| self.groups.get(number));
-        let is_here = |(taker, _): &&(Taker, u32)| match taker.to {
-            To::Session(at) => {
+        let is_here = |(subscriber, _): &&(Subscriber, u32)| match subscriber.to {
+            Recipient::Session(at) => {
                 let session = self.sessions.get(at as usize).and_then(Option::as_ref);
                 session.is_some_and(|session| session.connection().is_some())
             }
@@ -204,7 +208,7 @@ impl State {
     }
 
     /// Lets an answer wait until the other brokers have heard of changes.
-    pub(super) fn await_heard(&mut self, changes: &[(u64, u64)], ticket: Ticket, now: Instant) {
+    pub(super) fn await_heard(&mut self, changes: &[(u64, u64)], ticket: AnswerTicket, now: Instant) {
         for (node, number) in changes {
             if self.inlets.get_mut(node).is_some_and(|inlet| inlet.awaited.add(*number, ticket, now)) {
                 self.hold(ticket);
@@ -212,11 +216,11 @@ impl State {
         }
     }
 
-    fn send_kept(&mut self, at: u32, filter: &str, wish: Wish, id: u32, now: Instant) {
-        let most = (4 * self.kept.len()).max(TOPIC_QUEUE);
+    fn send_retained(&mut self, at: u32, filter: &str, wish: Wish, id: u32, now: Instant) {
+        let most = (4 * self.retained.len()).max(TOPIC_QUEUE);
         let own = self.session(at).filter(|_| wish.no_local).map(|session| session.client.clone());
         let kept: Vec<Queued> = self
-            .kept
+            .retained
             .matching(filter, now)
             .filter(|message| own.is_none() || message.by != own)
             .map(|message| Queued {
@@ -225,17 +229,17 @@ impl State {
                 retain: true,
                 ids: Some(id).filter(|id| *id > 0).into_iter().collect(),
                 shared: None,
-                is_passed: false,
-                is_kept: true,
+                is_overtaken: false,
+                is_retained: true,
             })
             .collect();
         let Some(session) = self.session(at) else { return };
         // Limits the memory for a client that subscribes again and again.
-        if session.kept.len() + kept.len() <= most {
+        if session.retained.len() + kept.len() <= most {
             if session.lasts() && !kept.is_empty() {
                 session.owed.insert(filter.to_owned());
             }
-            session.kept.extend(kept);
+            session.retained.extend(kept);
         }
         if let Some(connection) = session.connection() {
             connection.signal.wake();
@@ -257,13 +261,13 @@ impl State {
             return;
         }
         for (filter, (wish, id)) in owed {
-            self.send_kept(at, &filter, wish, id, now);
+            self.send_retained(at, &filter, wish, id, now);
         }
         // Those that wait anyway are not sent twice.
         let Some(session) = self.session(at) else { return };
         let name = |queued: &Queued| (queued.message.source, queued.message.number);
         let in_flight = session.flight.iter().filter_map(|flight| flight.queued.as_ref());
         let waiting: BTreeSet<(u64, u64)> = in_flight.chain(&session.queue).map(name).collect();
-        session.kept.retain(|queued| !waiting.contains(&name(queued)));
+        session.retained.retain(|queued| !waiting.contains(&name(queued)));
     }
 }

@@ -8,21 +8,21 @@ use gossamer_proto::v1;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::State;
+use super::BrokerState;
 use super::links::Inlet;
-use super::session::Lacks;
-use super::tick::ADOPT;
+use super::session::CopyLacks;
+use super::tick::TAKEOVER_DELAY;
 use crate::message::Message;
 
 /// How long a broker that has just started waits for others before it lets clients in.
-const MEET: Duration = Duration::from_secs(1);
+const STARTUP_WAIT: Duration = Duration::from_secs(1);
 
-impl State {
+impl BrokerState {
     /// Says which node is on this machine, and which others have brokers. Nothing more is taken from those that are gone.
-    pub(crate) fn know(&mut self, node: u64, others: &BTreeSet<u64>, now: Instant) {
+    pub(crate) fn set_nodes(&mut self, node: u64, others: &BTreeSet<u64>, now: Instant) {
         if std::mem::replace(&mut self.node, node) != node {
             // The copies of its sessions belong to the node that this machine was before.
-            self.copy_again(None, Lacks::All);
+            self.copy_again(None, CopyLacks::All);
         }
         self.joined.get_or_insert(now);
         let gone: Vec<u64> = self.inlets.keys().filter(|node| !others.contains(node)).copied().collect();
@@ -34,7 +34,7 @@ impl State {
                     self.tell_lost(inlet.process, 1);
                 }
             }
-            self.own_all(node, now);
+            self.promote_copies_of(node, now);
         }
         for other in others {
             self.inlets.entry(*other).or_insert_with(Inlet::new);
@@ -46,13 +46,14 @@ impl State {
     pub(crate) fn is_new(&self, now: Instant) -> bool {
         let has_met = |(node, inlet): (&u64, &Inlet)| inlet.process != 0 && self.outlets.contains_key(node);
         let has_met_all = !self.inlets.is_empty() && self.inlets.iter().all(has_met);
-        !has_met_all && self.joined.is_none_or(|joined| now < joined + MEET)
+        !has_met_all && self.joined.is_none_or(|joined| now < joined + STARTUP_WAIT)
     }
 
     /// Begins to take messages from another broker. Returns the first request, which has the filters of all clients here, and what wakes
     /// the task that sends the next ones.
     pub(crate) fn open_inlet(&mut self, node: u64) -> (v1::Want, Arc<Notify>) {
-        let changes = wishes(self.wanted.keys().map(|filter| (filter.clone(), self.takers_here(filter))));
+        let changes =
+            wishes(self.wanted.keys().map(|filter| (filter.clone(), self.subscriber_count(filter))));
         let inlet = self.inlets.entry(node).or_insert_with(Inlet::new);
         inlet.is_open = true;
         inlet.changes.clear();
@@ -65,7 +66,7 @@ impl State {
             received: inlet.received,
             changes,
             number: inlet.number,
-            kept: !self.has_kept,
+            kept: !self.has_all_retained,
         };
         (want, inlet.wake.clone())
     }
@@ -73,7 +74,7 @@ impl State {
     /// The next request to another broker, with changed filters and confirmations. `None` if there is nothing to say.
     pub(crate) fn want(&mut self, node: u64) -> Option<v1::Want> {
         let inlet = self.inlets.get_mut(&node)?;
-        if !inlet.is_due && inlet.changes.is_empty() && !inlet.wants_kept {
+        if !inlet.is_due && inlet.changes.is_empty() && !inlet.wants_retained {
             return None;
         }
         inlet.is_due = false;
@@ -84,12 +85,12 @@ impl State {
             received: inlet.received,
             changes: wishes(std::mem::take(&mut inlet.changes)),
             number: inlet.number,
-            kept: std::mem::take(&mut inlet.wants_kept),
+            kept: std::mem::take(&mut inlet.wants_retained),
         })
     }
 
     /// Takes what another broker has sent. The caller then asks for the next request, which confirms it.
-    pub(crate) fn took(&mut self, node: u64, parcels: &v1::Parcels, now: Instant) {
+    pub(crate) fn receive_parcels(&mut self, node: u64, parcels: &v1::Parcels, now: Instant) {
         let Some(inlet) = self.inlets.get_mut(&node) else { return };
         let is_other = inlet.process != 0 && inlet.process != parcels.process;
         let has_copies = inlet.next == parcels.process;
@@ -112,7 +113,7 @@ impl State {
         }
         let closed = inlet.closed.take();
         inlet.is_due |= !parcels.messages.is_empty();
-        inlet.wants_kept |= lost > 0;
+        inlet.wants_retained |= lost > 0;
         let heard = inlet.awaited.confirm(parcels.heard);
         self.settle_all(heard);
         if lost > 0 {
@@ -120,15 +121,15 @@ impl State {
         }
         if is_other {
             if !has_copies {
-                self.own_all(node, now);
+                self.promote_copies_of(node, now);
             }
-            self.copy_again(Some(node), Lacks::All);
+            self.copy_again(Some(node), CopyLacks::All);
         }
         for message in &parcels.messages {
             let Some(read) = Message::of_wire(message, now) else { continue };
             let read = Arc::new(read);
             if read.retain {
-                self.kept.keep(&read, now);
+                self.retained.keep(&read, now);
             }
             self.route_here(&read, Some(message.shared.as_str()).filter(|only| !only.is_empty()), now);
         }
@@ -136,16 +137,16 @@ impl State {
             let Some(read) = Message::of_wire(message, now) else { continue };
             let read = Arc::new(read);
             // Subscribers have missed it: this broker has just started, or was cut off.
-            if self.kept.keep(&read, now) {
+            if self.retained.keep(&read, now) {
                 self.route_here(&read, None, now);
             }
         }
-        self.has_kept |= parcels.kept_all;
+        self.has_all_retained |= parcels.kept_all;
         if was_behind && !parcels.more {
             self.complete_copies();
         }
-        if !is_other && closed.is_some_and(|closed| closed + ADOPT < now) {
-            self.meet_again(node);
+        if !is_other && closed.is_some_and(|closed| closed + TAKEOVER_DELAY < now) {
+            self.recover_from_partition(node);
         }
     }
 

@@ -5,16 +5,16 @@ use std::time::Duration;
 use gossamer_proto::limits::TOPIC_GIVE_UP;
 use tokio::time::Instant;
 
-use super::State;
-use super::copies::REFRESH;
-use super::session::{Lacks, Place};
+use super::BrokerState;
+use super::copies::COPY_REFRESH_INTERVAL;
+use super::session::{CopyLacks, Location};
 
 /// How long the broker of a session may be away before one with a copy takes its place.
-pub(super) const ADOPT: Duration = Duration::from_secs(15);
+pub(super) const TAKEOVER_DELAY: Duration = Duration::from_secs(15);
 /// How long a session that has ended is remembered: longer than a client waits for what other brokers have of its session.
-const GONE: Duration = TOPIC_GIVE_UP.saturating_mul(3);
+const ENDED_SESSION_RETENTION: Duration = TOPIC_GIVE_UP.saturating_mul(3);
 
-impl State {
+impl BrokerState {
     /// Whether no timer runs. Each one belongs to a session, or to the end of one.
     pub(crate) fn is_idle(&self) -> bool {
         self.clients.is_empty() && self.gone.is_empty() && self.ended.is_empty()
@@ -22,34 +22,34 @@ impl State {
 
     /// To be called several times a second, unless the state [is idle](State::is_idle).
     pub(crate) fn tick(&mut self, now: Instant) {
-        self.gone.retain(|_, (_, since)| *since + GONE > now);
+        self.gone.retain(|_, (_, since)| *since + ENDED_SESSION_RETENTION > now);
         let mut late = Vec::new();
         self.outlets.values_mut().for_each(|outlet| late.extend(outlet.awaited.give_up(now)));
         self.inlets.values_mut().for_each(|inlet| late.extend(inlet.awaited.give_up(now)));
         self.settle_all(late);
         for at in 0..self.sessions.len() as u32 {
             let Some(session) = self.session(at) else { continue };
-            match session.place {
-                Place::Away | Place::Copy(_) if session.until.is_some_and(|until| until <= now) => {
+            match session.location {
+                Location::Away | Location::Copy(_) if session.until.is_some_and(|until| until <= now) => {
                     self.expire(at, now)
                 }
-                Place::Away => self.publish_will(at, now),
-                Place::Here(_) | Place::Copy(_) => {}
+                Location::Away => self.publish_will(at, now),
+                Location::Here(_) | Location::Copy(_) => {}
             }
         }
-        let is_gone = |closed: Option<Instant>| closed.is_some_and(|closed| closed + ADOPT < now);
+        let is_gone = |closed: Option<Instant>| closed.is_some_and(|closed| closed + TAKEOVER_DELAY < now);
         let gone: Vec<u64> =
             self.inlets.iter().filter(|(_, inlet)| is_gone(inlet.closed)).map(|(node, _)| *node).collect();
-        gone.into_iter().for_each(|node| self.own_all(node, now));
+        gone.into_iter().for_each(|node| self.promote_copies_of(node, now));
     }
 
     /// To be called about once a second.
     pub(crate) fn sweep(&mut self, now: Instant) {
-        if self.refreshed.is_none_or(|refreshed| refreshed + REFRESH <= now) {
+        if self.refreshed.is_none_or(|refreshed| refreshed + COPY_REFRESH_INTERVAL <= now) {
             self.refreshed = Some(now);
-            self.copy_again(None, Lacks::Progress);
+            self.copy_again(None, CopyLacks::Progress);
         }
-        self.kept.sweep(now);
+        self.retained.sweep(now);
         self.sweep_outlets(now);
     }
 }

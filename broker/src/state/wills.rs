@@ -9,14 +9,14 @@ use bytes::{Bytes, BytesMut};
 use gossamer_proto::v1;
 use tokio::time::Instant;
 
-use super::State;
-use super::session::{Lacks, Session};
+use super::BrokerState;
+use super::session::{CopyLacks, Session};
 use crate::codec::packet::{Publish, Qos, reason};
 use crate::codec::properties::{Key, OF_WILL, Properties};
 use crate::topic::is_topic;
 
 /// How long a client whose broker is gone may take to come back. Many devices try again after ten seconds.
-const RETURN: Duration = Duration::from_secs(15);
+const RECONNECT_GRACE_PERIOD: Duration = Duration::from_secs(15);
 
 /// What is published if a client disappears.
 pub(super) struct Will {
@@ -71,32 +71,32 @@ impl Session {
     }
 
     /// The broker of the client is gone. Its will is published here if it does not come back in time.
-    pub(super) fn expect_back(&mut self, now: Instant) {
+    pub(super) fn schedule_will(&mut self, now: Instant) {
         let Some(will) = &mut self.will else { return };
         // A will waits no longer than the session lasts.
         let delay = Duration::from_secs(will.delay_s.min(self.expiry_s).into());
-        will.due = Some(now + delay.max(RETURN));
+        will.due = Some(now + delay.max(RECONNECT_GRACE_PERIOD));
         self.until = self.until.max(will.due);
     }
 }
 
-impl State {
+impl BrokerState {
     /// Publishes a client's will, if it is due.
     pub(super) fn publish_will(&mut self, at: u32, now: Instant) {
         let Some(session) = self.session(at) else { return };
         if let Some(will) = session.will.take_if(|will| will.due.is_some_and(|due| due <= now)) {
             // The copy must not publish it, too.
-            session.lacks = session.lacks.max(Lacks::Progress);
+            session.lacks = session.lacks.max(CopyLacks::Progress);
             self.publish_own(will.publish, now);
         }
     }
 
     /// A broker is back that could not be reached for so long that each side has taken the other one for dead. It may have published wills
     /// of clients that are still connected here. They have to connect again, because that is when clients say that they are there.
-    pub(super) fn meet_again(&mut self, node: u64) {
+    pub(super) fn recover_from_partition(&mut self, node: u64) {
         for session in self.sessions.iter_mut().flatten().filter(|session| session.will.is_some()) {
             let had_copy = session.keeper == Some(node) || session.former.contains(&node);
-            if session.heir_of == Some(node) {
+            if session.inherited_from == Some(node) {
                 // The client may still be connected there.
                 session.will = None;
             } else if had_copy && let Some(connection) = session.connection() {

@@ -6,9 +6,9 @@
 pub(crate) mod tree;
 
 /// Maximum number of levels in a topic or filter. Finding subscribers takes a step for each.
-const LEVELS: usize = 128;
+const MAX_LEVELS: usize = 128;
 /// The prefix of shared subscriptions, before the name of the group.
-const SHARE: &str = "$share/";
+const SHARE_PREFIX: &str = "$share/";
 
 /// Whether this is a valid topic to publish to.
 pub fn is_topic(topic: &str) -> bool {
@@ -19,7 +19,7 @@ pub fn is_topic(topic: &str) -> bool {
 pub fn is_filter(filter: &str) -> bool {
     let filter = match shared(filter) {
         Some((group, filter)) if !group.is_empty() && !group.contains(['+', '#']) => filter,
-        None if !filter.starts_with(SHARE) => filter,
+        None if !filter.starts_with(SHARE_PREFIX) => filter,
         _ => return false,
     };
     let is_level = |level: &str| matches!(level, "+" | "#") || !level.contains(['+', '#']);
@@ -30,13 +30,13 @@ pub fn is_filter(filter: &str) -> bool {
 fn is_short(text: &str) -> bool {
     !text.is_empty()
         && text.len() <= usize::from(u16::MAX)
-        && text.split('/').count() <= LEVELS
+        && text.split('/').count() <= MAX_LEVELS
         && !text.contains('\0')
 }
 
 /// Splits the filter of a shared subscription into the name of the group and the filter of the topics.
 pub fn shared(filter: &str) -> Option<(&str, &str)> {
-    filter.strip_prefix(SHARE)?.split_once('/')
+    filter.strip_prefix(SHARE_PREFIX)?.split_once('/')
 }
 
 /// Whether the filter `outer` matches everything that `inner` matches, which is a topic or a filter.

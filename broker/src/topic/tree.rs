@@ -29,7 +29,7 @@ impl<T> Default for Tree<T> {
 
 impl<T> Tree<T> {
     /// The takers of a filter, which may be changed.
-    pub(crate) fn takers(&mut self, filter: &str) -> &mut Vec<T> {
+    pub(crate) fn subscribers(&mut self, filter: &str) -> &mut Vec<T> {
         let mut node = &mut self.0;
         for level in filter.split('/') {
             node = match level {
@@ -62,13 +62,13 @@ impl<T> Node<T> {
         let (level, rest) =
             filter.split_once('/').map_or((filter, None), |(level, rest)| (level, Some(rest)));
         if level == "#" {
-            return self.all.retain(|taker| !is_gone(taker));
+            return self.all.retain(|subscriber| !is_gone(subscriber));
         }
         let next = if level == "+" { self.any.as_deref_mut() } else { self.below.get_mut(level) };
         let Some(next) = next else { return };
         match rest {
             Some(rest) => next.remove(rest, is_gone),
-            None => next.here.retain(|taker| !is_gone(taker)),
+            None => next.here.retain(|subscriber| !is_gone(subscriber)),
         }
         if next.is_empty() {
             if level == "+" {
@@ -115,17 +115,17 @@ mod tests {
             filters.extend(levels.map(|other| format!("{one}/{other}")));
         }
         let mut tree = Tree::default();
-        filters.iter().for_each(|filter| tree.takers(filter).push(filter.clone()));
+        filters.iter().for_each(|filter| tree.subscribers(filter).push(filter.clone()));
         for topic in ["a", "a/b", "b/a", "$x", "$x/a", "/", "", "a/b/c"] {
             let mut found = Vec::new();
-            tree.find(topic, &mut |takers: &[String]| found.extend_from_slice(takers));
+            tree.find(topic, &mut |subscribers: &[String]| found.extend_from_slice(subscribers));
             found.sort();
             let mut expected: Vec<_> =
                 filters.iter().filter(|filter| covers(filter, topic)).cloned().collect();
             expected.sort();
             assert_eq!(found, expected, "{topic}");
         }
-        filters.iter().for_each(|filter| tree.remove(filter, |taker| taker == filter));
+        filters.iter().for_each(|filter| tree.remove(filter, |subscriber| subscriber == filter));
         assert!(tree.0.is_empty());
     }
 }

@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 /// No answer takes this long.
-const LONGEST: Duration = Duration::from_secs(10);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) struct Client {
     stream: TcpStream,
@@ -146,7 +146,7 @@ impl Client {
             if let Some(packet) = decode(&mut self.arrived, self.version, 2 * TOPIC_PACKET_BYTES).unwrap() {
                 return Some(packet);
             }
-            let read = timeout(LONGEST, self.stream.read_buf(&mut self.arrived)).await;
+            let read = timeout(ANSWER_TIMEOUT, self.stream.read_buf(&mut self.arrived)).await;
             match read.expect("the broker answers soon") {
                 Ok(0) | Err(_) => return None,
                 Ok(_) => {}

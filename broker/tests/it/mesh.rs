@@ -18,7 +18,7 @@ use tokio::task::JoinHandle;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-const ANY: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
+const ANY_LOCAL_PORT: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 
 pub(crate) struct Mesh {
     nodes: Vec<Node>,
@@ -41,7 +41,7 @@ impl Mesh {
         let dir = TempDir::new().unwrap();
         let mut bound = Vec::new();
         for _ in 0..count {
-            bound.push((bind(ANY).await, bind(ANY).await));
+            bound.push((bind(ANY_LOCAL_PORT).await, bind(ANY_LOCAL_PORT).await));
         }
         let links: Vec<u16> = bound.iter().map(|(_, link)| link.addr().port()).collect();
         let mut nodes = Vec::new();
@@ -87,7 +87,7 @@ impl Mesh {
 
     pub(crate) async fn start_again(&mut self, at: usize) {
         let (clients, link) = self.nodes[at].ports;
-        let on = |port| SocketAddr::new(ANY.ip(), port);
+        let on = |port| SocketAddr::new(ANY_LOCAL_PORT.ip(), port);
         let (clients, link) = (bind(on(clients)).await, bind(on(link)).await);
         let links: Vec<u16> = self.nodes.iter().map(|node| node.ports.1).collect();
         self.nodes[at] = Node::start(at, clients, link, &links, self.dir.path().join(at.to_string()));

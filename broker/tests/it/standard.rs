@@ -19,17 +19,17 @@ use crate::publish;
 /// A first packet of a version that does not exist yet.
 const NEXT_VERSION: &[u8] = b"\x10\x0d\0\x04MQTT\x06\x02\0\x3c\0\0\0";
 /// The broker ends no connection later than this.
-const LONGEST: Duration = Duration::from_secs(10);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Sends packets and then bytes at once, and returns all that the broker says until it closes the connection.
-async fn heard(port: u16, packets: &[Packet], bytes: &[u8]) -> Vec<Packet> {
-    let mut leaving = BytesMut::new();
-    packets.iter().for_each(|packet| encode(packet, Version::V5, &mut leaving));
-    leaving.extend_from_slice(bytes);
+async fn exchange(port: u16, packets: &[Packet], bytes: &[u8]) -> Vec<Packet> {
+    let mut request = BytesMut::new();
+    packets.iter().for_each(|packet| encode(packet, Version::V5, &mut request));
+    request.extend_from_slice(bytes);
     let mut stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
-    stream.write_all(&leaving).await.unwrap();
+    stream.write_all(&request).await.unwrap();
     let mut answer = Vec::new();
-    timeout(LONGEST, stream.read_to_end(&mut answer)).await.expect("the broker closes it").unwrap();
+    timeout(CLOSE_TIMEOUT, stream.read_to_end(&mut answer)).await.expect("the broker closes it").unwrap();
     let mut answer = BytesMut::from(&answer[..]);
     std::iter::from_fn(|| decode(&mut answer, Version::V5, 1 << 20).unwrap()).collect()
 }
@@ -38,7 +38,7 @@ fn connect() -> Connect {
     Connect { is_clean: true, ..Connect::default() }
 }
 
-fn said(publish: Publish) -> Packet {
+fn publish_packet(publish: Publish) -> Packet {
     Packet::Publish(Box::new(publish))
 }
 
@@ -50,7 +50,7 @@ async fn mistakes_are_named() {
     watcher.subscribe("before", Qos::Least).await;
     let alias = |topic: &str, alias| {
         let properties = Properties::default().with_number(Key::Alias, alias);
-        said(Publish { properties, ..publish(topic, "", Qos::Most) })
+        publish_packet(Publish { properties, ..publish(topic, "", Qos::Most) })
     };
     let own = Wish { no_local: true, ..Wish::default() };
     let shares = Subscribe { id: 1, filters: vec![("$share/g/a".to_owned(), own)], ..Subscribe::default() };
@@ -58,10 +58,10 @@ async fn mistakes_are_named() {
     // The session ends with the connection, and cannot be made to last any more.
     let lasts = Properties::default().with_number(Key::SessionExpiry, 5);
     for (mistake, expected) in [
-        (said(Publish { properties: answers, ..publish("a", "", Qos::Most) }), reason::PROTOCOL),
+        (publish_packet(Publish { properties: answers, ..publish("a", "", Qos::Most) }), reason::PROTOCOL),
         (Packet::Disconnect(Ack { properties: lasts, ..Ack::default() }), reason::PROTOCOL),
-        (said(publish("", "", Qos::Most)), reason::PROTOCOL),
-        (said(publish("a/+", "", Qos::Most)), reason::TOPIC),
+        (publish_packet(publish("", "", Qos::Most)), reason::PROTOCOL),
+        (publish_packet(publish("a/+", "", Qos::Most)), reason::TOPIC),
         (alias("a", 0), reason::ALIAS),
         (alias("a", 65), reason::ALIAS),
         (alias("", 1), reason::PROTOCOL),
@@ -69,14 +69,14 @@ async fn mistakes_are_named() {
         (Packet::Connect(Box::new(connect())), reason::PROTOCOL),
     ] {
         let first = Packet::Connect(Box::new(connect()));
-        let all = [first, said(publish("before", "x", Qos::Most)), mistake];
-        let heard = heard(mesh.port(0), &all, b"").await;
-        assert_eq!(heard.last(), Some(&Packet::Disconnect(Ack::new(0, expected))), "{:?}", all[2]);
+        let all = [first, publish_packet(publish("before", "x", Qos::Most)), mistake];
+        let exchange = exchange(mesh.port(0), &all, b"").await;
+        assert_eq!(exchange.last(), Some(&Packet::Disconnect(Ack::new(0, expected))), "{:?}", all[2]);
         assert_eq!(watcher.message().await.payload, "x");
     }
     for (bytes, expected) in [(&b"\x36\0"[..], reason::MALFORMED), (NEXT_VERSION, reason::PROTOCOL)] {
-        let heard = heard(mesh.port(0), &[Packet::Connect(Box::new(connect()))], bytes).await;
-        assert_eq!(heard.last(), Some(&Packet::Disconnect(Ack::new(0, expected))));
+        let exchange = exchange(mesh.port(0), &[Packet::Connect(Box::new(connect()))], bytes).await;
+        assert_eq!(exchange.last(), Some(&Packet::Disconnect(Ack::new(0, expected))));
     }
 }
 
@@ -103,7 +103,7 @@ async fn first_answers() {
     let mesh = Mesh::start(1).await;
     let answer = async |connect: Connect| {
         let all = [Packet::Connect(Box::new(connect)), Packet::Disconnect(Ack::default())];
-        match heard(mesh.port(0), &all, b"").await.into_iter().next() {
+        match exchange(mesh.port(0), &all, b"").await.into_iter().next() {
             Some(Packet::ConnAck(ack)) => ack,
             other => panic!("{other:?} is no answer"),
         }
@@ -123,6 +123,6 @@ async fn first_answers() {
         let will = Some(Box::new(publish(topic, "", Qos::Most)));
         assert_eq!(answer(Connect { will, ..connect() }).await.reason, expected, "{topic}");
     }
-    let refused = heard(mesh.port(0), &[], NEXT_VERSION).await;
+    let refused = exchange(mesh.port(0), &[], NEXT_VERSION).await;
     assert_eq!(refused, [Packet::ConnAck(ConnAck { reason: reason::VERSION, ..ConnAck::default() })]);
 }

@@ -8,10 +8,10 @@ use gossamer_proto::limits::{
 use prost::Message;
 use tokio::time::Instant;
 
-use super::{Mesh, opening, texts};
+use super::{Mesh, open_request, texts};
 use crate::codec::packet::{Publish, Qos, Subscribe, Unsubscribe, Wish};
-use crate::state::route::CROWDED;
-use crate::state::session::Lacks;
+use crate::state::route::CROWDED_DIVISOR;
+use crate::state::session::CopyLacks;
 
 /// A broker with the copy of a session was cut off, shortly or for so long that it took the session's own broker for dead. So it does not
 /// know of a later subscription. If that broker dies afterwards, the latest copy counts.
@@ -79,7 +79,7 @@ fn published_again() {
         client.publish(&mut mesh, "a", "earlier", false);
         let now = mesh.now;
         mesh.at(1).publish(client.by, exactly("0"), now);
-        mesh.at(1).copy_again(None, Lacks::Progress);
+        mesh.at(1).copy_again(None, CopyLacks::Progress);
         mesh.settle();
         mesh.kill(1);
         mesh.cut.clear();
@@ -105,7 +105,7 @@ fn former_broker() {
     let (client, _) = mesh.connect(3, "x", 60);
     mesh.at(3).release(client.by, 5);
     mesh.settle();
-    mesh.at(1).copy_again(None, Lacks::Progress);
+    mesh.at(1).copy_again(None, CopyLacks::Progress);
     mesh.settle();
     assert!(!mesh.at(1).knows("x"));
     mesh.kill(3);
@@ -143,9 +143,9 @@ fn told_again() {
     mesh.settle();
     assert_eq!(client.messages(&mut mesh, true), ["once"]);
     let now = mesh.now;
-    let copies = mesh.at(1).copies(now);
+    let copies = mesh.at(1).pending_copies(now);
     assert_eq!(copies[&2].progress.len(), 1);
-    mesh.at(1).copied(2, &copies[&2], None, now);
+    mesh.at(1).finish_copying(2, &copies[&2], None, now);
     mesh.settle();
     mesh.kill(1);
     let (mut back, is_present) = mesh.connect(2, "x", 60);
@@ -165,7 +165,7 @@ fn saved_copy() {
     let now = mesh.now;
     let copy = mesh.at(2).of_client("x").unwrap();
     copy.missing.push(1001);
-    copy.queue[0].is_passed = true;
+    copy.queue[0].is_overtaken = true;
     mesh.kill(1);
     mesh.at(2).close_inlet(1, false, now);
     mesh.stop_alone(2);
@@ -181,13 +181,13 @@ fn copied_in_parts() {
     let filters = (0..1000).map(|number| (format!("{number}/{}", "x".repeat(1000)), Wish::default()));
     let (filters, now): (Vec<(String, Wish)>, Instant) = (filters.collect(), mesh.now);
     for number in 0..12 {
-        let by = mesh.at(1).open(opening(&format!("c{number}"), 60, 20), now).unwrap().by;
+        let by = mesh.at(1).open(open_request(&format!("c{number}"), 60, 20), now).unwrap().by;
         let subscribe = Subscribe { id: 1, filters: filters.clone(), ..Subscribe::default() };
         mesh.at(1).subscribe(by, subscribe, now);
     }
-    let copies = mesh.at(1).copies(now);
+    let copies = mesh.at(1).pending_copies(now);
     assert!(copies[&2].encoded_len() < MESSAGE_BYTES);
-    mesh.at(1).copied(2, &copies[&2], None, now);
+    mesh.at(1).finish_copying(2, &copies[&2], None, now);
     mesh.settle();
     assert_eq!(mesh.at(2).clients.len(), 12);
 }
@@ -203,12 +203,12 @@ fn copied_beside_a_large_one() {
     mesh.settle();
     (0..2).for_each(|_| publisher.publish(&mut mesh, "t", &"x".repeat(TOPIC_MESSAGE_BYTES), false));
     let now = mesh.now;
-    mesh.at(1).copy_again(None, Lacks::All);
+    mesh.at(1).copy_again(None, CopyLacks::All);
     for expected in ["large", "small", "large"] {
-        let copies = mesh.at(1).copies(now);
+        let copies = mesh.at(1).pending_copies(now);
         let clients: Vec<&str> = copies[&2].sessions.iter().map(|session| &*session.client).collect();
         assert_eq!(clients, [expected]);
-        mesh.at(1).copied(2, &copies[&2], None, now);
+        mesh.at(1).finish_copying(2, &copies[&2], None, now);
     }
 }
 
@@ -225,8 +225,8 @@ fn copied_with_large_messages() {
     client.subscribe(&mut mesh, "k", Qos::Least);
     assert_eq!(client.messages(&mut mesh, false).len(), 1);
     let now = mesh.now;
-    mesh.at(1).copy_again(None, Lacks::All);
-    let copies = mesh.at(1).copies(now);
+    mesh.at(1).copy_again(None, CopyLacks::All);
+    let copies = mesh.at(1).pending_copies(now);
     assert_eq!(copies[&2].sessions[0].queue.len(), 3);
     assert!(copies[&2].encoded_len() < TOPIC_SESSION_BYTES);
 }
@@ -247,13 +247,13 @@ fn copied_in_a_crowd() {
         if has_read {
             assert_eq!(client.messages(&mut mesh, true).len(), TOPIC_QUEUE / 8);
         }
-        mesh.at(1).copy_again(None, Lacks::Progress);
+        mesh.at(1).copy_again(None, CopyLacks::Progress);
         mesh.settle();
         mesh.kill(1);
         let (mut back, _) = mesh.connect(node, "x", 60);
         publisher.publish(&mut mesh, "t", "", false);
         mesh.settle();
-        let expected = if has_read { (1, 0) } else { (TOPIC_QUEUE / CROWDED + 1, 1) };
+        let expected = if has_read { (1, 0) } else { (TOPIC_QUEUE / CROWDED_DIVISOR + 1, 1) };
         assert_eq!((back.messages(&mut mesh, true).len(), back.lost), expected, "at {node}");
     }
 }
@@ -269,11 +269,11 @@ fn confirmed_with_the_copy() {
         Subscribe { id, filters, ..Subscribe::default() }
     };
     mesh.at(1).subscribe(by, subscribe(1, "a"), now);
-    let copies = mesh.at(1).copies(now);
+    let copies = mesh.at(1).pending_copies(now);
     mesh.at(1).subscribe(by, subscribe(2, "b"), now);
     for (keeper, keep) in copies {
         let outdated = mesh.at(keeper).keep(&keep, now).0;
-        mesh.at(1).copied(keeper, &keep, Some(&outdated), now);
+        mesh.at(1).finish_copying(keeper, &keep, Some(&outdated), now);
     }
     while mesh.pass(1, 2) | mesh.pass(2, 1) {}
     assert!(client.answers(&mut mesh).is_empty());

@@ -9,7 +9,7 @@ use rand::{Rng, SeedableRng};
 
 use super::{Client, Mesh};
 use crate::codec::packet::Qos;
-use crate::state::State;
+use crate::state::BrokerState;
 
 /// A broker that was cut off dies for good. Subscribers hear that its last messages may be missing.
 #[test]
@@ -68,7 +68,7 @@ fn starts_last() {
     mesh.kill(2);
     mesh.at(1).close_inlet(2, false, now);
     mesh.stop_alone(1);
-    mesh.brokers.insert(2, State::new(2002));
+    mesh.brokers.insert(2, BrokerState::new(2002));
     let (publisher, _) = mesh.connect(2, "publisher", 0);
     publisher.publish(&mut mesh, "t", "missed", false);
     mesh.settle();
@@ -131,7 +131,7 @@ fn at_random() {
 }
 
 /// A client of [`fifty_brokers`], which goes on elsewhere when its broker has died.
-struct Wanderer {
+struct RoamingClient {
     name: String,
     client: Client,
     /// The last message from each source.
@@ -140,7 +140,7 @@ struct Wanderer {
     lost: u64,
 }
 
-impl Wanderer {
+impl RoamingClient {
     fn take(&mut self, mesh: &mut Mesh) {
         for (source, number, text) in self.client.numbered(mesh) {
             let seen = self.seen.entry(source).or_default();
@@ -170,12 +170,12 @@ fn fifty_brokers() {
     for seed in 0..3 {
         let mut random = SmallRng::seed_from_u64(seed);
         let mut mesh = Mesh::new(50);
-        let mut subscribers: Vec<Wanderer> = (0..20)
+        let mut subscribers: Vec<RoamingClient> = (0..20)
             .map(|number| {
                 let name = format!("s{number}");
                 let client = mesh.connect(number % 50 + 1, &name, 3600).0;
                 client.subscribe(&mut mesh, "t", Qos::Least);
-                Wanderer { name, client, seen: BTreeMap::new(), got: Vec::new(), lost: 0 }
+                RoamingClient { name, client, seen: BTreeMap::new(), got: Vec::new(), lost: 0 }
             })
             .collect();
         let mut publishers: Vec<(Client, u32)> =

@@ -7,11 +7,11 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use gossamer_proto::limits::{TOPIC_MESSAGE_BYTES, TOPIC_QUEUE_BYTES, TOPIC_QUEUES_BYTES};
 
-use super::{Client, Mesh, opening, texts};
+use super::{Client, Mesh, open_request, texts};
 use crate::account::Account;
 use crate::codec::packet::{Ack, Packet, Qos, Step, Unsubscribe};
 use crate::signal::Signal;
-use crate::state::Opening;
+use crate::state::OpenRequest;
 
 /// A message reaches subscribers at all brokers once, also those with two fitting filters. It is acknowledged only when the other broker
 /// has it, or has been silent for a second.
@@ -148,7 +148,7 @@ fn shared_without_rights() {
     (4..6).for_each(|number| publisher.publish(&mut mesh, "j", &number.to_string(), false));
     let account = Arc::new(Account { by: 7, key: None, grants: Vec::new() });
     let now = mesh.now;
-    mesh.at(1).open(Opening { account, ..opening("m0", 60, 20) }, now).unwrap();
+    mesh.at(1).open(OpenRequest { account, ..open_request("m0", 60, 20) }, now).unwrap();
     let got: BTreeSet<String> = members[1].messages(&mut mesh, true).into_iter().collect();
     assert_eq!(got, texts(0..6).into_iter().collect::<BTreeSet<_>>());
 }
@@ -177,7 +177,7 @@ fn fewer_at_a_time() {
     (0..10).for_each(|number| publisher.publish(&mut mesh, "t", &number.to_string(), false));
     assert_eq!(client.messages(&mut mesh, false).len(), 10);
     let now = mesh.now;
-    client.by = mesh.at(1).open(opening("x", 60, 2), now).unwrap().by;
+    client.by = mesh.at(1).open(open_request("x", 60, 2), now).unwrap().by;
     assert_eq!(client.messages(&mut mesh, false), texts(0..2));
     let (by, ids) = (client.by, [1, 2]);
     ids.iter().for_each(|id| mesh.at(1).acknowledge(by, Step::Acknowledged, &Ack::new(*id, 0)));
@@ -270,15 +270,15 @@ fn waits_for_turns() {
     mesh.pass_time(Duration::from_secs(1));
     let now = mesh.now;
     let state = mesh.at(1);
-    let pressed = state.take_pressed();
-    assert!(state.is_pressed(&pressed, now));
+    let congested = state.take_congested();
+    assert!(state.is_congested(&congested, now));
     state.mark_stuck(client.by);
-    assert!(!state.is_pressed(&pressed, now));
+    assert!(!state.is_congested(&congested, now));
     // It reads again, and most of its messages still wait.
     assert!(state.take(client.by, now, &mut client.taken));
-    assert!(state.is_pressed(&pressed, now));
+    assert!(state.is_congested(&congested, now));
     assert_eq!(client.messages(&mut mesh, true), texts(0..3000));
-    assert!(!mesh.at(1).is_pressed(&pressed, now));
+    assert!(!mesh.at(1).is_congested(&congested, now));
 }
 
 /// The task of a client that was stuck takes again once the client has read everything, even if nothing has come for it. So publishers wait
@@ -287,8 +287,8 @@ fn waits_for_turns() {
 fn reads_again() {
     let mut mesh = Mesh::new(1);
     let (signal, now) = (Arc::<Signal>::default(), mesh.now);
-    let opening = Opening { signal: signal.clone(), ..opening("x", 0, 20) };
-    let by = mesh.at(1).open(opening, now).unwrap().by;
+    let open_request = OpenRequest { signal: signal.clone(), ..open_request("x", 0, 20) };
+    let by = mesh.at(1).open(open_request, now).unwrap().by;
     assert!(signal.woken().now_or_never().is_none());
     mesh.at(1).mark_stuck(by);
     assert!(signal.woken().now_or_never().is_some());

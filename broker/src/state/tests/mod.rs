@@ -17,14 +17,14 @@ use std::time::Duration;
 use gossamer_proto::v1;
 use tokio::time::Instant;
 
-use super::{Handle, Opening, Outgoing, State, rank};
+use super::{BrokerState, ConnectionHandle, OpenRequest, Outgoing, rank};
 use crate::account::Account;
 use crate::codec::packet::{Ack, Packet, Publish, Qos, Step, Subscribe, Wish};
 use crate::signal::Signal;
 
 /// Brokers, and the connections between them.
 struct Mesh {
-    brokers: BTreeMap<u64, State>,
+    brokers: BTreeMap<u64, BrokerState>,
     /// Numbers of the connections, by the broker that takes messages and the one that gives them.
     links: BTreeMap<(u64, u64), u64>,
     now: Instant,
@@ -34,14 +34,14 @@ struct Mesh {
 
 impl Mesh {
     fn new(count: u64) -> Self {
-        let brokers = (1..=count).map(|node| (node, State::new(1000 + node))).collect();
+        let brokers = (1..=count).map(|node| (node, BrokerState::new(1000 + node))).collect();
         let (links, cut) = Default::default();
         let mut mesh = Mesh { brokers, links, now: Instant::now(), cut };
         mesh.settle();
         mesh
     }
 
-    fn at(&mut self, node: u64) -> &mut State {
+    fn at(&mut self, node: u64) -> &mut BrokerState {
         self.brokers.get_mut(&node).unwrap()
     }
 
@@ -55,7 +55,7 @@ impl Mesh {
         let now = self.now;
         for node in &nodes {
             let others = nodes.iter().copied().filter(|other| other != node).collect();
-            self.at(*node).know(*node, &others, now);
+            self.at(*node).set_nodes(*node, &others, now);
         }
         loop {
             let mut moved = false;
@@ -88,12 +88,12 @@ impl Mesh {
             moved = true;
         }
         if let Some(want) = self.at(taker).want(giver) {
-            self.at(giver).wanted(taker, &want);
+            self.at(giver).receive_want(taker, &want);
             moved = true;
         }
         let stream = self.links[&(taker, giver)];
         if let Some(parcels) = self.at(giver).parcels(taker, stream, now).unwrap() {
-            self.at(taker).took(giver, &parcels, now);
+            self.at(taker).receive_parcels(giver, &parcels, now);
             moved = true;
         }
         moved
@@ -102,10 +102,10 @@ impl Mesh {
     fn copy(&mut self) -> bool {
         let (now, mut moved) = (self.now, false);
         for node in self.brokers.keys().copied().collect::<Vec<_>>() {
-            for (keeper, keep) in self.at(node).copies(now) {
+            for (keeper, keep) in self.at(node).pending_copies(now) {
                 let is_reached = self.brokers.contains_key(&keeper) && !self.is_cut(node, keeper);
                 let outdated = is_reached.then(|| self.at(keeper).keep(&keep, now).0);
-                self.at(node).copied(keeper, &keep, outdated.as_deref(), now);
+                self.at(node).finish_copying(keeper, &keep, outdated.as_deref(), now);
                 moved |= is_reached;
             }
         }
@@ -129,8 +129,8 @@ impl Mesh {
             broker.close_inlet(node, false, lost);
             broker.tick(now);
         }
-        self.brokers.insert(node, State::new(2000 + node));
-        self.at(node).know(node, &others, now);
+        self.brokers.insert(node, BrokerState::new(2000 + node));
+        self.at(node).set_nodes(node, &others, now);
         for other in others {
             self.pass(node, other);
         }
@@ -139,9 +139,9 @@ impl Mesh {
     /// Stops a broker that reaches no other one, and starts it again with the sessions that it has saved.
     fn stop_alone(&mut self, node: u64) {
         let now = self.now;
-        let saved = self.at(node).only_here(now);
+        let saved = self.at(node).sessions_to_save(now);
         self.kill(node);
-        self.brokers.insert(node, State::new(3000 + node));
+        self.brokers.insert(node, BrokerState::new(3000 + node));
         saved.iter().for_each(|session| self.at(node).restore(session, now));
     }
 
@@ -162,18 +162,22 @@ impl Mesh {
 
     /// Lets a client in, and returns whether its session goes on.
     fn connect(&mut self, node: u64, client: &str, expiry_s: u32) -> (Client, bool) {
-        self.enter(node, opening(client, expiry_s, 20))
+        self.enter(node, open_request(client, expiry_s, 20))
     }
 
     /// Does for a client what a broker does.
-    fn enter(&mut self, node: u64, opening: Opening) -> (Client, bool) {
+    fn enter(&mut self, node: u64, open_request: OpenRequest) -> (Client, bool) {
         let now = self.now;
-        let mut question =
-            v1::ClaimSession { client: opening.client.clone(), clean: opening.is_clean, node, before: 0 };
+        let mut question = v1::ClaimSession {
+            client: open_request.client.clone(),
+            clean: open_request.is_clean,
+            node,
+            before: 0,
+        };
         let others: Vec<u64> = self.brokers.keys().copied().filter(|other| *other != node).collect();
         let others: Vec<u64> = others.into_iter().filter(|other| !self.is_cut(node, *other)).collect();
         let claim = |mesh: &mut Mesh, nodes: &[u64]| -> Vec<(u64, v1::StoredSession)> {
-            let claimed = |node: &u64| Some((*node, mesh.at(*node).claimed(&question, now)?));
+            let claimed = |node: &u64| Some((*node, mesh.at(*node).answer_claim(&question, now)?));
             nodes.iter().filter_map(claimed).collect()
         };
         let found = claim(self, &others);
@@ -188,18 +192,18 @@ impl Mesh {
                 claim(self, &found).into_iter().map(|(_, found)| found).collect();
             self.at(node).complete(&first, &last, now);
         }
-        let opened = self.at(node).open(Opening { epoch, ..opening }, now).unwrap();
+        let opened = self.at(node).open(OpenRequest { epoch, ..open_request }, now).unwrap();
         (question.clean, question.before) = (true, opened.epoch);
         let keeper = self.at(node).keeper(&question.client);
         for other in others.into_iter().filter(|other| Some(*other) != keeper) {
-            self.at(other).claimed(&question, now);
+            self.at(other).answer_claim(&question, now);
         }
         (Client { node, by: opened.by, taken: Outgoing::default(), lost: 0 }, opened.is_present)
     }
 }
 
-fn opening(client: &str, expiry_s: u32, window: u16) -> Opening {
-    Opening {
+fn open_request(client: &str, expiry_s: u32, window: u16) -> OpenRequest {
+    OpenRequest {
         client: client.to_owned(),
         epoch: 0,
         is_clean: expiry_s == 0,
@@ -213,7 +217,7 @@ fn opening(client: &str, expiry_s: u32, window: u16) -> Opening {
 
 struct Client {
     node: u64,
-    by: Handle,
+    by: ConnectionHandle,
     taken: Outgoing,
     /// Messages of which it was told that they are missing.
     lost: u64,

@@ -5,10 +5,10 @@ use std::time::Duration;
 use gossamer_proto::v1;
 use tokio::time::Instant;
 
-use super::{Client, Mesh, opening, texts};
+use super::{Client, Mesh, open_request, texts};
 use crate::codec::packet::{Ack, Qos, Step, Subscribe, Unsubscribe, Wish};
 use crate::state::Outgoing;
-use crate::state::session::Lacks;
+use crate::state::session::CopyLacks;
 
 /// A session follows its client to another broker, with all that was published meanwhile, in order: if the former broker is there, and also
 /// if it has died.
@@ -58,7 +58,7 @@ fn told_of_a_gap_again() {
         publisher.publish(&mut mesh, "t", "0", false);
         mesh.settle();
         assert_eq!((client.messages(&mut mesh, false), client.lost), (texts(0..1), 3));
-        mesh.at(1).copy_again(None, Lacks::Progress);
+        mesh.at(1).copy_again(None, CopyLacks::Progress);
         mesh.settle();
         if dies {
             mesh.kill(1);
@@ -131,12 +131,12 @@ fn moved_in_part() {
         client.subscribe(&mut mesh, "t", Qos::Least);
         let now = mesh.now;
         let question = v1::ClaimSession { client: "x".to_owned(), node: 2, ..Default::default() };
-        let first = mesh.at(1).claimed(&question, now).unwrap();
+        let first = mesh.at(1).answer_claim(&question, now).unwrap();
         assert!(mesh.at(2).adopt(&first, now).is_some());
         if !is_interrupted {
             mesh.at(2).complete(&[first], &[], now);
         }
-        let by = mesh.at(2).open(opening("x", 60, 20), now).unwrap().by;
+        let by = mesh.at(2).open(open_request("x", 60, 20), now).unwrap().by;
         let mut back = Client { node: 2, by, taken: Outgoing::default(), lost: 0 };
         publisher.publish(&mut mesh, "t", "0", false);
         assert_eq!((back.messages(&mut mesh, true), back.lost), (texts(0..1), 1));

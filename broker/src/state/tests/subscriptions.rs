@@ -6,10 +6,10 @@ use gossamer_proto::limits::{MESSAGE_BYTES, TOPIC_FILTERS};
 use gossamer_proto::rights::Rights;
 use prost::Message;
 
-use super::{Mesh, opening};
+use super::{Mesh, open_request};
 use crate::account::Account;
 use crate::codec::packet::{Ack, Packet, Qos, Step, Subscribe, Wish, reason};
-use crate::state::Opening;
+use crate::state::OpenRequest;
 
 /// However many long filters a client has, other brokers can still be told of them. They count only as long as somebody has them.
 #[test]
@@ -72,7 +72,7 @@ fn lost_rights() {
     ["a", "b"].iter().for_each(|topic| publisher.publish(&mut mesh, topic, "waits", false));
     let grants = vec![("$topics/b".to_owned(), Rights::READ), ("trips/".to_owned(), Rights::READ)];
     let account = Arc::new(Account { by: 7, key: None, grants });
-    client.by = mesh.at(1).open(Opening { account, ..opening("x", 60, 20) }, now).unwrap().by;
+    client.by = mesh.at(1).open(OpenRequest { account, ..open_request("x", 60, 20) }, now).unwrap().by;
     ["a", "b"].iter().for_each(|topic| publisher.publish(&mut mesh, topic, "comes", false));
     assert_eq!(client.messages(&mut mesh, true), ["sent", "trips", "waits", "comes"]);
 }
@@ -88,7 +88,7 @@ fn lost_right_to_a_sent_message() {
     mesh.at(1).publish_file("$files/trips/a".to_owned(), "sent".into(), now);
     assert_eq!(client.messages(&mut mesh, false), ["sent"]);
     let account = Arc::new(Account { by: 7, key: None, grants: Vec::new() });
-    client.by = mesh.at(1).open(Opening { account, ..opening("x", 60, 20) }, now).unwrap().by;
+    client.by = mesh.at(1).open(OpenRequest { account, ..open_request("x", 60, 20) }, now).unwrap().by;
     assert_eq!(client.answers(&mut mesh), [Packet::Ack(Step::Released, Ack::new(1, 0))]);
     assert!(client.taken.messages.is_empty());
 }
@@ -99,11 +99,11 @@ fn ended_key() {
     let mut mesh = Mesh::new(1);
     let grants = vec![("trips/".to_owned(), Rights::READ)];
     let account = Arc::new(Account { by: 7, key: None, grants });
-    let (mut client, _) = mesh.enter(1, Opening { account, ..opening("x", 60, 20) });
+    let (mut client, _) = mesh.enter(1, OpenRequest { account, ..open_request("x", 60, 20) });
     client.subscribe(&mut mesh, "$files/#", Qos::Least);
     let now = mesh.now;
     mesh.at(1).publish_file("$files/trips/a".to_owned(), "before".into(), now);
-    mesh.at(1).judge(|_| None);
+    mesh.at(1).recheck_rights(|_| None);
     mesh.at(1).publish_file("$files/trips/b".to_owned(), "after".into(), now);
     assert_eq!(client.messages(&mut mesh, true), ["before"]);
 }

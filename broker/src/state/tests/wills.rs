@@ -5,19 +5,22 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::{Client, Mesh, opening};
+use super::{Client, Mesh, open_request};
 use crate::codec::packet::{Publish, Qos};
 use crate::signal::Signal;
-use crate::state::Opening;
+use crate::state::OpenRequest;
 
 /// Connects a client whose will is its name.
 fn connect(mesh: &mut Mesh, node: u64, client: &str, expiry_s: u32) -> (Client, Arc<Signal>) {
     let (topic, payload) = ("wills".to_owned(), client.to_owned().into());
     let publish = Publish { qos: Qos::Least, topic, payload, ..Publish::default() };
     let signal = Arc::<Signal>::default();
-    let opening =
-        Opening { will: Some((publish, 0)), signal: signal.clone(), ..opening(client, expiry_s, 20) };
-    (mesh.enter(node, opening).0, signal)
+    let open_request = OpenRequest {
+        will: Some((publish, 0)),
+        signal: signal.clone(),
+        ..open_request(client, expiry_s, 20)
+    };
+    (mesh.enter(node, open_request).0, signal)
 }
 
 /// If a broker dies or stops, the wills of its clients are published once, also if the broker with the copies dies next. This holds for all
