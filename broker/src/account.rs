@@ -12,7 +12,7 @@ pub(crate) const FILES_PREFIX: &str = "$files/";
 /// A client that has signed in.
 #[derive(Clone, Debug, Default)]
 pub struct Account {
-    /// The number of its key: [`rights`].
+    /// The number of its key: see [`rights`].
     pub by: u64,
     /// The key itself, if it was given as a password. Files are then stored in its name.
     pub key: Option<Token>,
@@ -49,12 +49,12 @@ impl Account {
         }
     }
 
-    /// Whether it may publish there.
+    /// Whether it may publish to a topic.
     pub(crate) fn may_publish(&self, topic: &str) -> bool {
         self.has(Rights::WRITE, topic)
     }
 
-    /// Whether it may do this with a file.
+    /// Whether it has the `needed` rights for a file.
     pub(crate) fn may(&self, needed: Rights, file: &str) -> bool {
         let scopes: Vec<&str> = rights::scopes_of(file).collect();
         let granted = self.grants.iter().filter(|(scope, _)| scopes.contains(&scope.as_str()));

@@ -34,7 +34,7 @@ pub trait Cluster: Send + Sync {
     /// Finds out who a client is.
     fn sign_in(&self, user: Option<&str>, password: Option<&[u8]>) -> Result<Account, Refusal>;
 
-    /// What a key may do now, by scope. `None` if it has ended.
+    /// What a key may do now, by scope. `None` if the key is no longer valid.
     fn grants(&self, by: u64) -> Option<Vec<(String, Rights)>>;
 
     /// Signals that rights may have changed, before [`Cluster::changed`] names the entry that has changed them.

@@ -66,7 +66,7 @@ fn topic(name: &str) -> String {
 pub(crate) async fn follow(context: &Arc<BrokerContext>, cluster: &Arc<dyn Cluster>) {
     let (mut changed, mut applied, mut rights) =
         (cluster.changed(), cluster.changed(), cluster.rights_changed());
-    // They may have changed since the present clients have signed in.
+    // Rights may have changed since the connected clients signed in.
     rights.mark_changed();
     let mut after = *changed.borrow_and_update();
     while changed.changed().await.is_ok() {

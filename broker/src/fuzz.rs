@@ -5,7 +5,7 @@ use tokio::time::Instant;
 
 use crate::state::BrokerState;
 
-/// What a broker saves that has read this, and stops at once.
+/// What a broker would save if it loaded `saved` and stopped at once.
 pub fn saved_again(saved: &SavedTopics) -> SavedTopics {
     let (mut state, now) = (BrokerState::new(1), Instant::now());
     state.restore_retained(&saved.kept, false, now);

@@ -56,7 +56,7 @@ use self::state::BrokerState;
 
 pub use state::Counts;
 
-/// How long a client may take for its first packet. Some devices are slow, and their network is slower.
+/// How long a client may take to send its first packet. Some devices are slow, and their network is slower.
 const CONNECT_TIMEOUT: Duration = CONNECT.saturating_mul(5);
 /// Maximum number of clients that have not signed in yet.
 const MAX_PENDING_CLIENTS: usize = 1024;
@@ -74,7 +74,8 @@ pub const LOST: &str = "lost";
 /// The user property that distinguishes messages, for [`OWN`] clients that were [welcomed](Broker::welcome): `SOURCE-NUMBER`, in decimal.
 /// The numbers of a source grow.
 pub const ID: &str = "id";
-/// How the names of clients begin that understand [`ID`]. Others come through a relay, and would take it for a property of the publisher.
+/// The prefix of the ids of clients that understand [`ID`]. Other welcomed clients come through a relay, and would mistake it for a
+/// property that the publisher set.
 pub const OWN: &str = "gossamer-";
 
 /// The broker of a machine. Clones share it.
@@ -90,13 +91,13 @@ pub(crate) struct BrokerContext {
     dir: PathBuf,
     /// Cancelled once that file was read, and clients may connect.
     ready: CancellationToken,
-    /// Places for large packets that are arriving.
+    /// Limits how many large packets may be arriving at the same time.
     pub(crate) large_packet_slots: Semaphore,
     /// Cancelled when the broker stops, once its clients have left.
     pub(crate) stopping: CancellationToken,
     /// Where its tasks run.
     runtime: OnceLock<Handle>,
-    /// A copy of the counters, for threads that must not wait for `state`: those of the broker may have a low priority.
+    /// A copy of the counters, for threads that must not wait for the lock on `state`: the broker's threads may hold it at a low priority.
     counts_snapshot: watch::Sender<Counts>,
     /// The addresses at which it serves clients.
     served: Mutex<Vec<SocketAddr>>,
@@ -114,7 +115,7 @@ impl BrokerContext {
 }
 
 impl Broker {
-    /// A broker that keeps what has to survive a restart in `dir`. It lets no clients in before it has a cluster.
+    /// A broker that keeps what has to survive a restart in `dir`. It accepts no clients until it has joined a cluster.
     pub fn new(world: &World, dir: PathBuf) -> Self {
         // Zero stands for no process.
         let state = Mutex::new(BrokerState::new(world.random.number().max(1)));
@@ -135,7 +136,7 @@ impl Broker {
         }))
     }
 
-    /// Makes it part of a cluster, or takes it out.
+    /// Makes the broker part of a cluster or, with `None`, takes it out.
     pub fn join(&self, cluster: Option<Arc<dyn Cluster>>) {
         self.0.cluster.send_replace(cluster);
     }
@@ -145,7 +146,8 @@ impl Broker {
         *self.0.counts_snapshot.borrow()
     }
 
-    /// The address at which clients of other machines reach this one, if `host` does; if that is this machine itself, its own clients.
+    /// The address of this broker for clients that reach this machine as `host`. A listener on loopback counts only if `host` is loopback,
+    /// too.
     pub fn address(&self, host: &str) -> Option<String> {
         let served = self.0.served.lock().unwrap_or_else(PoisonError::into_inner);
         let is_here = is_loopback(host);
@@ -287,7 +289,7 @@ impl Broker {
     }
 }
 
-/// Serves one client, which keeps its place until it has proven who it is.
+/// Serves one client. It occupies a slot for pending clients until it has signed in.
 async fn receive(
     context: Arc<BrokerContext>,
     accepted: Accepted,

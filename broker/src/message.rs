@@ -17,7 +17,7 @@ use crate::topic::is_topic;
 pub(crate) struct Message {
     /// The process of the broker at which it was published.
     pub(crate) source: u64,
-    /// Counts the messages of that process.
+    /// The message's sequence number within that process.
     pub(crate) number: u64,
     pub(crate) topic: Box<str>,
     pub(crate) payload: Bytes,
@@ -37,12 +37,12 @@ pub(crate) struct Message {
 const MESSAGE_OVERHEAD_BYTES: usize = 256;
 
 impl Message {
-    /// Bytes that it takes in memory, about.
+    /// Approximate size in memory, in bytes.
     pub(crate) fn bytes(&self) -> usize {
         MESSAGE_OVERHEAD_BYTES + self.sent_bytes() + self.by.as_ref().map_or(0, |by| by.len())
     }
 
-    /// Bytes that it takes on the wire, about.
+    /// Approximate size on the wire, in bytes.
     pub(crate) fn sent_bytes(&self) -> usize {
         self.topic.len() + self.payload.len() + self.properties.bytes()
     }
@@ -63,7 +63,7 @@ impl Message {
             retain: self.retain,
             stamp: self.stamp,
             properties: properties.freeze(),
-            // One that has just expired must not live for ever.
+            // At least 1, because 0 means that the message never expires.
             expires_ms: self
                 .expires
                 .map_or(0, |at| (at.saturating_duration_since(now).as_millis() as u64).max(1)),
@@ -82,7 +82,7 @@ impl Message {
             source: message.source,
             number: message.number,
             topic: message.topic.as_str().into(),
-            // Copied, because a slice would keep all that arrived together in memory.
+            // Copied, because a slice would keep the whole receive buffer in memory.
             payload: Bytes::copy_from_slice(&message.payload),
             qos: Qos::of(u8::try_from(message.qos).ok()?)?,
             retain: message.retain,

@@ -15,12 +15,12 @@ pub(crate) struct Signal {
 }
 
 impl Signal {
-    /// There is something to send.
+    /// Signals that there is something to send.
     pub(crate) fn wake(&self) {
         self.news.notify_one();
     }
 
-    /// The connection has to end for this reason.
+    /// Signals that the connection has to end, with a reason code.
     pub(crate) fn end(&self, reason: u8) {
         self.ends.store(reason, Ordering::Release);
         self.ended.cancel();

@@ -23,13 +23,13 @@ use crate::{BrokerContext, OWN};
 
 /// Longest client id, in bytes. Every session keeps one.
 const MAX_CLIENT_ID_BYTES: usize = 1024;
-/// Keep-alive in seconds that clients with version 5 are told to use if they chose a longer one, so that one that has vanished is noticed
-/// soon. Some widely used clients ignore it, so none is disconnected before its own keep-alive is over.
+/// The keep-alive, in seconds, that the broker asks of version 5 clients that chose a longer one, so that it soon notices a vanished
+/// client. Some widely used clients ignore the request, so the broker still enforces only the client's own keep-alive.
 const SERVER_KEEP_ALIVE_S: u16 = 60;
 /// Maximum number of topic aliases that a client may use.
 pub(super) const MAX_ALIASES: u16 = 64;
 
-/// A client that was let in. When this is dropped, its connection counts as lost.
+/// A client that was accepted. When this value is dropped, the connection counts as lost.
 pub(crate) struct Client {
     pub(super) context: Arc<BrokerContext>,
     pub(super) by: ConnectionHandle,
@@ -38,7 +38,7 @@ pub(crate) struct Client {
     /// Whether it is another broker.
     pub(super) is_bridge: bool,
     pub(super) account: Arc<Account>,
-    /// How long it may be silent.
+    /// How long the client may send nothing before it is disconnected.
     pub(super) idle_timeout: Option<Duration>,
     pub(super) signal: Arc<Signal>,
     /// Whether it is told the id of each message.
@@ -91,7 +91,8 @@ pub(crate) async fn connect(
     }
 }
 
-/// The version in a first packet that cannot be read; 0 if there is none. Its length takes one to four bytes.
+/// The protocol version in a CONNECT packet that cannot be decoded; 0 if none is found. The packet's length field, which precedes the
+/// version, takes one to four bytes.
 fn protocol_level(arrived: &[u8]) -> u8 {
     let at = |at: usize| arrived.get(at..)?.strip_prefix(b"\0\x04MQTT")?.first().copied();
     if arrived.first() == Some(&0x10) { (2..=5).find_map(at).unwrap_or_default() } else { 0 }
@@ -151,13 +152,13 @@ async fn admit(
     // Clients with different keys can use the same client id. None can take over the session of another, or end its connection.
     let session = format!("{}/{name}", account.by);
     let claimed = links::claim(context, &*cluster, &session, is_clean).await;
-    // This may have taken seconds. A client whose rights have changed meanwhile has to sign in again.
+    // The claim may have taken seconds. A client whose rights have changed meanwhile has to sign in again.
     if account.by != MEMBER && cluster.grants(account.by).as_ref() != Some(&account.grants) {
         return Err(reason::UNAVAILABLE);
     }
     let signal: Arc<Signal> = Arc::default();
-    // A broker that cannot be reached may have an earlier session of this client. An epoch from the clock makes this session the later one
-    // when the two meet, unless clocks differ by more than the earlier one has lasted.
+    // An unreachable broker may have an earlier session of this client. An epoch taken from the clock makes this session win when the two
+    // are compared, unless the clocks differ by more than the age of the earlier session.
     let epoch = if claimed.epoch > 0 { claimed.epoch } else { context.world.clock.unix_ms() };
     let request = OpenRequest {
         client: session.clone(),
@@ -179,7 +180,8 @@ async fn admit(
     let max_packet_bytes = properties
         .number(Key::MaximumPacket)
         .map_or(usize::MAX, |max_packet_bytes| max_packet_bytes as usize);
-    // If a packet is left out because of its size, the client does not learn for which topic its alias stands.
+    // A client that limits the packet size gets no aliases: if a packet were dropped as too large, the client would not learn the topic of
+    // its alias.
     let aliases =
         properties.number(Key::AliasMaximum).filter(|_| max_packet_bytes == usize::MAX).unwrap_or_default();
     let aliases = aliases.min(MAX_ALIASES.into()) as usize;
@@ -237,7 +239,7 @@ mod tests {
     use crate::cluster::StaticPeers;
     use crate::codec::encode;
 
-    /// Lets a client in that comes through a relay without any rights.
+    /// Accepts a client that connects through a relay which has no rights.
     async fn relayed(first: Connect) -> Client {
         let world = World::real();
         let broker = Broker::new(&world, PathBuf::new());
@@ -251,7 +253,7 @@ mod tests {
         connect(&broker.0, Some(Account::default()), &mut here, &mut BytesMut::new()).await.unwrap()
     }
 
-    /// A client with an empty password has none, whatever its user name, and so has the rights of the relay.
+    /// An empty password counts as no password, whatever the user name, so the client gets the rights of the relay.
     #[tokio::test(start_paused = true)]
     async fn empty_password() {
         for (password, is_relay) in [("", true), ("x", false)] {

@@ -26,7 +26,7 @@ use crate::topic::{is_topic, shared};
 const MAX_BATCH_PACKETS: usize = 64;
 /// Longest pause between two checks of whether subscribers have caught up.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
-/// After this time, a publisher goes on in any case.
+/// Longest time that a publisher waits for slow subscribers.
 const MAX_BACKPRESSURE_WAIT: Duration = Duration::from_millis(100);
 
 /// Carries out the client's packets until the connection ends.
@@ -70,16 +70,16 @@ impl Incoming<'_> {
                         slot = Some(context.large_packet_slots.acquire().await.map_err(|_| End::Broken)?);
                     }
                     Err(error) if packets.is_empty() => return Err(error.into()),
-                    // What precedes a bad packet is carried out. The bad one is found again afterwards.
+                    // The packets before a bad one are carried out first. The next round runs into the bad one again.
                     Ok(None) | Err(_) => break,
                 }
             }
             if packets.is_empty() {
                 if std::mem::take(&mut carried) >= MAX_BATCH_PACKETS {
-                    // The client may have sent as many again. Other tasks must not wait for those, too.
+                    // The client may already have sent another batch. Other tasks must not wait for that one, too.
                     yield_now().await;
                 }
-                // Others may wait for the place.
+                // Other clients may be waiting for the slot, so its holder must not stall.
                 let stall = slot.as_ref().map(|_| STALL);
                 match self.client.idle_timeout.into_iter().chain(stall).min() {
                     Some(idle_timeout) => {
@@ -91,7 +91,7 @@ impl Incoming<'_> {
                 continue;
             }
             if slot.take().is_some() {
-                // This frees the room of the large packet.
+                // The copy frees the large packet's buffer.
                 arrived = BytesMut::from(&arrived[..]);
             }
             carried += packets.len();
@@ -171,7 +171,7 @@ impl Incoming<'_> {
             return Err(End::ByBroker(reason::TOPIC));
         }
         if publish.payload.len() > TOPIC_MESSAGE_BYTES {
-            // Many clients report a message as sent that is only refused.
+            // Disconnects, because many clients report a refused message as sent.
             return Err(End::ByBroker(reason::TOO_LARGE));
         }
         if files::is_file(&publish.topic) {
@@ -213,8 +213,8 @@ impl Incoming<'_> {
         Ok(())
     }
 
-    /// Tells the client that its message was not published. Before version 5, only the end of the connection can say that. There, messages
-    /// to topics that begin with `$` are acknowledged all the same, as the standard reserves these topics for servers.
+    /// Tells the client that its message was not published. Before version 5, the only way to say so is to close the connection. Such a
+    /// client's messages to `$` topics other than files are acknowledged anyway, as the standard reserves these topics for servers.
     fn refuse(&self, state: &mut BrokerState, publish: &Publish, why: u8) -> Result<(), End> {
         let is_reserved = publish.topic.starts_with('$') && !files::is_file(&publish.topic);
         let step = match publish.qos {
@@ -265,7 +265,7 @@ fn is_forbidden((filter, wish): &(String, Wish)) -> bool {
     wish.no_local && shared(filter).is_some()
 }
 
-/// Adds the options that another broker would choose if its version had them.
+/// Sets the options that a bridge would ask for if its protocol version had them.
 fn add_bridge_options((filter, wish): &mut (String, Wish)) {
     (wish.keeps_retain, wish.no_local) = (true, shared(filter).is_none());
 }
@@ -277,7 +277,7 @@ pub(crate) async fn wait_for_subscribers(context: &Arc<BrokerContext>, congested
     }
     let (began, congestion_eased) = (Instant::now(), context.state().congestion_eased.clone());
     loop {
-        // Made before the check, so that it also resolves if a subscriber catches up in between.
+        // Created before the check, so that it also resolves if a subscriber catches up in between.
         let next = congestion_eased.notified();
         let now = Instant::now();
         if now >= began + MAX_BACKPRESSURE_WAIT || !context.state().is_congested(congested, now) {

@@ -23,15 +23,15 @@ pub(crate) use incoming::wait_for_subscribers;
 
 /// How long a client may take to receive its last packet.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long the broker reads what a client sends after it was disconnected. A client that is still sending a thousand answers reads the
-/// reason late.
+/// How long the broker keeps reading from a client that it has disconnected. A client that is still sending a thousand acknowledgements
+/// reads the reason late.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// Largest packet, in bytes, that needs none of the [`large_packet_slots`](crate::BrokerContext::large_packet_slots). A CONNECT packet
 /// fits: it has at most five strings of 64 KiB, and properties.
 const SMALL_PACKET_BYTES: usize = 384 << 10;
-/// Bytes that are read at a time while more is there.
+/// Bytes that are read at a time while the client keeps sending.
 const READ_BYTES: usize = 64 << 10;
-/// Size of the buffer for a client that is silent, as most are for most of the time.
+/// Size of the read buffer of an idle client. Most clients are idle most of the time.
 const IDLE_BUFFER_BYTES: usize = 4 << 10;
 
 /// Why a connection ends.
@@ -70,14 +70,14 @@ where
         reason = client.signal.ended() => End::ByBroker(reason),
     };
     let ended = match ended {
-        // Only the answer to the first packet can name these reasons.
+        // These reason codes are allowed only in CONNACK.
         End::ByBroker(reason::VERSION) => End::ByBroker(reason::PROTOCOL),
         End::ByBroker(reason::UNAVAILABLE) => End::ByBroker(reason::UNSPECIFIED),
         ended => ended,
     };
     let (has_said_so, expiry_s) = match ended {
         End::ByClient { keeps_will, expiry_s } => (!keeps_will, expiry_s),
-        // The client goes on at another broker. If it does not, its will is published there.
+        // The client is expected to reconnect to another broker. If it does not, that broker publishes its will.
         End::ByBroker(reason::SHUTTING_DOWN) => (!context.state().reachable().is_empty(), None),
         End::Broken | End::ByBroker(_) => (false, None),
     };
@@ -86,7 +86,7 @@ where
         tracing::debug!(client = %client.name, reason, "a client is disconnected");
         // Before version 5, a server cannot say why.
         if client.version == Version::V5 {
-            // The client may have only the beginning of a packet, so the rest of that comes first.
+            // A packet may be partly written, so its remainder is sent first.
             encode(&Packet::Disconnect(Ack::new(0, reason)), client.version, send_buffer.end());
             let _ = timeout(CLOSE_TIMEOUT, send_buffer.send(&mut writer)).await;
         }
@@ -128,7 +128,7 @@ async fn read(reader: &mut (impl AsyncRead + Unpin), arrived: &mut BytesMut) -> 
         *arrived = BytesMut::new();
     }
     let was_silent = arrived.is_empty();
-    // The decoder has made room for all of a large packet. To make more, what has arrived would be copied.
+    // The decoder has already reserved room for the whole of a large packet. Reserving more would copy what has arrived.
     let has_room = arrived.capacity() > SMALL_PACKET_BYTES && arrived.len() < arrived.capacity();
     if !has_room {
         arrived.reserve(if was_silent { IDLE_BUFFER_BYTES } else { READ_BYTES });
@@ -137,7 +137,7 @@ async fn read(reader: &mut (impl AsyncRead + Unpin), arrived: &mut BytesMut) -> 
         return Err(End::Broken);
     }
     if was_silent && arrived.len() == arrived.capacity() {
-        // What else is there is carried out together with this, so that each subscriber is woken once.
+        // Reads whatever else has arrived, so that all of it is carried out in one batch and each subscriber is woken once.
         arrived.reserve(READ_BYTES);
         tokio::select! {
             biased;

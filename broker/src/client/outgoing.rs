@@ -15,7 +15,7 @@ use crate::codec::{Delivery, encode, encode_delivery, encode_head};
 use crate::state::{CLIENT_STALL_TIMEOUT, Outgoing, OutgoingMessage};
 use crate::{BrokerContext, ID, LOST};
 
-/// Length in bytes from which content is not copied for each client that gets it.
+/// A payload of at least this many bytes is shared among the clients that get it, instead of being copied for each.
 const LARGE_PAYLOAD_BYTES: usize = 64 << 10;
 
 pub(super) async fn run(

@@ -1,4 +1,4 @@
-//! What is on its way to a client.
+//! The bytes that still have to be written to a client.
 
 use std::io::{self, ErrorKind};
 
@@ -18,13 +18,13 @@ impl SendBuffer {
         self.encoded.len() + self.shared.len()
     }
 
-    /// Where the next packet goes.
+    /// The buffer to which the next packet is appended.
     pub(super) fn end(&mut self) -> &mut BytesMut {
         self.encoded.extend_from_slice(&std::mem::take(&mut self.shared));
         &mut self.encoded
     }
 
-    /// Adds bytes without a copy, unless something follows them.
+    /// Appends bytes without copying them. They are copied only if more is appended after them.
     pub(super) fn share(&mut self, bytes: Bytes) {
         self.end();
         self.shared = bytes;
@@ -54,7 +54,7 @@ mod tests {
 
     use super::*;
 
-    /// Everything arrives in its order, whether it was copied or not. What was removed does not.
+    /// Bytes arrive in order, whether they were copied or shared. Truncated bytes do not arrive.
     #[tokio::test]
     async fn in_order() {
         let mut send_buffer = SendBuffer::default();

@@ -12,14 +12,14 @@ use super::properties::{self, Key, Properties};
 /// Maximum number of filters in a packet, many more than a client may have: each takes more memory than on the wire.
 const MAX_FILTERS: usize = 16 * TOPIC_FILTERS;
 
-/// Takes the first packet from what has arrived; `None` if it is not complete yet. `most` is the largest length of a packet in bytes. The
-/// version counts for all packets but the first one of a client, which says its own.
+/// Takes the first packet from what has arrived; `None` if it is not complete yet. `most` is the largest length of a packet in bytes.
+/// `version` applies to all packets except CONNECT, which states its own.
 pub fn decode(arrived: &mut BytesMut, version: Version, most: usize) -> Result<Option<Packet>, CodecError> {
     let Some((first, rest)) = arrived.split_first() else { return Ok(None) };
     let mut reader = Reader(rest);
     let length = match reader.number() {
         Ok(length) => length,
-        // Four bytes are enough for any length, and its last one is below 0x80.
+        // The length is still incomplete: it has up to four bytes, and its last byte is below 0x80.
         Err(_) if rest.len() < 4 && rest.iter().all(|byte| *byte >= 0x80) => return Ok(None),
         Err(error) => return Err(error),
     };
@@ -71,7 +71,7 @@ fn packet(first: u8, mut reader: Reader<'_>, version: Version) -> Result<Packet,
         12 => Packet::PingReq,
         13 => Packet::PingResp,
         14 => Packet::Disconnect(disconnect(&mut reader, version)?),
-        // AUTH goes on with a way to sign in that the first packet has named. There is none here.
+        // AUTH continues an authentication method that CONNECT has named. This broker supports none.
         15 if version == Version::V5 => return Err(CodecError::Forbidden),
         _ => return Err(CodecError::Malformed),
     };
@@ -136,7 +136,7 @@ fn publish(flags: u8, reader: &mut Reader<'_>, version: Version) -> Result<Publi
     let topic = reader.text()?.to_owned();
     let id = if qos == Qos::Most { 0 } else { reader.id()? };
     let properties = reader.properties(version, properties::OF_PUBLISH)?;
-    // Copied, because a slice would keep all that arrived together in memory.
+    // Copied, because a slice would keep the whole receive buffer in memory.
     let payload = Bytes::copy_from_slice(reader.rest());
     Ok(Publish { is_again, qos, retain: flags & 1 != 0, topic, id, properties, payload })
 }
@@ -190,7 +190,7 @@ fn unsubscribe(reader: &mut Reader<'_>, version: Version) -> Result<Unsubscribe,
     if filters.is_empty() { Err(CodecError::Forbidden) } else { Ok(Unsubscribe { id, properties, filters }) }
 }
 
-/// Takes one value after the other from a packet.
+/// Reads the fields of a packet in order.
 pub(super) struct Reader<'a>(pub(super) &'a [u8]);
 
 impl<'a> Reader<'a> {
@@ -217,7 +217,7 @@ impl<'a> Reader<'a> {
         Ok((u32::from(self.short()?) << 16) | u32::from(self.short()?))
     }
 
-    /// The number of a packet, which is never 0.
+    /// A packet id, which is never 0.
     fn id(&mut self) -> Result<u16, CodecError> {
         match self.short()? {
             0 => Err(CodecError::Forbidden),

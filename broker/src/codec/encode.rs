@@ -14,13 +14,13 @@ pub struct Delivery<'a> {
     pub qos: Qos,
     /// Whether it is a retained message.
     pub retain: bool,
-    /// The packet's number; 0 with [`Qos::Most`].
+    /// The packet id; 0 with [`Qos::Most`].
     pub id: u16,
     /// Where it was published.
     pub topic: &'a str,
     /// The properties that the publisher gave it.
     pub properties: &'a Properties,
-    /// Those that are only for this subscriber.
+    /// The properties that are only for this subscriber.
     pub own: &'a Properties,
     /// The content.
     pub payload: &'a [u8],
@@ -112,7 +112,7 @@ pub(crate) fn encode_head(delivery: &Delivery<'_>, version: Version, into: &mut 
         length += number_bytes(encoded.len()) + encoded.len();
     }
     into.reserve(5 + length - payload.len());
-    // Put together here first, as it takes longer to add single bytes to a buffer that can grow.
+    // The header is built on the stack, because appending single bytes to a growable buffer is slower.
     let mut head = [0_u8; 8];
     let mut room = &mut head[..];
     room.put_u8(0x30 | (u8::from(is_again) << 3) | ((qos as u8) << 1) | u8::from(retain));
@@ -200,7 +200,7 @@ pub(super) fn put_text(into: &mut impl BufMut, text: &str) {
     put_binary(into, text.as_bytes());
 }
 
-/// Adds bytes and their length, which has two bytes. Callers make sure that the length fits.
+/// Appends bytes after their two-byte length. Callers make sure that the length fits.
 pub(super) fn put_binary(into: &mut impl BufMut, bytes: &[u8]) {
     let bytes = &bytes[..bytes.len().min(usize::from(u16::MAX))];
     into.put_u16(bytes.len() as u16);

@@ -7,10 +7,10 @@
 //! # Invariants
 //! - Nothing is allocated before the length of a packet has been compared with the limit, and no packet takes much more memory than its
 //!   length.
-//! - What was decoded, encoded again, means the same.
+//! - A decoded packet means the same after it is encoded again.
 //!
 //! # What it does not guarantee
-//! - That a packet makes sense where it comes. The receiver has to check that.
+//! - That a packet is allowed at this point of the connection. The receiver has to check that.
 
 mod decode;
 mod encode;
@@ -23,7 +23,7 @@ pub use decode::decode;
 pub(crate) use encode::encode_head;
 pub use encode::{Delivery, encode, encode_delivery};
 
-/// Why bytes are no packet. The connection cannot go on after that.
+/// Why bytes are not a valid packet. The connection has to end after such an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CodecError {
     /// The bytes do not have the form of a packet.

@@ -1,4 +1,4 @@
-//! What packets say.
+//! The packet types and their fields.
 
 use bytes::Bytes;
 
@@ -66,7 +66,7 @@ pub mod reason {
 pub enum Packet {
     /// The first packet of a client.
     Connect(Box<Connect>),
-    /// The server's answer to it.
+    /// The server's answer to CONNECT.
     ConnAck(ConnAck),
     /// A message.
     Publish(Box<Publish>),
@@ -74,46 +74,46 @@ pub enum Packet {
     Ack(Step, Ack),
     /// Asks for messages.
     Subscribe(Subscribe),
-    /// The answer, with a reason code for each filter.
+    /// The answer to SUBSCRIBE, with a reason code for each filter.
     SubAck(Ack, Vec<u8>),
-    /// Asks for no more messages.
+    /// Ends subscriptions.
     Unsubscribe(Unsubscribe),
-    /// The answer, with a reason code for each filter. Before version 5 there are none.
+    /// The answer to UNSUBSCRIBE, with a reason code for each filter. Before version 5 there are no codes.
     UnsubAck(Ack, Vec<u8>),
     /// Asks whether the other side is there.
     PingReq,
-    /// The answer.
+    /// The answer to PINGREQ.
     PingResp,
     /// The last packet of either side.
     Disconnect(Ack),
 }
 
-/// Which of the four answers a message gets. One is enough for [`Qos::Least`], the others are for [`Qos::Exactly`].
+/// The four kinds of acknowledgement. The first is for [`Qos::Least`], the other three are for [`Qos::Exactly`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
     /// PUBACK: the receiver has the message.
     Acknowledged = 4,
     /// PUBREC: the receiver has the message.
     Received = 5,
-    /// PUBREL: the sender knows that.
+    /// PUBREL: the sender has received PUBREC.
     Released = 6,
-    /// PUBCOMP: the packet's number is free again.
+    /// PUBCOMP: the packet id is free again.
     Complete = 7,
 }
 
-/// A packet with a number, a reason code and properties.
+/// A packet with an id, a reason code and properties.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ack {
-    /// The number of the packet that it is about.
+    /// The id of the packet that is acknowledged.
     pub id: u16,
     /// The reason code. Before version 5 it is not sent.
     pub reason: u8,
-    /// More about it.
+    /// The properties (version 5 only).
     pub properties: Properties,
 }
 
 impl Ack {
-    /// Says how the packet with this number has ended.
+    /// An acknowledgement of the packet with this id, without properties.
     pub fn new(id: u16, reason: u8) -> Self {
         Ack { id, reason, properties: Properties::default() }
     }
@@ -131,7 +131,7 @@ pub struct Connect {
     pub is_clean: bool,
     /// Seconds after which a silent client counts as gone; 0: never.
     pub keep_alive: u16,
-    /// The name by which its session is found again. May be empty.
+    /// The client id, which identifies its session. May be empty.
     pub client: String,
     /// What is published if the client disappears.
     pub will: Option<Box<Publish>>,
@@ -139,7 +139,7 @@ pub struct Connect {
     pub user: Option<String>,
     /// The password.
     pub password: Option<Bytes>,
-    /// What version 5 adds.
+    /// The properties (version 5 only).
     pub properties: Properties,
 }
 
@@ -148,9 +148,9 @@ pub struct Connect {
 pub struct ConnAck {
     /// Whether the server still has the client's session.
     pub is_present: bool,
-    /// The reason code of version 5. For others it is translated.
+    /// The reason code of version 5. It is translated for earlier versions.
     pub reason: u8,
-    /// What version 5 adds.
+    /// The properties (version 5 only).
     pub properties: Properties,
 }
 
@@ -165,9 +165,9 @@ pub struct Publish {
     pub retain: bool,
     /// Where it is published.
     pub topic: String,
-    /// The packet's number; 0 with [`Qos::Most`].
+    /// The packet id; 0 with [`Qos::Most`].
     pub id: u16,
-    /// What version 5 adds.
+    /// The properties (version 5 only).
     pub properties: Properties,
     /// The content.
     pub payload: Bytes,
@@ -176,18 +176,18 @@ pub struct Publish {
 /// Asks for messages.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Subscribe {
-    /// The packet's number.
+    /// The packet id.
     pub id: u16,
-    /// What version 5 adds.
+    /// The properties (version 5 only).
     pub properties: Properties,
-    /// The topics, and how their messages are wanted.
+    /// The topic filters, each with its subscription options.
     pub filters: Vec<(String, Wish)>,
 }
 
-/// How the messages of a subscription are wanted.
+/// The options of a subscription.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Wish {
-    /// Their highest QoS.
+    /// The highest QoS at which messages are delivered.
     pub qos: Qos,
     /// Leaves out what the client itself publishes (No Local).
     pub no_local: bool,
@@ -198,13 +198,13 @@ pub struct Wish {
 }
 
 impl Wish {
-    /// The wish as version 5 sends it.
+    /// Encodes the options as the byte that version 5 sends.
     pub fn number(self) -> u8 {
         let Wish { qos, no_local, keeps_retain, retained } = self;
         qos as u8 | (u8::from(no_local) << 2) | (u8::from(keeps_retain) << 3) | (retained << 4)
     }
 
-    /// The wish with this number.
+    /// Decodes the options from their byte; `None` if it is invalid.
     pub fn of(number: u8) -> Option<Wish> {
         let (qos, retained) = (Qos::of(number & 3)?, number >> 4);
         let wish = Wish { qos, no_local: number & 4 != 0, keeps_retain: number & 8 != 0, retained };
@@ -212,13 +212,13 @@ impl Wish {
     }
 }
 
-/// Asks for no more messages.
+/// Ends subscriptions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Unsubscribe {
-    /// The packet's number.
+    /// The packet id.
     pub id: u16,
-    /// What version 5 adds.
+    /// The properties (version 5 only).
     pub properties: Properties,
-    /// The topics.
+    /// The topic filters.
     pub filters: Vec<String>,
 }

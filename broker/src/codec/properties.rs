@@ -84,7 +84,7 @@ const ALL: [(Key, Form); 27] = [
     (SharedAvailable, Form::Flag),
 ];
 
-/// The properties that a message has for all who get it.
+/// The properties of a message that are passed on to every subscriber.
 pub const OF_MESSAGE: &[Key] = &[PayloadFormat, ContentType, ResponseTopic, CorrelationData, User];
 pub(super) const OF_PUBLISH: &[Key] =
     &[PayloadFormat, MessageExpiry, ContentType, ResponseTopic, CorrelationData, SubscriptionId, Alias, User];
@@ -131,7 +131,7 @@ const MAX_PROPERTIES: usize = 1024;
 /// The value of a property.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Value {
-    /// A number, of whatever length it is sent.
+    /// A number, whatever its width on the wire.
     Number(u32),
     /// A text.
     Text(String),
@@ -172,7 +172,7 @@ impl Properties {
         })
     }
 
-    /// The texts that users of the protocol have added, with their names.
+    /// The user properties, as pairs of name and value.
     pub fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().filter_map(|(_, value)| match value {
             Value::Pair(name, text) => Some((name.as_str(), text.as_str())),
@@ -198,7 +198,7 @@ impl Properties {
         self.0.retain(|(key, _)| keys.contains(key));
     }
 
-    /// Bytes that the properties take in memory, about.
+    /// Approximate size of the properties in memory, in bytes.
     pub fn bytes(&self) -> usize {
         let value = |(_, value): &(Key, Value)| match value {
             Value::Number(_) => 0,
@@ -230,7 +230,7 @@ impl Properties {
         }
     }
 
-    /// Decodes properties without their length, which may be only those in `allowed`.
+    /// Decodes properties, without their length prefix. Only the keys in `allowed` are accepted.
     pub fn decode(bytes: &[u8], allowed: &[Key]) -> Result<Self, CodecError> {
         let mut reader = Reader(bytes);
         let mut properties = Properties::default();

@@ -78,7 +78,7 @@ fn packet(random: &mut SmallRng, version: Version) -> Packet {
     }
 }
 
-/// Whatever one side says, the other one hears, in whatever pieces it arrives.
+/// Encoded packets decode to the same packets, however the bytes are split.
 #[test]
 fn said_and_heard() {
     let mut random = SmallRng::seed_from_u64(7);

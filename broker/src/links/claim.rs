@@ -16,7 +16,7 @@ use crate::{BrokerContext, CONNECT_TIMEOUT};
 
 /// How often a client that connects to a new broker checks whether the broker knows the others yet.
 const STARTUP_POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// How long a broker may take to send a session that no other one has sent: a large one takes a while on a slow network.
+/// How long a broker may take to send a session if no other broker has sent one yet. A large session takes a while on a slow network.
 const LARGE_SESSION_TIMEOUT: Duration = TOPIC_GIVE_UP.saturating_mul(2);
 
 // A session is sent twice before its client is let in.
@@ -27,7 +27,7 @@ const _: () = assert!(LARGE_SESSION_TIMEOUT.as_millis() * 2 < CONNECT_TIMEOUT.as
 pub(crate) struct ClaimOutcome {
     /// The brokers that had its session, or a copy of it.
     callers: Vec<(u64, Caller)>,
-    /// How often it has connected.
+    /// The session's epoch: the number of times that the client has connected.
     pub(crate) epoch: u64,
 }
 
@@ -65,8 +65,8 @@ pub(crate) async fn claim(
 }
 
 impl ClaimOutcome {
-    /// Lets the other brokers forget what they have of the session, now that the client is here. Otherwise, they could take the client for
-    /// gone later, and publish its will. Only the broker that has the copy of the present session keeps it.
+    /// Lets the other brokers forget what they have of the session, now that the client is here. Otherwise they could later conclude that
+    /// the client is gone, and publish its will. Only the broker that has the copy of the present session keeps it.
     pub(crate) fn forget(self, context: &BrokerContext, client: &str, epoch: u64) {
         let keeper = context.state().keeper(client);
         for (_, caller) in self.callers.into_iter().filter(|(node, _)| Some(*node) != keeper) {

@@ -11,7 +11,8 @@ use tokio::time::{Instant, timeout};
 use crate::BrokerContext;
 use crate::cluster::Cluster;
 
-/// Longest time until a copy knows what its client has acknowledged. If the broker dies before, the client gets these messages once more.
+/// Longest time until a copy knows what its client has acknowledged. If the broker dies within that time, the client gets these messages
+/// once more.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Keeps the copies up to date.
@@ -22,7 +23,7 @@ pub(crate) async fn run(context: &Arc<BrokerContext>, cluster: &Arc<dyn Cluster>
         if is_idle {
             due.notified().await;
         } else {
-            // Copies are completed when one is due, and at this interval.
+            // Copies are updated on demand, and at this interval.
             let _ = timeout(PROGRESS_INTERVAL, due.notified()).await;
         }
         let copies = context.state().pending_copies(Instant::now());
@@ -37,7 +38,7 @@ pub(crate) async fn run(context: &Arc<BrokerContext>, cluster: &Arc<dyn Cluster>
 /// Returns the clients that have a later session elsewhere; `None` if the broker does not answer.
 async fn ask(cluster: &dyn Cluster, node: u64, keep: &v1::KeepSessions) -> Option<Vec<String>> {
     let mut caller = cluster.caller(node)?.max_encoding_message_size(TOPIC_SESSION_BYTES);
-    // The other broker waits for the others in turn.
+    // Twice the usual timeout, because the other broker itself waits for further brokers.
     let kept = timeout(2 * TOPIC_GIVE_UP, caller.keep(keep.clone())).await.ok()?.ok()?;
     Some(kept.into_inner().outdated)
 }

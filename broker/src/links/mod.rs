@@ -30,7 +30,7 @@ pub(crate) use serve::serve;
 const FAST_DISCOVERY_INTERVAL: Duration = Duration::from_millis(250);
 /// Usual pause between two checks for other nodes. A new broker is noticed sooner, when it asks this one for messages.
 const DISCOVERY_INTERVAL: Duration = Duration::from_secs(1);
-/// Pause between two checks of whether the others know of a change that somebody waits for.
+/// Pause between two checks of whether the other brokers have confirmed a change of subscriptions.
 const CONFIRMATION_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// Keeps a connection to each other broker.

@@ -17,10 +17,10 @@ use tonic::{Request, Response, Status, Streaming};
 use super::wait_until_confirmed;
 use crate::BrokerContext;
 
-/// Messages to another broker that may wait for the network.
+/// Maximum number of batches for another broker that wait for the network.
 const CHANNEL_CAPACITY: usize = 2;
 
-/// Where messages to another broker go.
+/// Sends batches of messages to another broker.
 type ParcelSender = mpsc::Sender<Result<v1::Parcels, Status>>;
 
 /// Begins to serve another broker on a connection. The connection gets a task of its own, in the runtime of the caller.
@@ -83,8 +83,8 @@ impl Topics for Service {
     }
 }
 
-/// Gives messages to another broker until that one closes the stream or opens a later one, or this broker stops, or its machine is no
-/// longer the node `here`.
+/// Sends messages to another broker. Ends when that broker closes the stream or opens a newer one, when this broker stops, or when this
+/// machine is no longer the node `here`.
 async fn serve_stream(
     context: Arc<BrokerContext>,
     here: u64,

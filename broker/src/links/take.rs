@@ -20,7 +20,7 @@ use crate::cluster::Cluster;
 
 /// First and longest pause between two attempts.
 const RECONNECT_DELAYS: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
-/// Messages that may wait to be sent.
+/// Maximum number of requests that wait to be sent.
 const CHANNEL_CAPACITY: usize = 4;
 
 /// Takes messages from another broker, and reconnects whenever the connection ends.
@@ -42,7 +42,7 @@ pub(super) async fn run(context: Arc<BrokerContext>, cluster: Arc<dyn Cluster>, 
 fn is_cut_off(why: &Status) -> bool {
     let mut cause = why.source();
     while let Some(error) = cause {
-        // The channel allows as much time as the attempt itself, and may be the first to give up.
+        // The channel has the same timeout as the connection attempt, and may be the first to give up.
         if error.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == ErrorKind::TimedOut) {
             return true;
         }

@@ -16,7 +16,7 @@ use crate::signal::Signal;
 /// A client that connects.
 pub(crate) struct OpenRequest {
     pub(crate) client: String,
-    /// How often it has connected, as far as other brokers know.
+    /// The number of times that the client has connected, as far as other brokers know.
     pub(crate) epoch: u64,
     /// Whether its former session is forgotten.
     pub(crate) is_clean: bool,
@@ -30,13 +30,13 @@ pub(crate) struct OpenRequest {
     pub(crate) signal: Arc<Signal>,
 }
 
-/// A client that was let in.
+/// The session of a client that was accepted.
 #[derive(Clone, Copy)]
 pub(crate) struct OpenedSession {
     pub(crate) by: ConnectionHandle,
     /// Whether its former session goes on.
     pub(crate) is_present: bool,
-    /// Counts how often the client has connected.
+    /// The number of times that the client has connected.
     pub(crate) epoch: u64,
 }
 
@@ -44,7 +44,7 @@ impl BrokerState {
     /// Opens the session of a client. An error is the reason code of the refusal.
     pub(crate) fn open(&mut self, request: OpenRequest, now: Instant) -> Result<OpenedSession, u8> {
         let known = self.clients.get(request.client.as_str()).copied();
-        // Otherwise the new session would later be taken for the one that has ended.
+        // The epoch must exceed that of a session that has just ended, or the new session would later be mistaken for that one.
         let mut epoch = request.epoch.max(self.just_ended(&request.client).unwrap_or_default());
         if let Some(at) = known {
             epoch = self.session(at).map_or(epoch, |session| session.epoch.max(epoch));
@@ -80,7 +80,7 @@ impl BrokerState {
         session.expiry_s = request.expiry_s.min(TOPIC_SESSION_S);
         session.will = request.will.map(|(publish, delay_s)| Will { publish, delay_s, due: None });
         (session.until, session.inherited_from) = (None, None);
-        // Its move to this broker was interrupted, and some messages may have stayed behind.
+        // If the session's move to this broker was interrupted, some messages may have stayed behind.
         session.lost += u64::from(std::mem::take(&mut session.is_arriving));
         session.lacks = CopyLacks::All;
         session.location = Location::Here(Box::new(connection));
@@ -109,7 +109,7 @@ impl BrokerState {
         session.queue.retain(&mut is_allowed);
         session.flight.retain_mut(|flight| {
             let denied = flight.queued.take_if(|queued| !is_allowed(queued));
-            // The client may have a message of `Qos::Exactly`, and then waits until its number is released.
+            // The client may already have a message of `Qos::Exactly`. It then waits for the packet id to be released, so the entry stays.
             denied.is_none_or(|denied| denied.qos == Qos::Exactly)
         });
         session.bytes -= freed;
@@ -123,7 +123,7 @@ impl BrokerState {
         }
     }
 
-    /// A client has closed its connection, or lost it. It may say how long its session lasts.
+    /// Handles a client that has closed or lost its connection. `expiry_s` is the new session expiry, if the client has sent one.
     pub(crate) fn leave(
         &mut self,
         by: ConnectionHandle,
@@ -141,17 +141,17 @@ impl BrokerState {
         self.detach_client(by.session, now);
     }
 
-    /// Whether the session of a client goes on without a connection. Otherwise its last packet cannot change that.
+    /// Whether the client's session outlasts its connection. If it does not, DISCONNECT cannot change that.
     pub(crate) fn lasts(&mut self, by: ConnectionHandle) -> bool {
         self.connected(by).is_some_and(|session| session.lasts())
     }
 
-    /// A client comes again, here or at another broker. Returns whether its session goes on.
+    /// Handles a client that reconnects, here or at another broker. Returns whether its session continues.
     pub(super) fn resume(&mut self, at: u32, is_clean: bool, now: Instant) -> bool {
         self.take_over(at, now);
         let Some(session) = self.session(at) else { return false };
         if session.inherited_from.is_some() {
-            // Its broker is gone, and it has come back in time.
+            // The client's broker is gone, but the client has reconnected in time.
             session.will = None;
         }
         let goes_on = session.lasts() && !is_clean;
@@ -161,7 +161,7 @@ impl BrokerState {
         goes_on
     }
 
-    /// Ends the connection of a client that comes again, here or at another broker.
+    /// Ends the old connection of a client that reconnects, here or at another broker.
     pub(super) fn take_over(&mut self, at: u32, now: Instant) {
         let Some(session) = self.session(at) else { return };
         if let Some(connection) = session.connection() {
@@ -170,7 +170,7 @@ impl BrokerState {
         }
     }
 
-    /// The client of a session has left.
+    /// Marks a session as disconnected, and starts the timers for its expiry and its will.
     fn detach_client(&mut self, at: u32, now: Instant) {
         let Some(session) = self.session(at) else { return };
         session.location = Location::Away;
@@ -224,9 +224,9 @@ impl BrokerState {
         }
     }
 
-    /// Finds a place for a session.
+    /// Stores a session in a free slot, and returns the slot's index.
     pub(super) fn add(&mut self, session: Session) -> Result<u32, u8> {
-        // As many sessions as there may be connections can wait for their clients.
+        // The limit leaves room for as many disconnected sessions as connected ones.
         if self.clients.len() >= 2 * TOPIC_CLIENTS {
             return Err(reason::QUOTA);
         }

@@ -15,12 +15,12 @@ use super::{AnswerTicket, BrokerState};
 
 /// How often a broker confirms each session to the broker that has its copy.
 pub(super) const COPY_REFRESH_INTERVAL: Duration = Duration::from_secs(60);
-/// Bytes of sessions that are copied at a time, unless it is a single session.
+/// Maximum bytes of sessions that are copied in one batch. A larger session is sent alone.
 const MAX_BATCH_BYTES: usize = MESSAGE_BYTES / 2;
 
 impl BrokerState {
-    /// Notes that copies lack something: everything, or only a sign that the sessions are still there. `of` names the broker that has the
-    /// copies; `None` means all.
+    /// Marks copies as out of date, so that they get either the whole session again or only a progress update, which keeps them alive. `of`
+    /// names the broker that has the copies; `None` means all brokers.
     pub(super) fn copy_again(&mut self, of: Option<u64>, lacks: CopyLacks) {
         for session in self.sessions.iter_mut().flatten().filter(|session| session.is_copied()) {
             if of.is_none() || session.keeper == of {
@@ -29,7 +29,7 @@ impl BrokerState {
         }
     }
 
-    /// This broker has received what it had missed, so the copies of its sessions are made again.
+    /// Schedules the incomplete copies to be made again, once this broker has received the messages that it had missed.
     pub(super) fn complete_copies(&mut self) {
         for session in self.sessions.iter_mut().flatten().filter(|session| session.is_partly_copied) {
             session.lacks = CopyLacks::All;
@@ -37,7 +37,7 @@ impl BrokerState {
         self.copies_due.notify_one();
     }
 
-    /// Lets an answer wait until the copy of a session has everything, if there is to be one.
+    /// Delays an answer until the session's copy is up to date, if the session needs a copy.
     pub(super) fn await_copy(&mut self, at: u32, ticket: AnswerTicket) {
         let has_others = self.inlets.values().any(|inlet| inlet.is_heard);
         let Some(session) = self.session(at).filter(|session| has_others && session.lasts()) else { return };
@@ -46,10 +46,10 @@ impl BrokerState {
         self.copies_due.notify_one();
     }
 
-    /// What the copies of sessions lack, by the broker that has them.
+    /// The updates that the copies of sessions need, by the broker that has the copies.
     pub(crate) fn pending_copies(&mut self, now: Instant) -> BTreeMap<u64, v1::KeepSessions> {
         let open = self.reachable();
-        // Each broker has the copies of the one before it.
+        // The brokers form a ring, in which each sends its copies to the next.
         let next = open.iter().find(|node| **node > self.node).or_else(|| open.first()).copied();
         self.forget_ended(now);
         let told = self.ended.iter().filter(|(keeper, _)| open.contains(keeper)).flat_map(|(_, ended)| ended);
@@ -76,7 +76,7 @@ impl BrokerState {
                 continue;
             }
             let own = if lacks == CopyLacks::All { session.stored_bytes() } else { 0 };
-            // What goes together has to fit into one message. The largest session does so alone.
+            // A batch has to fit into one message. Even the largest session fits if it is sent alone.
             if !all.is_empty() && bytes + own > MAX_BATCH_BYTES {
                 left.get_or_insert(at);
                 continue;
@@ -102,7 +102,7 @@ impl BrokerState {
         all
     }
 
-    /// Forgets sessions that have ended once no copy can be left. A broker that cannot be reached still has its copies when it returns.
+    /// Forgets ended sessions once no copy of them can be left. An unreachable broker still has its copies when it returns.
     fn forget_ended(&mut self, now: Instant) {
         let inlets = &self.inlets;
         self.ended.retain(|keeper, ended| {
@@ -113,7 +113,8 @@ impl BrokerState {
         });
     }
 
-    /// The copies at a broker have what they lacked, or it could not be reached. Sessions of which it has a later one end here.
+    /// Handles the answer of `keeper` to an update of its copies. `outdated` is `None` if it could not be reached. Otherwise it lists the
+    /// clients that have a later session there, and their sessions here end.
     pub(crate) fn finish_copying(
         &mut self,
         keeper: u64,
@@ -134,7 +135,7 @@ impl BrokerState {
             if outdated.is_none() {
                 session.lacks = CopyLacks::All;
             } else if session.lacks == CopyLacks::All {
-                // It has changed since, and later answers wait for that.
+                // The session has changed since it was sent, and the answers have to wait for the next copy.
                 self.copies_due.notify_one();
                 continue;
             }
@@ -148,7 +149,7 @@ impl BrokerState {
         let outdated: BTreeSet<&String> = outdated.unwrap_or_default().iter().collect();
         let told = kept.sessions.iter().chain(&kept.progress);
         for stored in told.filter(|stored| outdated.contains(&stored.client)) {
-            // The client may have brought the later session here since, or its broker has sent a copy.
+            // Meanwhile, the later session may have arrived here, with its client or as a copy. That one must not end.
             let is_it = |session: &mut Session| session.epoch <= stored.epoch && !session.is_copy();
             if let Some(at) = self.clients.get(stored.client.as_str()).copied()
                 && self.session(at).is_some_and(is_it)
@@ -170,8 +171,8 @@ impl BrokerState {
             && inlet.process != 0
             && ![0, inlet.process, inlet.next].contains(&keep.process)
         {
-            // The other broker has started again, and this one has not reached it yet. The copies that are here already belong to the
-            // former process, and those that come now do not. From now on, it has as long to answer as any other.
+            // The other broker has restarted, and this one has not reached it yet. The copies that are already here belong to its former
+            // process; those that arrive now belong to the new one. Its timeout starts again now.
             (inlet.next, inlet.closed) = (keep.process, inlet.closed.map(|_| now));
             self.promote_copies_of(keep.node, now);
         }
@@ -190,7 +191,8 @@ impl BrokerState {
                 changes.extend(heard);
                 continue;
             }
-            // If there is no session here, there is no room for the copy. One that is still arriving may need what the other broker has.
+            // The copy was refused. Without a session here, the reason was lack of room. A session that is still arriving may need what the
+            // other broker has. In neither case is the other broker's session outdated.
             if self.of_client(&stored.client).is_some_and(|session| !session.is_arriving) {
                 outdated.push(stored.client.clone());
             }
@@ -203,8 +205,8 @@ impl BrokerState {
         (outdated, changes)
     }
 
-    /// The client of a copied session has acknowledged messages at this broker. Returns false if the client has gone to another one since,
-    /// and the former broker could not be told.
+    /// Applies to a copy what its client has acknowledged at the broker `node`. Returns false if the client has since moved to another
+    /// broker, and `node` could not be told.
     fn progress(&mut self, node: u64, progress: &v1::StoredSession, now: Instant) -> bool {
         let Some(at) = self.clients.get(progress.client.as_str()).copied() else { return true };
         let Some(session) = self.session(at) else { return true };
@@ -219,7 +221,7 @@ impl BrokerState {
         }
         (session.lost, session.until) = (progress.lost, Some(now + COPY_RETENTION));
         session.version = session.version.max(progress.version);
-        // A client may change it when it leaves.
+        // A client may change the expiry when it disconnects.
         session.expiry_s = progress.expiry_s.min(TOPIC_SESSION_S);
         (session.last_id, session.received) = (last_id_after_move(progress), received(progress));
         if progress.caught_up {

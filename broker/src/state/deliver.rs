@@ -12,14 +12,14 @@ use super::{BrokerState, ConnectionHandle};
 use crate::codec::packet::{Ack, Packet, Qos, Step, reason};
 use crate::message::Message;
 
-/// Bytes of messages that are sent to a client at a time.
+/// Bytes of messages at which a batch for a client is full.
 const MAX_BATCH_BYTES: usize = 64 << 10;
-/// Messages that are sent to a client at a time.
+/// Maximum number of messages in a batch for a client.
 const MAX_BATCH_MESSAGES: usize = 512;
 /// Bytes of messages that a client may leave unacknowledged, unless it is a single message.
 const MAX_IN_FLIGHT_BYTES: usize = TOPIC_QUEUE_BYTES / 2;
-/// A client that has read or acknowledged nothing for this long holds up no publisher. On a busy machine, one that is well may not run for
-/// a while.
+/// Publishers do not wait for a client that has read or acknowledged nothing for this long. On a busy machine, even a healthy client may
+/// not be scheduled for a while.
 pub(crate) const CLIENT_STALL_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// What is to be sent to a client now. The answers come first.
@@ -36,9 +36,9 @@ pub(crate) struct OutgoingMessage {
     pub(crate) message: Arc<Message>,
     pub(crate) qos: Qos,
     pub(crate) retain: bool,
-    /// The numbers of the subscriptions that it is for.
+    /// The ids of the subscriptions that it matches.
     pub(crate) ids: Vec<u32>,
-    /// The packet's number; 0 with [`Qos::Most`].
+    /// The packet id; 0 with [`Qos::Most`].
     pub(crate) id: u16,
     /// Whether the client may have got it before (DUP).
     pub(crate) is_again: bool,
@@ -81,7 +81,7 @@ impl BrokerState {
         connection.is_stuck = false;
         let window = usize::from(connection.window.min(TOPIC_FLIGHT));
         let (mut bytes, mut freed, mut added) = (0, 0, 0);
-        // A client that has come back may take fewer at a time than before.
+        // A client that has reconnected may have a smaller window than before.
         let mut sent = session.flight.iter().filter(|flight| flight.is_sent).count();
         for flight in session.flight.iter_mut().filter(|flight| !flight.is_sent) {
             if bytes >= MAX_BATCH_BYTES || flight.queued.is_some() && sent >= window {
@@ -95,7 +95,7 @@ impl BrokerState {
             bytes += queued.message.sent_bytes();
             into.messages.push(queued.clone().to_outgoing(flight.id, true, 0));
         }
-        // Only counted if there may be too many. Otherwise, all that waits may be in flight, too.
+        // The bytes in flight are counted only if the limit can be reached. Otherwise, everything that is queued fits in flight.
         let may_be_long = session.bytes > MAX_IN_FLIGHT_BYTES || !session.retained.is_empty();
         let mut flight_bytes = if may_be_long { session.flight_bytes() } else { 0 };
         while bytes < MAX_BATCH_BYTES && into.messages.len() < MAX_BATCH_MESSAGES {
@@ -112,7 +112,7 @@ impl BrokerState {
             let Some(next) = queue.pop_front() else { break };
             let length = next.message.bytes();
             let is_sent = !next.message.has_expired(now);
-            // Kept messages count only while they are in flight.
+            // Retained messages count toward the session's bytes only while they are in flight.
             if is_sent && next.qos > Qos::Most {
                 added += if is_retained { length } else { 0 };
             } else {
@@ -150,15 +150,15 @@ impl BrokerState {
         true
     }
 
-    /// The first of these messages is too large for its client. The standard has the broker go on as if the client had got it. With the
-    /// next message, the client is told how many were missing before this one.
+    /// Drops the first of these messages, which is too large for its client. The standard has the broker go on as if the client had
+    /// received it. The count of lost messages that it carried moves to the next message.
     pub(crate) fn leave_out(&mut self, by: ConnectionHandle, messages: &mut [OutgoingMessage]) {
         let [large, rest @ ..] = messages else { return };
         let Some(session) = self.connected(by) else { return };
         match rest.first_mut() {
             Some(next) => {
                 next.lost += large.lost;
-                // Until the client has acknowledged that one, it may have to be told again.
+                // Until the client has acknowledged the next message, the count may have to be sent again.
                 if let Some(flight) = session.flight.iter_mut().find(|flight| flight.id == next.id) {
                     flight.lost += large.lost;
                 }
@@ -172,7 +172,8 @@ impl BrokerState {
     pub(crate) fn mark_stuck(&mut self, by: ConnectionHandle) {
         if let Some(connection) = self.connection(by) {
             connection.is_stuck = true;
-            // Its task takes again as soon as the client has read this, even if nothing has come meanwhile.
+            // Makes the client's task call `take` as soon as the client reads again, even if nothing new has arrived. That call clears the
+            // mark.
             connection.signal.wake();
         }
     }
@@ -183,7 +184,7 @@ impl BrokerState {
         // If a client refuses a message, no further packets about it follow.
         let is_complete = step != Step::Received || ack.reason >= 0x80;
         let (is_known, freed) = session.mark_acknowledged(ack.id, is_complete);
-        // There may be room now for what waits.
+        // The window may now have room for queued messages.
         if session.has_waiting()
             && let Some(connection) = session.connection()
         {

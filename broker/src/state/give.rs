@@ -14,7 +14,7 @@ use super::shared::{Recipient, Subscriber};
 use crate::codec::packet::{Qos, Wish};
 use crate::topic::is_filter;
 
-/// Bytes of messages that another broker gets at a time.
+/// Bytes of messages at which a batch for another broker is full.
 const MAX_BATCH_BYTES: usize = 256 << 10;
 /// Publishers do not wait for a broker that has taken nothing for this long.
 const BROKER_STALL_TIMEOUT: Duration = Duration::from_millis(50);
@@ -29,7 +29,7 @@ pub(super) fn is_congested(outlet: &Outlet, now: Instant) -> bool {
 }
 
 impl BrokerState {
-    /// Another broker begins to take messages, or goes on after an interruption. Returns the number of the connection, and what wakes the
+    /// Opens or reopens the stream of messages to another broker. Returns the number of the connection, and the `Notify` that wakes the
     /// task that serves it.
     pub(crate) fn open_outlet(&mut self, want: &v1::Want, now: Instant) -> (u64, Arc<Notify>) {
         let node = want.node;
@@ -43,10 +43,10 @@ impl BrokerState {
         let stream = self.connections;
         let is_known = self.outlets.contains_key(&node);
         let outlet = self.outlets.entry(node).or_insert_with(|| Outlet::new(want.process, now));
-        // If the other broker knows the positions of another process, it has to count anew.
+        // If the other broker's positions refer to an earlier process of this broker, it has to restart its count.
         outlet.is_new |= want.of != self.process;
-        // It was away for so long that it is forgotten, and with it what it has missed. Or it comes with subscriptions, and something was
-        // published here before.
+        // The other broker has missed messages in two cases. It was away for so long that this broker has forgotten it and its queue. Or it
+        // arrives with subscriptions after something was already published here.
         let has_missed = want.of == self.process || self.number > 0 && !want.changes.is_empty();
         if !is_known && has_missed {
             // A gap in the positions tells it so.
@@ -66,7 +66,7 @@ impl BrokerState {
         (stream, wake)
     }
 
-    /// Another broker changes its subscriptions, and confirms what it has received.
+    /// Applies another broker's changes of subscriptions, and its confirmation of what it has received.
     pub(crate) fn receive_want(&mut self, node: u64, want: &v1::Want) {
         for change in &want.changes {
             self.change_wish(node, &change.filter, change.takers);
@@ -146,7 +146,7 @@ impl BrokerState {
         Ok(Some(parcels))
     }
 
-    /// Another broker has lost its connection, or closed it.
+    /// Notes that another broker has lost or closed its connection.
     pub(crate) fn close_outlet(&mut self, node: u64, stream: u64, now: Instant) {
         if let Some(outlet) = self.outlets.get_mut(&node).filter(|outlet| outlet.stream == Some(stream)) {
             (outlet.stream, outlet.moved) = (None, now);

@@ -21,7 +21,7 @@ pub(super) struct Parcel {
     pub(super) shared: Option<Arc<str>>,
 }
 
-/// Answers that wait for another broker to confirm something, with its number, the oldest first.
+/// Answers to clients that wait for a confirmation from another broker, oldest first. Each has the number that must be confirmed.
 #[derive(Default)]
 pub(super) struct PendingAnswers {
     tickets: VecDeque<(u64, AnswerTicket, Instant)>,
@@ -35,7 +35,7 @@ pub(super) struct PendingAnswers {
 pub(crate) struct Replaced;
 
 impl PendingAnswers {
-    /// Whether this number need not be waited for.
+    /// Whether this number is confirmed, or the other broker is no longer waited for.
     pub(super) fn is_confirmed(&self, number: u64) -> bool {
         self.is_given_up || number <= self.confirmed
     }
@@ -81,7 +81,7 @@ pub(super) struct Outlet {
     bytes: usize,
     /// Position of the first message in `queue`.
     pub(super) first: u64,
-    /// How many of `queue` were sent on this connection.
+    /// How many messages of `queue` were sent on this connection.
     pub(super) sent: usize,
     pub(super) awaited: PendingAnswers,
     /// Number of the last change of its filters that has arrived.
@@ -134,7 +134,7 @@ impl Outlet {
         self.first + self.queue.len() as u64 - 1
     }
 
-    /// Forgets what the other broker has.
+    /// Drops the messages that the other broker has confirmed. Returns the answers that waited for them.
     pub(super) fn confirm(&mut self, received: u64) -> Vec<AnswerTicket> {
         while self.first <= received && !self.queue.is_empty() {
             self.pop();
@@ -142,7 +142,7 @@ impl Outlet {
         self.awaited.confirm(received)
     }
 
-    /// Drops the messages that wait. Their positions stay counted.
+    /// Drops all queued messages. Their positions stay used, so the other broker sees the gap.
     pub(super) fn forget(&mut self) {
         while !self.queue.is_empty() {
             self.pop();
@@ -181,13 +181,13 @@ pub(super) struct Inlet {
     pub(super) is_due: bool,
     /// Whether the other broker is told of changes of this one's filters.
     pub(super) is_open: bool,
-    /// Whether it has answered.
+    /// Whether the other broker has answered on the current connection.
     pub(super) is_heard: bool,
-    /// When the connection was last lost, or the other broker has started again since.
+    /// When the connection was lost or, if later, when the other broker was seen to have restarted.
     pub(super) closed: Option<Instant>,
     /// Whether the other broker may have run for a while without a connection to this one.
     pub(super) is_doubtful: bool,
-    /// Whether the other broker still has messages from such a time for this one.
+    /// Whether the other broker still has a backlog for this one from a time without a connection.
     pub(super) is_behind: bool,
     /// Whether this broker has subscribed to something while the other one could not be told.
     pub(super) has_missed: bool,
@@ -224,7 +224,7 @@ impl Inlet {
         }
     }
 
-    /// Notes that this broker has so many subscribers for a filter now. Returns the number of this change.
+    /// Records the current number of subscribers here for a filter. Returns the number of this change.
     pub(super) fn want(&mut self, filter: &str, subscribers: u32) -> u64 {
         self.number += 1;
         if self.is_open {

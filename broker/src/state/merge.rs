@@ -1,8 +1,8 @@
-//! Makes one queue of the messages that several brokers have for a client.
+//! Merges the messages that several brokers have for a client into one queue.
 //!
 //! # Invariants
-//! - Each message is in it once, and none that the client has acknowledged.
-//! - Those of each source are in order. Those that would come too late are marked, until they are left out and counted.
+//! - The queue has each message once, and none that the client has acknowledged.
+//! - The messages of each source are in order. A message that would arrive out of order is marked, and later dropped and counted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,7 +35,8 @@ impl BrokerState {
         // The session itself knows better than its copy whether a message is still to come.
         let expected: BTreeSet<(u64, u64)> =
             merged.iter().filter(|queued| !queued.is_overtaken).map(name).collect();
-        // A copy does not hear which retained messages the client has acknowledged, and later it may have newer ones.
+        // Retained messages are dropped: a copy is not told which of them the client has acknowledged, and newer ones may exist by the time
+        // it takes over.
         merged.retain(|queued| !queued.is_retained && !is_done(queued) && known.insert(name(queued)));
         merged.iter_mut().for_each(|queued| queued.is_overtaken &= !expected.contains(&name(queued)));
         if !is_sorted {
@@ -47,7 +48,7 @@ impl BrokerState {
         self.queued = self.queued + after - before;
     }
 
-    /// Leaves out messages that would come too late, and has the client told that they are missing.
+    /// Drops the messages that later ones have overtaken, and counts them as lost, so that the client is told.
     pub(super) fn drop_overtaken(&mut self, at: u32) {
         let Some(session) = self.session(at) else { return };
         let (before, mut freed) = (session.queue.len(), 0);
@@ -56,7 +57,7 @@ impl BrokerState {
             !queued.is_overtaken
         });
         let dropped = (before - session.queue.len()) as u64;
-        // A damaged file may say any number.
+        // Saturates, because a damaged file may contain any number.
         session.lost = session.lost.saturating_add(dropped);
         session.bytes -= freed;
         self.queued -= freed;
@@ -82,7 +83,7 @@ impl Session {
     }
 }
 
-/// Marks the messages of a copy that arrived there before others that the client has acknowledged.
+/// Marks as overtaken the messages in a copy's queue that precede a message that the client has acknowledged.
 pub(super) fn mark_overtaken<'a>(
     queue: impl DoubleEndedIterator<Item = &'a mut Queued>,
     done: &BTreeMap<u64, u64>,
@@ -95,8 +96,8 @@ pub(super) fn mark_overtaken<'a>(
     }
 }
 
-/// Sorts the messages of each source by number. Each source keeps its places in the queue, because a publisher that has changed its broker
-/// has two sources.
+/// Sorts the messages of each source by number. Each source keeps its positions in the queue, because a publisher that has moved to another
+/// broker has two sources, whose order matters.
 fn in_order(mut queue: Vec<Queued>) -> Vec<Queued> {
     let mut places: Vec<usize> = (0..queue.len()).collect();
     places.sort_by_key(|place| queue[*place].message.source);

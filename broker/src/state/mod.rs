@@ -59,10 +59,10 @@ use crate::codec::packet::{Packet, Step, reason};
 use crate::message::Message;
 use crate::topic::tree::Tree;
 
-/// See the module.
+/// The sessions, subscriptions, retained messages and links of one broker.
 #[derive(Default)]
 pub(crate) struct BrokerState {
-    /// Drawn when the broker starts.
+    /// A random id of this process, chosen when the broker starts.
     process: u64,
     /// The node on this machine; 0 until it is known.
     node: u64,
@@ -70,7 +70,7 @@ pub(crate) struct BrokerState {
     number: u64,
     /// Number of the last connection.
     connections: u64,
-    /// The places of ended sessions are empty, and are used again.
+    /// The slots of ended sessions are empty, and are reused.
     sessions: Vec<Option<Session>>,
     free: Vec<u32>,
     clients: HashMap<Arc<str>, u32>,
@@ -79,7 +79,7 @@ pub(crate) struct BrokerState {
     shared: HashMap<Arc<str>, u32>,
     /// The filters to which sessions of this broker subscribe, with the number of these sessions.
     wanted: BTreeMap<String, u32>,
-    /// Length of these filters together.
+    /// Total length of the filters in `wanted`.
     wanted_bytes: usize,
     retained: RetainedMessages,
     /// When the broker became part of a cluster.
@@ -93,11 +93,12 @@ pub(crate) struct BrokerState {
     ended: BTreeMap<u64, Vec<(String, u64, Instant)>>,
     /// The epoch of each session that has just ended, and when. Another broker may have sent its copy before it heard of the end.
     gone: HashMap<Arc<str>, (u64, Instant)>,
-    /// The session that is copied first next time, because there was no room for it. So one that cannot be copied holds up no others.
+    /// The first session that did not fit into the last batch of copies. The next batch starts with it, so a session that cannot be copied
+    /// blocks no others.
     first_copied: u32,
     /// When the brokers with copies were last told that all sessions are still there.
     refreshed: Option<Instant>,
-    /// Signals that a broker that was not known before takes messages.
+    /// Signals that an unknown broker has asked for messages.
     pub(crate) newcomer: Arc<Notify>,
     /// Signals that the first session has begun, or that another broker answers or no longer does.
     pub(crate) woken: Arc<Notify>,
@@ -105,9 +106,9 @@ pub(crate) struct BrokerState {
     pub(crate) copies_due: Arc<Notify>,
     /// Bytes of the messages that wait for clients.
     queued: usize,
-    /// The clients and brokers whose queues have become long since this was last taken.
+    /// The clients and brokers whose queues have become long since the last call of `take_congested`.
     congested: CongestedQueues,
-    /// Tells publishers that wait when the queue of a client is no longer long.
+    /// Wakes waiting publishers when a client's queue is no longer long.
     pub(crate) congestion_eased: Arc<Notify>,
     counts: Counts,
     /// Reused for each message, so that it is allocated only once.
@@ -143,7 +144,7 @@ pub(crate) struct AnswerTicket {
     answer: u64,
 }
 
-/// Clients and brokers whose queues are long, although they take messages all the time.
+/// Clients and brokers whose queues are long, although they keep taking messages.
 #[derive(Debug, Default)]
 pub(crate) struct CongestedQueues {
     sessions: Vec<u32>,
@@ -172,12 +173,12 @@ impl BrokerState {
         (is_changed || in_any_case).then(|| self.retained.after("", true).cloned().collect())
     }
 
-    /// The messages that are kept could not be saved.
+    /// Marks the retained messages as unsaved, after a save has failed.
     pub(crate) fn save_again(&mut self) {
         self.retained.is_changed = true;
     }
 
-    /// Keeps messages that were saved. With `is_outdated`, they are soon saved again.
+    /// Restores the retained messages that were saved. With `is_outdated`, they are soon saved again.
     pub(crate) fn restore_retained(&mut self, saved: &[v1::TopicMessage], is_outdated: bool, now: Instant) {
         for message in saved.iter().filter_map(|message| Message::of_wire(message, now)) {
             self.retained.keep(&Arc::new(message), now);
@@ -185,7 +186,7 @@ impl BrokerState {
         self.retained.is_changed = is_outdated;
     }
 
-    /// The clients that are connected.
+    /// The number of connected clients.
     pub(crate) fn connected_clients(&self) -> usize {
         self.sessions.iter().flatten().filter(|session| session.connection().is_some()).count()
     }
@@ -235,7 +236,7 @@ impl BrokerState {
         Some(AnswerTicket { by, answer: connection.first_answer + connection.answers.len() as u64 - 1 })
     }
 
-    /// Lets an answer wait for one more confirmation.
+    /// Makes an answer wait for one more confirmation.
     fn hold(&mut self, ticket: AnswerTicket) {
         if let Some((_, count)) = self.answer(ticket) {
             *count += 1;

@@ -46,7 +46,7 @@ impl BrokerState {
     }
 
     /// Gives the session of a client to the broker to which it has connected. A copy stays here until that broker decides about it. A
-    /// session that has ended lasts for 0 seconds.
+    /// session that has ended is returned with an expiry of 0 seconds.
     pub(crate) fn answer_claim(
         &mut self,
         claim: &v1::ClaimSession,
@@ -70,7 +70,7 @@ impl BrokerState {
         Some(stored)
     }
 
-    /// Makes a session the copy of one that another broker has now.
+    /// Demotes a session to a copy, because another broker has taken it over.
     fn give_away(&mut self, at: u32, node: u64, now: Instant) {
         let Some(session) = self.session(at) else { return };
         (session.location, session.until) = (Location::Copy(node), Some(now + COPY_RETENTION));
@@ -85,7 +85,7 @@ impl BrokerState {
         self.settle_all(waiting);
     }
 
-    /// Makes the copy of a session the session itself.
+    /// Promotes a copy to the primary session.
     pub(super) fn promote_copy(&mut self, at: u32, now: Instant) {
         let Some(session) = self.session(at).filter(|session| session.is_copy()) else { return };
         session.location = Location::Away;
@@ -106,7 +106,7 @@ impl BrokerState {
         self.drop_overtaken(at);
     }
 
-    /// Another broker has died, and with it all sessions of which there are copies here.
+    /// Promotes all copies of the sessions of a broker that has died.
     pub(super) fn promote_copies_of(&mut self, node: u64, now: Instant) {
         let is_of_node =
             |session: &Session| matches!(session.location, Location::Copy(owner) if owner == node);
@@ -124,9 +124,9 @@ impl BrokerState {
         }
     }
 
-    /// Takes back a session that this broker has saved. It may have been the copy of one whose broker had died.
+    /// Restores a session that this broker has saved. It may be a copy of a session whose broker had died.
     pub(crate) fn restore(&mut self, stored: &v1::StoredSession, now: Instant) {
-        // Taken over like a copy, so that its client is told what may be missing, and gets nothing too late.
+        // Installed as a copy and then promoted, so that the client is told what may be missing, and gets nothing out of order.
         self.install(stored, Location::Copy(stored.of), now);
         let Some(at) = self.clients.get(stored.client.as_str()).copied() else { return };
         self.promote_copy(at, now);
@@ -165,8 +165,8 @@ impl BrokerState {
         of_client.map(|(_, epoch, _)| *epoch).chain(gone).max()
     }
 
-    /// Adds to a session what other brokers have of it, which may be more than one of them has alone. `first` is what they had when this
-    /// broker took it over, and `last` what they have now that all messages come here, too.
+    /// Merges into a session what all other brokers have of it; no single one may have everything. `first` is what they had when this
+    /// broker took the session over. `last` is what they have now that all messages reach this broker, too.
     pub(crate) fn complete(&mut self, first: &[v1::StoredSession], last: &[v1::StoredSession], now: Instant) {
         // If none of them answers any more, the first answers still say what may be missing.
         let all = if last.is_empty() { first } else { last };
@@ -185,8 +185,9 @@ impl BrokerState {
             self.merge(at, queue);
         }
         self.drop_overtaken(at);
-        // Messages that none of them could receive are missing, and so may be those that came after the first answers. The last ones may no
-        // longer say what was missing before, because these brokers may have got copies of what is here since.
+        // Messages may be missing if none of the brokers could receive them, or if no broker has answered the second time. The first
+        // answers are checked as well as the last: meanwhile those brokers may have received a copy from here, which hides what they
+        // lacked.
         let is_incomplete = last.is_empty() || all_lack_one_source(first) || all_lack_one_source(last);
         if let Some(session) = self.session(at) {
             session.is_arriving = false;
@@ -196,7 +197,7 @@ impl BrokerState {
         }
     }
 
-    /// Puts a session here instead of an earlier one of the same client. `None` if there is a later one.
+    /// Installs a session, replacing an earlier one of the same client. `None` if a later one is here, or if there is no room.
     pub(super) fn install(
         &mut self,
         stored: &v1::StoredSession,
@@ -207,19 +208,19 @@ impl BrokerState {
         let mut live = Vec::new();
         if let Some(at) = known {
             let session = self.session(at)?;
-            // Of two sessions with the same epoch, the one whose client is connected counts, an original before a copy, and the later one
-            // of two copies.
+            // Between two sessions with the same epoch, one whose client is connected wins. Otherwise an original beats a copy, and a later
+            // copy beats an earlier one.
             let counts = match (session.is_standby(), stored.copy) {
                 (false, true) => true,
                 (true, true) if session.version == stored.version => match &location {
-                    // If two brokers have taken the place of the same one, each may ask the other at the same time.
+                    // Two brokers that have taken over from the same broker may ask each other at the same time. The higher node id wins.
                     Location::Copy(owner) => !session.is_copy() && here > *owner,
                     _ => !session.is_copy(),
                 },
                 (true, true) => session.version > stored.version,
                 (_, false) => session.connection().is_some(),
             };
-            // The broker that has the session decides what its copy is, even if the session has begun anew there.
+            // A session's broker may always replace its copy, even if the session has restarted there with a lower epoch.
             let is_update = match (&session.location, &location) {
                 (Location::Copy(known), Location::Copy(owner)) => known == owner,
                 _ => false,
@@ -299,7 +300,7 @@ impl BrokerState {
     }
 }
 
-/// Whether there is a process whose latest messages none of the brokers with these sessions may have.
+/// Whether all of these sessions may lack the latest messages of one and the same process.
 fn all_lack_one_source(sessions: &[v1::StoredSession]) -> bool {
     let lasting = || sessions.iter().filter(|stored| stored.expiry_s > 0);
     let is_unheard = |process: &u64| lasting().all(|stored| stored.unheard.contains(process));

@@ -19,7 +19,7 @@ const TOMBSTONE_RETENTION: Duration = Duration::from_secs(3600);
 
 #[derive(Default)]
 pub(super) struct RetainedMessages {
-    /// By topic. One without content stands for a message that was removed.
+    /// By topic. A message with an empty payload is a tombstone: it marks a removal.
     messages: BTreeMap<Box<str>, (Arc<Message>, Instant)>,
     bytes: usize,
     /// The highest stamp that was seen.
@@ -38,7 +38,7 @@ impl RetainedMessages {
             return false;
         }
         let freed = known.map_or(0, |known| known.bytes());
-        // There is always room to remove what is there.
+        // A removal is accepted even if there is no room.
         let removes = known.is_some() && message.payload.is_empty();
         if self.bytes - freed + message.bytes() > TOPIC_KEPT_BYTES && !removes {
             return false;
@@ -59,7 +59,7 @@ impl RetainedMessages {
         all.filter(is_wanted)
     }
 
-    /// All messages from a topic on, or after it, in the order of topics. Those that were removed are among them.
+    /// All messages after `topic`, including tombstones, in topic order. With `is_included`, the range starts at `topic` itself.
     pub(super) fn after(&self, topic: &str, is_included: bool) -> impl Iterator<Item = &Arc<Message>> {
         let from = if is_included { Bound::Included(topic) } else { Bound::Excluded(topic) };
         self.messages.range::<str, _>((from, Bound::Unbounded)).map(|(_, (message, _))| message)

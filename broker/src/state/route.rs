@@ -38,7 +38,7 @@ impl BrokerState {
             let message = Message { by: publisher, ..self.message(publish, now) };
             self.route(message, ticket, now);
         } else if let Some(ticket) = ticket {
-            // The client has not got the first answer, so the message may still be on its way to other brokers.
+            // This is a retry: the client has not received the first answer, so the message may still be on its way to other brokers.
             self.await_all(ticket, now);
         }
         if let Some(ticket) = ticket {
@@ -46,23 +46,23 @@ impl BrokerState {
         }
     }
 
-    /// Whether a client has sent a message of [`Qos::Exactly`] before, and not released its number.
+    /// Whether a client has already sent a message of [`Qos::Exactly`] with this packet id, and has not released the id.
     pub(crate) fn has_received(&mut self, by: ConnectionHandle, id: u16) -> bool {
         self.connected(by).is_some_and(|session| session.received.contains(&id))
     }
 
-    /// Notes the number of a message of [`Qos::Exactly`], so that a repetition is recognized.
+    /// Records the packet id of a message of [`Qos::Exactly`], so that a duplicate is recognized.
     pub(crate) fn receive(&mut self, by: ConnectionHandle, id: u16) {
         if let Some(session) = self.connected(by) {
             session.received.insert(id);
         }
     }
 
-    /// A client releases the number of a message that it has sent.
+    /// Handles PUBREL: the client releases the packet id of a message that it has sent.
     pub(crate) fn release(&mut self, by: ConnectionHandle, id: u16) {
         let Some(session) = self.connected(by) else { return };
         let reason = if session.received.remove(&id) { reason::SUCCESS } else { reason::UNKNOWN_ID };
-        // A copy that still had the number would take the next message with it for a repetition.
+        // A copy that still had the id would mistake the next message with that id for a duplicate.
         session.lacks = session.lacks.max(CopyLacks::Progress);
         self.reply(by, Packet::Ack(Step::Complete, Ack::new(id, reason)));
     }
@@ -85,7 +85,7 @@ impl BrokerState {
         self.route_here(&Arc::new(message), None, now);
     }
 
-    /// Changes of files are not known any more. With the next message, clients that want to hear of files are told that some are missing.
+    /// Records that some changes of files were skipped. Clients that subscribe to files are told so with their next message.
     pub(crate) fn miss_files(&mut self) {
         let hears = |session: &&mut Session| {
             session.connection().is_some()
@@ -97,7 +97,7 @@ impl BrokerState {
         }
     }
 
-    /// Whether a client of this broker wants to hear of files.
+    /// Whether a client of this broker subscribes to changes of files.
     pub(crate) fn wants_files(&self) -> bool {
         self.wanted
             .range(FILES_PREFIX.to_owned()..)
@@ -174,7 +174,7 @@ impl BrokerState {
         self.hits = hits;
     }
 
-    /// All subscriptions for a topic, those of one subscriber side by side.
+    /// All subscriptions that match a topic, grouped by recipient.
     fn find(&mut self, topic: &str) -> Vec<Subscriber> {
         let (mut hits, mut filters) = (std::mem::take(&mut self.hits), 0);
         self.tree.find(topic, &mut |subscribers: &[Subscriber]| {
@@ -244,7 +244,7 @@ impl BrokerState {
         }
     }
 
-    /// Lets an answer wait until the other brokers have everything that is on its way to them.
+    /// Delays an answer until the other brokers have confirmed everything that is queued for them.
     fn await_all(&mut self, ticket: AnswerTicket, now: Instant) {
         let mut waits = 0;
         for outlet in self.outlets.values_mut() {
@@ -259,7 +259,7 @@ impl BrokerState {
         self.queued > TOPIC_QUEUES_BYTES / 2
     }
 
-    /// Queues a message for a client, once, whatever number of its subscriptions it is for.
+    /// Queues a message for a client once, however many of its subscriptions match.
     fn deliver(
         &mut self,
         at: u32,
@@ -317,7 +317,7 @@ impl BrokerState {
 }
 
 fn may_read_file(session: &Session, topic: &str) -> bool {
-    // A client whose rights have changed stays for a moment.
+    // A client whose rights have changed stays connected for a moment, and must get nothing more.
     let connection = session.connection().filter(|connection| !connection.signal.has_ended());
     connection.is_some_and(|connection| connection.account.may_get(topic))
 }

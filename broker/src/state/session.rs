@@ -12,22 +12,23 @@ use crate::codec::packet::{Packet, Qos, Wish, reason};
 use crate::message::Message;
 use crate::signal::Signal;
 
-/// Maximum number of brokers that a session remembers as sources of messages. A broker is another source after each restart.
+/// Maximum number of brokers that a session remembers as sources of messages. A broker counts as a new source after each restart.
 const MAX_SOURCES: usize = 256;
 
 /// A client's session.
 #[derive(Default)]
 pub(super) struct Session {
     pub(super) client: Arc<str>,
-    /// Counts how often the client has connected, at any broker: of two sessions of a client, the higher one is the later one.
+    /// The number of times that the client has connected, at any broker. Of two sessions of a client, the one with the higher epoch is
+    /// later.
     pub(super) epoch: u64,
-    /// Its epoch when the client began anew. What is known of earlier sessions does not count.
+    /// The epoch at which this session was created. Anything known of earlier sessions is ignored.
     pub(super) began: u64,
     /// Counts how often it was copied. It tells which of several copies is the latest.
     pub(super) version: u64,
     /// How long it lasts without a connection, in seconds.
     pub(super) expiry_s: u32,
-    /// The client's subscriptions by filter, each with the number that the client has given to it.
+    /// The client's subscriptions by filter, each with the subscription id that the client chose.
     pub(super) filters: BTreeMap<String, (Wish, u32)>,
     /// Retained messages, which are sent before those in `queue`.
     pub(super) retained: VecDeque<Queued>,
@@ -39,7 +40,7 @@ pub(super) struct Session {
     pub(super) flight: VecDeque<InFlight>,
     /// Bytes of `queue` and `flight`.
     pub(super) bytes: usize,
-    /// Number of the last packet.
+    /// The last packet id that was assigned.
     pub(super) last_id: u16,
     /// Packets of [`Qos::Exactly`] from the client that it has not released yet.
     pub(super) received: BTreeSet<u16>,
@@ -51,7 +52,7 @@ pub(super) struct Session {
     pub(super) lost: u64,
     /// Whether it has come from other brokers that may have further messages for it.
     pub(super) is_arriving: bool,
-    /// Whether its long queue is already noted for the next publisher.
+    /// Whether the session is already listed as congested.
     pub(super) is_noted: bool,
     pub(super) will: Option<Will>,
     pub(super) location: Location,
@@ -63,7 +64,7 @@ pub(super) struct Session {
     pub(super) former: Vec<u64>,
     /// The broker that had the session, if this was its copy and the client has not come here yet.
     pub(super) inherited_from: Option<u64>,
-    /// What the copy lacks.
+    /// What the session's copy lacks.
     pub(super) lacks: CopyLacks,
     /// Whether the copy was made while this broker had lost its connection to another one, and so may have lacked messages.
     pub(super) is_partly_copied: bool,
@@ -74,12 +75,12 @@ pub(super) struct Session {
     pub(super) awaits_copy: Vec<AnswerTicket>,
 }
 
-/// Where the client of a session is.
+/// Whether a session's client is connected here or away, or the session is only a copy.
 #[derive(Default)]
 pub(super) enum Location {
     /// Connected here.
     Here(Box<Connection>),
-    /// It has left.
+    /// The client has disconnected.
     #[default]
     Away,
     /// This is the copy of a session that another broker has.
@@ -134,11 +135,11 @@ pub(super) struct Queued {
     pub(super) message: Arc<Message>,
     pub(super) qos: Qos,
     pub(super) retain: bool,
-    /// The numbers of the subscriptions that it is for.
+    /// The ids of the subscriptions that it matches.
     pub(super) ids: Vec<u32>,
     /// The shared filter, if this client gets the message for its whole group.
     pub(super) shared: Option<Arc<str>>,
-    /// Only in a copy: the client has got later messages without this one. It would come too late.
+    /// Only in a copy: the client has got later messages without this one. This one would arrive out of order.
     pub(super) is_overtaken: bool,
     /// Whether it was retained, and is sent because the client has subscribed. It may overtake earlier messages.
     pub(super) is_retained: bool,
@@ -147,7 +148,7 @@ pub(super) struct Queued {
 /// A message that a client has not acknowledged.
 pub(super) struct InFlight {
     pub(super) id: u16,
-    /// `None` once the client has the message, and only its number is still in use.
+    /// `None` once the client has the message, and only its packet id is still in use.
     pub(super) queued: Option<Queued>,
     /// Whether it was sent on the present connection.
     pub(super) is_sent: bool,
@@ -160,7 +161,7 @@ impl Session {
         Session { client: client.into(), ..Session::default() }
     }
 
-    /// Whether it goes on when the connection ends.
+    /// Whether the session outlasts its connection.
     pub(super) fn lasts(&self) -> bool {
         self.expiry_s > 0
     }
@@ -196,20 +197,21 @@ impl Session {
         self.owner().is_some()
     }
 
-    /// Bytes that another broker gets with all of the session, about.
+    /// Approximate size of the whole session when it is sent to another broker, in bytes.
     pub(super) fn stored_bytes(&self) -> usize {
         let will = self.will.as_ref().map_or(0, Will::bytes);
         let filters = self.filters.keys().map(String::len).sum::<usize>();
         will + if self.lasts() { self.bytes + filters } else { 0 }
     }
 
-    /// Messages that were lost, and that the client may not have been told of: it has not acknowledged what it was told with.
+    /// The number of lost messages that the client may not know of. A loss counts as reported only once the client has acknowledged the
+    /// message that reported it.
     pub(super) fn unreported_losses(&self) -> u64 {
         let unsure = self.flight.iter().filter(|flight| flight.queued.is_some());
         self.lost + u64::from(self.is_arriving) + unsure.map(|flight| flight.lost).sum::<u64>()
     }
 
-    /// Messages from shared subscriptions, each with its filter, that others of the groups can get instead of this client.
+    /// Messages from shared subscriptions, each with its filter, that other members of the groups can get instead of this client.
     pub(super) fn left_for_groups(
         &self,
         is_left: impl Fn(&Message) -> bool,
@@ -243,7 +245,7 @@ impl Session {
         }
     }
 
-    /// Queues a message, and returns how many bytes the oldest ones had that made room for it.
+    /// Queues a message, and drops the oldest ones if the queue exceeds its limits. Returns the bytes that were dropped.
     pub(super) fn push(&mut self, queued: Queued, most: usize, most_bytes: usize) -> usize {
         let bytes = queued.message.bytes();
         if self.queue.is_empty()
@@ -265,7 +267,7 @@ impl Session {
         freed
     }
 
-    /// A number for the next packet. There are more numbers than packets in flight.
+    /// An unused id for the next packet. There are always more ids than packets in flight.
     pub(super) fn next_id(&mut self) -> u16 {
         loop {
             self.last_id = self.last_id.checked_add(1).unwrap_or(1);
@@ -276,7 +278,7 @@ impl Session {
         }
     }
 
-    /// Notes that the client has the message with this number. Returns whether it was in flight, and how many bytes that frees.
+    /// Notes that the client has the message with this packet id. Returns whether it was in flight, and how many bytes that frees.
     pub(super) fn mark_acknowledged(&mut self, id: u16, is_complete: bool) -> (bool, usize) {
         let Some(at) = self.flight.iter().position(|flight| flight.id == id) else { return (false, 0) };
         let queued = self.flight[at].queued.take();
@@ -289,7 +291,7 @@ impl Session {
         if self.lasts() {
             self.lacks = self.lacks.max(CopyLacks::Progress);
         }
-        // One that has overtaken others does not show that the client has those, too.
+        // A retained message may have overtaken others, so its acknowledgement says nothing about them.
         if self.lasts() && !queued.is_retained {
             let source = queued.message.source;
             let done = self.done.entry(source).or_default();

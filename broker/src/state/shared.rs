@@ -11,7 +11,7 @@ pub(super) enum Recipient {
     Session(u32),
     /// Another broker.
     Node(u64),
-    /// One of a group.
+    /// One member of a group.
     Group(u32),
 }
 
@@ -20,7 +20,7 @@ pub(super) enum Recipient {
 pub(super) struct Subscriber {
     pub(super) to: Recipient,
     pub(super) wish: Wish,
-    /// The number that the client has given to it; 0: none.
+    /// The subscription id that the client chose; 0 if none.
     pub(super) id: u32,
 }
 

@@ -1,7 +1,7 @@
 //! Sessions in the form in which brokers exchange and save them.
 //!
 //! # Invariants
-//! - It names the last message of each source that the client has acknowledged, so the client gets nothing again.
+//! - A stored session names the last message of each source that the client has acknowledged, so the client gets none of them again.
 //! - A message of [`Qos::Exactly`] from the client counts as received only once it is confirmed. Until then, the client has to repeat it.
 
 use std::collections::{BTreeSet, VecDeque};
@@ -16,8 +16,8 @@ use super::wills::Will;
 use crate::codec::packet::{Packet, Qos, Step};
 use crate::message::Message;
 
-/// How many packet numbers are skipped after a move. The client may still use the last ones that its former broker has assigned, which are
-/// not known here.
+/// How many packet ids are skipped after a move. The client may still use the last ones that its former broker has assigned, which are not
+/// known here.
 const SKIPPED_PACKET_IDS: u16 = 8192;
 
 impl BrokerState {
@@ -27,8 +27,8 @@ impl BrokerState {
         let session = self.session(at)?;
         unheard.extend(&session.missing);
         let done = session.done.iter().map(|(source, number)| (*source, *number));
-        // If this broker dies now, other brokers may not have these messages, and the client has to publish them again. An answer that only
-        // waits for earlier ones is about a message that they have.
+        // If this broker dies now, other brokers may not have the unconfirmed messages, and the client has to publish them again. If an
+        // answer only waits for earlier answers, the other brokers already have its message.
         let answers = session.connection().into_iter().flat_map(|connection| &connection.answers);
         let unconfirmed = answers.filter_map(|(packet, count)| match packet {
             Packet::Ack(Step::Received, ack) if *count > 0 => Some(ack.id),
@@ -73,7 +73,7 @@ impl BrokerState {
             Some(queued) => delivery(queued, flight.id),
             None => v1::StoredDelivery { packet: flight.id.into(), released: true, ..Default::default() },
         });
-        // Messages of `Qos::Most` may be lost, so they stay behind, and expired ones must.
+        // Messages of `Qos::Most` may be lost, so they are not passed on. Expired messages must not be.
         let is_due = |queued: &&Queued| queued.qos > Qos::Most && !queued.message.has_expired(now);
         let queue = session.queue.iter().filter(is_due);
         Some(v1::StoredSession {
@@ -93,7 +93,7 @@ impl BrokerState {
     }
 }
 
-/// The last packet number that may be in use after a move.
+/// The last packet id that may be in use after a move.
 pub(super) fn last_id_after_move(stored: &v1::StoredSession) -> u16 {
     (stored.packet as u16).wrapping_add(SKIPPED_PACKET_IDS)
 }

@@ -14,8 +14,8 @@ use crate::codec::properties::Key;
 use crate::files;
 use crate::topic::{is_filter, shared};
 
-/// Maximum length of all different filters here together, in bytes. Another broker gets them in one message, and those of a session in one
-/// with its queue.
+/// Maximum total length of the distinct filters at this broker, in bytes. They have to fit into one message to another broker, and so do a
+/// session's filters together with its queue.
 const MAX_TOTAL_FILTER_BYTES: usize = MESSAGE_BYTES / 8 * 3;
 
 impl BrokerState {
@@ -36,7 +36,8 @@ impl BrokerState {
                 Some(reason::NOT_AUTHORIZED)
             } else {
                 let is_full = session.filters.len() >= TOPIC_FILTERS || filter.len() > room;
-                // Each time, all retained messages are compared with the filter. Only a packet that repeats filters has more of them.
+                // Each filter is compared with all retained messages, so the number of filters per packet is limited. Only a packet that
+                // repeats filters can exceed the limit.
                 let is_endless = added.len() >= TOPIC_FILTERS;
                 Some(reason::QUOTA).filter(|_| !is_known && is_full || is_endless)
             };
@@ -81,7 +82,7 @@ impl BrokerState {
         }
     }
 
-    /// Adds a session to the takers of a filter. Returns the changes that other brokers have to know.
+    /// Adds a session to the subscribers of a filter. Returns the changes that other brokers have to know.
     pub(super) fn route_to(
         &mut self,
         at: u32,
@@ -104,7 +105,7 @@ impl BrokerState {
         self.count_wish(filter, -1)
     }
 
-    /// Adds a taker of a filter, or changes what it wants.
+    /// Adds a subscriber of a filter, or changes its options.
     pub(super) fn add_subscriber(&mut self, filter: &str, subscriber: Subscriber, count: u32) {
         let Some((_, topics)) = shared(filter) else {
             let subscribers = self.tree.subscribers(filter);
@@ -165,7 +166,7 @@ impl BrokerState {
             return self.tell_wish(filter);
         }
         if count.min(1) == now.min(1) {
-            // Somebody else may just have asked for it, so that the others have not heard of it yet.
+            // Another session may have subscribed a moment ago, and the other brokers may not have confirmed that yet.
             return if now > 0 {
                 self.inlets.iter().map(|(node, inlet)| (*node, inlet.number)).collect()
             } else {
@@ -197,7 +198,7 @@ impl BrokerState {
         1 + group.map_or(0, |group| group.members.iter().filter(is_here).count() as u32)
     }
 
-    /// A client has come or left, so that more or fewer take turns here.
+    /// Tells the other brokers how many members of a session's groups are connected here, after its client has connected or left.
     pub(super) fn recount(&mut self, at: u32) {
         let Some(session) = self.session(at) else { return };
         let groups: Vec<String> =
@@ -207,7 +208,7 @@ impl BrokerState {
         }
     }
 
-    /// Lets an answer wait until the other brokers have heard of changes.
+    /// Delays an answer until the other brokers have confirmed these changes.
     pub(super) fn await_heard(&mut self, changes: &[(u64, u64)], ticket: AnswerTicket, now: Instant) {
         for (node, number) in changes {
             if self.inlets.get_mut(node).is_some_and(|inlet| inlet.awaited.add(*number, ticket, now)) {
@@ -263,7 +264,7 @@ impl BrokerState {
         for (filter, (wish, id)) in owed {
             self.send_retained(at, &filter, wish, id, now);
         }
-        // Those that wait anyway are not sent twice.
+        // Messages that are already queued or in flight are not sent twice.
         let Some(session) = self.session(at) else { return };
         let name = |queued: &Queued| (queued.message.source, queued.message.number);
         let in_flight = session.flight.iter().filter_map(|flight| flight.queued.as_ref());

@@ -18,7 +18,7 @@ use crate::message::Message;
 const STARTUP_WAIT: Duration = Duration::from_secs(1);
 
 impl BrokerState {
-    /// Says which node is on this machine, and which others have brokers. Nothing more is taken from those that are gone.
+    /// Sets the id of this machine's node, and the other nodes that have brokers. Nothing more is taken from nodes that are gone.
     pub(crate) fn set_nodes(&mut self, node: u64, others: &BTreeSet<u64>, now: Instant) {
         if std::mem::replace(&mut self.node, node) != node {
             // The copies of its sessions belong to the node that this machine was before.
@@ -41,16 +41,16 @@ impl BrokerState {
         }
     }
 
-    /// Whether the broker has just started, and it and the others do not all know each other yet. They may have the sessions of its
-    /// clients, and subscribers for what these publish.
+    /// Whether the broker has just started and is not yet linked to all others in both directions. The others may have sessions of its
+    /// clients, and subscribers for their messages.
     pub(crate) fn is_new(&self, now: Instant) -> bool {
         let has_met = |(node, inlet): (&u64, &Inlet)| inlet.process != 0 && self.outlets.contains_key(node);
         let has_met_all = !self.inlets.is_empty() && self.inlets.iter().all(has_met);
         !has_met_all && self.joined.is_none_or(|joined| now < joined + STARTUP_WAIT)
     }
 
-    /// Begins to take messages from another broker. Returns the first request, which has the filters of all clients here, and what wakes
-    /// the task that sends the next ones.
+    /// Begins to take messages from another broker. Returns the first request, which has the filters of all clients here, and the `Notify`
+    /// that wakes the task that sends the next ones.
     pub(crate) fn open_inlet(&mut self, node: u64) -> (v1::Want, Arc<Notify>) {
         let changes =
             wishes(self.wanted.keys().map(|filter| (filter.clone(), self.subscriber_count(filter))));
@@ -96,7 +96,7 @@ impl BrokerState {
         let has_copies = inlet.next == parcels.process;
         let former = if inlet.process == 0 { parcels.process } else { inlet.process };
         let lost = match parcels.anew {
-            // The former process may have acknowledged messages after it had given up on this one.
+            // The other broker's former process may have acknowledged messages after it had stopped waiting for this broker.
             true => {
                 let was_there = inlet.process != 0 && (inlet.is_doubtful || inlet.is_behind);
                 u64::from(was_there || inlet.has_missed)
@@ -150,7 +150,7 @@ impl BrokerState {
         }
     }
 
-    /// The connection to another broker is lost. `is_doubtful`: that broker may still run.
+    /// Notes that the connection to another broker is lost. `is_doubtful` means that the broker may still be running.
     pub(crate) fn close_inlet(&mut self, node: u64, is_doubtful: bool, now: Instant) {
         if let Some(inlet) = self.inlets.get_mut(&node) {
             inlet.is_open = false;
@@ -167,7 +167,7 @@ impl BrokerState {
         self.inlets.iter().filter(|(_, inlet)| inlet.is_heard).map(|(node, _)| *node).collect()
     }
 
-    /// Whether other brokers have heard of these changes, as far as they can be reached.
+    /// Whether all reachable brokers have confirmed these changes.
     pub(crate) fn has_heard(&self, changes: &[(u64, u64)]) -> bool {
         let is_heard = |inlet: &Inlet, number: u64| !inlet.is_heard || inlet.awaited.is_confirmed(number);
         changes
@@ -182,7 +182,7 @@ impl BrokerState {
         unheard.map(|inlet| inlet.process).filter(|process| *process != 0).collect()
     }
 
-    /// Messages from the process of another broker are missing. It is not known for which clients they were.
+    /// Counts lost messages of another broker's process against every session with subscriptions, as their recipients are unknown.
     fn tell_lost(&mut self, process: u64, lost: u64) {
         for session in self.sessions.iter_mut().flatten().filter(|session| !session.filters.is_empty()) {
             session.miss(process, lost);

@@ -9,9 +9,9 @@ use super::BrokerState;
 use super::copies::COPY_REFRESH_INTERVAL;
 use super::session::{CopyLacks, Location};
 
-/// How long the broker of a session may be away before one with a copy takes its place.
+/// How long a session's broker may be unreachable before the broker with the copy takes over.
 pub(super) const TAKEOVER_DELAY: Duration = Duration::from_secs(15);
-/// How long a session that has ended is remembered: longer than a client waits for what other brokers have of its session.
+/// How long an ended session is remembered. This is longer than a connecting client waits for other brokers to send its session.
 const ENDED_SESSION_RETENTION: Duration = TOPIC_GIVE_UP.saturating_mul(3);
 
 impl BrokerState {
@@ -20,7 +20,7 @@ impl BrokerState {
         self.clients.is_empty() && self.gone.is_empty() && self.ended.is_empty()
     }
 
-    /// To be called several times a second, unless the state [is idle](State::is_idle).
+    /// To be called several times a second, unless the state [is idle](BrokerState::is_idle).
     pub(crate) fn tick(&mut self, now: Instant) {
         self.gone.retain(|_, (_, since)| *since + ENDED_SESSION_RETENTION > now);
         let mut late = Vec::new();

@@ -28,7 +28,7 @@ pub(super) struct Will {
 }
 
 impl Will {
-    /// Bytes that another broker gets with it, about.
+    /// Approximate size of the will when it is sent to another broker, in bytes.
     pub(super) fn bytes(&self) -> usize {
         let Publish { topic, payload, properties, .. } = &self.publish;
         topic.len() + payload.len() + properties.bytes()
@@ -56,7 +56,7 @@ impl Will {
             retain: stored.retain,
             topic: stored.topic.clone(),
             properties,
-            // Copied, because a slice would keep all that arrived together in memory.
+            // Copied, because a slice would keep the whole receive buffer in memory.
             payload: Bytes::copy_from_slice(&stored.payload),
             ..Publish::default()
         };
@@ -65,12 +65,12 @@ impl Will {
 }
 
 impl Session {
-    /// Whether another broker has a copy of it, be it only for its will.
+    /// Whether the session needs a copy at another broker, even if only for its will.
     pub(super) fn is_copied(&self) -> bool {
         self.lasts() || self.will.is_some()
     }
 
-    /// The broker of the client is gone. Its will is published here if it does not come back in time.
+    /// Schedules the will of a client whose broker is gone. The will is published here unless the client reconnects in time.
     pub(super) fn schedule_will(&mut self, now: Instant) {
         let Some(will) = &mut self.will else { return };
         // A will waits no longer than the session lasts.
@@ -91,8 +91,9 @@ impl BrokerState {
         }
     }
 
-    /// A broker is back that could not be reached for so long that each side has taken the other one for dead. It may have published wills
-    /// of clients that are still connected here. They have to connect again, because that is when clients say that they are there.
+    /// Handles the return of a broker after a partition so long that each side presumed the other dead. That broker may have published the
+    /// wills of clients that are still connected here. These clients are made to reconnect, because clients announce their presence when
+    /// they connect.
     pub(super) fn recover_from_partition(&mut self, node: u64) {
         for session in self.sessions.iter_mut().flatten().filter(|session| session.will.is_some()) {
             let had_copy = session.keeper == Some(node) || session.former.contains(&node);

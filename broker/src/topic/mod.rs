@@ -56,7 +56,7 @@ pub fn covers(outer: &str, inner: &str) -> bool {
     }
 }
 
-/// The beginning that all topics matched by a filter have in common.
+/// The prefix that all topics matched by a filter have in common.
 pub fn literal(filter: &str) -> &str {
     let end = filter.find(['+', '#']).unwrap_or(filter.len());
     // `a/#` also stands for `a`.

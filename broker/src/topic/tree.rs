@@ -2,13 +2,13 @@
 
 use std::collections::HashMap;
 
-/// Those who take messages, by filter.
+/// Subscribers, by filter.
 pub(crate) struct Tree<T>(Node<T>);
 
 struct Node<T> {
-    /// Takers of exactly this topic.
+    /// Subscribers of exactly this topic.
     here: Vec<T>,
-    /// Takers of this topic and all below it (`#`).
+    /// Subscribers of this topic and all below it (`#`).
     all: Vec<T>,
     below: HashMap<Box<str>, Node<T>>,
     /// Filters that have a `+` next.
@@ -28,7 +28,7 @@ impl<T> Default for Tree<T> {
 }
 
 impl<T> Tree<T> {
-    /// The takers of a filter, which may be changed.
+    /// The subscribers of a filter, for the caller to change.
     pub(crate) fn subscribers(&mut self, filter: &str) -> &mut Vec<T> {
         let mut node = &mut self.0;
         for level in filter.split('/') {
@@ -41,12 +41,12 @@ impl<T> Tree<T> {
         &mut node.here
     }
 
-    /// Removes takers of a filter.
+    /// Removes subscribers of a filter.
     pub(crate) fn remove(&mut self, filter: &str, is_gone: impl Fn(&T) -> bool) {
         self.0.remove(filter, &is_gone);
     }
 
-    /// Calls `found` with the takers of each filter that matches a topic.
+    /// Calls `found` with the subscribers of each filter that matches a topic.
     pub(crate) fn find(&self, topic: &str, found: &mut impl FnMut(&[T])) {
         let has_wildcards = !topic.starts_with('$');
         self.0.find(Some(topic), has_wildcards, found);

@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-/// No answer takes this long.
+/// How long the client waits for a packet.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) struct Client {
@@ -26,7 +26,7 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    /// Connects, and says whether the broker had a session. It lasts if `expiry_s` is not 0.
+    /// Connects, and says whether the broker had a session. The session is persistent if `expiry_s` is not 0.
     pub(crate) async fn connect(port: u16, version: Version, name: &str, expiry_s: u32) -> (Self, bool) {
         let properties = match version {
             Version::V3 => Properties::default(),

@@ -22,8 +22,8 @@ fn publish(topic: &str, payload: impl Into<Bytes>, qos: Qos) -> Publish {
     Publish { topic: topic.to_owned(), payload: payload.into(), qos, ..Publish::default() }
 }
 
-/// Messages of every size arrive whole at another broker, in both versions and with every QoS. One that is too large costs its
-/// publisher the connection, and nobody else.
+/// Messages of every size arrive whole at another broker, in both versions and with every QoS. A message that is too large disconnects its
+/// publisher, and no other client.
 #[tokio::test(flavor = "multi_thread")]
 async fn every_version_qos_and_size() {
     let mesh = Mesh::start(2).await;
@@ -108,7 +108,7 @@ async fn another_node() {
     timeout(Duration::from_secs(10), ended).await.expect("the link ends");
 }
 
-/// What is kept survives a restart of all brokers, and so does the session of a client if there is only one broker. A broker that stops
+/// Retained messages survive a restart of all brokers, and so does the session of a client if there is only one broker. A broker that stops
 /// alone publishes the wills of its clients.
 #[tokio::test(flavor = "multi_thread")]
 async fn all_start_again() {
@@ -145,7 +145,7 @@ async fn as_clients_allow() {
     };
     let mut client = Client::with(mesh.port(0), connect(Key::MaximumPacket, 64)).await.0;
     client.subscribe("t", Qos::Least).await;
-    // A packet has 8 bytes more.
+    // The packet is 8 bytes longer than its payload.
     for size in [57, 56] {
         client.publish(publish("t", vec![0_u8; size], Qos::Least)).await;
     }

@@ -18,7 +18,7 @@ use crate::publish;
 
 /// A first packet of a version that does not exist yet.
 const NEXT_VERSION: &[u8] = b"\x10\x0d\0\x04MQTT\x06\x02\0\x3c\0\0\0";
-/// The broker ends no connection later than this.
+/// How long the broker may take to close a connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Sends packets and then bytes at once, and returns all that the broker says until it closes the connection.
@@ -42,7 +42,7 @@ fn publish_packet(publish: Publish) -> Packet {
     Packet::Publish(Box::new(publish))
 }
 
-/// A client that does what is forbidden hears the reason. What it has sent before counts.
+/// A client that violates the protocol is told the reason. Its earlier packets still take effect.
 #[tokio::test(flavor = "multi_thread")]
 async fn mistakes_are_named() {
     let mesh = Mesh::start(1).await;

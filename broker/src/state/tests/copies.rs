@@ -13,8 +13,8 @@ use crate::codec::packet::{Publish, Qos, Subscribe, Unsubscribe, Wish};
 use crate::state::route::CROWDED_DIVISOR;
 use crate::state::session::CopyLacks;
 
-/// A broker with the copy of a session was cut off, shortly or for so long that it took the session's own broker for dead. So it does not
-/// know of a later subscription. If that broker dies afterwards, the latest copy counts.
+/// The broker with a session's copy is cut off, either briefly or long enough to presume the session's broker dead, and so misses a
+/// subscription. If the session's broker then dies, the latest copy wins.
 #[test]
 fn latest_copy() {
     for seconds in [1, 20] {
@@ -37,13 +37,13 @@ fn latest_copy() {
     }
 }
 
-/// A message with QoS 2, always with the same packet number.
+/// A message with QoS 2, always with the same packet id.
 fn exactly(text: &'static str) -> Publish {
     let (topic, payload) = ("t".to_owned(), text.into());
     Publish { qos: Qos::Exactly, id: 5, topic, payload, ..Publish::default() }
 }
 
-/// After the death of a broker, its client publishes with a packet number that it has used there. This is no repetition.
+/// After its broker has died, a client publishes with a packet id that it has used and released there. The message is not a duplicate.
 #[test]
 fn released() {
     let mut mesh = Mesh::new(3);
@@ -63,8 +63,8 @@ fn released() {
     assert_eq!(watcher.messages(&mut mesh, true), ["one", "two"]);
 }
 
-/// The broker of a client dies before the client has an answer to a message with QoS 2, which it publishes again. Subscribers get it once,
-/// whether or not it had reached them, and also if the answer has only waited for that to an earlier message.
+/// A client's broker dies before it has answered a message with QoS 2, so the client publishes it again. Subscribers get it once, whether
+/// or not the first attempt reached them, and also if the answer was only queued behind the answer to an earlier message.
 #[test]
 fn published_again() {
     for cut in [None, Some(3), Some(4)] {
@@ -90,8 +90,8 @@ fn published_again() {
     }
 }
 
-/// A client goes on at a broker that its former one cannot reach. What the former one still says about the session does not change the
-/// copy, and by the answer it learns that its own session is outdated.
+/// A client moves to a broker that its former broker cannot reach. Updates from the former broker do not change the copy, and the answer
+/// tells that broker that its session is outdated.
 #[test]
 fn former_broker() {
     let mut mesh = Mesh::new(3);
@@ -152,8 +152,8 @@ fn told_again() {
     assert!(is_present && back.messages(&mut mesh, true).is_empty());
 }
 
-/// A broker stops soon after another one has died, and saves the copies of that one's sessions. Their clients still hear of what is
-/// missing, and get nothing too late.
+/// A broker stops soon after another one has died, and saves its copies of the dead broker's sessions. Their clients are still told what is
+/// missing, and get nothing out of order.
 #[test]
 fn saved_copy() {
     let mut mesh = Mesh::new(2);
@@ -212,7 +212,7 @@ fn copied_beside_a_large_one() {
     }
 }
 
-/// However large the messages are that wait for a client, its whole session fits into one message to another broker.
+/// A whole session fits into one message to another broker, however large its queued messages are.
 #[test]
 fn copied_with_large_messages() {
     let mut mesh = Mesh::new(2);
@@ -286,7 +286,7 @@ fn confirmed_with_the_copy() {
     assert_eq!(client.answers(&mut mesh).len(), 1);
 }
 
-/// A client says only when it leaves how long its session lasts. This also holds if its broker dies.
+/// A session expiry that the client sets when it disconnects still applies after its broker has died.
 #[test]
 fn lasts_longer() {
     let mut mesh = Mesh::new(2);

@@ -13,7 +13,7 @@ use crate::codec::packet::{Ack, Packet, Qos, Step, Unsubscribe};
 use crate::signal::Signal;
 use crate::state::OpenRequest;
 
-/// A message reaches subscribers at all brokers once, also those with two fitting filters. It is acknowledged only when the other broker
+/// A message reaches subscribers at all brokers once, also those with two matching filters. It is acknowledged only when the other broker
 /// has it, or has been silent for a second.
 #[test]
 fn published_everywhere() {
@@ -53,7 +53,8 @@ fn published_everywhere() {
     assert!(subscribers[1].messages(&mut mesh, true).is_empty());
 }
 
-/// Brokers agree on what is kept, also those that were cut off. Each message of a group is for one of it, and all get their share.
+/// Brokers agree on the retained messages, even after they were cut off. Each message for a group goes to one member, and all members get
+/// their share.
 #[test]
 fn kept_and_shared() {
     let mut mesh = Mesh::new(3);
@@ -99,7 +100,7 @@ fn kept_for_each() {
     assert_eq!(client.messages(&mut mesh, true), ["kept"; 5]);
 }
 
-/// What a subscriber of a group has not acknowledged when it leaves for good goes to another one of the group, at another broker, too.
+/// When a member of a group leaves for good, its unacknowledged messages go to another member, even at another broker.
 #[test]
 fn shared_goes_on() {
     let mut mesh = Mesh::new(2);
@@ -116,7 +117,7 @@ fn shared_goes_on() {
     assert_eq!(got, texts(0..10).into_iter().collect::<BTreeSet<_>>());
 }
 
-/// What a member of a group leaves unacknowledged also goes to one that has moved to another broker, and has got later messages there.
+/// Unacknowledged messages of a member that leaves also reach a member that has moved to another broker and received later messages there.
 #[test]
 fn shared_goes_on_late() {
     let mut mesh = Mesh::new(3);
@@ -136,7 +137,7 @@ fn shared_goes_on_late() {
     assert_eq!(got.into_iter().collect::<BTreeSet<_>>(), texts(0..10).into_iter().collect::<BTreeSet<_>>());
 }
 
-/// What waits for a subscriber of a group that may no longer read it goes to another one of the group, too.
+/// When a member of a group loses the right to read its queued messages, they go to another member.
 #[test]
 fn shared_without_rights() {
     let mut mesh = Mesh::new(1);
@@ -153,7 +154,7 @@ fn shared_without_rights() {
     assert_eq!(got, texts(0..6).into_iter().collect::<BTreeSet<_>>());
 }
 
-/// While a broker cannot be reached, the others of a group get all of its messages.
+/// While a member's broker cannot be reached, the other members get all messages of the group.
 #[test]
 fn shared_without_the_dead() {
     let mut mesh = Mesh::new(3);
@@ -167,7 +168,7 @@ fn shared_without_the_dead() {
     assert_eq!(members[1].messages(&mut mesh, true), texts(0..10));
 }
 
-/// A client that comes back gets what it has not acknowledged, but never more at a time than it takes now.
+/// A client that reconnects gets its unacknowledged messages again, but never more at a time than its new window allows.
 #[test]
 fn fewer_at_a_time() {
     let mut mesh = Mesh::new(1);
@@ -184,14 +185,14 @@ fn fewer_at_a_time() {
     assert_eq!(client.messages(&mut mesh, true), texts(2..10));
 }
 
-/// A client that reads without acknowledging gets a few large messages at a time, whatever number it would take.
+/// A client that reads without acknowledging gets a few large messages at a time, however large its window is.
 #[test]
 fn large_at_a_time() {
     let mut mesh = Mesh::new(1);
     let (publisher, _) = mesh.connect(1, "p", 0);
     let (mut client, _) = mesh.connect(1, "x", 60);
     client.subscribe(&mut mesh, "t", Qos::Least);
-    // One fits beside the next, but not two.
+    // Two such messages may be in flight, but not three.
     let large = "x".repeat(TOPIC_QUEUE_BYTES / 5);
     (0..4).for_each(|_| publisher.publish(&mut mesh, "t", &large, false));
     assert_eq!(client.messages(&mut mesh, false).len(), 2);
@@ -200,8 +201,8 @@ fn large_at_a_time() {
     assert_eq!((client.messages(&mut mesh, true).len(), client.lost), (2, 0));
 }
 
-/// A message that was left out because it is too large for its client had a gap before it. The client hears of that gap with the next
-/// message, even if its connection breaks before it has got or acknowledged one.
+/// A message that follows a gap is dropped as too large for its client. The next message reports the gap instead, even if the connection
+/// breaks before the client has received or acknowledged one.
 #[test]
 fn too_large_after_a_gap() {
     for count in [1, 2] {
@@ -221,7 +222,7 @@ fn too_large_after_a_gap() {
     }
 }
 
-/// If changes of files are skipped, those who have subscribed to files are told, and nobody else.
+/// If changes of files are skipped, only clients that subscribe to files are told.
 #[test]
 fn skipped_files() {
     let mut mesh = Mesh::new(1);
@@ -281,8 +282,8 @@ fn waits_for_turns() {
     assert!(!mesh.at(1).is_congested(&congested, now));
 }
 
-/// The task of a client that was stuck takes again once the client has read everything, even if nothing has come for it. So publishers wait
-/// for this client again.
+/// The task of a stuck client is woken once the client has read everything, even if nothing new has arrived. Publishers then wait for this
+/// client again.
 #[test]
 fn reads_again() {
     let mut mesh = Mesh::new(1);

@@ -49,7 +49,7 @@ impl Mesh {
         self.cut.contains(&(one.min(other), one.max(other)))
     }
 
-    /// Passes on everything that is to be passed on.
+    /// Exchanges messages between the brokers until none are left.
     fn settle(&mut self) {
         let nodes: Vec<u64> = self.brokers.keys().copied().collect();
         let now = self.now;
@@ -165,7 +165,7 @@ impl Mesh {
         self.enter(node, open_request(client, expiry_s, 20))
     }
 
-    /// Does for a client what a broker does.
+    /// Performs the steps that a broker takes when a client connects.
     fn enter(&mut self, node: u64, open_request: OpenRequest) -> (Client, bool) {
         let now = self.now;
         let mut question = v1::ClaimSession {
@@ -219,7 +219,7 @@ struct Client {
     node: u64,
     by: ConnectionHandle,
     taken: Outgoing,
-    /// Messages of which it was told that they are missing.
+    /// The number of messages that were reported to it as lost.
     lost: u64,
 }
 

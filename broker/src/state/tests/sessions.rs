@@ -120,8 +120,8 @@ fn unsubscribed_while_cut_off() {
     }
 }
 
-/// While a session moves, messages may still reach only its former broker. If that one is not heard of again, or if the client is not let
-/// in before its next attempt, the client is told that some may be missing.
+/// While a session moves, messages may still reach only its former broker. If that broker does not answer again, or if the move is
+/// interrupted and the client retries, the client is told that some may be missing.
 #[test]
 fn moved_in_part() {
     for is_interrupted in [false, true] {

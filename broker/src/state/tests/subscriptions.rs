@@ -45,7 +45,7 @@ fn repeated_filters() {
     assert_eq!(refused(&["0"; 10_000]), 10_000 - TOPIC_FILTERS);
 }
 
-/// Subscriptions to files cannot be shared. Nobody would get anything by them.
+/// Subscriptions to files cannot be shared, because they would never deliver anything.
 #[test]
 fn shared_files() {
     let mut mesh = Mesh::new(1);
@@ -54,7 +54,7 @@ fn shared_files() {
     assert_eq!(client.answers(&mut mesh), [Packet::SubAck(Ack::new(7, 0), vec![reason::FILTER])]);
 }
 
-/// A client that has lost a right while it was away gets nothing more by it: nothing again, nothing that waits, and nothing that comes.
+/// A client that has lost a right while it was away gets no more messages that need it: no resent, queued or new ones.
 #[test]
 fn lost_rights() {
     let mut mesh = Mesh::new(1);
@@ -77,7 +77,7 @@ fn lost_rights() {
     assert_eq!(client.messages(&mut mesh, true), ["sent", "trips", "waits", "comes"]);
 }
 
-/// A message with QoS 2 that a client may no longer read is not sent again. The client may have got it, so its number is released.
+/// A message with QoS 2 that a client may no longer read is not sent again. The client may have got it, so its packet id is released.
 #[test]
 fn lost_right_to_a_sent_message() {
     let mut mesh = Mesh::new(1);
@@ -93,7 +93,7 @@ fn lost_right_to_a_sent_message() {
     assert!(client.taken.messages.is_empty());
 }
 
-/// Once a key has ended, its clients hear nothing more of files, even before they are disconnected.
+/// Once a key is no longer valid, its clients get no more changes of files, even before they are disconnected.
 #[test]
 fn ended_key() {
     let mut mesh = Mesh::new(1);

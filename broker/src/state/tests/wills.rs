@@ -24,7 +24,7 @@ fn connect(mesh: &mut Mesh, node: u64, client: &str, expiry_s: u32) -> (Client, 
 }
 
 /// If a broker dies or stops, the wills of its clients are published once, also if the broker with the copies dies next. This holds for all
-/// sessions. Clients that have said goodbye or come back in time have no will.
+/// sessions. No will is published for a client that has disconnected cleanly or reconnected in time.
 #[test]
 fn of_a_dead_broker() {
     for (expiry_s, stops, back_at) in [(0, false, 2), (0, true, 3), (60, false, 3), (60, true, 2)] {
@@ -54,7 +54,7 @@ fn of_a_dead_broker() {
 }
 
 /// A client comes back where the latest copy of its session is. A broker that has an earlier copy, because it was cut off for a while, does
-/// not take the client for gone.
+/// not conclude that the client is gone.
 #[test]
 fn of_an_earlier_copy() {
     let mut mesh = Mesh::new(5);
@@ -73,7 +73,7 @@ fn of_an_earlier_copy() {
 }
 
 /// A broker that is cut off for long publishes wills of clients that are still connected elsewhere. When it is back, they have to connect
-/// again, so that they say that they are there. A short cut changes nothing.
+/// again, so that they announce their presence. A short cut changes nothing.
 #[test]
 fn cut_off() {
     for (seconds, is_long) in [(10, false), (40, true)] {
@@ -92,7 +92,8 @@ fn cut_off() {
     }
 }
 
-/// A broker starts again, and its first client is there before the other brokers have reached it. They do not take this client for gone.
+/// A broker starts again, and its first client is there before the other brokers have reached it. They do not conclude that this client is
+/// gone.
 #[test]
 fn started_again() {
     for seconds in [1, 20] {
