@@ -11,14 +11,14 @@ use crate::xml::{self, Xml};
 /// The header that names a list. What it says of an object is stored under the same name.
 pub(crate) const HEADER: &str = object::ACL;
 /// The names of the two lists that the gateway has.
-const NAMES: [&str; 2] = ["private", object::PUBLIC];
+const ACL_NAMES: [&str; 2] = ["private", object::PUBLIC];
 /// Everybody, as XML documents name them.
-const EVERYBODY: &str = "http://acs.amazonaws.com/groups/global/AllUsers";
+const ALL_USERS_URI: &str = "http://acs.amazonaws.com/groups/global/AllUsers";
 
 /// Whether a request opens a bucket or object to everybody. None if it does not say.
 pub(crate) fn is_public(headers: &HeaderMap) -> Result<Option<bool>, S3Error> {
     if headers.keys().any(|name| name.as_str().starts_with("x-amz-grant-")) {
-        return Err(missing());
+        return Err(unsupported());
     }
     match headers.get(HEADER).map(|acl| acl.as_bytes()) {
         // The owner of the bucket may do everything anyway.
@@ -26,19 +26,19 @@ pub(crate) fn is_public(headers: &HeaderMap) -> Result<Option<bool>, S3Error> {
         Some(b"private") => Ok(Some(false)),
         Some(b"public-read") => Ok(Some(true)),
         Some(b"public-read-write" | b"authenticated-read" | b"aws-exec-read" | b"log-delivery-write") => {
-            Err(missing())
+            Err(unsupported())
         }
         Some(_) => Err(S3Error::invalid("there is no access control list with this name")),
     }
 }
 
-fn missing() -> S3Error {
-    S3Error::missing("access control lists but private and public-read: use `gossamer key grant`")
+fn unsupported() -> S3Error {
+    S3Error::unsupported("access control lists but private and public-read: use `gossamer key grant`")
 }
 
 /// The name of a list.
 pub(crate) fn name(is_public: bool) -> &'static str {
-    NAMES[usize::from(is_public)]
+    ACL_NAMES[usize::from(is_public)]
 }
 
 /// Reads a list in XML. `owner` is the id of the owner, who has to keep all rights.
@@ -51,16 +51,16 @@ pub(crate) fn read(document: &[u8], owner: &str) -> Result<bool, S3Error> {
             let (id, group) = (xml::text(grantee, "ID"), xml::text(grantee, "URI"));
             match xml::text(grant, "Permission").as_deref() {
                 Some("FULL_CONTROL") if id.as_deref() == Some(owner) => is_owned = true,
-                Some("READ") if group.as_deref() == Some(EVERYBODY) => is_public = true,
-                _ => return Err(missing()),
+                Some("READ") if group.as_deref() == Some(ALL_USERS_URI) => is_public = true,
+                _ => return Err(unsupported()),
             }
         }
-        if is_owned { Ok(is_public) } else { Err(missing()) }
+        if is_owned { Ok(is_public) } else { Err(unsupported()) }
     })
 }
 
 /// Writes the list of a bucket or object.
-pub(crate) fn written(owner: &str, is_public: bool) -> String {
+pub(crate) fn to_xml(owner: &str, is_public: bool) -> String {
     let grant = |xml: &mut Xml, kind: &str, who: &[(&str, &str)], permission: &str| {
         xml.within("Grant", |xml| {
             let namespace = "xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\"";
@@ -81,7 +81,7 @@ pub(crate) fn written(owner: &str, is_public: bool) -> String {
         });
         xml.within("AccessControlList", |xml| {
             if is_public {
-                grant(xml, "Group", &[("URI", EVERYBODY)], "READ");
+                grant(xml, "Group", &[("URI", ALL_USERS_URI)], "READ");
             }
             grant(xml, "CanonicalUser", &person, "FULL_CONTROL");
         });
@@ -96,7 +96,7 @@ mod tests {
     #[test]
     fn there_and_back() {
         for is_public in [false, true] {
-            let list = written("anna", is_public);
+            let list = to_xml("anna", is_public);
             assert_eq!(read(list.as_bytes(), "anna").map_err(|error| error.code), Ok(is_public));
             assert_eq!(read(list.as_bytes(), "ben").map_err(|error| error.code), Err("NotImplemented"));
             let writes = list.replace("<Permission>READ<", "<Permission>WRITE<");

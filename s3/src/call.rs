@@ -6,14 +6,14 @@ use gossamer_proto::v1::Written;
 use hyper::HeaderMap;
 use hyper::http::request::Parts;
 
-use crate::auth::Asker;
+use crate::auth::Requester;
 use crate::error::S3Error;
 use crate::text::{self, Query, decode};
 
 /// Headers by which SDKs name an invocation, which may take several attempts. Those for PHP and Android use the second one.
-const INVOCATION: [&str; 2] = ["amz-sdk-invocation-id", "aws-sdk-invocation-id"];
+const INVOCATION_HEADERS: [&str; 2] = ["amz-sdk-invocation-id", "aws-sdk-invocation-id"];
 /// Headers in which older SDKs count how often they have repeated a request, like `1/100`.
-const REPEATED: [&str; 2] = ["amz-sdk-retry", "aws-sdk-retry"];
+const RETRY_HEADERS: [&str; 2] = ["amz-sdk-retry", "aws-sdk-retry"];
 
 /// A request without its body.
 pub(crate) struct Call {
@@ -23,7 +23,7 @@ pub(crate) struct Call {
     pub(crate) bucket: String,
     /// Empty if the request is about the bucket.
     pub(crate) key: String,
-    pub(crate) asker: Asker,
+    pub(crate) requester: Requester,
 }
 
 /// Splits a path into bucket and key. Clients cannot use internal names.
@@ -39,7 +39,7 @@ pub(crate) fn names(path: &str) -> Result<(String, String), S3Error> {
 impl Call {
     /// The client that acts with the key of the requester.
     pub(crate) fn client(&self) -> &Client {
-        &self.asker.client
+        &self.requester.client
     }
 
     /// The name of the file.
@@ -54,8 +54,9 @@ impl Call {
 
     /// Names what this request does to the file `name`, if the client says which of its requests are attempts at the same thing.
     pub(crate) fn operation(&self, name: &str) -> Option<[u8; 16]> {
-        let invocation = INVOCATION.iter().find_map(|name| text::header(&self.parts.headers, name))?;
-        let by = self.asker.account.as_ref().map_or("", |account| account.name.as_str());
+        let invocation =
+            INVOCATION_HEADERS.iter().find_map(|name| text::header(&self.parts.headers, name))?;
+        let by = self.requester.account.as_ref().map_or("", |account| account.name.as_str());
         Some(operation(&[by, invocation, self.parts.method.as_str(), name]))
     }
 
@@ -77,7 +78,7 @@ fn is_first(headers: &HeaderMap) -> bool {
     });
     let is_repeated =
         |name: &&str| text::header(headers, name).is_some_and(|repeated| !repeated.starts_with("0/"));
-    attempt.is_none_or(|attempt| attempt <= 1) && !REPEATED.iter().any(is_repeated)
+    attempt.is_none_or(|attempt| attempt <= 1) && !RETRY_HEADERS.iter().any(is_repeated)
 }
 
 /// Names an operation by what distinguishes it from all others.

@@ -71,7 +71,7 @@ impl S3Error {
     }
 
     /// For what the gateway does not support.
-    pub(crate) fn missing(what: &str) -> Self {
+    pub(crate) fn unsupported(what: &str) -> Self {
         S3Error::new(StatusCode::NOT_IMPLEMENTED, "NotImplemented", format!("Gossamer has no {what}"))
     }
 

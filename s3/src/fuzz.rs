@@ -10,7 +10,7 @@ use hyper::body::{Body, Frame};
 use crate::auth::Payload;
 use crate::body::Content;
 use crate::bucket::cors;
-use crate::object::properties::BUCKET_TAGS;
+use crate::object::properties::MAX_BUCKET_TAGS;
 use crate::object::tags;
 use crate::text::{Query, encode, encode_path, http_date, signed_time, signing_time, time};
 use crate::upload::complete;
@@ -54,10 +54,10 @@ type Rewrite = fn(&[u8]) -> Option<String>;
 pub fn is_document_kept(document: &[u8]) -> bool {
     // The first round trip makes the document canonical; the second must change nothing.
     let rewrites: [Rewrite; 4] = [
-        |document| Some(tags::written(&tags::read(document, BUCKET_TAGS).ok()?)),
-        |document| Some(acl::written("anna", acl::read(document, "anna").ok()?)),
-        |document| Some(cors::written(&cors::read(document).ok()?)),
-        |document| Some(lifecycle::written(&lifecycle::read(document).ok()?)),
+        |document| Some(tags::to_xml(&tags::read(document, MAX_BUCKET_TAGS).ok()?)),
+        |document| Some(acl::to_xml("anna", acl::read(document, "anna").ok()?)),
+        |document| Some(cors::to_xml(&cors::read(document).ok()?)),
+        |document| Some(lifecycle::to_xml(&lifecycle::read(document).ok()?)),
     ];
     let parts = complete::read(document).unwrap_or_default();
     rewrites.iter().all(|rewrite| rewrite(document).is_none_or(|once| rewrite(once.as_bytes()) == Some(once)))

@@ -15,16 +15,16 @@ use crate::call::Call;
 use crate::error::S3Error;
 use crate::object::properties;
 use crate::text::header;
-use crate::upload::whole::Cuts;
+use crate::upload::whole::RechunkJobs;
 
 /// Maximum number of requests that transfer content at a time. Each has memory for a chunk of 1 MiB. Others wait, and are then refused.
-const REQUESTS: usize = 200;
+const MAX_TRANSFERS: usize = 200;
 /// Further chunks that all requests share, so that a few requests are fast. With them, all content in memory is less than 256 MiB.
 const SPARE_CHUNKS: usize = 40;
 /// Long documents that are read at a time. Each has up to 4 MiB.
-const DOCUMENTS: usize = 32;
+const MAX_CONCURRENT_DOCUMENTS: usize = 32;
 /// How long a request waits for memory before it is refused.
-const WAIT: Duration = Duration::from_secs(5);
+const MEMORY_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Gateway {
     pub(crate) world: World,
@@ -32,7 +32,7 @@ pub(crate) struct Gateway {
     pub(crate) is_encrypted: bool,
     pub(crate) accounts: Accounts,
     pub(crate) buckets: Buckets,
-    pub(crate) cuts: Cuts,
+    pub(crate) rechunk_jobs: RechunkJobs,
     memory: Memory,
     documents: Semaphore,
 }
@@ -43,9 +43,10 @@ impl Gateway {
         let world = config.world.clone();
         let accounts = Accounts::new(config)?;
         let buckets = Buckets::new(accounts.member().clone());
-        let (memory, documents) = (Memory::new(REQUESTS, SPARE_CHUNKS), Semaphore::new(DOCUMENTS));
-        let (is_encrypted, cuts) = (false, Cuts::default());
-        Ok(Gateway { world, is_encrypted, accounts, buckets, cuts, memory, documents })
+        let (memory, documents) =
+            (Memory::new(MAX_TRANSFERS, SPARE_CHUNKS), Semaphore::new(MAX_CONCURRENT_DOCUMENTS));
+        let (is_encrypted, rechunk_jobs) = (false, RechunkJobs::default());
+        Ok(Gateway { world, is_encrypted, accounts, buckets, rechunk_jobs, memory, documents })
     }
 
     /// The URL of a path, as the client that has sent `headers` can use it.
@@ -58,18 +59,18 @@ impl Gateway {
 
     /// Memory for the content of a request.
     pub(crate) async fn room(&self) -> Result<Room, S3Error> {
-        timeout(WAIT, self.memory.room()).await.map_err(|_| busy())
+        timeout(MEMORY_TIMEOUT, self.memory.room()).await.map_err(|_| busy())
     }
 
     /// A place to read a long document.
     pub(crate) async fn document(&self) -> Result<SemaphorePermit<'_>, S3Error> {
-        let place = timeout(WAIT, self.documents.acquire()).await;
-        place.ok().and_then(Result::ok).ok_or_else(busy)
+        let permit = timeout(MEMORY_TIMEOUT, self.documents.acquire()).await;
+        permit.ok().and_then(Result::ok).ok_or_else(busy)
     }
 
     /// Refuses requests without a signature, unless everybody may read in the bucket.
     pub(crate) async fn check_public(&self, call: &Call, bucket: &str) -> Result<(), S3Error> {
-        if call.asker.account.is_some() || self.buckets.settings(bucket).await?.is_public {
+        if call.requester.account.is_some() || self.buckets.settings(bucket).await?.is_public {
             return Ok(());
         }
         Err(S3Error::denied("the request is not signed, and this bucket is not public"))

@@ -20,9 +20,9 @@ use crate::xml::DECLARATION;
 
 /// When an answer begins at the latest. If the cluster does not answer, the client still gets the status of the error. Some clients give up
 /// after 30 s.
-const QUIET: Duration = PATIENCE.saturating_add(Duration::from_secs(2));
+const MAX_ANSWER_DELAY: Duration = PATIENCE.saturating_add(Duration::from_secs(2));
 /// How often a blank is sent. The SDK for Rust gives up when less than a byte a second arrives for a while.
-const PAUSE: Duration = Duration::from_millis(500);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Work that ends with an answer.
 type Work = BoxFuture<'static, Response<Body>>;
@@ -40,13 +40,13 @@ pub(crate) fn may_be<T>(request: &Request<T>) -> bool {
 
 /// The answer of `work`, or the beginning of a late one. The work ends with the connection.
 pub(crate) async fn answer(mut work: Work) -> Response<Body> {
-    match timeout(QUIET, &mut work).await {
+    match timeout(MAX_ANSWER_DELAY, &mut work).await {
         Ok(response) => response,
-        Err(_) => begun(work),
+        Err(_) => late_response(work),
     }
 }
 
-fn begun(work: Work) -> Response<Body> {
+fn late_response(work: Work) -> Response<Body> {
     // Nothing may come before the declaration, not even a blank.
     let declaration = stream::iter([Bytes::from_static(DECLARATION.as_bytes())]);
     let pieces = declaration.chain(stream::unfold(Some(work), next));
@@ -59,7 +59,7 @@ fn begun(work: Work) -> Response<Body> {
 /// A blank, or the rest of the document once the work is done.
 async fn next(work: Option<Work>) -> Option<(Bytes, Option<Work>)> {
     let mut work = work?;
-    let Ok(response) = timeout(PAUSE, &mut work).await else {
+    let Ok(response) = timeout(KEEP_ALIVE_INTERVAL, &mut work).await else {
         return Some((Bytes::from_static(b" "), Some(work)));
     };
     let document = response.into_body().collect().await.ok()?.to_bytes();
@@ -83,7 +83,7 @@ mod tests {
             finished.await.unwrap();
             S3Error::condition().answer("/photos/a", "1")
         };
-        let (mut body, mut document) = (begun(Box::pin(work)).into_body(), Vec::<u8>::new());
+        let (mut body, mut document) = (late_response(Box::pin(work)).into_body(), Vec::<u8>::new());
         while !document.ends_with(b" ") {
             document.extend(body.frame().await.unwrap().unwrap().into_data().unwrap());
         }

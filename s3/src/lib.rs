@@ -69,14 +69,14 @@ pub const PORT: u16 = 4070;
 pub const PATIENCE: Duration = Duration::from_secs(20);
 /// How long a day of lifecycle rules is, except in tests.
 pub const DAY: Duration = Duration::from_secs(24 * 3600);
-/// Maximum number of connections. Others wait in the kernel, and silent ones are closed after [`HEAD`].
-const CONNECTIONS: usize = 1024;
+/// Maximum number of connections. Others wait in the kernel, and silent ones are closed after [`HEAD_TIMEOUT`].
+const MAX_CONNECTIONS: usize = 1024;
 /// Maximum number of these from one address; further ones are closed. So there are always some for others.
-const CONNECTIONS_OF_ONE: usize = CONNECTIONS / 4 * 3;
+const MAX_CONNECTIONS_PER_ADDRESS: usize = MAX_CONNECTIONS / 4 * 3;
 /// Largest head of a request in bytes: 2 KiB of metadata, tags, and a signature.
-const HEAD_BYTES: usize = 64 << 10;
+const MAX_HEAD_BYTES: usize = 64 << 10;
 /// How long a client may take to send the head of a request, and for the handshake of TLS.
-const HEAD: Duration = Duration::from_secs(30);
+const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Serves requests until shutdown. `config` is that of a member of the cluster. Without a certificate, requests come by plain HTTP. `day`
 /// is how long a day of lifecycle rules is.
@@ -92,14 +92,14 @@ pub async fn serve(
     let gateway = Arc::new(gateway);
     let rules = lifecycle::work::run(config, day);
     tokio::spawn(shutdown.clone().run_until_cancelled_owned(rules));
-    let (places, seats) =
-        (Arc::new(Semaphore::new(CONNECTIONS)), Seats::new(CONNECTIONS, CONNECTIONS_OF_ONE));
+    let (permits, seats) =
+        (Arc::new(Semaphore::new(MAX_CONNECTIONS)), Seats::new(MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS));
     loop {
         let next = async {
-            let place = places.clone().acquire_owned().await;
-            (place, bound.accept_plain().await)
+            let permit = permits.clone().acquire_owned().await;
+            (permit, bound.accept_plain().await)
         };
-        let Some((place, accepted)) = shutdown.run_until_cancelled(next).await else { return Ok(()) };
+        let Some((permit, accepted)) = shutdown.run_until_cancelled(next).await else { return Ok(()) };
         let Some(seat) = seats.take(accepted.from().ip()) else { continue };
         let stream = Outside::new(accepted.into_stream());
         let served = connection(gateway.clone(), stream, certificate.clone());
@@ -107,7 +107,7 @@ pub async fn serve(
         tokio::spawn(async move {
             served.await;
             // The seat is freed first, so that the next connection finds one when it gets the place.
-            drop((seat, place));
+            drop((seat, permit));
         });
     }
 }
@@ -115,7 +115,7 @@ pub async fn serve(
 async fn connection(gateway: Arc<Gateway>, stream: Outside, certificate: Option<Arc<Certificate>>) {
     let Some(certificate) = certificate else { return requests(gateway, stream).await };
     let accepting = async { certificate.acceptor().await.accept(stream).await };
-    if let Ok(Ok(stream)) = timeout(HEAD, Box::pin(accepting)).await {
+    if let Ok(Ok(stream)) = timeout(HEAD_TIMEOUT, Box::pin(accepting)).await {
         requests(gateway, stream).await;
     }
 }
@@ -126,7 +126,7 @@ async fn requests(gateway: Arc<Gateway>, stream: impl AsyncRead + AsyncWrite + S
         async move { Ok::<_, Infallible>(Box::pin(answer(&gateway, request)).await) }
     });
     let mut connection = http1::Builder::new();
-    connection.timer(TokioTimer::new()).header_read_timeout(HEAD).max_buf_size(HEAD_BYTES);
+    connection.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(MAX_HEAD_BYTES);
     // A connection that breaks only matters to the client.
     if let Err(error) = connection.serve_connection(TokioIo::new(stream), service).await {
         tracing::debug!(%error, "a connection of an S3 client has ended");
@@ -186,10 +186,10 @@ async fn handle(gateway: &Gateway, request: Request<Incoming>) -> Result<Respons
         return Box::pin(post::post(gateway, &bucket, &boundary, &parts.headers, body)).await;
     }
     let now = gateway.world.clock.unix_ms() / 1000;
-    let mut asker = auth::recognize(&gateway.accounts, &mut parts, &query, now).await?;
-    let payload = std::mem::replace(&mut asker.payload, auth::Payload::Unsigned);
+    let mut requester = auth::authenticate(&gateway.accounts, &mut parts, &query, now).await?;
+    let payload = std::mem::replace(&mut requester.payload, auth::Payload::Unsigned);
     let content = Content::new(body, payload);
-    let call = Call { parts, query, bucket, key, asker };
+    let call = Call { parts, query, bucket, key, requester };
     Box::pin(route::carry_out(gateway, &call, content)).await
 }
 

@@ -5,7 +5,7 @@ use hyper::header::{CONTENT_TYPE, HeaderValue, LOCATION};
 use hyper::{Method, Response, StatusCode};
 
 use crate::body::Content;
-use crate::bucket::list::{self, Form};
+use crate::bucket::list::{self, ListApi};
 use crate::bucket::{cors, make, settings};
 use crate::call::Call;
 use crate::error::S3Error;
@@ -16,7 +16,7 @@ use crate::xml::Xml;
 use crate::{lifecycle, upload};
 
 /// Settings of buckets that the gateway does not have, and what AWS answers if they are not set.
-const NOT_SET: [(&str, &str); 7] = [
+const UNSUPPORTED_SETTINGS: [(&str, &str); 7] = [
     ("encryption", "ServerSideEncryptionConfigurationNotFoundError"),
     ("object-lock", "ObjectLockConfigurationNotFoundError"),
     ("ownershipControls", "OwnershipControlsNotFoundError"),
@@ -27,7 +27,7 @@ const NOT_SET: [(&str, &str); 7] = [
 ];
 /// Parameters of operations that the gateway does not support. Without this list, many of them would replace or delete the object
 /// or bucket. `append` is one of Ceph.
-const MISSING: [&str; 21] = [
+const UNSUPPORTED_PARAMETERS: [&str; 21] = [
     "abac",
     "accelerate",
     "analytics",
@@ -52,15 +52,15 @@ const MISSING: [&str; 21] = [
 ];
 
 /// The region of buckets that were created without one.
-const REGION: &str = "us-east-1";
+const DEFAULT_REGION: &str = "us-east-1";
 
 /// Parameters of object locks. AWS has them only for buckets that were created with locks.
-const LOCKS: [&str; 2] = ["legal-hold", "retention"];
+const LOCK_PARAMETERS: [&str; 2] = ["legal-hold", "retention"];
 /// What AWS answers for all other buckets.
-const NO_LOCK: &str = "the bucket has no object lock";
+const NO_LOCK_MESSAGE: &str = "the bucket has no object lock";
 
 /// Parameters of operations on objects that always need a signature, also in public buckets.
-const INNER: [&str; 5] = ["acl", "attributes", "tagging", "uploadId", "uploads"];
+const SIGNED_ONLY_PARAMETERS: [&str; 5] = ["acl", "attributes", "tagging", "uploadId", "uploads"];
 
 /// Carries out a request.
 pub(crate) async fn carry_out(
@@ -69,8 +69,8 @@ pub(crate) async fn carry_out(
     content: Content,
 ) -> Result<Response<Body>, S3Error> {
     let is_read = matches!(call.parts.method, Method::GET | Method::HEAD);
-    let is_inner = !call.key.is_empty() && INNER.iter().any(|name| call.query.has(name));
-    if call.asker.account.is_none() && (!is_read || is_inner) {
+    let is_inner = !call.key.is_empty() && SIGNED_ONLY_PARAMETERS.iter().any(|name| call.query.has(name));
+    if call.requester.account.is_none() && (!is_read || is_inner) {
         let makes_bucket = call.parts.method == Method::PUT && call.key.is_empty();
         if !call.bucket.is_empty() && !makes_bucket {
             gateway.buckets.settings(&call.bucket).await?;
@@ -82,14 +82,14 @@ pub(crate) async fn carry_out(
         return Err(S3Error::denied("the request is not signed"));
     }
     settings::check_owner(gateway, call, "x-amz-expected-bucket-owner", &call.bucket).await?;
-    if let Some(missing) = MISSING.into_iter().find(|name| call.query.has(name)) {
-        return Err(S3Error::missing(missing));
+    if let Some(missing) = UNSUPPORTED_PARAMETERS.into_iter().find(|name| call.query.has(name)) {
+        return Err(S3Error::unsupported(missing));
     }
-    if LOCKS.iter().any(|name| call.query.has(name)) {
-        return Err(S3Error::request(NO_LOCK));
+    if LOCK_PARAMETERS.iter().any(|name| call.query.has(name)) {
+        return Err(S3Error::request(NO_LOCK_MESSAGE));
     }
     if call.query.get("versionId").is_some_and(|version| version != "null") {
-        return Err(S3Error::missing("versions of objects"));
+        return Err(S3Error::unsupported("versions of objects"));
     }
     if call.bucket.is_empty() {
         return match call.parts.method {
@@ -107,41 +107,41 @@ pub(crate) async fn carry_out(
 async fn of_bucket(gateway: &Gateway, call: &Call, content: Content) -> Result<Response<Body>, S3Error> {
     let has = |name: &str| call.query.has(name);
     let inner = ["acl", "cors", "lifecycle", "location", "policyStatus", "tagging", "uploads", "versioning"];
-    if call.asker.account.is_none() && inner.into_iter().any(has) {
+    if call.requester.account.is_none() && inner.into_iter().any(has) {
         return Err(S3Error::denied("the request is not signed"));
     }
     // The gateway reads settings with its own rights, so it checks those of the key here.
     let is_head = call.parts.method == Method::HEAD;
-    if call.asker.account.is_some() && (is_head || inner.into_iter().any(has)) {
+    if call.requester.account.is_some() && (is_head || inner.into_iter().any(has)) {
         let is_public = gateway.buckets.settings(&call.bucket).await?.is_public;
         if !(is_head && is_public) {
-            list::check_sees(call).await?;
+            list::check_bucket_access(call).await?;
         }
     }
-    if let Some((name, code)) = NOT_SET.into_iter().find(|(name, _)| has(name)) {
+    if let Some((name, code)) = UNSUPPORTED_SETTINGS.into_iter().find(|(name, _)| has(name)) {
         gateway.buckets.settings(&call.bucket).await?;
         return match call.parts.method {
             Method::GET => {
                 Err(S3Error::new(StatusCode::NOT_FOUND, code, format!("the bucket has no {name}")))
             }
             // The bucket has no such setting, which is what the client asks for.
-            Method::DELETE => Ok(done(StatusCode::NO_CONTENT)),
+            Method::DELETE => Ok(empty_response(StatusCode::NO_CONTENT)),
             _ if name == "object-lock" => {
-                Err(S3Error::new(StatusCode::CONFLICT, "InvalidBucketState", NO_LOCK))
+                Err(S3Error::new(StatusCode::CONFLICT, "InvalidBucketState", NO_LOCK_MESSAGE))
             }
-            _ => Err(S3Error::missing(name)),
+            _ => Err(S3Error::unsupported(name)),
         };
     }
     match call.parts.method {
         Method::HEAD => {
             gateway.check_public(call, &call.bucket).await?;
-            gateway.buckets.settings(&call.bucket).await.map(|settings| there(&settings.location))
+            gateway.buckets.settings(&call.bucket).await.map(|settings| bucket_exists(&settings.location))
         }
         Method::GET if has("acl") => settings::acl(gateway, call, None).await.map(document),
         Method::GET if has("policyStatus") => settings::policy_status(gateway, call).await.map(document),
         Method::GET if has("cors") => cors::show(gateway, call).await.map(document),
         Method::GET if has("lifecycle") => {
-            lifecycle::show(gateway, call).await.map(document).map(lifecycle::with_least_size)
+            lifecycle::show(gateway, call).await.map(document).map(lifecycle::with_transition_size)
         }
         Method::GET if has("tagging") => settings::tags(gateway, call).await.map(document),
         Method::GET if has("uploads") => upload::list::uploads(gateway, call).await.map(document),
@@ -152,42 +152,44 @@ async fn of_bucket(gateway: &Gateway, call: &Call, content: Content) -> Result<R
             Ok(document(Xml::document(root, true, |xml| xml.content(text))))
         }
         Method::GET => {
-            let form = match call.query.get("list-type") {
-                _ if has("versions") => Form::Versions,
-                Some("2") => Form::Second,
-                _ => Form::First,
+            let api = match call.query.get("list-type") {
+                _ if has("versions") => ListApi::Versions,
+                Some("2") => ListApi::V2,
+                _ => ListApi::V1,
             };
-            list::objects(gateway, call, form).await.map(document)
+            list::objects(gateway, call, api).await.map(document)
         }
         Method::PUT if has("acl") => {
-            settings::put_acl(gateway, call, content).await.map(|()| done(StatusCode::OK))
+            settings::put_acl(gateway, call, content).await.map(|()| empty_response(StatusCode::OK))
         }
-        Method::PUT if has("cors") => cors::put(gateway, call, content).await.map(|()| done(StatusCode::OK)),
+        Method::PUT if has("cors") => {
+            cors::put(gateway, call, content).await.map(|()| empty_response(StatusCode::OK))
+        }
         Method::PUT if has("lifecycle") => {
-            lifecycle::put(gateway, call, content).await.map(|()| done(StatusCode::OK))
+            lifecycle::put(gateway, call, content).await.map(|()| empty_response(StatusCode::OK))
         }
         Method::PUT if has("tagging") => {
-            settings::put_tags(gateway, call, content).await.map(|()| done(StatusCode::NO_CONTENT))
+            settings::put_tags(gateway, call, content).await.map(|()| empty_response(StatusCode::NO_CONTENT))
         }
-        Method::PUT if has("versioning") => Err(S3Error::missing("versions of objects")),
+        Method::PUT if has("versioning") => Err(S3Error::unsupported("versions of objects")),
         Method::PUT => {
             make::create(gateway, call, content).await?;
-            let mut response = done(StatusCode::OK);
+            let mut response = empty_response(StatusCode::OK);
             if let Ok(location) = HeaderValue::from_str(&format!("/{}", call.bucket)) {
                 response.headers_mut().insert(LOCATION, location);
             }
             Ok(response)
         }
         Method::DELETE if has("cors") => {
-            cors::delete(gateway, call).await.map(|()| done(StatusCode::NO_CONTENT))
+            cors::delete(gateway, call).await.map(|()| empty_response(StatusCode::NO_CONTENT))
         }
         Method::DELETE if has("lifecycle") => {
-            lifecycle::delete(gateway, call).await.map(|()| done(StatusCode::NO_CONTENT))
+            lifecycle::delete(gateway, call).await.map(|()| empty_response(StatusCode::NO_CONTENT))
         }
         Method::DELETE if has("tagging") => {
-            settings::delete_tags(gateway, call).await.map(|()| done(StatusCode::NO_CONTENT))
+            settings::delete_tags(gateway, call).await.map(|()| empty_response(StatusCode::NO_CONTENT))
         }
-        Method::DELETE => make::delete(gateway, call).await.map(|()| done(StatusCode::NO_CONTENT)),
+        Method::DELETE => make::delete(gateway, call).await.map(|()| empty_response(StatusCode::NO_CONTENT)),
         Method::POST if has("delete") => delete::many(gateway, call, content).await.map(document),
         _ => Err(not_allowed()),
     }
@@ -203,25 +205,25 @@ async fn of_object(gateway: &Gateway, call: &Call, content: Content) -> Result<R
         }
         Method::GET if has("attributes") => describe::describe(gateway, call).await,
         Method::GET if has("tagging") => tags::show(gateway, call).await.map(document),
-        Method::GET if has("uploadId") && has("part") => Err(S3Error::missing("reads of single parts")),
+        Method::GET if has("uploadId") && has("part") => Err(S3Error::unsupported("reads of single parts")),
         Method::GET if has("uploadId") => upload::list::parts(call).await.map(document),
         Method::GET | Method::HEAD => get::get(gateway, call).await,
         Method::PUT if has("acl") => {
-            tags::put_acl(gateway, call, content).await.map(|()| done(StatusCode::OK))
+            tags::put_acl(gateway, call, content).await.map(|()| empty_response(StatusCode::OK))
         }
         Method::PUT if has("tagging") => {
-            tags::put(gateway, call, content).await.map(|()| done(StatusCode::OK))
+            tags::put(gateway, call, content).await.map(|()| empty_response(StatusCode::OK))
         }
-        Method::PUT if has("encryption") => Err(S3Error::missing("encryption by the server")),
+        Method::PUT if has("encryption") => Err(S3Error::unsupported("encryption by the server")),
         Method::PUT if has("uploadId") && is_copy => upload::part::copy(gateway, call).await.map(document),
         Method::PUT if has("uploadId") => upload::part::put(gateway, call, content).await,
         Method::PUT if is_copy => copy::copy(gateway, call).await.map(document),
         Method::PUT => put::put(gateway, call, content).await,
         Method::DELETE if has("tagging") => {
-            tags::set(gateway, call, Vec::new()).await.map(|()| done(StatusCode::NO_CONTENT))
+            tags::set(gateway, call, Vec::new()).await.map(|()| empty_response(StatusCode::NO_CONTENT))
         }
         Method::DELETE if has("uploadId") => {
-            upload::abort::abort(call).await.map(|()| done(StatusCode::NO_CONTENT))
+            upload::abort::abort(call).await.map(|()| empty_response(StatusCode::NO_CONTENT))
         }
         Method::DELETE => delete::one(gateway, call).await,
         Method::POST if has("uploads") => {
@@ -246,15 +248,15 @@ fn document(xml: String) -> Response<Body> {
 }
 
 /// Says that a bucket exists, and in which region.
-fn there(location: &str) -> Response<Body> {
-    let mut response = done(StatusCode::OK);
-    if let Ok(region) = HeaderValue::from_str(if location.is_empty() { REGION } else { location }) {
+fn bucket_exists(location: &str) -> Response<Body> {
+    let mut response = empty_response(StatusCode::OK);
+    if let Ok(region) = HeaderValue::from_str(if location.is_empty() { DEFAULT_REGION } else { location }) {
         response.headers_mut().insert("x-amz-bucket-region", region);
     }
     response
 }
 
-fn done(status: StatusCode) -> Response<Body> {
+fn empty_response(status: StatusCode) -> Response<Body> {
     let mut response = Response::new(full(Default::default()));
     *response.status_mut() = status;
     response

@@ -6,7 +6,7 @@ use roxmltree::{Document, Node};
 use crate::error::S3Error;
 
 /// Maximum number of prefixes for namespaces that a document declares. AWS has one in each of up to a hundred grants.
-const PREFIXES: usize = 128;
+const MAX_NAMESPACE_PREFIXES: usize = 128;
 const NAMESPACE: &str = "http://s3.amazonaws.com/doc/2006-03-01/";
 
 /// Begins every document.
@@ -67,7 +67,8 @@ pub(crate) fn read<T>(
     root: &str,
     read: impl FnOnce(Node<'_, '_>) -> Result<T, S3Error>,
 ) -> Result<T, S3Error> {
-    let text = std::str::from_utf8(body).ok().filter(|text| !is_tangled(text)).ok_or_else(S3Error::xml)?;
+    let text =
+        std::str::from_utf8(body).ok().filter(|text| !is_too_complex(text)).ok_or_else(S3Error::xml)?;
     let document = Document::parse(text).map_err(|_| S3Error::xml())?;
     let found = document.root_element();
     if found.tag_name().name() == root { read(found) } else { Err(S3Error::xml()) }
@@ -75,8 +76,8 @@ pub(crate) fn read<T>(
 
 /// Whether the parser would take gigabytes or minutes for a document: for each element that declares a prefix, it copies all that are known
 /// there, and it compares each attribute with all others of its element. No name has as many equals signs as such an element.
-fn is_tangled(text: &str) -> bool {
-    text.matches("xmlns:").count() > PREFIXES
+fn is_too_complex(text: &str) -> bool {
+    text.matches("xmlns:").count() > MAX_NAMESPACE_PREFIXES
         || text.split('<').any(|part| part.matches('=').count() > NAME_BYTES)
 }
 

@@ -15,9 +15,9 @@ use super::signature;
 use crate::error::S3Error;
 
 /// How long a secret is used before the cluster is asked again.
-const KNOWN: Duration = Duration::from_secs(2);
+const CACHE_TTL: Duration = Duration::from_secs(2);
 /// Maximum number of accounts in memory, each with its connections. Rarely do more of them sign within minutes.
-const ACCOUNTS: usize = 256;
+const MAX_CACHED_ACCOUNTS: usize = 256;
 /// Id and secret where there is no token: such a cluster listens only on this machine, and everybody there may do everything.
 pub const LOCAL_LOGIN: (&str, &str) = ("gossamer", "gossamer-on-this-machine");
 
@@ -65,7 +65,7 @@ impl Accounts {
     /// The account with this id.
     pub(super) async fn get(&self, id: &str) -> Result<Arc<Account>, S3Error> {
         let known = self.known().get(id).cloned();
-        if let Some((_, account)) = known.as_ref().filter(|(since, _)| since.elapsed() < KNOWN) {
+        if let Some((_, account)) = known.as_ref().filter(|(since, _)| since.elapsed() < CACHE_TTL) {
             return Ok(account.clone());
         }
         let Some((name, secret)) = self.look_up(id).await? else {
@@ -82,7 +82,7 @@ impl Accounts {
             }
         };
         let mut all = self.known();
-        if all.len() >= ACCOUNTS {
+        if all.len() >= MAX_CACHED_ACCOUNTS {
             let oldest = all.iter().min_by_key(|(_, (since, _))| *since).map(|(id, _)| id.clone());
             if let Some(oldest) = oldest {
                 all.remove(&oldest);

@@ -26,12 +26,12 @@ use crate::error::S3Error;
 use crate::text::{Query, header, http_date, signed_time, signing_time};
 
 /// Largest difference between the clocks of client and gateway, in seconds.
-const SKEW_SECONDS: u64 = 15 * 60;
+const MAX_SKEW_SECONDS: u64 = 15 * 60;
 /// Longest time for which a signed URL can be valid, in seconds.
-const VALID_SECONDS: u64 = 7 * 24 * 3600;
+const MAX_URL_LIFETIME_SECONDS: u64 = 7 * 24 * 3600;
 
 /// The sender of a request, and what of the body is signed.
-pub(crate) struct Asker {
+pub(crate) struct Requester {
     pub(crate) client: Client,
     /// The key that has signed; none for anonymous requests.
     pub(crate) account: Option<Arc<Account>>,
@@ -49,7 +49,7 @@ pub(crate) enum Payload {
 }
 
 /// A signature, and what it covers beside the request itself.
-struct Claim<'a> {
+struct SignatureClaim<'a> {
     id: &'a str,
     /// Day, region, service and a constant, with slashes.
     scope: &'a str,
@@ -60,7 +60,7 @@ struct Claim<'a> {
 
 /// Checks the signature of a form's policy, and returns the client with the key that has signed it. `field` gives the form's fields by
 /// their names in lower case.
-pub(crate) async fn recognize_form<'a>(
+pub(crate) async fn authenticate_form<'a>(
     accounts: &Accounts,
     field: &(dyn Fn(&str) -> Option<&'a str> + Sync),
 ) -> Result<Client, S3Error> {
@@ -74,30 +74,30 @@ pub(crate) async fn recognize_form<'a>(
         return Ok(account.client.clone());
     }
     let account = accounts.get(field("awsaccesskeyid").ok_or_else(missing)?).await?;
-    signature::verify_old(&account.secret, policy, field("signature").ok_or_else(missing)?)?;
+    signature::verify_v2(&account.secret, policy, field("signature").ok_or_else(missing)?)?;
     Ok(account.client.clone())
 }
 
 /// Checks the signature of a request, if it has one, and returns its sender. Parameters of a signed URL that stand for headers are added to
 /// the headers. `now` is the Unix time in seconds.
-pub(crate) async fn recognize(
+pub(crate) async fn authenticate(
     accounts: &Accounts,
     parts: &mut Parts,
     query: &Query,
     now: u64,
-) -> Result<Asker, S3Error> {
+) -> Result<Requester, S3Error> {
     // Signature 2 covers them as headers, and Signature 4 as parameters.
     if query.has("AWSAccessKeyId") {
         add_headers(query, |_| true, &mut parts.headers);
     }
-    let asker = check(accounts, parts, query, now).await?;
+    let requester = check(accounts, parts, query, now).await?;
     // A signature in a header does not always cover the parameters.
     let is_in_header = header(&parts.headers, "authorization").is_some_and(|text| !text.is_empty());
     if query.has("X-Amz-Signature") && !is_in_header {
         // SDKs sign the checksum of an empty content, because they do not know the right one yet.
         add_headers(query, |name| !name.starts_with("x-amz-checksum-"), &mut parts.headers);
     }
-    Ok(asker)
+    Ok(requester)
 }
 
 /// Adds the headers that a signed URL has as parameters, unless the request has them itself.
@@ -113,7 +113,7 @@ fn add_headers(query: &Query, is_wanted: impl Fn(&str) -> bool, headers: &mut He
     }
 }
 
-async fn check(accounts: &Accounts, parts: &Parts, query: &Query, now: u64) -> Result<Asker, S3Error> {
+async fn check(accounts: &Accounts, parts: &Parts, query: &Query, now: u64) -> Result<Requester, S3Error> {
     let payload = header(&parts.headers, "x-amz-content-sha256");
     let authorization = header(&parts.headers, "authorization").filter(|text| !text.is_empty());
     let old = authorization.and_then(|text| text.strip_prefix("AWS "));
@@ -130,11 +130,11 @@ async fn check(accounts: &Accounts, parts: &Parts, query: &Query, now: u64) -> R
         let signed = payload.map_or_else(|| signature::hex_sha256(b""), str::to_owned);
         let signer = signature::check(account.signing_key(claim.scope), &claim, parts, query, &signed)?;
         let payload = Payload::of(&signed, signer)?;
-        return Ok(Asker { client: account.client.clone(), account: Some(account), payload });
+        return Ok(Requester { client: account.client.clone(), account: Some(account), payload });
     }
     let payload = payload.unwrap_or("UNSIGNED-PAYLOAD");
     let account = if let Some(credential) = old {
-        Some(check_old_header(accounts, parts, query, credential, now).await?)
+        Some(check_v2_header(accounts, parts, query, credential, now).await?)
     } else if query.has("X-Amz-Signature") {
         let claim = in_query(query, now)?;
         let account = accounts.get(claim.id).await?;
@@ -146,7 +146,7 @@ async fn check(accounts: &Accounts, parts: &Parts, query: &Query, now: u64) -> R
             return Err(expired());
         }
         let account = accounts.get(id).await?;
-        signature::check_old(&account.secret, signature, expires, parts, query)?;
+        signature::check_v2(&account.secret, signature, expires, parts, query)?;
         Some(account)
     } else {
         None
@@ -158,7 +158,7 @@ async fn check(accounts: &Accounts, parts: &Parts, query: &Query, now: u64) -> R
         hash if hash != "UNSIGNED-PAYLOAD" && account.is_some() => Payload::Hashed(hash.to_owned()),
         _ => Payload::Unsigned,
     };
-    Ok(Asker { client, account, payload })
+    Ok(Requester { client, account, payload })
 }
 
 impl Payload {
@@ -179,7 +179,7 @@ impl Payload {
 
 /// Refuses a time that is too far from that of this machine. None is one that cannot be read.
 fn check_clock(time: Option<u64>, now: u64) -> Result<(), S3Error> {
-    if time.is_some_and(|time| time.abs_diff(now) <= SKEW_SECONDS) {
+    if time.is_some_and(|time| time.abs_diff(now) <= MAX_SKEW_SECONDS) {
         return Ok(());
     }
     let why = "the clock of the client and that of this machine differ by more than 15 minutes";
@@ -187,7 +187,7 @@ fn check_clock(time: Option<u64>, now: u64) -> Result<(), S3Error> {
 }
 
 /// Checks Signature 2 in a header: an id and a signature, with a colon.
-async fn check_old_header(
+async fn check_v2_header(
     accounts: &Accounts,
     parts: &Parts,
     query: &Query,
@@ -204,11 +204,11 @@ async fn check_old_header(
     let account = accounts.get(id).await?;
     // With a date of its own, which is signed as a header, the usual one does not count.
     let date = if own.is_some() { "" } else { date };
-    signature::check_old(&account.secret, signature, date, parts, query)?;
+    signature::check_v2(&account.secret, signature, date, parts, query)?;
     Ok(account)
 }
 
-fn in_header<'a>(authorization: &'a str, time: &'a str) -> Result<Claim<'a>, S3Error> {
+fn in_header<'a>(authorization: &'a str, time: &'a str) -> Result<SignatureClaim<'a>, S3Error> {
     let malformed =
         || S3Error::new(StatusCode::BAD_REQUEST, "AuthorizationHeaderMalformed", "use AWS Signature 4");
     let rest = authorization.strip_prefix("AWS4-HMAC-SHA256").ok_or_else(malformed)?;
@@ -217,10 +217,16 @@ fn in_header<'a>(authorization: &'a str, time: &'a str) -> Result<Claim<'a>, S3E
         fields.find(|(known, _)| *known == name).map(|(_, value)| value).ok_or_else(malformed)
     };
     let (id, scope) = field("Credential")?.split_once('/').ok_or_else(malformed)?;
-    Ok(Claim { id, scope, time, signed_headers: field("SignedHeaders")?, signature: field("Signature")? })
+    Ok(SignatureClaim {
+        id,
+        scope,
+        time,
+        signed_headers: field("SignedHeaders")?,
+        signature: field("Signature")?,
+    })
 }
 
-fn in_query(query: &Query, now: u64) -> Result<Claim<'_>, S3Error> {
+fn in_query(query: &Query, now: u64) -> Result<SignatureClaim<'_>, S3Error> {
     let malformed = || {
         let why = "a signed URL has Algorithm, Credential, Date, Expires, SignedHeaders and Signature";
         S3Error::new(StatusCode::BAD_REQUEST, "AuthorizationQueryParametersError", why)
@@ -228,18 +234,20 @@ fn in_query(query: &Query, now: u64) -> Result<Claim<'_>, S3Error> {
     let field = |name: &str| query.get(name).ok_or_else(malformed);
     let (id, scope) = field("X-Amz-Credential")?.split_once('/').ok_or_else(malformed)?;
     let time = field("X-Amz-Date")?;
-    let valid =
-        field("X-Amz-Expires")?.parse::<u64>().ok().filter(|valid| (1..=VALID_SECONDS).contains(valid));
+    let valid = field("X-Amz-Expires")?
+        .parse::<u64>()
+        .ok()
+        .filter(|valid| (1..=MAX_URL_LIFETIME_SECONDS).contains(valid));
     let valid = valid.ok_or_else(|| S3Error::denied("a signed URL is valid for 1 second to 7 days"))?;
     let began = signed_time(time).ok_or_else(malformed)?;
     if field("X-Amz-Algorithm")? != "AWS4-HMAC-SHA256" {
         return Err(malformed());
     }
-    if began + valid < now || began > now + SKEW_SECONDS {
+    if began + valid < now || began > now + MAX_SKEW_SECONDS {
         return Err(expired());
     }
     let (signed_headers, signature) = (field("X-Amz-SignedHeaders")?, field("X-Amz-Signature")?);
-    Ok(Claim { id, scope, time, signed_headers, signature })
+    Ok(SignatureClaim { id, scope, time, signed_headers, signature })
 }
 
 fn expired() -> S3Error {

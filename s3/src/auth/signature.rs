@@ -8,7 +8,7 @@ use hyper::http::request::Parts;
 use hyper::{HeaderMap, StatusCode};
 use ring::{digest, hmac};
 
-use super::Claim;
+use super::SignatureClaim;
 use crate::error::S3Error;
 use crate::text::{Query, decode, encode, encode_path};
 
@@ -51,7 +51,7 @@ const SIGNED_PARAMETERS: [&str; 33] = [
 ];
 
 /// Headers whose values every signature covers, even if it does not name them.
-const COVERED: [&str; 2] = ["x-amz-content-sha256", "x-amz-date"];
+const ALWAYS_SIGNED_HEADERS: [&str; 2] = ["x-amz-content-sha256", "x-amz-date"];
 
 /// Checks the signatures of the chunks of a body. Each covers the one before.
 pub(crate) struct Signer {
@@ -89,7 +89,7 @@ pub(super) fn hex_sha256(bytes: &[u8]) -> String {
 /// Checks Signature 4 of a request, and returns what checks those in its body. `key` is that for the scope.
 pub(super) fn check(
     key: hmac::Key,
-    claim: &Claim<'_>,
+    claim: &SignatureClaim<'_>,
     parts: &Parts,
     query: &Query,
     payload: &str,
@@ -115,7 +115,7 @@ pub(super) fn check(
     // Otherwise, a signed URL for storing one object could also be used to copy another one there.
     let is_added = |name: &str| {
         name.starts_with("x-amz-")
-            && !COVERED.contains(&name)
+            && !ALWAYS_SIGNED_HEADERS.contains(&name)
             && claim.signed_headers.split(';').all(|signed| signed != name)
     };
     if parts.headers.keys().any(|name| is_added(name.as_str())) {
@@ -134,7 +134,7 @@ fn canonical(headers: &HeaderMap, names: &str) -> Option<String> {
             return None;
         }
         let values: Vec<String> =
-            headers.get_all(name).iter().map(|value| squeezed(value.as_bytes())).collect();
+            headers.get_all(name).iter().map(|value| collapse_whitespace(value.as_bytes())).collect();
         text += &format!("{name}:{}\n", values.join(","));
     }
     Some(text)
@@ -152,15 +152,16 @@ pub(super) fn signing_key(secret: &str, scope: &str) -> hmac::Key {
 
 /// Checks Signature 2 of a request. `expires` is the time at which a signed URL ends, or the date of a request with the signature in a
 /// header.
-pub(super) fn check_old(
+pub(super) fn check_v2(
     secret: &str,
     signature: &str,
     expires: &str,
     parts: &Parts,
     query: &Query,
 ) -> Result<(), S3Error> {
-    let header =
-        |name: &str| parts.headers.get(name).map_or_else(String::new, |value| squeezed(value.as_bytes()));
+    let header = |name: &str| {
+        parts.headers.get(name).map_or_else(String::new, |value| collapse_whitespace(value.as_bytes()))
+    };
     let mut amz: Vec<(&str, String)> = parts
         .headers
         .keys()
@@ -179,7 +180,7 @@ pub(super) fn check_old(
     let (md5, kind, parameters) = (header("content-md5"), header("content-type"), parameters.join("&"));
     let check = |path: &str| {
         let text = format!("{}\n{md5}\n{kind}\n{expires}\n{amz}{path}{mark}{parameters}", parts.method);
-        verify_old(secret, &text, signature)
+        verify_v2(secret, &text, signature)
     };
     let path = parts.uri.path();
     // boto3 signs the path of a bucket with a slash at its end, and sends it without.
@@ -188,7 +189,7 @@ pub(super) fn check_old(
 }
 
 /// Checks Signature 2 of a text, which may be the policy of a form.
-pub(super) fn verify_old(secret: &str, signed: &str, signature: &str) -> Result<(), S3Error> {
+pub(super) fn verify_v2(secret: &str, signed: &str, signature: &str) -> Result<(), S3Error> {
     let key = hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, secret.as_bytes());
     let signature = BASE64.decode(signature.as_bytes()).map_err(|_| wrong())?;
     hmac::verify(&key, signed.as_bytes(), &signature).map_err(|_| wrong())
@@ -206,7 +207,7 @@ fn wrong() -> S3Error {
 }
 
 /// A header's value without blanks around it, and with single ones in it.
-fn squeezed(value: &[u8]) -> String {
+fn collapse_whitespace(value: &[u8]) -> String {
     String::from_utf8_lossy(value).split_ascii_whitespace().collect::<Vec<_>>().join(" ")
 }
 
@@ -224,7 +225,7 @@ mod tests {
             let text = format!("GET\n\n\n60\n{signed}");
             let signature = BASE64.encode(hmac::sign(&key, text.as_bytes()).as_ref());
             let parts = Request::get(path).body(()).unwrap().into_parts().0;
-            check_old("secret", &signature, "60", &parts, &Query::default()).is_ok()
+            check_v2("secret", &signature, "60", &parts, &Query::default()).is_ok()
         };
         assert!(is_right("/a", "/a") && is_right("/a", "/a/") && is_right("/a/b", "/a/b"));
         assert!(!is_right("/a/b", "/a/b/") && !is_right("/a", "/b/"));
@@ -252,7 +253,7 @@ mod tests {
                 .header("x-amz-date", "20130524T000000Z");
             request.body(()).unwrap().into_parts().0
         };
-        let claim = Claim {
+        let claim = SignatureClaim {
             id: "AKIAIOSFODNN7EXAMPLE",
             scope: "20130524/us-east-1/s3/aws4_request",
             time: "20130524T000000Z",

@@ -20,7 +20,7 @@ const ALL: [Algorithm; 5] =
     [Algorithm::Crc32, Algorithm::Crc32c, Algorithm::Crc64Nvme, Algorithm::Sha1, Algorithm::Sha256];
 
 /// A checksum that is being computed.
-pub(super) enum Running {
+pub(super) enum RunningChecksum {
     Crc(Algorithm, Digest),
     Hash(Context),
 }
@@ -49,7 +49,7 @@ impl Algorithm {
     }
 
     /// The algorithm with this header, or with this name as `x-amz-checksum-algorithm` has it.
-    pub(crate) fn named(name: &str) -> Option<Algorithm> {
+    pub(crate) fn from_name(name: &str) -> Option<Algorithm> {
         let name = name.to_ascii_lowercase();
         let short = name.strip_prefix("x-amz-checksum-").unwrap_or(&name);
         ALL.into_iter().find(|algorithm| algorithm.header().ends_with(&format!("-{short}")))
@@ -59,16 +59,16 @@ impl Algorithm {
     pub(super) fn check_header(name: &str) -> Result<(), S3Error> {
         let is_known = match name.strip_prefix("x-amz-checksum-") {
             Some("algorithm" | "mode" | "type") | None => true,
-            Some(kind) => Algorithm::named(kind).is_some(),
+            Some(kind) => Algorithm::from_name(kind).is_some(),
         };
-        if is_known { Ok(()) } else { Err(S3Error::missing("checksums of this kind")) }
+        if is_known { Ok(()) } else { Err(S3Error::unsupported("checksums of this kind")) }
     }
 
-    pub(super) fn begin(self) -> Running {
+    pub(super) fn begin(self) -> RunningChecksum {
         match self.crc() {
-            Some((crc, _)) => Running::Crc(self, Digest::new(crc)),
-            None if self == Algorithm::Sha1 => Running::Hash(Context::new(&SHA1_FOR_LEGACY_USE_ONLY)),
-            None => Running::Hash(Context::new(&SHA256)),
+            Some((crc, _)) => RunningChecksum::Crc(self, Digest::new(crc)),
+            None if self == Algorithm::Sha1 => RunningChecksum::Hash(Context::new(&SHA1_FOR_LEGACY_USE_ONLY)),
+            None => RunningChecksum::Hash(Context::new(&SHA256)),
         }
     }
 
@@ -105,22 +105,22 @@ impl Algorithm {
     }
 }
 
-impl Running {
+impl RunningChecksum {
     pub(super) fn update(&mut self, bytes: &[u8]) {
         match self {
-            Running::Crc(_, digest) => digest.update(bytes),
-            Running::Hash(context) => context.update(bytes),
+            RunningChecksum::Crc(_, digest) => digest.update(bytes),
+            RunningChecksum::Hash(context) => context.update(bytes),
         }
     }
 
     /// The checksum in base64.
     pub(super) fn finish(self) -> String {
         match self {
-            Running::Crc(algorithm, digest) => {
+            RunningChecksum::Crc(algorithm, digest) => {
                 let bytes = algorithm.crc().map_or(8, |(_, bytes)| bytes);
                 BASE64.encode(&digest.finalize().to_be_bytes()[8 - bytes..])
             }
-            Running::Hash(context) => BASE64.encode(context.finish().as_ref()),
+            RunningChecksum::Hash(context) => BASE64.encode(context.finish().as_ref()),
         }
     }
 }
@@ -145,9 +145,9 @@ mod tests {
             assert_eq!(of(algorithm, b"123456789"), known);
             let parts = [(of(algorithm, b"1234"), 4), (of(algorithm, b"56789"), 5)];
             assert_eq!(algorithm.of_whole(&parts).as_deref(), Some(known));
-            assert_eq!(Algorithm::named(algorithm.header()), Some(algorithm));
+            assert_eq!(Algorithm::from_name(algorithm.header()), Some(algorithm));
         }
-        assert_eq!(Algorithm::named("SHA256"), Some(Algorithm::Sha256));
+        assert_eq!(Algorithm::from_name("SHA256"), Some(Algorithm::Sha256));
         assert!(Algorithm::Sha1.of_whole(&[(of(Algorithm::Sha1, b"1"), 1)]).is_none());
     }
 

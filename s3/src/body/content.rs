@@ -15,22 +15,22 @@ use crate::auth::{Payload, Signer};
 use crate::error::S3Error;
 
 /// Longest line between chunks or fields, in bytes.
-const LINE_BYTES: usize = 4096;
+const MAX_LINE_BYTES: usize = 4096;
 /// Longest fields of a form, in bytes for all of them together: three times what AWS allows. They are read before the signature is known,
 /// so anybody can send them on each connection.
-const FIELDS_BYTES: usize = 60 << 10;
+const MAX_FIELDS_BYTES: usize = 60 << 10;
 /// Maximum number of fields of a form.
-const FIELDS: usize = 64;
+const MAX_FIELDS: usize = 64;
 /// Longest boundary between fields, in bytes. The standard allows 70. A much longer one would slow the search in each piece.
-const BOUNDARY_BYTES: usize = 256;
+const MAX_BOUNDARY_BYTES: usize = 256;
 /// Maximum number of trailers.
-const TRAILERS: usize = 16;
+const MAX_TRAILERS: usize = 16;
 
 /// The content of a request.
 pub(crate) struct Content<B = Sent> {
     body: B,
     /// Bytes that have arrived and were not taken yet.
-    come: Bytes,
+    buffered: Bytes,
     framing: Framing,
     /// Hashes what is signed.
     sha256: Context,
@@ -44,14 +44,14 @@ enum Framing {
     /// A field of a multipart form, up to this boundary. None once the boundary was found.
     Field(Option<Vec<u8>>),
     Chunks {
-        at: At,
+        at: ChunkState,
         signer: Option<Box<Signer>>,
         signature: String,
     },
 }
 
 /// What comes next.
-enum At {
+enum ChunkState {
     Size,
     /// This many more bytes of the chunk.
     Data(u64),
@@ -64,9 +64,11 @@ impl<B: Body<Data = Bytes> + Unpin> Content<B> {
         let framing = match payload {
             Payload::Unsigned => Framing::Plain(None),
             Payload::Hashed(hash) => Framing::Plain(Some(hash)),
-            Payload::Chunked(signer) => Framing::Chunks { at: At::Size, signer, signature: String::new() },
+            Payload::Chunked(signer) => {
+                Framing::Chunks { at: ChunkState::Size, signer, signature: String::new() }
+            }
         };
-        Content { body, come: Bytes::new(), framing, sha256: Context::new(&SHA256), trailers: Vec::new() }
+        Content { body, buffered: Bytes::new(), framing, sha256: Context::new(&SHA256), trailers: Vec::new() }
     }
 
     /// The next piece, of any length but not empty. None at the end, once what was signed has been compared.
@@ -74,8 +76,8 @@ impl<B: Body<Data = Bytes> + Unpin> Content<B> {
         match &mut self.framing {
             Framing::Plain(expected) => {
                 let expected = expected.clone();
-                let is_more = !self.come.is_empty() || self.more().await?;
-                let piece = std::mem::take(&mut self.come);
+                let is_more = !self.buffered.is_empty() || self.more().await?;
+                let piece = std::mem::take(&mut self.buffered);
                 if expected.is_some() && is_more {
                     self.sha256.update(&piece);
                 } else if expected.is_some_and(|expected| expected != self.take_hash()) {
@@ -97,29 +99,29 @@ impl<B: Body<Data = Bytes> + Unpin> Content<B> {
         loop {
             let Framing::Chunks { at, signer, .. } = &mut self.framing else { return Ok(None) };
             match at {
-                At::Data(0) => {
+                ChunkState::Data(0) => {
                     if self.line().await?.as_deref() != Some("") {
                         return Err(malformed());
                     }
                     self.check_chunk()?;
-                    self.go_on(At::Size);
+                    self.go_on(ChunkState::Size);
                 }
-                At::Data(left) => {
-                    if self.come.is_empty() {
+                ChunkState::Data(left) => {
+                    if self.buffered.is_empty() {
                         if !self.more().await? {
                             return Err(cut_short());
                         }
                         continue;
                     }
-                    let length = (self.come.len() as u64).min(*left);
+                    let length = (self.buffered.len() as u64).min(*left);
                     *left -= length;
-                    let piece = self.come.split_to(length as usize);
+                    let piece = self.buffered.split_to(length as usize);
                     if signer.is_some() {
                         self.sha256.update(&piece);
                     }
                     return Ok(Some(piece));
                 }
-                At::Size => {
+                ChunkState::Size => {
                     let line = self.line().await?.ok_or_else(cut_short)?;
                     let (size, extension) = line.split_once(';').unwrap_or((line.as_str(), ""));
                     let size = u64::from_str_radix(size.trim(), 16).ok().filter(|_| !size.contains('+'));
@@ -129,27 +131,27 @@ impl<B: Body<Data = Bytes> + Unpin> Content<B> {
                     }
                     if size == 0 {
                         self.check_chunk()?;
-                        self.go_on(At::Trailer);
+                        self.go_on(ChunkState::Trailer);
                     } else {
-                        self.go_on(At::Data(size));
+                        self.go_on(ChunkState::Data(size));
                     }
                 }
-                At::Trailer => match self.line().await? {
+                ChunkState::Trailer => match self.line().await? {
                     // The last line is empty. minio-go also writes an empty one before the signature, and two at the end.
                     Some(line) if line.is_empty() => {}
                     Some(line) => {
                         let (name, value) = line.split_once(':').ok_or_else(malformed)?;
-                        if self.trailers.len() >= TRAILERS {
+                        if self.trailers.len() >= MAX_TRAILERS {
                             return Err(malformed());
                         }
                         self.trailers.push((name.trim().to_ascii_lowercase(), value.trim().to_owned()));
                     }
                     None => {
                         self.check_trailers()?;
-                        self.go_on(At::End);
+                        self.go_on(ChunkState::End);
                     }
                 },
-                At::End => return Ok(None),
+                ChunkState::End => return Ok(None),
             }
         }
     }
@@ -160,14 +162,14 @@ impl<B: Body<Data = Bytes> + Unpin> Content<B> {
         &mut self,
         boundary: &str,
     ) -> Result<(Vec<(String, String)>, String), S3Error> {
-        if boundary.len() > BOUNDARY_BYTES {
+        if boundary.len() > MAX_BOUNDARY_BYTES {
             return Err(malformed());
         }
         let (mark, mut fields, mut length) = (format!("\r\n--{boundary}"), Vec::new(), 0);
         if self.line().await?.is_none_or(|line| line != mark.trim_start()) {
             return Err(malformed());
         }
-        while fields.len() < FIELDS {
+        while fields.len() < MAX_FIELDS {
             let (mut name, mut filename) = (String::new(), None);
             while let Some(line) = self.line().await?.filter(|line| !line.is_empty()) {
                 if line.to_ascii_lowercase().starts_with("content-disposition:") {
@@ -184,7 +186,7 @@ impl<B: Body<Data = Bytes> + Unpin> Content<B> {
             while let Some(piece) = self.next_in_field().await? {
                 value.extend_from_slice(&piece);
                 length += piece.len();
-                if length > FIELDS_BYTES {
+                if length > MAX_FIELDS_BYTES {
                     let why = "the fields before the file are too long";
                     return Err(S3Error::new(StatusCode::BAD_REQUEST, "MaxPostPreDataLengthExceeded", why));
                 }
@@ -202,26 +204,26 @@ impl<B: Body<Data = Bytes> + Unpin> Content<B> {
         loop {
             let Framing::Field(Some(mark)) = &self.framing else { return Ok(None) };
             let length = mark.len();
-            if let Some(at) = self.come.windows(length).position(|part| part == mark.as_slice()) {
-                let piece = self.come.split_to(at);
-                self.come.advance(length);
+            if let Some(at) = self.buffered.windows(length).position(|part| part == mark.as_slice()) {
+                let piece = self.buffered.split_to(at);
+                self.buffered.advance(length);
                 self.framing = Framing::Field(None);
                 return Ok(Some(piece).filter(|piece| !piece.is_empty()));
             }
             // The boundary may have arrived only in part.
-            let certain = (self.come.len() + 1).saturating_sub(length);
+            let certain = (self.buffered.len() + 1).saturating_sub(length);
             if certain > 0 {
-                return Ok(Some(self.come.split_to(certain)));
+                return Ok(Some(self.buffered.split_to(certain)));
             }
-            let begun = std::mem::take(&mut self.come);
+            let begun = std::mem::take(&mut self.buffered);
             if !self.more().await? {
                 return Err(cut_short());
             }
-            self.come = [begun, std::mem::take(&mut self.come)].concat().into();
+            self.buffered = [begun, std::mem::take(&mut self.buffered)].concat().into();
         }
     }
 
-    fn go_on(&mut self, next: At) {
+    fn go_on(&mut self, next: ChunkState) {
         if let Framing::Chunks { at, .. } = &mut self.framing {
             *at = next;
         }
@@ -258,9 +260,9 @@ impl<B: Body<Data = Bytes> + Unpin> Content<B> {
     async fn more(&mut self) -> Result<bool, S3Error> {
         let why = "no data has arrived for a minute";
         let late = |_| S3Error::new(StatusCode::BAD_REQUEST, "RequestTimeout", why);
-        while self.come.is_empty() {
+        while self.buffered.is_empty() {
             match timeout(PAGE_STALL, self.body.frame()).await.map_err(late)? {
-                Some(Ok(frame)) => self.come = frame.into_data().unwrap_or_default(),
+                Some(Ok(frame)) => self.buffered = frame.into_data().unwrap_or_default(),
                 Some(Err(_)) => return Err(cut_short()),
                 None => return Ok(false),
             }
@@ -272,17 +274,17 @@ impl<B: Body<Data = Bytes> + Unpin> Content<B> {
     async fn line(&mut self) -> Result<Option<String>, S3Error> {
         let mut line = BytesMut::new();
         loop {
-            if self.come.is_empty() && !self.more().await? {
+            if self.buffered.is_empty() && !self.more().await? {
                 return if line.is_empty() { Ok(None) } else { Err(cut_short()) };
             }
-            let end = self.come.iter().position(|byte| *byte == b'\n');
-            let taken = self.come.split_to(end.unwrap_or(self.come.len()));
+            let end = self.buffered.iter().position(|byte| *byte == b'\n');
+            let taken = self.buffered.split_to(end.unwrap_or(self.buffered.len()));
             line.extend_from_slice(&taken);
-            if line.len() > LINE_BYTES {
+            if line.len() > MAX_LINE_BYTES {
                 return Err(malformed());
             }
             if end.is_some() {
-                self.come.advance(1);
+                self.buffered.advance(1);
                 let line = line.strip_suffix(b"\r").unwrap_or(&line);
                 return String::from_utf8(line.to_vec()).map(Some).map_err(|_| malformed());
             }

@@ -4,13 +4,13 @@ use data_encoding::HEXLOWER;
 use gossamer_client::parts::Tree;
 use md5::{Digest, Md5};
 
-use super::checksum::{Algorithm, Running};
+use super::checksum::{Algorithm, RunningChecksum};
 
 /// Hashes that are being computed.
 pub(super) struct Digests {
     md5: Md5,
     algorithm: Algorithm,
-    checksum: Running,
+    checksum: RunningChecksum,
     tree: Option<Tree>,
 }
 

@@ -17,25 +17,25 @@ use bytes::{Bytes, BytesMut};
 
 pub(crate) use content::Content;
 pub(crate) use digests::Sums;
-pub(crate) use source::{BodySource, Expected};
+pub(crate) use source::{BodySource, ExpectedContent};
 
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 
 /// Largest XML document with settings or tags, in bytes. A bucket has 64 KiB for them, in a shorter form.
-const DOCUMENT_BYTES: usize = 256 << 10;
+const MAX_DOCUMENT_BYTES: usize = 256 << 10;
 /// Largest XML document with names, in bytes: a thousand keys to delete, or ten thousand parts to join.
-const LONG_DOCUMENT_BYTES: usize = 4 << 20;
+const MAX_LONG_DOCUMENT_BYTES: usize = 4 << 20;
 
 /// Reads a whole document.
 pub(crate) async fn document(content: Content) -> Result<Bytes, S3Error> {
-    read_up_to(DOCUMENT_BYTES, content).await
+    read_up_to(MAX_DOCUMENT_BYTES, content).await
 }
 
 /// Reads a whole document that may be long. Only some are read at a time.
 pub(crate) async fn long_document(gateway: &Gateway, content: Content) -> Result<Bytes, S3Error> {
-    let _place = gateway.document().await?;
-    read_up_to(LONG_DOCUMENT_BYTES, content).await
+    let _permit = gateway.document().await?;
+    read_up_to(MAX_LONG_DOCUMENT_BYTES, content).await
 }
 
 async fn read_up_to(bytes: usize, mut content: Content) -> Result<Bytes, S3Error> {

@@ -22,10 +22,10 @@ use super::{Content, Sums};
 use crate::error::S3Error;
 
 /// Up to this length, hashing takes less than handing it to another thread.
-const SMALL_BYTES: usize = 64 << 10;
+const MAX_INLINE_HASH_BYTES: usize = 64 << 10;
 
 /// What the client says about the content.
-pub(crate) struct Expected {
+pub(crate) struct ExpectedContent {
     /// None for the file of a form, and for a content that comes in chunks of HTTP.
     pub(crate) length: Option<u64>,
     /// Which lengths are allowed.
@@ -39,7 +39,7 @@ pub(crate) struct Expected {
     is_in_trailer: bool,
 }
 
-impl Expected {
+impl ExpectedContent {
     pub(crate) fn read(headers: &HeaderMap) -> Result<Self, S3Error> {
         let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
         let length = text("x-amz-decoded-content-length").or_else(|| text("content-length"));
@@ -49,7 +49,7 @@ impl Expected {
             let why = "a request has to say how long its content is";
             return Err(S3Error::new(StatusCode::LENGTH_REQUIRED, "MissingContentLength", why));
         }
-        Ok(Expected { length, ..Expected::of_form(headers, 0..=u64::MAX)? })
+        Ok(ExpectedContent { length, ..ExpectedContent::of_form(headers, 0..=u64::MAX)? })
     }
 
     /// What the fields of a form say about its file.
@@ -63,13 +63,15 @@ impl Expected {
         });
         let mut sent = headers.keys().map(|name| name.as_str()).chain(text("x-amz-trailer"));
         sent.try_for_each(Algorithm::check_header)?;
-        let given =
-            headers.keys().find_map(|name| Some((Algorithm::named(name.as_str())?, text(name.as_str())?)));
+        let given = headers
+            .keys()
+            .find_map(|name| Some((Algorithm::from_name(name.as_str())?, text(name.as_str())?)));
         let named = ["x-amz-trailer", "x-amz-sdk-checksum-algorithm", "x-amz-checksum-algorithm"];
         let algorithm = given.map(|(algorithm, _)| algorithm);
-        let algorithm = algorithm.or_else(|| named.into_iter().filter_map(text).find_map(Algorithm::named));
-        let announced = text("x-amz-trailer").and_then(Algorithm::named);
-        Ok(Expected {
+        let algorithm =
+            algorithm.or_else(|| named.into_iter().filter_map(text).find_map(Algorithm::from_name));
+        let announced = text("x-amz-trailer").and_then(Algorithm::from_name);
+        Ok(ExpectedContent {
             length: None,
             lengths,
             md5: md5.transpose()?,
@@ -84,12 +86,12 @@ impl Expected {
 /// Reads the content once, and hashes it on the way.
 pub(crate) struct BodySource {
     content: Content,
-    expected: Expected,
+    expected: ExpectedContent,
     blocking: Blocking,
     memory: Arriving,
     /// Bytes that belong to the next piece.
     rest: Bytes,
-    come: u64,
+    received_bytes: u64,
     digests: Hashing,
     /// What is stored beside the content. ETag and checksum are added at the end.
     object: Object,
@@ -98,9 +100,9 @@ pub(crate) struct BodySource {
 }
 
 enum Hashing {
-    Here(Box<Digests>),
+    Inline(Box<Digests>),
     /// On another thread, while the next piece is read.
-    There(JoinHandle<Box<Digests>>),
+    Offloaded(JoinHandle<Box<Digests>>),
     Done,
 }
 
@@ -108,15 +110,16 @@ impl BodySource {
     /// `tree` is set for a part.
     pub(crate) fn new(
         content: Content,
-        expected: Expected,
+        expected: ExpectedContent,
         object: Object,
         tree: Option<Tree>,
         room: Room,
         blocking: Blocking,
     ) -> Self {
-        let digests = Hashing::Here(Box::new(Digests::new(expected.algorithm, tree)));
-        let (memory, rest, come, sums, error) = (Arriving::new(room), Bytes::new(), 0, Sums::default(), None);
-        BodySource { content, expected, blocking, memory, rest, come, digests, object, sums, error }
+        let digests = Hashing::Inline(Box::new(Digests::new(expected.algorithm, tree)));
+        let (memory, rest, received_bytes, sums, error) =
+            (Arriving::new(room), Bytes::new(), 0, Sums::default(), None);
+        BodySource { content, expected, blocking, memory, rest, received_bytes, digests, object, sums, error }
     }
 
     /// Why the content could not be read, if that is why it was not stored.
@@ -135,7 +138,7 @@ impl BodySource {
     }
 
     async fn piece(&mut self) -> Result<Bytes, S3Error> {
-        let left = self.expected.length.map_or(u64::MAX, |length| length.saturating_sub(self.come));
+        let left = self.expected.length.map_or(u64::MAX, |length| length.saturating_sub(self.received_bytes));
         let left = left.min(CHUNK_BYTES as u64) as usize;
         if left == 0 {
             return Ok(Bytes::new());
@@ -152,8 +155,8 @@ impl BodySource {
         if piece.is_empty() {
             return Ok(Bytes::new());
         }
-        self.come += piece.len() as u64;
-        if self.come > *self.expected.lengths.end() {
+        self.received_bytes += piece.len() as u64;
+        if self.received_bytes > *self.expected.lengths.end() {
             return Err(S3Error::new(
                 StatusCode::BAD_REQUEST,
                 "EntityTooLarge",
@@ -161,16 +164,16 @@ impl BodySource {
             ));
         }
         let mut digests = self.digests().await?;
-        self.digests = if piece.len() <= SMALL_BYTES {
+        self.digests = if piece.len() <= MAX_INLINE_HASH_BYTES {
             digests.update(&piece);
-            Hashing::Here(digests)
+            Hashing::Inline(digests)
         } else {
             let (blocking, piece) = (self.blocking, piece.clone());
             let hash = move || {
                 digests.update(&piece);
                 digests
             };
-            Hashing::There(tokio::spawn(async move { blocking.run(hash).await }))
+            Hashing::Offloaded(tokio::spawn(async move { blocking.run(hash).await }))
         };
         Ok(piece)
     }
@@ -179,8 +182,8 @@ impl BodySource {
         let failed =
             || S3Error::new(StatusCode::INTERNAL_SERVER_ERROR, "InternalError", "hashing has failed");
         match std::mem::replace(&mut self.digests, Hashing::Done) {
-            Hashing::Here(digests) => Ok(digests),
-            Hashing::There(hashing) => hashing.await.map_err(|_| failed()),
+            Hashing::Inline(digests) => Ok(digests),
+            Hashing::Offloaded(hashing) => hashing.await.map_err(|_| failed()),
             Hashing::Done => Err(failed()),
         }
     }
@@ -191,10 +194,10 @@ impl BodySource {
             return Ok(());
         }
         let is_more = !self.rest.is_empty() || self.content.next().await?.is_some();
-        if is_more || self.expected.length.is_some_and(|length| length != self.come) {
+        if is_more || self.expected.length.is_some_and(|length| length != self.received_bytes) {
             return Err(wrong_length());
         }
-        if self.come < *self.expected.lengths.start() {
+        if self.received_bytes < *self.expected.lengths.start() {
             return Err(S3Error::new(
                 StatusCode::BAD_REQUEST,
                 "EntityTooSmall",
@@ -223,7 +226,7 @@ impl BodySource {
         Ok(())
     }
 
-    fn noted<T>(&mut self, result: Result<T, S3Error>) -> Result<T, SourceError> {
+    fn record_error<T>(&mut self, result: Result<T, S3Error>) -> Result<T, SourceError> {
         result.map_err(|error| {
             self.error = Some(error);
             SourceError::Changed("the request is not right")
@@ -243,7 +246,7 @@ impl Source for BodySource {
     fn next(&mut self) -> BoxFuture<'_, Result<Bytes, SourceError>> {
         Box::pin(async move {
             let piece = self.piece().await;
-            self.noted(piece)
+            self.record_error(piece)
         })
     }
 
@@ -254,7 +257,7 @@ impl Source for BodySource {
     fn check(&mut self) -> BoxFuture<'_, Result<(), SourceError>> {
         Box::pin(async move {
             let compared = self.compare().await;
-            self.noted(compared)
+            self.record_error(compared)
         })
     }
 

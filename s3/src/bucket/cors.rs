@@ -14,7 +14,7 @@ use crate::text::header;
 use crate::xml::{self, Xml};
 
 /// Maximum number of rules of a bucket.
-const RULES: usize = 100;
+const MAX_RULES: usize = 100;
 
 /// What pages from some places may do.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -56,18 +56,19 @@ fn fits(pattern: &str, text: &str) -> bool {
 pub(crate) async fn preflight(
     gateway: &Gateway,
     bucket: &str,
-    asked: &HeaderMap,
+    request_headers: &HeaderMap,
 ) -> Result<Response<Body>, S3Error> {
-    let Some(method) = header(asked, "access-control-request-method").filter(|_| asked.contains_key(ORIGIN))
+    let Some(method) = header(request_headers, "access-control-request-method")
+        .filter(|_| request_headers.contains_key(ORIGIN))
     else {
         let why = "browsers ask with Origin and Access-Control-Request-Method";
         return Err(S3Error::new(StatusCode::BAD_REQUEST, "BadRequest", why));
     };
-    let headers = header(asked, "access-control-request-headers").unwrap_or_default();
+    let headers = header(request_headers, "access-control-request-headers").unwrap_or_default();
     let headers: Vec<String> = headers.split(',').map(|name| name.trim().to_owned()).collect();
     let headers: Vec<String> = headers.into_iter().filter(|name| !name.is_empty()).collect();
     let mut response = Response::new(full(Default::default()));
-    let allowed = allow(gateway, bucket, asked, method, &headers, response.headers_mut()).await;
+    let allowed = allow(gateway, bucket, request_headers, method, &headers, response.headers_mut()).await;
     if !allowed {
         let why = "no CORS rule of the bucket allows this";
         return Err(S3Error::new(StatusCode::FORBIDDEN, "AccessForbidden", why));
@@ -80,12 +81,14 @@ pub(crate) async fn preflight(
 pub(crate) async fn allow(
     gateway: &Gateway,
     bucket: &str,
-    asked: &HeaderMap,
+    request_headers: &HeaderMap,
     method: &str,
     headers: &[String],
     answer: &mut HeaderMap,
 ) -> bool {
-    let Some(origin) = asked.get(ORIGIN).and_then(|origin| origin.to_str().ok()) else { return false };
+    let Some(origin) = request_headers.get(ORIGIN).and_then(|origin| origin.to_str().ok()) else {
+        return false;
+    };
     let Ok(settings) = gateway.buckets.settings(bucket).await else { return false };
     let Some(rule) = settings.cors.iter().find(|rule| rule.allows(origin, method, headers)) else {
         return false;
@@ -128,14 +131,14 @@ pub(crate) fn read(document: &[u8]) -> Result<Vec<Rule>, S3Error> {
         Ok(xml::all(root, "CORSRule").map(rule).collect::<Vec<_>>())
     })?;
     let is_valid = |rule: &Rule| !rule.origins.is_empty() && !rule.methods.is_empty();
-    if rules.is_empty() || rules.len() > RULES || !rules.iter().all(is_valid) {
+    if rules.is_empty() || rules.len() > MAX_RULES || !rules.iter().all(is_valid) {
         return Err(S3Error::xml());
     }
     Ok(rules)
 }
 
 /// Writes the rules of a bucket.
-pub(crate) fn written(rules: &[Rule]) -> String {
+pub(crate) fn to_xml(rules: &[Rule]) -> String {
     Xml::document("CORSConfiguration", true, |xml| {
         for rule in rules {
             xml.within("CORSRule", |xml| {
@@ -177,7 +180,7 @@ pub(crate) async fn show(gateway: &Gateway, call: &Call) -> Result<String, S3Err
         let why = "the bucket has no CORS rules";
         return Err(S3Error::new(StatusCode::NOT_FOUND, "NoSuchCORSConfiguration", why));
     }
-    Ok(written(&settings.cors))
+    Ok(to_xml(&settings.cors))
 }
 
 #[cfg(test)]
@@ -205,7 +208,7 @@ mod tests {
             let rest = "<AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod>";
             let rule = format!("<CORSRule>{name}{rest}</CORSRule>");
             let document = format!("<CORSConfiguration>{rule}</CORSConfiguration>");
-            assert!(written(&read(document.as_bytes()).unwrap()).contains(&rule), "{rule}");
+            assert!(to_xml(&read(document.as_bytes()).unwrap()).contains(&rule), "{rule}");
         }
     }
 }

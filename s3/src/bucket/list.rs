@@ -9,7 +9,7 @@ use gossamer_proto::limits::{LIST_PAGE, NAME_BYTES};
 use gossamer_proto::name::internal;
 use gossamer_proto::v1::{List, Listed};
 
-use super::AT_ONCE;
+use super::CONCURRENT_LOOKUPS;
 use super::settings::owner;
 use crate::call::Call;
 use crate::error::S3Error;
@@ -20,9 +20,9 @@ use crate::xml::Xml;
 
 /// Which of the three requests it is. They differ in how they name where the next page begins.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Form {
-    First,
-    Second,
+pub(crate) enum ListApi {
+    V1,
+    V2,
     /// With versions, of which each object has one.
     Versions,
 }
@@ -35,19 +35,19 @@ struct Page {
     next: Option<String>,
 }
 
-pub(crate) async fn objects(gateway: &Gateway, call: &Call, form: Form) -> Result<String, S3Error> {
+pub(crate) async fn objects(gateway: &Gateway, call: &Call, api: ListApi) -> Result<String, S3Error> {
     gateway.check_public(call, &call.bucket).await?;
     let settings = gateway.buckets.settings(&call.bucket).await?;
     let parameter = |name: &str| call.query.get(name).unwrap_or_default();
     let token = match parameter("continuation-token") {
         "" => None,
-        token => Some(unsealed(token)?),
+        token => Some(decode_token(token)?),
     };
-    let after = match (form, &token) {
-        (Form::First, _) => parameter("marker"),
-        (Form::Versions, _) => parameter("key-marker"),
-        (Form::Second, Some(token)) => token,
-        (Form::Second, None) => parameter("start-after"),
+    let after = match (api, &token) {
+        (ListApi::V1, _) => parameter("marker"),
+        (ListApi::Versions, _) => parameter("key-marker"),
+        (ListApi::V2, Some(token)) => token,
+        (ListApi::V2, None) => parameter("start-after"),
     };
     let (prefix, delimiter) = (parameter("prefix"), parameter("delimiter"));
     let limit = limit(call.query.get("max-keys"))?;
@@ -55,15 +55,15 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, form: Form) -> Resul
     let client = if settings.is_public { gateway.accounts.member() } else { call.client() };
     let page = page(client, &call.bucket, (prefix, delimiter), after, limit, token.is_some()).await?;
     if page.is_empty() && !settings.is_public {
-        check_sees(call).await?;
+        check_bucket_access(call).await?;
     }
     let is_encoded = parameter("encoding-type") == "url";
     let name = |name: &str| if is_encoded { encode_path(name) } else { name.to_owned() };
-    let with_owner = form != Form::Second || parameter("fetch-owner") == "true";
-    let root = if form == Form::Versions { "ListVersionsResult" } else { "ListBucketResult" };
+    let with_owner = api != ListApi::V2 || parameter("fetch-owner") == "true";
+    let root = if api == ListApi::Versions { "ListVersionsResult" } else { "ListBucketResult" };
     Ok(Xml::document(root, true, |xml| {
         // Clients expect the prefix as it is in the first form, and encoded in the others.
-        let shown = if form == Form::First { prefix.to_owned() } else { name(prefix) };
+        let shown = if api == ListApi::V1 { prefix.to_owned() } else { name(prefix) };
         xml.text("Name", &call.bucket).text("Prefix", shown).text("MaxKeys", limit);
         xml.text("IsTruncated", page.next.is_some());
         if !delimiter.is_empty() {
@@ -73,15 +73,15 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, form: Form) -> Resul
             xml.text("EncodingType", "url");
         }
         let next = page.next.as_deref();
-        match form {
-            Form::First => {
+        match api {
+            ListApi::V1 => {
                 xml.text("Marker", name(after));
                 // Without a delimiter clients go on after the last key.
                 if let Some(next) = next.filter(|_| !delimiter.is_empty()) {
                     xml.text("NextMarker", name(next));
                 }
             }
-            Form::Second => {
+            ListApi::V2 => {
                 xml.text("KeyCount", page.objects.len() + page.groups.len());
                 if call.query.has("continuation-token") {
                     xml.text("ContinuationToken", parameter("continuation-token"));
@@ -93,7 +93,7 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, form: Form) -> Resul
                     xml.text("NextContinuationToken", BASE64URL_NOPAD.encode(next.as_bytes()));
                 }
             }
-            Form::Versions => {
+            ListApi::Versions => {
                 xml.text("KeyMarker", name(after)).text("VersionIdMarker", "");
                 if let Some(next) = next {
                     xml.text("NextKeyMarker", name(next)).text("NextVersionIdMarker", "null");
@@ -101,9 +101,9 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, form: Form) -> Resul
             }
         }
         for object in &page.objects {
-            xml.within(if form == Form::Versions { "Version" } else { "Contents" }, |xml| {
+            xml.within(if api == ListApi::Versions { "Version" } else { "Contents" }, |xml| {
                 xml.text("Key", name(&object.name));
-                if form == Form::Versions {
+                if api == ListApi::Versions {
                     xml.text("VersionId", "null").text("IsLatest", true);
                 }
                 xml.text("LastModified", iso_time(object.modified_ms));
@@ -130,7 +130,7 @@ pub(crate) fn limit(given: Option<&str>) -> Result<usize, S3Error> {
         .map_err(|_| S3Error::invalid("the length of a page is not a number"))
 }
 
-fn unsealed(token: &str) -> Result<String, S3Error> {
+fn decode_token(token: &str) -> Result<String, S3Error> {
     let name = BASE64URL_NOPAD.decode(token.as_bytes()).ok().and_then(|name| String::from_utf8(name).ok());
     name.ok_or_else(|| S3Error::invalid("the continuation token is not one of this bucket"))
 }
@@ -145,10 +145,10 @@ async fn page(
     goes_on: bool,
 ) -> Result<Page, S3Error> {
     let in_bucket = |name: &str| format!("{bucket}/{name}");
-    let place = place(after, NAME_BYTES.saturating_sub(bucket.len() + 1));
+    let list_start = list_start(after, NAME_BYTES.saturating_sub(bucket.len() + 1));
     let list = List {
         prefix: in_bucket(prefix),
-        after: if place.is_empty() { String::new() } else { in_bucket(&place) },
+        after: if list_start.is_empty() { String::new() } else { in_bucket(&list_start) },
         limit: limit as u32,
         delimiter: delimiter.to_owned(),
     };
@@ -163,7 +163,8 @@ async fn page(
         Err(error) => return Err(error.into()),
     };
     let last = listed.last().filter(|_| more);
-    page.next = last.map(|last| end(&last.name[bucket.len() + 1..], prefix, delimiter, bucket.len() + 1));
+    page.next =
+        last.map(|last| next_marker(&last.name[bucket.len() + 1..], prefix, delimiter, bucket.len() + 1));
     let mut last =
         group(after, prefix, delimiter).filter(|group| goes_on || *group == after).map(str::to_owned);
     for mut object in listed {
@@ -183,17 +184,17 @@ async fn page(
 
 /// Where the cluster begins a list of the names after `after`. It accepts neither control characters nor more than `bytes` bytes, and no
 /// name has them. Only names that are nearly as long may be listed although they come before `after`.
-fn place(after: &str, bytes: usize) -> String {
+fn list_start(after: &str, bytes: usize) -> String {
     let valid = after.split(char::is_control).next().unwrap_or_default();
-    let mut place = valid.to_owned();
+    let mut list_start = valid.to_owned();
     // U+007F to U+009F come after all ASCII characters that names can have there, and before all others. The rest come before both.
     if after[valid.len()..].starts_with(|letter: char| letter > ' ') {
-        place.extend(['~', char::MAX]);
+        list_start.extend(['~', char::MAX]);
     }
-    while place.len() > bytes {
-        place.pop();
+    while list_start.len() > bytes {
+        list_start.pop();
     }
-    place
+    list_start
 }
 
 impl Page {
@@ -204,7 +205,7 @@ impl Page {
 
 /// Fails if the key of the request has no right in the bucket. A list leaves out what the key may not read, so an empty one may only mean
 /// that a right is missing.
-pub(crate) async fn check_sees(call: &Call) -> Result<(), S3Error> {
+pub(crate) async fn check_bucket_access(call: &Call) -> Result<(), S3Error> {
     let scopes = scopes(call).await?;
     let is_within = |scope: &String| scope.split('/').next() == Some(call.bucket.as_str());
     if scopes.is_none_or(|scopes| scopes.iter().any(is_within)) {
@@ -218,7 +219,7 @@ pub(crate) async fn check_sees(call: &Call) -> Result<(), S3Error> {
 
 /// The scopes in which the caller's key has rights. None if it has rights everywhere.
 async fn scopes(call: &Call) -> Result<Option<Vec<String>>, S3Error> {
-    let name = call.asker.account.as_ref().map_or("", |account| account.name.as_str());
+    let name = call.requester.account.as_ref().map_or("", |account| account.name.as_str());
     let keys = if name.is_empty() { Vec::new() } else { call.client().keys().await? };
     let own = keys.into_iter().find(|key| key.name == name);
     let scopes = own.map(|key| key.grants.into_iter().map(|(scope, _)| scope).collect::<Vec<_>>());
@@ -233,7 +234,7 @@ fn group<'a>(key: &'a str, prefix: &str, delimiter: &str) -> Option<&'a str> {
 
 /// Where the next page begins if this key is the last one in the list of the cluster. `before` is the length of what comes before the key
 /// in the name of the file.
-fn end(key: &str, prefix: &str, delimiter: &str, before: usize) -> String {
+fn next_marker(key: &str, prefix: &str, delimiter: &str, before: usize) -> String {
     match group(key, prefix, delimiter) {
         // The other names of the group are not listed, so the next page begins after all of them.
         Some(group) if group != key && before + group.len() + char::MAX.len_utf8() <= NAME_BYTES => {
@@ -245,17 +246,17 @@ fn end(key: &str, prefix: &str, delimiter: &str, before: usize) -> String {
 
 /// All buckets in which the key of the request has a right.
 pub(crate) async fn buckets(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
-    let name = call.asker.account.as_ref().map(|account| account.name.clone()).unwrap_or_default();
+    let name = call.requester.account.as_ref().map(|account| account.name.clone()).unwrap_or_default();
     let names: BTreeSet<String> = match scopes(call).await? {
         // Public buckets are there for those who know their names.
-        _ if call.asker.account.is_none() => BTreeSet::new(),
+        _ if call.requester.account.is_none() => BTreeSet::new(),
         Some(scopes) => scopes.iter().filter_map(|scope| Some(scope.split_once('/')?.0.to_owned())).collect(),
         None => all(gateway).await?,
     };
     let parameter = |name: &str| call.query.get(name).unwrap_or_default();
     let after = match parameter("continuation-token") {
         "" => String::new(),
-        token => unsealed(token)?,
+        token => decode_token(token)?,
     };
     let most = parameter("max-buckets").parse().unwrap_or(usize::MAX);
     let look_up = |name: String| async move {
@@ -265,7 +266,7 @@ pub(crate) async fn buckets(gateway: &Gateway, call: &Call) -> Result<String, S3
     let is_wanted = |name: &String| *name > after && name.starts_with(parameter("prefix"));
     let names: Vec<String> = names.into_iter().filter(is_wanted).collect();
     let (mut found, mut next) = (Vec::<(String, _)>::new(), None);
-    let mut looked_up = stream::iter(names.into_iter().map(look_up)).buffered(AT_ONCE);
+    let mut looked_up = stream::iter(names.into_iter().map(look_up)).buffered(CONCURRENT_LOOKUPS);
     while let Some((name, settings)) = looked_up.next().await {
         match settings {
             Ok(_) if found.len() >= most => {
@@ -312,10 +313,14 @@ mod tests {
     /// The next page leaves out the rest of a group, even if the client sends back only a name. Otherwise both pages would have the group.
     #[test]
     fn goes_on_after_group() {
-        let next = end("a/b/c", "a/", "/", 4);
+        let next = next_marker("a/b/c", "a/", "/", 4);
         assert!(next.as_str() > "a/b/\u{ffff}" && next.as_str() < "a/c", "{next:?}");
         assert_eq!(
-            [end("a/b/", "a/", "/", 4), end("a/b", "a/", "/", 4), end("a/b", "", "", 4)],
+            [
+                next_marker("a/b/", "a/", "/", 4),
+                next_marker("a/b", "a/", "/", 4),
+                next_marker("a/b", "", "", 4)
+            ],
             ["a/b/", "a/b", "a/b"]
         );
     }
@@ -332,10 +337,10 @@ mod tests {
             (long.as_str(), &long[..20], "xy"),
             ("a/b", "a/b", "a/b "),
         ] {
-            let place = place(after, 20);
+            let list_start = list_start(after, 20);
             assert!(
-                before <= place.as_str() && place.as_str() < next && place.len() <= 20,
-                "{after:?}: {place:?}"
+                before <= list_start.as_str() && list_start.as_str() < next && list_start.len() <= 20,
+                "{after:?}: {list_start:?}"
             );
         }
     }

@@ -14,7 +14,7 @@ use crate::body::{Content, document};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
-use crate::object::properties::BUCKET_TAGS;
+use crate::object::properties::MAX_BUCKET_TAGS;
 use crate::object::tags;
 use crate::xml;
 
@@ -26,12 +26,12 @@ pub(crate) async fn create(gateway: &Gateway, call: &Call, content: Content) -> 
         return Err(invalid("a bucket name is no IP address, and has no dot beside a dash".to_owned()));
     }
     if call.parts.headers.get("x-amz-bucket-object-lock-enabled").is_some_and(|value| value == "true") {
-        return Err(S3Error::missing("object lock"));
+        return Err(S3Error::unsupported("object lock"));
     }
-    let owner = call.asker.account.as_ref().map(|account| account.name.clone()).unwrap_or_default();
+    let owner = call.requester.account.as_ref().map(|account| account.name.clone()).unwrap_or_default();
     let is_public = acl::is_public(&call.parts.headers)?.unwrap_or_default();
     let made_ms = gateway.world.clock.unix_ms();
-    let asked = asked(&document(content).await?)?;
+    let asked = requested_settings(&document(content).await?)?;
     let settings = Settings { made_ms, owner, is_public, ..asked };
     loop {
         // This comes first, so that a key without rights in the bucket learns that its name is taken.
@@ -52,14 +52,14 @@ pub(crate) async fn create(gateway: &Gateway, call: &Call, content: Content) -> 
 }
 
 /// The tags and the region that a client wants. The region is only stored and returned.
-fn asked(document: &[u8]) -> Result<Settings, S3Error> {
+fn requested_settings(document: &[u8]) -> Result<Settings, S3Error> {
     if document.is_empty() {
         return Ok(Settings::default());
     }
     xml::read(document, "CreateBucketConfiguration", |root| {
         let location = xml::text(root, "LocationConstraint").unwrap_or_default();
         let set = xml::all(root, "Tags").next();
-        let tags = set.map_or(Ok(Vec::new()), |set| tags::read_set(set, BUCKET_TAGS))?;
+        let tags = set.map_or(Ok(Vec::new()), |set| tags::read_set(set, MAX_BUCKET_TAGS))?;
         let tags = tags.into_iter().map(|tag| (tag.name, tag.value)).collect();
         Ok(Settings { location, tags, ..Settings::default() })
     })
@@ -69,7 +69,7 @@ fn asked(document: &[u8]) -> Result<Settings, S3Error> {
 pub(crate) async fn delete(gateway: &Gateway, call: &Call) -> Result<(), S3Error> {
     let (bucket, name) = (&call.bucket, internal::settings(&call.bucket));
     gateway.buckets.forget(bucket);
-    let (version, uploads) = match empty(gateway, call).await {
+    let (version, uploads) = match check_empty(gateway, call).await {
         Ok(found) => found,
         // An earlier attempt may have deleted it.
         Err(error) => return call.first_outcome(&name, error).await.map(drop),
@@ -78,7 +78,7 @@ pub(crate) async fn delete(gateway: &Gateway, call: &Call) -> Result<(), S3Error
     let deleted = call.client().delete_object(&name, condition, call.operation(&name)).await;
     gateway.buckets.forget(bucket);
     match deleted {
-        Ok(deleted) if deleted == version => end(call, &uploads).await,
+        Ok(deleted) if deleted == version => remove_uploads(call, &uploads).await,
         // An earlier attempt has deleted the bucket. The one that is there now was created since.
         Ok(_) => Ok(()),
         Err(DeleteError::Condition { .. }) => {
@@ -92,7 +92,7 @@ pub(crate) async fn delete(gateway: &Gateway, call: &Call) -> Result<(), S3Error
 }
 
 /// The version of a bucket's settings, and the names of its unfinished uploads. Fails if it has objects.
-async fn empty(gateway: &Gateway, call: &Call) -> Result<(u64, BTreeSet<String>), S3Error> {
+async fn check_empty(gateway: &Gateway, call: &Call) -> Result<(u64, BTreeSet<String>), S3Error> {
     let bucket = &call.bucket;
     let not_empty =
         || S3Error::new(StatusCode::CONFLICT, "BucketNotEmpty", "there are objects in the bucket");
@@ -113,7 +113,7 @@ async fn empty(gateway: &Gateway, call: &Call) -> Result<(u64, BTreeSet<String>)
 }
 
 /// Removes these uploads and their parts. Those of a new bucket with the same name have other names.
-async fn end(call: &Call, uploads: &BTreeSet<String>) -> Result<(), S3Error> {
+async fn remove_uploads(call: &Call, uploads: &BTreeSet<String>) -> Result<(), S3Error> {
     // The uploads are removed first, so that no part can be added later and left behind.
     parts::remove(call.client().clone(), uploads.iter().cloned().collect()).await?;
     let mut list = Some(internal_files(&call.bucket));

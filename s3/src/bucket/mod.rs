@@ -27,11 +27,11 @@ use crate::error::S3Error;
 use crate::lifecycle::rule::Rule;
 
 /// How long settings are used before the cluster is asked again.
-const KNOWN: Duration = Duration::from_secs(2);
+const CACHE_TTL: Duration = Duration::from_secs(2);
 /// Buckets whose settings are in memory.
-const BUCKETS: usize = 1024;
+const MAX_CACHED_BUCKETS: usize = 1024;
 /// Buckets whose settings are read at a time, if those of many are wanted.
-pub(crate) const AT_ONCE: usize = 32;
+pub(crate) const CONCURRENT_LOOKUPS: usize = 32;
 
 /// What a bucket's owner decides. Stored as JSON, to which fields are only ever added.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -65,7 +65,7 @@ impl Buckets {
     /// The settings of a bucket, unless there is none.
     pub(crate) async fn settings(&self, bucket: &str) -> Result<Arc<Settings>, S3Error> {
         if let Some((since, settings)) = self.known().get(bucket)
-            && since.elapsed() < KNOWN
+            && since.elapsed() < CACHE_TTL
         {
             return Ok(settings.clone());
         }
@@ -76,7 +76,7 @@ impl Buckets {
         };
         let settings = Arc::new(settings);
         let mut known = self.known();
-        if known.len() >= BUCKETS {
+        if known.len() >= MAX_CACHED_BUCKETS {
             known.clear();
         }
         known.insert(bucket.to_owned(), (Instant::now(), settings.clone()));

@@ -8,21 +8,21 @@ use crate::body::{Content, document};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
-use crate::object::properties::{BUCKET_TAGS, checked_tags};
+use crate::object::properties::{MAX_BUCKET_TAGS, checked_tags};
 use crate::object::tags;
 use crate::xml::Xml;
 
 /// Whether a request opens the bucket or object to everybody: by a header, or else by a document.
-pub(crate) async fn asked_acl(gateway: &Gateway, call: &Call, content: Content) -> Result<bool, S3Error> {
+pub(crate) async fn requested_acl(gateway: &Gateway, call: &Call, content: Content) -> Result<bool, S3Error> {
     if let Some(is_public) = acl::is_public(&call.parts.headers)? {
         return Ok(is_public);
     }
     let settings = gateway.buckets.settings(&call.bucket).await?;
-    acl::read(&document(content).await?, shown(&settings.owner))
+    acl::read(&document(content).await?, display_name(&settings.owner))
 }
 
 pub(crate) async fn put_acl(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
-    let is_public = asked_acl(gateway, call, content).await?;
+    let is_public = requested_acl(gateway, call, content).await?;
     let change = |settings: &mut Settings| settings.is_public = is_public;
     gateway.buckets.change(call.client(), &call.bucket, change).await
 }
@@ -30,7 +30,7 @@ pub(crate) async fn put_acl(gateway: &Gateway, call: &Call, content: Content) ->
 /// The access control list of a bucket or object. `is_public` is set for an object with a list of its own.
 pub(crate) async fn acl(gateway: &Gateway, call: &Call, is_public: Option<bool>) -> Result<String, S3Error> {
     let settings = gateway.buckets.settings(&call.bucket).await?;
-    Ok(acl::written(shown(&settings.owner), is_public.unwrap_or(settings.is_public)))
+    Ok(acl::to_xml(display_name(&settings.owner), is_public.unwrap_or(settings.is_public)))
 }
 
 /// Whether everybody may read in a bucket.
@@ -50,7 +50,7 @@ pub(crate) async fn check_owner(
 ) -> Result<(), S3Error> {
     let Some(expected) = call.parts.headers.get(header) else { return Ok(()) };
     let settings = gateway.buckets.settings(bucket).await?;
-    if expected.as_bytes() == shown(&settings.owner).as_bytes() {
+    if expected.as_bytes() == display_name(&settings.owner).as_bytes() {
         return Ok(());
     }
     Err(S3Error::denied(format!("the bucket does not belong to {header}")))
@@ -58,16 +58,16 @@ pub(crate) async fn check_owner(
 
 /// Writes the owner of a bucket or object.
 pub(crate) fn owner(xml: &mut Xml, owner: &str) {
-    xml.text("ID", shown(owner)).text("DisplayName", shown(owner));
+    xml.text("ID", display_name(owner)).text("DisplayName", display_name(owner));
 }
 
 /// The token has no name, but clients expect one.
-pub(crate) fn shown(owner: &str) -> &str {
+pub(crate) fn display_name(owner: &str) -> &str {
     if owner.is_empty() { "gossamer" } else { owner }
 }
 
 pub(crate) async fn put_tags(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
-    let tags = tags::read(&document(content).await?, BUCKET_TAGS)?;
+    let tags = tags::read(&document(content).await?, MAX_BUCKET_TAGS)?;
     let tags: Vec<_> = tags.into_iter().map(|tag| (tag.name, tag.value)).collect();
     let change = |settings: &mut Settings| settings.tags.clone_from(&tags);
     gateway.buckets.change(call.client(), &call.bucket, change).await
@@ -78,7 +78,7 @@ pub(crate) async fn tags(gateway: &Gateway, call: &Call) -> Result<String, S3Err
     if settings.tags.is_empty() {
         return Err(S3Error::new(StatusCode::NOT_FOUND, "NoSuchTagSet", "the bucket has no tags"));
     }
-    Ok(tags::written(&checked_tags(settings.tags.clone(), BUCKET_TAGS)?))
+    Ok(tags::to_xml(&checked_tags(settings.tags.clone(), MAX_BUCKET_TAGS)?))
 }
 
 pub(crate) async fn delete_tags(gateway: &Gateway, call: &Call) -> Result<(), S3Error> {

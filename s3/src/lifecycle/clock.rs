@@ -4,10 +4,10 @@ use gossamer_proto::outage::best_informed;
 use gossamer_proto::v1::Description;
 
 /// Clocks that differ by more than this are far apart: some machine does not follow a time server.
-const APART_MS: u64 = 60_000;
+const MAX_CLOCK_SPREAD_MS: u64 = 60_000;
 
 /// The median of the voters' clocks, as Unix time in milliseconds. None if they are far apart, or if those of a majority are not known.
-pub(super) fn agreed(description: &Description) -> Option<u64> {
+pub(super) fn agreed_time_ms(description: &Description) -> Option<u64> {
     let voters = &best_informed(description)?.voters;
     let there = description.nodes.iter().filter(|node| node.connected);
     let told = there.filter_map(|node| Some((node.report.as_ref()?, node.age_ms)));
@@ -15,7 +15,7 @@ pub(super) fn agreed(description: &Description) -> Option<u64> {
     let mut clocks: Vec<u64> = told.map(|(report, age_ms)| report.unix_ms.saturating_add(age_ms)).collect();
     clocks.sort_unstable();
     let apart_ms = clocks.last()? - clocks.first()?;
-    (clocks.len() > voters.len() / 2 && apart_ms <= APART_MS).then(|| clocks[clocks.len() / 2])
+    (clocks.len() > voters.len() / 2 && apart_ms <= MAX_CLOCK_SPREAD_MS).then(|| clocks[clocks.len() / 2])
 }
 
 #[cfg(test)]
@@ -27,18 +27,18 @@ mod tests {
     /// Voters that agree have a time. Without a majority, or with one clock that is wrong, there is none. Other nodes do not count.
     #[test]
     fn only_together() {
-        let agreed = |clocks: &[u64]| {
+        let agreed_time_ms = |clocks: &[u64]| {
             let node = |(id, unix_ms): (u64, &u64)| {
                 let report =
                     NodeReport { id, unix_ms: *unix_ms, voters: vec![1, 2, 3], ..NodeReport::default() };
                 NodeState { report: Some(report), age_ms: 1, connected: true }
             };
             let nodes = (1..).zip(clocks).map(node).collect();
-            super::agreed(&Description { nodes, ..Description::default() })
+            super::agreed_time_ms(&Description { nodes, ..Description::default() })
         };
-        assert_eq!(agreed(&[1_000_000, 1_000_500, 1_000_200]), Some(1_000_201));
-        assert_eq!(agreed(&[1_000_000, 1_000_500, 1_000_200, 9_000_000]), Some(1_000_201));
-        assert_eq!(agreed(&[1_000_000, 1_000_500, 9_000_000]), None);
-        assert_eq!(agreed(&[1_000_000]), None);
+        assert_eq!(agreed_time_ms(&[1_000_000, 1_000_500, 1_000_200]), Some(1_000_201));
+        assert_eq!(agreed_time_ms(&[1_000_000, 1_000_500, 1_000_200, 9_000_000]), Some(1_000_201));
+        assert_eq!(agreed_time_ms(&[1_000_000, 1_000_500, 9_000_000]), None);
+        assert_eq!(agreed_time_ms(&[1_000_000]), None);
     }
 }

@@ -33,7 +33,7 @@ use crate::xml::{self, Xml};
 use rule::Rule;
 
 /// Maximum number of rules of a bucket.
-const RULES: usize = 1000;
+const MAX_RULES: usize = 1000;
 
 /// Adds to an answer when its object will be removed, and by which rule. `object` has the key as its name.
 pub(crate) fn announce(rules: &[Rule], object: &Listed, tags: &[Property], headers: &mut HeaderMap) {
@@ -52,7 +52,7 @@ pub(crate) fn read(document: &[u8]) -> Result<Vec<Rule>, S3Error> {
 }
 
 /// Writes the rules of a bucket.
-pub(crate) fn written(rules: &[Rule]) -> String {
+pub(crate) fn to_xml(rules: &[Rule]) -> String {
     Xml::document("LifecycleConfiguration", true, |xml| {
         for rule in rules {
             xml.within("Rule", |xml| rule.write(xml));
@@ -62,7 +62,7 @@ pub(crate) fn written(rules: &[Rule]) -> String {
 
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
     let mut rules = read(&document(content).await?)?;
-    if rules.is_empty() || rules.len() > RULES {
+    if rules.is_empty() || rules.len() > MAX_RULES {
         return Err(S3Error::xml());
     }
     for at in 0..rules.len() {
@@ -84,7 +84,7 @@ pub(crate) async fn delete(gateway: &Gateway, call: &Call) -> Result<(), S3Error
 
 /// Adds to the answer with the rules which objects AWS moves to other storage classes. There are none here, but Terraform waits until it
 /// reads this default.
-pub(crate) fn with_least_size(mut response: Response<Body>) -> Response<Body> {
+pub(crate) fn with_transition_size(mut response: Response<Body>) -> Response<Body> {
     let least = HeaderValue::from_static("all_storage_classes_128K");
     response.headers_mut().insert("x-amz-transition-default-minimum-object-size", least);
     response
@@ -96,5 +96,5 @@ pub(crate) async fn show(gateway: &Gateway, call: &Call) -> Result<String, S3Err
         let why = "the bucket has no lifecycle rules";
         return Err(S3Error::new(StatusCode::NOT_FOUND, "NoSuchLifecycleConfiguration", why));
     }
-    Ok(written(&settings.lifecycle))
+    Ok(to_xml(&settings.lifecycle))
 }

@@ -12,11 +12,11 @@ use crate::text::{iso_time, read_iso_time};
 use crate::xml::{self, Xml};
 
 /// Longest name of a rule, in characters.
-const ID_LETTERS: usize = 255;
+const MAX_ID_CHARS: usize = 255;
 /// Milliseconds of a day, to which dates in rules are exact.
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// Actions that need storage classes, which the gateway does not have.
-const MISSING: [&str; 2] = ["Transition", "NoncurrentVersionTransition"];
+const UNSUPPORTED_ACTIONS: [&str; 2] = ["Transition", "NoncurrentVersionTransition"];
 
 /// What is removed, and when. Stored as JSON, to which fields are only ever added.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -51,8 +51,8 @@ pub(crate) struct Rule {
 
 impl Rule {
     pub(super) fn read(node: Node<'_, '_>) -> Result<Rule, S3Error> {
-        if MISSING.into_iter().any(|tag| xml::all(node, tag).next().is_some()) {
-            return Err(S3Error::missing("storage classes"));
+        if UNSUPPORTED_ACTIONS.into_iter().any(|tag| xml::all(node, tag).next().is_some()) {
+            return Err(S3Error::unsupported("storage classes"));
         }
         let mut rule = Rule {
             id: xml::text(node, "ID").unwrap_or_default(),
@@ -65,7 +65,7 @@ impl Rule {
             prefix: xml::text(node, "Prefix").unwrap_or_default(),
             ..Rule::default()
         };
-        if rule.id.chars().count() > ID_LETTERS {
+        if rule.id.chars().count() > MAX_ID_CHARS {
             return Err(S3Error::invalid("the ID of a rule has at most 255 characters"));
         }
         if let Some(filter) = xml::all(node, "Filter").next() {
@@ -254,7 +254,7 @@ fn read_date(date: &str) -> Result<u64, S3Error> {
 mod tests {
     use super::*;
 
-    const SHORT: Duration = Duration::from_secs(10);
+    const SHORT_DAY: Duration = Duration::from_secs(10);
 
     fn read(rule: &str) -> Result<Rule, &'static str> {
         let rule = xml::read(format!("<Rule>{rule}</Rule>").as_bytes(), "Rule", Rule::read);
@@ -275,8 +275,8 @@ mod tests {
             Ok(rule.clone())
         );
         let object = |size| Listed { size, modified_ms: 1000, ..Listed::default() };
-        assert!(rule.is_due(&object(6), 40_000, SHORT) && !rule.is_due(&object(6), 39_999, SHORT));
-        assert!(!rule.is_due(&object(5), 40_000, SHORT));
+        assert!(rule.is_due(&object(6), 40_000, SHORT_DAY) && !rule.is_due(&object(6), 39_999, SHORT_DAY));
+        assert!(!rule.is_due(&object(5), 40_000, SHORT_DAY));
         let tags = |value: &str| vec![Property { name: "a".to_owned(), value: value.to_owned() }];
         assert!(rule.has_tags(&tags("b")) && !rule.has_tags(&tags("c")));
         let ends =

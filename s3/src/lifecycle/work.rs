@@ -8,7 +8,7 @@ use gossamer_proto::name::check_prefix;
 use gossamer_proto::name::internal::{self, MARK};
 use gossamer_proto::v1::{List, Listed};
 
-use super::clock::agreed;
+use super::clock::agreed_time_ms;
 use super::rule::Rule;
 use crate::bucket::{self, list::all};
 use crate::error::S3Error;
@@ -16,15 +16,15 @@ use crate::gateway::Gateway;
 use crate::object::delete::remove;
 
 /// How often rules are carried out in a day.
-const TIMES_A_DAY: u32 = 24;
+const ROUNDS_PER_DAY: u32 = 24;
 /// Shortest pause between two rounds, for tests with short days.
-const LEAST: Duration = Duration::from_secs(1);
+const MIN_ROUND_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of objects that are removed at a time. The leader writes these removals together.
-const AT_ONCE: usize = 64;
+const CONCURRENT_DELETES: usize = 64;
 
 /// Carries out the rules again and again. `config` is that of a member of the cluster, and `day` the length of a day.
 pub(crate) async fn run(config: Config, day: Duration) {
-    let every = (day / TIMES_A_DAY).max(LEAST);
+    let every = (day / ROUNDS_PER_DAY).max(MIN_ROUND_INTERVAL);
     // Otherwise gateways that were started together would all work at the same time.
     let first = every.mul_f64(f64::from(config.world.random.id()[0]) / 256.0);
     tokio::time::sleep(first).await;
@@ -51,15 +51,15 @@ struct Bucket<'a> {
 
 impl Bucket<'_> {
     /// When the rules were stored; `None` if they have changed since.
-    async fn ruled_since(&self) -> Result<Option<u64>, S3Error> {
+    async fn rules_stored_ms(&self) -> Result<Option<u64>, S3Error> {
         let settings = self.member.find_object(&internal::settings(self.name)).await?;
         let settings = settings.filter(|settings| settings.info.version == self.version);
         Ok(settings.map(|settings| settings.info.modified_ms))
     }
 
     /// When a file was stored. One that came after the rules is no older than they are, whatever the clock of its leader has shown.
-    fn stored_ms(&self, file: &Listed, ruled_ms: u64) -> u64 {
-        if file.version < self.version { file.modified_ms } else { file.modified_ms.max(ruled_ms) }
+    fn stored_ms(&self, file: &Listed, rules_ms: u64) -> u64 {
+        if file.version < self.version { file.modified_ms } else { file.modified_ms.max(rules_ms) }
     }
 }
 
@@ -70,7 +70,7 @@ async fn round(gateway: &Gateway, day: Duration) -> Result<(), S3Error> {
         (name, stored)
     };
     let names = all(gateway).await?;
-    let mut looked_up = stream::iter(names.into_iter().map(look_up)).buffered(bucket::AT_ONCE);
+    let mut looked_up = stream::iter(names.into_iter().map(look_up)).buffered(bucket::CONCURRENT_LOOKUPS);
     while let Some((name, stored)) = looked_up.next().await {
         let Some((version, settings)) = stored? else { continue };
         let bucket = Bucket { member, name: &name, version };
@@ -81,7 +81,7 @@ async fn round(gateway: &Gateway, day: Duration) -> Result<(), S3Error> {
             }
             // Checked for each rule: a large bucket takes a while, and a clock may go wrong meanwhile.
             let described = member.describe().await.map_err(|error| S3Error::slow_down(error.to_string()))?;
-            let Some(now_ms) = agreed(&described) else {
+            let Some(now_ms) = agreed_time_ms(&described) else {
                 tracing::warn!("lifecycle rules wait: the clocks of the voters are far apart, or not known");
                 return Ok(());
             };
@@ -105,20 +105,20 @@ async fn expire(bucket: &Bucket<'_>, rule: &Rule, (now_ms, day): (u64, Duration)
         if due.is_empty() {
             continue;
         }
-        let Some(ruled_ms) = bucket.ruled_since().await? else { return Ok(()) };
+        let Some(rules_ms) = bucket.rules_stored_ms().await? else { return Ok(()) };
         due.retain(|object| {
-            let modified_ms = bucket.stored_ms(object, ruled_ms);
+            let modified_ms = bucket.stored_ms(object, rules_ms);
             rule.is_due(&Listed { modified_ms, ..object.clone() }, now_ms, day)
         });
-        let ends = due.into_iter().map(|object| end(bucket.member, rule, object));
-        let ended: Vec<_> = stream::iter(ends).buffer_unordered(AT_ONCE).collect().await;
+        let ends = due.into_iter().map(|object| expire_object(bucket.member, rule, object));
+        let ended: Vec<_> = stream::iter(ends).buffer_unordered(CONCURRENT_DELETES).collect().await;
         ended.into_iter().collect::<Result<(), _>>()?;
     }
     Ok(())
 }
 
 /// Removes an object if it has the tags of the rule, and is still the one that was judged.
-async fn end(member: &Client, rule: &Rule, object: Listed) -> Result<(), S3Error> {
+async fn expire_object(member: &Client, rule: &Rule, object: Listed) -> Result<(), S3Error> {
     if !rule.tags.is_empty() {
         let found =
             member.find_object(&object.name).await?.filter(|found| found.info.version == object.version);
@@ -138,7 +138,7 @@ async fn end_uploads(
     rule: &Rule,
     (now_ms, day): (u64, Duration),
 ) -> Result<(), S3Error> {
-    let Some(ruled_ms) = bucket.ruled_since().await? else { return Ok(()) };
+    let Some(rules_ms) = bucket.rules_stored_ms().await? else { return Ok(()) };
     let prefix = format!("{MARK}{}/{}", bucket.name, rule.prefix);
     let (mut list, mut ended) = (Some(List { prefix, ..List::default() }), String::new());
     while let Some(listed) = bucket.member.next_page(&mut list).await? {
@@ -152,7 +152,7 @@ async fn end_uploads(
                 if !ended.is_empty() && file.name.starts_with(&ended) {
                     their_parts.push(file.name);
                 }
-            } else if rule.is_upload_due(bucket.stored_ms(&file, ruled_ms), now_ms, day) {
+            } else if rule.is_upload_due(bucket.stored_ms(&file, rules_ms), now_ms, day) {
                 ended = format!("{}{MARK}", file.name);
                 uploads.push(file.name);
             }

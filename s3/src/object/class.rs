@@ -10,18 +10,18 @@ use crate::text::header;
 pub(super) const HEADER: &str = "x-amz-storage-class";
 const STANDARD: &str = "STANDARD";
 /// Other classes whose objects can be read at any time.
-const READABLE: [&str; 5] =
+const READABLE_CLASSES: [&str; 5] =
     ["GLACIER_IR", "INTELLIGENT_TIERING", "ONEZONE_IA", "REDUCED_REDUNDANCY", "STANDARD_IA"];
 /// Classes whose objects have to be restored before programs read them. They count as standard here, where there is nothing to restore.
-const ARCHIVES: [&str; 2] = ["DEEP_ARCHIVE", "GLACIER"];
+const ARCHIVE_CLASSES: [&str; 2] = ["DEEP_ARCHIVE", "GLACIER"];
 
 /// The class that a request gives an object. None if it is the standard one.
 pub(super) fn given(headers: &HeaderMap) -> Result<Option<Property>, S3Error> {
     let class = header(headers, HEADER).unwrap_or_default();
-    if class.is_empty() || class == STANDARD || ARCHIVES.contains(&class) {
+    if class.is_empty() || class == STANDARD || ARCHIVE_CLASSES.contains(&class) {
         return Ok(None);
     }
-    if !READABLE.contains(&class) {
+    if !READABLE_CLASSES.contains(&class) {
         let why = "there is no storage class with this name";
         return Err(S3Error::new(StatusCode::BAD_REQUEST, "InvalidStorageClass", why));
     }

@@ -18,12 +18,12 @@ pub(crate) fn check_read(headers: &HeaderMap, prefix: &str, object: &Object) -> 
     let etag = etag_of(object);
     let is_since = |date: SystemTime| modified >= date + Duration::from_secs(1);
     match text("if-match") {
-        Some(wanted) if !names(wanted, &etag) => return Err(S3Error::condition()),
+        Some(wanted) if !matches_etag(wanted, &etag) => return Err(S3Error::condition()),
         None if date("if-unmodified-since").is_some_and(is_since) => return Err(S3Error::condition()),
         _ => {}
     }
     let is_known = match text("if-none-match") {
-        Some(known) => names(known, &etag),
+        Some(known) => matches_etag(known, &etag),
         None => date("if-modified-since").is_some_and(|date| !is_since(date)),
     };
     if is_known && prefix.is_empty() {
@@ -47,7 +47,7 @@ fn is_version(known: &str, etag: &str, modified_ms: u64) -> bool {
 }
 
 /// Whether a list of ETags, with or without quotes, has this one. `*` stands for any.
-fn names(list: &str, etag: &str) -> bool {
+fn matches_etag(list: &str, etag: &str) -> bool {
     let mut each = list.split(',').map(|one| one.trim().trim_start_matches("W/").trim_matches('"'));
     each.any(|one| one == "*" || one == etag)
 }
@@ -70,7 +70,7 @@ pub(crate) async fn of_write(
             Ok(Some(Condition::IfAbsent))
         }
         (Some(wanted), None) => match client.find_object(name).await? {
-            Some(found) if names(wanted, &etag_of(&found)) => {
+            Some(found) if matches_etag(wanted, &etag_of(&found)) => {
                 Ok(Some(Condition::IfVersion(found.info.version)))
             }
             // If the first attempt has succeeded, the cluster answers with its outcome, whatever the condition is.
@@ -79,7 +79,7 @@ pub(crate) async fn of_write(
             _ => Err(S3Error::condition()),
         },
         (None, Some(known)) => match client.find_object(name).await? {
-            Some(found) if !names(known, &etag_of(&found)) => {
+            Some(found) if !matches_etag(known, &etag_of(&found)) => {
                 Ok(Some(Condition::IfVersion(found.info.version)))
             }
             // This may be what the first attempt has stored.
@@ -87,25 +87,25 @@ pub(crate) async fn of_write(
             Some(_) => Err(S3Error::condition()),
             None => Ok(Some(Condition::IfAbsent)),
         },
-        _ => Err(S3Error::missing("writes with two conditions")),
+        _ => Err(S3Error::unsupported("writes with two conditions")),
     }
 }
 
 /// The conditions under which an object is deleted.
 #[derive(Debug, Default)]
-pub(crate) struct Wanted {
+pub(crate) struct DeleteConditions {
     pub(crate) etag: Option<String>,
     pub(crate) size: Option<String>,
     /// When it was written, as HTTP has it.
     pub(crate) modified: Option<String>,
 }
 
-impl Wanted {
+impl DeleteConditions {
     /// The conditions that a request to delete one object has.
-    pub(crate) fn of(headers: &HeaderMap) -> Wanted {
+    pub(crate) fn of(headers: &HeaderMap) -> DeleteConditions {
         let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok()).map(str::to_owned);
         let modified = text("x-amz-if-match-last-modified-time");
-        Wanted { etag: text("if-match"), size: text("x-amz-if-match-size"), modified }
+        DeleteConditions { etag: text("if-match"), size: text("x-amz-if-match-size"), modified }
     }
 
     /// What must hold for the object to be deleted. None if the request has no conditions.
@@ -113,14 +113,14 @@ impl Wanted {
         if self.etag.is_none() && self.size.is_none() && self.modified.is_none() {
             return Ok(None);
         }
-        self.judge(client.find_object(name).await?.as_ref()).map(Some)
+        self.check(client.find_object(name).await?.as_ref()).map(Some)
     }
 
-    fn judge(&self, found: Option<&Object>) -> Result<Condition, S3Error> {
+    fn check(&self, found: Option<&Object>) -> Result<Condition, S3Error> {
         // An object that is created in the meantime stays, because the conditions were not checked for it.
         let Some(found) = found else { return Ok(Condition::IfAbsent) };
         let seconds = time(found.info.modified_ms / 1000 * 1000);
-        let is_right = self.etag.as_ref().is_none_or(|etag| names(etag, &etag_of(found)))
+        let is_right = self.etag.as_ref().is_none_or(|etag| matches_etag(etag, &etag_of(found)))
             && self.size.as_ref().is_none_or(|size| size.parse::<u64>().ok() == Some(found.info.size))
             && self.modified.as_ref().is_none_or(|date| http_date(date) == Some(seconds));
         if is_right { Ok(Condition::IfVersion(found.info.version)) } else { Err(S3Error::condition()) }
@@ -142,7 +142,7 @@ mod tests {
     /// A conditional delete that finds no object does not delete one that is created before the delete is carried out.
     #[test]
     fn appears_meanwhile() {
-        let wanted = Wanted { etag: Some("*".to_owned()), ..Wanted::default() };
-        assert_eq!(wanted.judge(None).map_err(|error| error.code), Ok(Condition::IfAbsent));
+        let wanted = DeleteConditions { etag: Some("*".to_owned()), ..DeleteConditions::default() };
+        assert_eq!(wanted.check(None).map_err(|error| error.code), Ok(Condition::IfAbsent));
     }
 }

@@ -86,7 +86,7 @@ pub(crate) async fn source(gateway: &Gateway, call: &Call) -> Result<Object, S3E
     let source = source.map_err(|_| S3Error::invalid("the header x-amz-copy-source is not UTF-8"))?;
     let (path, version) = source.split_once("?versionId=").unwrap_or((source, "null"));
     if version != "null" {
-        return Err(S3Error::missing("versions of objects"));
+        return Err(S3Error::unsupported("versions of objects"));
     }
     let (bucket, key) = names(path)?;
     if key.is_empty() {
@@ -105,7 +105,7 @@ fn is_own(property: &Property) -> bool {
 
 /// The content keeps its checksum, whatever else it gets.
 fn with_checksum(mut headers: Vec<Property>, object: &Object) -> Vec<Property> {
-    let is_checksum = |header: &&Property| Algorithm::named(&header.name).is_some();
+    let is_checksum = |header: &&Property| Algorithm::from_name(&header.name).is_some();
     headers.extend(object.given.headers.iter().filter(is_checksum).cloned());
     headers
 }

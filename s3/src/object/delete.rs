@@ -6,7 +6,7 @@ use gossamer_client::{Client, Condition, DeleteError, Kind};
 use gossamer_proto::channel::{Body, full};
 use hyper::{Response, StatusCode};
 
-use super::conditions::Wanted;
+use super::conditions::DeleteConditions;
 use crate::body::{Content, long_document};
 use crate::call::Call;
 use crate::error::S3Error;
@@ -14,17 +14,17 @@ use crate::gateway::Gateway;
 use crate::xml::{self, Xml};
 
 /// Objects that a request deletes at a time. The leader writes them together.
-const AT_ONCE: usize = 64;
+const CONCURRENT_DELETES: usize = 64;
 /// Maximum number of keys in one request.
-const KEYS: usize = 1000;
+const MAX_KEYS: usize = 1000;
 
 pub(crate) async fn one(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
     if call.query.get("versionId").is_some_and(|version| version != "null") {
-        return Err(S3Error::missing("versions of objects"));
+        return Err(S3Error::unsupported("versions of objects"));
     }
     let name = call.name();
     let condition = match gateway.buckets.settings(&call.bucket).await {
-        Ok(_) => Wanted::of(&call.parts.headers).version(call.client(), &name).await,
+        Ok(_) => DeleteConditions::of(&call.parts.headers).version(call.client(), &name).await,
         // A bucket without settings is gone with its last object, which an earlier attempt may have deleted.
         Err(error) => Err(error),
     };
@@ -65,29 +65,33 @@ pub(crate) async fn many(gateway: &Gateway, call: &Call, content: Content) -> Re
     let (keys, is_quiet) = xml::read(&long_document(gateway, content).await?, "Delete", |root| {
         let one = |object| {
             let text = |tag| xml::text(object, tag);
-            let wanted =
-                Wanted { etag: text("ETag"), size: text("Size"), modified: text("LastModifiedTime") };
+            let wanted = DeleteConditions {
+                etag: text("ETag"),
+                size: text("Size"),
+                modified: text("LastModifiedTime"),
+            };
             let is_version = text("VersionId").is_some_and(|version| version != "null");
             Some((text("Key")?, wanted, is_version))
         };
         let keys = xml::all(root, "Object").map(one).collect::<Option<Vec<_>>>().ok_or_else(S3Error::xml)?;
         Ok((keys, xml::text(root, "Quiet").as_deref() == Some("true")))
     })?;
-    if keys.is_empty() || keys.len() > KEYS {
+    if keys.is_empty() || keys.len() > MAX_KEYS {
         return Err(S3Error::xml());
     }
     let no_bucket = bucket.as_ref().err();
-    let delete = |(key, wanted, is_version): (String, Wanted, bool)| async move {
+    let delete = |(key, wanted, is_version): (String, DeleteConditions, bool)| async move {
         let name = format!("{}/{key}", call.bucket);
         let condition = match no_bucket {
             Some(error) => Err(error.clone()),
-            None if is_version => Err(S3Error::missing("versions of objects")),
+            None if is_version => Err(S3Error::unsupported("versions of objects")),
             None => wanted.version(call.client(), &name).await,
         };
         let deleted = remove_once(call, &name, condition).await;
         (key, deleted)
     };
-    let deleted: Vec<_> = stream::iter(keys.into_iter().map(delete)).buffered(AT_ONCE).collect().await;
+    let deleted: Vec<_> =
+        stream::iter(keys.into_iter().map(delete)).buffered(CONCURRENT_DELETES).collect().await;
     // As in `one`, an earlier attempt may have deleted them, and with them the bucket.
     if let Some(error) = no_bucket.filter(|_| deleted.iter().all(|(_, deleted)| deleted.is_err())) {
         return Err(error.clone());

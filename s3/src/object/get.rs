@@ -14,7 +14,7 @@ use crate::gateway::Gateway;
 use crate::lifecycle;
 
 /// Prefix of the parameters that replace headers of the answer.
-const REPLACES: &str = "response-";
+const OVERRIDE_PREFIX: &str = "response-";
 
 pub(crate) async fn get(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
     let headers = &call.parts.headers;
@@ -87,7 +87,7 @@ pub(crate) async fn look_up_at(
     (bucket, key): (&str, &str),
     to_read: bool,
 ) -> Result<Object, S3Error> {
-    let (name, is_signed) = (format!("{bucket}/{key}"), call.asker.account.is_some());
+    let (name, is_signed) = (format!("{bucket}/{key}"), call.requester.account.is_some());
     let mut found = call.client().object(&name, to_read).await;
     // The cluster says which right the key lacks, and who may grant it.
     let refusal = found.as_ref().err().filter(|error| error.kind() == Kind::Refused).map(ToString::to_string);
@@ -116,10 +116,10 @@ pub(crate) async fn look_up_at(
 fn replace(call: &Call, headers: &mut hyper::HeaderMap) {
     for (name, value) in &call.query.0 {
         let header =
-            name.strip_prefix(REPLACES).and_then(|name| HeaderName::from_bytes(name.as_bytes()).ok());
+            name.strip_prefix(OVERRIDE_PREFIX).and_then(|name| HeaderName::from_bytes(name.as_bytes()).ok());
         // Only a signature proves that the author of the URL wants this.
         if let (Some(header), Ok(value), Some(_)) =
-            (header, HeaderValue::from_bytes(value.as_bytes()), &call.asker.account)
+            (header, HeaderValue::from_bytes(value.as_bytes()), &call.requester.account)
         {
             headers.insert(header, value);
         }

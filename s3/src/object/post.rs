@@ -15,20 +15,21 @@ use hyper::{HeaderMap, Method, Response, StatusCode};
 use serde_json::Value;
 
 use super::{properties, tags};
-use crate::auth::{Payload, recognize_form};
-use crate::body::{BodySource, Content, Expected};
+use crate::auth::{Payload, authenticate_form};
+use crate::body::{BodySource, Content, ExpectedContent};
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::text::{encode, encode_path};
 use crate::xml::Xml;
 
 /// Fields that no policy has to name.
-const UNNAMED: [&str; 6] = ["awsaccesskeyid", "file", "policy", "signature", "x-amz-signature", "bucket"];
+const EXEMPT_FIELDS: [&str; 6] =
+    ["awsaccesskeyid", "file", "policy", "signature", "x-amz-signature", "bucket"];
 /// Prefixes of other such fields: they depend on the content, which the author of the policy cannot know beforehand.
-const OF_CONTENT: [&str; 2] = ["x-ignore-", "x-amz-checksum-"];
+const EXEMPT_FIELD_PREFIXES: [&str; 2] = ["x-ignore-", "x-amz-checksum-"];
 
 /// Stands in a key for the name that the file has at the client.
-const FILENAME: &str = "${filename}";
+const FILENAME_PLACEHOLDER: &str = "${filename}";
 
 /// The boundary between the fields, if a request is a form for a bucket.
 pub(crate) fn boundary(parts: &Parts) -> Option<String> {
@@ -37,35 +38,36 @@ pub(crate) fn boundary(parts: &Parts) -> Option<String> {
     Some(rest.split_once("boundary=")?.1.split(';').next()?.trim().trim_matches('"').to_owned())
 }
 
-/// Stores the file of a form. `asked` are the headers of the request.
+/// Stores the file of a form.
 pub(crate) async fn post(
     gateway: &Gateway,
     bucket: &str,
     boundary: &str,
-    asked: &HeaderMap,
+    request_headers: &HeaderMap,
     body: Sent,
 ) -> Result<Response<Body>, S3Error> {
     let mut content = Content::new(body, Payload::Unsigned);
     let (mut fields, filename) = content.fields(boundary).await?;
     for (name, value) in &mut fields {
         if *name == "key" {
-            *value = completed(value, &filename)?;
+            *value = substitute_filename(value, &filename)?;
         }
     }
     let field = |name: &str| fields.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str());
-    let client = recognize_form(&gateway.accounts, &field).await?;
+    let client = authenticate_form(&gateway.accounts, &field).await?;
     let now = UNIX_EPOCH + std::time::Duration::from_millis(gateway.world.clock.unix_ms());
     let lengths = check_policy(field("policy").unwrap_or_default(), bucket, &fields, now)?;
     gateway.buckets.settings(bucket).await?;
     let key =
         field("key").filter(|key| !key.is_empty()).ok_or_else(|| S3Error::invalid("the form has no key"))?;
     let headers: HeaderMap = fields.iter().filter_map(|(name, value)| header(name, value)).collect();
-    let tags =
-        field("tagging").map_or(Ok(Vec::new()), |tags| tags::read(tags.as_bytes(), properties::TAGS))?;
+    let tags = field("tagging")
+        .map_or(Ok(Vec::new()), |tags| tags::read(tags.as_bytes(), properties::MAX_OBJECT_TAGS))?;
     let given = v1::Object { tags, ..properties::given(&headers)? };
     let name = format!("{bucket}/{key}");
-    let etag = store(gateway, &client, &name, content, given, Expected::of_form(&headers, lengths)?).await?;
-    let location = gateway.url(asked, &format!("/{}", encode_path(&name)));
+    let etag =
+        store(gateway, &client, &name, content, given, ExpectedContent::of_form(&headers, lengths)?).await?;
+    let location = gateway.url(request_headers, &format!("/{}", encode_path(&name)));
     let mut response = Response::new(full(Default::default()));
     let answer = response.headers_mut();
     answer.extend(header("etag", &format!("\"{etag}\"")));
@@ -93,12 +95,12 @@ pub(crate) async fn post(
 }
 
 /// A key with the name of the file. Nobody has to sign a form that names the file thousands of times, and it must not take gigabytes.
-fn completed(key: &str, filename: &str) -> Result<String, S3Error> {
-    let count = key.matches(FILENAME).count();
-    if key.len() - count * FILENAME.len() + count * filename.len() > NAME_BYTES {
+fn substitute_filename(key: &str, filename: &str) -> Result<String, S3Error> {
+    let count = key.matches(FILENAME_PLACEHOLDER).count();
+    if key.len() - count * FILENAME_PLACEHOLDER.len() + count * filename.len() > NAME_BYTES {
         return Err(S3Error::invalid("the key is too long"));
     }
-    Ok(key.replace(FILENAME, filename))
+    Ok(key.replace(FILENAME_PLACEHOLDER, filename))
 }
 
 async fn store(
@@ -107,7 +109,7 @@ async fn store(
     name: &str,
     content: Content,
     given: v1::Object,
-    expected: Expected,
+    expected: ExpectedContent,
 ) -> Result<String, S3Error> {
     let options = ObjectOptions { attributes: properties::attributes(&given), ..Default::default() };
     let room = gateway.room().await?;
@@ -177,8 +179,8 @@ fn check_policy(
     }
     let is_named = |name: &String| {
         named.contains(name)
-            || UNNAMED.contains(&name.as_str())
-            || OF_CONTENT.iter().any(|begin| name.starts_with(begin))
+            || EXEMPT_FIELDS.contains(&name.as_str())
+            || EXEMPT_FIELD_PREFIXES.iter().any(|begin| name.starts_with(begin))
     };
     // Only the first one of each name was compared with the policy.
     if (1..fields.len()).any(|at| fields[..at].iter().any(|(name, _)| *name == fields[at].0)) {
@@ -204,10 +206,10 @@ mod tests {
     /// A key has the name of the file in it, as often as there is room for it.
     #[test]
     fn names_of_files() {
-        let of = |key: &str, filename: &str| completed(key, filename).map_err(|error| error.code);
+        let of = |key: &str, filename: &str| substitute_filename(key, filename).map_err(|error| error.code);
         assert_eq!(of("anna/${filename}", "a.png").as_deref(), Ok("anna/a.png"));
-        assert_eq!(of(&FILENAME.repeat(2000), "").as_deref(), Ok(""));
-        assert_eq!(of(&FILENAME.repeat(2000), "a.png"), Err("InvalidArgument"));
+        assert_eq!(of(&FILENAME_PLACEHOLDER.repeat(2000), "").as_deref(), Ok(""));
+        assert_eq!(of(&FILENAME_PLACEHOLDER.repeat(2000), "a.png"), Err("InvalidArgument"));
     }
 
     /// A form has to be all that its policy says, and nothing else.

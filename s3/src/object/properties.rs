@@ -18,7 +18,7 @@ use crate::error::S3Error;
 use crate::text::{Query, time};
 
 /// Headers that are stored and returned.
-const KEPT: [&str; 7] = [
+const STORED_HEADERS: [&str; 7] = [
     "cache-control",
     "content-disposition",
     "content-encoding",
@@ -28,31 +28,31 @@ const KEPT: [&str; 7] = [
     "x-amz-website-redirect-location",
 ];
 /// Prefix of headers with metadata of the client's own.
-const OWN: &str = "x-amz-meta-";
+const METADATA_PREFIX: &str = "x-amz-meta-";
 /// Metadata that rclone and others use as the modification time, in seconds since 1970.
 const MTIME: &str = "x-amz-meta-mtime";
 /// Maximum size of metadata in S3, in bytes.
-const METADATA_BYTES: usize = 2 << 10;
+const MAX_METADATA_BYTES: usize = 2 << 10;
 /// Maximum number of tags of an object in S3.
-pub(crate) const TAGS: usize = 10;
+pub(crate) const MAX_OBJECT_TAGS: usize = 10;
 /// Maximum number of tags of a bucket.
-pub(crate) const BUCKET_TAGS: usize = 50;
+pub(crate) const MAX_BUCKET_TAGS: usize = 50;
 /// Maximum number of characters in the name and value of a tag.
-const TAG_LETTERS: (usize, usize) = (128, 256);
+const MAX_TAG_CHARS: (usize, usize) = (128, 256);
 
 /// Lengths of the parts in which an object came, like `5242880*3,1024*1`. Not a header, and never shown.
-const PARTS: &str = "parts";
+const PART_LENGTHS: &str = "parts";
 /// Maximum number of parts of an object.
-const MOST_PARTS: usize = 10_000;
+const MAX_PARTS: usize = 10_000;
 /// Longest text with the lengths of parts, in bytes. If the parts of an object have too many different lengths, none are stored.
-const PARTS_BYTES: usize = 1 << 10;
+const MAX_PART_LENGTHS_BYTES: usize = 1 << 10;
 /// Checksums of the parts in which an object came, with commas. Not a header, and never shown.
 const PART_CHECKSUMS: &str = "part-checksums";
 /// Longest text with the checksums of parts, in bytes. If an object has more than some hundred parts, none are stored.
-const PART_CHECKSUMS_BYTES: usize = 4 << 10;
+const MAX_PART_CHECKSUMS_BYTES: usize = 4 << 10;
 
 /// Headers that begin like this ask for something that the gateway cannot do. They are refused, so that nobody believes that it was done.
-const REFUSED: [(&str, &str); 3] = [
+const UNSUPPORTED_HEADERS: [(&str, &str); 3] = [
     ("x-amz-server-side-encryption", "encryption by the server: encrypt the disks"),
     ("x-amz-object-lock-", "object lock"),
     ("x-amz-write-offset-bytes", "writes that append to an object"),
@@ -61,13 +61,13 @@ const REFUSED: [(&str, &str); 3] = [
 /// Reads what a request gives an object.
 pub(crate) fn given(headers: &HeaderMap) -> Result<v1::Object, S3Error> {
     let is_given = |begin: &str| headers.keys().any(|name| name.as_str().starts_with(begin));
-    if let Some((_, what)) = REFUSED.iter().find(|(begin, _)| is_given(begin)) {
-        return Err(S3Error::missing(what));
+    if let Some((_, what)) = UNSUPPORTED_HEADERS.iter().find(|(begin, _)| is_given(begin)) {
+        return Err(S3Error::unsupported(what));
     }
     let is_public = acl::is_public(headers)?;
     let mut kept: Vec<Property> = is_public.map(of_acl).into_iter().chain(class::given(headers)?).collect();
     for name in headers.keys().map(HeaderName::as_str) {
-        if !KEPT.contains(&name) && !name.starts_with(OWN) {
+        if !STORED_HEADERS.contains(&name) && !name.starts_with(METADATA_PREFIX) {
             continue;
         }
         let values = headers.get_all(name).iter().map(|value| std::str::from_utf8(value.as_bytes()));
@@ -79,18 +79,24 @@ pub(crate) fn given(headers: &HeaderMap) -> Result<v1::Object, S3Error> {
             let parts = value.split(',').map(str::trim).filter(|part| *part != "aws-chunked");
             value = parts.collect::<Vec<_>>().join(", ");
         }
-        if !value.is_empty() || name.starts_with(OWN) {
+        if !value.is_empty() || name.starts_with(METADATA_PREFIX) {
             kept.push(Property { name: name.to_owned(), value });
         }
     }
-    let own = kept.iter().filter(|property| property.name.starts_with(OWN));
-    if own.map(|own| own.name.len() - OWN.len() + own.value.len()).sum::<usize>() > METADATA_BYTES {
+    let own = kept.iter().filter(|property| property.name.starts_with(METADATA_PREFIX));
+    if own.map(|own| own.name.len() - METADATA_PREFIX.len() + own.value.len()).sum::<usize>()
+        > MAX_METADATA_BYTES
+    {
         let why = "the metadata is longer than 2 KiB";
         return Err(S3Error::new(StatusCode::BAD_REQUEST, "MetadataTooLarge", why));
     }
     let tags = headers.get("x-amz-tagging").map_or(Ok(""), |tags| std::str::from_utf8(tags.as_bytes()));
     let tags = tags.map_err(|_| S3Error::invalid("the header x-amz-tagging is not UTF-8"))?;
-    Ok(v1::Object { headers: kept, tags: checked_tags(Query::parse(tags)?.0, TAGS)?, ..Default::default() })
+    Ok(v1::Object {
+        headers: kept,
+        tags: checked_tags(Query::parse(tags)?.0, MAX_OBJECT_TAGS)?,
+        ..Default::default()
+    })
 }
 
 /// The tags with these names and values, of which there may be at most `most`. They are in the order of the names, however they were given.
@@ -100,7 +106,7 @@ pub(crate) fn checked_tags(mut tags: Vec<(String, String)>, most: usize) -> Resu
     if tags.len() > most {
         return invalid(&format!("there are more than {most} tags"));
     }
-    let (name_letters, value_letters) = TAG_LETTERS;
+    let (name_letters, value_letters) = MAX_TAG_CHARS;
     for (name, value) in &tags {
         if name.is_empty() || name.chars().count() > name_letters || value.chars().count() > value_letters {
             return invalid("the name of a tag has 1 to 128 characters, and its value at most 256");
@@ -130,7 +136,7 @@ pub(crate) fn set_acl(given: &mut v1::Object, is_public: bool) {
 
 /// Whether something belongs to the object itself, and is neither shown as a header nor copied.
 pub(crate) fn is_hidden(property: &Property) -> bool {
-    [acl::HEADER, PARTS, PART_CHECKSUMS].contains(&property.name.as_str())
+    [acl::HEADER, PART_LENGTHS, PART_CHECKSUMS].contains(&property.name.as_str())
 }
 
 /// Notes the lengths of the parts in which an object came.
@@ -144,22 +150,22 @@ pub(crate) fn note_parts(given: &mut v1::Object, lengths: impl Iterator<Item = u
     }
     let runs: Vec<String> = runs.into_iter().map(|(length, count)| format!("{length}*{count}")).collect();
     let value = runs.join(",");
-    if value.len() <= PARTS_BYTES {
-        given.headers.push(Property { name: PARTS.to_owned(), value });
+    if value.len() <= MAX_PART_LENGTHS_BYTES {
+        given.headers.push(Property { name: PART_LENGTHS.to_owned(), value });
     }
 }
 
 /// Notes the checksums of the parts in which an object came. They are of the same kind as that of the object.
 pub(crate) fn note_part_checksums<'a>(given: &mut v1::Object, checksums: impl Iterator<Item = &'a str>) {
     let value = checksums.collect::<Vec<_>>().join(",");
-    if value.len() <= PART_CHECKSUMS_BYTES {
+    if value.len() <= MAX_PART_CHECKSUMS_BYTES {
         given.headers.push(Property { name: PART_CHECKSUMS.to_owned(), value });
     }
 }
 
 /// Leaves out what was noted of parts if the object has no room for it beside long tags and metadata.
 pub(crate) fn fit(given: &mut v1::Object) {
-    for noted in [PART_CHECKSUMS, PARTS] {
+    for noted in [PART_CHECKSUMS, PART_LENGTHS] {
         if given.encoded_len() > OBJECT_BYTES {
             given.headers.retain(|property| property.name != noted);
         }
@@ -174,13 +180,15 @@ pub(crate) fn part_checksum(given: &v1::Object, part: usize) -> Option<(Algorith
 
 /// The lengths of the parts in which an object came. Empty if it came as a whole.
 pub(crate) fn parts(given: &v1::Object) -> Vec<u64> {
-    let Some(noted) = given.headers.iter().find(|property| property.name == PARTS) else { return Vec::new() };
+    let Some(noted) = given.headers.iter().find(|property| property.name == PART_LENGTHS) else {
+        return Vec::new();
+    };
     let run = |run: &str| {
         let (length, count) = run.split_once('*')?;
         Some((length.parse::<u64>().ok()?, count.parse::<usize>().ok()?))
     };
     let runs = noted.value.split(',').filter_map(run);
-    runs.flat_map(|(length, count)| std::iter::repeat_n(length, count)).take(MOST_PARTS).collect()
+    runs.flat_map(|(length, count)| std::iter::repeat_n(length, count)).take(MAX_PARTS).collect()
 }
 
 /// The checksum of an object, with the header that it has.
@@ -188,7 +196,7 @@ pub(crate) fn checksum(given: &v1::Object) -> Option<(Algorithm, &str)> {
     given
         .headers
         .iter()
-        .find_map(|property| Some((Algorithm::named(&property.name)?, property.value.as_str())))
+        .find_map(|property| Some((Algorithm::from_name(&property.name)?, property.value.as_str())))
 }
 
 /// What kind of checksum this is: of the content, or of the checksums of its parts.
@@ -247,7 +255,7 @@ pub(crate) fn show(object: &Object, with_checksum: bool, headers: &mut HeaderMap
         add(HeaderName::from_static("x-amz-checksum-type"), checksum_type(checksum));
     }
     for Property { name, value } in object.given.headers.iter().filter(|property| !is_hidden(property)) {
-        if (with_checksum || Algorithm::named(name).is_none())
+        if (with_checksum || Algorithm::from_name(name).is_none())
             && let Ok(name) = HeaderName::from_bytes(name.as_bytes())
         {
             add(name, value);
@@ -334,7 +342,7 @@ mod tests {
         assert_eq!(given.headers[0].value, "5*3,1*1,5*1");
         assert!(parts(&given) == lengths && given.headers.iter().all(is_hidden));
         given.headers[0].value = format!("1*{}", usize::MAX);
-        assert_eq!(parts(&given).len(), MOST_PARTS);
+        assert_eq!(parts(&given).len(), MAX_PARTS);
         given.headers.clear();
         note_parts(&mut given, 0..1000);
         assert!(parts(&given).is_empty());
@@ -357,12 +365,12 @@ mod tests {
     /// The longest tags leave no room for the checksums of many parts, and stay.
     #[test]
     fn room_for_tags() {
-        let tag = Property { name: "🎬".repeat(TAG_LETTERS.0), value: "🎬".repeat(TAG_LETTERS.1) };
-        let mut given = v1::Object { tags: vec![tag; TAGS], ..Default::default() };
+        let tag = Property { name: "🎬".repeat(MAX_TAG_CHARS.0), value: "🎬".repeat(MAX_TAG_CHARS.1) };
+        let mut given = v1::Object { tags: vec![tag; MAX_OBJECT_TAGS], ..Default::default() };
         note_parts(&mut given, [5, 1].into_iter());
         note_part_checksums(&mut given, ["AAAAAA=="; 200].into_iter());
         fit(&mut given);
-        assert!(given.encoded_len() <= OBJECT_BYTES && given.tags.len() == TAGS);
+        assert!(given.encoded_len() <= OBJECT_BYTES && given.tags.len() == MAX_OBJECT_TAGS);
         assert!(parts(&given) == [5, 1] && given.headers.len() == 1);
     }
 }

@@ -7,7 +7,7 @@ use hyper::header::{ETAG, HeaderName, HeaderValue};
 use hyper::{HeaderMap, Response};
 
 use super::{conditions, properties};
-use crate::body::{BodySource, Content, Expected};
+use crate::body::{BodySource, Content, ExpectedContent};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
@@ -16,7 +16,7 @@ use crate::lifecycle;
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<Response<Body>, S3Error> {
     let (headers, name) = (&call.parts.headers, call.name());
     let settings = gateway.buckets.settings(&call.bucket).await?;
-    let (expected, given) = (Expected::read(headers)?, properties::given(headers)?);
+    let (expected, given) = (ExpectedContent::read(headers)?, properties::given(headers)?);
     let condition = conditions::of_write(call.client(), &name, headers, call.is_first()).await?;
     let operation = condition.and_then(|_| call.operation(&name));
     let options = ObjectOptions { condition, attributes: properties::attributes(&given), operation };

@@ -4,7 +4,7 @@ use gossamer_client::{Condition, ObjectOptions};
 use gossamer_proto::v1::{self, Property};
 use roxmltree::Node;
 
-use super::properties::{self, TAGS, checked_tags};
+use super::properties::{self, MAX_OBJECT_TAGS, checked_tags};
 use super::{get, stored};
 use crate::body::{Content, document};
 use crate::bucket::settings;
@@ -14,16 +14,16 @@ use crate::gateway::Gateway;
 use crate::xml::{self, Xml};
 
 /// How often a change is tried while other requests replace the object.
-const ATTEMPTS: usize = 100;
+const MAX_ATTEMPTS: usize = 100;
 
 pub(crate) async fn show(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
-    Ok(written(&get::look_up(gateway, call, false).await?.given.tags))
+    Ok(to_xml(&get::look_up(gateway, call, false).await?.given.tags))
 }
 
 /// Replaces the tags of an object. Its content, headers and metadata stay.
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
     let document = document(content).await?;
-    set(gateway, call, if document.is_empty() { Vec::new() } else { read(&document, TAGS)? }).await
+    set(gateway, call, if document.is_empty() { Vec::new() } else { read(&document, MAX_OBJECT_TAGS)? }).await
 }
 
 pub(crate) async fn set(gateway: &Gateway, call: &Call, tags: Vec<Property>) -> Result<(), S3Error> {
@@ -32,13 +32,13 @@ pub(crate) async fn set(gateway: &Gateway, call: &Call, tags: Vec<Property>) -> 
 
 /// Makes an object public or private.
 pub(crate) async fn put_acl(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
-    let is_public = settings::asked_acl(gateway, call, content).await?;
+    let is_public = settings::requested_acl(gateway, call, content).await?;
     change(gateway, call, |given| properties::set_acl(given, is_public)).await
 }
 
 /// Changes what an object was given. Its content stays, and so does the time when it was stored.
 async fn change(gateway: &Gateway, call: &Call, change: impl Fn(&mut v1::Object)) -> Result<(), S3Error> {
-    for _ in 0..ATTEMPTS {
+    for _ in 0..MAX_ATTEMPTS {
         let object = get::look_up(gateway, call, true).await?;
         let mut new = object.given.clone();
         change(&mut new);
@@ -69,7 +69,7 @@ pub(crate) fn read_set(set: Node<'_, '_>, most: usize) -> Result<Vec<Property>, 
 }
 
 /// Writes a document with tags.
-pub(crate) fn written(tags: &[Property]) -> String {
+pub(crate) fn to_xml(tags: &[Property]) -> String {
     Xml::document("Tagging", true, |xml| {
         xml.within("TagSet", |xml| {
             for tag in tags {

@@ -3,7 +3,7 @@
 use gossamer_client::{Condition, parts};
 use gossamer_proto::name::internal;
 
-use super::complete::{Wanted, operation_of, whole_etag};
+use super::complete::{RequestedPart, operation_of, whole_etag};
 use super::whole;
 use crate::call::Call;
 use crate::error::S3Error;
@@ -25,7 +25,7 @@ pub(crate) async fn abort(call: &Call) -> Result<(), S3Error> {
     }
     // Parts may have been added until now, and a request may be about to complete the upload with them.
     let (is_late, mut names) = end_completion(call, id).await?;
-    names.push(internal::part(&name, id, whole::NUMBER));
+    names.push(internal::part(&name, id, whole::PART_NUMBER));
     parts::remove(call.client().clone(), names).await?;
     if is_completed || is_late { Err(S3Error::no_upload()) } else { Ok(()) }
 }
@@ -33,14 +33,14 @@ pub(crate) async fn abort(call: &Call) -> Result<(), S3Error> {
 /// Keeps requests that complete the upload with the parts that are there from storing the object later. Returns whether one has stored it
 /// already, and the names of the parts.
 async fn end_completion(call: &Call, id: &str) -> Result<(bool, Vec<String>), S3Error> {
-    let (name, mut all, mut names) = (call.name(), Vec::<Wanted>::new(), Vec::new());
+    let (name, mut all, mut names) = (call.name(), Vec::<RequestedPart>::new(), Vec::new());
     let mut more = true;
     while more {
         let after = all.last().map_or(0, |part| part.number);
         let listed;
         (listed, more) = parts::list(call.client(), &name, id, after, 1000).await?;
         for (number, part) in listed {
-            all.push(Wanted { number, etag: etag(&part.etag, &part.blake3) });
+            all.push(RequestedPart { number, etag: etag(&part.etag, &part.blake3) });
             names.push(part.name);
         }
     }

@@ -8,7 +8,7 @@ use gossamer_proto::v1::{self, Property};
 use hyper::{HeaderMap, StatusCode};
 use md5::{Digest, Md5};
 
-use super::begin::CHECKSUM;
+use super::begin::CHECKSUM_HEADERS;
 use super::whole;
 use crate::body::checksum::Algorithm;
 use crate::body::{Content, long_document};
@@ -24,10 +24,10 @@ use crate::text::header;
 use crate::xml::{self, Xml};
 
 /// Minimum length of each part but the last, in bytes.
-const PART_BYTES: u64 = 5 << 20;
+const MIN_PART_BYTES: u64 = 5 << 20;
 
 /// A part as the client names it.
-pub(crate) struct Wanted {
+pub(crate) struct RequestedPart {
     pub(crate) number: u32,
     pub(crate) etag: String,
 }
@@ -36,7 +36,7 @@ pub(crate) async fn complete(gateway: &Gateway, call: &Call, content: Content) -
     let wanted = read(&long_document(gateway, content).await?)?;
     let etag = whole_etag(&wanted);
     let operation = operation_of(call, &etag);
-    let error = match put_together(gateway, call, &wanted, &etag, operation).await {
+    let error = match assemble(gateway, call, &wanted, &etag, operation).await {
         Err(error) if error.status.is_client_error() => error,
         done => return done,
     };
@@ -44,7 +44,7 @@ pub(crate) async fn complete(gateway: &Gateway, call: &Call, content: Content) -
         Ok(_) => Err(error),
         // The same request may have completed it, earlier or just now.
         Err(gone) if gone.code == S3Error::no_upload().code => {
-            let given = completed(call, etag, operation, gone).await?;
+            let given = earlier_completion(call, etag, operation, gone).await?;
             Ok(result(gateway, call, &given))
         }
         // The client has to ask again, because the upload may be complete.
@@ -52,10 +52,10 @@ pub(crate) async fn complete(gateway: &Gateway, call: &Call, content: Content) -
     }
 }
 
-async fn put_together(
+async fn assemble(
     gateway: &Gateway,
     call: &Call,
-    wanted: &[Wanted],
+    wanted: &[RequestedPart],
     etag: &str,
     operation: [u8; 16],
 ) -> Result<String, S3Error> {
@@ -125,7 +125,7 @@ pub(super) fn operation_of(call: &Call, etag: &str) -> [u8; 16] {
 }
 
 /// What the object was given if the same request has completed the upload before, and its answer was lost. Otherwise fails with `error`.
-async fn completed(
+async fn earlier_completion(
     call: &Call,
     etag: String,
     operation: [u8; 16],
@@ -162,11 +162,11 @@ fn result(gateway: &Gateway, call: &Call, given: &v1::Object) -> String {
 }
 
 /// Reads which parts the client wants, in the order of their numbers.
-pub(crate) fn read(document: &[u8]) -> Result<Vec<Wanted>, S3Error> {
+pub(crate) fn read(document: &[u8]) -> Result<Vec<RequestedPart>, S3Error> {
     let mut wanted = xml::read(document, "CompleteMultipartUpload", |root| {
         let one = |part| {
             let number = xml::text(part, "PartNumber")?.trim().parse().ok()?;
-            Some(Wanted { number, etag: xml::text(part, "ETag")?.trim().trim_matches('"').to_owned() })
+            Some(RequestedPart { number, etag: xml::text(part, "ETag")?.trim().trim_matches('"').to_owned() })
         };
         xml::all(root, "Part").map(one).collect::<Option<Vec<_>>>().ok_or_else(S3Error::xml)
     })?;
@@ -189,7 +189,7 @@ pub(crate) fn read(document: &[u8]) -> Result<Vec<Wanted>, S3Error> {
 }
 
 /// The MD5 of the parts' MD5s, and their number. Programs compute it themselves to compare files.
-pub(super) fn whole_etag(wanted: &[Wanted]) -> String {
+pub(super) fn whole_etag(wanted: &[RequestedPart]) -> String {
     let mut whole = Md5::new();
     for part in wanted {
         let md5 = part.etag.get(..32).and_then(|md5| HEXLOWER.decode(md5.as_bytes()).ok());
@@ -199,7 +199,7 @@ pub(super) fn whole_etag(wanted: &[Wanted]) -> String {
 }
 
 /// The parts as they are stored, once they were found to be those that the client means.
-async fn look_up_parts(call: &Call, id: &str, wanted: &[Wanted]) -> Result<Vec<Object>, S3Error> {
+async fn look_up_parts(call: &Call, id: &str, wanted: &[RequestedPart]) -> Result<Vec<Object>, S3Error> {
     let names: Vec<String> =
         wanted.iter().map(|part| internal::part(&call.name(), id, part.number)).collect();
     let found = look_up(call.client(), &names).await?;
@@ -211,7 +211,7 @@ async fn look_up_parts(call: &Call, id: &str, wanted: &[Wanted]) -> Result<Vec<O
         })?;
         parts.push(part);
     }
-    if parts.iter().rev().skip(1).any(|part| part.info.size < PART_BYTES) {
+    if parts.iter().rev().skip(1).any(|part| part.info.size < MIN_PART_BYTES) {
         let why = "all parts but the last need at least 5 MiB";
         return Err(S3Error::new(StatusCode::BAD_REQUEST, "EntityTooSmall", why));
     }
@@ -221,10 +221,12 @@ async fn look_up_parts(call: &Call, id: &str, wanted: &[Wanted]) -> Result<Vec<O
 /// What the object gets: all that was said when the upload began, and a checksum if the parts have one.
 fn given(begun: v1::Object, parts: &[Object], etag: &str) -> Result<v1::Object, S3Error> {
     let mut headers = begun.headers;
-    let kind = headers.iter().find(|header| header.name == CHECKSUM[1]).map(|header| header.value.clone());
-    let named = headers.iter().find(|header| header.name == CHECKSUM[0]);
-    let algorithm = named.and_then(|header| Algorithm::named(&header.value)).unwrap_or(Algorithm::Crc64Nvme);
-    headers.retain(|header| !CHECKSUM.contains(&header.name.as_str()));
+    let kind =
+        headers.iter().find(|header| header.name == CHECKSUM_HEADERS[1]).map(|header| header.value.clone());
+    let named = headers.iter().find(|header| header.name == CHECKSUM_HEADERS[0]);
+    let algorithm =
+        named.and_then(|header| Algorithm::from_name(&header.value)).unwrap_or(Algorithm::Crc64Nvme);
+    headers.retain(|header| !CHECKSUM_HEADERS.contains(&header.name.as_str()));
     let mut object = v1::Object { headers, tags: begun.tags, etag: etag.to_owned(), ..Default::default() };
     let checksum_of = |part: &Object| {
         let checksum = part.given.headers.iter().find(|header| header.name == algorithm.header())?;

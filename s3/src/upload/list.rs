@@ -39,7 +39,7 @@ pub(crate) async fn uploads(gateway: &Gateway, call: &Call) -> Result<String, S3
     let settings = gateway.buckets.settings(&call.bucket).await?;
     let parameter = |name: &str| call.query.get(name).unwrap_or_default();
     if !parameter("delimiter").is_empty() {
-        return Err(S3Error::missing("lists of uploads with a delimiter"));
+        return Err(S3Error::unsupported("lists of uploads with a delimiter"));
     }
     let limit = limit(call.query.get("max-uploads"))?;
     let prefix = format!("{MARK}{}/{}", call.bucket, parameter("prefix"));

@@ -32,7 +32,7 @@ use crate::error::S3Error;
 /// The upload that a request names.
 async fn look_up(call: &Call) -> Result<(String, Object), S3Error> {
     let id = call.query.get("uploadId").unwrap_or_default();
-    let is_id = id.len() == begin::ID_LETTERS && id.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_id = id.len() == begin::UPLOAD_ID_CHARS && id.bytes().all(|byte| byte.is_ascii_hexdigit());
     if !is_id {
         return Err(S3Error::no_upload());
     }

@@ -10,7 +10,7 @@ use gossamer_proto::typed::digits;
 use gossamer_proto::v1;
 use hyper::{Response, StatusCode};
 
-use crate::body::{BodySource, Content, Expected};
+use crate::body::{BodySource, Content, ExpectedContent};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
@@ -20,32 +20,32 @@ use crate::object::properties::etag;
 use crate::object::put::show_sums;
 
 /// Highest number of a part.
-const PARTS: u32 = 10_000;
+const MAX_PART_NUMBER: u32 = 10_000;
 
 fn number(call: &Call) -> Result<u32, S3Error> {
     let number = call.query.get("partNumber").and_then(digits);
-    let is_valid = |number: &u32| (1..=PARTS).contains(number);
+    let is_valid = |number: &u32| (1..=MAX_PART_NUMBER).contains(number);
     number.filter(is_valid).ok_or_else(|| S3Error::invalid("parts have numbers from 1 to 10000"))
 }
 
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<Response<Body>, S3Error> {
     let number = number(call)?;
     let (id, _) = super::look_up(call).await?;
-    let expected = Expected::read(&call.parts.headers)?;
+    let expected = ExpectedContent::read(&call.parts.headers)?;
     let (tree, room) = (Tree::of_part(number, expected.length.unwrap_or_default()), gateway.room().await?);
     let given = v1::Object::default();
     let mut source = BodySource::new(content, expected, given, tree, room, gateway.world.blocking);
     let name = internal::part(&call.name(), &id, number);
     let stored = call.client().put_object(&name, &mut source, ObjectOptions::default()).await;
     stored.map_err(|error| source.error().unwrap_or_else(|| error.into()))?;
-    still_there(call, &name).await?;
+    remove_if_aborted(call, &name).await?;
     let mut response = Response::new(full(Default::default()));
     show_sums(&source, response.headers_mut());
     Ok(response)
 }
 
 /// Removes the part again if its upload was aborted while it arrived.
-async fn still_there(call: &Call, part: &str) -> Result<(), S3Error> {
+async fn remove_if_aborted(call: &Call, part: &str) -> Result<(), S3Error> {
     if let Err(error) = super::look_up(call).await {
         if error.code == S3Error::no_upload().code {
             remove(call.client(), part, None).await?;
@@ -62,18 +62,18 @@ pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<String, S3Err
     let size = object.info.size;
     let range =
         call.parts.headers.get("x-amz-copy-source-range").map(|range| range.to_str().unwrap_or_default());
-    let range = range.map_or(Ok(0..size), |range| exact(range, size))?;
+    let range = range.map_or(Ok(0..size), |range| parse_copy_range(range, size))?;
     let given = v1::Object::default();
     let (reader, room) = (gateway.reader(call, &object).await?, gateway.room().await?);
     let source = StoredSource::new(reader, vec![object], &given, room).within(range);
     let name = internal::part(&call.name(), &id, number);
     let stored = call.client().put_object(&name, source, ObjectOptions::default()).await?;
-    still_there(call, &name).await?;
+    remove_if_aborted(call, &name).await?;
     Ok(result("CopyPartResult", &etag("", stored.blake3.as_bytes()), stored.modified_ms))
 }
 
 /// A range has to lie within the object.
-fn exact(range: &str, size: u64) -> Result<Range<u64>, S3Error> {
+fn parse_copy_range(range: &str, size: u64) -> Result<Range<u64>, S3Error> {
     let parsed = range.strip_prefix("bytes=").and_then(|range| range.split_once('-'));
     let parsed = parsed.and_then(|(first, last)| Some((digits::<u64>(first)?, digits::<u64>(last)?)));
     match parsed {

@@ -23,19 +23,19 @@ use crate::gateway::Gateway;
 use crate::object::delete::remove;
 
 /// The number of the part with the whole content. Clients cannot use it, and it is not listed.
-pub(super) const NUMBER: u32 = 0;
+pub(super) const PART_NUMBER: u32 = 0;
 /// How long the work goes on although no client waits for it. Those that want the result repeat their request sooner.
-const ALONE: Duration = Duration::from_secs(60);
+const ABANDON_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often it is checked whether a client waits.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The work that goes on at this gateway, by the name of the result and what is in it.
 #[derive(Clone, Default)]
-pub(crate) struct Cuts(Arc<Mutex<BTreeMap<Key, watch::Sender<Done>>>>);
+pub(crate) struct RechunkJobs(Arc<Mutex<BTreeMap<JobKey, watch::Sender<JobResult>>>>);
 
-type Key = (String, String);
+type JobKey = (String, String);
 /// The result, once it is there.
-type Done = Option<Result<Object, S3Error>>;
+type JobResult = Option<Result<Object, S3Error>>;
 
 /// Makes one part of `parts`. If this goes on already, it waits for that.
 pub(super) async fn of(
@@ -47,21 +47,21 @@ pub(super) async fn of(
     let hashes: Vec<Hash> = parts.iter().map(|part| part.info.blake3).collect();
     let content = Hash::of(&Hash::join(&hashes)).to_string();
     let (client, room) = (call.client().clone(), gateway.room().await?);
-    let (upload, name) = (internal::upload(&call.name(), id), internal::part(&call.name(), id, NUMBER));
+    let (upload, name) = (internal::upload(&call.name(), id), internal::part(&call.name(), id, PART_NUMBER));
     let key = (name.clone(), content.clone());
-    let cut = Cut { client, upload, name, content, parts };
-    let mut waiting = gateway.cuts.follow(key, cut.run(room));
+    let job = RechunkJob { client, upload, name, content, parts };
+    let mut waiting = gateway.rechunk_jobs.follow(key, job.run(room));
     let done = waiting.wait_for(Option::is_some).await.ok().and_then(|done| done.clone());
     done.unwrap_or_else(|| Err(S3Error::slow_down("the parts were not joined; try again")))
 }
 
-impl Cuts {
+impl RechunkJobs {
     /// Tells when the work with this key is done. If it does not go on yet, it begins now.
     fn follow(
         &self,
-        key: Key,
+        key: JobKey,
         work: impl Future<Output = Result<Object, S3Error>> + Send + 'static,
-    ) -> watch::Receiver<Done> {
+    ) -> watch::Receiver<JobResult> {
         let mut all = self.all();
         if let Some(done) = all.get(&key) {
             return done.subscribe();
@@ -70,10 +70,10 @@ impl Cuts {
         all.insert(key.clone(), done.clone());
         // While the process ends, the new task is dropped at once, which locks the list again.
         drop(all);
-        let going_on = GoingOn { cuts: self.clone(), key };
+        let guard = JobGuard { rechunk_jobs: self.clone(), key };
         tokio::spawn(async move {
             // Also removed if the work panics. Otherwise clients would wait for ever.
-            let _going_on = going_on;
+            let _guard = guard;
             tokio::select! {
                 result = work => drop(done.send_replace(Some(result))),
                 () = abandoned(&done) => {}
@@ -82,34 +82,34 @@ impl Cuts {
         waiting
     }
 
-    fn all(&self) -> MutexGuard<'_, BTreeMap<Key, watch::Sender<Done>>> {
+    fn all(&self) -> MutexGuard<'_, BTreeMap<JobKey, watch::Sender<JobResult>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Returns once no client has waited for a while.
-async fn abandoned(done: &watch::Sender<Done>) {
+async fn abandoned(done: &watch::Sender<JobResult>) {
     let mut alone = Duration::ZERO;
-    while alone < ALONE {
-        sleep(LOOK).await;
-        alone = if done.is_closed() { alone + LOOK } else { Duration::ZERO };
+    while alone < ABANDON_TIMEOUT {
+        sleep(POLL_INTERVAL).await;
+        alone = if done.is_closed() { alone + POLL_INTERVAL } else { Duration::ZERO };
     }
 }
 
 /// Removes the work from the list when it ends.
-struct GoingOn {
-    cuts: Cuts,
-    key: Key,
+struct JobGuard {
+    rechunk_jobs: RechunkJobs,
+    key: JobKey,
 }
 
-impl Drop for GoingOn {
+impl Drop for JobGuard {
     fn drop(&mut self) {
-        self.cuts.all().remove(&self.key);
+        self.rechunk_jobs.all().remove(&self.key);
     }
 }
 
 /// What is to be done.
-struct Cut {
+struct RechunkJob {
     client: Client,
     upload: String,
     /// Of the result.
@@ -119,9 +119,9 @@ struct Cut {
     parts: Vec<Object>,
 }
 
-impl Cut {
+impl RechunkJob {
     async fn run(self, room: Room) -> Result<Object, S3Error> {
-        let Cut { client, upload, name, content, parts } = self;
+        let RechunkJob { client, upload, name, content, parts } = self;
         let is_it = |found: &Object| found.given.etag == content;
         if let Some(known) = client.find_object(&name).await?.filter(is_it) {
             return Ok(known);
@@ -149,19 +149,19 @@ mod tests {
     /// The work goes on when its client leaves. One that repeats the request gets the result, and nothing begins anew.
     #[tokio::test]
     async fn repeated() {
-        let (cuts, key) = (Cuts::default(), ("a".to_owned(), "b".to_owned()));
+        let (rechunk_jobs, key) = (RechunkJobs::default(), ("a".to_owned(), "b".to_owned()));
         let (finish, finished) = oneshot::channel::<()>();
         let first = async {
             finished.await.unwrap();
             Err(S3Error::condition())
         };
-        drop(cuts.follow(key.clone(), first));
+        drop(rechunk_jobs.follow(key.clone(), first));
         yield_now().await;
-        let mut second = cuts.follow(key, async { Err(S3Error::no_upload()) });
+        let mut second = rechunk_jobs.follow(key, async { Err(S3Error::no_upload()) });
         finish.send(()).unwrap();
         let done = second.wait_for(Option::is_some).await.unwrap().clone();
         assert!(done.unwrap().is_err_and(|error| error.code == S3Error::condition().code));
-        while !cuts.all().is_empty() {
+        while !rechunk_jobs.all().is_empty() {
             yield_now().await;
         }
     }
