@@ -1,6 +1,7 @@
-//! Access control lists, as far as the gateway has them: a bucket or an object is for those with a key, or everybody may read it.
+//! Access control lists. The gateway supports two: a bucket or an object is either private to the keys with a right to it, or readable by
+//! everybody.
 //!
-//! An object without a list of its own is as open as its bucket.
+//! An object without a list of its own inherits that of its bucket.
 
 use gossamer_proto::object;
 use hyper::HeaderMap;
@@ -8,14 +9,14 @@ use hyper::HeaderMap;
 use crate::error::S3Error;
 use crate::xml::{self, Xml};
 
-/// The header that names a list. What it says of an object is stored under the same name.
+/// The header that names a list. For an object, its value is stored under the same name.
 pub(crate) const HEADER: &str = object::ACL;
 /// The names of the two lists that the gateway has.
 const ACL_NAMES: [&str; 2] = ["private", object::PUBLIC];
-/// Everybody, as XML documents name them.
+/// The group of all users, as XML documents name it.
 const ALL_USERS_URI: &str = "http://acs.amazonaws.com/groups/global/AllUsers";
 
-/// Whether a request opens a bucket or object to everybody. None if it does not say.
+/// Whether a request makes a bucket or object public. None if it does not say.
 pub(crate) fn is_public(headers: &HeaderMap) -> Result<Option<bool>, S3Error> {
     if headers.keys().any(|name| name.as_str().starts_with("x-amz-grant-")) {
         return Err(unsupported());
@@ -41,7 +42,7 @@ pub(crate) fn name(is_public: bool) -> &'static str {
     ACL_NAMES[usize::from(is_public)]
 }
 
-/// Reads a list in XML. `owner` is the id of the owner, who has to keep all rights.
+/// Reads a list in XML, and returns whether it is public. `owner` is the id of the owner, who has to keep all rights.
 pub(crate) fn read(document: &[u8], owner: &str) -> Result<bool, S3Error> {
     xml::read(document, "AccessControlPolicy", |root| {
         let list = xml::all(root, "AccessControlList").next().ok_or_else(S3Error::xml)?;
@@ -92,7 +93,7 @@ pub(crate) fn to_xml(owner: &str, is_public: bool) -> String {
 mod tests {
     use super::*;
 
-    /// A list that was written is read as what it was. One that gives anybody else a right, or takes one from the owner, is refused.
+    /// A list survives a round trip through XML. A list that gives anybody else a right, or takes one from the owner, is refused.
     #[test]
     fn there_and_back() {
         for is_public in [false, true] {

@@ -10,7 +10,7 @@ use crate::auth::Requester;
 use crate::error::S3Error;
 use crate::text::{self, Query, decode};
 
-/// Headers by which SDKs name an invocation, which may take several attempts. Those for PHP and Android use the second one.
+/// Headers by which SDKs name an invocation, which may take several attempts. The SDKs for PHP and Android use the second header.
 const INVOCATION_HEADERS: [&str; 2] = ["amz-sdk-invocation-id", "aws-sdk-invocation-id"];
 /// Headers in which older SDKs count how often they have repeated a request, like `1/100`.
 const RETRY_HEADERS: [&str; 2] = ["amz-sdk-retry", "aws-sdk-retry"];
@@ -47,12 +47,13 @@ impl Call {
         format!("{}/{}", self.bucket, self.key)
     }
 
-    /// Whether the same request was not sent before, as far as the client says so. SDKs count their attempts.
+    /// Whether this is the first attempt at the request, as far as its headers tell. SDKs count their attempts.
     pub(crate) fn is_first(&self) -> bool {
         is_first(&self.parts.headers)
     }
 
-    /// Names what this request does to the file `name`, if the client says which of its requests are attempts at the same thing.
+    /// An operation id for what this request does to the file `name`, shared by all its attempts. None if the client sends no invocation
+    /// id.
     pub(crate) fn operation(&self, name: &str) -> Option<[u8; 16]> {
         let invocation =
             INVOCATION_HEADERS.iter().find_map(|name| text::header(&self.parts.headers, name))?;
@@ -60,10 +61,11 @@ impl Call {
         Some(operation(&[by, invocation, self.parts.method.as_str(), name]))
     }
 
-    /// What an earlier attempt has done to the file `name`, although this one would be refused with `error`. Fails with `error` if no
-    /// earlier attempt has changed anything.
+    /// For a retry that would be refused with `error`: what an earlier attempt did to the file `name`. Fails with `error` if no earlier
+    /// attempt has changed anything.
     pub(crate) async fn first_outcome(&self, name: &str, error: S3Error) -> Result<Written, S3Error> {
-        // After other errors the client tries again. Further attempts could not succeed once the outcome was asked for.
+        // The outcome is asked for only after a final error. After other errors the client retries, and no attempt can succeed once the
+        // outcome has been asked for.
         let is_final = error.status.is_client_error();
         match self.operation(name).filter(|_| is_final && !self.is_first()) {
             Some(operation) => self.client().outcome_of(name, operation).await?.ok_or(error),
@@ -81,7 +83,7 @@ fn is_first(headers: &HeaderMap) -> bool {
     attempt.is_none_or(|attempt| attempt <= 1) && !RETRY_HEADERS.iter().any(is_repeated)
 }
 
-/// Names an operation by what distinguishes it from all others.
+/// Derives an operation id from the fields that distinguish the operation from all others.
 pub(crate) fn operation(fields: &[&str]) -> [u8; 16] {
     let mut hasher = blake3::Hasher::new_derive_key("gossamer 2026-12 operation of an S3 client");
     for field in fields {

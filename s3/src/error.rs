@@ -70,7 +70,7 @@ impl S3Error {
         )
     }
 
-    /// For what the gateway does not support.
+    /// The error for a feature that the gateway does not support.
     pub(crate) fn unsupported(what: &str) -> Self {
         S3Error::new(StatusCode::NOT_IMPLEMENTED, "NotImplemented", format!("Gossamer has no {what}"))
     }
@@ -92,7 +92,7 @@ impl S3Error {
         }
     }
 
-    /// The answer. `resource` is the path that was asked for, and `id` that of the request.
+    /// The error as an HTTP answer. `resource` is the path that was asked for, and `id` is the request id.
     pub(crate) fn answer(&self, resource: &str, id: &str) -> Response<Body> {
         let xml = Xml::document("Error", false, |xml| {
             xml.text("Code", self.code).text("Message", &self.message).text("Resource", resource);
@@ -125,7 +125,7 @@ of_client!(AskError, DeleteError, ListError, StatError);
 impl From<GetError> for S3Error {
     fn from(error: GetError) -> Self {
         match error {
-            // It was there a moment ago, and another version may be there now.
+            // The object existed a moment ago, and a retry may find another version.
             GetError::Replaced(_) => S3Error::slow_down(error.to_string()),
             error => S3Error::of(error.kind(), error.to_string()),
         }
@@ -152,7 +152,7 @@ impl From<PutError> for S3Error {
             PutError::TooLarge { .. } => {
                 S3Error::new(StatusCode::BAD_REQUEST, "EntityTooLarge", error.to_string())
             }
-            // The client still has the bytes.
+            // The client still has the bytes, and can send them again.
             PutError::Stream { .. } => S3Error::slow_down(error.to_string()),
             error => S3Error::of(error.kind(), error.to_string()),
         }

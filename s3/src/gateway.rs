@@ -21,7 +21,7 @@ use crate::upload::whole::RechunkJobs;
 const MAX_TRANSFERS: usize = 200;
 /// Further chunks that all requests share, so that a few requests are fast. With them, all content in memory is less than 256 MiB.
 const SPARE_CHUNKS: usize = 40;
-/// Long documents that are read at a time. Each has up to 4 MiB.
+/// Maximum number of long documents that are read at a time. Each has up to 4 MiB.
 const MAX_CONCURRENT_DOCUMENTS: usize = 32;
 /// How long a request waits for memory before it is refused.
 const MEMORY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -38,7 +38,7 @@ pub(crate) struct Gateway {
 }
 
 impl Gateway {
-    /// `config` is that of a member of the cluster.
+    /// `config` must have the credentials of a cluster member.
     pub(crate) fn new(config: Config) -> Result<Self, ConnectError> {
         let world = config.world.clone();
         let accounts = Accounts::new(config)?;
@@ -62,7 +62,7 @@ impl Gateway {
         timeout(MEMORY_TIMEOUT, self.memory.room()).await.map_err(|_| busy())
     }
 
-    /// A place to read a long document.
+    /// A permit to read a long document.
     pub(crate) async fn document(&self) -> Result<SemaphorePermit<'_>, S3Error> {
         let permit = timeout(MEMORY_TIMEOUT, self.documents.acquire()).await;
         permit.ok().and_then(Result::ok).ok_or_else(busy)
@@ -84,7 +84,8 @@ impl Gateway {
         }
     }
 
-    /// The client that reads the content of an object that a request may read. Where everybody may, its key needs no right of its own.
+    /// The client with which to read an object that the request may read. For a public object this is the gateway's own client, so the key
+    /// needs no right to it.
     pub(crate) async fn reader<'a>(&'a self, call: &'a Call, object: &Object) -> Result<&'a Client, S3Error> {
         let bucket = object.info.name.split('/').next().unwrap_or_default();
         Ok(if self.is_open(bucket, object).await? { self.accounts.member() } else { call.client() })

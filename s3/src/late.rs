@@ -1,4 +1,4 @@
-//! Answers that take longer than clients wait. As with AWS, such an answer begins with status 200. Blanks follow until the work is done,
+//! Answers that take longer than clients wait. As with AWS, such an answer begins with status 200. Spaces follow until the work is done,
 //! and then the document. It may be an error, after which SDKs try again.
 
 use std::io;
@@ -18,10 +18,10 @@ use crate::PATIENCE;
 use crate::object::copy::is_copy;
 use crate::xml::DECLARATION;
 
-/// When an answer begins at the latest. If the cluster does not answer, the client still gets the status of the error. Some clients give up
-/// after 30 s.
+/// Longest time before an answer begins. It exceeds the wait for the cluster, so that the client gets the right error status if the cluster
+/// does not answer. Some clients give up after 30 s.
 const MAX_ANSWER_DELAY: Duration = PATIENCE.saturating_add(Duration::from_secs(2));
-/// How often a blank is sent. The SDK for Rust gives up when less than a byte a second arrives for a while.
+/// How often a space is sent. The SDK for Rust gives up when less than a byte a second arrives for a while.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Work that ends with an answer.
@@ -47,7 +47,7 @@ pub(crate) async fn answer(mut work: Work) -> Response<Body> {
 }
 
 fn late_response(work: Work) -> Response<Body> {
-    // Nothing may come before the declaration, not even a blank.
+    // Nothing may come before the declaration, not even a space.
     let declaration = stream::iter([Bytes::from_static(DECLARATION.as_bytes())]);
     let pieces = declaration.chain(stream::unfold(Some(work), next));
     let frames = pieces.map(|piece| Ok::<_, io::Error>(Frame::data(piece)));
@@ -56,7 +56,7 @@ fn late_response(work: Work) -> Response<Body> {
     response
 }
 
-/// A blank, or the rest of the document once the work is done.
+/// A space, or the rest of the document once the work is done.
 async fn next(work: Option<Work>) -> Option<(Bytes, Option<Work>)> {
     let mut work = work?;
     let Ok(response) = timeout(KEEP_ALIVE_INTERVAL, &mut work).await else {
@@ -75,7 +75,7 @@ mod tests {
     use crate::error::S3Error;
     use crate::xml;
 
-    /// A late error is a valid document, and a blank arrives before the work is done.
+    /// A late error is a valid document, and a space arrives before the work is done.
     #[tokio::test]
     async fn error_after_blanks() {
         let (finish, finished) = oneshot::channel();

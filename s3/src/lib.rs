@@ -2,13 +2,13 @@
 //!
 //! # Layout
 //! - this file: accepts connections; `route`: finds out what a request asks for; `late`: answers that take long
-//! - `auth`: who asks; `acl`: what everybody may read; `call`: a parsed request; `gateway`: what all requests share
+//! - `auth`: who sent a request; `acl`: what everybody may read; `call`: a parsed request; `gateway`: what all requests share
 //! - `body`: the content of a request, and the checks of its length, signatures and checksums
-//! - `object`, `upload`, `bucket`: carry out requests; `lifecycle`: removes objects when their time has come
+//! - `object`, `upload`, `bucket`: carry out requests; `lifecycle`: removes expired objects
 //! - `error`, `xml`, `text`: the formats of S3
 //!
 //! # Invariants
-//! - The gateway is a client of the cluster, as the command line is. It keeps nothing, so any machine can answer any request.
+//! - The gateway is a client of the cluster, as the command line is. It keeps no state, so any machine can answer any request.
 //! - Content in memory is limited for all requests together.
 //! - What the gateway does not support is refused, never ignored.
 //!
@@ -71,15 +71,15 @@ pub const PATIENCE: Duration = Duration::from_secs(20);
 pub const DAY: Duration = Duration::from_secs(24 * 3600);
 /// Maximum number of connections. Others wait in the kernel, and silent ones are closed after [`HEAD_TIMEOUT`].
 const MAX_CONNECTIONS: usize = 1024;
-/// Maximum number of these from one address; further ones are closed. So there are always some for others.
+/// Maximum number of connections from one address; further ones are closed. So some are always left for other clients.
 const MAX_CONNECTIONS_PER_ADDRESS: usize = MAX_CONNECTIONS / 4 * 3;
 /// Largest head of a request in bytes: 2 KiB of metadata, tags, and a signature.
 const MAX_HEAD_BYTES: usize = 64 << 10;
 /// How long a client may take to send the head of a request, and for the handshake of TLS.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Serves requests until shutdown. `config` is that of a member of the cluster. Without a certificate, requests come by plain HTTP. `day`
-/// is how long a day of lifecycle rules is.
+/// Serves requests until shutdown. `config` must have the credentials of a cluster member. Without a certificate, requests come by plain
+/// HTTP. `day` is how long a day of lifecycle rules is.
 pub async fn serve(
     config: Config,
     bound: Bound,
@@ -106,7 +106,7 @@ pub async fn serve(
         let served = shutdown.clone().run_until_cancelled_owned(served);
         tokio::spawn(async move {
             served.await;
-            // The seat is freed first, so that the next connection finds one when it gets the place.
+            // The count for the address is released first, so that the next connection is not refused when it gets the permit.
             drop((seat, permit));
         });
     }
@@ -135,7 +135,7 @@ async fn requests(gateway: Arc<Gateway>, stream: impl AsyncRead + AsyncWrite + S
 
 async fn answer(gateway: &Arc<Gateway>, request: Request<Incoming>) -> Response<Body> {
     let (path, method) = (request.uri().path().to_owned(), request.method().clone());
-    // Set if the request comes from a web page. OPTIONS is what browsers ask beforehand, and its answer says itself what a page may do.
+    // Set if the request comes from a web page. A preflight request (OPTIONS) is left out, because its answer already has the CORS headers.
     let asked = (method != Method::OPTIONS && request.headers().contains_key(ORIGIN))
         .then(|| request.headers().clone());
     let may_wait = request.headers().contains_key(EXPECT);
@@ -149,7 +149,7 @@ async fn answer(gateway: &Arc<Gateway>, request: Request<Incoming>) -> Response<
     if method == Method::HEAD {
         *response.body_mut() = gossamer_proto::channel::full(Default::default());
     }
-    // Pages from elsewhere may read the answer, also an error, only if the bucket says so.
+    // Pages of other origins may read the answer, even an error, only if the bucket's CORS rules allow it.
     if let (Some(asked), Ok((bucket, _))) = (asked, call::names(&path)) {
         let method = header(&asked, "access-control-request-method").unwrap_or(method.as_str());
         cors::allow(gateway, &bucket, &asked, method, &[], response.headers_mut()).await;
@@ -208,7 +208,7 @@ mod tests {
         (Arc::new(Gateway::new(Config::new(World::real(), queues)).unwrap()), queue)
     }
 
-    /// A request ends when its client does. Otherwise an upload that was given up could replace a later one.
+    /// A request is cancelled when its client disconnects. Otherwise an abandoned upload could replace a later one.
     #[tokio::test]
     async fn ends_with_its_client() {
         let (gateway, queue) = gateway().await;

@@ -25,8 +25,8 @@ const UNSUPPORTED_SETTINGS: [(&str, &str); 7] = [
     ("replication", "ReplicationConfigurationNotFoundError"),
     ("website", "NoSuchWebsiteConfiguration"),
 ];
-/// Parameters of operations that the gateway does not support. Without this list, many of them would replace or delete the object
-/// or bucket. `append` is one of Ceph.
+/// Parameters of operations that the gateway does not support. Without this list, many such requests would be taken for a plain PUT or
+/// DELETE of the object or bucket. `append` is an extension of Ceph.
 const UNSUPPORTED_PARAMETERS: [&str; 21] = [
     "abac",
     "accelerate",
@@ -56,7 +56,7 @@ const DEFAULT_REGION: &str = "us-east-1";
 
 /// Parameters of object locks. AWS has them only for buckets that were created with locks.
 const LOCK_PARAMETERS: [&str; 2] = ["legal-hold", "retention"];
-/// What AWS answers for all other buckets.
+/// What AWS answers for a bucket without object locks.
 const NO_LOCK_MESSAGE: &str = "the bucket has no object lock";
 
 /// Parameters of operations on objects that always need a signature, also in public buckets.

@@ -10,11 +10,11 @@ use crate::error::S3Error;
 
 pub(crate) use gossamer_client::json::time as iso_time;
 
-/// All that signatures encode in queries.
+/// The characters that signatures percent-encode in queries.
 const QUERY: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
-/// In paths, slashes stay.
+/// The characters that are percent-encoded in paths: as in queries, except slashes.
 const PATH: &AsciiSet = &QUERY.remove(b'/');
-/// Unix time in milliseconds from which on dates have five digits for the year, which neither HTTP nor XML documents can have.
+/// The start of the year 10000, as Unix time in milliseconds. Neither HTTP nor XML documents can have five-digit years.
 pub(crate) const YEAR_10000_MS: u64 = YEAR_10000 * 1000;
 
 pub(crate) fn encode(text: &str) -> String {
@@ -97,7 +97,7 @@ pub(crate) fn signed_time(text: &str) -> Option<u64> {
 mod tests {
     use super::*;
 
-    /// A date is read with any weekday, and what is none is refused.
+    /// A date is accepted with any weekday, and an invalid date is refused.
     #[test]
     fn weekdays() {
         let right = http_date("Wed, 07 Jul 2010 21:53:04 GMT");

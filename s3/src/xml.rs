@@ -74,8 +74,9 @@ pub(crate) fn read<T>(
     if found.tag_name().name() == root { read(found) } else { Err(S3Error::xml()) }
 }
 
-/// Whether the parser would take gigabytes or minutes for a document: for each element that declares a prefix, it copies all that are known
-/// there, and it compares each attribute with all others of its element. No name has as many equals signs as such an element.
+/// Whether the parser would need gigabytes or minutes for a document. For each element that declares a prefix, the parser copies all
+/// prefixes in scope, and it compares each attribute with all others of its element. Attributes are counted by their equals signs, and the
+/// limit is too high for any valid name to exceed it.
 fn is_too_complex(text: &str) -> bool {
     text.matches("xmlns:").count() > MAX_NAMESPACE_PREFIXES
         || text.split('<').any(|part| part.matches('=').count() > NAME_BYTES)
@@ -103,7 +104,7 @@ pub(crate) fn text_in(node: Node<'_, '_>) -> String {
 mod tests {
     use super::*;
 
-    /// What was written is read again, with blanks, quotes and entities. Documents that are something else are refused.
+    /// Texts with spaces, quotes and entities survive a round trip. Malformed documents, and those with another root, are refused.
     #[test]
     fn there_and_back() {
         let keys = [" ", "a&b<c>\"'", "ü\n漢"];
@@ -124,7 +125,7 @@ mod tests {
         );
     }
 
-    /// A comment in a key does not make it another one.
+    /// A comment within a key does not change the key.
     #[test]
     fn comments() {
         for key in ["a/b", "a<!-- x -->/b", "<!-- x -->a/b", "a<![CDATA[/]]>b"] {

@@ -16,9 +16,9 @@ use crate::error::S3Error;
 
 /// How long a secret is used before the cluster is asked again.
 const CACHE_TTL: Duration = Duration::from_secs(2);
-/// Maximum number of accounts in memory, each with its connections. Rarely do more of them sign within minutes.
+/// Maximum number of accounts in memory, each with its connections. It is rare that more accounts sign requests within a few minutes.
 const MAX_CACHED_ACCOUNTS: usize = 256;
-/// Id and secret where there is no token: such a cluster listens only on this machine, and everybody there may do everything.
+/// The id and secret for a cluster without a token. Such a cluster listens only on this machine, where everybody may do everything.
 pub const LOCAL_LOGIN: (&str, &str) = ("gossamer", "gossamer-on-this-machine");
 
 /// A key with which programs sign.
@@ -31,7 +31,7 @@ pub(crate) struct Account {
 }
 
 impl Account {
-    /// The key for Signature 4 in this scope. To derive it takes as long as the rest of checking a signature.
+    /// The key for Signature 4 in this scope. Deriving it takes as long as the rest of checking a signature.
     pub(super) fn signing_key(&self, scope: &str) -> hmac::Key {
         let last = || self.signing_key.lock().unwrap_or_else(PoisonError::into_inner);
         let known = last().as_ref().filter(|(known, _)| known == scope).map(|(_, key)| key.clone());
@@ -43,7 +43,7 @@ impl Account {
     }
 }
 
-/// All keys that were asked for lately.
+/// A cache of the accounts that were used recently.
 pub(crate) struct Accounts {
     config: Config,
     member: Client,
@@ -51,13 +51,13 @@ pub(crate) struct Accounts {
 }
 
 impl Accounts {
-    /// `config` is that of a member of the cluster.
+    /// `config` must have the credentials of a cluster member.
     pub(crate) fn new(config: Config) -> Result<Self, ConnectError> {
         let member = Client::new(config.clone())?;
         Ok(Accounts { config, member, known: Mutex::default() })
     }
 
-    /// A client that may do everything, for what belongs to no key.
+    /// A client that may do everything, for work that is not done on behalf of a key.
     pub(crate) fn member(&self) -> &Client {
         &self.member
     }
@@ -100,7 +100,7 @@ impl Accounts {
         Ok(self.member.login(id).await?)
     }
 
-    /// A client that proves this key.
+    /// A client that authenticates with this key.
     fn client(&self, name: &str, secret: &str) -> Result<Client, S3Error> {
         let Some(token) = self.config.trust.token() else { return Ok(self.member.clone()) };
         let failed = |error: String| S3Error::new(StatusCode::INTERNAL_SERVER_ERROR, "InternalError", error);

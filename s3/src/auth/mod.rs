@@ -1,11 +1,11 @@
 //! Finds out who sends a request: by a signature in a header or in the query (AWS Signature 4, and 2 as boto3 still writes it).
 //!
 //! # Invariants
-//! - A request is carried out with the key that has signed it, by a client that proves this key to the cluster. So the cluster judges what
-//!   it may do, as for every other client.
+//! - A request is carried out with the key that has signed it, by a client that authenticates to the cluster with this key. So the cluster
+//!   checks its rights, as for every other client.
 //!
 //! # What it does not guarantee
-//! - A key that has ended may sign for two seconds more. Its client can do nothing by then.
+//! - The signatures of an expired or revoked key may be accepted for two more seconds. The cluster already refuses its client by then.
 
 mod accounts;
 mod signature;
@@ -30,7 +30,7 @@ const MAX_SKEW_SECONDS: u64 = 15 * 60;
 /// Longest time for which a signed URL can be valid, in seconds.
 const MAX_URL_LIFETIME_SECONDS: u64 = 7 * 24 * 3600;
 
-/// The sender of a request, and what of the body is signed.
+/// The sender of a request, and how its body is signed.
 pub(crate) struct Requester {
     pub(crate) client: Client,
     /// The key that has signed; none for anonymous requests.
@@ -40,11 +40,11 @@ pub(crate) struct Requester {
 
 /// What a signature says about the body.
 pub(crate) enum Payload {
-    /// Nothing.
+    /// The body is not signed.
     Unsigned,
-    /// Its SHA-256, in hexadecimal.
+    /// The body's SHA-256, in hexadecimal.
     Hashed(String),
-    /// It comes in chunks, each signed if there is a signer, and possibly with trailers.
+    /// The body comes in chunks, possibly with trailers. Each chunk is signed if there is a signer.
     Chunked(Option<Box<Signer>>),
 }
 
@@ -86,7 +86,7 @@ pub(crate) async fn authenticate(
     query: &Query,
     now: u64,
 ) -> Result<Requester, S3Error> {
-    // Signature 2 covers them as headers, and Signature 4 as parameters.
+    // Signature 2 covers such parameters as headers, so they are added before the check. Signature 4 covers them as parameters.
     if query.has("AWSAccessKeyId") {
         add_headers(query, |_| true, &mut parts.headers);
     }
@@ -154,7 +154,7 @@ async fn check(accounts: &Accounts, parts: &Parts, query: &Query, now: u64) -> R
     let client = account.as_ref().map_or_else(|| accounts.member().clone(), |account| account.client.clone());
     let payload = match payload {
         _ if payload.starts_with("STREAMING-UNSIGNED") => Payload::Chunked(None),
-        // Every signature covers this header. No body has a hash that is none.
+        // Every signature covers this header. If its value is not a valid hash, no body matches it.
         hash if hash != "UNSIGNED-PAYLOAD" && account.is_some() => Payload::Hashed(hash.to_owned()),
         _ => Payload::Unsigned,
     };
@@ -177,7 +177,7 @@ impl Payload {
     }
 }
 
-/// Refuses a time that is too far from that of this machine. None is one that cannot be read.
+/// Refuses a time that is too far from this machine's clock. None stands for a time that could not be parsed, and is refused, too.
 fn check_clock(time: Option<u64>, now: u64) -> Result<(), S3Error> {
     if time.is_some_and(|time| time.abs_diff(now) <= MAX_SKEW_SECONDS) {
         return Ok(());
@@ -202,7 +202,7 @@ async fn check_v2_header(
     let time = time.ok_or_else(|| S3Error::denied("the request has no valid date"))?;
     check_clock(Some(time.as_secs()), now)?;
     let account = accounts.get(id).await?;
-    // With a date of its own, which is signed as a header, the usual one does not count.
+    // If the request has `x-amz-date`, which is signed as a header, `Date` is left out of the signature.
     let date = if own.is_some() { "" } else { date };
     signature::check_v2(&account.secret, signature, date, parts, query)?;
     Ok(account)

@@ -86,7 +86,7 @@ pub(super) fn hex_sha256(bytes: &[u8]) -> String {
     HEXLOWER.encode(digest::digest(&digest::SHA256, bytes).as_ref())
 }
 
-/// Checks Signature 4 of a request, and returns what checks those in its body. `key` is that for the scope.
+/// Checks Signature 4 of a request, and returns a checker for the signatures in its body. `key` is the signing key for the scope.
 pub(super) fn check(
     key: hmac::Key,
     claim: &SignatureClaim<'_>,
@@ -125,8 +125,8 @@ pub(super) fn check(
     Ok(Signer { key, time, scope, before })
 }
 
-/// The headers with these names, as they are signed. `None` if one is named twice: a long one that is named thousands of times would make
-/// gigabytes of a short request, before its signature is known.
+/// The headers with these names, in canonical form. `None` if a name is repeated: naming a long header thousands of times would turn a
+/// short request into gigabytes before its signature is checked.
 fn canonical(headers: &HeaderMap, names: &str) -> Option<String> {
     let (mut text, mut known) = (String::new(), BTreeSet::new());
     for name in names.split(';') {
@@ -143,7 +143,7 @@ fn canonical(headers: &HeaderMap, names: &str) -> Option<String> {
 /// The key for a day, region and service.
 pub(super) fn signing_key(secret: &str, scope: &str) -> hmac::Key {
     let mut key = format!("AWS4{secret}").into_bytes();
-    // A scope has four parts. A request of a stranger may have thousands of slashes there, which would all cost a hash.
+    // A scope has four parts. An unauthenticated request may have thousands of slashes there, each of which would cost a hash.
     for part in scope.splitn(4, '/') {
         key = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &key), part.as_bytes()).as_ref().to_vec();
     }
@@ -206,7 +206,7 @@ fn wrong() -> S3Error {
     S3Error::new(StatusCode::FORBIDDEN, "SignatureDoesNotMatch", why)
 }
 
-/// A header's value without blanks around it, and with single ones in it.
+/// A header's value, trimmed, and with each run of whitespace replaced by one space.
 fn collapse_whitespace(value: &[u8]) -> String {
     String::from_utf8_lossy(value).split_ascii_whitespace().collect::<Vec<_>>().join(" ")
 }
@@ -217,7 +217,8 @@ mod tests {
 
     use super::*;
 
-    /// A bucket may be signed with a slash at its end that the request does not have, but an object may not: it would be another one.
+    /// The signed path of a bucket may have a trailing slash that the request lacks. That of an object may not, as it would name a
+    /// different object.
     #[test]
     fn slash_after_bucket() {
         let is_right = |path: &str, signed: &str| {

@@ -6,7 +6,7 @@ use ring::digest::{Context, SHA1_FOR_LEGACY_USE_ONLY, SHA256};
 
 use crate::error::S3Error;
 
-/// Which checksum.
+/// A checksum algorithm.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Algorithm {
     Crc32,
@@ -129,7 +129,8 @@ impl RunningChecksum {
 mod tests {
     use super::*;
 
-    /// Known checksums of the digits 1 to 9. Those of two parts give that of the whole, for every CRC.
+    /// The checksums of the digits 1 to 9 match the published values. For every CRC, the checksums of two parts combine to that of the
+    /// whole.
     #[test]
     fn known_and_joined() {
         let of = |algorithm: Algorithm, bytes: &[u8]| {

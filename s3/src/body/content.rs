@@ -16,8 +16,8 @@ use crate::error::S3Error;
 
 /// Longest line between chunks or fields, in bytes.
 const MAX_LINE_BYTES: usize = 4096;
-/// Longest fields of a form, in bytes for all of them together: three times what AWS allows. They are read before the signature is known,
-/// so anybody can send them on each connection.
+/// Maximum total size of a form's fields, in bytes: three times what AWS allows. They are read before the signature is checked, so anybody
+/// can send this much on each connection.
 const MAX_FIELDS_BYTES: usize = 60 << 10;
 /// Maximum number of fields of a form.
 const MAX_FIELDS: usize = 64;
@@ -34,7 +34,7 @@ pub(crate) struct Content<B = Sent> {
     framing: Framing,
     /// Hashes what is signed.
     sha256: Context,
-    /// Names in lower case, and values, as far as they have come.
+    /// The trailers that have arrived so far, with their names in lower case.
     pub(crate) trailers: Vec<(String, String)>,
 }
 
@@ -50,7 +50,7 @@ enum Framing {
     },
 }
 
-/// What comes next.
+/// What the parser of a chunked body expects next.
 enum ChunkState {
     Size,
     /// This many more bytes of the chunk.
@@ -71,7 +71,7 @@ impl<B: Body<Data = Bytes> + Unpin> Content<B> {
         Content { body, buffered: Bytes::new(), framing, sha256: Context::new(&SHA256), trailers: Vec::new() }
     }
 
-    /// The next piece, of any length but not empty. None at the end, once what was signed has been compared.
+    /// The next piece, of any length but not empty. None at the end, after the signed hashes have been verified.
     pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, S3Error> {
         match &mut self.framing {
             Framing::Plain(expected) => {

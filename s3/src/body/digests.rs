@@ -1,4 +1,5 @@
-//! Hashes that S3 clients compare: the MD5, which is the ETag, and one checksum. For a part also what the BLAKE3 of the whole needs.
+//! Hashes that S3 clients compare: the MD5, which is the ETag, and one checksum. For a part of an upload, also the subtree that the BLAKE3
+//! hash of the whole object needs.
 
 use data_encoding::HEXLOWER;
 use gossamer_client::parts::Tree;
@@ -17,9 +18,9 @@ pub(super) struct Digests {
 /// The hashes of a content.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sums {
-    /// In hexadecimal.
+    /// The MD5, in hexadecimal.
     pub(crate) md5: String,
-    /// In base64.
+    /// The checksum, in base64.
     pub(crate) checksum: String,
     /// An encoded [`Tree`], if it was asked for.
     pub(crate) tree: Vec<u8>,

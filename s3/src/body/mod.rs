@@ -3,10 +3,10 @@
 //! # Layout
 //! - `content`: takes it out of its framing, and checks what is signed
 //! - `digests`: hashes and checksums of it; `checksum`: those that clients choose
-//! - `source`: hands it to the client library, within the memory that there is
+//! - `source`: hands it to the client library, within the memory limit
 //!
 //! # Invariants
-//! - Nothing is committed before length, signatures and checksums were found right.
+//! - Nothing is committed before length, signatures and checksums have been verified.
 
 pub(crate) mod checksum;
 mod content;
@@ -32,7 +32,7 @@ pub(crate) async fn document(content: Content) -> Result<Bytes, S3Error> {
     read_up_to(MAX_DOCUMENT_BYTES, content).await
 }
 
-/// Reads a whole document that may be long. Only some are read at a time.
+/// Reads a whole document that may be long. Only a limited number are read at a time.
 pub(crate) async fn long_document(gateway: &Gateway, content: Content) -> Result<Bytes, S3Error> {
     let _permit = gateway.document().await?;
     read_up_to(MAX_LONG_DOCUMENT_BYTES, content).await

@@ -21,21 +21,21 @@ use super::digests::Digests;
 use super::{Content, Sums};
 use crate::error::S3Error;
 
-/// Up to this length, hashing takes less than handing it to another thread.
+/// Up to this length, hashing a piece takes less time than handing it to another thread.
 const MAX_INLINE_HASH_BYTES: usize = 64 << 10;
 
 /// What the client says about the content.
 pub(crate) struct ExpectedContent {
-    /// None for the file of a form, and for a content that comes in chunks of HTTP.
+    /// None for the file of a form, and for a body with HTTP's chunked encoding.
     pub(crate) length: Option<u64>,
     /// Which lengths are allowed.
     lengths: RangeInclusive<u64>,
-    /// In hexadecimal.
+    /// The MD5, in hexadecimal.
     md5: Option<String>,
     algorithm: Algorithm,
-    /// In base64. It may also come in a trailer.
+    /// The checksum, in base64. It may also come in a trailer.
     checksum: Option<String>,
-    /// The client has announced it for a trailer.
+    /// Whether the client has announced that the checksum comes in a trailer.
     is_in_trailer: bool,
 }
 
@@ -44,7 +44,7 @@ impl ExpectedContent {
         let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
         let length = text("x-amz-decoded-content-length").or_else(|| text("content-length"));
         let length = length.and_then(digits);
-        // The chunks of HTTP say themselves where they end.
+        // A body with HTTP's chunked encoding marks its own end.
         if length.is_none() && !headers.contains_key("transfer-encoding") {
             let why = "a request has to say how long its content is";
             return Err(S3Error::new(StatusCode::LENGTH_REQUIRED, "MissingContentLength", why));

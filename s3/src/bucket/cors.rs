@@ -1,4 +1,4 @@
-//! Which web pages may use a bucket. Browsers ask before they send a request of a page from elsewhere.
+//! CORS: which web pages may use a bucket. Browsers ask before they send a request for a page of another origin.
 
 use gossamer_proto::channel::{Body, full};
 use hyper::header::{HeaderMap, HeaderName, HeaderValue, ORIGIN, VARY};
@@ -16,7 +16,7 @@ use crate::xml::{self, Xml};
 /// Maximum number of rules of a bucket.
 const MAX_RULES: usize = 100;
 
-/// What pages from some places may do.
+/// What pages from certain origins may do.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Rule {
@@ -41,7 +41,7 @@ impl Rule {
     }
 }
 
-/// Whether a text fits a pattern with at most one `*`. Headers are compared as if they had no capitals.
+/// Whether a text matches a pattern with at most one `*`, ignoring case.
 fn fits(pattern: &str, text: &str) -> bool {
     let (pattern, text) = (pattern.to_ascii_lowercase(), text.to_ascii_lowercase());
     match pattern.split_once('*') {
@@ -52,7 +52,7 @@ fn fits(pattern: &str, text: &str) -> bool {
     }
 }
 
-/// Answers the question of a browser, which is never signed.
+/// Answers a browser's preflight request, which is never signed.
 pub(crate) async fn preflight(
     gateway: &Gateway,
     bucket: &str,
@@ -77,7 +77,7 @@ pub(crate) async fn preflight(
     Ok(response)
 }
 
-/// Adds to an answer what lets a page from elsewhere read it. Returns whether a rule allows the request.
+/// Adds the headers that let a page of another origin read the answer. Returns whether a rule allows the request.
 pub(crate) async fn allow(
     gateway: &Gateway,
     bucket: &str,

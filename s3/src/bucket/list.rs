@@ -18,12 +18,12 @@ use crate::object::properties::etag;
 use crate::text::{encode_path, iso_time};
 use crate::xml::Xml;
 
-/// Which of the three requests it is. They differ in how they name where the next page begins.
+/// The three requests that list objects. They differ in how they say where the next page begins.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ListApi {
     V1,
     V2,
-    /// With versions, of which each object has one.
+    /// `ListObjectVersions`. Each object has exactly one version.
     Versions,
 }
 
@@ -62,7 +62,7 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, api: ListApi) -> Res
     let with_owner = api != ListApi::V2 || parameter("fetch-owner") == "true";
     let root = if api == ListApi::Versions { "ListVersionsResult" } else { "ListBucketResult" };
     Ok(Xml::document(root, true, |xml| {
-        // Clients expect the prefix as it is in the first form, and encoded in the others.
+        // Clients expect the prefix unencoded in version 1, and encoded in the other requests.
         let shown = if api == ListApi::V1 { prefix.to_owned() } else { name(prefix) };
         xml.text("Name", &call.bucket).text("Prefix", shown).text("MaxKeys", limit);
         xml.text("IsTruncated", page.next.is_some());
@@ -135,7 +135,7 @@ fn decode_token(token: &str) -> Result<String, S3Error> {
     name.ok_or_else(|| S3Error::invalid("the continuation token is not one of this bucket"))
 }
 
-/// Returns the names after `after`. `goes_on`: another page has ended there, so that the group of `after` was listed already.
+/// Returns the names after `after`. `goes_on` means that a previous page ended there, so the group of `after` was already listed.
 async fn page(
     client: &Client,
     bucket: &str,
@@ -182,12 +182,13 @@ async fn page(
     Ok(page)
 }
 
-/// Where the cluster begins a list of the names after `after`. It accepts neither control characters nor more than `bytes` bytes, and no
-/// name has them. Only names that are nearly as long may be listed although they come before `after`.
+/// Turns `after` into a start position that the cluster accepts: without control characters, and with at most `bytes` bytes, like every
+/// name. Only names close to that length may then be listed although they come before `after`.
 fn list_start(after: &str, bytes: usize) -> String {
     let valid = after.split(char::is_control).next().unwrap_or_default();
     let mut list_start = valid.to_owned();
-    // U+007F to U+009F come after all ASCII characters that names can have there, and before all others. The rest come before both.
+    // The control characters U+007F to U+009F sort after every ASCII character that a name can have, and before all non-ASCII ones. The
+    // other control characters sort before both.
     if after[valid.len()..].starts_with(|letter: char| letter > ' ') {
         list_start.extend(['~', char::MAX]);
     }
@@ -211,7 +212,7 @@ pub(crate) async fn check_bucket_access(call: &Call) -> Result<(), S3Error> {
     if scopes.is_none_or(|scopes| scopes.iter().any(is_within)) {
         return Ok(());
     }
-    // The cluster refuses this, and says who may grant a right.
+    // The cluster refuses this list, with a message that says who can grant the right.
     let list = List { prefix: format!("{}/", call.bucket), limit: 1, ..List::default() };
     call.client().list_objects(list).await?;
     Ok(())
@@ -226,7 +227,7 @@ async fn scopes(call: &Call) -> Result<Option<Vec<String>>, S3Error> {
     Ok(scopes.filter(|scopes| scopes.iter().all(|scope| !scope.is_empty())))
 }
 
-/// The beginning of a key up to the first delimiter after the prefix.
+/// The group (common prefix) of a key: its beginning up to the first delimiter after the prefix.
 fn group<'a>(key: &'a str, prefix: &str, delimiter: &str) -> Option<&'a str> {
     let at = key.strip_prefix(prefix)?.find(delimiter).filter(|_| !delimiter.is_empty())?;
     Some(&key[..prefix.len() + at + delimiter.len()])
@@ -248,7 +249,7 @@ fn next_marker(key: &str, prefix: &str, delimiter: &str, before: usize) -> Strin
 pub(crate) async fn buckets(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
     let name = call.requester.account.as_ref().map(|account| account.name.clone()).unwrap_or_default();
     let names: BTreeSet<String> = match scopes(call).await? {
-        // Public buckets are there for those who know their names.
+        // Anonymous requests see no buckets. Public ones can be reached only by name.
         _ if call.requester.account.is_none() => BTreeSet::new(),
         Some(scopes) => scopes.iter().filter_map(|scope| Some(scope.split_once('/')?.0.to_owned())).collect(),
         None => all(gateway).await?,
@@ -325,7 +326,7 @@ mod tests {
         );
     }
 
-    /// A list may begin at what cannot be a name. It has all names that come later, and none that come before.
+    /// A list may start after a string that is not a valid name. It has all names that sort later, and none that sort earlier.
     #[test]
     fn begins_anywhere() {
         let long = "x".repeat(30);

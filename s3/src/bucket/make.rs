@@ -51,7 +51,7 @@ pub(crate) async fn create(gateway: &Gateway, call: &Call, content: Content) -> 
     }
 }
 
-/// The tags and the region that a client wants. The region is only stored and returned.
+/// The tags and the region that a client asks for. The region is only stored and returned.
 fn requested_settings(document: &[u8]) -> Result<Settings, S3Error> {
     if document.is_empty() {
         return Ok(Settings::default());

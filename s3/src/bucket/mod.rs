@@ -1,11 +1,12 @@
-//! Buckets. One exists if it has settings or files, so those that the command line makes are there, too.
+//! Buckets. A bucket exists if it has settings or files, so buckets made from the command line are visible, too.
 //!
 //! # Layout
 //! - this file: the settings of buckets; `make`: creates and deletes them
 //! - `list`: objects in a bucket, and all buckets; `cors`: which web pages may use it; `settings`: requests about the other settings
 //!
 //! # What it does not guarantee
-//! - A bucket that is deleted on another machine may still take objects for two seconds. It is then there again, with default settings.
+//! - A bucket that is deleted on another machine may still accept objects here for two seconds. It then exists again, with default
+//!   settings.
 
 pub(crate) mod cors;
 pub(crate) mod list;
@@ -28,12 +29,12 @@ use crate::lifecycle::rule::Rule;
 
 /// How long settings are used before the cluster is asked again.
 const CACHE_TTL: Duration = Duration::from_secs(2);
-/// Buckets whose settings are in memory.
+/// Maximum number of buckets whose settings are cached.
 const MAX_CACHED_BUCKETS: usize = 1024;
-/// Buckets whose settings are read at a time, if those of many are wanted.
+/// How many buckets' settings are read at a time, when many are needed.
 pub(crate) const CONCURRENT_LOOKUPS: usize = 32;
 
-/// What a bucket's owner decides. Stored as JSON, to which fields are only ever added.
+/// The settings of a bucket. Stored as JSON, to which fields are only ever added.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Settings {
@@ -50,7 +51,7 @@ pub(crate) struct Settings {
     pub(crate) lifecycle: Vec<Rule>,
 }
 
-/// The settings of all buckets that were asked for lately.
+/// A cache of the settings of recently used buckets.
 pub(crate) struct Buckets {
     member: Client,
     known: Mutex<BTreeMap<String, (Instant, Arc<Settings>)>>,
@@ -62,7 +63,7 @@ impl Buckets {
         Buckets { member, known: Mutex::default() }
     }
 
-    /// The settings of a bucket, unless there is none.
+    /// The settings of a bucket. Fails if the bucket does not exist.
     pub(crate) async fn settings(&self, bucket: &str) -> Result<Arc<Settings>, S3Error> {
         if let Some((since, settings)) = self.known().get(bucket)
             && since.elapsed() < CACHE_TTL
@@ -136,7 +137,7 @@ impl Buckets {
         condition: Condition,
     ) -> Result<(), S3Error> {
         let json = serde_json::to_vec(settings).map_err(|error| S3Error::invalid(error.to_string()))?;
-        // Longer ones would not come with the record, and count as none.
+        // Longer settings would not be stored inline in the record, and would be read as empty.
         if json.len() > INLINE_BYTES {
             return Err(S3Error::invalid("the rules and tags of a bucket may have 64 KiB in total"));
         }

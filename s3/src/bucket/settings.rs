@@ -1,4 +1,4 @@
-//! Requests about what a bucket's owner decides.
+//! Requests about the settings of a bucket.
 
 use hyper::StatusCode;
 
@@ -12,7 +12,7 @@ use crate::object::properties::{MAX_BUCKET_TAGS, checked_tags};
 use crate::object::tags;
 use crate::xml::Xml;
 
-/// Whether a request opens the bucket or object to everybody: by a header, or else by a document.
+/// Whether a request makes the bucket or object public: by a header, or else by a document.
 pub(crate) async fn requested_acl(gateway: &Gateway, call: &Call, content: Content) -> Result<bool, S3Error> {
     if let Some(is_public) = acl::is_public(&call.parts.headers)? {
         return Ok(is_public);
@@ -41,7 +41,7 @@ pub(crate) async fn policy_status(gateway: &Gateway, call: &Call) -> Result<Stri
     }))
 }
 
-/// Refuses a request if the bucket does not belong to the owner that the client expects, as this header says.
+/// Refuses a request if `header` names an expected owner, and the bucket belongs to somebody else.
 pub(crate) async fn check_owner(
     gateway: &Gateway,
     call: &Call,
@@ -61,7 +61,7 @@ pub(crate) fn owner(xml: &mut Xml, owner: &str) {
     xml.text("ID", display_name(owner)).text("DisplayName", display_name(owner));
 }
 
-/// The token has no name, but clients expect one.
+/// The owner's name as clients see it. The token has no name, but clients expect one.
 pub(crate) fn display_name(owner: &str) -> &str {
     if owner.is_empty() { "gossamer" } else { owner }
 }

@@ -1,4 +1,4 @@
-//! The time by which rules are judged. One wrong clock must not remove anything.
+//! The time against which rules are evaluated. One wrong clock must not remove anything.
 
 use gossamer_proto::outage::best_informed;
 use gossamer_proto::v1::Description;
@@ -24,7 +24,7 @@ mod tests {
 
     use super::*;
 
-    /// Voters that agree have a time. Without a majority, or with one clock that is wrong, there is none. Other nodes do not count.
+    /// There is a time only if the clocks of a majority of voters are known, and no voter's clock is wrong. Other nodes do not count.
     #[test]
     fn only_together() {
         let agreed_time_ms = |clocks: &[u64]| {

@@ -5,9 +5,10 @@
 //! - [`clock`]: what time it is; [`work`]: carries out the rules
 //!
 //! # Invariants
-//! - Only the version that a rule was judged for is removed. So each gateway can carry out all rules, and none has to be the one that does.
+//! - Only the version against which a rule was evaluated is removed. So every gateway can carry out all rules, and none has to be elected
+//!   for it.
 //! - Nothing is removed while the clocks of the voters are far apart, or those of a majority are not known.
-//! - An object that was stored after the rules never counts as older than they are.
+//! - An object that was stored after the rules never counts as older than the rules.
 //!
 //! # What it does not guarantee
 //! - That the age of an object is right. It counts from the time that the leader's clock showed when the object was stored. If that clock
@@ -82,8 +83,8 @@ pub(crate) async fn delete(gateway: &Gateway, call: &Call) -> Result<(), S3Error
     gateway.buckets.change(call.client(), &call.bucket, change).await
 }
 
-/// Adds to the answer with the rules which objects AWS moves to other storage classes. There are none here, but Terraform waits until it
-/// reads this default.
+/// Adds the header that says from which size AWS moves objects to other storage classes. The gateway moves none, but Terraform waits until
+/// it reads this default.
 pub(crate) fn with_transition_size(mut response: Response<Body>) -> Response<Body> {
     let least = HeaderValue::from_static("all_storage_classes_128K");
     response.headers_mut().insert("x-amz-transition-default-minimum-object-size", least);

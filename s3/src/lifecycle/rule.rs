@@ -13,7 +13,7 @@ use crate::xml::{self, Xml};
 
 /// Longest name of a rule, in characters.
 const MAX_ID_CHARS: usize = 255;
-/// Milliseconds of a day, to which dates in rules are exact.
+/// Milliseconds in a day. Dates in rules are whole days.
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// Actions that need storage classes, which the gateway does not have.
 const UNSUPPORTED_ACTIONS: [&str; 2] = ["Transition", "NoncurrentVersionTransition"];
@@ -24,10 +24,11 @@ const UNSUPPORTED_ACTIONS: [&str; 2] = ["Transition", "NoncurrentVersionTransiti
 pub(crate) struct Rule {
     pub(crate) id: String,
     pub(crate) is_enabled: bool,
-    /// The prefix stands in the rule itself, as old programs write it, and not in a filter.
+    /// Whether the prefix is in the rule itself, as old programs write it, and not in a filter.
     is_plain: bool,
     pub(crate) prefix: String,
-    /// The filter names a prefix, even if it is empty. Rules of earlier versions say this only by their prefix.
+    /// Whether the filter has a prefix element, even an empty one. In rules stored by earlier releases, only a non-empty `prefix` shows
+    /// this.
     names_prefix: bool,
     /// Only objects that have all of these tags, with these values.
     pub(crate) tags: Vec<(String, String)>,
@@ -35,17 +36,17 @@ pub(crate) struct Rule {
     larger: Option<u64>,
     /// Only objects with fewer bytes.
     smaller: Option<u64>,
-    /// Objects end after so many days.
+    /// Objects expire after this many days.
     days: Option<u32>,
-    /// Objects end at this Unix time in milliseconds.
+    /// Objects expire at this Unix time in milliseconds.
     date_ms: Option<u64>,
-    /// Unfinished uploads end after so many days.
+    /// Unfinished uploads are aborted after this many days.
     upload_days: Option<u32>,
-    /// Delete markers end if nothing is left behind them. There are none yet: an object has one version.
+    /// Whether delete markers without older versions expire. There are no markers yet: an object has one version.
     markers: bool,
-    /// Versions end so many days after they were replaced. There are none of these either.
+    /// Old versions expire this many days after they were replaced. There are no old versions yet.
     replaced_days: Option<u32>,
-    /// So many replaced versions stay nevertheless.
+    /// The number of replaced versions that are kept regardless of age.
     replaced_kept: Option<u32>,
 }
 
@@ -151,7 +152,7 @@ impl Rule {
         }
     }
 
-    /// Whether the filter has a prefix. An empty one comes back, too: Terraform waits until it reads exactly what it has written.
+    /// Whether the filter has a prefix. An empty prefix is returned, too: Terraform waits until it reads exactly what it has written.
     fn has_prefix(&self) -> bool {
         self.names_prefix || !self.prefix.is_empty()
     }
@@ -226,7 +227,7 @@ fn write_number(xml: &mut Xml, tag: &str, number: Option<u32>) {
     }
 }
 
-/// When so many days have passed. They end with a day, at midnight UTC, as with AWS.
+/// The time `days` days after `since_ms`, rounded up to midnight UTC, as AWS does.
 fn end_ms(since_ms: u64, days: u32, day: Duration) -> u64 {
     let day_ms = day.as_millis() as u64;
     since_ms.saturating_add(u64::from(days) * day_ms).div_ceil(day_ms).saturating_mul(day_ms)
@@ -261,7 +262,7 @@ mod tests {
         rule.map_err(|error| error.code)
     }
 
-    /// A rule comes back as it was written, and removes exactly what it names, not before its time.
+    /// A rule survives a round trip through XML. It removes exactly the objects that it matches, and not before they are due.
     #[test]
     fn there_and_back() {
         let rule = read(
@@ -312,7 +313,7 @@ mod tests {
         assert!(written.ends_with(&format!("<Rule>{rule}</Rule>")) && !read.is_for_objects(), "{written}");
     }
 
-    /// Rules that ask for nothing, for two things, or for what is not there are refused.
+    /// A rule is refused if it has no action, conflicting actions, or an unsupported one.
     #[test]
     fn refused() {
         let of = |rest: &str| read(&format!("<Status>Enabled</Status><Prefix></Prefix>{rest}")).map(|_| ());

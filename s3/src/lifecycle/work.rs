@@ -22,14 +22,14 @@ const MIN_ROUND_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of objects that are removed at a time. The leader writes these removals together.
 const CONCURRENT_DELETES: usize = 64;
 
-/// Carries out the rules again and again. `config` is that of a member of the cluster, and `day` the length of a day.
+/// Carries out the rules periodically. `config` must have the credentials of a cluster member, and `day` is the length of a day.
 pub(crate) async fn run(config: Config, day: Duration) {
     let every = (day / ROUNDS_PER_DAY).max(MIN_ROUND_INTERVAL);
     // Otherwise gateways that were started together would all work at the same time.
     let first = every.mul_f64(f64::from(config.world.random.id()[0]) / 256.0);
     tokio::time::sleep(first).await;
     loop {
-        // Each round has connections of its own. Otherwise they would be tested three times a second until the next one.
+        // Each round opens its own connections. Idle ones would be checked three times a second until the next round.
         let done = match Gateway::new(config.clone()) {
             Ok(gateway) => Box::pin(round(&gateway, day)).await,
             Err(error) => Err(S3Error::slow_down(error.to_string())),
@@ -57,7 +57,8 @@ impl Bucket<'_> {
         Ok(settings.map(|settings| settings.info.modified_ms))
     }
 
-    /// When a file was stored. One that came after the rules is no older than they are, whatever the clock of its leader has shown.
+    /// When a file was stored. A file that was written after the rules counts as no older than the rules, whatever the leader's clock
+    /// showed.
     fn stored_ms(&self, file: &Listed, rules_ms: u64) -> u64 {
         if file.version < self.version { file.modified_ms } else { file.modified_ms.max(rules_ms) }
     }
@@ -96,7 +97,7 @@ async fn round(gateway: &Gateway, day: Duration) -> Result<(), S3Error> {
     Ok(())
 }
 
-/// Removes the objects that are due, as long as the rules stay.
+/// Removes the objects that are due. Stops if the rules change.
 async fn expire(bucket: &Bucket<'_>, rule: &Rule, (now_ms, day): (u64, Duration)) -> Result<(), S3Error> {
     let prefix = format!("{}/{}", bucket.name, rule.prefix);
     let mut list = Some(List { prefix, ..List::default() });
@@ -117,7 +118,7 @@ async fn expire(bucket: &Bucket<'_>, rule: &Rule, (now_ms, day): (u64, Duration)
     Ok(())
 }
 
-/// Removes an object if it has the tags of the rule, and is still the one that was judged.
+/// Removes an object if it has the tags of the rule, and is still the version that was found to be due.
 async fn expire_object(member: &Client, rule: &Rule, object: Listed) -> Result<(), S3Error> {
     if !rule.tags.is_empty() {
         let found =
@@ -147,7 +148,7 @@ async fn end_uploads(
             let Some((_, rest)) = internal::parts(&file.name).filter(|(_, rest)| !rest.is_empty()) else {
                 continue;
             };
-            // The parts of an upload follow it.
+            // In the listing, the parts of an upload come right after the upload.
             if rest.contains(MARK) {
                 if !ended.is_empty() && file.name.starts_with(&ended) {
                     their_parts.push(file.name);

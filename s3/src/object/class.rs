@@ -6,7 +6,7 @@ use hyper::{HeaderMap, StatusCode};
 use crate::error::S3Error;
 use crate::text::header;
 
-/// The header with the class. What it says is stored under the same name.
+/// The header with the class. Its value is stored under the same name.
 pub(super) const HEADER: &str = "x-amz-storage-class";
 const STANDARD: &str = "STANDARD";
 /// Other classes whose objects can be read at any time.
@@ -28,7 +28,7 @@ pub(super) fn given(headers: &HeaderMap) -> Result<Option<Property>, S3Error> {
     Ok(Some(Property { name: HEADER.to_owned(), value: class.to_owned() }))
 }
 
-/// Whether this is the class of an object.
+/// Whether a property holds the storage class of an object.
 pub(super) fn is_class(property: &Property) -> bool {
     property.name == HEADER
 }
@@ -45,7 +45,7 @@ mod tests {
 
     use super::*;
 
-    /// The name of a class comes back, unless programs would then wait for the object to be restored. There are no other names.
+    /// The name of a class is returned as given, unless programs would then wait for the object to be restored. Unknown names are refused.
     #[test]
     fn names() {
         let of_request = |class: &'static str| {

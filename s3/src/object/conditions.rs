@@ -1,4 +1,4 @@
-//! Conditions of a request on the object as it is: `If-Match` and the like.
+//! Preconditions of a request on the current object: `If-Match` and the like.
 
 use std::time::{Duration, SystemTime};
 
@@ -9,7 +9,7 @@ use super::properties::etag_of;
 use crate::error::S3Error;
 use crate::text::{header, http_date, time};
 
-/// The conditions of a read, or those on the source of a copy. `prefix` comes before their usual names.
+/// Checks the conditions of a read, or those on the source of a copy. `prefix` comes before the usual header names.
 pub(crate) fn check_read(headers: &HeaderMap, prefix: &str, object: &Object) -> Result<(), S3Error> {
     let text = |name: &str| headers.get(format!("{prefix}{name}")).and_then(|value| value.to_str().ok());
     let date = |name: &str| text(name).and_then(http_date);
@@ -32,7 +32,7 @@ pub(crate) fn check_read(headers: &HeaderMap, prefix: &str, object: &Object) -> 
     if is_known { Err(S3Error::condition()) } else { Ok(()) }
 }
 
-/// Whether the range counts that a request asks for. With `If-Range`, the client has a part of that version, and cannot use one of another.
+/// Whether the requested range applies. With `If-Range`, the client has part of one version, and cannot use a part of another.
 pub(crate) fn is_range_usable(headers: &HeaderMap, object: &Object) -> bool {
     let known = header(headers, "if-range");
     known.is_none_or(|known| is_version(known, &etag_of(object), object.info.modified_ms))
@@ -52,8 +52,8 @@ fn matches_etag(list: &str, etag: &str) -> bool {
     each.any(|one| one == "*" || one == etag)
 }
 
-/// The condition of a write or delete. `is_first` says that the same request was certainly not sent before: then it is refused at once if
-/// the condition does not hold.
+/// The condition of a write or delete. `is_first` says that this is certainly the first attempt, which is refused at once if the condition
+/// does not hold.
 pub(crate) async fn of_write(
     client: &Client,
     name: &str,
@@ -131,7 +131,7 @@ impl DeleteConditions {
 mod tests {
     use super::*;
 
-    /// A client continues only what it has begun.
+    /// A client resumes a download only of the version with which it began.
     #[test]
     fn other_version() {
         let is = |known: &str| is_version(known, "0f", 1_278_539_584_900);

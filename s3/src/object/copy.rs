@@ -58,7 +58,7 @@ async fn store(gateway: &Gateway, call: &Call, object: Object) -> Result<Stored,
         etag: object.given.etag.clone(),
         ..Default::default()
     };
-    // In an open bucket, the copy of a private object would otherwise be public.
+    // In a public bucket, the copy of a private object would otherwise be public.
     if own_acl(&new).is_none() && own_acl(&object.given) == Some(false) {
         set_acl(&mut new, false);
     }
@@ -98,12 +98,12 @@ pub(crate) async fn source(gateway: &Gateway, call: &Call) -> Result<Object, S3E
     Ok(object)
 }
 
-/// Whether something is not copied: the new object has its own access control list and storage class.
+/// Whether a property belongs to one object only and is not copied, like the access control list and the storage class.
 fn is_own(property: &Property) -> bool {
     is_hidden(property) || class::is_class(property)
 }
 
-/// The content keeps its checksum, whatever else it gets.
+/// Adds the object's checksum to the new headers: the content keeps it even if its metadata is replaced.
 fn with_checksum(mut headers: Vec<Property>, object: &Object) -> Vec<Property> {
     let is_checksum = |header: &&Property| Algorithm::from_name(&header.name).is_some();
     headers.extend(object.given.headers.iter().filter(is_checksum).cloned());

@@ -13,7 +13,7 @@ use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::xml::{self, Xml};
 
-/// Objects that a request deletes at a time. The leader writes them together.
+/// How many objects a request deletes at a time. The leader writes these deletes together.
 const CONCURRENT_DELETES: usize = 64;
 /// Maximum number of keys in one request.
 const MAX_KEYS: usize = 1000;

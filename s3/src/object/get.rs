@@ -117,7 +117,7 @@ fn replace(call: &Call, headers: &mut hyper::HeaderMap) {
     for (name, value) in &call.query.0 {
         let header =
             name.strip_prefix(OVERRIDE_PREFIX).and_then(|name| HeaderName::from_bytes(name.as_bytes()).ok());
-        // Only a signature proves that the author of the URL wants this.
+        // Only signed requests may override headers: the signature proves that the URL's author wants this.
         if let (Some(header), Ok(value), Some(_)) =
             (header, HeaderValue::from_bytes(value.as_bytes()), &call.requester.account)
         {

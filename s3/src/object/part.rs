@@ -16,7 +16,7 @@ pub(super) fn bytes_of(number: &str, lengths: &[u64], size: u64) -> Result<Range
     }
     let add = |sum: u64, length: &u64| sum.checked_add(*length);
     let end = |until: usize| lengths.get(..until)?.iter().try_fold(0, add);
-    // What was noted of the parts is not compared with the content when an object is stored.
+    // The recorded lengths were not checked against the content when the object was stored.
     let range = end(at).zip(end(at + 1)).map(|(begin, end)| begin..end);
     range.filter(|range| range.end <= size).ok_or_else(none)
 }

@@ -25,10 +25,10 @@ use crate::xml::Xml;
 /// Fields that no policy has to name.
 const EXEMPT_FIELDS: [&str; 6] =
     ["awsaccesskeyid", "file", "policy", "signature", "x-amz-signature", "bucket"];
-/// Prefixes of other such fields: they depend on the content, which the author of the policy cannot know beforehand.
+/// Prefixes of further fields that no policy has to name. They depend on the content, which the policy's author cannot know beforehand.
 const EXEMPT_FIELD_PREFIXES: [&str; 2] = ["x-ignore-", "x-amz-checksum-"];
 
-/// Stands in a key for the name that the file has at the client.
+/// The placeholder in a key for the name of the uploaded file.
 const FILENAME_PLACEHOLDER: &str = "${filename}";
 
 /// The boundary between the fields, if a request is a form for a bucket.
@@ -94,7 +94,8 @@ pub(crate) async fn post(
     Ok(response)
 }
 
-/// A key with the name of the file. Nobody has to sign a form that names the file thousands of times, and it must not take gigabytes.
+/// Replaces the placeholders in a key by the file name. The length is checked first, because an unsigned form with thousands of
+/// placeholders must not take gigabytes.
 fn substitute_filename(key: &str, filename: &str) -> Result<String, S3Error> {
     let count = key.matches(FILENAME_PLACEHOLDER).count();
     if key.len() - count * FILENAME_PLACEHOLDER.len() + count * filename.len() > NAME_BYTES {
@@ -120,7 +121,7 @@ async fn store(
 }
 
 fn header(name: &str, value: &str) -> Option<(HeaderName, HeaderValue)> {
-    // In forms the list of tags is XML, which is no header.
+    // Forms call the header `x-amz-acl` just `acl`. Their field `tagging` is XML, and does not become a header.
     let name = if name == "acl" { "x-amz-acl" } else { name };
     let name = HeaderName::from_bytes(name.as_bytes()).ok().filter(|name| name != "tagging")?;
     Some((name, HeaderValue::from_bytes(value.as_bytes()).ok()?))
@@ -182,7 +183,7 @@ fn check_policy(
             || EXEMPT_FIELDS.contains(&name.as_str())
             || EXEMPT_FIELD_PREFIXES.iter().any(|begin| name.starts_with(begin))
     };
-    // Only the first one of each name was compared with the policy.
+    // Only the first field of each name was compared with the policy.
     if (1..fields.len()).any(|at| fields[..at].iter().any(|(name, _)| *name == fields[at].0)) {
         return Err(S3Error::invalid("the form has two fields with the same name"));
     }
@@ -203,7 +204,7 @@ mod tests {
 
     use super::*;
 
-    /// A key has the name of the file in it, as often as there is room for it.
+    /// Every placeholder in a key is replaced by the file name, unless the key would become too long.
     #[test]
     fn names_of_files() {
         let of = |key: &str, filename: &str| substitute_filename(key, filename).map_err(|error| error.code);
@@ -212,7 +213,7 @@ mod tests {
         assert_eq!(of(&FILENAME_PLACEHOLDER.repeat(2000), "a.png"), Err("InvalidArgument"));
     }
 
-    /// A form has to be all that its policy says, and nothing else.
+    /// A form has to meet every condition of its policy, and may have no fields that the policy does not name.
     #[test]
     fn policies() {
         let check = |fields: &[(&str, &str)], seconds: u64| {

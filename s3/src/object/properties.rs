@@ -27,7 +27,7 @@ const STORED_HEADERS: [&str; 7] = [
     "expires",
     "x-amz-website-redirect-location",
 ];
-/// Prefix of headers with metadata of the client's own.
+/// Prefix of headers with user-defined metadata.
 const METADATA_PREFIX: &str = "x-amz-meta-";
 /// Metadata that rclone and others use as the modification time, in seconds since 1970.
 const MTIME: &str = "x-amz-meta-mtime";
@@ -51,14 +51,15 @@ const PART_CHECKSUMS: &str = "part-checksums";
 /// Longest text with the checksums of parts, in bytes. If an object has more than some hundred parts, none are stored.
 const MAX_PART_CHECKSUMS_BYTES: usize = 4 << 10;
 
-/// Headers that begin like this ask for something that the gateway cannot do. They are refused, so that nobody believes that it was done.
+/// Prefixes of headers that ask for features that the gateway lacks. Such requests are refused, so that nobody believes that the feature
+/// was applied.
 const UNSUPPORTED_HEADERS: [(&str, &str); 3] = [
     ("x-amz-server-side-encryption", "encryption by the server: encrypt the disks"),
     ("x-amz-object-lock-", "object lock"),
     ("x-amz-write-offset-bytes", "writes that append to an object"),
 ];
 
-/// Reads what a request gives an object.
+/// Reads the headers, metadata and tags that a request sets on an object.
 pub(crate) fn given(headers: &HeaderMap) -> Result<v1::Object, S3Error> {
     let is_given = |begin: &str| headers.keys().any(|name| name.as_str().starts_with(begin));
     if let Some((_, what)) = UNSUPPORTED_HEADERS.iter().find(|(begin, _)| is_given(begin)) {
@@ -75,7 +76,7 @@ pub(crate) fn given(headers: &HeaderMap) -> Result<v1::Object, S3Error> {
         let not_utf8 = |_| S3Error::invalid(format!("the header {name} is not UTF-8"));
         let mut value = values.map_err(not_utf8)?.join(",");
         if name == "content-encoding" {
-            // It says how the body came, not what it is.
+            // `aws-chunked` describes how the body was sent, not the content.
             let parts = value.split(',').map(str::trim).filter(|part| *part != "aws-chunked");
             value = parts.collect::<Vec<_>>().join(", ");
         }
@@ -99,7 +100,7 @@ pub(crate) fn given(headers: &HeaderMap) -> Result<v1::Object, S3Error> {
     })
 }
 
-/// The tags with these names and values, of which there may be at most `most`. They are in the order of the names, however they were given.
+/// Checks tags, of which there may be at most `most`, and returns them sorted by name.
 pub(crate) fn checked_tags(mut tags: Vec<(String, String)>, most: usize) -> Result<Vec<Property>, S3Error> {
     tags.sort();
     let invalid = |why: &str| Err(S3Error::new(StatusCode::BAD_REQUEST, "InvalidTag", why));
@@ -122,7 +123,7 @@ fn of_acl(is_public: bool) -> Property {
     Property { name: acl::HEADER.to_owned(), value: acl::name(is_public).to_owned() }
 }
 
-/// Whether an object's own list opens it to everybody. None if it has none.
+/// Whether an object's own access control list makes it public. None if it has no list.
 pub(crate) fn own_acl(given: &v1::Object) -> Option<bool> {
     let own = given.headers.iter().find(|property| property.name == acl::HEADER)?;
     Some(own.value == acl::name(true))
@@ -134,7 +135,7 @@ pub(crate) fn set_acl(given: &mut v1::Object, is_public: bool) {
     given.headers.push(of_acl(is_public));
 }
 
-/// Whether something belongs to the object itself, and is neither shown as a header nor copied.
+/// Whether a property is internal to the object, and is neither shown as a header nor copied.
 pub(crate) fn is_hidden(property: &Property) -> bool {
     [acl::HEADER, PART_LENGTHS, PART_CHECKSUMS].contains(&property.name.as_str())
 }
@@ -163,7 +164,7 @@ pub(crate) fn note_part_checksums<'a>(given: &mut v1::Object, checksums: impl It
     }
 }
 
-/// Leaves out what was noted of parts if the object has no room for it beside long tags and metadata.
+/// Drops the recorded checksums and lengths of parts if long tags and metadata leave no room for them.
 pub(crate) fn fit(given: &mut v1::Object) {
     for noted in [PART_CHECKSUMS, PART_LENGTHS] {
         if given.encoded_len() > OBJECT_BYTES {
@@ -172,7 +173,7 @@ pub(crate) fn fit(given: &mut v1::Object) {
     }
 }
 
-/// The checksum of one part, which is the first one at 0.
+/// The checksum of one part. `part` counts from 0.
 pub(crate) fn part_checksum(given: &v1::Object, part: usize) -> Option<(Algorithm, &str)> {
     let noted = given.headers.iter().find(|property| property.name == PART_CHECKSUMS)?;
     Some((checksum(given)?.0, noted.value.split(',').nth(part)?))
@@ -191,7 +192,7 @@ pub(crate) fn parts(given: &v1::Object) -> Vec<u64> {
     runs.flat_map(|(length, count)| std::iter::repeat_n(length, count)).take(MAX_PARTS).collect()
 }
 
-/// The checksum of an object, with the header that it has.
+/// The checksum of an object, with its algorithm.
 pub(crate) fn checksum(given: &v1::Object) -> Option<(Algorithm, &str)> {
     given
         .headers
@@ -204,7 +205,7 @@ pub(crate) fn checksum_type(checksum: &str) -> &'static str {
     if checksum.contains('-') { "COMPOSITE" } else { "FULL_OBJECT" }
 }
 
-/// The attributes of the file, so that it has the same time everywhere.
+/// The file attributes that follow from the metadata, so that S3 and the command line show the same modification time.
 pub(crate) fn attributes(given: &v1::Object) -> Option<Attributes> {
     let mtime = given.headers.iter().find(|property| property.name == MTIME)?;
     Some(Attributes { modified: read_mtime(&mtime.value)?, executable: false })
@@ -224,7 +225,8 @@ fn read_mtime(text: &str) -> Option<Modified> {
     })
 }
 
-/// The ETag of a file, without quotes. One that did not come through the gateway has no MD5. The dash tells clients so.
+/// The ETag of a file, without quotes. A file that was not stored through the gateway has no MD5, and the dash in its ETag tells clients
+/// so.
 pub(crate) fn etag(known: &str, blake3: &[u8]) -> String {
     if known.is_empty() {
         return format!("{}-1", HEXLOWER.encode(&blake3[..blake3.len().min(16)]));
@@ -287,7 +289,7 @@ fn mtime(info: &Info) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// Metadata comes back, the framing of the body does not, and the time is that of the file. What the gateway cannot do is refused.
+    /// Metadata is stored, the framing of the body is not, and `mtime` becomes the file's time. Unsupported features are refused.
     #[test]
     fn kept_and_refused() {
         let of = |headers: &[(&'static str, &str)]| {
@@ -334,7 +336,7 @@ mod tests {
         }
     }
 
-    /// The lengths of parts come back, and are not taken for a header. Those of very many lengths are left out.
+    /// The lengths of parts can be read back, and are not shown as a header. If there are very many different lengths, none are stored.
     #[test]
     fn lengths_of_parts() {
         let (mut given, lengths) = (v1::Object::default(), [5, 5, 5, 1, 5]);
@@ -348,7 +350,7 @@ mod tests {
         assert!(parts(&given).is_empty());
     }
 
-    /// The checksum of each part comes back with its kind, beside that of the whole.
+    /// The checksum of each part can be read back with its algorithm, beside the checksum of the whole.
     #[test]
     fn checksums_of_parts() {
         let header = Algorithm::Crc32.header().to_owned();
@@ -362,7 +364,7 @@ mod tests {
         assert!(headers["x-amz-checksum-crc32"] == "AQ==" && headers["x-amz-checksum-type"] == "COMPOSITE");
     }
 
-    /// The longest tags leave no room for the checksums of many parts, and stay.
+    /// If the longest tags leave no room for the checksums of many parts, the checksums are dropped and the tags stay.
     #[test]
     fn room_for_tags() {
         let tag = Property { name: "🎬".repeat(MAX_TAG_CHARS.0), value: "🎬".repeat(MAX_TAG_CHARS.1) };

@@ -1,4 +1,4 @@
-//! Stores content again that is stored already. Usually only its list of chunks is needed, and no byte moves.
+//! Stores existing content under a new name or with new properties. Usually only its list of chunks is needed, and no byte moves.
 
 use gossamer_client::parts::StoredSource;
 use gossamer_client::{Joined, Object, ObjectOptions, Stored};
@@ -8,7 +8,7 @@ use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 
-/// Stores the content of an object under the name that a request is about, with what it is given now.
+/// Stores the content of an object under the request's name, with the properties in `given`.
 pub(crate) async fn store_again(
     gateway: &Gateway,
     call: &Call,

@@ -36,7 +36,7 @@ pub(crate) async fn put_acl(gateway: &Gateway, call: &Call, content: Content) ->
     change(gateway, call, |given| properties::set_acl(given, is_public)).await
 }
 
-/// Changes what an object was given. Its content stays, and so does the time when it was stored.
+/// Changes the properties of an object. Its content stays, and so does the time when it was stored.
 async fn change(gateway: &Gateway, call: &Call, change: impl Fn(&mut v1::Object)) -> Result<(), S3Error> {
     for _ in 0..MAX_ATTEMPTS {
         let object = get::look_up(gateway, call, true).await?;

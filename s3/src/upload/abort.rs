@@ -14,7 +14,7 @@ pub(crate) async fn abort(call: &Call) -> Result<(), S3Error> {
     let (name, id) = (call.name(), call.query.get("uploadId").unwrap_or_default());
     let found = super::look_up(call).await;
     // Elasticsearch aborts the uploads that are listed, reads the object, and then replaces it by completing its own upload. So an upload
-    // is listed until nothing can come of it.
+    // must stay listed until it can no longer be completed.
     let is_completed = found.is_ok() && end_completion(call, id).await?.0;
     // The upload is removed before its parts, so that no part can be added later and left behind.
     let found = found.map(|(_, upload)| Some(Condition::IfVersion(upload.info.version)));
@@ -30,8 +30,8 @@ pub(crate) async fn abort(call: &Call) -> Result<(), S3Error> {
     if is_completed || is_late { Err(S3Error::no_upload()) } else { Ok(()) }
 }
 
-/// Keeps requests that complete the upload with the parts that are there from storing the object later. Returns whether one has stored it
-/// already, and the names of the parts.
+/// Prevents any pending request that completes the upload with its current parts from storing the object. Returns whether such a request
+/// has already stored it, and the names of the parts.
 async fn end_completion(call: &Call, id: &str) -> Result<(bool, Vec<String>), S3Error> {
     let (name, mut all, mut names) = (call.name(), Vec::<RequestedPart>::new(), Vec::new());
     let mut more = true;

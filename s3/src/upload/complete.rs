@@ -75,7 +75,7 @@ async fn assemble(
     note_parts(&mut given, parts.iter().map(|part| part.info.size));
     fit(&mut given);
     if !are_whole(&parts) {
-        // What would be refused in the end is refused before the work.
+        // The conditions are checked first, so that a request that would be refused anyway does not start the slow work.
         of_write(call.client(), &name, &call.parts.headers, call.is_first()).await?;
         parts = vec![whole::of(gateway, call, &id, parts).await?];
         names.push(parts[0].info.name.clone());
@@ -83,12 +83,12 @@ async fn assemble(
     let has_condition =
         ["if-match", "if-none-match"].into_iter().any(|name| call.parts.headers.contains_key(name));
     match store(gateway, call, parts.clone(), &given, Some(operation)).await {
-        // Nothing but the end of the upload is in the way of a request without conditions.
+        // A request without conditions can fail this way only because the upload has ended.
         Err(error) if error.code == S3Error::condition().code && !has_condition => {
             return Err(S3Error::no_upload());
         }
-        // The cluster may remember that an earlier request was refused, for a reason that is gone. Only attempts at this one share its own
-        // name.
+        // The cluster may remember that an earlier request with this operation id was refused, for a reason that no longer holds. So the
+        // write is repeated with an id that only the attempts of this request share.
         Err(error) if error.code == S3Error::condition().code => {
             // If the upload is gone, another attempt may have told the client that nothing is stored.
             super::look_up(call).await?;
@@ -102,7 +102,7 @@ async fn assemble(
     Ok(result(gateway, call, &given))
 }
 
-/// Stores the object, if the conditions of the request hold. `operation` names the write.
+/// Stores the object, if the conditions of the request hold. `operation` is the id of the write.
 async fn store(
     gateway: &Gateway,
     call: &Call,
@@ -117,14 +117,14 @@ async fn store(
     Ok(())
 }
 
-/// Names the completion. Another one with the same parts, but with other conditions, has an outcome of its own.
+/// The operation id of the completion. A completion with the same parts but other conditions has a different id, and so its own outcome.
 pub(super) fn operation_of(call: &Call, etag: &str) -> [u8; 16] {
     let condition = |name: &str| header(&call.parts.headers, name).unwrap_or_default();
     let id = call.query.get("uploadId").unwrap_or_default();
     operation(&[&call.name(), id, etag, condition("if-match"), condition("if-none-match")])
 }
 
-/// What the object was given if the same request has completed the upload before, and its answer was lost. Otherwise fails with `error`.
+/// The object's properties, if an earlier attempt has completed the upload and its answer was lost. Otherwise fails with `error`.
 async fn earlier_completion(
     call: &Call,
     etag: String,
@@ -133,8 +133,8 @@ async fn earlier_completion(
 ) -> Result<v1::Object, S3Error> {
     // Another client may have replaced or deleted the object since.
     let found = call.client().find_object(&call.name()).await?.filter(|object| object.given.etag == etag);
-    // The cluster forgets outcomes after some minutes. Then the object is enough for a repeated request, but not for a first one: the
-    // upload may have been aborted, and another one with the same content completed.
+    // The cluster forgets outcomes after some minutes. For a retry, an object with the right ETag is then proof enough. For a first attempt
+    // it is not: the upload may have been aborted, and another one with the same content completed.
     let is_done = found.is_some() && !call.is_first();
     if !is_done && call.client().outcome_of(&call.name(), operation).await?.is_none() {
         call.first_outcome(&call.name(), error).await?;
@@ -142,7 +142,8 @@ async fn earlier_completion(
     Ok(found.map_or_else(|| v1::Object { etag, ..Default::default() }, |object| object.given))
 }
 
-/// Whether the client expects this checksum, or none of this kind. `12-3` is one of three parts, whose number may be left out.
+/// Whether the client expects this checksum, or none of this kind. A composite checksum ends with the number of parts, as in `12-3`; the
+/// client may leave that out.
 fn is_expected(headers: &HeaderMap, (algorithm, checksum): (Algorithm, &str)) -> bool {
     let expected = headers.get(algorithm.header()).and_then(|expected| expected.to_str().ok());
     expected.is_none_or(|expected| {
@@ -198,7 +199,7 @@ pub(super) fn whole_etag(wanted: &[RequestedPart]) -> String {
     format!("{}-{}", HEXLOWER.encode(&whole.finalize()), wanted.len())
 }
 
-/// The parts as they are stored, once they were found to be those that the client means.
+/// Looks up the stored parts, and checks that they are the ones that the client names.
 async fn look_up_parts(call: &Call, id: &str, wanted: &[RequestedPart]) -> Result<Vec<Object>, S3Error> {
     let names: Vec<String> =
         wanted.iter().map(|part| internal::part(&call.name(), id, part.number)).collect();
@@ -218,7 +219,7 @@ async fn look_up_parts(call: &Call, id: &str, wanted: &[RequestedPart]) -> Resul
     Ok(parts)
 }
 
-/// What the object gets: all that was said when the upload began, and a checksum if the parts have one.
+/// The object's properties: those that were set when the upload began, and a checksum if the parts have one.
 fn given(begun: v1::Object, parts: &[Object], etag: &str) -> Result<v1::Object, S3Error> {
     let mut headers = begun.headers;
     let kind =

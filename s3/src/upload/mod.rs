@@ -1,5 +1,5 @@
-//! Uploads in parts. An upload and its parts are [internal](gossamer_proto::name::internal) files until the object is put together of the
-//! chunks that they have.
+//! Uploads in parts. An upload and its parts are [internal](gossamer_proto::name::internal) files until the object is assembled from their
+//! chunks.
 //!
 //! # Layout
 //! - `begin`, `part`, `complete`, `abort`: what clients ask in turn; `list`: what is there; `whole`: parts that cannot be joined as they
@@ -7,7 +7,7 @@
 //! - [`gossamer_client::parts`] knows how parts become an object
 //!
 //! # Invariants
-//! - The object appears at once and whole, or not at all. To complete an upload twice gives the same object.
+//! - The object appears atomically, or not at all. Completing an upload twice gives the same object.
 //! - Once an upload that is being aborted is not listed any more, nobody can complete it with the parts that it had. Once the client was
 //!   told that it is aborted, nobody can complete it at all.
 //!

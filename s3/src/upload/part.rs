@@ -72,7 +72,7 @@ pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<String, S3Err
     Ok(result("CopyPartResult", &etag("", stored.blake3.as_bytes()), stored.modified_ms))
 }
 
-/// A range has to lie within the object.
+/// Parses the range of a copy, which has to lie within the object.
 fn parse_copy_range(range: &str, size: u64) -> Result<Range<u64>, S3Error> {
     let parsed = range.strip_prefix("bytes=").and_then(|range| range.split_once('-'));
     let parsed = parsed.and_then(|(first, last)| Some((digits::<u64>(first)?, digits::<u64>(last)?)));

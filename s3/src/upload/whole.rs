@@ -1,5 +1,5 @@
-//! Makes one part of all parts of an upload if they cannot be joined as they are. Their content is cut into chunks anew, which takes
-//! minutes for tens of GB.
+//! Merges all parts of an upload into one if they cannot be joined as they are. Their content is cut into new chunks, which takes minutes
+//! for tens of GB.
 //!
 //! # Invariants
 //! - The result is a part, too, so nothing that clients can see changes. A client that repeats the request finds it, at any gateway.
@@ -24,20 +24,20 @@ use crate::object::delete::remove;
 
 /// The number of the part with the whole content. Clients cannot use it, and it is not listed.
 pub(super) const PART_NUMBER: u32 = 0;
-/// How long the work goes on although no client waits for it. Those that want the result repeat their request sooner.
+/// How long a job goes on while no client waits for it. Clients that want the result retry sooner than that.
 const ABANDON_TIMEOUT: Duration = Duration::from_secs(60);
-/// How often it is checked whether a client waits.
+/// How often a job checks whether a client still waits.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The work that goes on at this gateway, by the name of the result and what is in it.
+/// The jobs that run at this gateway, by the name of the result and the hash of its parts.
 #[derive(Clone, Default)]
 pub(crate) struct RechunkJobs(Arc<Mutex<BTreeMap<JobKey, watch::Sender<JobResult>>>>);
 
 type JobKey = (String, String);
-/// The result, once it is there.
+/// The result of a job; `None` while it runs.
 type JobResult = Option<Result<Object, S3Error>>;
 
-/// Makes one part of `parts`. If this goes on already, it waits for that.
+/// Merges `parts` into one part. If that job is already running, waits for its result.
 pub(super) async fn of(
     gateway: &Gateway,
     call: &Call,
@@ -56,7 +56,7 @@ pub(super) async fn of(
 }
 
 impl RechunkJobs {
-    /// Tells when the work with this key is done. If it does not go on yet, it begins now.
+    /// Returns a receiver for the result of the job with this key. Starts the job unless it is already running.
     fn follow(
         &self,
         key: JobKey,
@@ -68,11 +68,11 @@ impl RechunkJobs {
         }
         let (done, waiting) = watch::channel(None);
         all.insert(key.clone(), done.clone());
-        // While the process ends, the new task is dropped at once, which locks the list again.
+        // Unlocks first: during shutdown, the new task is dropped at once, and its guard takes the same lock.
         drop(all);
         let guard = JobGuard { rechunk_jobs: self.clone(), key };
         tokio::spawn(async move {
-            // Also removed if the work panics. Otherwise clients would wait for ever.
+            // The guard removes the job even if it panics. Otherwise clients would wait for ever.
             let _guard = guard;
             tokio::select! {
                 result = work => drop(done.send_replace(Some(result))),
@@ -96,7 +96,7 @@ async fn abandoned(done: &watch::Sender<JobResult>) {
     }
 }
 
-/// Removes the work from the list when it ends.
+/// Removes a job from the list when it ends.
 struct JobGuard {
     rechunk_jobs: RechunkJobs,
     key: JobKey,
@@ -108,13 +108,13 @@ impl Drop for JobGuard {
     }
 }
 
-/// What is to be done.
+/// A job that merges the parts of an upload into one.
 struct RechunkJob {
     client: Client,
     upload: String,
-    /// Of the result.
+    /// The name of the merged part.
     name: String,
-    /// Says which parts are in it. Stored as its ETag.
+    /// A hash of the parts' hashes. It is stored as the ETag of the merged part.
     content: String,
     parts: Vec<Object>,
 }
@@ -129,7 +129,7 @@ impl RechunkJob {
         let given = v1::Object { etag: content.clone(), ..Default::default() };
         let source = StoredSource::new(&client, parts, &given, room);
         client.put_object(&name, source, ObjectOptions::default()).await?;
-        // Nobody else removes it if the upload was aborted in the meantime.
+        // If the upload was aborted in the meantime, nobody else removes the merged part.
         if client.find_object(&upload).await?.is_none() {
             remove(&client, &name, None).await?;
             return Err(S3Error::no_upload());
@@ -146,7 +146,7 @@ mod tests {
 
     use super::*;
 
-    /// The work goes on when its client leaves. One that repeats the request gets the result, and nothing begins anew.
+    /// A job goes on when its client leaves. A client that retries gets its result, and no second job starts.
     #[tokio::test]
     async fn repeated() {
         let (rechunk_jobs, key) = (RechunkJobs::default(), ("a".to_owned(), "b".to_owned()));
