@@ -32,8 +32,8 @@ pub(super) struct Session {
     pub(super) filters: BTreeMap<String, (Wish, u32)>,
     /// Retained messages, which are sent before those in `queue`.
     pub(super) retained: VecDeque<Queued>,
-    /// The filters that `retained` is for. If the client leaves before it has got everything, it gets their retained messages when it is back.
-    /// Only for persistent sessions.
+    /// The filters that `retained` is for. If the client leaves before it has got everything, it gets their retained messages when it is
+    /// back. Only for persistent sessions.
     pub(super) owed: BTreeSet<String>,
     pub(super) queue: VecDeque<Queued>,
     /// Messages that were sent and are not acknowledged yet.
