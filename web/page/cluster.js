@@ -6,7 +6,7 @@ import { bytes, counted, number } from './format.js';
 import { graphs } from './graphs.js';
 import { follow, now, rate } from './health.js';
 import { addMachine } from './join.js';
-import { door, session } from './session.js';
+import { signInPanel, session } from './session.js';
 import { condition, draw, fullness, role } from './threads.js';
 
 /** How often the graphs are drawn anew, in ms: a point of them is 10 s. */
@@ -26,7 +26,7 @@ export function show(main) {
   const add = session.is_owner && session.signed_in && !session.open && el('button', { type: 'button', onclick: addMachine }, 'Add a machine');
   const signedOut = !session.signed_in;
   // A user who signs in here wants to see files.
-  if (signedOut) main.append(door(() => { location.hash = '#/files/'; }));
+  if (signedOut) main.append(signInPanel(() => { location.hash = '#/files/'; }));
   main.classList.toggle('split', signedOut);
   main.append(
     el('section', { 'aria-labelledby': 'machines' }, el('div.heading', {}, el('h2', { id: 'machines' }, 'Machines'), add), totals, drawing, table),

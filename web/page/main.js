@@ -8,7 +8,7 @@ import * as cluster from './cluster.js';
 import { open } from './dialog.js';
 import { coded, el, say } from './elements.js';
 import { follow, now, start } from './health.js';
-import { CHANGED, mayAnywhere, refresh, door, session, signOut } from './session.js';
+import { CHANGED, mayAnywhere, refresh, signInPanel, session, signOut } from './session.js';
 
 const $ = (id) => document.getElementById(id);
 
@@ -46,7 +46,7 @@ async function route() {
   if (!VIEWS[next].who()) {
     main.append(session.signed_in
       ? el('p.empty', {}, 'Your key does not open this page. Ask whoever made it, or sign in with another one.')
-      : door(restart));
+      : signInPanel(restart));
   } else {
     try {
       const module = await VIEWS[next].load();

@@ -48,7 +48,7 @@ async function slot(work) {
 function put(item, path, body, headers, moved) {
   return slot(() => new Promise((resolve, reject) => {
     if (item.stop.signal.aborted) return reject(new Problem('stopped', 'stopped'));
-    const base = door(item);
+    const base = uploadBase(item);
     const request = new XMLHttpRequest();
     const entry = { base, moved: 0, abort: () => request.abort() };
     let timer;
@@ -90,12 +90,12 @@ function put(item, path, body, headers, moved) {
  * The machine to send to. Another one than that of the page takes only files with a ticket. It gets them only if it takes uploads from
  * here: otherwise the network would see the ticket and the file, and the machine would refuse them.
  */
-function door(item) {
+function uploadBase(item) {
   if (now.base === null || (now.base !== '' && !(item.ticket && now.cluster.takes_uploads))) throw unreachable('');
   return now.base;
 }
 
-const call = (item, method, path, body) => ask(method, path, body, { base: door(item), ticket: item.ticket, signal: item.stop.signal });
+const call = (item, method, path, body) => ask(method, path, body, { base: uploadBase(item), ticket: item.ticket, signal: item.stop.signal });
 
 /** Stores `item`: `{file, name, replace, ticket, stop, sent, note}`. Tries again for as long as a failure may pass. */
 export async function store(item) {
@@ -202,7 +202,7 @@ export async function abandon(item) {
   forget(item);
   const path = `/api/uploads/${encodeURIComponent(item.upload.id)}?name=${encodeURIComponent(item.name)}`;
   try {
-    await ask('DELETE', path, undefined, { base: door(item), ticket: item.ticket });
+    await ask('DELETE', path, undefined, { base: uploadBase(item), ticket: item.ticket });
   } catch { /* the cluster drops them by itself */ }
 }
 

@@ -45,7 +45,7 @@ export function usualFolder() {
 }
 
 /** The form that signs in, or what to do where nobody can; `done` is called afterwards. */
-export function door(done) {
+export function signInPanel(done) {
   if (session.needs === 'https') return encrypted();
   return session.needs === 'tls' ? unencrypted() : form(done);
 }

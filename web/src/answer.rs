@@ -9,7 +9,7 @@ use hyper::{HeaderMap, Response, StatusCode};
 use serde::Serialize;
 
 /// What the page may load and do. Nothing comes from elsewhere but answers of other machines of the cluster.
-const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; media-src 'self' blob:; \
+const PAGE_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; media-src 'self' blob:; \
                       connect-src 'self' http: https:; frame-src blob:; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
 /// An answer in JSON.
@@ -37,7 +37,7 @@ pub(crate) fn status(status: StatusCode) -> Response<Body> {
 /// Adds what every answer has, unless it says otherwise itself.
 pub(crate) fn protect(headers: &mut HeaderMap) {
     for (name, value) in [
-        (CONTENT_SECURITY_POLICY, POLICY),
+        (CONTENT_SECURITY_POLICY, PAGE_POLICY),
         (X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (REFERRER_POLICY, "no-referrer"),
         (HeaderName::from_static("cross-origin-resource-policy"), "same-origin"),

@@ -21,20 +21,20 @@ use crate::page::Page;
 use crate::refusal::Refusal;
 
 /// Largest request in JSON, in bytes. It is small because anybody can send one on each connection.
-const JSON_BYTES: usize = 64 << 10;
+const MAX_JSON_BYTES: usize = 64 << 10;
 /// Largest JSON request with a list of names or a message, in bytes. Every character may be escaped.
-const LONG_JSON_BYTES: usize = 8 << 20;
+const MAX_LONG_JSON_BYTES: usize = 8 << 20;
 
 /// Reads a request in JSON.
 pub(crate) async fn read_json<T: DeserializeOwned>(body: Sent) -> Result<T, Refusal> {
-    read_up_to(JSON_BYTES, body).await
+    read_up_to(MAX_JSON_BYTES, body).await
 }
 
 impl Page {
     /// Reads a request that may be long. Only some are read at a time.
     pub(crate) async fn read_long_json<T: DeserializeOwned>(&self, body: Sent) -> Result<T, Refusal> {
-        let _place = self.reader().await?;
-        read_up_to(LONG_JSON_BYTES, body).await
+        let _permit = self.reader().await?;
+        read_up_to(MAX_LONG_JSON_BYTES, body).await
     }
 }
 
@@ -55,7 +55,7 @@ pub(crate) fn length(body: &Sent) -> Result<u64, Refusal> {
 pub(crate) struct Content {
     body: Sent,
     length: u64,
-    come: u64,
+    received_bytes: u64,
     /// Bytes that belong to the next piece.
     rest: Bytes,
     memory: Arriving,
@@ -74,11 +74,11 @@ impl Content {
     ) -> Result<Self, Refusal> {
         let length = length(&body)?;
         let memory = Arriving::new(room);
-        Ok(Content { body, length, come: 0, rest: Bytes::new(), memory, tree, blocking })
+        Ok(Content { body, length, received_bytes: 0, rest: Bytes::new(), memory, tree, blocking })
     }
 
     async fn piece(&mut self) -> io::Result<Bytes> {
-        let left = (self.length - self.come).min(CHUNK_BYTES as u64) as usize;
+        let left = (self.length - self.received_bytes).min(CHUNK_BYTES as u64) as usize;
         if left == 0 {
             return Ok(Bytes::new());
         }
@@ -86,7 +86,7 @@ impl Content {
         while !piece.fill(&mut self.rest) {
             self.rest = self.arrived().await?;
         }
-        self.come += left as u64;
+        self.received_bytes += left as u64;
         let piece = piece.finish();
         if let Some(mut tree) = self.tree.take() {
             let content = piece.clone();
@@ -132,7 +132,7 @@ impl Source for Content {
     }
 
     fn check(&mut self) -> BoxFuture<'_, Result<(), SourceError>> {
-        let is_whole = self.come == self.length;
+        let is_whole = self.received_bytes == self.length;
         let checked =
             if is_whole { Ok(()) } else { Err(SourceError::Changed("it is shorter than announced")) };
         Box::pin(std::future::ready(checked))

@@ -13,11 +13,11 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::refusal::Refusal;
 
 /// Maximum number of keys in memory, each with its connections. Rarely do more people use one machine within minutes.
-const KEYS: usize = 256;
+const MAX_CACHED_KEYS: usize = 256;
 /// How long a queue server may take to learn of a new key.
-const KNOWN_WITHIN: Duration = Duration::from_secs(3);
+const NEW_KEY_TIMEOUT: Duration = Duration::from_secs(3);
 /// Pause between two attempts.
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The name of a key, and its secret.
 type Id = (String, [u8; SECRET_BYTES]);
@@ -61,7 +61,7 @@ impl Clients {
         let config = Config { trust: trust(key), ..self.config.clone() };
         let client = Client::new(config).map_err(|error| Refusal::invalid(error.to_string()))?;
         let mut known = self.known();
-        if known.len() >= KEYS {
+        if known.len() >= MAX_CACHED_KEYS {
             let oldest = known.iter().min_by_key(|(_, (used, _))| *used).map(|(id, _)| id.clone());
             if let Some(oldest) = oldest {
                 known.remove(&oldest);
@@ -77,11 +77,11 @@ impl Clients {
         let Some(queue) = self.config.queues.first() else { return };
         let known = async {
             while channels.probe(queue).await.is_err() {
-                sleep(PAUSE).await;
+                sleep(RETRY_INTERVAL).await;
             }
         };
         // If the time runs out, the first requests with the key may be refused, and can be repeated.
-        let _ = timeout(KNOWN_WITHIN, known).await;
+        let _ = timeout(NEW_KEY_TIMEOUT, known).await;
     }
 
     fn known(&self) -> MutexGuard<'_, BTreeMap<Id, (Instant, Client)>> {

@@ -18,15 +18,15 @@ use crate::refusal::Refusal;
 use crate::words::Health;
 
 /// How long an answer is used again. All browsers ask each second.
-const FRESH: Duration = Duration::from_millis(500);
+const CACHE_TTL: Duration = Duration::from_millis(500);
 
 /// The last description of the cluster. Those who wait for the next one share it.
 #[derive(Default)]
-pub(crate) struct Cluster(Mutex<Option<(Instant, Description)>>);
+pub(crate) struct DescriptionCache(Mutex<Option<(Instant, Description)>>);
 
 /// Fields are only ever added.
 #[derive(Serialize)]
-struct Shown<'a> {
+struct ClusterResponse<'a> {
     name: &'a str,
     version: &'a str,
     health: Health,
@@ -57,7 +57,7 @@ struct Machine<'a> {
     parent: Option<u64>,
     lag: Option<u64>,
     disk: Option<Disk>,
-    load: Option<Load>,
+    load: Option<LoadCounters>,
     clients: Option<u64>,
     mqtt: Option<&'a str>,
 }
@@ -71,7 +71,7 @@ struct Disk {
 
 /// Counted since the node's start.
 #[derive(Serialize)]
-struct Load {
+struct LoadCounters {
     reads: u64,
     writes: u64,
     bytes_in: u64,
@@ -82,7 +82,7 @@ impl Page {
     /// The state of the cluster, which may be half a second old.
     pub(crate) async fn description(&self) -> Result<Description, Refusal> {
         let mut last = self.cluster.0.lock().await;
-        if let Some((_, description)) = last.as_ref().filter(|(at, _)| at.elapsed() < FRESH) {
+        if let Some((_, description)) = last.as_ref().filter(|(at, _)| at.elapsed() < CACHE_TTL) {
             return Ok(description.clone());
         }
         let mut description = self.clients.member().describe().await?;
@@ -99,7 +99,7 @@ impl Page {
         let health = self.words.health(&description);
         let best = best_informed(&description);
         let stored = reports(&description).map(|report| report.stored_bytes).max();
-        Ok(json(&Shown {
+        Ok(json(&ClusterResponse {
             name: &description.cluster_name,
             version: env!("CARGO_PKG_VERSION"),
             can_lose: health.can_lose,
@@ -161,7 +161,7 @@ fn machine<'a>(node: &NodeState, report: &'a NodeReport, voters: &[u64], last: u
         parent: Some(parent).filter(|parent| *parent > 0 && *parent != report.id),
         lag: Some(last.saturating_sub(report.applied_index)),
         disk: (size > 0).then(|| Disk { used: size.saturating_sub(free), free, size }),
-        load: Some(Load {
+        load: Some(LoadCounters {
             reads: report.reads_served,
             writes: report.writes_served,
             bytes_in: report.received_bytes,

@@ -24,7 +24,7 @@ use crate::refusal::Refusal;
 /// Set by the page with each request. A browser asks before it lets another page set it.
 const OWN_HEADER: &str = "x-gossamer";
 /// All headers that the page sets in requests to other machines. Browsers send no request that has a further one.
-const HEADERS: &str =
+const ALLOWED_HEADERS: &str =
     "content-type, if-none-match, x-gossamer, x-gossamer-modified, x-gossamer-operation, x-gossamer-ticket";
 
 /// Which pages of other origins may read an answer.
@@ -106,8 +106,8 @@ impl Guard {
     }
 
     /// Lets a page of another machine read the answer.
-    pub(crate) fn allow(&self, cors: Cors, asked: &HeaderMap, headers: &mut HeaderMap) {
-        let Some(origin) = asked.get(ORIGIN) else { return };
+    pub(crate) fn allow(&self, cors: Cors, request_headers: &HeaderMap, headers: &mut HeaderMap) {
+        let Some(origin) = request_headers.get(ORIGIN) else { return };
         let is_allowed = match cors {
             Cors::Nobody => false,
             Cors::WithTicket => true,
@@ -126,7 +126,7 @@ impl Guard {
         headers.insert(ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone());
         for (name, value) in [
             (ACCESS_CONTROL_ALLOW_METHODS, "GET, PUT, POST, DELETE"),
-            (ACCESS_CONTROL_ALLOW_HEADERS, HEADERS),
+            (ACCESS_CONTROL_ALLOW_HEADERS, ALLOWED_HEADERS),
             (ACCESS_CONTROL_MAX_AGE, "600"),
             // Chromium asks for this before a public page reaches a private address.
             (HeaderName::from_static("access-control-allow-private-network"), "true"),

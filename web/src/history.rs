@@ -21,19 +21,19 @@ const STEP_S: u64 = SAMPLE_EVERY.as_secs();
 /// Time between two points, in milliseconds.
 const STEP_MS: u64 = STEP_S * 1000;
 /// Points in an hour.
-const POINTS: usize = 360;
+const MAX_POINTS: usize = 360;
 
 /// What was noted, the latest last.
 #[derive(Default)]
-pub(crate) struct History(Mutex<Noted>);
+pub(crate) struct History(Mutex<Timeline>);
 
 #[derive(Default)]
-struct Noted {
+struct Timeline {
     /// Unix time of the last point, in milliseconds.
     until_ms: u64,
     points: VecDeque<Point>,
     /// What was counted until the last point.
-    counted: Option<Counted>,
+    counters: Option<Counters>,
 }
 
 /// What is not known is null.
@@ -48,7 +48,7 @@ struct Point {
 
 /// Fields are only ever added.
 #[derive(Serialize)]
-struct Shown {
+struct HistoryResponse {
     step_s: u64,
     /// Unix time of the last point, in seconds.
     until: u64,
@@ -66,7 +66,7 @@ struct Series {
 
 /// Counters of all nodes together, which nodes these are, and when they were read.
 #[derive(Clone, Debug)]
-struct Counted {
+struct Counters {
     unix_ms: u64,
     processes: Vec<(u64, Vec<u8>)>,
     bytes_in: u64,
@@ -74,12 +74,12 @@ struct Counted {
     requests: u64,
 }
 
-impl Counted {
+impl Counters {
     fn of(description: &Description, unix_ms: u64) -> Self {
         let mut processes: Vec<_> =
             reports(description).map(|report| (report.id, report.process.to_vec())).collect();
         processes.sort();
-        Counted {
+        Counters {
             unix_ms,
             processes,
             bytes_in: reports(description).map(|report| report.received_bytes).sum(),
@@ -89,38 +89,38 @@ impl Counted {
     }
 
     /// What was counted since, for each second. Unknown if a node has come, gone or begun anew, or if the clock was set back.
-    fn since(&self, before: &Counted, get: impl Fn(&Counted) -> u64) -> Option<u64> {
+    fn since(&self, before: &Counters, get: impl Fn(&Counters) -> u64) -> Option<u64> {
         let passed_ms = self.unix_ms.saturating_sub(before.unix_ms);
         let is_known = self.processes == before.processes && passed_ms >= STEP_MS / 2;
         is_known.then(|| (get(self).saturating_sub(get(before)) * 1000 + passed_ms / 2) / passed_ms)
     }
 }
 
-impl Noted {
+impl Timeline {
     /// Adds a point. The time in which this machine slept becomes a gap.
-    fn add(&mut self, unix_ms: u64, counted: Option<Counted>, read: Option<Duration>, used: Option<u64>) {
+    fn add(&mut self, unix_ms: u64, counters: Option<Counters>, read: Option<Duration>, used: Option<u64>) {
         let steps = unix_ms.saturating_sub(self.until_ms) / STEP_MS;
         // A point that waited for answers can be late by a step.
         if steps > 2 {
-            for _ in 1..steps.min(POINTS as u64) {
+            for _ in 1..steps.min(MAX_POINTS as u64) {
                 self.push(Point::default());
             }
         }
-        let before = self.counted.take();
-        let since = |get: fn(&Counted) -> u64| counted.as_ref()?.since(before.as_ref()?, get);
+        let before = self.counters.take();
+        let since = |get: fn(&Counters) -> u64| counters.as_ref()?.since(before.as_ref()?, get);
         let point = Point {
-            bytes_in: since(|counted| counted.bytes_in),
-            bytes_out: since(|counted| counted.bytes_out),
-            requests: since(|counted| counted.requests),
+            bytes_in: since(|counters| counters.bytes_in),
+            bytes_out: since(|counters| counters.bytes_out),
+            requests: since(|counters| counters.requests),
             latency_ms: read.map(|took| (took.as_secs_f64() * 10_000.0).round() / 10.0),
             used,
         };
         self.push(point);
-        (self.until_ms, self.counted) = (unix_ms, counted);
+        (self.until_ms, self.counters) = (unix_ms, counters);
     }
 
     fn push(&mut self, point: Point) {
-        if self.points.len() == POINTS {
+        if self.points.len() == MAX_POINTS {
             self.points.pop_front();
         }
         self.points.push_back(point);
@@ -128,7 +128,7 @@ impl Noted {
 }
 
 impl History {
-    fn noted(&self) -> MutexGuard<'_, Noted> {
+    fn timeline(&self) -> MutexGuard<'_, Timeline> {
         // Every change leaves it valid.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -140,9 +140,9 @@ impl Page {
         self.guard.learn(&sample.description);
         let description = self.complete(sample.description).await;
         let unix_ms = self.world.clock.unix_ms();
-        let counted = description.as_ref().map(|all| Counted::of(all, unix_ms));
+        let counters = description.as_ref().map(|all| Counters::of(all, unix_ms));
         let used = description.as_ref().and_then(|all| reports(all).map(|report| report.stored_bytes).max());
-        self.history.noted().add(unix_ms, counted, sample.read, used);
+        self.history.timeline().add(unix_ms, counters, sample.read, used);
     }
 
     /// What all nodes have reported. Other queue servers are asked only if healthy nodes may not report to the one of this machine.
@@ -156,10 +156,10 @@ impl Page {
     }
 
     pub(crate) fn show_history(&self) -> Response<Body> {
-        let noted = self.history.noted();
-        let missing = POINTS - noted.points.len();
+        let timeline = self.history.timeline();
+        let missing = MAX_POINTS - timeline.points.len();
         let points: Vec<Point> =
-            std::iter::repeat_n(Point::default(), missing).chain(noted.points.iter().copied()).collect();
+            std::iter::repeat_n(Point::default(), missing).chain(timeline.points.iter().copied()).collect();
         let series = Series {
             bytes_in: points.iter().map(|point| point.bytes_in).collect(),
             bytes_out: points.iter().map(|point| point.bytes_out).collect(),
@@ -167,7 +167,7 @@ impl Page {
             latency_ms: points.iter().map(|point| point.latency_ms).collect(),
             used: points.iter().map(|point| point.used).collect(),
         };
-        json(&Shown { step_s: STEP_S, until: noted.until_ms / 1000, series })
+        json(&HistoryResponse { step_s: STEP_S, until: timeline.until_ms / 1000, series })
     }
 }
 
@@ -179,14 +179,14 @@ mod tests {
     /// anew leaves a gap of one point.
     #[test]
     fn rates_and_gaps() {
-        let mut noted = Noted::default();
+        let mut timeline = Timeline::default();
         for (at_s, process, requests) in [(0, 1, 5), (10, 1, 61), (30, 1, 81), (90, 1, 681), (100, 2, 7)] {
             let (unix_ms, processes) = (1_800_000_000_000 + at_s * 1000, vec![(1, vec![process])]);
-            let counted = Counted { unix_ms, processes, bytes_in: 0, bytes_out: 0, requests };
-            noted.add(unix_ms, Some(counted), None, None);
+            let counters = Counters { unix_ms, processes, bytes_in: 0, bytes_out: 0, requests };
+            timeline.add(unix_ms, Some(counters), None, None);
         }
-        let requests: Vec<_> = noted.points.iter().map(|point| point.requests).collect();
+        let requests: Vec<_> = timeline.points.iter().map(|point| point.requests).collect();
         let end = [None, Some(6), Some(1), None, None, None, None, None, Some(10), None];
-        assert_eq!((requests.len(), &requests[POINTS - end.len()..]), (POINTS, &end[..]));
+        assert_eq!((requests.len(), &requests[MAX_POINTS - end.len()..]), (MAX_POINTS, &end[..]));
     }
 }

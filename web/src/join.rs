@@ -13,7 +13,7 @@ use crate::refusal::Refusal;
 use crate::session::Session;
 
 #[derive(Serialize)]
-struct Shown {
+struct JoinResponse {
     line: String,
     /// A path that fills the dark modules, each of 1 by 1.
     svg: String,
@@ -33,7 +33,7 @@ impl Page {
         let line = format!("gossamer up --token {token}");
         let code = QrCode::encode_text(&line, QrCodeEcc::Medium);
         let code = code.map_err(|_| Refusal::invalid("the line is too long for a code"))?;
-        Ok(json(&Shown { svg: path(&code), size: code.size(), line }))
+        Ok(json(&JoinResponse { svg: path(&code), size: code.size(), line }))
     }
 }
 

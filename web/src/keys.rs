@@ -14,7 +14,7 @@ use crate::words::TypedRights;
 
 /// A new key.
 #[derive(Deserialize)]
-pub(crate) struct Make {
+pub(crate) struct NewKeyRequest {
     name: String,
     #[serde(flatten)]
     rights: TypedRights,
@@ -30,13 +30,13 @@ pub(crate) struct Grant {
 }
 
 #[derive(Serialize)]
-struct Made {
+struct NewKeyResponse {
     key: String,
 }
 
 /// Fields are only ever added.
 #[derive(Serialize)]
-struct Shown {
+struct KeyResponse {
     name: String,
     /// Also where it owns everything.
     read: Vec<String>,
@@ -46,14 +46,14 @@ struct Shown {
     until: Option<String>,
 }
 
-impl Shown {
+impl KeyResponse {
     fn of(key: KeyInfo) -> Self {
         let with = |needed: Rights| {
             let scopes = key.grants.iter().filter(|(_, rights)| rights.has(needed)).map(|(scope, _)| scope);
             scopes.map(|scope| if scope == EVERYTHING { "/".to_owned() } else { scope.clone() }).collect()
         };
         let (read, write, own) = (with(Rights::READ), with(Rights::WRITE), with(Rights::OWN));
-        Shown { read, write, own, until: key.until_ms.map(gossamer_client::json::time), name: key.name }
+        KeyResponse { read, write, own, until: key.until_ms.map(gossamer_client::json::time), name: key.name }
     }
 }
 
@@ -61,12 +61,16 @@ impl Page {
     /// `GET /api/keys`.
     pub(crate) async fn keys(&self, session: &Session) -> Result<Response<Body>, Refusal> {
         let keys = session.client.keys().await?;
-        Ok(json(&keys.into_iter().map(Shown::of).collect::<Vec<_>>()))
+        Ok(json(&keys.into_iter().map(KeyResponse::of).collect::<Vec<_>>()))
     }
 
     /// `POST /api/keys`. The key is shown only now: nobody else knows it.
-    pub(crate) async fn make_key(&self, session: &Session, asked: Make) -> Result<Response<Body>, Refusal> {
-        let Make { name, rights, until } = asked;
+    pub(crate) async fn make_key(
+        &self,
+        session: &Session,
+        asked: NewKeyRequest,
+    ) -> Result<Response<Body>, Refusal> {
+        let NewKeyRequest { name, rights, until } = asked;
         let grants = self.words.rights(&rights).map_err(Refusal::invalid)?;
         if grants.is_empty() {
             return Err(Refusal::invalid("say what the key may do, and in which folder"));
@@ -88,7 +92,7 @@ impl Page {
         })?;
         session.client.add_key(&key, &grants, until).await?;
         self.clients.until_known(&key).await;
-        Ok(json(&Made { key: key.to_string() }))
+        Ok(json(&NewKeyResponse { key: key.to_string() }))
     }
 
     /// `PATCH /api/keys/NAME`.

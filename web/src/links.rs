@@ -11,23 +11,23 @@ use serde::{Deserialize, Serialize};
 use crate::answer::{json, status};
 use crate::files::get;
 use crate::page::Page;
-use crate::refusal::{Refusal, Why};
+use crate::refusal::{Refusal, RefusalKind};
 use crate::route::Call;
 use crate::session::Session;
 
 /// Prefix of the names of these keys.
-const LINK: &str = "link-";
+const LINK_PREFIX: &str = "link-";
 /// In paths, slashes stay.
 const PATH: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
 #[derive(Deserialize)]
-pub(crate) struct Make {
+pub(crate) struct NewLinkRequest {
     name: String,
     until_ms: Option<u64>,
 }
 
 #[derive(Serialize)]
-struct Made {
+struct NewLinkResponse {
     url: String,
     key: String,
 }
@@ -41,8 +41,12 @@ struct Link {
 
 impl Page {
     /// `POST /api/links`.
-    pub(crate) async fn make_link(&self, session: &Session, asked: Make) -> Result<Response<Body>, Refusal> {
-        let Make { name, until_ms } = asked;
+    pub(crate) async fn make_link(
+        &self,
+        session: &Session,
+        asked: NewLinkRequest,
+    ) -> Result<Response<Body>, Refusal> {
+        let NewLinkRequest { name, until_ms } = asked;
         name::check(&name)?;
         if until_ms.is_some_and(|until| until <= self.world.clock.unix_ms()) {
             return Err(Refusal::invalid("this date has passed"));
@@ -52,18 +56,18 @@ impl Page {
         };
         session.client.object(&name, false).await?;
         let random = &self.world.random;
-        let (key, secret) = (format!("{LINK}{}", hex(&random.id()[..8])), hex(&random.id()));
+        let (key, secret) = (format!("{LINK_PREFIX}{}", hex(&random.id()[..8])), hex(&random.id()));
         let own = token.of_secret(&key, &secret).map_err(|error| Refusal::invalid(error.to_string()))?;
         session.client.add_key(&own, &[(name.clone(), Rights::READ)], until_ms).await?;
         self.clients.until_known(&own).await;
         let url = format!("/share/{key}.{secret}/{}", utf8_percent_encode(&name, PATH));
-        Ok(json(&Made { url, key }))
+        Ok(json(&NewLinkResponse { url, key }))
     }
 
     /// `GET /api/links`.
     pub(crate) async fn links(&self, session: &Session) -> Result<Response<Body>, Refusal> {
         let keys = session.client.keys().await?;
-        let links = keys.into_iter().filter(|key| key.name.starts_with(LINK)).filter_map(|key| {
+        let links = keys.into_iter().filter(|key| key.name.starts_with(LINK_PREFIX)).filter_map(|key| {
             let (name, _) = key.grants.into_iter().next()?;
             Some(Link { key: key.name, name, until_ms: key.until_ms })
         });
@@ -72,7 +76,7 @@ impl Page {
 
     /// `DELETE /api/links/KEY`.
     pub(crate) async fn end_link(&self, session: &Session, key: &str) -> Result<Response<Body>, Refusal> {
-        if !key.starts_with(LINK) {
+        if !key.starts_with(LINK_PREFIX) {
             return Err(Refusal::invalid("this is not a link"));
         }
         session.client.end_key(key).await?;
@@ -81,23 +85,24 @@ impl Page {
 
     /// `GET /share/KEY/NAME`, for anybody. An invalid link is answered like one that has ended.
     pub(crate) async fn follow_link(&self, call: &Call, link: &str) -> Response<Body> {
-        self.linked(call, link).await.unwrap_or_else(|refusal| refusal.answer_as_text())
+        self.serve_link(call, link).await.unwrap_or_else(|refusal| refusal.answer_as_text())
     }
 
-    async fn linked(&self, call: &Call, link: &str) -> Result<Response<Body>, Refusal> {
+    async fn serve_link(&self, call: &Call, link: &str) -> Result<Response<Body>, Refusal> {
         let ended = || Refusal::missing("This link has ended, or is incomplete. Ask for another one.");
         if !matches!(call.parts.method.as_str(), "GET" | "HEAD") {
             return Err(ended());
         }
         let (key, name) = link.split_once('/').ok_or_else(ended)?;
-        let (key, secret) = key.split_once('.').filter(|(key, _)| key.starts_with(LINK)).ok_or_else(ended)?;
+        let (key, secret) =
+            key.split_once('.').filter(|(key, _)| key.starts_with(LINK_PREFIX)).ok_or_else(ended)?;
         let name = percent_decode_str(name).decode_utf8().map_err(|_| ended())?;
         let own =
             self.clients.token().and_then(|token| token.of_secret(key, secret).ok()).ok_or_else(ended)?;
         let client = self.clients.of_key(&own)?;
         let answered = get::get(self, &client, call, &name, !call.query("save").is_empty()).await;
         answered.map_err(|refusal| match refusal.why {
-            Why::Denied | Why::Missing | Why::Invalid => ended(),
+            RefusalKind::Denied | RefusalKind::Missing | RefusalKind::Invalid => ended(),
             _ => refusal,
         })
     }

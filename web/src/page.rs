@@ -10,25 +10,25 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
 use crate::clients::Clients;
-use crate::cluster::Cluster;
+use crate::cluster::DescriptionCache;
 use crate::guard::Guard;
 use crate::history::History;
-use crate::refusal::{Refusal, Why};
+use crate::refusal::{Refusal, RefusalKind};
 use crate::seal::Seals;
 use crate::words::Words;
 
 /// Maximum number of requests that transfer content at a time. Each has memory for a chunk of 1 MiB. Others wait, and are then refused.
-const REQUESTS: usize = 64;
+const MAX_TRANSFERS: usize = 64;
 /// Further chunks that all requests share, so that a few requests are fast. With them, all content in memory is less than 100 MiB.
 const SPARE_CHUNKS: usize = 32;
 /// How long a request waits for memory before it is refused.
-const WAIT: Duration = Duration::from_secs(5);
+const MEMORY_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the page waits for the cluster. People do not look at a still page for longer.
-const PATIENCE: Duration = Duration::from_secs(20);
+const CLUSTER_TIMEOUT: Duration = Duration::from_secs(20);
 /// Maximum number of long requests that are read at a time.
-const READERS: usize = 8;
+const MAX_READERS: usize = 8;
 /// Maximum number of pages that follow topics at a time. Each has a session at a broker.
-const FOLLOWERS: usize = 128;
+const MAX_FOLLOWERS: usize = 128;
 
 /// What a page is configured with.
 pub struct Config {
@@ -51,7 +51,7 @@ pub struct Page {
     pub(crate) seals: Seals,
     pub(crate) guard: Guard,
     pub(crate) words: Arc<dyn Words>,
-    pub(crate) cluster: Cluster,
+    pub(crate) cluster: DescriptionCache,
     pub(crate) history: History,
     pub(crate) is_plain_allowed: bool,
     pub(crate) has_certificate: bool,
@@ -65,19 +65,19 @@ impl Page {
     pub fn new(config: Config) -> Result<Self, ConnectError> {
         let Config { client, words, names, is_plain_allowed, has_certificate } = config;
         let world = client.world.clone();
-        let client = gossamer_client::Config { patience: PATIENCE, ..client };
+        let client = gossamer_client::Config { patience: CLUSTER_TIMEOUT, ..client };
         Ok(Page {
             clients: Clients::new(client)?,
             seals: Seals::new(&world),
             guard: Guard::new(&world, names),
             words,
-            cluster: Cluster::default(),
+            cluster: DescriptionCache::default(),
             history: History::default(),
             is_plain_allowed,
             has_certificate,
-            memory: Memory::new(REQUESTS, SPARE_CHUNKS),
-            readers: Arc::new(Semaphore::new(READERS)),
-            followers: Arc::new(Semaphore::new(FOLLOWERS)),
+            memory: Memory::new(MAX_TRANSFERS, SPARE_CHUNKS),
+            readers: Arc::new(Semaphore::new(MAX_READERS)),
+            followers: Arc::new(Semaphore::new(MAX_FOLLOWERS)),
             world,
         })
     }
@@ -89,23 +89,24 @@ impl Page {
 
     /// Memory for the content of a request.
     pub(crate) async fn room(&self) -> Result<Room, Refusal> {
-        timeout(WAIT, self.memory.room()).await.map_err(|_| busy())
+        timeout(MEMORY_TIMEOUT, self.memory.room()).await.map_err(|_| busy())
     }
 
     /// A place for a long request that is read.
     pub(crate) async fn reader(&self) -> Result<OwnedSemaphorePermit, Refusal> {
-        let place = timeout(WAIT, self.readers.clone().acquire_owned()).await;
-        place.ok().and_then(Result::ok).ok_or_else(busy)
+        let permit = timeout(MEMORY_TIMEOUT, self.readers.clone().acquire_owned()).await;
+        permit.ok().and_then(Result::ok).ok_or_else(busy)
     }
 
     /// A place for a page that follows topics.
     pub(crate) fn follower(&self) -> Result<OwnedSemaphorePermit, Refusal> {
-        let busy =
-            |_| Refusal::new(Why::Busy, "too many pages follow topics at this machine; use another one");
+        let busy = |_| {
+            Refusal::new(RefusalKind::Busy, "too many pages follow topics at this machine; use another one")
+        };
         self.followers.clone().try_acquire_owned().map_err(busy)
     }
 }
 
 fn busy() -> Refusal {
-    Refusal::new(Why::Busy, "this machine has too many requests at a time; try again")
+    Refusal::new(RefusalKind::Busy, "this machine has too many requests at a time; try again")
 }

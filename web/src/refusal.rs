@@ -17,7 +17,7 @@ use crate::answer::json;
 /// What a refusal means to a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Why {
+pub(crate) enum RefusalKind {
     Denied,
     SignedOut,
     Missing,
@@ -31,41 +31,41 @@ pub(crate) enum Why {
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct Refusal {
-    pub(crate) why: Why,
+    pub(crate) why: RefusalKind,
     pub(crate) status: StatusCode,
     message: String,
 }
 
 #[derive(Serialize)]
-struct Shown<'a> {
+struct ErrorResponse<'a> {
     error: &'a str,
-    kind: Why,
+    kind: RefusalKind,
 }
 
 impl Refusal {
-    pub(crate) fn new(why: Why, message: impl Into<String>) -> Self {
+    pub(crate) fn new(why: RefusalKind, message: impl Into<String>) -> Self {
         let status = match why {
-            Why::Denied => StatusCode::FORBIDDEN,
-            Why::SignedOut => StatusCode::UNAUTHORIZED,
-            Why::Missing => StatusCode::NOT_FOUND,
-            Why::Exists => StatusCode::CONFLICT,
-            Why::Invalid => StatusCode::BAD_REQUEST,
-            Why::Busy => StatusCode::TOO_MANY_REQUESTS,
-            Why::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
+            RefusalKind::Denied => StatusCode::FORBIDDEN,
+            RefusalKind::SignedOut => StatusCode::UNAUTHORIZED,
+            RefusalKind::Missing => StatusCode::NOT_FOUND,
+            RefusalKind::Exists => StatusCode::CONFLICT,
+            RefusalKind::Invalid => StatusCode::BAD_REQUEST,
+            RefusalKind::Busy => StatusCode::TOO_MANY_REQUESTS,
+            RefusalKind::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
         };
         Refusal { why, status, message: message.into() }
     }
 
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
-        Refusal::new(Why::Invalid, message)
+        Refusal::new(RefusalKind::Invalid, message)
     }
 
     pub(crate) fn denied(message: impl Into<String>) -> Self {
-        Refusal::new(Why::Denied, message)
+        Refusal::new(RefusalKind::Denied, message)
     }
 
     pub(crate) fn missing(message: impl Into<String>) -> Self {
-        Refusal::new(Why::Missing, message)
+        Refusal::new(RefusalKind::Missing, message)
     }
 
     pub(crate) fn with_status(self, status: StatusCode) -> Self {
@@ -76,17 +76,17 @@ impl Refusal {
         match kind {
             Kind::Usage => Refusal::invalid(message),
             Kind::NotFound => Refusal::missing(message),
-            Kind::Condition => Refusal::new(Why::Exists, message),
+            Kind::Condition => Refusal::new(RefusalKind::Exists, message),
             Kind::Refused => Refusal::denied(message),
-            Kind::Unavailable => Refusal::new(Why::Unavailable, message),
+            Kind::Unavailable => Refusal::new(RefusalKind::Unavailable, message),
             Kind::Failed | Kind::Unknown => {
-                Refusal::new(Why::Unavailable, message).with_status(StatusCode::INTERNAL_SERVER_ERROR)
+                Refusal::new(RefusalKind::Unavailable, message).with_status(StatusCode::INTERNAL_SERVER_ERROR)
             }
         }
     }
 
     pub(crate) fn answer(&self) -> Response<Body> {
-        let mut response = json(&Shown { error: &self.message, kind: self.why });
+        let mut response = json(&ErrorResponse { error: &self.message, kind: self.why });
         *response.status_mut() = self.status;
         response
     }
@@ -133,10 +133,10 @@ impl From<PutError> for Refusal {
                 Refusal::invalid(message)
             }
             PutError::NoSpace { .. } => {
-                Refusal::new(Why::Unavailable, message).with_status(StatusCode::INSUFFICIENT_STORAGE)
+                Refusal::new(RefusalKind::Unavailable, message).with_status(StatusCode::INSUFFICIENT_STORAGE)
             }
             // The browser still has the bytes.
-            PutError::Stream { .. } => Refusal::new(Why::Busy, message),
+            PutError::Stream { .. } => Refusal::new(RefusalKind::Busy, message),
             error => Refusal::of(error.kind(), message),
         }
     }
@@ -145,7 +145,7 @@ impl From<PutError> for Refusal {
 impl From<TakenError> for Refusal {
     fn from(error: TakenError) -> Self {
         match error {
-            // Not [`Why::Exists`], because the page would offer to replace what is there.
+            // Not [`RefusalKind::Exists`], because the page would offer to replace what is there.
             TakenError::Folder { .. } | TakenError::File { .. } => {
                 Refusal::invalid(error.to_string()).with_status(StatusCode::CONFLICT)
             }

@@ -18,7 +18,7 @@ use crate::body::read_json;
 use crate::files::{archive, change, get, list, put};
 use crate::guard::{Cors, Guard};
 use crate::page::Page;
-use crate::refusal::{Refusal, Why};
+use crate::refusal::{Refusal, RefusalKind};
 use crate::session::Session;
 
 /// A request without its body.
@@ -133,7 +133,7 @@ impl Page {
                 Guard::check_site(&call.parts)?;
                 let session = self.session(&call.parts, call.peer)?;
                 match Box::pin(self.signed_in(call, &session, body)).await {
-                    Err(refusal) if refusal.why == Why::Denied => Err(session.explain(refusal).await),
+                    Err(refusal) if refusal.why == RefusalKind::Denied => Err(session.explain(refusal).await),
                     answered => answered,
                 }
             }

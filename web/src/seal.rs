@@ -38,7 +38,7 @@ pub(crate) struct Seals {
 
 /// Something with its end.
 #[derive(Serialize, serde::Deserialize)]
-struct Ending<T> {
+struct Expiring<T> {
     value: T,
     until_ms: u64,
 }
@@ -67,7 +67,7 @@ impl Seals {
         valid_ms: u64,
     ) -> Option<String> {
         let until_ms = self.world.clock.unix_ms() + valid_ms;
-        let mut sealed = serde_json::to_vec(&Ending { value, until_ms }).ok()?;
+        let mut sealed = serde_json::to_vec(&Expiring { value, until_ms }).ok()?;
         let mut nonce = [0; NONCE_LEN];
         self.world.random.fill(&mut nonce);
         let key = self.key(token, purpose)?;
@@ -87,8 +87,8 @@ impl Seals {
         let (nonce, sealed) = bytes.split_first_chunk::<NONCE_LEN>()?;
         let (nonce, mut sealed) = (Nonce::assume_unique_for_key(*nonce), sealed.to_vec());
         let opened = self.key(token, purpose)?.open_in_place(nonce, Aad::empty(), &mut sealed).ok()?;
-        let ending: Ending<T> = serde_json::from_slice(opened).ok()?;
-        (ending.until_ms > self.world.clock.unix_ms()).then_some(ending.value)
+        let expiring: Expiring<T> = serde_json::from_slice(opened).ok()?;
+        (expiring.until_ms > self.world.clock.unix_ms()).then_some(expiring.value)
     }
 }
 

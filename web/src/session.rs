@@ -21,11 +21,11 @@ use serde::{Deserialize, Serialize};
 use crate::answer::{json, status};
 use crate::guard::is_private;
 use crate::page::Page;
-use crate::refusal::{Refusal, Why};
+use crate::refusal::{Refusal, RefusalKind};
 use crate::seal::Purpose;
 
 /// How long a browser stays signed in, in seconds: a working day.
-const VALID_S: u64 = 12 * 3600;
+const SESSION_LIFETIME_S: u64 = 12 * 3600;
 
 /// A user who is signed in.
 #[derive(Clone)]
@@ -44,7 +44,7 @@ pub(crate) struct SignIn {
 
 /// Whether a user is signed in, and what the key may do. Fields are only ever added.
 #[derive(Default, Serialize)]
-struct Shown {
+struct SessionResponse {
     signed_in: bool,
     /// Whether the cluster has no token, so that the page works without a key.
     open: bool,
@@ -89,7 +89,7 @@ impl Session {
     /// Returns the refusal for a request that was denied: if the key has ended, its user is signed out.
     pub(crate) async fn explain(&self, denied: Refusal) -> Refusal {
         match self.info().await {
-            Err(refusal) if refusal.why == Why::SignedOut => refusal,
+            Err(refusal) if refusal.why == RefusalKind::SignedOut => refusal,
             _ => denied,
         }
     }
@@ -175,7 +175,7 @@ impl Page {
                 let (name, grants) = info.unwrap_or_default();
                 let grants = if is_owner { vec![(EVERYTHING.to_owned(), Rights::OWN)] } else { grants };
                 let rights = grants.into_iter().map(Right::of).collect();
-                Shown {
+                SessionResponse {
                     signed_in: true,
                     open: self.clients.token().is_none(),
                     name,
@@ -184,13 +184,13 @@ impl Page {
                     rights,
                 }
             }
-            Err(refusal) if refusal.why == Why::SignedOut => {
+            Err(refusal) if refusal.why == RefusalKind::SignedOut => {
                 let needs = match self.may_sign_in(peer) {
                     true => "key",
                     false if self.has_certificate => "https",
                     false => "tls",
                 };
-                Shown { needs: Some(needs), ..Shown::default() }
+                SessionResponse { needs: Some(needs), ..SessionResponse::default() }
             }
             Err(refusal) => return Err(refusal),
         };
@@ -210,9 +210,9 @@ impl Page {
         let text = key.to_string();
         let session = self.of_key(&token, key)?;
         session.info().await?;
-        let sealed = self.seals.seal(Some(&token), Purpose::Session, text, VALID_S * 1000);
+        let sealed = self.seals.seal(Some(&token), Purpose::Session, text, SESSION_LIFETIME_S * 1000);
         let sealed = sealed.ok_or_else(|| Refusal::invalid("the key cannot be sealed"))?;
-        Ok(with_cookie(&token, &sealed, VALID_S, peer))
+        Ok(with_cookie(&token, &sealed, SESSION_LIFETIME_S, peer))
     }
 
     /// `DELETE /api/session`.
@@ -225,7 +225,7 @@ impl Page {
 }
 
 fn signed_out(why: &str) -> Refusal {
-    Refusal::new(Why::SignedOut, why)
+    Refusal::new(RefusalKind::SignedOut, why)
 }
 
 /// Browsers send a cookie to all ports of an address, so each cluster there needs a name of its own. Encrypted connections need another

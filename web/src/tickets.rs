@@ -18,11 +18,11 @@ use crate::seal::Purpose;
 use crate::session::Session;
 
 /// How long a ticket is good, in milliseconds: a file that takes a night is stored by then.
-const VALID_MS: u64 = 24 * 3600 * 1000;
+const TICKET_LIFETIME_MS: u64 = 24 * 3600 * 1000;
 /// Maximum number of tickets in one request. They take about a megabyte.
-const TICKETS: usize = 1000;
+const MAX_TICKETS: usize = 1000;
 /// The header with the ticket.
-const TICKET: &str = "x-gossamer-ticket";
+const TICKET_HEADER: &str = "x-gossamer-ticket";
 
 /// What a ticket allows.
 #[derive(Serialize, Deserialize)]
@@ -35,13 +35,13 @@ struct Ticket {
 }
 
 /// The right to store a file.
-pub(crate) struct Storing {
+pub(crate) struct WriteAccess {
     pub(crate) session: Session,
     pub(crate) may_replace: bool,
 }
 
 #[derive(Deserialize)]
-pub(crate) struct Wanted {
+pub(crate) struct TicketsRequest {
     names: Vec<String>,
     #[serde(default)]
     replace: bool,
@@ -53,7 +53,7 @@ struct Tickets {
     tickets: Vec<Option<String>>,
 }
 
-impl Storing {
+impl WriteAccess {
     pub(crate) fn client(&self) -> &Client {
         &self.session.client
     }
@@ -61,17 +61,17 @@ impl Storing {
 
 impl Page {
     /// Finds what allows a request to store the file `name`: a ticket for it, or the session at this machine.
-    pub(crate) fn storing(&self, call: &Call, name: &str) -> Result<Storing, Refusal> {
-        let sealed = text(&call.parts.headers, &HeaderName::from_static(TICKET));
-        if let Some(storing) = sealed.and_then(|sealed| self.by_ticket(sealed, name)) {
+    pub(crate) fn write_access(&self, call: &Call, name: &str) -> Result<WriteAccess, Refusal> {
+        let sealed = text(&call.parts.headers, &HeaderName::from_static(TICKET_HEADER));
+        if let Some(access) = sealed.and_then(|sealed| self.by_ticket(sealed, name)) {
             self.check_private(call.peer)?;
-            return Ok(storing);
+            return Ok(access);
         }
         let allowed = if call.is_read() { Ok(()) } else { Guard::check_change(&call.parts) };
         let allowed = allowed.and_then(|()| Guard::check_site(&call.parts));
         let session = allowed.and_then(|()| self.session(&call.parts, call.peer));
         match session {
-            Ok(session) => Ok(Storing { session, may_replace: true }),
+            Ok(session) => Ok(WriteAccess { session, may_replace: true }),
             Err(_) if sealed.is_some() => {
                 Err(Refusal::denied("the ticket is for another file, or older than a day: sign in again"))
             }
@@ -79,7 +79,7 @@ impl Page {
         }
     }
 
-    fn by_ticket(&self, sealed: &str, name: &str) -> Option<Storing> {
+    fn by_ticket(&self, sealed: &str, name: &str) -> Option<WriteAccess> {
         let token = self.clients.token();
         let ticket: Ticket = self.seals.open(token.as_ref(), Purpose::Upload, sealed)?;
         if ticket.name != name {
@@ -89,21 +89,26 @@ impl Page {
             (Some(key), Some(token)) => self.of_key(token, key.parse().ok()?).ok()?,
             _ => self.of_member(),
         };
-        Some(Storing { session, may_replace: ticket.replace })
+        Some(WriteAccess { session, may_replace: ticket.replace })
     }
 
     /// Makes a ticket for a file.
     pub(crate) fn ticket(&self, session: &Session, name: &str, replace: bool) -> Result<String, Refusal> {
         let key = session.key.as_ref().map(Token::to_string);
         let ticket = Ticket { name: name.to_owned(), replace, key };
-        let sealed = self.seals.seal(self.clients.token().as_ref(), Purpose::Upload, ticket, VALID_MS);
+        let sealed =
+            self.seals.seal(self.clients.token().as_ref(), Purpose::Upload, ticket, TICKET_LIFETIME_MS);
         sealed.ok_or_else(|| Refusal::invalid("there can be no ticket for this"))
     }
 
     /// `POST /api/tickets`.
-    pub(crate) fn tickets(&self, session: &Session, asked: &Wanted) -> Result<Response<Body>, Refusal> {
-        if asked.names.len() > TICKETS {
-            return Err(Refusal::invalid(format!("at most {TICKETS} tickets at once")));
+    pub(crate) fn tickets(
+        &self,
+        session: &Session,
+        asked: &TicketsRequest,
+    ) -> Result<Response<Body>, Refusal> {
+        if asked.names.len() > MAX_TICKETS {
+            return Err(Refusal::invalid(format!("at most {MAX_TICKETS} tickets at once")));
         }
         // Folders of a Mac can have a file `Icon\r` in them. The others need their tickets all the same.
         let one = |name: &String| {

@@ -19,16 +19,16 @@ use tokio::time::timeout;
 
 use crate::answer::status;
 use crate::page::Page;
-use crate::refusal::{Refusal, Why};
+use crate::refusal::{Refusal, RefusalKind};
 use crate::session::Session;
 
 /// How long a broker may take to let the page in, and to acknowledge a message.
-const PATIENCE: Duration = Duration::from_secs(10);
+const BROKER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a browser hears something, so that both sides notice when the other is gone.
-const BEAT: Duration = Duration::from_secs(15);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Longest name of an author, in bytes.
-const NAME_BYTES: usize = 100;
+const MAX_AUTHOR_BYTES: usize = 100;
 
 #[derive(Deserialize)]
 pub(crate) struct Publish {
@@ -42,7 +42,7 @@ pub(crate) struct Publish {
 
 /// A message as a browser gets it. Fields are only ever added.
 #[derive(Serialize)]
-struct Shown<'a> {
+struct MessageEvent<'a> {
     topic: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     text: Option<&'a str>,
@@ -64,7 +64,7 @@ fn is_zero(lost: &u64) -> bool {
 /// One event. JSON has no line breaks outside of its texts, where they are escaped.
 fn event(message: &Message, at_ms: u64) -> Bytes {
     let text = str::from_utf8(&message.payload).ok();
-    let shown = Shown {
+    let message_event = MessageEvent {
         topic: &message.topic,
         text,
         base64: text.is_none().then(|| BASE64.encode(&message.payload)),
@@ -73,7 +73,8 @@ fn event(message: &Message, at_ms: u64) -> Bytes {
         from: message.from.as_deref(),
         lost: message.lost,
     };
-    serde_json::to_string(&shown).map_or_else(|_| Bytes::new(), |json| format!("data: {json}\n\n").into())
+    serde_json::to_string(&message_event)
+        .map_or_else(|_| Bytes::new(), |json| format!("data: {json}\n\n").into())
 }
 
 impl Page {
@@ -86,23 +87,23 @@ impl Page {
         if !is_filter(filter) {
             return Err(Refusal::invalid("write a topic such as home/1, home/+ or home/#"));
         }
-        let place = self.follower()?;
-        let mut topics = Topics::new(Brokers::new(session.client.clone()), PATIENCE);
-        timeout(PATIENCE, topics.subscribe(filter)).await.map_err(|_| late())??;
+        let permit = self.follower()?;
+        let mut topics = Topics::new(Brokers::new(session.client.clone()), BROKER_TIMEOUT);
+        timeout(BROKER_TIMEOUT, topics.subscribe(filter)).await.map_err(|_| late())??;
         let clock = self.world.clock.clone();
         let begun = Bytes::from_static(b": following\n\n");
-        let events = unfold((topics, place, Some(begun)), move |(mut topics, place, begun)| {
+        let events = unfold((topics, permit, Some(begun)), move |(mut topics, permit, begun)| {
             let clock = clock.clone();
             async move {
                 let event = match begun {
                     Some(begun) => begun,
-                    None => match timeout(BEAT, topics.next()).await {
+                    None => match timeout(HEARTBEAT_INTERVAL, topics.next()).await {
                         Ok(Ok(message)) => event(&message, clock.unix_ms()),
                         Ok(Err(_)) => return None,
                         Err(_) => Bytes::from_static(b": still here\n\n"),
                     },
                 };
-                Some((Ok::<_, Infallible>(Frame::data(event)), (topics, place, None)))
+                Some((Ok::<_, Infallible>(Frame::data(event)), (topics, permit, None)))
             }
         });
         let mut response = status(StatusCode::OK);
@@ -118,19 +119,19 @@ impl Page {
         if !is_topic(&topic) {
             return Err(Refusal::invalid("a message has one topic, without + and #"));
         }
-        let mut topics = Topics::new(Brokers::new(session.client.clone()), PATIENCE);
+        let mut topics = Topics::new(Brokers::new(session.client.clone()), BROKER_TIMEOUT);
         let from = from
-            .filter(|from| from.len() <= NAME_BYTES && !from.contains('\0'))
+            .filter(|from| from.len() <= MAX_AUTHOR_BYTES && !from.contains('\0'))
             .map(|from| Value::Pair(FROM.to_owned(), from));
         let properties =
             from.map_or_else(Properties::default, |from| Properties::default().with(Key::User, from));
         let published = topics.publish(&topic, text.into(), retain, properties);
-        // If a broker has the message and does not confirm it, the client says so after [`PATIENCE`].
-        timeout(2 * PATIENCE, published).await.map_err(|_| late())??;
+        // If a broker has the message and does not confirm it, the client says so after [`BROKER_TIMEOUT`].
+        timeout(2 * BROKER_TIMEOUT, published).await.map_err(|_| late())??;
         Ok(status(StatusCode::NO_CONTENT))
     }
 }
 
 fn late() -> Refusal {
-    Refusal::new(Why::Unavailable, "no broker of the cluster answers")
+    Refusal::new(RefusalKind::Unavailable, "no broker of the cluster answers")
 }

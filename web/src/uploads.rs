@@ -17,15 +17,15 @@ use crate::answer::{json, status};
 use crate::body::{Content, length, read_json};
 use crate::files::put::{Stored, attributes};
 use crate::page::Page;
-use crate::refusal::{Refusal, Why};
+use crate::refusal::{Refusal, RefusalKind};
 use crate::route::{Call, nothing_here};
 
 /// Smallest part, in bytes. A connection that breaks loses at most the parts that are in transit.
-const PART_BYTES: u64 = 16 << 20;
+const MIN_PART_BYTES: u64 = 16 << 20;
 /// Maximum number of parts of an upload.
-const PARTS: u64 = 10_000;
+const MAX_PARTS: u64 = 10_000;
 /// The property under which the record of an upload has its [`Plan`].
-const PLAN: &str = "x-gossamer-upload";
+const PLAN_PROPERTY: &str = "x-gossamer-upload";
 
 /// The request that begins an upload.
 #[derive(Deserialize)]
@@ -45,7 +45,7 @@ struct Plan {
 }
 
 #[derive(Serialize)]
-struct Begun<'a> {
+struct BeginResponse<'a> {
     upload: &'a str,
     part_bytes: u64,
     ticket: String,
@@ -72,7 +72,7 @@ struct Upload<'a> {
 impl Plan {
     /// The length of all parts but the last: a whole number of chunks, so that parts are joined without being read.
     fn part_bytes(self) -> u64 {
-        self.size.div_ceil(PARTS).next_multiple_of(CHUNK_BYTES as u64).max(PART_BYTES)
+        self.size.div_ceil(MAX_PARTS).next_multiple_of(CHUNK_BYTES as u64).max(MIN_PART_BYTES)
     }
 
     /// How many parts there are. An empty file has one, too.
@@ -96,25 +96,25 @@ impl Page {
     /// `POST /api/uploads`.
     pub(crate) async fn begin_upload(&self, call: &Call, body: Sent) -> Result<Response<Body>, Refusal> {
         let Begin { name, mut plan } = read_json(body).await?;
-        let storing = self.storing(call, &name)?;
+        let access = self.write_access(call, &name)?;
         name::check(&name)?;
         if plan.size > FILE_BYTES {
             return Err(Refusal::invalid(format!("a file may have at most {FILE_BYTES} bytes")));
         }
-        plan.replace &= storing.may_replace;
-        if !plan.replace && storing.client().find_object(&name).await?.is_some() {
-            return Err(Refusal::new(Why::Exists, format!("there is a file {name} already")));
+        plan.replace &= access.may_replace;
+        if !plan.replace && access.client().find_object(&name).await?.is_some() {
+            return Err(Refusal::new(RefusalKind::Exists, format!("there is a file {name} already")));
         }
-        storing.client().check_free(&name).await?;
+        access.client().check_free(&name).await?;
         let value = serde_json::to_string(&plan).map_err(|error| Refusal::invalid(error.to_string()))?;
-        let headers = vec![Property { name: PLAN.to_owned(), value }];
+        let headers = vec![Property { name: PLAN_PROPERTY.to_owned(), value }];
         let given = v1::Object { headers, ..v1::Object::default() };
         let id = hex(&self.world.random.id());
-        let nothing = StoredSource::new(storing.client(), Vec::new(), &given, self.room().await?);
+        let nothing = StoredSource::new(access.client(), Vec::new(), &given, self.room().await?);
         let (record, options) = (internal::upload(&name, &id), ObjectOptions::default());
-        storing.client().put_object(&record, nothing, options).await?;
-        let ticket = self.ticket(&storing.session, &name, plan.replace)?;
-        Ok(json(&Begun { upload: &id, part_bytes: plan.part_bytes(), ticket }))
+        access.client().put_object(&record, nothing, options).await?;
+        let ticket = self.ticket(&access.session, &name, plan.replace)?;
+        Ok(json(&BeginResponse { upload: &id, part_bytes: plan.part_bytes(), ticket }))
     }
 
     /// `/api/uploads/ID`, `/api/uploads/ID/NUMBER` and `/api/uploads/ID/complete`.
@@ -126,19 +126,20 @@ impl Page {
     ) -> Result<Response<Body>, Refusal> {
         let (id, step) = path.split_once('/').unwrap_or((path, ""));
         let name = call.query("name");
-        let client = self.storing(call, name)?.session.client;
+        let client = self.write_access(call, name)?.session.client;
         name::check(name)?;
         if unhex(id).is_none_or(|id| id.len() != 16) {
             return Err(ended());
         }
         let record = client.find_object(&internal::upload(name, id)).await?;
-        let plan =
-            record.as_ref().and_then(|record| record.given.headers.iter().find(|header| header.name == PLAN));
+        let plan = record
+            .as_ref()
+            .and_then(|record| record.given.headers.iter().find(|header| header.name == PLAN_PROPERTY));
         let plan: Option<Plan> = plan.and_then(|plan| serde_json::from_str(&plan.value).ok());
         let method = call.parts.method.as_str();
         if (method, step) == ("POST", "complete") {
             let Complete { parts } = read_json(body).await?;
-            let Some(plan) = plan else { return completed(&client, name, id, parts).await };
+            let Some(plan) = plan else { return earlier_completion(&client, name, id, parts).await };
             return Upload { client, name, id, plan }.complete(self, parts).await;
         }
         let upload = Upload { client, name, id, plan: plan.ok_or_else(ended)? };
@@ -203,9 +204,9 @@ impl Upload<'_> {
         }
     }
 
-    async fn complete(&self, page: &Page, asked: u64) -> Result<Response<Body>, Refusal> {
+    async fn complete(&self, page: &Page, part_count: u64) -> Result<Response<Body>, Refusal> {
         let (plan, names) = (self.plan, self.part_names());
-        if asked != plan.count() {
+        if part_count != plan.count() {
             return Err(Refusal::invalid(format!("this upload has {} parts", plan.count())));
         }
         let mut found = Vec::new();
@@ -213,7 +214,7 @@ impl Upload<'_> {
             let part = part.filter(|part| plan.length(number) == Some(part.info.size));
             found.push(part.ok_or_else(|| Refusal::missing(format!("part {number} is not there yet")))?);
         }
-        let given = v1::Object { etag: etag(self.id, asked), ..v1::Object::default() };
+        let given = v1::Object { etag: etag(self.id, part_count), ..v1::Object::default() };
         let options = ObjectOptions {
             condition: (!plan.replace).then_some(Condition::IfAbsent),
             attributes: attributes(plan.modified_ms),
@@ -230,7 +231,12 @@ impl Upload<'_> {
 }
 
 /// Answers a request to complete an upload that is gone: it may have been completed by the same request, whose answer was lost.
-async fn completed(client: &Client, name: &str, id: &str, parts: u64) -> Result<Response<Body>, Refusal> {
+async fn earlier_completion(
+    client: &Client,
+    name: &str,
+    id: &str,
+    parts: u64,
+) -> Result<Response<Body>, Refusal> {
     let found = client.find_object(name).await?.filter(|object| object.given.etag == etag(id, parts));
     let object = found.ok_or_else(ended)?;
     Ok(json(&Stored { name: object.info.name, size: object.info.size }))
@@ -247,11 +253,13 @@ mod tests {
     /// The largest file fits into the parts that there may be. All but the last are whole chunks, and together they are the file.
     #[test]
     fn lengths_of_parts() {
-        for size in [0, 1, PART_BYTES, PART_BYTES + 1, 5 << 30, 160 << 30, 3 << 40, FILE_BYTES] {
+        for size in [0, 1, MIN_PART_BYTES, MIN_PART_BYTES + 1, 5 << 30, 160 << 30, 3 << 40, FILE_BYTES] {
             let plan = Plan { size, modified_ms: None, replace: false };
             let lengths: Vec<u64> = (1..).map_while(|number| plan.length(number)).collect();
             assert_eq!((lengths.len() as u64, lengths.iter().sum()), (plan.count(), size));
-            assert!(lengths.len() as u64 <= PARTS && plan.part_bytes().is_multiple_of(CHUNK_BYTES as u64));
+            assert!(
+                lengths.len() as u64 <= MAX_PARTS && plan.part_bytes().is_multiple_of(CHUNK_BYTES as u64)
+            );
         }
     }
 }

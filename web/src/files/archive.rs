@@ -22,9 +22,9 @@ use crate::page::Page;
 use crate::refusal::Refusal;
 
 /// Pieces that wait to be sent. Their memory is counted by [`Room`].
-const PIECES: usize = 4;
+const MAX_QUEUED_PIECES: usize = 4;
 /// Largest list of names that an archive ends with, in bytes: some hundred thousand files.
-const DIRECTORY_BYTES: usize = 32 << 20;
+const MAX_DIRECTORY_BYTES: usize = 32 << 20;
 
 pub(crate) async fn archive(page: &Page, client: &Client, folder: &str) -> Result<Response<Body>, Refusal> {
     name::check_scope(folder)?;
@@ -34,9 +34,9 @@ pub(crate) async fn archive(page: &Page, client: &Client, folder: &str) -> Resul
     if !client.has_folder(folder).await? {
         return Err(Refusal::missing(format!("there is no folder {folder}")));
     }
-    let (out, pieces) = mpsc::channel(PIECES);
-    let making = Making { client: client.clone(), room: page.room().await?, out };
-    tokio::spawn(making.run(folder.to_owned()));
+    let (out, pieces) = mpsc::channel(MAX_QUEUED_PIECES);
+    let writer = ArchiveWriter { client: client.clone(), room: page.room().await?, out };
+    tokio::spawn(writer.run(folder.to_owned()));
     let frames = unfold(pieces, |mut pieces| async move {
         let piece: io::Result<Bytes> = pieces.recv().await?;
         Some((piece.map(Frame::data), pieces))
@@ -52,13 +52,13 @@ pub(crate) async fn archive(page: &Page, client: &Client, folder: &str) -> Resul
 }
 
 /// An archive that is being made.
-struct Making {
+struct ArchiveWriter {
     client: Client,
     room: Room,
     out: mpsc::Sender<io::Result<Bytes>>,
 }
 
-impl Making {
+impl ArchiveWriter {
     async fn run(self, folder: String) {
         if let Err(error) = Box::pin(self.all(&folder)).await {
             tracing::info!(%error, "an archive was not completed");
@@ -72,7 +72,7 @@ impl Making {
         // Names in the archive begin with the folder itself.
         let above = folder.len() - last_part(folder).len() - 1;
         while let Some(info) = leaves.next().await.map_err(io::Error::other)? {
-            if zip.directory_bytes() > DIRECTORY_BYTES {
+            if zip.directory_bytes() > MAX_DIRECTORY_BYTES {
                 return Err(io::Error::other("the folder has too many files for one archive"));
             }
             // Windows takes a backslash for a slash.

@@ -10,10 +10,10 @@ use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 
 use crate::answer::{json, status};
-use crate::refusal::{Refusal, Why};
+use crate::refusal::{Refusal, RefusalKind};
 
 /// Names that are changed at a time. The leader writes them together.
-const AT_ONCE: usize = 64;
+const CONCURRENT_CHANGES: usize = 64;
 
 #[derive(Deserialize)]
 pub(crate) struct Move {
@@ -29,7 +29,7 @@ pub(crate) struct Delete {
 }
 
 #[derive(Serialize)]
-struct Removed {
+struct DeleteResponse {
     removed: u64,
 }
 
@@ -51,7 +51,7 @@ pub(crate) async fn rename(client: &Client, asked: Move) -> Result<Response<Body
         ));
     }
     if !replace && client.has_folder(&to).await? {
-        return Err(Refusal::new(Why::Exists, format!("there is a folder {to} already")));
+        return Err(Refusal::new(RefusalKind::Exists, format!("there is a folder {to} already")));
     }
     client.check_free(&to).await?;
     let mut is_there = false;
@@ -63,7 +63,7 @@ pub(crate) async fn rename(client: &Client, asked: Move) -> Result<Response<Body
             let target = format!("{to}{}", &info.name[from.len()..]);
             move_one(client.clone(), info.name, target, replace)
         });
-        stream::iter(moves).buffer_unordered(AT_ONCE).try_collect::<()>().await?;
+        stream::iter(moves).buffer_unordered(CONCURRENT_CHANGES).try_collect::<()>().await?;
         if !more {
             break;
         }
@@ -108,13 +108,13 @@ pub(crate) async fn delete(client: &Client, asked: Delete) -> Result<Response<Bo
             }
         }
     }
-    Ok(json(&Removed { removed }))
+    Ok(json(&DeleteResponse { removed }))
 }
 
 /// Removes files side by side, and returns how many there were.
 async fn delete_all(client: &Client, names: Vec<String>) -> Result<u64, Refusal> {
     let deletes = names.into_iter().map(|name| delete_one(client.clone(), name));
-    let deleted: Vec<bool> = stream::iter(deletes).buffer_unordered(AT_ONCE).try_collect().await?;
+    let deleted: Vec<bool> = stream::iter(deletes).buffer_unordered(CONCURRENT_CHANGES).try_collect().await?;
     Ok(deleted.into_iter().filter(|was_there| *was_there).count() as u64)
 }
 

@@ -19,15 +19,15 @@ use crate::route::Call;
 
 /// What a file may do that is shown by itself. Nothing in it may run. To play a film, browsers fetch it once more with the origin of the
 /// page, and style their own player.
-const SHOWN: &str = "sandbox allow-same-origin; default-src 'none'; img-src 'self'; media-src 'self'; style-src 'unsafe-inline'";
+const INLINE_POLICY: &str = "sandbox allow-same-origin; default-src 'none'; img-src 'self'; media-src 'self'; style-src 'unsafe-inline'";
 /// What a file may do that is saved: nothing.
-const SAVED: &str = "sandbox; default-src 'none'";
+const ATTACHMENT_POLICY: &str = "sandbox; default-src 'none'";
 /// What is known of a content without a type.
-const BYTES: &str = "application/octet-stream";
+const OCTET_STREAM: &str = "application/octet-stream";
 
 /// The type that a name suggests.
-pub(crate) fn guessed(name: &str) -> &'static str {
-    mime_guess::from_path(name).first_raw().unwrap_or(BYTES)
+pub(crate) fn guess_type(name: &str) -> &'static str {
+    mime_guess::from_path(name).first_raw().unwrap_or(OCTET_STREAM)
 }
 
 /// The type of an object: what an S3 client has said, or what its name suggests.
@@ -35,12 +35,12 @@ fn kind(object: &Object) -> String {
     let said = object.given.headers.iter().find(|header| header.name == "content-type");
     let said = said
         .map(|header| header.value.trim())
-        .filter(|said| !matches!(*said, "" | BYTES | "binary/octet-stream"));
-    said.unwrap_or_else(|| guessed(&object.info.name)).to_owned()
+        .filter(|said| !matches!(*said, "" | OCTET_STREAM | "binary/octet-stream"));
+    said.unwrap_or_else(|| guess_type(&object.info.name)).to_owned()
 }
 
 /// The type as which browsers show this content. `None` if they have to save it: pages and pictures in SVG can have scripts in them.
-fn shown_as(kind: &str) -> Option<String> {
+fn inline_type(kind: &str) -> Option<String> {
     let (kind, parameters) = kind.split_once(';').unwrap_or((kind, ""));
     let kind = kind.trim().to_ascii_lowercase();
     let (group, format) = kind.split_once('/')?;
@@ -77,16 +77,19 @@ pub(crate) async fn get(
 ) -> Result<Response<Body>, Refusal> {
     name::check(name)?;
     let object = client.object(name, !call.is_head()).await?;
-    let (asked, size) = (&call.parts.headers, object.info.size);
+    let (request_headers, size) = (&call.parts.headers, object.info.size);
     let etag = format!("\"{}\"", object.info.blake3);
-    if text(asked, &IF_NONE_MATCH).is_some_and(|known| known.split(',').any(|known| known.trim() == etag)) {
+    if text(request_headers, &IF_NONE_MATCH)
+        .is_some_and(|known| known.split(',').any(|known| known.trim() == etag))
+    {
         let mut response = status(StatusCode::NOT_MODIFIED);
         describe(&object, &etag, is_saved, response.headers_mut());
         return Ok(response);
     }
     // The browser already has a part of one version, and must not get the rest of another.
-    let is_same = text(asked, &IF_RANGE).is_none_or(|known| known == etag);
-    let range = text(asked, &RANGE).filter(|_| is_same).map_or(Ok(None), |range| wanted(range, size));
+    let is_same = text(request_headers, &IF_RANGE).is_none_or(|known| known == etag);
+    let range =
+        text(request_headers, &RANGE).filter(|_| is_same).map_or(Ok(None), |range| wanted(range, size));
     let Ok(range) = range else {
         let mut response = status(StatusCode::RANGE_NOT_SATISFIABLE);
         if let Ok(range) = HeaderValue::from_str(&format!("bytes */{size}")) {
@@ -115,7 +118,7 @@ pub(crate) async fn get(
 
 fn describe(object: &Object, etag: &str, is_saved: bool, headers: &mut HeaderMap) {
     let kind = kind(object);
-    let shown = shown_as(&kind).filter(|_| !is_saved);
+    let shown = inline_type(&kind).filter(|_| !is_saved);
     let is_shown = shown.is_some();
     // Every version has another hash. Whether it may still be read, only the cluster knows.
     let pairs = [
@@ -123,7 +126,7 @@ fn describe(object: &Object, etag: &str, is_saved: bool, headers: &mut HeaderMap
         (ETAG, etag.to_owned()),
         (ACCEPT_RANGES, "bytes".to_owned()),
         (CACHE_CONTROL, "private, no-cache".to_owned()),
-        (CONTENT_SECURITY_POLICY, if is_shown { SHOWN } else { SAVED }.to_owned()),
+        (CONTENT_SECURITY_POLICY, if is_shown { INLINE_POLICY } else { ATTACHMENT_POLICY }.to_owned()),
     ];
     let modified = object.info.modified().system_time();
     // Dates in headers begin with 1970 and have four digits for the year.
@@ -136,7 +139,7 @@ fn describe(object: &Object, etag: &str, is_saved: bool, headers: &mut HeaderMap
         }
     }
     // An invalid type of an S3 client is none.
-    headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static(BYTES));
+    headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static(OCTET_STREAM));
 }
 
 fn is_date(time: std::time::SystemTime) -> bool {
@@ -168,7 +171,7 @@ mod tests {
             ("a/paper.pdf", false),
             ("a/unknown", false),
         ] {
-            assert_eq!(shown_as(guessed(name)).is_some(), is_shown, "{name}: {}", guessed(name));
+            assert_eq!(inline_type(guess_type(name)).is_some(), is_shown, "{name}: {}", guess_type(name));
         }
         for kind in [
             "image/svg+xml; charset=utf-8",
@@ -179,9 +182,9 @@ mod tests {
             "image",
             "*/*",
         ] {
-            assert_eq!(shown_as(kind), None, "{kind}");
+            assert_eq!(inline_type(kind), None, "{kind}");
         }
-        assert_eq!(shown_as("image/png; a=b, text/html").as_deref(), Some("image/png"));
+        assert_eq!(inline_type("image/png; a=b, text/html").as_deref(), Some("image/png"));
         let odd = attachment("a/x\"; filename=\"b.exe\r\n\u{fc}");
         assert_eq!(odd, "attachment; filename*=UTF-8''x%22%3B%20filename%3D%22b%2Eexe%0D%0A%C3%BC");
     }
@@ -196,7 +199,7 @@ mod tests {
             ("text/plain; charset=", "utf-8"),
             ("text/plain; charset=x, text/html", "utf-8"),
         ] {
-            assert_eq!(shown_as(kind), Some(format!("text/plain; charset={charset}")), "{kind}");
+            assert_eq!(inline_type(kind), Some(format!("text/plain; charset={charset}")), "{kind}");
         }
     }
 }

@@ -15,15 +15,15 @@ use tokio::time::{Instant, timeout};
 
 use super::get;
 use crate::answer::json;
-use crate::refusal::{Refusal, Why};
+use crate::refusal::{Refusal, RefusalKind};
 use crate::route::Call;
 
 /// Names in a page if the browser does not say.
-const USUAL: usize = 500;
+const DEFAULT_PAGE_SIZE: usize = 500;
 /// How long a search goes on before it shows what it has found.
-const SEARCH: Duration = Duration::from_millis(150);
+const SEARCH_TIME_LIMIT: Duration = Duration::from_millis(150);
 /// How long counting may take. The question before a folder is deleted shows the number if it comes in time.
-const COUNT: Duration = Duration::from_secs(10);
+const COUNT_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Serialize)]
 struct Count {
@@ -33,7 +33,7 @@ struct Count {
 
 /// Fields are only ever added.
 #[derive(Default, Serialize)]
-struct Shown {
+struct ListResponse {
     folders: Vec<Folder>,
     files: Vec<File>,
     /// Where the next page begins.
@@ -57,7 +57,7 @@ struct File {
 impl File {
     fn of(info: Info) -> Self {
         let (size, modified_ms) = (info.size, unix_ms(info.modified()));
-        File { kind: get::guessed(&info.name).to_owned(), name: info.name, size, modified_ms }
+        File { kind: get::guess_type(&info.name).to_owned(), name: info.name, size, modified_ms }
     }
 }
 
@@ -70,37 +70,37 @@ pub(crate) async fn list(client: &Client, call: &Call) -> Result<Response<Body>,
     let (prefix, after, search) = (call.query("prefix"), call.query("after"), call.query("search"));
     name::check_prefix(prefix)?;
     name::check_prefix(after)?;
-    let limit = call.query("limit").parse().unwrap_or(USUAL).clamp(1, LIST_PAGE);
+    let limit = call.query("limit").parse().unwrap_or(DEFAULT_PAGE_SIZE).clamp(1, LIST_PAGE);
     // If the last page ended with a folder, this one begins after everything in that folder.
     let is_passed = search.is_empty() && is_folder(after) && after != prefix;
     let after = if is_passed { last_within(after) } else { after.to_owned() };
-    let shown = match search {
+    let response = match search {
         "" => page(client, prefix, after, limit).await?,
-        search => found(client, prefix, after, limit, &folded(search)).await?,
+        search => search_page(client, prefix, after, limit, &normalize_for_search(search)).await?,
     };
-    Ok(json(&shown))
+    Ok(json(&response))
 }
 
-async fn page(client: &Client, prefix: &str, after: String, limit: usize) -> Result<Shown, Refusal> {
+async fn page(client: &Client, prefix: &str, after: String, limit: usize) -> Result<ListResponse, Refusal> {
     let list = List { prefix: prefix.to_owned(), after, limit: limit as u32, delimiter: "/".to_owned() };
     let (listed, more) = client.list_objects(list).await?;
-    let mut shown = Shown::default();
+    let mut response = ListResponse::default();
     for listed in listed {
         // A key that may not read everything here gets the names in a folder instead of the folder.
         let end = listed.name[prefix.len().min(listed.name.len())..].find('/');
         let entry = end.map_or(listed.name.len(), |end| prefix.len() + end + 1);
-        shown.next = Some(listed.name[..entry].to_owned()).filter(|_| more);
+        response.next = Some(listed.name[..entry].to_owned()).filter(|_| more);
         if entry == prefix.len() && is_folder(prefix) {
             // The record of the folder itself.
             continue;
         }
         if end.is_none() {
-            shown.files.extend(file(listed));
-        } else if shown.folders.last().is_none_or(|last| last.name != listed.name[..entry]) {
-            shown.folders.push(Folder { name: listed.name[..entry].to_owned() });
+            response.files.extend(file(listed));
+        } else if response.folders.last().is_none_or(|last| last.name != listed.name[..entry]) {
+            response.folders.push(Folder { name: listed.name[..entry].to_owned() });
         }
     }
-    Ok(shown)
+    Ok(response)
 }
 
 fn file(listed: Listed) -> Option<File> {
@@ -117,12 +117,12 @@ pub(crate) async fn count(client: &Client, folder: &str) -> Result<Response<Body
         }
         Ok::<_, Refusal>(json(&Count { files: sum.files, bytes: sum.bytes }))
     };
-    let late = |_| Refusal::new(Why::Busy, "there is too much in this folder to count it now");
-    timeout(COUNT, counted).await.map_err(late)?
+    let late = |_| Refusal::new(RefusalKind::Busy, "there is too much in this folder to count it now");
+    timeout(COUNT_TIMEOUT, counted).await.map_err(late)?
 }
 
 /// The text without capitals, and with each letter and its marks as one character. In names from Macs they are often several.
-fn folded(text: &str) -> String {
+fn normalize_for_search(text: &str) -> String {
     let small = text.to_lowercase();
     if small.is_ascii() {
         return small;
@@ -131,32 +131,32 @@ fn folded(text: &str) -> String {
 }
 
 /// Looks at all names below the prefix, for a while.
-async fn found(
+async fn search_page(
     client: &Client,
     prefix: &str,
     mut after: String,
     limit: usize,
     search: &str,
-) -> Result<Shown, Refusal> {
-    let (began, mut shown) = (Instant::now(), Shown::default());
+) -> Result<ListResponse, Refusal> {
+    let (began, mut response) = (Instant::now(), ListResponse::default());
     loop {
         let (listed, more) = client.list(prefix, &after, LIST_PAGE).await?;
         for info in listed {
             after.clone_from(&info.name);
-            let is_found = folded(&info.name[prefix.len()..]).contains(search);
+            let is_found = normalize_for_search(&info.name[prefix.len()..]).contains(search);
             match is_found {
-                true if info.is_folder() => shown.folders.push(Folder { name: info.name }),
-                true => shown.files.push(File::of(info)),
+                true if info.is_folder() => response.folders.push(Folder { name: info.name }),
+                true => response.files.push(File::of(info)),
                 false => {}
             }
-            if shown.files.len() + shown.folders.len() == limit {
-                shown.next = Some(after);
-                return Ok(shown);
+            if response.files.len() + response.folders.len() == limit {
+                response.next = Some(after);
+                return Ok(response);
             }
         }
-        if !more || began.elapsed() >= SEARCH {
-            shown.next = Some(after).filter(|_| more);
-            return Ok(shown);
+        if !more || began.elapsed() >= SEARCH_TIME_LIMIT {
+            response.next = Some(after).filter(|_| more);
+            return Ok(response);
         }
     }
 }
@@ -170,9 +170,12 @@ mod tests {
     fn letters_with_marks() {
         for name in ["M\u{fc}ller.txt", "Mu\u{308}ller.txt", "MU\u{308}LLER.txt"] {
             for search in ["m\u{fc}l", "mu\u{308}l", "M\u{dc}L"] {
-                assert!(folded(name).contains(&folded(search)), "{name:?} {search:?}");
+                assert!(
+                    normalize_for_search(name).contains(&normalize_for_search(search)),
+                    "{name:?} {search:?}"
+                );
             }
         }
-        assert!(!folded("Muller").contains(&folded("m\u{fc}l")));
+        assert!(!normalize_for_search("Muller").contains(&normalize_for_search("m\u{fc}l")));
     }
 }

@@ -16,11 +16,11 @@ use crate::refusal::Refusal;
 use crate::route::Call;
 
 /// Largest file that is stored at once, in bytes. An upload in parts goes on where it was interrupted.
-const SMALL_BYTES: u64 = 8 << 20;
+const MAX_PUT_BYTES: u64 = 8 << 20;
 /// When the original was modified, as Unix time in milliseconds.
-const MODIFIED: &str = "x-gossamer-modified";
+const MODIFIED_HEADER: &str = "x-gossamer-modified";
 /// Names the upload by 16 random bytes, in hexadecimal. If it is sent again, also to another machine, it has the same result.
-const OPERATION: &str = "x-gossamer-operation";
+const OPERATION_HEADER: &str = "x-gossamer-operation";
 
 /// Fields are only ever added.
 #[derive(Serialize)]
@@ -35,24 +35,24 @@ pub(crate) fn attributes(modified_ms: Option<u64>) -> Option<Attributes> {
 }
 
 pub(crate) async fn put(page: &Page, call: &Call, name: &str, body: Sent) -> Result<Response<Body>, Refusal> {
-    let storing = page.storing(call, name)?;
-    let client = storing.client();
+    let access = page.write_access(call, name)?;
+    let client = access.client();
     name::check_entry(name)?;
     let size = length(&body)?;
-    if size > SMALL_BYTES || size > 0 && name::is_folder(name) {
+    if size > MAX_PUT_BYTES || size > 0 && name::is_folder(name) {
         return Err(Refusal::invalid(
             "files of more than 8 MiB are uploaded in parts, and folders have no content",
         ));
     }
     let headers = &call.parts.headers;
     let given = |header: &'static str| text(headers, &HeaderName::from_static(header));
-    let modified = given(MODIFIED).and_then(|modified| modified.parse().ok());
+    let modified = given(MODIFIED_HEADER).and_then(|modified| modified.parse().ok());
     // A folder that exists keeps its attributes.
-    let is_new = name::is_folder(name) || headers.contains_key(IF_NONE_MATCH) || !storing.may_replace;
+    let is_new = name::is_folder(name) || headers.contains_key(IF_NONE_MATCH) || !access.may_replace;
     let options = ObjectOptions {
         condition: is_new.then_some(Condition::IfAbsent),
         attributes: attributes(modified),
-        operation: given(OPERATION).and_then(unhex).and_then(|operation| operation.try_into().ok()),
+        operation: given(OPERATION_HEADER).and_then(unhex).and_then(|operation| operation.try_into().ok()),
     };
     client.check_free(name).await?;
     let content = Content::new(body, page.room().await?, None, page.world.blocking)?;

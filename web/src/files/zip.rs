@@ -9,18 +9,18 @@ use std::time::{Duration, UNIX_EPOCH};
 use gossamer_client::Modified;
 
 /// Files and folders whose names are UTF-8.
-const UTF8: u16 = 1 << 11;
+const UTF8_FLAG: u16 = 1 << 11;
 /// The checksum follows the content.
-const DESCRIPTOR: u16 = 1 << 3;
+const DESCRIPTOR_FLAG: u16 = 1 << 3;
 /// The version of the format that has ZIP64.
 const VERSION: u16 = 45;
 /// The archive was made on Unix, so it has permissions.
-const UNIX: u16 = 3 << 8;
+const MADE_ON_UNIX: u16 = 3 << 8;
 /// Stands for a value that is in the extra field for ZIP64.
-const ELSEWHERE: u32 = u32::MAX;
+const ZIP64_MARKER: u32 = u32::MAX;
 /// Extra fields: ZIP64, and the time of modification.
-const ZIP64: u16 = 1;
-const TIME: u16 = 0x5455;
+const ZIP64_FIELD_ID: u16 = 1;
+const TIME_FIELD_ID: u16 = 0x5455;
 
 /// One file or, if the name ends with a slash, folder.
 pub(super) struct Entry {
@@ -44,11 +44,11 @@ pub(super) struct Zip {
 
 impl Entry {
     fn is_large(&self) -> bool {
-        self.size >= u64::from(ELSEWHERE)
+        self.size >= u64::from(ZIP64_MARKER)
     }
 
     fn flags(&self) -> u16 {
-        if self.crc.is_some() { UTF8 } else { UTF8 | DESCRIPTOR }
+        if self.crc.is_some() { UTF8_FLAG } else { UTF8_FLAG | DESCRIPTOR_FLAG }
     }
 
     /// What comes before the content.
@@ -57,9 +57,9 @@ impl Entry {
         let mut extra = self.time();
         let mut size = self.size as u32;
         if self.is_large() {
-            extra.extend([ZIP64.to_le_bytes(), 16_u16.to_le_bytes()].concat());
+            extra.extend([ZIP64_FIELD_ID.to_le_bytes(), 16_u16.to_le_bytes()].concat());
             extra.extend([self.size.to_le_bytes(), self.size.to_le_bytes()].concat());
-            size = ELSEWHERE;
+            size = ZIP64_MARKER;
         } else if self.crc.is_none() {
             size = 0;
         }
@@ -98,7 +98,7 @@ impl Entry {
     /// The field with the time, if it has one.
     fn time(&self) -> Vec<u8> {
         let Ok(seconds) = i32::try_from(self.modified.seconds) else { return Vec::new() };
-        [&TIME.to_le_bytes()[..], &5_u16.to_le_bytes(), &[1], &seconds.to_le_bytes()].concat()
+        [&TIME_FIELD_ID.to_le_bytes()[..], &5_u16.to_le_bytes(), &[1], &seconds.to_le_bytes()].concat()
     }
 }
 
@@ -124,7 +124,7 @@ impl Zip {
     /// Adds an entry to the directory.
     fn list(&mut self, entry: &Entry, crc: u32) {
         let (time, date) = entry.dos_time();
-        let is_far = self.offset >= u64::from(ELSEWHERE);
+        let is_far = self.offset >= u64::from(ZIP64_MARKER);
         let mut large: Vec<u8> = Vec::new();
         if entry.is_large() {
             large.extend([entry.size.to_le_bytes(), entry.size.to_le_bytes()].concat());
@@ -134,10 +134,10 @@ impl Zip {
         }
         let mut extra = entry.time();
         if !large.is_empty() {
-            extra.extend([ZIP64.to_le_bytes(), (large.len() as u16).to_le_bytes()].concat());
+            extra.extend([ZIP64_FIELD_ID.to_le_bytes(), (large.len() as u16).to_le_bytes()].concat());
             extra.extend(large);
         }
-        let size = if entry.is_large() { ELSEWHERE } else { entry.size as u32 };
+        let size = if entry.is_large() { ZIP64_MARKER } else { entry.size as u32 };
         let mode: u32 = match entry.name.ends_with('/') {
             true => (0o040_755 << 16) | 0x10,
             false if entry.executable => 0o100_755 << 16,
@@ -145,7 +145,7 @@ impl Zip {
         };
         let directory = &mut self.directory;
         directory.extend(b"PK\x01\x02");
-        for number in [UNIX | VERSION, VERSION, entry.flags(), 0, time, date] {
+        for number in [MADE_ON_UNIX | VERSION, VERSION, entry.flags(), 0, time, date] {
             directory.extend(number.to_le_bytes());
         }
         for number in [crc, size, size] {
@@ -156,7 +156,7 @@ impl Zip {
             directory.extend(number.to_le_bytes());
         }
         directory.extend(mode.to_le_bytes());
-        directory.extend(if is_far { ELSEWHERE } else { self.offset as u32 }.to_le_bytes());
+        directory.extend(if is_far { ZIP64_MARKER } else { self.offset as u32 }.to_le_bytes());
         directory.extend(entry.name.as_bytes());
         directory.extend(extra);
         self.count += 1;
@@ -171,11 +171,11 @@ impl Zip {
     pub(super) fn finish(self) -> Vec<u8> {
         let Zip { offset, directory, count } = self;
         let (length, mut end) = (directory.len() as u64, directory);
-        if count >= u64::from(u16::MAX) || offset + length >= u64::from(ELSEWHERE) {
+        if count >= u64::from(u16::MAX) || offset + length >= u64::from(ZIP64_MARKER) {
             end.extend(b"PK\x06\x06");
             // Bytes of this record that follow.
             end.extend(44_u64.to_le_bytes());
-            end.extend([UNIX | VERSION, VERSION].map(u16::to_le_bytes).concat());
+            end.extend([MADE_ON_UNIX | VERSION, VERSION].map(u16::to_le_bytes).concat());
             end.extend([0; 8]);
             end.extend([count, count, length, offset].map(u64::to_le_bytes).concat());
             end.extend(b"PK\x06\x07");
@@ -187,7 +187,9 @@ impl Zip {
         end.extend(b"PK\x05\x06");
         end.extend([0, 0, count, count].map(u16::to_le_bytes).concat());
         end.extend(
-            [length, offset].map(|number| (number.min(u64::from(ELSEWHERE)) as u32).to_le_bytes()).concat(),
+            [length, offset]
+                .map(|number| (number.min(u64::from(ZIP64_MARKER)) as u32).to_le_bytes())
+                .concat(),
         );
         end.extend([0; 2]);
         end

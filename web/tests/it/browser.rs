@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 /// Longest wait for an answer.
-const ANSWER: Duration = Duration::from_secs(30);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A browser with the page of one machine.
 pub(crate) struct Browser {
@@ -99,6 +99,6 @@ impl Browser {
             connection.abort();
             Answer { status: head.status.as_u16(), headers: head.headers, body }
         };
-        timeout(ANSWER, answered).await.unwrap()
+        timeout(ANSWER_TIMEOUT, answered).await.unwrap()
     }
 }

@@ -22,7 +22,7 @@ use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
 
 /// Time within which the cluster must have formed.
-const FORMED: Duration = Duration::from_secs(30);
+const FORMATION_TIMEOUT: Duration = Duration::from_secs(30);
 /// Disk space to keep free, less than on a real machine.
 const RESERVE_BYTES: u64 = 16 << 20;
 
@@ -65,7 +65,7 @@ impl Cluster {
                     trust: trust.clone(),
                     ..ClientConfig::new(world.clone(), vec![queue.clone()])
                 },
-                words: Arc::new(Plain),
+                words: Arc::new(StubWords),
                 names: Vec::new(),
                 is_plain_allowed: false,
                 has_certificate: false,
@@ -90,7 +90,7 @@ impl Cluster {
         });
         tokio::spawn(node::run(config, folder, control, data, shutdown.clone()));
         let client = Client::new(ClientConfig { trust, ..ClientConfig::new(world, queues) }).unwrap();
-        tokio::time::timeout(FORMED, formed(&client)).await.expect("the cluster has formed");
+        tokio::time::timeout(FORMATION_TIMEOUT, formed(&client)).await.expect("the cluster has formed");
         Cluster { token, client, pages: [pages[0], pages[1]], shutdown, _dir: dir }
     }
 
@@ -122,9 +122,9 @@ async fn formed(client: &Client) {
 }
 
 /// Stands in for the command line.
-struct Plain;
+struct StubWords;
 
-impl Words for Plain {
+impl Words for StubWords {
     fn health(&self, _: &Description) -> Health {
         Health { state: "good", sentence: "fine".to_owned(), advice: String::new(), can_lose: 0 }
     }
