@@ -3,7 +3,7 @@
 /** Longest wait for an answer, in ms. Without a majority, a machine says so after 20 s. */
 const ANSWER_MS = 30_000;
 
-/** A request that failed: the message names the cause and the way out. */
+/** A request that failed: the message names the cause and the remedy. */
 export class Problem extends Error {
   constructor(message, kind, status = 0) {
     super(message);
@@ -17,7 +17,7 @@ export class Problem extends Error {
   }
 }
 
-/** What the page does when a machine says that nobody is signed in. */
+/** What the page does when a machine says that the user is not signed in. */
 export const signedOut = { act: () => {} };
 
 /** The problem that an answer with an error status describes. */
@@ -31,22 +31,24 @@ export function problem(status, text) {
   return new Problem(answer.error ?? `The machine answered with status ${status}. Try again.`, kind, status);
 }
 
-/** The same for an answer of the machine that served the page. If nobody is signed in there any more, the page asks for a key again. */
+/**
+ * The problem that an error answer from the page's own machine describes. If the session there has ended, the page asks for a key again.
+ */
 export function refusal(status, text) {
   const failure = problem(status, text);
   if (failure.kind === 'signed_out') signedOut.act();
   return failure;
 }
 
-/** The problem of a machine that gave no answer. */
+/** The problem for a machine that gave no answer. */
 export function unreachable(base) {
   const host = base ? new URL(base).host : location.host;
   return new Problem(`${host} does not answer. Check that it runs and that this device is in its network.`, 'unreachable');
 }
 
 /**
- * Asks a machine and returns its JSON. `base` is the address of another machine than the one that served the page;
- * that one takes a ticket, and never a cookie.
+ * Sends a request to a machine and returns its JSON. `base` is the address of a machine other than the one that served the page. Such a
+ * machine is sent a ticket, and never a cookie.
  */
 export async function ask(method, path, body, { base = '', ticket, signal, timeout = ANSWER_MS } = {}) {
   const headers = { 'X-Gossamer': '1' };
@@ -70,7 +72,7 @@ export async function ask(method, path, body, { base = '', ticket, signal, timeo
   return text ? JSON.parse(text) : null;
 }
 
-/** A signal that fires with the first of two; `AbortSignal.any` is missing in browsers of 2023. */
+/** A signal that fires when either of two does; `AbortSignal.any` is missing in browsers of 2023. */
 function either(one, other) {
   const both = new AbortController();
   for (const signal of [one, other]) {

@@ -1,4 +1,4 @@
-/** Renames, moves and deletes files and folders, after a question. */
+/** Renames, moves and deletes files and folders, after asking the user. */
 
 import { ask as request, query } from './api.js';
 import { ask, field } from './dialog.js';
@@ -8,10 +8,10 @@ import { bytes, counted, encoded, last, number, parent } from './format.js';
 /** Longest wait for a change, in ms: a folder with a million files takes a while to move or delete. */
 const CHANGE_MS = 600_000;
 
-/** Names in one request to delete. A machine reads no request of more than 8 MB, and a name can have a kilobyte. */
+/** Maximum number of names in one delete request. A machine accepts at most 8 MB per request, and a name can have a kilobyte. */
 const DELETED = 1000;
 
-/** What the name of a bucket, the first folder of each name, may be. */
+/** The valid names of a bucket, which is the first folder of each file name. */
 const BUCKET = /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/;
 
 function checkPart(name, where) {
@@ -36,8 +36,9 @@ export function newFolder(prefix) {
 }
 
 /**
- * Asks for a change that may take a while. `act` gets what sends its requests, and the dialog. If that is closed, such as with “Cancel”,
- * the machine goes no further. Some files may be changed by then, so `done` is called whenever the dialog closes after a request.
+ * Shows a dialog for a change that may take a while. `act` gets a function that sends its requests, and the dialog. If the dialog is
+ * closed, such as with “Cancel”, the machine stops. Some files may be changed by then, so `done` is called whenever the dialog closes after
+ * a request.
  */
 function change({ act, ...question }, done) {
   let sent = false;
@@ -52,7 +53,7 @@ function change({ act, ...question }, done) {
   return asked;
 }
 
-/** Moves one thing, and asks before it replaces another. */
+/** Moves one file or folder, and asks before it replaces another. */
 async function relocate(send, from, to, dialog) {
   if (from === to) return;
   try {
@@ -108,7 +109,7 @@ export function move(names, prefix, done) {
   suggest();
 }
 
-/** Deletes after a question. The number of files in folders is filled in when it is known; nobody has to wait for it. */
+/** Deletes after a confirmation. The number of files in folders is filled in when it is known; the user need not wait for it. */
 export function remove(items, done) {
   const single = items.length === 1 ? last(items[0].name) : null;
   const sum = el('p', { role: 'status' }, 'Counting the files …');
@@ -117,14 +118,14 @@ export function remove(items, done) {
     title: single ? `Delete ${single}?` : `Delete ${number(items.length)} things?`, button: 'Delete', danger: true,
     content: [sum, el('p', {}, 'They are deleted on every machine. Nothing brings them back.')],
     act: async (send) => {
-      // From now on there are fewer files than are being deleted.
+      // Once deleting has begun, the count would be too low.
       counting.abort();
       const names = items.map((item) => item.name);
       for (let start = 0; start < names.length; start += DELETED) await send('/api/delete', { names: names.slice(start, start + DELETED) });
     },
   }, done);
   dialog.addEventListener('close', () => counting.abort());
-  // With the number in it, the button must not grow to where “Cancel” was.
+  // The button must not grow over the position of “Cancel” when the number is added to its label.
   go.style.minWidth = '14em';
   count(items, counting.signal).then((total) => {
     sum.textContent = total ? `${counted(total.files, 'file')}, ${bytes(total.bytes)}` : 'All files in there, however many they are.';

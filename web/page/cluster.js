@@ -1,4 +1,4 @@
-/** The first page: the machines, the last hour, and the way in for those who are signed out. */
+/** The first page: the machines, the last hour, and the sign-in form for users who are signed out. */
 
 import { ask } from './api.js';
 import { el, say } from './elements.js';
@@ -9,12 +9,12 @@ import { addMachine } from './join.js';
 import { signInPanel, session } from './session.js';
 import { condition, draw, fullness, role } from './threads.js';
 
-/** How often the graphs are drawn anew, in ms: a point of them is 10 s. */
+/** How often the graphs are redrawn, in ms: each point covers 10 s. */
 const HISTORY_MS = 10_000;
 
 export const title = 'Cluster';
 
-/** Shows the page and returns what ends it. */
+/** Shows the page, and returns a function that cleans it up. */
 export function show(main) {
   const totals = el('ul.totals', {});
   const drawing = el('div', {});
@@ -54,7 +54,7 @@ export function show(main) {
     try {
       const history = await ask('GET', '/api/history', undefined, { base: now.base ?? '' });
       const drawn = graphs(history);
-      // A value that is shown under the pointer stays.
+      // The graphs are not redrawn while the pointer is over one.
       if (!hour.querySelector('.marker:not([d=""])')) hour.replaceChildren(...drawn.length ? drawn : [el('p.soft', {}, 'This machine has just started. The graphs begin in a few seconds.')]);
     } catch { /* the health above says what is wrong; the graphs stay as they were */ }
   };

@@ -1,8 +1,8 @@
-/** Dialogs: questions with an answer that may take a while or fail. The browser keeps the focus inside, and gives it back. */
+/** Dialogs, including those whose action may take a while or fail. The browser keeps the focus inside, and restores it afterwards. */
 
 import { el, icon } from './elements.js';
 
-/** Dialogs so far. One can open over another, so each title has an id of its own. */
+/** The number of dialogs opened so far. One can open over another, so each title needs its own id. */
 let count = 0;
 
 /** Shows `children` under a title. Returns the dialog; `closed` is called when it is gone. */
@@ -26,8 +26,8 @@ export function open(title, children, { wide = false, closed } = {}) {
 }
 
 /**
- * Asks something. `act` does it; while it runs the button is off, and its failure is said above it. It gets the form, the dialog, and a
- * signal that fires when the dialog closes. With `danger`, the focus is on “Cancel”.
+ * Shows a form in a dialog. `act` carries it out; while it runs, the button is disabled, and an error is shown above the button. `act` gets
+ * the form, the dialog, and a signal that fires when the dialog closes. With `danger`, the focus is on “Cancel”.
  */
 export function ask({ title, content = [], button, danger = false, act }) {
   const stop = new AbortController();
@@ -46,7 +46,7 @@ export function ask({ title, content = [], button, danger = false, act }) {
       error.textContent = problem.message;
     }
     go.disabled = false;
-    // A button loses the focus while it is off.
+    // A button loses the focus while it is disabled.
     if (focused === go && document.activeElement === document.body) go.focus();
   };
   const dialog = open(title, el('form', { onsubmit: submit }, content, error, el('div.actions', {}, cancel, go)), { closed: () => stop.abort() });

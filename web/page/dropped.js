@@ -1,14 +1,14 @@
-/** The files in what was dropped, folders with all that is below them. */
+/** Collects the files that were dropped on the page, including everything in dropped folders. */
 
-/** Files that are handed on at once: the first are on their way while the rest of a large folder is still read. */
+/** The number of files per batch. The first batches upload while the rest of a large folder is still being read. */
 const BATCH = 500;
 
-/** What was dropped. The browser tells it only while it handles the drop, so nothing may be awaited before. */
+/** The dropped entries. The browser provides them only during the drop event, so nothing may be awaited before this call. */
 function fromDrop(transfer) {
   return [...transfer.items].filter((item) => item.kind === 'file').map((item) => item.webkitGetAsEntry?.() ?? item.getAsFile()).filter(Boolean);
 }
 
-/** What is in a folder. A reader gives about a hundred entries at a time, and an empty list at the end. */
+/** The entries of a folder. A reader returns about a hundred at a time, and an empty list at the end. */
 async function inside(folder) {
   const reader = folder.createReader();
   const all = [];
@@ -43,8 +43,8 @@ async function* collect(entries) {
 }
 
 /**
- * Calls `take` with what is dropped anywhere on the page, in lists as above, or `refuse` if `may` does not allow it. Returns what ends
- * that.
+ * Calls `take` with batches of `{file, path}` for what is dropped anywhere on the page, or `refuse` if `may` does not allow it. Returns a
+ * function that removes the listeners.
  */
 export function whenDropped(may, take, refuse) {
   const files = (event) => event.dataTransfer?.types.includes('Files');

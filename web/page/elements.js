@@ -1,5 +1,5 @@
 /**
- * Builds elements. Texts become text nodes, never markup, so that a name or a message cannot act in the page.
+ * Builds elements. Texts become text nodes, never markup, so that a name or a message cannot inject anything into the page.
  */
 
 const SVG = 'http://www.w3.org/2000/svg';
@@ -10,7 +10,7 @@ export function el(tag, attributes = {}, ...children) {
   return fill(document.createElement(name), classes, attributes, children);
 }
 
-/** The same for SVG. */
+/** Builds an SVG element, with the same arguments as `el`. */
 export function svg(tag, attributes = {}, ...children) {
   const [name, ...classes] = tag.split('.');
   return fill(document.createElementNS(SVG, name), classes, attributes, children);
@@ -32,7 +32,7 @@ export function say(element, text) {
   if (element.textContent !== text) element.textContent = text;
 }
 
-/** A text in which commands stand between backticks, as nodes. */
+/** Turns a text into nodes, with the parts between backticks as code. */
 export function coded(text) {
   return text.split('`').map((part, index) => (index % 2 ? el('code', {}, part) : part));
 }
@@ -50,7 +50,7 @@ const ICONS = {
   next: 'M9 5l7 7-7 7',
 };
 
-/** One of the line drawings above; it says nothing to screen readers. */
+/** One of the line drawings in `ICONS`, hidden from screen readers. */
 export function icon(name) {
   return svg('svg.icon', { viewBox: '0 0 24 24', 'aria-hidden': 'true' }, svg('path', { d: ICONS[name] }));
 }
@@ -67,7 +67,7 @@ async function copy(field, button) {
   setTimeout(() => { button.textContent = 'Copy'; }, 2000);
 }
 
-/** A text to take along, such as a key or a link, with a button that copies it. */
+/** A read-only text, such as a key or a link, with a button that copies it. */
 export function copyable(text, label) {
   const field = el('input.code', { readonly: true, 'aria-label': label, value: text, onfocus: () => field.select() });
   const button = el('button', { type: 'button', onclick: () => copy(field, button) }, 'Copy');

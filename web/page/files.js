@@ -75,10 +75,10 @@ class Folder {
     this.undrop();
   }
 
-  /** Goes where the address says. A file there opens over its folder. */
+  /** Navigates to the path in the address. If it names a file, the preview opens over its folder. */
   follow(path) {
     const { prefix, file, search } = parse(path);
-    // A user who goes elsewhere while typing no longer searches.
+    // Navigating while typing cancels the pending search.
     clearTimeout(this.typing);
     if (this.search.value.trim() !== search) this.search.value = search;
     // Closing a file leads back to the list in which it was clicked, however many others were looked at since.
@@ -92,7 +92,7 @@ class Folder {
       this.read(search);
       if (moved) {
         this.rows.current = 0;
-        // A user who goes up is at the folder that they come from.
+        // After going up, the current row is the folder that the user came from.
         this.rows.name = before.startsWith(prefix) ? before.slice(0, before.indexOf('/', prefix.length) + 1) : undefined;
         this.path();
         scrollTo(0, 0);
@@ -114,7 +114,7 @@ class Folder {
     this.listing = new Listing(this.prefix, search, () => {
       this.draw();
       if (!back || !this.listing.items.length) return;
-      // The place may be on a later page, which is read as the end comes into view.
+      // The saved scroll position may be on a later page, which is loaded when the end comes into view.
       scrollTo(0, back);
       if (this.listing.whole || scrollY >= back - 1) back = 0;
     });
@@ -124,7 +124,7 @@ class Folder {
     this.draw();
   }
 
-  /** A long list is read anew only when everything is stored, or it would never rest. */
+  /** After uploads, a long list is reloaded only when all are done; otherwise it would reload all the time. */
   stored() {
     if (idle()) this.reload();
     else this.again();
@@ -135,7 +135,7 @@ class Folder {
     if (!this.listing?.search) this.listing?.again().catch(() => {});
   }
 
-  /** After a change from here: the list is read again, and the place in it stays. */
+  /** Reloads the list after a change from this page, and keeps the scroll position. */
   reload() {
     if (this.listing.whole && this.listing.items.length <= 1000) return this.listing.again().catch(() => {});
     this.places.set(this.prefix + this.listing.search, scrollY);
@@ -178,7 +178,7 @@ class Folder {
     if (listing.error) this.failed(listing.error);
     else if (listing.whole && !listing.items.length) this.message.replaceChildren(this.empty());
     else this.message.replaceChildren();
-    // In an empty folder, the keyboard goes on from its name.
+    // In an empty folder, the focus moves to the folder's name in the path.
     if (listing.whole && this.rows.waits) this.crumbs.lastChild.focus();
   }
 
@@ -263,7 +263,10 @@ class Folder {
       el('div.menu', { role: 'gridcell' }, el('button.quiet.only-icon', { type: 'button', tabindex: -1, 'aria-label': `Actions for ${label}`, 'aria-haspopup': 'menu', onclick: (event) => this.menu(item, event.currentTarget) }, icon('more'))));
   }
 
-  /** Selects or clears a row; with Shift, all from the last one to it. That one is known by its name, as the list may be another by now. */
+  /**
+   * Selects or clears a row; with Shift, all rows from the previously picked one. That row is remembered by name, as the list may have
+   * changed.
+   */
   pick(index, range) {
     const { name } = this.listing.items[index];
     const on = !this.selected.has(name);
@@ -356,13 +359,13 @@ class Folder {
     event.target.value = '';
   }
 
-  /** Says why nothing comes of a drop. */
+  /** Tells the user why a drop was refused. */
   refuse() {
     const where = this.prefix ? `in ${this.prefix}` : 'here';
     open('Nothing was stored', el('p.error', { role: 'alert' }, `Your key may not store files ${where}. Ask whoever made it, or sign in with another one.`));
   }
 
-  /** Where files are stored. They have to be in a folder: at the top, the usual one opens. */
+  /** The folder into which files are uploaded. Files have to be in a folder, so at the top level the default folder is opened. */
   target() {
     const target = this.prefix || usualFolder();
     if (!this.prefix) location.hash = `#/files/${encoded(target)}`;

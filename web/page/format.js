@@ -39,7 +39,7 @@ export function clock(ms) {
   return TIME.format(new Date(ms));
 }
 
-/** The time of today, else the day. */
+/** The time if it is today, otherwise the date. */
 export function when(ms) {
   if (!ms) return '';
   const date = new Date(ms);

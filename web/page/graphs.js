@@ -1,4 +1,4 @@
-/** Graphs of the last hour: one line or two, the value of now, and the value under the pointer. */
+/** Graphs of the last hour: one line or two, the current value, and the value under the pointer. */
 
 import { el, say, svg } from './elements.js';
 import { bytes, clock, number } from './format.js';
@@ -13,7 +13,7 @@ const GRAPHS = [
   { title: 'Room used', lines: [['used', '']], write: bytes },
 ];
 
-/** The graphs for an answer of `/api/history`; what it does not know is left out. */
+/** The graphs for an answer of `/api/history`; series without any value are left out. */
 export function graphs(history) {
   const known = ([name]) => history.series[name]?.some((value) => value !== null);
   return GRAPHS.map((graph) => ({ ...graph, lines: graph.lines.filter(known) })).filter(({ lines }) => lines.length).map((graph) => figure(graph, history));

@@ -1,6 +1,6 @@
 /**
- * Asks a machine each second how the cluster is. If the one that served this page does not answer, the others are asked,
- * whose addresses the last answer named; the page returns to the first one as soon as that answers again.
+ * Polls the state of the cluster each second. If the machine that served this page does not answer, the page asks the other machines that
+ * the last answer named. It returns to the first machine as soon as that answers again.
  */
 
 import { ask } from './api.js';
@@ -13,7 +13,7 @@ const ANSWER_MS = 1500;
 /** For how long rates are averaged, in ms: machines report about every second. */
 const RATE_MS = 6000;
 
-/** What is known now. `base` is the address of the machine that answers: '' is the one that served this page, null is none. */
+/** The latest state. `base` is the address of the machine that answers: '' for the one that served this page, null if none answers. */
 export const now = { cluster: null, base: '', home: null };
 
 const listeners = new Set();
@@ -21,14 +21,14 @@ const counters = new Map();
 let homeIsBack = false;
 let counted = '';
 
-/** Calls `listener` after each question, answered or not; returns a function that ends it. */
+/** Calls `listener` after each poll, answered or not; returns a function that unsubscribes it. */
 export function follow(listener) {
   listeners.add(listener);
   if (now.cluster) listener();
   return () => listeners.delete(listener);
 }
 
-/** Begins to ask, and never ends. */
+/** Starts polling, and never ends. */
 export async function start() {
   for (;;) {
     const began = performance.now();
@@ -47,7 +47,7 @@ async function look() {
   if (!found) {
     const others = (now.cluster?.machines ?? []).filter((machine) => machine.http && machine.id !== now.home);
     const answers = others.map((machine) => question(machine.http.replace(/\/$/, '')));
-    // Uploads can only go on at a machine that takes them from here, so one that does not is the second choice.
+    // Uploads can continue only at a machine that accepts them from this browser, so such a machine is preferred.
     const takers = answers.map((answer) => answer.then((one) => (one.cluster.takes_uploads ? one : Promise.reject(new Error('takes no uploads')))));
     found = await Promise.any(takers).catch(() => Promise.any(answers)).catch(() => null);
   }
@@ -62,8 +62,7 @@ async function look() {
 }
 
 /**
- * Labels machines with their names. Those that share a name, or have none, get their addresses, with ports where they share an address,
- * too.
+ * Labels machines with their names. A machine whose name is missing or not unique gets its address, with the port if the address is shared.
  */
 function name(machines) {
   const host = ({ address }) => address?.replace(/:\d+$/, '');
@@ -89,7 +88,7 @@ function count({ id, load }) {
   counters.set(id, samples);
 }
 
-/** What a machine does in a second: `requests`, `bytes`, and of these the `received` ones; null until two answers are there. */
+/** A machine's rates per second: `requests`, `bytes`, and the `received` part of those bytes. Null until there are two samples. */
 export function rate(id) {
   const samples = counters.get(id) ?? [];
   if (samples.length < 2) return null;

@@ -1,4 +1,4 @@
-/** The line that makes a further machine a member, also as a QR code. It holds the token: it is shown for a minute. */
+/** The command that adds a machine to the cluster, also as a QR code. It contains the token, so it is shown for only a minute. */
 
 import { ask } from './api.js';
 import { open } from './dialog.js';
@@ -6,7 +6,7 @@ import { copyable, el, svg } from './elements.js';
 
 const SHOWN_S = 60;
 
-/** White modules around a QR code, which readers need. */
+/** The width of the white margin around a QR code, in modules. Scanners need it. */
 const QUIET = 4;
 
 export async function addMachine(event) {
@@ -16,7 +16,7 @@ export async function addMachine(event) {
   try {
     const { line, svg: code, size } = await ask('POST', '/api/join', {}).finally(() => {
       button.disabled = false;
-      // A button loses the focus while it is off, and the dialog returns it only to where it was before.
+      // A button loses the focus while it is disabled, and the dialog restores the focus only to where it was when it opened.
       button.focus();
     });
     const until = Date.now() + SHOWN_S * 1000;

@@ -1,4 +1,4 @@
-/** The keys of people and programs: what each may do, new ones, and their end. */
+/** The keys of people and programs: lists, creates, changes and revokes them. */
 
 import { ask as request } from './api.js';
 import { ask, field } from './dialog.js';
@@ -43,7 +43,7 @@ function line(key, done) {
       el('button', { type: 'button', 'aria-label': `End the key ${key.name}`, onclick: () => end(key, done) }, 'End')));
 }
 
-/** A place and what is allowed there. */
+/** The fields for a folder and the right that is granted there. */
 function grant() {
   const place = el('input', { required: true, value: session.is_owner ? 'files/' : session.rights.find((right) => right.own)?.place ?? '', autocomplete: 'off', spellcheck: 'false' });
   const right = el('select', {}, RIGHTS.map(([value, label, help]) => el('option', { value }, `${label}: ${help}`)));
@@ -53,12 +53,12 @@ function grant() {
   };
 }
 
-/** The day where the browser is, such as `2027-03-31`. */
+/** Today's date in the browser's time zone, such as `2027-03-31`. */
 function today() {
   return new Date(Date.now() - new Date().getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
 }
 
-/** The end of a day such as `2027-03-31` in the browser's time zone. The cluster would take the day for one in UTC. */
+/** The end of a day such as `2027-03-31` in the browser's time zone. The cluster would read a bare date as UTC. */
 function endOf(day) {
   const end = new Date(`${day}T00:00`);
   end.setDate(end.getDate() + 1);
@@ -89,7 +89,7 @@ function change(key, done) {
   const boxes = places.map(({ right, place }) => ({ place, box: el('input', { type: 'checkbox', checked: true }), label: `${right} ${place}` }));
   const { fields, value } = grant();
   const more = el('details', {}, el('summary', {}, 'Allow something else'), fields);
-  // A field in a closed part would be required without being seen.
+  // While its section is closed, the required field is disabled, or it would block the form unseen.
   const place = fields[0].querySelector('input');
   place.disabled = true;
   more.addEventListener('toggle', () => { place.disabled = !more.open; });
@@ -98,7 +98,7 @@ function change(key, done) {
     content: [el('fieldset', {}, el('legend', {}, 'Clear what it should no longer do'), boxes.map(({ box, label }) => el('label.check', {}, box, label))), more],
     act: async () => {
       const gone = new Set(boxes.filter(({ box }) => !box.checked).map((one) => one.place));
-      // Revoking a place takes all rights to it: those that stay are granted again in the same change.
+      // Revoking a folder removes all rights to it, so the rights that stay are granted again in the same change.
       const kept = {};
       places.forEach(({ right, place: at }, index) => { if (gone.has(at) && boxes[index].box.checked) (kept[right] ??= []).push(at); });
       if (more.open) for (const [right, some] of Object.entries(value())) kept[right] = [...kept[right] ?? [], ...some];

@@ -37,7 +37,7 @@ export class Listing {
     this.stop.abort();
   }
 
-  /** Reads the next page. A search may find nothing on it: then it goes on. */
+  /** Reads the next page. A search reads further pages if it finds too little on this one. */
   async more() {
     if (this.loading || this.whole || this.full || this.error) return;
     this.loading = true;
@@ -74,7 +74,7 @@ export class Listing {
       const page = await this.page(next, FURTHER);
       items = items.concat(page.items);
       next = page.next;
-      // A search takes several pages, however little it finds. What it has found before stays until it is through.
+      // A search takes several pages, however little it finds. The previous results stay until it has finished.
     } while (this.search && next !== null && items.length <= FURTHER);
     const print = (list) => list.map((item) => `${item.name}\n${item.size}\n${item.modified_ms}`).sort().join('\n');
     if (next === null && print(items) === print(this.items)) return;

@@ -1,6 +1,6 @@
 /**
- * Starts the page: the health line on top, the navigation, and the view that the address names. `#/` is the cluster,
- * `#/files/photos/` a folder, `#/topics`, `#/settings` and `#/keys` what they say.
+ * Starts the page: the health line on top, the navigation, and the view that the address names. `#/` is the cluster, `#/files/photos/` a
+ * folder, and `#/topics`, `#/settings` and `#/keys` the views of those names.
  */
 
 import { signedOut } from './api.js';
@@ -15,7 +15,7 @@ const $ = (id) => document.getElementById(id);
 /** The pause before the machine is asked again who is signed in, in ms. */
 const AGAIN_MS = 3000;
 
-/** Each view is loaded when it is first opened; `who` says for whom it is. */
+/** Each view is loaded when it is first opened; `who` says whether the user may see it. */
 const VIEWS = {
   '': { title: 'Cluster', load: async () => cluster, who: () => true },
   files: { title: 'Files', load: () => import('./files.js'), who: () => session.signed_in },
@@ -61,13 +61,13 @@ async function route() {
   if (!first) main.focus({ preventScroll: true });
 }
 
-/** Loads the page anew, because Chromium remembers that a part of it failed. Only the machine that serves the page can do that. */
+/** Reloads the page, because Chromium remembers a failed import. That works only while the machine that served the page answers. */
 function again() {
   if (now.base === '') location.reload();
   else route();
 }
 
-/** Draws everything anew, after somebody signed in or out. */
+/** Redraws everything after the user has signed in or out. */
 function restart() {
   view = null;
   route();
@@ -96,7 +96,7 @@ async function out() {
 
 const MARKS = { good: '#00807f', warning: '#b07400', bad: '#c62f25' };
 
-/** The sentence on top, the title and the mark of the tab: they tell it from afar, too. */
+/** Shows the cluster's health in the top line, and in the tab's title and icon, where it is visible from other tabs. */
 function health() {
   const { cluster: answer, base, home } = now;
   const state = base === null ? 'bad' : answer.health.state;
@@ -124,7 +124,7 @@ function health() {
 function elsewhere(answer, base, home) {
   const line = $('elsewhere');
   const next = el('p', {}, base === '' ? [] : base === null ? hidden(answer, home) : away(answer, base, home));
-  // A link that is about to be clicked stays.
+  // The line is replaced only if it has changed, so that a link does not vanish under a click.
   if (line.innerHTML !== next.innerHTML) line.replaceChildren(...next.childNodes);
   if (line.hidden === line.hasChildNodes()) line.hidden = !line.hidden;
 }
@@ -133,7 +133,7 @@ function pageAt(address, text = new URL(address).host) {
   return el('a', { href: address, target: '_blank', rel: 'noopener' }, text);
 }
 
-/** Another machine answers. Where it takes uploads, people can sign in, too. */
+/** The notice for when another machine answers. If that machine accepts uploads, users can also sign in there. */
 function away(answer, base, home) {
   const gone = answer.machines.find((machine) => machine.id === home);
   const why = `${gone?.label || location.host}, which served this page, does not answer.`;
@@ -144,14 +144,17 @@ function away(answer, base, home) {
     : [`${said} Meanwhile, `, pageAt(`${base}/`, `the page at ${new URL(base).host}`), ' shows how the cluster is.'];
 }
 
-/** Browsers let an encrypted page ask no machine without a certificate that they trust. Users can still open the pages of such machines. */
+/**
+ * Links to the other machines. An encrypted page can reach only machines whose certificate the browser trusts, but users can still open
+ * their pages.
+ */
 function hidden(answer, home) {
   const others = (answer?.machines ?? []).filter((machine) => machine.http && machine.id !== home);
   if (location.protocol !== 'https:' || !others.length) return [];
   return ['From here, the browser asks only machines whose certificate it trusts. Others may answer at ', others.map(({ http }, index) => [index > 0 && ', ', pageAt(http)]), '.'];
 }
 
-/** Asks who is signed in until there is an answer. If that has changed, everything is drawn anew. */
+/** Asks who is signed in until there is an answer. If that has changed, everything is redrawn. */
 async function identify() {
   const { signed_in: before, name, needs } = session;
   await refresh().catch(() => { setTimeout(identify, AGAIN_MS); });
@@ -161,7 +164,7 @@ async function identify() {
 signedOut.act = identify;
 addEventListener('storage', ({ key }) => { if (key === CHANGED) identify(); });
 $('skip').addEventListener('click', () => $('main').focus());
-// A file that is dropped where none is taken would replace the page, and end its uploads.
+// A file that is dropped on a view that takes none would replace the page, and end its uploads.
 for (const type of ['dragover', 'drop']) addEventListener(type, (event) => event.preventDefault());
 addEventListener('hashchange', route);
 follow(health);

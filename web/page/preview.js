@@ -1,4 +1,4 @@
-/** Shows a file over its folder: pictures, sound, film, texts and PDF; arrows go to the next one. */
+/** Shows a file over its folder: images, audio, video, text and PDF; arrows go to the next file. */
 
 import { Problem, refusal, unreachable } from './api.js';
 import { open } from './dialog.js';
@@ -10,13 +10,13 @@ import { may } from './session.js';
 /** How much of a text is shown, in bytes. */
 const TEXT_BYTES = 256 * 1024;
 
-/** The header that asks for the first byte, to learn whether the file can be had. */
+/** The header that asks for the first byte, to learn whether the file can be read. */
 const PROBE = { Range: 'bytes=0-0' };
 
 /** Largest PDF that is shown, in bytes: it has to be held in memory. */
 const PDF_BYTES = 50_000_000;
 
-/** Opens a file. `all` are those of the folder, as far as they are known; `closed` is called when it was closed by hand. */
+/** Opens a file. `all` are the files of the folder that are loaded so far; `closed` is called when the user closes the preview. */
 export function preview(file, all, closed) {
   const { name } = file;
   const at = all.indexOf(file);
@@ -59,9 +59,9 @@ export function preview(file, all, closed) {
 async function fill(content, file, signal, failed) {
   const address = `/files/${encoded(file.name)}`;
   const type = kind(file);
-  // A picture or a film does not say why it cannot be shown, but the machine does.
+  // An image or video element does not say why it failed, but the machine's answer does.
   const cannot = () => get(address, signal, PROBE).then(() => content.replaceChildren(el('p.empty', {}, 'This browser cannot show the file. Download it to open it.')), failed);
-  // It is not in the list of its folder, so it may not exist.
+  // A file without a size is not in the list of its folder, so it may not exist.
   if (file.size === undefined) await get(address, signal, PROBE);
   if (type === 'image') content.append(el('img', { src: address, alt: last(file.name), onerror: cannot }));
   else if (type === 'video' || type === 'audio') content.append(el(type, { src: address, controls: true, preload: 'metadata', onerror: cannot }));

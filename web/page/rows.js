@@ -8,7 +8,7 @@ import { el } from './elements.js';
 /** Rows beyond the edges of the window that are drawn, too. */
 const SPARE = 12;
 
-/** Browsers draw no element that is higher than about 17 million pixels (Firefox). */
+/** The most rows in a list: Firefox draws no element that is taller than about 17 million pixels. */
 export const MOST_ROWS = 300_000;
 
 export class Rows {
@@ -72,7 +72,7 @@ export class Rows {
       }
     }
     for (let index = first; index < end; index += 1) this.row(index);
-    // Without it, the Tab key would not lead into the list.
+    // The current row is always drawn, or the Tab key would not lead into the list.
     if (this.items.length) this.row(this.current);
     if (end >= this.items.length) this.reached();
   }
@@ -91,7 +91,7 @@ export class Rows {
     return row;
   }
 
-  /** Draws one row anew, such as after it was selected. */
+  /** Redraws one row, such as after it was selected. */
   redraw(index) {
     const old = this.drawn.get(index);
     if (!old) return;

@@ -1,6 +1,6 @@
 /**
- * Sends one file, in parts if it is large, and goes on after failures: at the same machine, or with the ticket of the file
- * at another one. A file is never read as a whole: the browser streams slices of it from the disk.
+ * Sends one file, in parts if it is large, and retries after failures: at the same machine or, with the file's ticket, at another one. A
+ * file is never read as a whole: the browser streams slices of it from the disk.
  */
 
 import { ask, Problem, problem, unreachable } from './api.js';
@@ -10,10 +10,10 @@ import { follow, now } from './health.js';
 /** Files up to this size are sent in one request. */
 const WHOLE_BYTES = 8 * 1024 * 1024;
 
-/** Requests at a time. Browsers open six connections to a machine, and the rest of the page needs some, too. */
+/** Maximum number of concurrent requests. Browsers open six connections to a machine, and the rest of the page needs some, too. */
 const REQUESTS = 3;
 
-/** A request is given up when nothing moves for this long, in ms. */
+/** A request is aborted when it makes no progress for this long, in ms. */
 const STALLED_MS = 20_000;
 
 /** Longest pause between two attempts, in ms. */
@@ -23,10 +23,12 @@ const waiting = [];
 const running = new Set();
 let free = REQUESTS;
 
-/** A machine that did not answer the page in time may only be busy: what has moved within this time, in ms, goes on there. */
+/** A machine that missed a poll may only be busy, so a request that has made progress within this time, in ms, is left running. */
 const MOVING_MS = 2000;
 
-/** Ends requests to a machine that no longer answers, if another one takes them: without it they would hang until they stall. */
+/**
+ * Aborts requests to a machine that no longer answers, if another one can take them. Otherwise they would hang until `STALLED_MS` is over.
+ */
 follow(() => {
   if (now.base === null || !now.cluster.takes_uploads) return;
   const since = performance.now() - MOVING_MS;
@@ -44,7 +46,7 @@ async function slot(work) {
   }
 }
 
-/** Sends a slice of a file. Only XMLHttpRequest says how much of it is on its way. */
+/** Sends a slice of a file. Only XMLHttpRequest reports the progress of an upload. */
 function put(item, path, body, headers, moved) {
   return slot(() => new Promise((resolve, reject) => {
     if (item.stop.signal.aborted) return reject(new Problem('stopped', 'stopped'));
@@ -87,8 +89,8 @@ function put(item, path, body, headers, moved) {
 }
 
 /**
- * The machine to send to. Another one than that of the page takes only files with a ticket. It gets them only if it takes uploads from
- * here: otherwise the network would see the ticket and the file, and the machine would refuse them.
+ * The base URL of the machine to send to. A machine other than the page's own is used only if the file has a ticket and that machine
+ * accepts uploads from this browser. Otherwise the network would see the ticket and the file, and the machine would refuse them.
  */
 function uploadBase(item) {
   if (now.base === null || (now.base !== '' && !(item.ticket && now.cluster.takes_uploads))) throw unreachable('');
@@ -97,7 +99,7 @@ function uploadBase(item) {
 
 const call = (item, method, path, body) => ask(method, path, body, { base: uploadBase(item), ticket: item.ticket, signal: item.stop.signal });
 
-/** Stores `item`: `{file, name, replace, ticket, stop, sent, note}`. Tries again for as long as a failure may pass. */
+/** Stores `item`: `{file, name, replace, ticket, stop, sent, note}`. Retries for as long as the failures are temporary. */
 export async function store(item) {
   for (let failures = 0; ; failures += 1) {
     const before = item.sent;
@@ -118,7 +120,9 @@ export async function store(item) {
   }
 }
 
-/** A file that was changed or removed meanwhile fails like a broken connection, and would for ever. */
+/**
+ * Throws if the file was changed or removed meanwhile. Sending such a file fails like a broken connection, and would be retried for ever.
+ */
 async function readable(file) {
   try {
     await file.slice(0, 1).arrayBuffer();
@@ -133,7 +137,7 @@ function random() {
 }
 
 async function whole(item) {
-  // If the answer is lost, the next attempt gets it again. Without this, it would be refused because of the file that the first has stored.
+  // With an operation id, a retry gets the first attempt's answer. Without one, it would be refused because the file exists by then.
   item.operation ??= random();
   const headers = { 'X-Gossamer-Modified': item.file.lastModified, 'X-Gossamer-Operation': item.operation };
   if (!item.replace) headers['If-None-Match'] = '*';
@@ -176,7 +180,7 @@ async function inParts(item) {
     await call(item, 'POST', `${path}/complete${question}`, { parts: count });
     forget(item);
   } catch (error) {
-    // The cluster no longer knows the upload, or not all of its parts: ask what is there, and once begin anew.
+    // The cluster has lost the upload or some of its parts. First ask which parts it has; if that does not help, start over once.
     if (error.kind !== 'missing' || item.asked > 2) throw error;
     item.asked = (item.asked ?? 0) + 1;
     upload.done = null;
@@ -188,8 +192,10 @@ async function inParts(item) {
   }
 }
 
-/** Where the id of an upload is kept, so that the same file, chosen again after a reload, goes on where it was. An upload that
- * replaces a file goes on only if the user chooses to replace it again, because another file may be there by then. */
+/**
+ * The storage key for an upload's id, so that the same file, chosen again after a reload, resumes where it stopped. An upload that replaces
+ * a file resumes only if the user chooses to replace it again, because another file may be there by then.
+ */
 const memory = ({ file, name, replace }) => `upload${replace ? ' replacing' : ''} ${file.size} ${file.lastModified} ${name}`;
 
 function forget(item) {
@@ -210,7 +216,7 @@ async function begin(item) {
   const { file, name, replace } = item;
   const kept = JSON.parse(localStorage.getItem(memory(item)) ?? 'null');
   if (kept) return { ...kept, done: null };
-  // The cluster takes no time before 1970 from a browser.
+  // The cluster accepts no modification time before 1970 from a browser.
   const modified = file.lastModified < 0 ? null : file.lastModified;
   const { upload, part_bytes, ticket } = await call(item, 'POST', '/api/uploads', { name, size: file.size, modified_ms: modified, replace: Boolean(replace) });
   item.ticket = ticket ?? item.ticket;

@@ -1,4 +1,4 @@
-/** Who is signed in, what they may do, and the way in. */
+/** The signed-in user, their rights, and the sign-in form. */
 
 import { ask, Problem } from './api.js';
 import { el } from './elements.js';
@@ -23,7 +23,7 @@ function announce() {
 export async function signOut() {
   await ask('DELETE', '/api/session');
   announce();
-  // The browser has no key any more, even if the machine does not say so now.
+  // The cookie is gone, so the user is signed out even if the machine does not answer now.
   await refresh().catch(() => { session = { signed_in: false, name: '', needs: 'key', rights: [] }; });
 }
 
@@ -44,7 +44,7 @@ export function usualFolder() {
   return may('write', 'files/') || !own ? 'files/' : own.place;
 }
 
-/** The form that signs in, or what to do where nobody can; `done` is called afterwards. */
+/** The sign-in form or, if signing in is not possible on this connection, what to do instead. `done` is called after a sign-in. */
 export function signInPanel(done) {
   if (session.needs === 'https') return encrypted();
   return session.needs === 'tls' ? unencrypted() : form(done);
@@ -81,7 +81,7 @@ function form(done) {
       '. If that is you, the token works too: ', el('code', {}, 'gossamer token'), ' prints it.'));
 }
 
-/** The way to the same page by HTTPS, at the same port. */
+/** A link to the same page by HTTPS, at the same port. */
 function encrypted() {
   const host = `${location.hostname}:${location.port || 80}`;
   return el('section.door', { 'aria-labelledby': 'door-title' },

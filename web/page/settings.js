@@ -1,4 +1,4 @@
-/** The settings of the cluster, each saved by itself. */
+/** The settings of the cluster, each saved separately. */
 
 import { ask } from './api.js';
 import { el } from './elements.js';

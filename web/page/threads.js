@@ -1,6 +1,6 @@
 /**
- * The machines as a drawing: each is a drop, filled as far as its disk is, and hangs on a thread from the machine that
- * sends it what is written. Narrow screens get one machine a line. The table beside it has the same in words.
+ * Draws the machines. Each is a circle, filled as far as its disk is, with a line (“thread”) from the machine that sends it the writes.
+ * Narrow screens get one machine per row. The table below the drawing has the same facts in words.
  */
 
 import { svg } from './elements.js';
@@ -12,17 +12,17 @@ const RADIUS = 17;
 /** From this width on, children stand beside their parent instead of below it. */
 const WIDE = 700;
 
-/** In clusters of up to so many machines, threads show that something flows; more of them would keep the processor busy. */
+/** The lines are animated only in clusters of up to this many machines; more would keep the processor busy. */
 const MOVING = 14;
 
 const ROLES = { leader: 'leads', voter: 'votes', replica: 'replica', relay: 'relay' };
 
-/** Its number, by which messages and the command line name it, and what it does. */
+/** A machine's node id, by which messages and the command line name it, and its role. */
 export function role(machine) {
   return `node ${machine.id}, ${ROLES[machine.role] ?? machine.role}`;
 }
 
-/** How a machine is, in a few words: for the drawing and for the table. */
+/** A machine's state in a few words, for the drawing and for the table. */
 export function condition(machine) {
   if (!machine.alive) return machine.age_ms ? `silent for ${span(machine.age_ms / 1000)}` : 'silent';
   return machine.lag > 0 ? `${number(machine.lag)} behind` : 'up to date';
@@ -43,7 +43,7 @@ export function draw(machines, width) {
   return svg('svg.threads', { viewBox: `0 0 ${width} ${height}`, width, height, 'aria-hidden': 'true' }, threads, spots.map((spot) => drop(spot)));
 }
 
-/** Children by the id of their parent. What has none hangs on the leader, so that a dead machine keeps a place. */
+/** Children by the id of their parent. A machine without a parent is attached to the leader, so that a dead machine is still drawn. */
 function family(machines) {
   const sorted = [...machines].sort((one, other) => (one.id < other.id ? -1 : 1));
   const ids = new Set(sorted.map((machine) => machine.id));
@@ -54,7 +54,7 @@ function family(machines) {
   for (const machine of sorted) if (machine !== root) children.get(above(machine)).push(machine);
   const mark = (id) => children.get(id).forEach((child) => { if (!hung.has(child.id)) { hung.add(child.id); mark(child.id); } });
   mark(root.id);
-  // While branches move, reports can name each other as parents: such machines hang on the root until that is over.
+  // While the tree is rearranged, machines can report each other as parents. They are attached to the root until that is over.
   for (const machine of sorted) {
     if (hung.has(machine.id)) continue;
     const siblings = children.get(above(machine));
@@ -66,7 +66,9 @@ function family(machines) {
   return { root, children };
 }
 
-/** A column for each generation. A parent stands in the middle of its children; of many, at the top, where it is seen first. */
+/**
+ * A column for each level of the tree. A parent is centred on its children; in a large cluster it is at the top, where it is seen first.
+ */
 function beside(machines, width) {
   const { root, children } = family(machines);
   const many = machines.length > 14;
@@ -90,7 +92,7 @@ function beside(machines, width) {
   return spots;
 }
 
-/** A line for each machine, indented by its generation. */
+/** A row for each machine, indented by its depth in the tree. */
 function below(machines) {
   const { root, children } = family(machines);
   const spots = [];
@@ -111,7 +113,7 @@ function thread(from, to, wide, moves) {
   const dead = !to.machine.alive;
   const flows = moves && !dead && (rate(to.machine.id)?.received ?? 0) > 20_000;
   const flow = flows && svg('path.flow', { d: line });
-  // The drawing is made anew each second: the movement goes on where it was.
+  // The drawing is rebuilt each second, and the delay lets the animation continue where it was.
   if (flow) flow.style.animationDelay = `-${Math.round(performance.now() % 3000)}ms`;
   return svg('g', {}, svg(dead ? 'path.thread.cut' : 'path.thread', { d: line }), flow);
 }

@@ -5,7 +5,7 @@ import { el, say } from './elements.js';
 import { counted } from './format.js';
 import { session } from './session.js';
 
-/** Messages that are kept; the oldest go. */
+/** Maximum number of messages that are shown; the oldest are dropped. */
 const KEPT = 500;
 
 /** The pause before a broken connection is made again, in ms. */
@@ -43,7 +43,7 @@ export function show(main) {
     unseen.hidden = true;
   });
 
-  /** Draws what came since the last time, a few times a second however much that is. */
+  /** Draws new messages in batches, a few times a second, however many arrive. */
   const timer = setInterval(() => {
     if (!incoming.length) return;
     const follows = below();

@@ -1,4 +1,4 @@
-/** The corner that shows the uploads: all of them in one line, those under way, and what needs an answer. */
+/** The tray that shows the uploads: a summary line, the active ones, and those that need a decision. */
 
 import { el, icon, say } from './elements.js';
 import { bytes, counted, last, number, span } from './format.js';
@@ -6,7 +6,7 @@ import { again, idle, skip, stop, uploads } from './upload.js';
 
 const DRAWN_MS = 300;
 
-/** Failed files that are listed by name. */
+/** Maximum number of failed files that are listed by name. */
 const LISTED = 30;
 
 const tray = document.getElementById('tray');
@@ -75,7 +75,7 @@ function list() {
   });
 }
 
-/** Draws the questions only if they changed: a button that is about to be pressed stays. */
+/** Redraws the questions only if they have changed, so that a button does not vanish under a click. */
 function questions() {
   const key = `${uploads.there.size} ${uploads.failed.size}`;
   if (key === shown) return;

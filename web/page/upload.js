@@ -1,20 +1,20 @@
-/** The files that are being stored: a few at a time, the others wait. What came of them is shown in a corner of the page. */
+/** The upload queue: a few files are stored at a time, and the others wait. The results are shown in a corner of the page. */
 
 import { ask } from './api.js';
 import { parent } from './format.js';
 import { abandon, store } from './send.js';
 import { draw } from './tray.js';
 
-/** Files at a time. Small ones gain by it, the parts of large ones share the same connections. */
+/** How many files are uploaded at a time. This speeds up small files; the parts of large ones share the same connections anyway. */
 const FILES = 3;
 
-/** Names in one request for tickets. */
+/** Maximum number of names in one request for tickets. */
 const TICKETS = 1000;
 
 /**
- * `waiting`, `active`, `failed` and `there` (a file of that name exists) hold items; of the others only sums are kept. `unit` is what
- * they are called: with an empty folder among them, not all are files. `into` is the folder that all go into; empty if
- * there are several.
+ * `waiting`, `active`, `failed` and `there` (a file of that name exists) hold items; for stored items only totals are kept. `unit` is the
+ * word for an item, which is not “file” if an empty folder is among them. `into` is the folder that all go into; empty if there are
+ * several.
  */
 export const uploads = { waiting: [], active: new Set(), failed: new Set(), there: new Set(), unit: 'file', into: '', stored: 0, storedBytes: 0, count: 0, bytes: 0, began: 0 };
 
@@ -104,7 +104,7 @@ async function tickets(items) {
   }
 }
 
-/** Tries again what failed, or replaces what was there. */
+/** Retries failed uploads or, with `replace`, replaces the files that already exist. */
 export function again(items, replace = false) {
   for (const item of items) {
     if (replace) {
@@ -119,7 +119,7 @@ export function again(items, replace = false) {
   enqueue(items);
 }
 
-/** Leaves out files: the stored ones of the same name stay, or nothing is stored. */
+/** Skips these uploads. Stored files of the same name stay as they are. */
 export function skip(items) {
   for (const item of items) {
     abandon(item);

@@ -1,4 +1,4 @@
-//! Small answers, and the headers of all.
+//! Helpers for simple answers, and the security headers of every answer.
 
 use gossamer_proto::channel::{Body, full};
 use hyper::header::{
@@ -34,7 +34,7 @@ pub(crate) fn status(status: StatusCode) -> Response<Body> {
     response
 }
 
-/// Adds what every answer has, unless it says otherwise itself.
+/// Adds the security headers, except those that the answer has set itself.
 pub(crate) fn protect(headers: &mut HeaderMap) {
     for (name, value) in [
         (CONTENT_SECURITY_POLICY, PAGE_POLICY),

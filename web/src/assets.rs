@@ -21,7 +21,7 @@ pub(crate) fn get(name: &str) -> Option<Response<Body>> {
     let mut response = Response::new(full(Bytes::from_static(content)));
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(kind));
-    // After an upgrade of the machine, the old files would not fit the new ones.
+    // Browsers must revalidate: after an upgrade, cached files would not work with the new ones.
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     Some(response)
 }

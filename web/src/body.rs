@@ -31,7 +31,7 @@ pub(crate) async fn read_json<T: DeserializeOwned>(body: Sent) -> Result<T, Refu
 }
 
 impl Page {
-    /// Reads a request that may be long. Only some are read at a time.
+    /// Reads a request that may be long. Only a limited number are read at a time.
     pub(crate) async fn read_long_json<T: DeserializeOwned>(&self, body: Sent) -> Result<T, Refusal> {
         let _permit = self.reader().await?;
         read_up_to(MAX_LONG_JSON_BYTES, body).await
@@ -46,7 +46,7 @@ async fn read_up_to<T: DeserializeOwned>(bytes: usize, body: Sent) -> Result<T, 
         .map_err(|error| Refusal::invalid(format!("the request: {error}")))
 }
 
-/// The length of a content, which browsers always tell.
+/// The length of a body. Browsers always send it.
 pub(crate) fn length(body: &Sent) -> Result<u64, Refusal> {
     body.size_hint().exact().ok_or_else(|| Refusal::invalid("the request has to say how long its content is"))
 }
@@ -59,7 +59,7 @@ pub(crate) struct Content {
     /// Bytes that belong to the next piece.
     rest: Bytes,
     memory: Arriving,
-    /// Of a part of an upload.
+    /// The hash tree, for a part of an upload.
     tree: Option<Tree>,
     blocking: Blocking,
 }
@@ -99,7 +99,7 @@ impl Content {
         Ok(piece)
     }
 
-    /// The next bytes of the body. A browser that is silent is gone.
+    /// The next bytes of the body. Fails if the browser sends nothing for too long.
     async fn arrived(&mut self) -> io::Result<Bytes> {
         loop {
             let frame = timeout(PAGE_STALL, self.body.frame()).await.map_err(io::Error::other)?;

@@ -1,4 +1,4 @@
-//! A client of the cluster for each key that was used lately. So the cluster itself judges each request, with the rights of that key.
+//! A client of the cluster for each recently used key. So the cluster itself checks each request against the rights of that key.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::refusal::Refusal;
 
-/// Maximum number of keys in memory, each with its connections. Rarely do more people use one machine within minutes.
+/// Maximum number of keys in memory, each with its connections. It is rare that more people use one machine within a few minutes.
 const MAX_CACHED_KEYS: usize = 256;
 /// How long a queue server may take to learn of a new key.
 const NEW_KEY_TIMEOUT: Duration = Duration::from_secs(3);
@@ -22,7 +22,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// The name of a key, and its secret.
 type Id = (String, [u8; SECRET_BYTES]);
 
-/// See the module.
+/// A cache of clients, by key.
 pub(crate) struct Clients {
     config: Config,
     member: Client,
@@ -30,7 +30,7 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    /// `config` is that of a member of the cluster.
+    /// `config` must have the credentials of a cluster member.
     pub(crate) fn new(config: Config) -> Result<Self, ConnectError> {
         let member = Client::new(config.clone())?;
         Ok(Clients { config, member, known: Mutex::default() })
@@ -85,7 +85,7 @@ impl Clients {
     }
 
     fn known(&self) -> MutexGuard<'_, BTreeMap<Id, (Instant, Client)>> {
-        // Every change leaves it valid.
+        // Poisoning is ignored, because every change leaves the map valid.
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -17,14 +17,14 @@ use crate::page::Page;
 use crate::refusal::Refusal;
 use crate::words::Health;
 
-/// How long an answer is used again. All browsers ask each second.
+/// How long a description is cached. Every open page asks each second.
 const CACHE_TTL: Duration = Duration::from_millis(500);
 
-/// The last description of the cluster. Those who wait for the next one share it.
+/// The last description of the cluster. Requests that wait for the next one share it.
 #[derive(Default)]
 pub(crate) struct DescriptionCache(Mutex<Option<(Instant, Description)>>);
 
-/// Fields are only ever added.
+/// The answer of `/api/cluster`. Fields are only ever added.
 #[derive(Serialize)]
 struct ClusterResponse<'a> {
     name: &'a str,
@@ -33,7 +33,7 @@ struct ClusterResponse<'a> {
     machines: Vec<Machine<'a>>,
     files: Files,
     can_lose: usize,
-    /// Whether nobody else can read what comes on this connection, or `--plain` says that this does not matter.
+    /// Whether this connection may carry uploads: nobody else can read it, or `--plain` says that this does not matter.
     takes_uploads: bool,
 }
 
@@ -43,13 +43,13 @@ struct Files {
     bytes: u64,
 }
 
-/// What is not known is null.
+/// One machine. Unknown values are null.
 #[derive(Default, Serialize)]
 struct Machine<'a> {
     id: u64,
     address: Option<&'a str>,
     name: Option<&'a str>,
-    /// Where its page is.
+    /// The URL of its page.
     http: Option<String>,
     role: &'static str,
     alive: bool,
@@ -116,13 +116,13 @@ pub(crate) fn reports(description: &Description) -> impl Iterator<Item = &NodeRe
     description.nodes.iter().filter(|node| node.connected).filter_map(|node| node.report.as_ref())
 }
 
-/// All members, and others that are there.
+/// All members, and any other nodes that are connected.
 fn machines(description: &Description) -> Vec<Machine<'_>> {
     let voters = best_informed(description).map(|best| &best.voters[..]).unwrap_or_default();
     let members: Vec<u64> = voters.iter().copied().chain(replicas(description)).collect();
     let last = reports(description).map(|report| report.last_log_index).max().unwrap_or_default();
     let heard = description.nodes.iter().filter_map(|node| Some((node, node.report.as_ref()?)));
-    // A machine that was replaced or removed is not missed.
+    // A machine that was replaced or removed is not shown as missing.
     let heard = heard.filter(|(node, report)| node.connected || members.contains(&report.id));
     let mut all: Vec<Machine<'_>> = heard.map(|(node, report)| machine(node, report, voters, last)).collect();
     for id in members {
@@ -138,7 +138,7 @@ fn role(id: u64, voters: &[u64]) -> &'static str {
     if voters.contains(&id) { "voter" } else { "replica" }
 }
 
-/// A member that was not heard since the queue server began.
+/// A member that has not reported since the queue server started.
 fn silent(id: u64, voters: &[u64]) -> Machine<'static> {
     Machine { id, role: role(id, voters), ..Machine::default() }
 }

@@ -1,7 +1,7 @@
 //! Refuses requests that other websites make a browser send.
 //!
-//! - `Host` has to be an address or a name of this machine. Otherwise a page could give its own name the address of this machine, and then
-//!   count as the same origin. Over TLS, the certificate has settled that.
+//! - `Host` has to be an address or a name of this machine. Otherwise a website could point its own name at this machine (DNS rebinding),
+//!   and count as the same origin. Over TLS, the certificate rules that out.
 //! - Requests that change something come from this page: `Origin` is `Host`, and a header is set that other pages may not set.
 //! - Other machines of the cluster serve the same page. What such a page may read here is named in [`Cors`].
 
@@ -21,9 +21,9 @@ use hyper::{HeaderMap, StatusCode};
 
 use crate::refusal::Refusal;
 
-/// Set by the page with each request. A browser asks before it lets another page set it.
+/// The page sets this header on each request. A browser sends a preflight request before it lets another page set it.
 const OWN_HEADER: &str = "x-gossamer";
-/// All headers that the page sets in requests to other machines. Browsers send no request that has a further one.
+/// All headers that the page sets in requests to other machines. Browsers do not send a request with any other header.
 const ALLOWED_HEADERS: &str =
     "content-type, if-none-match, x-gossamer, x-gossamer-modified, x-gossamer-operation, x-gossamer-ticket";
 
@@ -32,16 +32,16 @@ const ALLOWED_HEADERS: &str =
 pub(crate) enum Cors {
     /// None.
     Nobody,
-    /// Those that another machine seems to serve: their host is an address, or the name of a machine, not another name on the web.
+    /// Pages that seem to come from another machine: their host is an address or the name of a machine, not some other domain.
     Machines,
-    /// All, because the request has to bring a ticket.
+    /// All pages, because the request has to carry a ticket.
     WithTicket,
 }
 
 /// Knows the names of this machine, and those of the others.
 pub(crate) struct Guard {
     names: Vec<String>,
-    /// Of all machines, as they were last reported.
+    /// The names of all machines, as they were last reported.
     reported: Mutex<Vec<String>>,
 }
 
@@ -64,7 +64,7 @@ impl Guard {
     }
 
     fn reported(&self) -> MutexGuard<'_, Vec<String>> {
-        // Every change leaves it valid.
+        // Poisoning is ignored, because every change leaves the list valid.
         self.reported.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -205,7 +205,7 @@ mod tests {
         assert!(guard.check_host(&parts(&[("host", "files.example.org")]), peer(true)).is_ok());
     }
 
-    /// The page of another machine may read how the cluster is, also if it was opened by the name of that machine.
+    /// The page of another machine may read the state of the cluster, also if it was opened by the name of that machine.
     #[test]
     fn pages_of_machines() {
         let guard = Guard { names: vec!["lab-1".to_owned()], reported: Mutex::default() };
@@ -229,12 +229,12 @@ mod tests {
         for bad in ["http://lab-3:4069", "http://lab-2.evil.example", "https://example", "null"] {
             assert!(!may_read(bad), "{bad}");
         }
-        // A request for another machine is none for this one.
+        // The name of another machine is still refused as `Host`.
         let peer = Peer { addr: ([10, 0, 0, 2], 5).into(), is_encrypted: false };
         assert!(guard.check_host(&parts(&[("host", "lab-2")]), peer).is_err());
     }
 
-    /// Only the page of this machine changes something.
+    /// Only the page of this machine may change something.
     #[test]
     fn changes() {
         let host = ("host", "10.0.0.1:4069");

@@ -23,7 +23,7 @@ const STEP_MS: u64 = STEP_S * 1000;
 /// Points in an hour.
 const MAX_POINTS: usize = 360;
 
-/// What was noted, the latest last.
+/// The recorded points, oldest first.
 #[derive(Default)]
 pub(crate) struct History(Mutex<Timeline>);
 
@@ -32,11 +32,11 @@ struct Timeline {
     /// Unix time of the last point, in milliseconds.
     until_ms: u64,
     points: VecDeque<Point>,
-    /// What was counted until the last point.
+    /// The counters at the last point.
     counters: Option<Counters>,
 }
 
-/// What is not known is null.
+/// One point of the graphs. Unknown values are null.
 #[derive(Clone, Copy, Debug, Default)]
 struct Point {
     bytes_in: Option<u64>,
@@ -46,7 +46,7 @@ struct Point {
     used: Option<u64>,
 }
 
-/// Fields are only ever added.
+/// The answer of `/api/history`. Fields are only ever added.
 #[derive(Serialize)]
 struct HistoryResponse {
     step_s: u64,
@@ -88,7 +88,7 @@ impl Counters {
         }
     }
 
-    /// What was counted since, for each second. Unknown if a node has come, gone or begun anew, or if the clock was set back.
+    /// The rate per second of a counter since `before`. Unknown if a node has joined, left or restarted, or if the clock was set back.
     fn since(&self, before: &Counters, get: impl Fn(&Counters) -> u64) -> Option<u64> {
         let passed_ms = self.unix_ms.saturating_sub(before.unix_ms);
         let is_known = self.processes == before.processes && passed_ms >= STEP_MS / 2;
@@ -129,7 +129,7 @@ impl Timeline {
 
 impl History {
     fn timeline(&self) -> MutexGuard<'_, Timeline> {
-        // Every change leaves it valid.
+        // Poisoning is ignored, because every change leaves the timeline valid.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -145,7 +145,8 @@ impl Page {
         self.history.timeline().add(unix_ms, counters, sample.read, used);
     }
 
-    /// What all nodes have reported. Other queue servers are asked only if healthy nodes may not report to the one of this machine.
+    /// What all nodes have reported. Other queue servers are asked only if some healthy nodes might not report to this machine's queue
+    /// server.
     async fn complete(&self, description: Description) -> Option<Description> {
         if !is_incomplete(&description) {
             // A node counts as long as it is connected: one late heartbeat would leave a gap of two points.
@@ -175,8 +176,8 @@ impl Page {
 mod tests {
     use super::*;
 
-    /// Rates are for the time that has passed, rounded. While the machine slept there is a gap, and no peak after it. A node that begins
-    /// anew leaves a gap of one point.
+    /// Rates are for the time that has passed, rounded. While the machine slept there is a gap, and no peak after it. A node that restarts
+    /// leaves a gap of one point.
     #[test]
     fn rates_and_gaps() {
         let mut timeline = Timeline::default();

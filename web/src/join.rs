@@ -1,4 +1,4 @@
-//! The line that makes another machine part of the cluster, also as a QR code. It holds the token.
+//! The command that adds a machine to the cluster, also as a QR code. It contains the token.
 
 use std::fmt::Write;
 
@@ -22,7 +22,7 @@ struct JoinResponse {
 }
 
 impl Page {
-    /// `POST /api/join`. Only those that have the token get it.
+    /// `POST /api/join`. Only a user who has signed in with the token gets the command.
     pub(crate) fn show_join(&self, session: &Session) -> Result<Response<Body>, Refusal> {
         session.check_owner()?;
         let Some(token) = self.clients.token() else {
@@ -37,7 +37,7 @@ impl Page {
     }
 }
 
-/// Draws each row of dark modules as one rectangle.
+/// Draws each horizontal run of dark modules as one rectangle.
 fn path(code: &QrCode) -> String {
     let mut path = String::new();
     for y in 0..code.size() {

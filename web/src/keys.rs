@@ -21,7 +21,7 @@ pub(crate) struct NewKeyRequest {
     until: Option<String>,
 }
 
-/// What is to change.
+/// The rights to grant and to revoke.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct Grant {
@@ -34,15 +34,15 @@ struct NewKeyResponse {
     key: String,
 }
 
-/// Fields are only ever added.
+/// A key and its rights. Fields are only ever added.
 #[derive(Serialize)]
 struct KeyResponse {
     name: String,
-    /// Also where it owns everything.
+    /// The scopes that it may read, including those that it owns.
     read: Vec<String>,
     write: Vec<String>,
     own: Vec<String>,
-    /// When it ends, in UTC.
+    /// When it expires, in UTC.
     until: Option<String>,
 }
 

@@ -4,15 +4,15 @@
 //! - [`Page`]: what all requests share; `route`: finds out what a request asks for; `assets`: the files of the page itself (`page/`)
 //! - `guard`: keeps other pages out; `session`: who is signed in; `seal`: what browsers keep for this machine; `clients`: a client of the
 //!   cluster for each key
-//! - `cluster`, `history`: how the cluster is and was, for everybody
+//! - `cluster`, `history`: the current and past state of the cluster, for everybody
 //! - `files`: lists, reads, stores, moves and removes files; `uploads`: large ones in parts; `tickets`: one
 //!   file at any machine; `links`: one file for somebody without a key
 //! - `topics`, `settings`, `keys`, `join`: the rest
 //! - [`Words`]: what the command line provides; `answer`, `refusal`, `body`: what goes back and comes in
 //!
 //! # Invariants
-//! - The page is a client of the cluster, as the command line is. It keeps nothing, so any machine can answer any request.
-//! - The cluster judges each request, with the rights of the key that has signed in.
+//! - The page is a client of the cluster, as the command line is. It keeps no state, so any machine can answer any request.
+//! - The cluster checks each request against the rights of the key that has signed in.
 //! - Names and contents of users never become markup, script or header.
 //! - Content in memory is limited for all requests together, and every wait ends.
 //!

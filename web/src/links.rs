@@ -1,5 +1,5 @@
 //! Links, by which somebody without a key fetches one file until a date. A link is a key that may read this one file: it is listed by
-//! `gossamer key ls`, judged by the cluster, and ended like others.
+//! `gossamer key ls`, checked by the cluster, and revoked like any other key.
 
 use gossamer_proto::channel::Body;
 use gossamer_proto::rights::Rights;
@@ -17,7 +17,7 @@ use crate::session::Session;
 
 /// Prefix of the names of these keys.
 const LINK_PREFIX: &str = "link-";
-/// In paths, slashes stay.
+/// The characters that are percent-encoded in paths. Slashes are not.
 const PATH: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
 #[derive(Deserialize)]

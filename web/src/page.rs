@@ -23,7 +23,7 @@ const MAX_TRANSFERS: usize = 64;
 const SPARE_CHUNKS: usize = 32;
 /// How long a request waits for memory before it is refused.
 const MEMORY_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long the page waits for the cluster. People do not look at a still page for longer.
+/// How long the page waits for the cluster. Users do not wait longer for a page that shows no progress.
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(20);
 /// Maximum number of long requests that are read at a time.
 const MAX_READERS: usize = 8;
@@ -44,7 +44,7 @@ pub struct Config {
     pub has_certificate: bool,
 }
 
-/// The page of a machine. See the crate.
+/// The web page of a machine, with everything that its requests share.
 pub struct Page {
     pub(crate) world: World,
     pub(crate) clients: Clients,
@@ -92,13 +92,13 @@ impl Page {
         timeout(MEMORY_TIMEOUT, self.memory.room()).await.map_err(|_| busy())
     }
 
-    /// A place for a long request that is read.
+    /// A permit to read a long request.
     pub(crate) async fn reader(&self) -> Result<OwnedSemaphorePermit, Refusal> {
         let permit = timeout(MEMORY_TIMEOUT, self.readers.clone().acquire_owned()).await;
         permit.ok().and_then(Result::ok).ok_or_else(busy)
     }
 
-    /// A place for a page that follows topics.
+    /// A permit for a page that follows topics.
     pub(crate) fn follower(&self) -> Result<OwnedSemaphorePermit, Refusal> {
         let busy = |_| {
             Refusal::new(RefusalKind::Busy, "too many pages follow topics at this machine; use another one")

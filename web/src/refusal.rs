@@ -27,7 +27,7 @@ pub(crate) enum RefusalKind {
     Unavailable,
 }
 
-/// A request that is not carried out. The message names the cause and the way out.
+/// A request that is not carried out. The message names the cause and the remedy.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct Refusal {
@@ -135,7 +135,7 @@ impl From<PutError> for Refusal {
             PutError::NoSpace { .. } => {
                 Refusal::new(RefusalKind::Unavailable, message).with_status(StatusCode::INSUFFICIENT_STORAGE)
             }
-            // The browser still has the bytes.
+            // The browser still has the bytes, and can send them again.
             PutError::Stream { .. } => Refusal::new(RefusalKind::Busy, message),
             error => Refusal::of(error.kind(), message),
         }

@@ -74,7 +74,7 @@ impl Pages for Page {
 
 /// Which other pages may read the answer to a request.
 fn cors(parts: &Parts) -> Cors {
-    // Before a browser sends such a request for another page, it asks about it.
+    // A preflight request names the method of the request that is to follow.
     let planned =
         parts.headers.get(ACCESS_CONTROL_REQUEST_METHOD).filter(|_| parts.method == Method::OPTIONS);
     let stores = parts.method == Method::PUT || planned.is_some_and(|method| method == "PUT");
@@ -86,7 +86,8 @@ fn cors(parts: &Parts) -> Cors {
     }
 }
 
-/// Whether there is anything at or below this path. Monitors may ask for other paths, whatever they call this machine.
+/// Whether there is anything at or below this path. Other paths get 404 whatever their `Host` is, because monitoring tools may use any name
+/// for this machine.
 fn is_known(path: &str) -> bool {
     let folders = ["/api/", "/files/", "/page/", "/share/"];
     matches!(path, "/" | "/tree") || folders.iter().any(|folder| path.starts_with(folder))

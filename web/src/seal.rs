@@ -1,9 +1,9 @@
-//! Seals what this machine gives a browser and wants back: sessions and tickets. Any machine of the cluster can open them, and nobody else
-//! can read or make them. So no machine keeps a table of them.
+//! Seals (encrypts and authenticates) what this machine gives a browser and wants back: sessions and tickets. Any machine of the cluster
+//! can open them, and nobody else can read or make them. So no machine keeps a table of them.
 //!
 //! # Invariants
 //! - What was sealed for one purpose is worthless for another.
-//! - A new token of the cluster ends all of them.
+//! - A new token of the cluster invalidates all of them.
 
 use data_encoding::BASE64URL_NOPAD;
 use gossamer_proto::token::Token;
@@ -32,11 +32,11 @@ impl Purpose {
 /// Seals and opens.
 pub(crate) struct Seals {
     world: World,
-    /// Takes the place of the token where there is none. Then every process has its own.
+    /// A random secret that replaces the token in a cluster without one. Each process then has its own.
     own: [u8; 32],
 }
 
-/// Something with its end.
+/// A value with its expiry time.
 #[derive(Serialize, serde::Deserialize)]
 struct Expiring<T> {
     value: T,
@@ -58,7 +58,7 @@ impl Seals {
         UnboundKey::new(&CHACHA20_POLY1305, &key).ok().map(LessSafeKey::new)
     }
 
-    /// Seals a value that is valid for so many milliseconds. `None` only if it cannot be written.
+    /// Seals a value that is valid for `valid_ms` milliseconds. `None` only if it cannot be serialized.
     pub(crate) fn seal<T: Serialize>(
         &self,
         token: Option<&Token>,
@@ -76,7 +76,7 @@ impl Seals {
         Some(BASE64URL_NOPAD.encode(&[&nonce[..], &sealed].concat()))
     }
 
-    /// Opens what was sealed with the same token for the same purpose, and has not ended.
+    /// Opens what was sealed with the same token for the same purpose, and has not expired.
     pub(crate) fn open<T: DeserializeOwned>(
         &self,
         token: Option<&Token>,
@@ -98,7 +98,7 @@ mod tests {
 
     use super::*;
 
-    /// Only the same cluster opens it, for the same purpose, and only in time.
+    /// A sealed value opens only in the same cluster, for the same purpose, and before it expires.
     #[test]
     fn opened_where_it_should() {
         let (one, other) = (Seals::new(&World::real()), Seals::new(&World::real()));

@@ -1,5 +1,5 @@
-//! Signing in. The cookie holds the user's key, encrypted so that every machine can read it. The cluster judges each request by that key,
-//! as if it came from the command line.
+//! Signing in. The cookie holds the user's key, encrypted so that every machine can read it. The cluster checks each request against that
+//! key, as if it came from the command line.
 //!
 //! # Invariants
 //! - A key is sent only where nobody else can read it, unless `--plain` says that the network is safe.
@@ -32,7 +32,7 @@ const SESSION_LIFETIME_S: u64 = 12 * 3600;
 pub(crate) struct Session {
     /// Acts with the rights of the key.
     pub(crate) client: Client,
-    /// The key; `None` for the token of the cluster, and where there is none.
+    /// The key; `None` for the token of the cluster, and in a cluster without a token.
     pub(crate) key: Option<Token>,
 }
 
@@ -86,7 +86,7 @@ impl Session {
         ))
     }
 
-    /// Returns the refusal for a request that was denied: if the key has ended, its user is signed out.
+    /// Returns the refusal for a request that was denied. If the reason is that the key is no longer valid, the refusal signs the user out.
     pub(crate) async fn explain(&self, denied: Refusal) -> Refusal {
         match self.info().await {
             Err(refusal) if refusal.why == RefusalKind::SignedOut => refusal,
@@ -228,9 +228,9 @@ fn signed_out(why: &str) -> Refusal {
     Refusal::new(RefusalKind::SignedOut, why)
 }
 
-/// Browsers send a cookie to all ports of an address, so each cluster there needs a name of its own. Encrypted connections need another
-/// name than others, because a cookie that came encrypted cannot be replaced without encryption. Browsers accept `__Host-` only
-/// from encrypted connections.
+/// Browsers send a cookie to all ports of an address, so each cluster there needs a name of its own. Encrypted and plain connections need
+/// different names, because a cookie that came encrypted cannot be replaced without encryption. Browsers accept `__Host-` only from
+/// encrypted connections.
 fn cookie_name(token: &Token, peer: Peer) -> String {
     let prefix = if peer.is_encrypted { "__Host-" } else { "" };
     format!("{prefix}gossamer-{}", &hex(token.cluster())[..8])

@@ -17,7 +17,7 @@ use crate::route::Call;
 use crate::seal::Purpose;
 use crate::session::Session;
 
-/// How long a ticket is good, in milliseconds: a file that takes a night is stored by then.
+/// How long a ticket is valid, in milliseconds: long enough for an upload that takes a night.
 const TICKET_LIFETIME_MS: u64 = 24 * 3600 * 1000;
 /// Maximum number of tickets in one request. They take about a megabyte.
 const MAX_TICKETS: usize = 1000;
@@ -110,7 +110,7 @@ impl Page {
         if asked.names.len() > MAX_TICKETS {
             return Err(Refusal::invalid(format!("at most {MAX_TICKETS} tickets at once")));
         }
-        // Folders of a Mac can have a file `Icon\r` in them. The others need their tickets all the same.
+        // An invalid name, such as `Icon\r` in folders of a Mac, gets no ticket. The other names still get theirs.
         let one = |name: &String| {
             let is_valid = name::check_entry(name).is_ok();
             is_valid.then(|| self.ticket(session, name, asked.replace)).transpose()

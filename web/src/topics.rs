@@ -24,7 +24,7 @@ use crate::session::Session;
 
 /// How long a broker may take to let the page in, and to acknowledge a message.
 const BROKER_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often a browser hears something, so that both sides notice when the other is gone.
+/// Longest time without an event for the browser, so that both sides notice when the other is gone.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Longest name of an author, in bytes.
@@ -61,7 +61,7 @@ fn is_zero(lost: &u64) -> bool {
     *lost == 0
 }
 
-/// One event. JSON has no line breaks outside of its texts, where they are escaped.
+/// One server-sent event. The JSON fits on one line, because line breaks in its strings are escaped.
 fn event(message: &Message, at_ms: u64) -> Bytes {
     let text = str::from_utf8(&message.payload).ok();
     let message_event = MessageEvent {

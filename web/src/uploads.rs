@@ -24,7 +24,7 @@ use crate::route::{Call, nothing_here};
 const MIN_PART_BYTES: u64 = 16 << 20;
 /// Maximum number of parts of an upload.
 const MAX_PARTS: u64 = 10_000;
-/// The property under which the record of an upload has its [`Plan`].
+/// The name of the property in which the record of an upload stores its [`Plan`].
 const PLAN_PROPERTY: &str = "x-gossamer-upload";
 
 /// The request that begins an upload.
@@ -250,7 +250,8 @@ fn ended() -> Refusal {
 mod tests {
     use super::*;
 
-    /// The largest file fits into the parts that there may be. All but the last are whole chunks, and together they are the file.
+    /// Even the largest file needs no more parts than allowed. All parts but the last are whole chunks, and their lengths add up to the
+    /// file's.
     #[test]
     fn lengths_of_parts() {
         for size in [0, 1, MIN_PART_BYTES, MIN_PART_BYTES + 1, 5 << 30, 160 << 30, 3 << 40, FILE_BYTES] {

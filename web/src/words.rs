@@ -6,9 +6,9 @@ use gossamer_proto::setting::TextSetting;
 use gossamer_proto::v1::Description;
 use serde::{Deserialize, Serialize};
 
-/// See the module. An error says what is wrong, and what to do.
+/// The texts and parsers that the command line provides. An error says what is wrong, and what to do.
 pub trait Words: Send + Sync {
-    /// Whether everything is fine.
+    /// Summarizes the health of the cluster.
     fn health(&self, description: &Description) -> Health;
     /// A setting with its explanation.
     fn setting(&self, info: SettingInfo) -> Setting;
@@ -22,12 +22,12 @@ pub trait Words: Send + Sync {
     fn time(&self, typed: &str) -> Result<u64, String>;
 }
 
-/// How the cluster is.
+/// The health of the cluster.
 #[derive(Clone, Debug, Serialize)]
 pub struct Health {
     /// `good`, `warning` or `bad`.
     pub state: &'static str,
-    /// In one sentence.
+    /// The state in one sentence.
     pub sentence: String,
     /// What to do; empty if nothing.
     pub advice: String,
@@ -47,17 +47,17 @@ pub struct Setting {
     pub default: String,
     /// What it is for.
     pub help: String,
-    /// All values, if there are only some.
+    /// The possible values, if there is a fixed set.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<&'static str>,
 }
 
-/// A value that was understood.
+/// The parsed value of a setting.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// Of a setting that is a number.
+    /// The value of a numeric setting.
     Number(u64),
-    /// Of one that is a text.
+    /// A text setting and its value.
     Text(TextSetting, String),
 }
 

@@ -21,9 +21,9 @@ use crate::answer::status;
 use crate::page::Page;
 use crate::refusal::Refusal;
 
-/// Pieces that wait to be sent. Their memory is counted by [`Room`].
+/// Maximum number of pieces that wait to be sent. Their memory is counted by [`Room`].
 const MAX_QUEUED_PIECES: usize = 4;
-/// Largest list of names that an archive ends with, in bytes: some hundred thousand files.
+/// Maximum size of the central directory at the end of an archive, in bytes: enough for several hundred thousand files.
 const MAX_DIRECTORY_BYTES: usize = 32 << 20;
 
 pub(crate) async fn archive(page: &Page, client: &Client, folder: &str) -> Result<Response<Body>, Refusal> {
@@ -51,7 +51,7 @@ pub(crate) async fn archive(page: &Page, client: &Client, folder: &str) -> Resul
     Ok(response)
 }
 
-/// An archive that is being made.
+/// Writes one archive into the body of an answer.
 struct ArchiveWriter {
     client: Client,
     room: Room,
@@ -92,7 +92,7 @@ impl ArchiveWriter {
     }
 
     async fn add(&self, zip: &mut Zip, info: &Info, name: String, object: Option<Object>) -> io::Result<()> {
-        // A content that is here already has its checksum before it, which more programs can read.
+        // If the content is already in memory, its checksum goes before it, a form that more programs can read.
         let here = match &object {
             Some(object) => object.data(),
             None => Some(Bytes::new()),

@@ -1,5 +1,5 @@
-//! Moves and removes files and whole folders. A folder is changed name by name. If that is interrupted, the same request goes on, for a
-//! move with `replace`.
+//! Moves and removes files and whole folders. A folder is changed name by name. If that is interrupted, repeating the request finishes it;
+//! a move then needs `replace`.
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use gossamer_client::{Client, Condition, CopyError, DeleteError};
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::answer::{json, status};
 use crate::refusal::{Refusal, RefusalKind};
 
-/// Names that are changed at a time. The leader writes them together.
+/// How many names are changed at a time. The leader writes these changes together.
 const CONCURRENT_CHANGES: usize = 64;
 
 #[derive(Deserialize)]
@@ -44,7 +44,7 @@ pub(crate) async fn rename(client: &Client, asked: Move) -> Result<Response<Body
     }
     name::check_scope(&from)?;
     name::check_scope(&to)?;
-    // What lies in a folder of the same name within it would be moved twice, and could replace something.
+    // If one folder were inside the other, some files would be moved twice, and could replace others.
     if !is_folder(&to) || to.starts_with(&from) || from.starts_with(&to) {
         return Err(Refusal::invalid(
             "a folder can only be moved to the name of another folder, and neither into itself nor to one that it is in",
@@ -77,7 +77,7 @@ pub(crate) async fn rename(client: &Client, asked: Move) -> Result<Response<Body
 
 /// Moves one name of a folder. It may be gone by now.
 async fn move_one(client: Client, from: String, to: String, replace: bool) -> Result<(), Refusal> {
-    // The record of a bucket cannot exist, and that of a folder says only when it was modified.
+    // A bucket cannot have a folder record. Such a record holds only a modification time, so it is just deleted.
     if is_folder(&to) && name::check_entry(&to).is_err() {
         return delete_one(client, from).await.map(drop);
     }
@@ -111,7 +111,7 @@ pub(crate) async fn delete(client: &Client, asked: Delete) -> Result<Response<Bo
     Ok(json(&DeleteResponse { removed }))
 }
 
-/// Removes files side by side, and returns how many there were.
+/// Removes files concurrently, and returns how many existed.
 async fn delete_all(client: &Client, names: Vec<String>) -> Result<u64, Refusal> {
     let deletes = names.into_iter().map(|name| delete_one(client.clone(), name));
     let deleted: Vec<bool> = stream::iter(deletes).buffer_unordered(CONCURRENT_CHANGES).try_collect().await?;

@@ -1,4 +1,4 @@
-//! `GET /files/NAME`: a file, or a part of it. Browsers show only what cannot do anything there; everything else is saved.
+//! `GET /files/NAME`: a file, or a part of it. Only types that cannot run scripts are shown inline; all others are downloaded.
 
 use gossamer_client::get::answer::{body, wanted};
 use gossamer_client::{Client, Object};
@@ -17,12 +17,12 @@ use crate::page::Page;
 use crate::refusal::Refusal;
 use crate::route::Call;
 
-/// What a file may do that is shown by itself. Nothing in it may run. To play a film, browsers fetch it once more with the origin of the
-/// page, and style their own player.
+/// The content security policy of a file that is shown inline: nothing in it may run. To play a video, browsers fetch it again with the
+/// page's origin, and style their own player.
 const INLINE_POLICY: &str = "sandbox allow-same-origin; default-src 'none'; img-src 'self'; media-src 'self'; style-src 'unsafe-inline'";
-/// What a file may do that is saved: nothing.
+/// The content security policy of a file that is downloaded: it may do nothing.
 const ATTACHMENT_POLICY: &str = "sandbox; default-src 'none'";
-/// What is known of a content without a type.
+/// The content type of a file whose type is unknown.
 const OCTET_STREAM: &str = "application/octet-stream";
 
 /// The type that a name suggests.
@@ -39,7 +39,7 @@ fn kind(object: &Object) -> String {
     said.unwrap_or_else(|| guess_type(&object.info.name)).to_owned()
 }
 
-/// The type as which browsers show this content. `None` if they have to save it: pages and pictures in SVG can have scripts in them.
+/// The type with which browsers may show this content inline. `None` if they have to download it: HTML and SVG can contain scripts.
 fn inline_type(kind: &str) -> Option<String> {
     let (kind, parameters) = kind.split_once(';').unwrap_or((kind, ""));
     let kind = kind.trim().to_ascii_lowercase();
@@ -58,7 +58,7 @@ fn inline_type(kind: &str) -> Option<String> {
     }
 }
 
-/// The charset that the parameters of a type name, if that can be one.
+/// The charset in the parameters of a content type, if it is a plausible name.
 fn charset(parameters: &str) -> Option<&str> {
     let mut pairs = parameters.split(';').filter_map(|pair| pair.split_once('='));
     let (_, charset) = pairs.find(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))?;
@@ -120,7 +120,8 @@ fn describe(object: &Object, etag: &str, is_saved: bool, headers: &mut HeaderMap
     let kind = kind(object);
     let shown = inline_type(&kind).filter(|_| !is_saved);
     let is_shown = shown.is_some();
-    // Every version has another hash. Whether it may still be read, only the cluster knows.
+    // Browsers may cache by ETag, as every version has a different hash. They must revalidate, as only the cluster knows whether the file
+    // may still be read.
     let pairs = [
         (CONTENT_TYPE, shown.unwrap_or(kind)),
         (ETAG, etag.to_owned()),
@@ -138,7 +139,7 @@ fn describe(object: &Object, etag: &str, is_saved: bool, headers: &mut HeaderMap
             headers.insert(name, value);
         }
     }
-    // An invalid type of an S3 client is none.
+    // If an S3 client has stored an invalid type, the default is used.
     headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static(OCTET_STREAM));
 }
 

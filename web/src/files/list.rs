@@ -1,4 +1,4 @@
-//! `GET /api/files`: a folder in pages, or what is found in it. A page costs the same however many names there are.
+//! `GET /api/files`: a folder in pages, or the results of a search in it. A page costs the same however many names there are.
 
 use std::time::Duration;
 
@@ -18,11 +18,11 @@ use crate::answer::json;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::route::Call;
 
-/// Names in a page if the browser does not say.
+/// The number of names in a page if the browser does not ask for another.
 const DEFAULT_PAGE_SIZE: usize = 500;
 /// How long a search goes on before it shows what it has found.
 const SEARCH_TIME_LIMIT: Duration = Duration::from_millis(150);
-/// How long counting may take. The question before a folder is deleted shows the number if it comes in time.
+/// How long counting may take. The dialog that confirms the deletion of a folder shows the number if it comes in time.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Serialize)]
@@ -31,7 +31,7 @@ struct Count {
     bytes: u64,
 }
 
-/// Fields are only ever added.
+/// One page of a folder or a search. Fields are only ever added.
 #[derive(Default, Serialize)]
 struct ListResponse {
     folders: Vec<Folder>,
@@ -121,7 +121,7 @@ pub(crate) async fn count(client: &Client, folder: &str) -> Result<Response<Body
     timeout(COUNT_TIMEOUT, counted).await.map_err(late)?
 }
 
-/// The text without capitals, and with each letter and its marks as one character. In names from Macs they are often several.
+/// The text in lower case and in Unicode NFC. In names from Macs, a letter and its accents are often separate characters.
 fn normalize_for_search(text: &str) -> String {
     let small = text.to_lowercase();
     if small.is_ascii() {
@@ -130,7 +130,7 @@ fn normalize_for_search(text: &str) -> String {
     ComposingNormalizerBorrowed::new_nfc().normalize(&small).into_owned()
 }
 
-/// Looks at all names below the prefix, for a while.
+/// Searches the names below the prefix, until the page is full or the time is up.
 async fn search_page(
     client: &Client,
     prefix: &str,
@@ -165,7 +165,7 @@ async fn search_page(
 mod tests {
     use super::*;
 
-    /// A search finds a name however either of them writes its letters.
+    /// A search finds a name whatever the case and Unicode normalization of either.
     #[test]
     fn letters_with_marks() {
         for name in ["M\u{fc}ller.txt", "Mu\u{308}ller.txt", "MU\u{308}LLER.txt"] {

@@ -15,14 +15,15 @@ use crate::page::Page;
 use crate::refusal::Refusal;
 use crate::route::Call;
 
-/// Largest file that is stored at once, in bytes. An upload in parts goes on where it was interrupted.
+/// Largest file that is stored in one request, in bytes. Larger ones are uploaded in parts, which can resume after an interruption.
 const MAX_PUT_BYTES: u64 = 8 << 20;
-/// When the original was modified, as Unix time in milliseconds.
+/// The header with the file's modification time, as Unix time in milliseconds.
 const MODIFIED_HEADER: &str = "x-gossamer-modified";
-/// Names the upload by 16 random bytes, in hexadecimal. If it is sent again, also to another machine, it has the same result.
+/// The header with the upload's operation id: 16 random bytes, in hexadecimal. A retry with the same id has the same result, even at
+/// another machine.
 const OPERATION_HEADER: &str = "x-gossamer-operation";
 
-/// Fields are only ever added.
+/// The answer for a file that was stored. Fields are only ever added.
 #[derive(Serialize)]
 pub(crate) struct Stored {
     pub(crate) name: String,

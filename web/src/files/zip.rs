@@ -8,9 +8,9 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use gossamer_client::Modified;
 
-/// Files and folders whose names are UTF-8.
+/// The flag that says that an entry's name is UTF-8.
 const UTF8_FLAG: u16 = 1 << 11;
-/// The checksum follows the content.
+/// The flag that says that the checksum follows the content.
 const DESCRIPTOR_FLAG: u16 = 1 << 3;
 /// The version of the format that has ZIP64.
 const VERSION: u16 = 45;
@@ -51,7 +51,7 @@ impl Entry {
         if self.crc.is_some() { UTF8_FLAG } else { UTF8_FLAG | DESCRIPTOR_FLAG }
     }
 
-    /// What comes before the content.
+    /// The local header, which comes before the content.
     pub(super) fn head(&self) -> Vec<u8> {
         let (time, date) = self.dos_time();
         let mut extra = self.time();
@@ -95,7 +95,7 @@ impl Entry {
         ((hour << 11) | (minute << 5) | (second / 2), date)
     }
 
-    /// The field with the time, if it has one.
+    /// The extra field with the modification time; empty if the time does not fit into 32 bits.
     fn time(&self) -> Vec<u8> {
         let Ok(seconds) = i32::try_from(self.modified.seconds) else { return Vec::new() };
         [&TIME_FIELD_ID.to_le_bytes()[..], &5_u16.to_le_bytes(), &[1], &seconds.to_le_bytes()].concat()
@@ -103,7 +103,8 @@ impl Entry {
 }
 
 impl Zip {
-    /// What comes after the content, whose CRC-32 is known now. `head` is how long the beginning was.
+    /// The data descriptor, if one has to follow the content; also adds the entry to the directory. `head` is the length of the local
+    /// header.
     pub(super) fn end(&mut self, entry: &Entry, head: usize, crc: u32) -> Vec<u8> {
         let mut tail: Vec<u8> = Vec::new();
         if entry.crc.is_none() {
@@ -167,7 +168,7 @@ impl Zip {
         self.directory.len()
     }
 
-    /// What comes after the last entry.
+    /// The central directory and the end records, which follow the last entry.
     pub(super) fn finish(self) -> Vec<u8> {
         let Zip { offset, directory, count } = self;
         let (length, mut end) = (directory.len() as u64, directory);

@@ -94,7 +94,7 @@ impl Cluster {
         Cluster { token, client, pages: [pages[0], pages[1]], shutdown, _dir: dir }
     }
 
-    /// A new key that may do this.
+    /// A new key with these rights.
     pub(crate) async fn key(&self, name: &str, grants: &[(&str, Rights)]) -> Token {
         let key = self.token.for_client(name, &*World::real().random).unwrap();
         let grants: Vec<_> = grants.iter().map(|(scope, rights)| ((*scope).to_owned(), *rights)).collect();

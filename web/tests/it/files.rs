@@ -60,7 +60,7 @@ async fn odd_names() {
 async fn ranges_and_types() {
     let cluster = Cluster::start().await;
     let owner = Browser::signed_in(cluster.pages[0], &cluster.token.to_string()).await;
-    // Larger than what comes with the record, and not a whole number of chunks.
+    // Too large to be stored inline in the record, and not a whole number of chunks.
     let film: Vec<u8> = (0..(2 << 20) + 5).map(|at: u32| (at / 1000 + at) as u8).collect();
     assert_eq!(owner.send("PUT", "/files/films/a.mp4", film.clone()).await.status, 200);
     let whole = owner.get("/files/films/a.mp4").await;

@@ -6,8 +6,8 @@ use serde_json::json;
 use crate::browser::Browser;
 use crate::cluster::Cluster;
 
-/// The cluster judges each request by the key that has signed in, at every machine, until the key ends. Without a key there is nothing but
-/// the state of the cluster.
+/// The cluster checks each request against the key that has signed in, at every machine, until the key is revoked. Without a key, only the
+/// state of the cluster can be read.
 #[tokio::test(flavor = "multi_thread")]
 async fn rights_of_the_key() {
     let cluster = Cluster::start().await;
@@ -36,7 +36,7 @@ async fn rights_of_the_key() {
 
     let key = cluster.key("anna", &[("photos/", Rights::READ)]).await;
     let mut anna = Browser::signed_in(here, &key.to_string()).await;
-    // The cookie is good at every machine.
+    // The cookie is valid at every machine.
     anna.at = there;
     assert_eq!(anna.get("/files/photos/rome.txt").await.body, "Rome");
     let session = anna.get("/api/session").await.json();
@@ -54,7 +54,8 @@ async fn put(browser: &Browser, headers: &[(&str, &str)]) -> u16 {
     browser.send_with("PUT", "/files/photos/a", headers, "a").await.status
 }
 
-/// A page from elsewhere can neither change nor read anything, whatever name it gives this machine. Monitors are asked for nothing.
+/// A page of another origin can neither change nor read anything, whatever name it gives this machine. Monitoring requests need no valid
+/// host or key.
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_from_elsewhere() {
     let cluster = Cluster::start().await;

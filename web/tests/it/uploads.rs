@@ -8,8 +8,8 @@ use tokio::net::TcpStream;
 use crate::browser::Browser;
 use crate::cluster::Cluster;
 
-/// An upload begins at one machine and ends at another one, which knows neither the browser nor its cookie, but the ticket. The ticket
-/// opens nothing else. The file is whole, and replaces none that was there.
+/// An upload begins at one machine and ends at another one, which gets only the ticket and no cookie. The ticket opens nothing else. The
+/// file is whole, and replaces none that was there.
 #[tokio::test(flavor = "multi_thread")]
 async fn goes_on_at_another_machine() {
     let cluster = Cluster::start().await;
@@ -54,7 +54,7 @@ async fn goes_on_at_another_machine() {
     assert_eq!((again.status, &again.json()["kind"]), (409, &json!("exists")));
 }
 
-/// A name that no file can have costs the others in the same folder no ticket.
+/// An invalid name does not keep the other names in the request from getting tickets.
 #[tokio::test(flavor = "multi_thread")]
 async fn tickets_beside_a_bad_name() {
     let cluster = Cluster::start().await;
