@@ -64,7 +64,7 @@ pub(super) fn is_congested(session: &Session, is_crowded: bool, now: Instant) ->
 }
 
 impl Queued {
-    fn to_outgoing(self, id: u16, is_again: bool, lost: u64) -> OutgoingMessage {
+    fn into_outgoing(self, id: u16, is_again: bool, lost: u64) -> OutgoingMessage {
         let Queued { message, qos, retain, ids, shared, .. } = self;
         OutgoingMessage { message, qos, retain, ids, id, is_again, lost, is_shared: shared.is_some() }
     }
@@ -93,7 +93,7 @@ impl BrokerState {
                 continue;
             };
             bytes += queued.message.sent_bytes();
-            into.messages.push(queued.clone().to_outgoing(flight.id, true, 0));
+            into.messages.push(queued.clone().into_outgoing(flight.id, true, 0));
         }
         // The bytes in flight are counted only if the limit can be reached. Otherwise, everything that is queued fits in flight.
         let may_be_long = session.bytes > MAX_IN_FLIGHT_BYTES || !session.retained.is_empty();
@@ -128,7 +128,7 @@ impl BrokerState {
                 flight_bytes += length;
                 session.flight.push_back(InFlight { id, queued: Some(next.clone()), is_sent: true, lost });
             }
-            into.messages.push(next.to_outgoing(id, false, lost));
+            into.messages.push(next.into_outgoing(id, false, lost));
         }
         session.bytes = session.bytes + added - freed;
         if session.retained.is_empty() && !session.owed.is_empty() {
