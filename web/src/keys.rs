@@ -68,9 +68,9 @@ impl Page {
     pub(crate) async fn make_key(
         &self,
         session: &Session,
-        asked: NewKeyRequest,
+        request: NewKeyRequest,
     ) -> Result<Response<Body>, Refusal> {
-        let NewKeyRequest { name, rights, until } = asked;
+        let NewKeyRequest { name, rights, until } = request;
         let grants = self.words.rights(&rights).map_err(Refusal::invalid)?;
         if grants.is_empty() {
             return Err(Refusal::invalid("say what the key may do, and in which folder"));
@@ -100,10 +100,11 @@ impl Page {
         &self,
         session: &Session,
         name: &str,
-        asked: Grant,
+        request: Grant,
     ) -> Result<Response<Body>, Refusal> {
-        let grants = self.words.rights(&asked.grant).map_err(Refusal::invalid)?;
-        let revoked = asked.revoke.iter().map(|scope| self.words.scope(scope)).collect::<Result<Vec<_>, _>>();
+        let grants = self.words.rights(&request.grant).map_err(Refusal::invalid)?;
+        let revoked =
+            request.revoke.iter().map(|scope| self.words.scope(scope)).collect::<Result<Vec<_>, _>>();
         let revoked = revoked.map_err(Refusal::invalid)?;
         if grants.is_empty() && revoked.is_empty() {
             return Err(Refusal::invalid("say what changes"));

@@ -44,9 +44,9 @@ impl Page {
     pub(crate) async fn make_link(
         &self,
         session: &Session,
-        asked: NewLinkRequest,
+        request: NewLinkRequest,
     ) -> Result<Response<Body>, Refusal> {
-        let NewLinkRequest { name, until_ms } = asked;
+        let NewLinkRequest { name, until_ms } = request;
         name::check(&name)?;
         if until_ms.is_some_and(|until| until <= self.world.clock.unix_ms()) {
             return Err(Refusal::invalid("this date has passed"));

@@ -30,10 +30,10 @@ impl Page {
         &self,
         session: &Session,
         name: &str,
-        asked: Value,
+        request: Value,
     ) -> Result<Response<Body>, Refusal> {
         session.check_owner()?;
-        match self.words.change(name, &asked.value.unwrap_or_default()).map_err(Refusal::invalid)? {
+        match self.words.change(name, &request.value.unwrap_or_default()).map_err(Refusal::invalid)? {
             Change::Number(value) => session.client.configure(name, value).await?,
             Change::Text(setting, text) => session.client.configure_text(setting, &text).await?,
         }

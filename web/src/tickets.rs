@@ -105,17 +105,17 @@ impl Page {
     pub(crate) fn tickets(
         &self,
         session: &Session,
-        asked: &TicketsRequest,
+        request: &TicketsRequest,
     ) -> Result<Response<Body>, Refusal> {
-        if asked.names.len() > MAX_TICKETS {
+        if request.names.len() > MAX_TICKETS {
             return Err(Refusal::invalid(format!("at most {MAX_TICKETS} tickets at once")));
         }
         // An invalid name, such as `Icon\r` in folders of a Mac, gets no ticket. The other names still get theirs.
         let one = |name: &String| {
             let is_valid = name::check_entry(name).is_ok();
-            is_valid.then(|| self.ticket(session, name, asked.replace)).transpose()
+            is_valid.then(|| self.ticket(session, name, request.replace)).transpose()
         };
-        let tickets = asked.names.iter().map(one).collect::<Result<_, Refusal>>()?;
+        let tickets = request.names.iter().map(one).collect::<Result<_, Refusal>>()?;
         Ok(json(&Tickets { tickets }))
     }
 }

@@ -114,8 +114,12 @@ impl Page {
     }
 
     /// `POST /api/topics`.
-    pub(crate) async fn publish(&self, session: &Session, asked: Publish) -> Result<Response<Body>, Refusal> {
-        let Publish { topic, text, retain, from } = asked;
+    pub(crate) async fn publish(
+        &self,
+        session: &Session,
+        request: Publish,
+    ) -> Result<Response<Body>, Refusal> {
+        let Publish { topic, text, retain, from } = request;
         if !is_topic(&topic) {
             return Err(Refusal::invalid("a message has one topic, without + and #"));
         }

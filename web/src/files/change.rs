@@ -33,8 +33,8 @@ struct DeleteResponse {
     removed: u64,
 }
 
-pub(crate) async fn rename(client: &Client, asked: Move) -> Result<Response<Body>, Refusal> {
-    let Move { from, to, replace } = asked;
+pub(crate) async fn rename(client: &Client, request: Move) -> Result<Response<Body>, Refusal> {
+    let Move { from, to, replace } = request;
     if !is_folder(&from) {
         name::check_copy(&from, &to)?;
         client.check_free(&to).await?;
@@ -88,8 +88,8 @@ async fn move_one(client: Client, from: String, to: String, replace: bool) -> Re
     }
 }
 
-pub(crate) async fn delete(client: &Client, asked: Delete) -> Result<Response<Body>, Refusal> {
-    for name in &asked.names {
+pub(crate) async fn delete(client: &Client, request: Delete) -> Result<Response<Body>, Refusal> {
+    for name in &request.names {
         // An empty name would stand for everything.
         if name.is_empty() {
             return Err(Refusal::invalid("a name is empty"));
@@ -97,7 +97,7 @@ pub(crate) async fn delete(client: &Client, asked: Delete) -> Result<Response<Bo
         if is_folder(name) { name::check_scope(name)? } else { name::check(name)? }
     }
     let (folders, files): (Vec<String>, Vec<String>) =
-        asked.names.into_iter().partition(|name| is_folder(name));
+        request.names.into_iter().partition(|name| is_folder(name));
     let mut removed = delete_all(client, files).await?;
     for folder in folders {
         loop {
