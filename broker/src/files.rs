@@ -37,7 +37,8 @@ pub(crate) fn decode_name(topic: &str) -> Option<String> {
     String::from_utf8(name).ok()
 }
 
-/// The full name of the file for a published message. If the topic is a folder, this is a new name that sorts after all earlier ones.
+/// The full name of the file for a published message. If the topic is a folder, this is a new name that begins with this broker's time in
+/// milliseconds, so that names sort by time as far as the clocks agree.
 pub(crate) fn name(topic: &str, world: &World) -> Option<String> {
     let name = decode_name(topic)?;
     if !name.ends_with('/') {
