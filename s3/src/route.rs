@@ -51,6 +51,23 @@ const UNSUPPORTED_PARAMETERS: [&str; 21] = [
     "torrent",
 ];
 
+/// Parameters that name a part of a bucket or an object, besides [`UNSUPPORTED_SETTINGS`].
+const SUBRESOURCES: [&str; 13] = [
+    "acl",
+    "attributes",
+    "cors",
+    "delete",
+    "lifecycle",
+    "location",
+    "partNumber",
+    "policyStatus",
+    "tagging",
+    "uploadId",
+    "uploads",
+    "versioning",
+    "versions",
+];
+
 /// The region of buckets that were created without one.
 const DEFAULT_REGION: &str = "us-east-1";
 
@@ -172,7 +189,7 @@ async fn of_bucket(gateway: &Gateway, call: &Call, content: Content) -> Result<R
             settings::put_tags(gateway, call, content).await.map(|()| empty_response(StatusCode::NO_CONTENT))
         }
         Method::PUT if has("versioning") => Err(S3Error::unsupported("versions of objects")),
-        Method::PUT => {
+        Method::PUT if names_no_part(call) => {
             make::create(gateway, call, content).await?;
             let mut response = empty_response(StatusCode::OK);
             if let Ok(location) = HeaderValue::from_str(&format!("/{}", call.bucket)) {
@@ -189,7 +206,9 @@ async fn of_bucket(gateway: &Gateway, call: &Call, content: Content) -> Result<R
         Method::DELETE if has("tagging") => {
             settings::delete_tags(gateway, call).await.map(|()| empty_response(StatusCode::NO_CONTENT))
         }
-        Method::DELETE => make::delete(gateway, call).await.map(|()| empty_response(StatusCode::NO_CONTENT)),
+        Method::DELETE if names_no_part(call) => {
+            make::delete(gateway, call).await.map(|()| empty_response(StatusCode::NO_CONTENT))
+        }
         Method::POST if has("delete") => delete::many(gateway, call, content).await.map(document),
         _ => Err(not_allowed()),
     }
@@ -217,15 +236,15 @@ async fn of_object(gateway: &Gateway, call: &Call, content: Content) -> Result<R
         Method::PUT if has("encryption") => Err(S3Error::unsupported("encryption by the server")),
         Method::PUT if has("uploadId") && is_copy => upload::part::copy(gateway, call).await.map(document),
         Method::PUT if has("uploadId") => upload::part::put(gateway, call, content).await,
-        Method::PUT if is_copy => copy::copy(gateway, call).await.map(document),
-        Method::PUT => put::put(gateway, call, content).await,
+        Method::PUT if names_no_part(call) && is_copy => copy::copy(gateway, call).await.map(document),
+        Method::PUT if names_no_part(call) => put::put(gateway, call, content).await,
         Method::DELETE if has("tagging") => {
             tags::set(gateway, call, Vec::new()).await.map(|()| empty_response(StatusCode::NO_CONTENT))
         }
         Method::DELETE if has("uploadId") => {
             upload::abort::abort(call).await.map(|()| empty_response(StatusCode::NO_CONTENT))
         }
-        Method::DELETE => delete::one(gateway, call).await,
+        Method::DELETE if names_no_part(call) => delete::one(gateway, call).await,
         Method::POST if has("uploads") => {
             let begun = document(upload::begin::begin(gateway, call).await?);
             Ok(upload::begin::with_checksum(call, begun))
@@ -235,6 +254,13 @@ async fn of_object(gateway: &Gateway, call: &Call, content: Content) -> Result<R
         }
         _ => Err(not_allowed()),
     }
+}
+
+/// Whether a request is for the whole bucket or object. One that names a part, such as `DELETE /bucket/key?acl`, must never replace or
+/// delete the whole.
+fn names_no_part(call: &Call) -> bool {
+    let settings = UNSUPPORTED_SETTINGS.map(|(name, _)| name);
+    !SUBRESOURCES.into_iter().chain(settings).any(|name| call.query.has(name))
 }
 
 fn not_allowed() -> S3Error {

@@ -273,13 +273,13 @@ url = s3.generate_presigned_url(
 assert urllib.request.urlopen(url).headers["Content-Disposition"].encode("latin-1").decode() == disposition
 
 
-def put_signed(key, body, **headers):
+def put_signed(key, body, method="PUT", **headers):
     """Uses a signed URL that covers these headers. Returns the status."""
     headers = {f"x-amz-{name.replace('_', '-')}": value for name, value in headers.items()}
-    signed = AWSRequest("PUT", f"{os.environ['AWS_ENDPOINT_URL']}/photos/{key}", headers)
+    signed = AWSRequest(method, f"{os.environ['AWS_ENDPOINT_URL']}/photos/{key}", headers)
     S3SigV4QueryAuth(boto3.Session().get_credentials(), "s3", os.environ["AWS_REGION"]).add_auth(signed)
     try:
-        return urllib.request.urlopen(urllib.request.Request(signed.url, body, headers, method="PUT")).status
+        return urllib.request.urlopen(urllib.request.Request(signed.url, body, headers, method=method)).status
     except urllib.error.HTTPError as error:
         return error.code
 
@@ -291,6 +291,9 @@ assert put_signed("hashed", b"wrong", content_sha256="none") == 400
 # Operations that the gateway does not have leave the object alone.
 for parameter in ("annotation", "append", "encryption", "renameObject"):
     assert put_signed(f"hashed?{parameter}", b"wrong") == 501, parameter
+# So do requests for a part of it with a method that the part does not have.
+for method, parameter in (("DELETE", "acl"), ("DELETE", "policy"), ("PUT", "attributes"), ("PUT", "partNumber=1")):
+    assert put_signed(f"hashed?{parameter}", b"wrong", method) == 405, parameter
 assert get("hashed") == b"right"
 # curl signs an empty body without saying so.
 signed = AWSRequest("GET", f"{os.environ['AWS_ENDPOINT_URL']}/photos/hashed")
