@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use crate::cluster::{Cluster, PATIENCE, Watch};
 use crate::faults::Kind;
 use crate::lab::{Host, Inside};
-use crate::load::book::{Book, Counts};
+use crate::load::journal::{Book, Counts};
 use crate::load::operation::perform;
 
 /// Every name must be written and read within this time after the last fault.

@@ -1,10 +1,10 @@
 //! Hosts on a LAN of network namespaces, code that runs on them, and faults of their network.
 
-mod cables;
-mod inside;
+mod firewall;
+mod host_runtime;
 mod packets;
 
-pub use cables::Cables;
+pub use firewall::Cables;
 pub use gossamer_testbed::lab::{Host, Lab, Process};
-pub use inside::Inside;
+pub use host_runtime::Inside;
 pub use packets::{Tally, Weather};

@@ -16,7 +16,7 @@ use crate::cluster::Cluster;
 use crate::faults::{Broken, Field, Kind};
 use crate::judge::{self, Coverage};
 use crate::load::Load;
-use crate::load::book::Counts;
+use crate::load::journal::Counts;
 
 /// Maximum number of faults in effect at a time.
 const AT_ONCE: usize = 3;

@@ -11,8 +11,8 @@ use fuser::{
     ReplyOpen, ReplyStatfs, ReplyWrite, Request, TimeOrNow, WriteFlags,
 };
 
+use super::adapter::{BLOCK, Front, Opened, Syncing};
 use super::faults::Access;
-use super::front::{BLOCK, Front, Opened, Syncing};
 
 /// The kernel may not cache attributes or names at all.
 const NOT_AT_ALL: Duration = Duration::ZERO;

@@ -1,15 +1,15 @@
 //! A disk for real processes whose power can fail: [`gossamer_world::memory::Memory`], mounted as a file system.
 //!
 //! - [`mount`](Disk::mount): mounting and unmounting
-//! - `fuse`: the kernel's requests; `front`: what they mean for the disk; `inodes`: which files the kernel knows
+//! - `fuse`: the kernel's requests; `adapter`: what they mean for the disk; `inodes`: which files the kernel knows
 //! - `faults`: faults injected in front of the disk itself: delays, and files that cannot be read or written
 //!
 //! The kernel caches nothing: every read, write and lookup arrives here. As on Linux, `sync_file_range` makes nothing
 //! durable. A name becomes durable only when its directory is synced, even if the new file itself was synced: harsher than
 //! most file systems, but all that POSIX promises.
 
+mod adapter;
 mod faults;
-mod front;
 mod fuse;
 mod inodes;
 mod mount;
@@ -22,8 +22,8 @@ use std::time::Duration;
 use fuser::BackgroundSession;
 use gossamer_world::memory::{Events, Memory};
 
+use adapter::Front;
 pub use faults::{Access, Counts};
-use front::Front;
 
 /// What happens to writes that were not synced when the power fails. Names that were not synced are always lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

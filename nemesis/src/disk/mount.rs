@@ -10,7 +10,7 @@ use gossamer_world::memory::Memory;
 use rustix::mount::{UnmountFlags, unmount};
 
 use super::Disk;
-use super::front::Front;
+use super::adapter::Front;
 use super::fuse::Fuse;
 
 /// The mount name of our disks; the process id follows.

@@ -1,8 +1,8 @@
 //! Clients that write, read and delete a few names, and a record of what they saw.
 //!
-//! - [`book`]: the record; [`operation`]: performs and records one operation
+//! - [`journal`]: the record; [`operation`]: performs and records one operation
 
-pub mod book;
+pub mod journal;
 pub mod operation;
 
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use tokio::task::JoinHandle;
 
 use crate::cluster::Cluster;
 use crate::lab::Inside;
-use book::Book;
+use journal::Book;
 
 /// Number of clients. The checker's search grows with it.
 const CLIENTS: usize = 6;

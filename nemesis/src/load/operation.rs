@@ -5,7 +5,7 @@ use std::time::Duration;
 use gossamer_client::Client;
 use gossamer_history::{Call, Operation, Return, perform};
 
-use super::book::Book;
+use super::journal::Book;
 
 /// Performs an operation. With `interrupt`, it is dropped after that time unless it has ended by then, and is then
 /// repeated: the outcome of the first attempt is unknown.
