@@ -9,7 +9,7 @@ use crate::{Call, Condition, Name, Operation, Return, Value};
 
 /// Why a history is rejected.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
-pub enum Rejected {
+pub enum Rejection {
     /// No order of the operations explains the answers.
     #[error("the operations on {0:?} have no linearization")]
     NotLinearizable(Name),
@@ -35,13 +35,13 @@ pub enum Rejected {
 }
 
 /// Maximum steps of the search for one name. Each step stores 16 bytes.
-const STEPS: u64 = 10_000_000;
+const MAX_STEPS: u64 = 10_000_000;
 
 /// Checks a history.
-pub fn check(history: &[Operation]) -> Result<(), Rejected> {
-    let ok = |back: &Return| !matches!(back, Return::Unknown | Return::Failed);
-    if !history.iter().any(|operation| ok(&operation.back)) {
-        return Err(Rejected::Vacuous);
+pub fn check(history: &[Operation]) -> Result<(), Rejection> {
+    let ok = |outcome: &Return| !matches!(outcome, Return::Unknown | Return::Failed);
+    if !history.iter().any(|operation| ok(&operation.outcome)) {
+        return Err(Rejection::Vacuous);
     }
     let mut names: BTreeMap<&Name, Vec<&Operation>> = BTreeMap::new();
     for operation in history {
@@ -50,17 +50,17 @@ pub fn check(history: &[Operation]) -> Result<(), Rejected> {
     names.into_iter().try_for_each(|(name, operations)| check_name(name, operations))
 }
 
-fn check_name(name: &Name, operations: Vec<&Operation>) -> Result<(), Rejected> {
+fn check_name(name: &Name, operations: Vec<&Operation>) -> Result<(), Rejection> {
     let mut given = HashSet::new();
     for operation in &operations {
-        if let Return::Written(version) = operation.back
+        if let Return::Written(version) = operation.outcome
             && !given.insert(version)
         {
-            return Err(Rejected::VersionTwice { name: name.clone(), version });
+            return Err(Rejection::VersionTwice { name: name.clone(), version });
         }
     }
     // Operations that certainly did not happen, and reads without an answer, put no constraint on the order.
-    let matters = |operation: &&&Operation| match operation.back {
+    let matters = |operation: &&&Operation| match operation.outcome {
         Return::Failed => false,
         Return::Unknown => operation.call != Call::Get,
         _ => true,
@@ -68,24 +68,24 @@ fn check_name(name: &Name, operations: Vec<&Operation>) -> Result<(), Rejected> 
     let mut operations: Vec<&Operation> = operations.iter().filter(matters).copied().collect();
     // Operations are tried in the order of their answers, which is nearly the order in which they happened. Those without an
     // answer are tried last, because most histories need few of them or none.
-    operations.sort_by_key(|operation| match operation.back {
+    operations.sort_by_key(|operation| match operation.outcome {
         Return::Unknown => (true, operation.called_at),
         _ => (false, operation.returned_at),
     });
-    let alike = alike(&operations);
-    let mut search = Search { operations, alike, seen: HashSet::new(), steps: 0 };
+    let earlier_equivalents = earlier_equivalents(&operations);
+    let mut search = Search { operations, earlier_equivalents, seen: HashSet::new(), steps: 0 };
     match search.run() {
         Some(true) => Ok(()),
-        Some(false) => Err(Rejected::NotLinearizable(name.clone())),
-        None => Err(Rejected::TooLarge { name: name.clone(), steps: STEPS }),
+        Some(false) => Err(Rejection::NotLinearizable(name.clone())),
+        None => Err(Rejection::TooLarge { name: name.clone(), steps: MAX_STEPS }),
     }
 }
 
 /// For each operation without an answer: the latest earlier one whose effect cannot be told from its own. The later of the
 /// two need not be tried before the earlier one has been used: if only one of them happened, it may as well have been the
 /// earlier.
-fn alike(operations: &[&Operation]) -> Vec<Option<usize>> {
-    let kind = |operation: &Operation| match (&operation.call, &operation.back) {
+fn earlier_equivalents(operations: &[&Operation]) -> Vec<Option<usize>> {
+    let kind = |operation: &Operation| match (&operation.call, &operation.outcome) {
         (Call::Delete, Return::Unknown) => Some(None),
         (Call::Put { value, condition }, Return::Unknown) if !is_read(operations, *value) => {
             Some(Some(*condition))
@@ -98,13 +98,13 @@ fn alike(operations: &[&Operation]) -> Vec<Option<usize>> {
 }
 
 fn is_read(operations: &[&Operation], wanted: Value) -> bool {
-    let reads = |back: &Return| matches!(back, Return::Found { value, .. } if *value == wanted);
-    operations.iter().any(|operation| reads(&operation.back))
+    let reads = |outcome: &Return| matches!(outcome, Return::Found { value, .. } if *value == wanted);
+    operations.iter().any(|operation| reads(&operation.outcome))
 }
 
 /// The content of a register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct State {
+struct Register {
     value: Option<Value>,
     /// The version of the value; unknown if the put that wrote it got no answer and no client has read it.
     version: Option<u64>,
@@ -114,7 +114,7 @@ struct State {
 
 struct Search<'a> {
     operations: Vec<&'a Operation>,
-    alike: Vec<Option<usize>>,
+    earlier_equivalents: Vec<Option<usize>>,
     /// Hashes of the points that were reached: long enough that two never collide by chance.
     seen: HashSet<u128>,
     steps: u64,
@@ -123,7 +123,7 @@ struct Search<'a> {
 /// A point of the search: the operations that are already in order, and the resulting state of the register.
 struct Point {
     done: Vec<u64>,
-    state: State,
+    state: Register,
     /// The next operation to try from here.
     next: usize,
 }
@@ -132,18 +132,18 @@ impl Search<'_> {
     /// Whether there is a linearization; None if the search became too large.
     fn run(&mut self) -> Option<bool> {
         let words = self.operations.len().div_ceil(64).max(1);
-        let start = State { value: None, version: None, highest: 0 };
+        let start = Register { value: None, version: None, highest: 0 };
         let mut path = vec![Point { done: vec![0; words], state: start, next: 0 }];
         while let Some(point) = path.last_mut() {
             self.steps += 1;
-            if self.steps > STEPS {
+            if self.steps > MAX_STEPS {
                 return None;
             }
-            if complete(&self.operations, &point.done) {
+            if is_complete(&self.operations, &point.done) {
                 return Some(true);
             }
             let horizon = earliest_return(&self.operations, &point.done);
-            match candidate(&self.operations, &self.alike, point, horizon) {
+            match candidate(&self.operations, &self.earlier_equivalents, point, horizon) {
                 None => {
                     path.pop();
                 }
@@ -160,7 +160,7 @@ impl Search<'_> {
     }
 }
 
-fn fingerprint(done: &[u64], state: &State) -> u128 {
+fn fingerprint(done: &[u64], state: &Register) -> u128 {
     let mut hasher = blake3::Hasher::new();
     for word in done.iter().chain(&[state.highest, u64::from(state.value.is_some())]) {
         hasher.update(&word.to_le_bytes());
@@ -179,30 +179,30 @@ fn is_done(done: &[u64], index: usize) -> bool {
 }
 
 /// Whether every answered operation is in order. Those without an answer may never have happened.
-fn complete(operations: &[&Operation], done: &[u64]) -> bool {
-    operations.iter().enumerate().all(|(index, it)| it.back == Return::Unknown || is_done(done, index))
+fn is_complete(operations: &[&Operation], done: &[u64]) -> bool {
+    operations.iter().enumerate().all(|(index, it)| it.outcome == Return::Unknown || is_done(done, index))
 }
 
 /// The earliest answer of the operations that are not in order yet. An operation called later than that cannot come next.
 fn earliest_return(operations: &[&Operation], done: &[u64]) -> u64 {
     let waiting = operations.iter().enumerate().filter(|(index, _)| !is_done(done, *index));
-    let answered = waiting.filter(|(_, operation)| operation.back != Return::Unknown);
+    let answered = waiting.filter(|(_, operation)| operation.outcome != Return::Unknown);
     answered.map(|(_, operation)| operation.returned_at).min().unwrap_or(u64::MAX)
 }
 
 /// The next operation that may follow at this point, and the state of the register after it.
 fn candidate(
     operations: &[&Operation],
-    alike: &[Option<usize>],
+    earlier_equivalents: &[Option<usize>],
     point: &mut Point,
     horizon: u64,
-) -> Option<(usize, State)> {
+) -> Option<(usize, Register)> {
     while let Some(operation) = operations.get(point.next) {
         let index = point.next;
         point.next += 1;
         if operation.called_at <= horizon
             && !is_done(&point.done, index)
-            && alike[index].is_none_or(|other| is_done(&point.done, other))
+            && earlier_equivalents[index].is_none_or(|other| is_done(&point.done, other))
             && let Some(state) = step(&point.state, operation)
         {
             return Some((index, state));
@@ -212,53 +212,57 @@ fn candidate(
 }
 
 /// The state of the register after the operation; None if its answer contradicts the present state.
-fn step(state: &State, operation: &Operation) -> Option<State> {
-    match (&operation.call, &operation.back) {
+fn step(state: &Register, operation: &Operation) -> Option<Register> {
+    match (&operation.call, &operation.outcome) {
         (Call::Put { value, condition }, Return::Written(version)) => {
             let grows = *version > state.highest;
-            let written = State { value: Some(*value), version: Some(*version), highest: *version };
-            (grows && holds(state, *condition)).then_some(written)
+            let written = Register { value: Some(*value), version: Some(*version), highest: *version };
+            (grows && condition_may_hold(state, *condition)).then_some(written)
         }
         (Call::Put { value, condition }, Return::Unknown) => {
-            let written = State { value: Some(*value), version: None, highest: state.highest };
-            holds(state, *condition).then_some(written)
+            let written = Register { value: Some(*value), version: None, highest: state.highest };
+            condition_may_hold(state, *condition).then_some(written)
         }
-        (Call::Put { condition, .. }, Return::ConditionFailed) => fails(state, *condition).then_some(*state),
+        (Call::Put { condition, .. }, Return::ConditionFailed) => {
+            condition_may_fail(state, *condition).then_some(*state)
+        }
         (Call::Get, Return::Nothing) | (Call::Delete, Return::Nothing) => {
             state.value.is_none().then_some(*state)
         }
         (Call::Get, Return::Found { version, value }) => {
-            let same = state.value == Some(*value) && pinned(state, *version);
+            let same = state.value == Some(*value) && may_have_version(state, *version);
             let highest = state.highest.max(*version);
-            same.then_some(State { version: Some(*version), highest, ..*state })
+            same.then_some(Register { version: Some(*version), highest, ..*state })
         }
         (Call::Delete, Return::Removed(version)) => {
-            let there = state.value.is_some() && pinned(state, *version);
-            there.then_some(State { value: None, version: None, highest: state.highest.max(*version) })
+            let there = state.value.is_some() && may_have_version(state, *version);
+            there.then_some(Register { value: None, version: None, highest: state.highest.max(*version) })
         }
-        (Call::Delete, Return::Unknown) => Some(State { value: None, version: None, highest: state.highest }),
+        (Call::Delete, Return::Unknown) => {
+            Some(Register { value: None, version: None, highest: state.highest })
+        }
         _ => None,
     }
 }
 
 /// Whether the register may have this version.
-fn pinned(state: &State, version: u64) -> bool {
+fn may_have_version(state: &Register, version: u64) -> bool {
     match state.version {
         Some(known) => known == version,
         None => version > state.highest,
     }
 }
 
-fn holds(state: &State, condition: Condition) -> bool {
+fn condition_may_hold(state: &Register, condition: Condition) -> bool {
     match condition {
         Condition::None => true,
         Condition::IfAbsent => state.value.is_none(),
-        Condition::IfVersion(version) => state.value.is_some() && pinned(state, version),
+        Condition::IfVersion(version) => state.value.is_some() && may_have_version(state, version),
     }
 }
 
-/// Whether the condition may fail. This is not the opposite of [`holds`] while the version is unknown.
-fn fails(state: &State, condition: Condition) -> bool {
+/// Whether the condition may fail. This is not the opposite of [`condition_may_hold`] while the version is unknown.
+fn condition_may_fail(state: &Register, condition: Condition) -> bool {
     match condition {
         Condition::None => false,
         Condition::IfAbsent => state.value.is_some(),

@@ -9,12 +9,12 @@ use rand::{Rng, RngCore, SeedableRng};
 use crate::Value;
 
 /// The largest content, bytes.
-pub const LARGEST: usize = 4 * CHUNK_BYTES + 200_000;
+pub const MAX_BYTES: usize = 4 * CHUNK_BYTES + 200_000;
 
 /// The content of a value: its number, followed by noise. Most contents are small, some need an upload, a few have
 /// more than one chunk.
 pub fn of(value: Value) -> Bytes {
-    let (length, mut random) = begin(value);
+    let (length, mut random) = length_and_generator(value);
     let mut bytes = vec![0; length];
     random.fill_bytes(&mut bytes);
     bytes[..8].copy_from_slice(&value.to_le_bytes());
@@ -23,17 +23,17 @@ pub fn of(value: Value) -> Bytes {
 
 /// Whether the content has more than one chunk.
 pub fn is_large(value: Value) -> bool {
-    begin(value).0 > CHUNK_BYTES
+    length_and_generator(value).0 > CHUNK_BYTES
 }
 
 /// The length of the content in bytes, and the generator of its noise.
-fn begin(value: Value) -> (usize, SmallRng) {
+fn length_and_generator(value: Value) -> (usize, SmallRng) {
     let mut random = SmallRng::seed_from_u64(value);
     let length = match random.random_range(0..100) {
         0..60 => random.random_range(8..4096),
         60..75 => random.random_range(4096..=INLINE_BYTES),
         75..97 => random.random_range(INLINE_BYTES + 1..300_000),
-        _ => random.random_range(CHUNK_BYTES..LARGEST),
+        _ => random.random_range(CHUNK_BYTES..MAX_BYTES),
     };
     (length, random)
 }

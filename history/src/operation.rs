@@ -65,7 +65,7 @@ pub struct Operation {
     /// The request.
     pub call: Call,
     /// The outcome.
-    pub back: Return,
+    pub outcome: Return,
     /// When the request was sent.
     pub called_at: u64,
     /// When the answer arrived.

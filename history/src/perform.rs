@@ -11,7 +11,7 @@ pub trait Record {
     /// Whether a client may be told now that a disk is full.
     fn is_full(&self) -> bool;
     /// Notes a violation.
-    fn wrong(&self, what: String);
+    fn note_violation(&self, what: String);
 }
 
 /// Performs an operation; returns what the client knows of its outcome.
@@ -51,11 +51,11 @@ async fn put<R: Record>(
 }
 
 async fn get<R: Record>(client: &Client, record: &R, name: &str) -> Return {
-    match client.get_bytes(name, content::LARGEST as u64).await {
+    match client.get_bytes(name, content::MAX_BYTES as u64).await {
         Ok((info, bytes)) => match content::value(&bytes) {
             Some(value) => Return::Found { version: info.version, value },
             None => {
-                record.wrong(format!("{name} version {} has bytes that nobody wrote", info.version));
+                record.note_violation(format!("{name} version {} has bytes that nobody wrote", info.version));
                 Return::Failed
             }
         },
@@ -73,7 +73,7 @@ fn failed(record: &impl Record, kind: Kind, error: &dyn std::error::Error) -> Re
         Kind::Unknown => Return::Unknown,
         // No fault breaks the source of an upload or gets a client refused.
         Kind::Failed | Kind::Usage | Kind::Condition | Kind::Refused => {
-            record.wrong(format!("an error that no fault explains: {error}"));
+            record.note_violation(format!("an error that no fault explains: {error}"));
             Return::Unknown
         }
     }

@@ -11,12 +11,12 @@ use tokio::time::Instant;
 
 use crate::cluster::{Cluster, PATIENCE, Watch};
 use crate::faults::Kind;
-use crate::lab::{Host, Inside};
-use crate::load::journal::{Book, Counts};
+use crate::lab::{Host, HostRuntime};
+use crate::load::journal::{Counts, Journal};
 use crate::load::operation::perform;
 
 /// Every name must be written and read within this time after the last fault.
-pub const FLOWS: Duration = Duration::from_secs(10);
+pub const SERVICE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What happened in a run.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -42,18 +42,18 @@ pub struct Coverage {
 }
 
 /// Fails unless every name can be written and read in time; records these operations in the book.
-pub fn flows(cluster: &Cluster, book: &std::sync::Arc<Book>) -> anyhow::Result<()> {
-    let inside = Inside::enter(&cluster.lab, cluster.clients())?;
-    let client = cluster.connect(&inside, 1, FLOWS)?.remove(0);
-    let names: Vec<String> = book.names().into_keys().collect();
-    let (all, book) = (names.len(), book.clone());
-    let done = inside.run(async move {
+pub fn check_service(cluster: &Cluster, journal: &std::sync::Arc<Journal>) -> anyhow::Result<()> {
+    let runtime = HostRuntime::enter(&cluster.lab, cluster.clients())?;
+    let client = cluster.connect(&runtime, 1, SERVICE_TIMEOUT)?.remove(0);
+    let names: Vec<String> = journal.names().into_keys().collect();
+    let (all, journal) = (names.len(), journal.clone());
+    let done = runtime.run(async move {
         let both = names.into_iter().map(|name| {
-            let (client, book) = (client.clone(), book.clone());
-            tokio::spawn(async move { write_and_read(&client, &book, &name).await })
+            let (client, journal) = (client.clone(), journal.clone());
+            tokio::spawn(async move { write_and_read(&client, &journal, &name).await })
         });
         let both: Vec<_> = both.collect();
-        tokio::time::timeout(FLOWS, async move {
+        tokio::time::timeout(SERVICE_TIMEOUT, async move {
             for one in both {
                 one.await??;
             }
@@ -61,37 +61,39 @@ pub fn flows(cluster: &Cluster, book: &std::sync::Arc<Book>) -> anyhow::Result<(
         })
         .await
     });
-    done.with_context(|| format!("a write and a read of each of {all} names took longer than {FLOWS:?}"))?
+    done.with_context(|| {
+        format!("a write and a read of each of {all} names took longer than {SERVICE_TIMEOUT:?}")
+    })?
 }
 
-async fn write_and_read(client: &Client, book: &Book, name: &str) -> anyhow::Result<()> {
+async fn write_and_read(client: &Client, journal: &Journal, name: &str) -> anyhow::Result<()> {
     // Only small files, because all names are written at the same time.
-    let mut value = book.value();
+    let mut value = journal.value();
     while content::is_large(value) {
-        value = book.value();
+        value = journal.value();
     }
     let put = Call::Put { value, condition: Condition::None };
-    let back = perform(client, book, name, put, None).await;
-    ensure!(matches!(back, Return::Written(_)), "a write of {name} after all was mended: {back:?}");
-    let back = perform(client, book, name, Call::Get, None).await;
-    ensure!(matches!(back, Return::Found { .. }), "a read of {name} after all was mended: {back:?}");
+    let outcome = perform(client, journal, name, put, None).await;
+    ensure!(matches!(outcome, Return::Written(_)), "a write of {name} after all was mended: {outcome:?}");
+    let outcome = perform(client, journal, name, Call::Get, None).await;
+    ensure!(matches!(outcome, Return::Found { .. }), "a read of {name} after all was mended: {outcome:?}");
     Ok(())
 }
 
 /// Fails unless all nodes run, are up to date and hold every chunk, and no process panicked. If a disk was damaged (`rotten`),
 /// verifying may first have to find and repair the damage.
-pub fn whole(cluster: &Cluster, watch: &Watch, rotten: bool) -> anyhow::Result<()> {
+pub fn check_nodes(cluster: &Cluster, watch: &Watch, rotten: bool) -> anyhow::Result<()> {
     let nodes = cluster.first_nodes();
     for host in &nodes {
-        ensure!(cluster.has_node(*host), "the node of {host} ended: {}", last_words(cluster, *host));
+        ensure!(cluster.has_node(*host), "the node of {host} ended: {}", log_tail(cluster, *host));
     }
     watch.settled(nodes.len(), PATIENCE)?;
-    let inside = Inside::enter(&cluster.lab, cluster.clients())?;
-    let client = cluster.connect(&inside, 1, PATIENCE)?.remove(0);
+    let runtime = HostRuntime::enter(&cluster.lab, cluster.clients())?;
+    let client = cluster.connect(&runtime, 1, PATIENCE)?.remove(0);
     let begun = Instant::now();
     loop {
         let client = client.clone();
-        let report = inside.run(async move { client.verify(&mut |_| {}).await })?;
+        let report = runtime.run(async move { client.verify(&mut |_| {}).await })?;
         if report.is_clean() && report.nodes.len() >= nodes.len() {
             break;
         }
@@ -113,17 +115,17 @@ fn panic(log: &str) -> Option<&str> {
     let mut panics = log.lines().zip(why).filter(|(line, _)| line.contains("panicked at"));
     let panic = panics.find(|(line, why)| {
         let is_sled = line.contains("/sled-");
-        let is_caught = is_sled && !why.contains(DISK_FAILED) && caught > 0;
+        let is_caught = is_sled && !why.contains(DISK_ERROR_TEXT) && caught > 0;
         caught -= usize::from(is_caught);
-        !(is_caught || is_sled && why.contains(DISK_FAILED))
+        !(is_caught || is_sled && why.contains(DISK_ERROR_TEXT))
     });
     panic.map(|(line, _)| line)
 }
 
 /// The error text of an I/O error that the disk was told to return.
-const DISK_FAILED: &str = "Os { code: 5,";
+const DISK_ERROR_TEXT: &str = "Os { code: 5,";
 
-fn last_words(cluster: &Cluster, host: Host) -> String {
+fn log_tail(cluster: &Cluster, host: Host) -> String {
     let log = cluster.node_log(host);
     let lines: Vec<&str> = log.lines().collect();
     lines[lines.len().saturating_sub(5)..].join(" | ")
@@ -138,7 +140,12 @@ fn logs(cluster: &Cluster) -> Vec<(Host, String)> {
 }
 
 /// Collects the coverage of a run from the logs and the faults.
-pub fn coverage(cluster: &Cluster, watch: &Watch, faults: &BTreeMap<Kind, usize>, book: &Book) -> Coverage {
+pub fn coverage(
+    cluster: &Cluster,
+    watch: &Watch,
+    faults: &BTreeMap<Kind, usize>,
+    journal: &Journal,
+) -> Coverage {
     use Kind::{Deaf, IsolateFollower, IsolateLeader, MajorityWithLeader, MinorityWithLeader, Mute};
     let logs = logs(cluster);
     let said =
@@ -151,9 +158,9 @@ pub fn coverage(cluster: &Cluster, watch: &Watch, faults: &BTreeMap<Kind, usize>
         logs_truncated: said("the log is truncated"),
         voters_changed: said("changing the voters"),
         collects: logs.iter().filter_map(|(_, log)| last_collect(log)).max().unwrap_or(0),
-        resumed_bytes: book.resumed_bytes(),
+        resumed_bytes: journal.resumed_bytes(),
         lost_bytes: cluster.lost_bytes(),
-        term: watch.look().reports().map(|(_, report)| report.term).max().unwrap_or(0),
+        term: watch.poll().reports().map(|(_, report)| report.term).max().unwrap_or(0),
     }
 }
 
@@ -186,7 +193,7 @@ impl Coverage {
 }
 
 /// Fails unless some operation succeeded, and at least one of them while something was broken.
-pub fn shows(counts: Counts) -> anyhow::Result<()> {
+pub fn check_not_vacuous(counts: Counts) -> anyhow::Result<()> {
     ensure!(counts.ok > 0, "the run shows nothing: no operation succeeded");
     ensure!(counts.despite > 0, "the run shows nothing: no operation succeeded while something was broken");
     Ok(())

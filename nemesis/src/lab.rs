@@ -4,7 +4,7 @@ mod firewall;
 mod host_runtime;
 mod packets;
 
-pub use firewall::Cables;
+pub use firewall::Firewall;
 pub use gossamer_testbed::lab::{Host, Lab, Process};
-pub use host_runtime::Inside;
-pub use packets::{Tally, Weather};
+pub use host_runtime::HostRuntime;
+pub use packets::{Impairment, PacketCounts};

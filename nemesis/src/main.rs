@@ -111,8 +111,8 @@ fn main() -> ExitCode {
     }
     let ended = match &arguments.action {
         Action::Failover(failover) => measure(&arguments.place, failover),
-        Action::Run(run) => break_things(&arguments.place, run),
-        Action::Back(back) => come_back(&arguments.place, back),
+        Action::Run(run) => run_random_faults(&arguments.place, run),
+        Action::Back(back) => run_back(&arguments.place, back),
     };
     match ended {
         Ok(()) => ExitCode::SUCCESS,
@@ -136,11 +136,11 @@ impl LabOptions {
     }
 }
 
-fn break_things(place: &LabOptions, what: &Run) -> anyhow::Result<()> {
+fn run_random_faults(place: &LabOptions, what: &Run) -> anyhow::Result<()> {
     let temporary = tempfile::Builder::new().prefix("gossamer-nemesis-").tempdir()?;
     let folder = place.folder.clone().unwrap_or_else(|| temporary.path().to_owned());
     let plan = place.plan(what.layout, what.nodes, folder);
-    let wanting = [Disk::possible().err(), Cluster::clocks_want()];
+    let wanting = [Disk::possible().err(), Cluster::missing_for_clocks()];
     for wanting in wanting.iter().flatten() {
         anyhow::ensure!(!what.complete, "{wanting}: without it the run cannot be complete");
         eprintln!("gossamer-nemesis: {wanting}: SKIPPED the faults that need it");
@@ -159,7 +159,7 @@ fn break_things(place: &LabOptions, what: &Run) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn come_back(place: &LabOptions, what: &Back) -> anyhow::Result<()> {
+fn run_back(place: &LabOptions, what: &Back) -> anyhow::Result<()> {
     Disk::possible().map_err(anyhow::Error::msg)?;
     let temporary = tempfile::Builder::new().prefix("gossamer-nemesis-").tempdir()?;
     let folder = place.folder.clone().unwrap_or_else(|| temporary.path().to_owned());
@@ -191,7 +191,7 @@ fn measure(place: &LabOptions, what: &Failover) -> anyhow::Result<()> {
     let logs = place.logs("failover");
     cluster.keep_logs(&logs)?;
     let measured = measured.with_context(|| format!("logs: {}", logs.display()))?;
-    println!("{}", table::HEAD);
+    println!("{}", table::HEADER);
     table::rows(&measured.costs).iter().for_each(|row| println!("{row}"));
     if !measured.set_aside.is_empty() {
         println!("not counted, because the measuring process itself was stalled; nothing failed in them:");

@@ -13,17 +13,17 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use crate::cluster::Cluster;
-use crate::faults::{Broken, Field, Kind};
+use crate::faults::{ActiveFault, Injector, Kind};
 use crate::judge::{self, Coverage};
-use crate::load::Load;
+use crate::load::Workload;
 use crate::load::journal::Counts;
 
 /// Maximum number of faults in effect at a time.
-const AT_ONCE: usize = 3;
+const MAX_ACTIVE_FAULTS: usize = 3;
 /// How long a fault may wait for others that rule it out.
-const WAITS: Duration = Duration::from_secs(90);
+const MAX_FAULT_WAIT: Duration = Duration::from_secs(90);
 /// A run of this length has time for every kind of fault.
-const COMPLETE_RUN: Duration = Duration::from_secs(120);
+const COMPLETE_RUN_DURATION: Duration = Duration::from_secs(120);
 /// A voter that is silent for this long is replaced if there is a replica: short enough to happen within a run.
 const REPLACE_AFTER: Duration = Duration::from_secs(2);
 
@@ -65,29 +65,29 @@ pub struct Summary {
 pub fn run(cluster: &Cluster, settings: Settings) -> anyhow::Result<Summary> {
     let begun = Instant::now();
     let mut random = SmallRng::seed_from_u64(settings.seed);
-    let mut field = Field::new(cluster, SmallRng::seed_from_u64(random.random()))?;
-    field.replace_after(REPLACE_AFTER)?;
-    let load = Load::start(cluster, settings.seed)?;
+    let mut injector = Injector::new(cluster, SmallRng::seed_from_u64(random.random()))?;
+    injector.replace_after(REPLACE_AFTER)?;
+    let load = Workload::start(cluster, settings.seed)?;
     let mut faults = BTreeMap::new();
-    let broken = break_things(&mut field, &load, &mut random, settings, &mut faults);
+    let broken = inject_faults(&mut injector, &load, &mut random, settings, &mut faults);
     // Violations that clients have seen do not end the run early: its final state is of interest, too.
     broken?;
-    let book = load.stop()?;
+    let journal = load.stop()?;
     // All checks run before the first failure is reported: the run may have taken an hour, and each result is worth having.
-    let flows = judge::flows(cluster, &book);
-    let whole = judge::whole(cluster, &field.watch, faults.contains_key(&Kind::Rot));
-    let history = book.check().map_err(anyhow::Error::from);
-    let wrongs = book.wrongs();
-    let answers = wrongs.first().map_or(Ok(()), |first| {
-        Err(anyhow!("{} answers that must not be, the first: {first}", wrongs.len()))
+    let service = judge::check_service(cluster, &journal);
+    let nodes = judge::check_nodes(cluster, &injector.watch, faults.contains_key(&Kind::Rot));
+    let history = journal.check().map_err(anyhow::Error::from);
+    let wrong_answers = journal.violations();
+    let answers = wrong_answers.first().map_or(Ok(()), |first| {
+        Err(anyhow!("{} answers that must not be, the first: {first}", wrong_answers.len()))
     });
-    let coverage = judge::coverage(cluster, &field.watch, &faults, &book);
+    let coverage = judge::coverage(cluster, &injector.watch, &faults, &journal);
     let seconds = begun.elapsed().as_secs();
-    let summary = Summary { seed: settings.seed, seconds, operations: book.counts(), faults, coverage };
-    let verdicts = [flows, whole, history, answers].into_iter().filter_map(Result::err);
+    let summary = Summary { seed: settings.seed, seconds, operations: journal.counts(), faults, coverage };
+    let verdicts = [service, nodes, history, answers].into_iter().filter_map(Result::err);
     let violations: Vec<String> = verdicts.map(|error| format!("{error:#}")).collect();
     ensure!(violations.is_empty(), "{}\n{summary}", violations.join("\n"));
-    judge::shows(summary.operations)?;
+    judge::check_not_vacuous(summary.operations)?;
     for kind in Kind::possible(cluster) {
         ensure!(summary.faults.contains_key(&kind) || !settings.complete, "never: {kind:?}");
     }
@@ -99,9 +99,9 @@ pub fn run(cluster: &Cluster, settings: Settings) -> anyhow::Result<Summary> {
 
 /// Injects all kinds of faults, several at once, in a new random order each time, until the time is over; returns when all
 /// have been undone.
-fn break_things(
-    field: &mut Field<'_>,
-    load: &Load,
+fn inject_faults(
+    injector: &mut Injector<'_>,
+    load: &Workload,
     random: &mut SmallRng,
     settings: Settings,
     faults: &mut BTreeMap<Kind, usize>,
@@ -109,28 +109,28 @@ fn break_things(
     let (begun, mut waiting) = (Instant::now(), Instant::now());
     let Settings { lasts, first, .. } = settings;
     let mut plan: Vec<Kind> = first.to_vec();
-    let mut standing: Vec<Broken> = Vec::new();
-    while begun.elapsed() < lasts || !standing.is_empty() {
+    let mut active: Vec<ActiveFault> = Vec::new();
+    while begun.elapsed() < lasts || !active.is_empty() {
         // Removing a node needs a majority. So it waits until all other faults are over, and no new one begins meanwhile.
-        let is_over = |broken: &Broken| broken.until <= Instant::now();
-        let leaves = |broken: &Broken| broken.kind == Kind::JoinAndRemove;
+        let is_over = |broken: &ActiveFault| broken.until <= Instant::now();
+        let leaves = |broken: &ActiveFault| broken.kind == Kind::JoinAndRemove;
         while let Some(over) =
-            standing.iter().position(|broken| is_over(broken) && (!leaves(broken) || standing.len() == 1))
+            active.iter().position(|broken| is_over(broken) && (!leaves(broken) || active.len() == 1))
         {
-            let broken = standing.remove(over);
+            let broken = active.remove(over);
             let kind = broken.kind;
-            field.mend(broken).with_context(|| format!("the end of {kind:?}"))?;
+            injector.repair(broken).with_context(|| format!("the end of {kind:?}"))?;
             *faults.entry(kind).or_default() += 1;
         }
-        load.book.set_broken(standing.len());
-        let waits = standing.iter().any(|broken| leaves(broken) && is_over(broken));
-        let more = begun.elapsed() < lasts && standing.len() < AT_ONCE && !waits;
+        load.journal.set_broken(active.len());
+        let waits = active.iter().any(|broken| leaves(broken) && is_over(broken));
+        let more = begun.elapsed() < lasts && active.len() < MAX_ACTIVE_FAULTS && !waits;
         if more && random.random_bool(0.5) {
             if plan.is_empty() {
-                plan = Kind::possible(field.cluster);
+                plan = Kind::possible(injector.cluster);
                 // The effects of these faults take longer than a short run lasts.
                 plan.retain(|kind| {
-                    lasts >= COMPLETE_RUN || !matches!(kind, Kind::SlowLinks | Kind::NoBroadcasts)
+                    lasts >= COMPLETE_RUN_DURATION || !matches!(kind, Kind::SlowLinks | Kind::NoBroadcasts)
                 });
                 plan.shuffle(random);
             }
@@ -138,33 +138,33 @@ fn break_things(
             let mut begin = None;
             for (at, kind) in plan.iter().enumerate() {
                 // Clients may see the full disk before the fault is confirmed.
-                let full = (*kind == Kind::FullDisk).then(|| load.book.see_full());
-                if let Some(broken) = field.begin(*kind).with_context(|| format!("{kind:?}"))? {
+                let full = (*kind == Kind::FullDisk).then(|| load.journal.see_full());
+                if let Some(broken) = injector.begin(*kind).with_context(|| format!("{kind:?}"))? {
                     begin = Some((at, broken));
                     break;
                 }
                 if let Some(before) = full {
-                    load.book.forget_full(before);
+                    load.journal.forget_full(before);
                 }
             }
             match begin {
                 Some((at, broken)) => {
                     eprintln!("{:>7.1} s {:?}", begun.elapsed().as_secs_f64(), broken.kind);
                     plan.remove(at);
-                    standing.push(broken);
+                    active.push(broken);
                     waiting = Instant::now();
                 }
-                None if standing.is_empty() && waiting.elapsed() > WAITS => {
-                    bail!("nothing is broken, and none of {plan:?} has been possible for {WAITS:?}");
+                None if active.is_empty() && waiting.elapsed() > MAX_FAULT_WAIT => {
+                    bail!("nothing is broken, and none of {plan:?} has been possible for {MAX_FAULT_WAIT:?}");
                 }
                 None => {}
             }
         }
-        load.book.set_broken(standing.len());
-        if standing.iter().any(|broken| broken.kind == Kind::FullDisk) {
-            load.book.see_full();
+        load.journal.set_broken(active.len());
+        if active.iter().any(|broken| broken.kind == Kind::FullDisk) {
+            load.journal.see_full();
         }
-        field.change_a_link()?;
+        injector.change_a_link()?;
         sleep(Duration::from_millis(random.random_range(50..500)));
     }
     Ok(())

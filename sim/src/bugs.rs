@@ -39,7 +39,7 @@ pub(crate) fn run(bug: Option<KnownBug>, seeds: Range<u64>) -> Result<ExitCode> 
     let mut all_found = true;
     for bug in KnownBug::ALL.into_iter().filter(|other| bug.is_none_or(|bug| bug == *other)) {
         let found = std::iter::once(last_found_by(bug)).chain(seeds.clone()).find_map(|seed| {
-            let why = seeds::one(seed, Some(bug)).err()?.to_string();
+            let why = seeds::run_one(seed, Some(bug)).err()?.to_string();
             why.contains(symptom(bug)).then_some((seed, why))
         });
         match found {

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct Coverage(pub BTreeMap<String, u64>);
 
 /// What must have happened at least once in a hundred runs.
-pub const REQUIRED: [&str; 43] = [
+pub const REQUIRED_EVENTS: [&str; 43] = [
     "fault: kill",
     "fault: power loss",
     "fault: power loss, torn",
@@ -67,7 +67,7 @@ impl Coverage {
 
     /// What is required and did not happen.
     pub fn missing(&self) -> Vec<&'static str> {
-        REQUIRED.into_iter().filter(|what| !self.0.contains_key(*what)).collect()
+        REQUIRED_EVENTS.into_iter().filter(|what| !self.0.contains_key(*what)).collect()
     }
 }
 

@@ -14,31 +14,31 @@ use rand::seq::IteratorRandom;
 use rand::{Rng, SeedableRng};
 
 /// Time from one heartbeat to the next.
-const BEAT: Duration = Duration::from_secs(1);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a caller waits for a machine without power.
-const UNANSWERED: Duration = Duration::from_secs(1);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time between two looks at the mesh while something is measured.
-const LOOK: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// The longest time that anything may take.
-const LONGEST: Duration = Duration::from_secs(30);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The most peers that a node has.
-const LINKS: usize = 4;
+const MAX_PEERS: usize = 4;
 /// What the slowest wall clock shows at the start, in milliseconds since 1970.
-const UNIX_MS: u64 = 1_750_000_000_000;
+const START_UNIX_MS: u64 = 1_750_000_000_000;
 /// How far the wall clocks are apart, in milliseconds: an hour.
-const APART_MS: u64 = 3_600_000;
+const MAX_CLOCK_SKEW_MS: u64 = 3_600_000;
 
 /// Lets one disaster after the other hit the same mesh. Returns what was measured: milliseconds, except for the messages. Fails if a write
 /// does not succeed, or if nodes that are connected do not agree in the end.
 pub fn run(seed: u64, nodes: usize) -> Result<Vec<(&'static str, f64)>> {
     let mut mesh = Mesh::start(seed, nodes);
-    mesh.pass(4 * BEAT);
+    mesh.advance(4 * HEARTBEAT_INTERVAL);
     let is_active = |member: &Member| member.status().state == State::Active;
     ensure!(mesh.members.iter().flatten().all(is_active), "not all nodes are active");
 
     let before = mesh.messages;
     let everywhere = mesh.write_everywhere()?;
-    mesh.pass(BEAT);
+    mesh.advance(HEARTBEAT_INTERVAL);
     let links = mesh.links.iter().map(BTreeSet::len).sum::<usize>() / 2;
     let messages = (mesh.messages - before) as f64 / links as f64;
     let mut measured =
@@ -51,14 +51,14 @@ pub fn run(seed: u64, nodes: usize) -> Result<Vec<(&'static str, f64)>> {
     measured.extend([("the first of 10 rivals has written", ms(first)), ("all 10 have", ms(first + others))]);
 
     mesh.is_split = true;
-    mesh.pass(3 * BEAT);
+    mesh.advance(3 * HEARTBEAT_INTERVAL);
     let halves = [mesh.write(0), mesh.write(nodes - 1)];
     mesh.until(|mesh| halves.iter().all(|request| mesh.written.contains(request)))?;
-    mesh.pass(BEAT);
+    mesh.advance(HEARTBEAT_INTERVAL);
     ensure!(mesh.held(0) != mesh.held(nodes - 1), "the halves are not apart");
     mesh.is_split = false;
     measured.push(("halves that wrote agree again", ms(mesh.until(|mesh| mesh.agrees(0))?)));
-    mesh.pass(4 * BEAT);
+    mesh.advance(4 * HEARTBEAT_INTERVAL);
 
     // Of the time until a write is everywhere, the vote takes the first two thirds and the commit the last third.
     for (what, after) in [
@@ -67,16 +67,16 @@ pub fn run(seed: u64, nodes: usize) -> Result<Vec<(&'static str, f64)>> {
     ] {
         let killed = mesh.some_node();
         mesh.write(killed);
-        mesh.pass(after);
+        mesh.advance(after);
         mesh.kill(killed);
         measured.push((what, ms(mesh.write_everywhere()?)));
-        mesh.pass(4 * BEAT);
+        mesh.advance(4 * HEARTBEAT_INTERVAL);
     }
     for node in (0..nodes).choose_multiple(&mut mesh.random, nodes / 10) {
         mesh.members[node] = None;
     }
     measured.push(("a tenth of the nodes lost power", ms(mesh.write_everywhere()?)));
-    mesh.pass(4 * BEAT);
+    mesh.advance(4 * HEARTBEAT_INTERVAL);
     ensure!((0..nodes).all(|node| mesh.agrees(node)), "nodes that are connected do not agree");
     Ok(measured)
 }
@@ -86,7 +86,7 @@ fn ms(time: Duration) -> f64 {
 }
 
 #[allow(clippy::large_enum_variant, reason = "nearly all are events of members")]
-enum Happening {
+enum MeshEvent {
     /// A second has passed.
     Beat,
     /// A peer sends a heartbeat.
@@ -100,8 +100,8 @@ struct Mesh {
     now: Duration,
     /// Times and numbers of what is to happen, the earliest first.
     due: BinaryHeap<Reverse<(Duration, u64)>>,
-    happenings: BTreeMap<u64, (usize, Happening)>,
-    planned: u64,
+    events: BTreeMap<u64, (usize, MeshEvent)>,
+    scheduled: u64,
     /// None for a node that is off.
     members: Vec<Option<Member>>,
     links: Vec<BTreeSet<usize>>,
@@ -127,7 +127,7 @@ impl Mesh {
         let mut links: Vec<BTreeSet<usize>> = (0..nodes).map(neighbours).collect();
         for _ in 0..nodes / 2 {
             let (one, other) = (random.random_range(0..nodes), random.random_range(0..nodes));
-            if one != other && links[one].len() < LINKS && links[other].len() < LINKS {
+            if one != other && links[one].len() < MAX_PEERS && links[other].len() < MAX_PEERS {
                 links[one].insert(other);
                 links[other].insert(one);
             }
@@ -137,13 +137,13 @@ impl Mesh {
             Some(Member::new(id(node), run, 0, Vec::new(), Now::default()))
         };
         let members = (0..nodes).map(member).collect();
-        let unix_ms = (0..nodes).map(|_| UNIX_MS + random.random_range(0..APART_MS)).collect();
+        let unix_ms = (0..nodes).map(|_| START_UNIX_MS + random.random_range(0..MAX_CLOCK_SKEW_MS)).collect();
         let mut mesh = Mesh {
             random,
             now: Duration::ZERO,
             due: BinaryHeap::new(),
-            happenings: BTreeMap::new(),
-            planned: 0,
+            events: BTreeMap::new(),
+            scheduled: 0,
             members,
             links,
             unix_ms,
@@ -155,8 +155,8 @@ impl Mesh {
             messages: 0,
         };
         for node in 0..nodes {
-            let first = mesh.random.random_range(Duration::ZERO..BEAT);
-            mesh.plan(first, node, Happening::Beat);
+            let first = mesh.random.random_range(Duration::ZERO..HEARTBEAT_INTERVAL);
+            mesh.schedule(first, node, MeshEvent::Beat);
         }
         mesh
     }
@@ -166,7 +166,7 @@ impl Mesh {
         self.requests += 1;
         let value = Value::new(&self.requests.to_string()).ok();
         let (request, key) = (self.requests, self.key.clone());
-        self.happen(node, Event::Write(Write { request, key, value, ttl_ms: None, only_if: If::Any }));
+        self.deliver(node, Event::Write(Write { request, key, value, ttl_ms: None, only_if: If::Any }));
         request
     }
 
@@ -188,8 +188,8 @@ impl Mesh {
     fn kill(&mut self, node: usize) {
         self.members[node] = None;
         for peer in self.links[node].clone() {
-            let hop = self.hop();
-            self.plan(hop, peer, Happening::Member(Event::Lost(id(node))));
+            let latency = self.latency();
+            self.schedule(latency, peer, MeshEvent::Member(Event::Lost(id(node))));
         }
     }
 
@@ -220,59 +220,59 @@ impl Mesh {
     }
 
     /// Lets time pass until a condition holds, and returns how long it took.
-    fn until(&mut self, is_so: impl Fn(&Mesh) -> bool) -> Result<Duration> {
+    fn until(&mut self, condition: impl Fn(&Mesh) -> bool) -> Result<Duration> {
         let began = self.now;
-        while !is_so(self) {
-            ensure!(self.now - began < LONGEST, "it takes longer than {LONGEST:?}");
-            self.pass(LOOK);
+        while !condition(self) {
+            ensure!(self.now - began < WAIT_TIMEOUT, "it takes longer than {WAIT_TIMEOUT:?}");
+            self.advance(POLL_INTERVAL);
             ensure!(self.failed.is_none(), "a write was answered with {:?}", self.failed);
         }
         Ok(self.now - began)
     }
 
-    fn pass(&mut self, time: Duration) {
+    fn advance(&mut self, time: Duration) {
         let until = self.now + time;
         while let Some(Reverse((when, number))) = self.due.peek().copied().filter(|next| next.0.0 <= until) {
             self.due.pop();
             self.now = when;
-            let (node, happening) = self.happenings.remove(&number).expect("each is planned once");
-            match happening {
-                Happening::Beat => self.beat(node),
-                Happening::Heartbeat { from } => {
+            let (node, mesh_event) = self.events.remove(&number).expect("each is planned once");
+            match mesh_event {
+                MeshEvent::Beat => self.beat(node),
+                MeshEvent::Heartbeat { from } => {
                     if let Some(status) = self.members[node].as_ref().map(Member::status) {
-                        let hop = self.hop();
-                        self.plan(hop, from, Happening::Member(Event::Heard(status)));
+                        let latency = self.latency();
+                        self.schedule(latency, from, MeshEvent::Member(Event::Heard(status)));
                     }
                 }
-                Happening::Member(event) => self.happen(node, event),
+                MeshEvent::Member(event) => self.deliver(node, event),
             }
         }
         self.now = until;
     }
 
-    fn plan(&mut self, after: Duration, node: usize, happening: Happening) {
-        self.planned += 1;
-        self.due.push(Reverse((self.now + after, self.planned)));
-        self.happenings.insert(self.planned, (node, happening));
+    fn schedule(&mut self, after: Duration, node: usize, mesh_event: MeshEvent) {
+        self.scheduled += 1;
+        self.due.push(Reverse((self.now + after, self.scheduled)));
+        self.events.insert(self.scheduled, (node, mesh_event));
     }
 
     fn beat(&mut self, node: usize) {
         if self.members[node].is_none() {
             return;
         }
-        self.happen(node, Event::Beat);
+        self.deliver(node, Event::Beat);
         for peer in self.links[node].clone() {
             if self.reaches(node, peer) {
-                let hop = self.hop();
-                self.plan(hop, peer, Happening::Heartbeat { from: node });
+                let latency = self.latency();
+                self.schedule(latency, peer, MeshEvent::Heartbeat { from: node });
             } else {
-                self.plan(UNANSWERED, node, Happening::Member(Event::Lost(id(peer))));
+                self.schedule(ANSWER_TIMEOUT, node, MeshEvent::Member(Event::Lost(id(peer))));
             }
         }
-        self.plan(BEAT, node, Happening::Beat);
+        self.schedule(HEARTBEAT_INTERVAL, node, MeshEvent::Beat);
     }
 
-    fn happen(&mut self, node: usize, event: Event) {
+    fn deliver(&mut self, node: usize, event: Event) {
         let now = self.now_at(node);
         let confirmed = match &event {
             Event::Received { from, message: Message::Commit { entries, .. } } => {
@@ -282,14 +282,14 @@ impl Mesh {
         };
         let Some(member) = &mut self.members[node] else {
             if let Event::Received { from, .. } = event {
-                self.plan(UNANSWERED, index(from), Happening::Member(Event::Lost(id(node))));
+                self.schedule(ANSWER_TIMEOUT, index(from), MeshEvent::Member(Event::Lost(id(node))));
             }
             return;
         };
         let actions = member.on(now, event);
         if let Some((from, entries)) = confirmed {
-            let hop = self.hop();
-            self.plan(hop, index(from), Happening::Member(Event::Confirmed { entries }));
+            let latency = self.latency();
+            self.schedule(latency, index(from), MeshEvent::Member(Event::Confirmed { entries }));
         }
         actions.into_iter().for_each(|action| self.act(node, action));
     }
@@ -299,15 +299,15 @@ impl Mesh {
             Action::Send { to, message } => {
                 self.messages += 1;
                 if self.reaches(node, index(to)) {
-                    let (hop, from) = (self.hop(), id(node));
-                    self.plan(hop, index(to), Happening::Member(Event::Received { from, message }));
+                    let (latency, from) = (self.latency(), id(node));
+                    self.schedule(latency, index(to), MeshEvent::Member(Event::Received { from, message }));
                 } else {
-                    self.plan(UNANSWERED, node, Happening::Member(Event::Lost(to)));
+                    self.schedule(ANSWER_TIMEOUT, node, MeshEvent::Member(Event::Lost(to)));
                 }
             }
             Action::Wake { timer, min_ms, max_ms } => {
                 let after = Duration::from_millis(self.random.random_range(min_ms..=max_ms));
-                self.plan(after, node, Happening::Member(Event::Woke(timer)));
+                self.schedule(after, node, MeshEvent::Member(Event::Woke(timer)));
             }
             Action::Answer { request, outcome: Outcome::Written(_) } => {
                 self.written.insert(request);
@@ -317,7 +317,7 @@ impl Mesh {
         }
     }
 
-    fn hop(&mut self) -> Duration {
+    fn latency(&mut self) -> Duration {
         Duration::from_micros(self.random.random_range(5000..6000))
     }
 

@@ -18,19 +18,19 @@ use tokio::runtime::Builder;
 use crate::coverage::Counter;
 use crate::host::SEGMENT_BYTES;
 use crate::ledger::Ledger;
-use crate::world::{self, Wires};
+use crate::world::{self, Connections};
 
 /// Interval between checks, because each of them reads whole logs.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Checks the disks from time to time.
 #[derive(Default)]
-pub struct Durable {
-    looked: Duration,
+pub struct DurabilityChecker {
+    last_check: Duration,
 }
 
 /// The input of a check.
-pub struct Look {
+pub struct CheckInput {
     /// Simulated time.
     pub now: Duration,
     /// Hosts whose logs are not read. They count as holding the entry, because they may have acknowledged it a moment ago.
@@ -41,17 +41,17 @@ pub struct Look {
     pub disks: BTreeMap<String, Memory>,
 }
 
-impl Durable {
+impl DurabilityChecker {
     /// Whether the next acknowledged entry is to be checked.
     pub fn is_due(&self, now: Duration) -> bool {
-        now >= self.looked + LOOK_EVERY
+        now >= self.last_check + CHECK_INTERVAL
     }
 
     /// Checks that a majority of each set of voters holds the log up to `index`, which was just acknowledged, and all chunks written
     /// there. This cannot be checked later: by then a disk may be lost for good, or the file replaced and its chunks collected.
-    pub fn check(&mut self, look: Look, index: u64, ledger: &Ledger, counter: &Counter) -> Result<()> {
-        let Look { now, damaged, lost, disks } = look;
-        self.looked = now;
+    pub fn check(&mut self, input: CheckInput, index: u64, ledger: &Ledger, counter: &Counter) -> Result<()> {
+        let CheckInput { now, damaged, lost, disks } = input;
+        self.last_check = now;
         // Chunks are not checked once bits have flipped, because a damaged chunk had been on the disk.
         let rotten = counter.coverage().0.contains_key("fault: flipped bits in an extent");
         let chunks = if rotten { Vec::new() } else { ledger.chunks(index) };
@@ -89,7 +89,7 @@ impl Durable {
 
 /// Whether the log on a disk holds this entry.
 fn reaches(disk: &Memory, index: u64) -> Result<bool> {
-    let world: World = world::of_host("durable", &disk.durable_copy(), &Wires::default(), 0);
+    let world: World = world::of_host("durable", &disk.durable_copy(), &Connections::default(), 0);
     let config = log::Config { segment_bytes: SEGMENT_BYTES, cache_bytes: 1 << 20 };
     let dir = Path::new("/node/log");
     if !world.files.exists(dir).unwrap_or(false) {
@@ -107,7 +107,7 @@ fn reaches(disk: &Memory, index: u64) -> Result<bool> {
 
 /// Whether the extents on a disk contain all these chunks.
 fn holds(disk: &Memory, chunks: &[Hash]) -> Result<bool> {
-    let world: World = world::of_host("durable", &disk.durable_copy(), &Wires::default(), 0);
+    let world: World = world::of_host("durable", &disk.durable_copy(), &Connections::default(), 0);
     let settings = extents::Config { extent_bytes: EXTENT_BYTES, reserve_bytes: 0, after_crash: false };
     let opened = Chunks::open(&world, Path::new("/node/extents"), Arc::new(Rows::default()), settings);
     Ok(opened.context("durable extents cannot be opened")?.pin(chunks)?.is_empty())

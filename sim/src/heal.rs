@@ -10,61 +10,61 @@ use tokio::time::Instant;
 
 use crate::faults::members::Removals;
 use crate::setup::Setup;
-use crate::workload::{NAMES, Phase, Shared, perform};
+use crate::workload::{NAMES, Phase, RunState, perform};
 
 /// The cluster must have formed within this simulated time.
-const FORMED: Duration = Duration::from_secs(30);
+const FORMATION_TIMEOUT: Duration = Duration::from_secs(30);
 /// Every name must have been written and read again within this simulated time.
-const SERVED: Duration = Duration::from_secs(10);
+const SERVICE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The whole cluster must have recovered within this simulated time.
-const HEALED: Duration = Duration::from_secs(60);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The shortest interval that can be set, milliseconds.
-const SCRUB_MS: u64 = 1000;
+const SCRUB_INTERVAL_MS: u64 = 1000;
 /// Interval between two checks.
-const LOOK: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Starts the clients' work when the cluster has formed, and judges the cluster when the faults are over.
-pub async fn judge(client: Client, setup: &Setup, removals: &Removals, shared: Rc<Shared>) -> Result<()> {
+pub async fn judge(client: Client, setup: &Setup, removals: &Removals, state: Rc<RunState>) -> Result<()> {
     let nodes = setup.nodes;
-    tokio::time::timeout(FORMED, formed(&client, nodes))
+    tokio::time::timeout(FORMATION_TIMEOUT, wait_until_formed(&client, nodes))
         .await
-        .map_err(|_| anyhow::anyhow!("no cluster of {nodes} voters within {FORMED:?}"))?;
+        .map_err(|_| anyhow::anyhow!("no cluster of {nodes} voters within {FORMATION_TIMEOUT:?}"))?;
     if setup.scrubs {
-        client.configure("scrub-every", SCRUB_MS).await?;
+        client.configure("scrub-every", SCRUB_INTERVAL_MS).await?;
     }
-    shared.phase.set(Phase::Working);
-    shared.reaches(Phase::Mended).await;
+    state.phase.set(Phase::Working);
+    state.reaches(Phase::Repaired).await;
     // A node checks its free space ten times a second, so for that long it may still refuse writes because of a full disk.
-    tokio::time::sleep(LOOK).await;
-    let until = Instant::now() + HEALED;
-    let served = Instant::now() + SERVED;
+    tokio::time::sleep(POLL_INTERVAL).await;
+    let until = Instant::now() + RECOVERY_TIMEOUT;
+    let service_deadline = Instant::now() + SERVICE_TIMEOUT;
     for name in NAMES {
-        let put = Call::Put { value: shared.value(), condition: Condition::None };
-        let back = perform(&client, &shared, name, put).await;
-        ensure!(matches!(back, Return::Written(_)), "after the faults, a put of {name} gives {back:?}");
-        let back = perform(&client, &shared, name, Call::Get).await;
+        let put = Call::Put { value: state.value(), condition: Condition::None };
+        let outcome = perform(&client, &state, name, put).await;
+        ensure!(matches!(outcome, Return::Written(_)), "after the faults, a put of {name} gives {outcome:?}");
+        let outcome = perform(&client, &state, name, Call::Get).await;
         // The clients are still finishing their last operations, one of which may have deleted the name.
-        let answered = matches!(back, Return::Found { .. } | Return::Nothing);
-        ensure!(answered, "after the faults, a get of {name} gives {back:?}");
+        let answered = matches!(outcome, Return::Found { .. } | Return::Nothing);
+        ensure!(answered, "after the faults, a get of {name} gives {outcome:?}");
     }
     ensure!(
-        Instant::now() < served,
-        "not every name was written and read within {SERVED:?} after the faults"
+        Instant::now() < service_deadline,
+        "not every name was written and read within {SERVICE_TIMEOUT:?} after the faults"
     );
-    while shared.working.get() > 0 || !removals.is_empty() {
-        ensure!(Instant::now() < until, "{} clients are stuck", shared.working.get());
-        tokio::time::sleep(LOOK).await;
+    while state.working.get() > 0 || !removals.is_empty() {
+        ensure!(Instant::now() < until, "{} clients are stuck", state.working.get());
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
-    equal(&client, setup.nodes + setup.spares, until).await?;
+    wait_until_equal(&client, setup.nodes + setup.spares, until).await?;
     let description = client.describe().await?;
     if description.nodes.iter().filter_map(|node| node.report.as_ref()).any(|report| report.bad_found > 0) {
-        shared.counter.happened("damage found by a node");
+        state.counter.happened("damage found by a node");
     }
-    shared.phase.set(Phase::Over);
+    state.phase.set(Phase::Over);
     Ok(())
 }
 
-async fn formed(client: &Client, nodes: usize) {
+async fn wait_until_formed(client: &Client, nodes: usize) {
     loop {
         if let Ok(description) = client.describe().await {
             let leads =
@@ -73,23 +73,23 @@ async fn formed(client: &Client, nodes: usize) {
                 return;
             }
         }
-        tokio::time::sleep(LOOK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Waits until every node has every chunk. Fails at once if catalogues differ at the same index, because that never goes away.
-async fn equal(client: &Client, nodes: usize, until: Instant) -> Result<()> {
+async fn wait_until_equal(client: &Client, nodes: usize, until: Instant) -> Result<()> {
     loop {
         let report = client.verify(&mut |_| {}).await?;
         let digests: Vec<_> = report.nodes.iter().filter(|node| node.done).map(|node| &node.digest).collect();
         ensure!(digests.iter().all(|digest| *digest == digests[0]), "catalogues differ: {:?}", report.nodes);
-        let well = |node: &gossamer_client::NodeVerify| node.done && node.bad.is_empty();
-        if report.nodes.len() == nodes && report.nodes.iter().all(well) {
+        let is_healthy = |node: &gossamer_client::NodeVerify| node.done && node.bad.is_empty();
+        if report.nodes.len() == nodes && report.nodes.iter().all(is_healthy) {
             return Ok(());
         }
         if Instant::now() > until {
-            bail!("not all nodes are well after {HEALED:?}: {:?}", report.nodes);
+            bail!("not all nodes are well after {RECOVERY_TIMEOUT:?}: {:?}", report.nodes);
         }
-        tokio::time::sleep(LOOK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

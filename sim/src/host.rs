@@ -25,7 +25,7 @@ use turmoil::Sim;
 use crate::leases::Leases;
 use crate::ledger::Ledger;
 use crate::setup::Setup;
-use crate::world::{self, Wires};
+use crate::world::{self, Connections};
 
 /// Port of every queue server.
 pub const QUEUE_PORT: u16 = 4068;
@@ -33,7 +33,7 @@ const CONTROL_PORT: u16 = 4168;
 const DATA_PORT: u16 = 4169;
 
 /// Short enough for several expiries within a run.
-const EXPIRE_EVERY: Duration = Duration::from_secs(20);
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(20);
 /// Small segments, bytes, so that a run fills some and truncates some.
 pub const SEGMENT_BYTES: u64 = 1 << 20;
 
@@ -47,7 +47,7 @@ pub struct Server {
     /// Stops the present process.
     shutdown: Rc<RefCell<CancellationToken>>,
     /// The reason for which the present process may exit with an error.
-    may_end: Rc<Cell<Option<MayEnd>>>,
+    allowed_exit: Rc<Cell<Option<ExitReason>>>,
     /// Whether it has exited for that reason.
     ended: Rc<Cell<bool>>,
     /// The leases of every process that ran here, if they were queue servers.
@@ -56,7 +56,7 @@ pub struct Server {
 
 /// The only reasons for which a process may exit with an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MayEnd {
+pub enum ExitReason {
     /// A sync or a write of its disk fails.
     DiskFails,
     /// Its disk has no space left, not even for the log.
@@ -67,22 +67,22 @@ pub enum MayEnd {
     Removed,
 }
 
-impl MayEnd {
+impl ExitReason {
     /// Whether this reason explains the error.
     fn explains(self, error: &RunError) -> bool {
         match (self, error) {
             // The failure may hit any operation, so only the cause is compared.
-            (MayEnd::DiskFails, error) => {
+            (ExitReason::DiskFails, error) => {
                 let error = error.to_string();
                 error.contains("injected: the ") || error.contains("os error 5)")
             }
-            (MayEnd::DiskFull, error) => error.to_string().contains("no storage space"),
+            (ExitReason::DiskFull, error) => error.to_string().contains("no storage space"),
             // Either the remaining data says that it was the only voter, or it joins as a new node and is removed before it has joined.
             (
-                MayEnd::Damaged,
+                ExitReason::Damaged,
                 RunError::Open(OpenError::OnlyCopy(_)) | RunError::Enter(EnterError::Refused(_)),
             ) => true,
-            (MayEnd::Removed, RunError::Enter(EnterError::Refused(_))) => true,
+            (ExitReason::Removed, RunError::Enter(EnterError::Refused(_))) => true,
             _ => false,
         }
     }
@@ -111,16 +111,16 @@ fn open(world: &World, highest: u32, is_upgraded: bool) -> Result<Folder, Folder
 
 impl Server {
     /// Creates a machine and starts a queue server on it.
-    pub fn queue(sim: &mut Sim<'_>, host: &str, wires: &Wires, seed: u64) -> Self {
-        let server = Server::machine(host, wires, seed);
+    pub fn queue(sim: &mut Sim<'_>, host: &str, connections: &Connections, seed: u64) -> Self {
+        let server = Server::machine(host, connections, seed);
         let (world, current, all) = (server.world.clone(), server.shutdown.clone(), server.leases.clone());
         sim.host(host, move || {
-            let shutdown = begin(&current);
+            let shutdown = new_shutdown_token(&current);
             let world = world.clone();
             let leases = Leases::default();
             all.borrow_mut().push(leases.clone());
             async move {
-                let grpc = Bound::bind(&world, any(QUEUE_PORT), &Trust::Insecure).await?;
+                let grpc = Bound::bind(&world, any_address(QUEUE_PORT), &Trust::Insecure).await?;
                 let mut config = queue_server::Config::new(world, "/queue", "simulated");
                 config.witness = Some(Arc::new(leases));
                 config.highest = LEVELS.len() as u32;
@@ -135,38 +135,38 @@ impl Server {
         sim: &mut Sim<'_>,
         host: &str,
         setup: &Setup,
-        wires: &Wires,
+        connections: &Connections,
         ledger: &Ledger,
         seed: u64,
     ) -> Self {
-        let server = Server::machine(host, wires, seed);
+        let server = Server::machine(host, connections, seed);
         let current = server.shutdown.clone();
-        let (may_end, ended) = (server.may_end.clone(), server.ended.clone());
+        let (allowed_exit, ended) = (server.allowed_exit.clone(), server.ended.clone());
         let mut config = Config::new(server.world.clone(), setup.queue_addresses(), host.to_owned());
-        config.witness = Some(ledger.eye(host));
+        config.witness = Some(ledger.witness_for(host));
         config.neighbours = false;
         config.trust = Trust::Insecure;
         config.backend = BackendKind::Memory;
         config.collect_every = setup.collect_every;
-        config.expire_every = EXPIRE_EVERY;
+        config.expire_every = EXPIRY_INTERVAL;
         config.compaction = Compaction {
             entries: setup.snapshot_entries,
             keep: setup.snapshot_entries / 2,
             ..config.compaction
         };
         config.segment_bytes = SEGMENT_BYTES;
-        let (highest, older) = (setup.highest, Cell::new(setup.older && host == Setup::OLDER));
+        let (highest, older) = (setup.highest, Cell::new(setup.older && host == Setup::OLDER_HOST));
         let is_upgraded = older.get() && highest > level::FIRST;
         sim.host(host, move || {
             let highest = if older.replace(false) { level::FIRST } else { highest };
-            let shutdown = begin(&current);
-            may_end.set(None);
+            let shutdown = new_shutdown_token(&current);
+            allowed_exit.set(None);
             ended.set(false);
-            let (may_end, ended) = (may_end.clone(), ended.clone());
+            let (allowed_exit, ended) = (allowed_exit.clone(), ended.clone());
             let config = config.clone();
             // Boxed because a node's future is large.
             Box::pin(async move {
-                let explains = |error: &RunError| may_end.get().is_some_and(|why| why.explains(error));
+                let explains = |error: &RunError| allowed_exit.get().is_some_and(|why| why.explains(error));
                 let folder = match open(&config.world, highest, is_upgraded).map_err(RunError::from) {
                     Err(error) if explains(&error) => {
                         ended.set(true);
@@ -174,8 +174,8 @@ impl Server {
                     }
                     opened => opened?,
                 };
-                let control = Bound::bind(&config.world, any(CONTROL_PORT), &Trust::Insecure).await?;
-                let data = Bound::bind(&config.world, any(DATA_PORT), &Trust::Insecure).await?;
+                let control = Bound::bind(&config.world, any_address(CONTROL_PORT), &Trust::Insecure).await?;
+                let data = Bound::bind(&config.world, any_address(DATA_PORT), &Trust::Insecure).await?;
                 match node::run(config, folder, control, data, shutdown).await {
                     // The process was asked to stop before it had joined.
                     Err(RunError::Enter(EnterError::Stopped)) => Ok(()),
@@ -191,27 +191,27 @@ impl Server {
         server
     }
 
-    fn machine(host: &str, wires: &Wires, seed: u64) -> Self {
+    fn machine(host: &str, connections: &Connections, seed: u64) -> Self {
         let disk = Memory::new();
-        let world = world::of_host(host, &disk, wires, seed);
+        let world = world::of_host(host, &disk, connections, seed);
         let host = host.to_owned();
-        let (shutdown, may_end, ended, leases) = Default::default();
-        Server { host, disk, world, shutdown, may_end, ended, leases }
+        let (shutdown, allowed_exit, ended, leases) = Default::default();
+        Server { host, disk, world, shutdown, allowed_exit, ended, leases }
     }
 
     /// Allows the present process to exit with an error for this reason.
-    pub fn may_end(&self, why: MayEnd) {
-        self.may_end.set(Some(why));
+    pub fn allow_exit(&self, why: ExitReason) {
+        self.allowed_exit.set(Some(why));
     }
 
     /// The violations so far.
-    pub fn wrong(&self) -> Vec<String> {
-        let mut wrong: Vec<String> = self.leases.borrow().iter().flat_map(Leases::wrong).collect();
+    pub fn violations(&self) -> Vec<String> {
+        let mut violations: Vec<String> = self.leases.borrow().iter().flat_map(Leases::violations).collect();
         // Even if a folder was set back, no node may lead that lacks a committed entry.
         if self.disk.exists(Path::new("/node/diverged")).unwrap_or_default() {
-            wrong.push(format!("{} takes no part: a leader lacked what was committed there", self.host));
+            violations.push(format!("{} takes no part: a leader lacked what was committed there", self.host));
         }
-        wrong
+        violations
     }
 
     /// Ends the process. Its destructors still run, but can no longer change the disk.
@@ -246,12 +246,12 @@ impl Server {
     }
 }
 
-fn begin(current: &RefCell<CancellationToken>) -> CancellationToken {
+fn new_shutdown_token(current: &RefCell<CancellationToken>) -> CancellationToken {
     let shutdown = CancellationToken::new();
     current.replace(shutdown.clone());
     shutdown
 }
 
-fn any(port: u16) -> SocketAddr {
+fn any_address(port: u16) -> SocketAddr {
     (Ipv4Addr::UNSPECIFIED, port).into()
 }

@@ -8,32 +8,32 @@ use gossamer_queue_server::queue::{Effect, SessionId};
 
 /// The leases that one queue server process has granted. Clones share them.
 #[derive(Clone, Default)]
-pub struct Leases(Arc<Mutex<State>>);
+pub struct Leases(Arc<Mutex<LeaseTable>>);
 
 #[derive(Default)]
-struct State {
+struct LeaseTable {
     current: BTreeMap<u64, SessionId>,
-    wrong: Vec<String>,
+    violations: Vec<String>,
 }
 
 impl Leases {
     /// The violations so far.
-    pub fn wrong(&self) -> Vec<String> {
-        self.state().wrong.clone()
+    pub fn violations(&self) -> Vec<String> {
+        self.state().violations.clone()
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, LeaseTable> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl State {
+impl LeaseTable {
     fn see(&mut self, effects: &[Effect]) {
         for effect in effects {
             match effect {
                 Effect::Assign { session, lease, .. } => {
                     if self.current.insert(*lease, *session).is_some() {
-                        self.wrong.push(format!("lease {lease} was given twice"));
+                        self.violations.push(format!("lease {lease} was given twice"));
                     }
                 }
                 Effect::Revoke { lease, .. } => {
@@ -50,7 +50,7 @@ impl Witness for Leases {
         let mut state = self.state();
         let counts = effects.iter().any(|effect| matches!(effect, Effect::Answer { answer: Ok(_), .. }));
         if state.current.remove(&lease) != Some(session) && counts {
-            state.wrong.push(format!("a result was accepted under lease {lease}, which was over"));
+            state.violations.push(format!("a result was accepted under lease {lease}, which was over"));
         }
         state.see(effects);
     }

@@ -22,15 +22,15 @@ use prost::Message;
 use crate::coverage::Counter;
 
 /// Number of commits whose chunks are remembered: more than are acknowledged between two checks of the disks.
-const CHUNKS_OF: usize = 256;
+const REMEMBERED_COMMITS: usize = 256;
 
 /// The record of one run. Clones share it.
 #[derive(Clone)]
-pub struct Ledger(Arc<Mutex<State>>);
+pub struct Ledger(Arc<Mutex<LedgerState>>);
 
-struct State {
+struct LedgerState {
     counter: Counter,
-    entries: BTreeMap<u64, Noted>,
+    entries: BTreeMap<u64, AppliedEntry>,
     /// The digest after each entry, by index.
     digests: BTreeMap<u64, [u8; 32]>,
     last: Option<Position>,
@@ -46,12 +46,12 @@ struct State {
     ids: BTreeMap<String, Vec<u64>>,
     /// The latest report of each host's node about itself.
     views: BTreeMap<String, View>,
-    wrong: Vec<String>,
+    violations: Vec<String>,
 }
 
 /// An entry as the first node applied it.
 #[derive(PartialEq, Eq)]
-struct Noted {
+struct AppliedEntry {
     at: Position,
     content: blake3::Hash,
     results: Vec<Applied>,
@@ -60,7 +60,7 @@ struct Noted {
 impl Ledger {
     /// An empty ledger.
     pub fn new(counter: Counter) -> Self {
-        Ledger(Arc::new(Mutex::new(State {
+        Ledger(Arc::new(Mutex::new(LedgerState {
             counter,
             entries: BTreeMap::new(),
             digests: BTreeMap::new(),
@@ -73,18 +73,18 @@ impl Ledger {
             collect_number: 0,
             ids: BTreeMap::new(),
             views: BTreeMap::new(),
-            wrong: Vec::new(),
+            violations: Vec::new(),
         })))
     }
 
     /// The witness that reports what the node on this host does.
-    pub fn eye(&self, host: &str) -> Arc<dyn Witness> {
-        Arc::new(Eye { ledger: self.clone(), host: host.to_owned() })
+    pub fn witness_for(&self, host: &str) -> Arc<dyn Witness> {
+        Arc::new(NodeWitness { ledger: self.clone(), host: host.to_owned() })
     }
 
     /// The violations so far.
-    pub fn wrong(&self) -> Vec<String> {
-        self.state().wrong.clone()
+    pub fn violations(&self) -> Vec<String> {
+        self.state().violations.clone()
     }
 
     /// The host of the node that leads in the highest term.
@@ -128,18 +128,18 @@ impl Ledger {
         self.state().ids.remove(host);
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, LedgerState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Reports what one node does.
-struct Eye {
+struct NodeWitness {
     ledger: Ledger,
     host: String,
 }
 
-impl Witness for Eye {
+impl Witness for NodeWitness {
     fn applied(&self, entries: &[Entry], results: &[Vec<Applied>], digest: [u8; 32]) {
         let mut state = self.ledger.state();
         for (entry, results) in entries.iter().zip(results) {
@@ -148,7 +148,10 @@ impl Witness for Eye {
         if let Some(last) = entries.last() {
             let known = *state.digests.entry(last.at.index).or_insert(digest);
             if known != digest {
-                state.wrong(format!("{}: another catalogue than others after {:?}", self.host, last.at));
+                state.note_violation(format!(
+                    "{}: another catalogue than others after {:?}",
+                    self.host, last.at
+                ));
             }
         }
     }
@@ -177,10 +180,10 @@ impl Witness for Eye {
     }
 }
 
-impl State {
-    fn wrong(&mut self, what: String) {
+impl LedgerState {
+    fn note_violation(&mut self, what: String) {
         tracing::error!(what, "wrong");
-        self.wrong.push(what);
+        self.violations.push(what);
     }
 
     fn applied(&mut self, host: &str, entry: &Entry, results: &[Applied]) {
@@ -194,7 +197,7 @@ impl State {
         if results.len() < commands {
             return;
         }
-        let noted = Noted { at: entry.at, content, results: results.to_vec() };
+        let noted = AppliedEntry { at: entry.at, content, results: results.to_vec() };
         match self.entries.get(&index) {
             Some(known) if *known == noted => {}
             Some(known) => {
@@ -202,7 +205,7 @@ impl State {
                     "{host} applied {:?} with {:?}, another node {:?} with {:?}",
                     noted.at, noted.results, known.at, known.results
                 );
-                self.wrong(what);
+                self.note_violation(what);
             }
             None => {
                 self.judge(entry, results);
@@ -216,7 +219,7 @@ impl State {
         // Positions are ordered like Raft's log ids: by the leader's term and id, then by index.
         let follows = |last: Position| entry.at.index == last.index + 1 && entry.at > last;
         if !self.last.is_none_or(follows) {
-            self.wrong(format!("{:?} was applied right after {:?}", entry.at, self.last));
+            self.note_violation(format!("{:?} was applied right after {:?}", entry.at, self.last));
         }
         self.last = Some(entry.at);
         match &entry.payload {
@@ -229,7 +232,7 @@ impl State {
                 }
                 let others_vote = membership.configs.iter().any(|config| config.ids != [FOUNDER]);
                 if others_vote && !self.storage_ids.contains_key(&FOUNDER) {
-                    self.wrong(format!(
+                    self.note_violation(format!(
                         "others vote as of {:?}, and whose id the founder's is was not noted",
                         entry.at
                     ));
@@ -253,7 +256,9 @@ impl State {
             let key = (operation.session.clone(), operation.sequence);
             let first = *self.versions.entry(key).or_insert(*version);
             if first != *version {
-                self.wrong(format!("an operation was carried out twice: versions {first} and {version}"));
+                self.note_violation(format!(
+                    "an operation was carried out twice: versions {first} and {version}"
+                ));
             }
         }
         match (&command.kind, result) {
@@ -269,29 +274,33 @@ impl State {
 
     fn judge_commit(&mut self, at: Position, commit: &v1::Commit) {
         self.chunks.insert(at.index, Hash::list(&commit.chunks).unwrap_or_default());
-        if self.chunks.len() > CHUNKS_OF {
+        if self.chunks.len() > REMEMBERED_COMMITS {
             self.chunks.pop_first();
         }
         let under = commit.sealed_under.map(Position::from);
         if under != self.membership_at {
             let now = self.membership_at;
-            self.wrong(format!("the commit {at:?} was sealed under {under:?} and applied under {now:?}"));
+            self.note_violation(format!(
+                "the commit {at:?} was sealed under {under:?} and applied under {now:?}"
+            ));
         }
         if self.collect_number > commit.seal_number + 1 {
             let (sealed, now) = (commit.seal_number, self.collect_number);
-            self.wrong(format!("the commit {at:?} was sealed at Collect {sealed} and applied after {now}"));
+            self.note_violation(format!(
+                "the commit {at:?} was sealed at Collect {sealed} and applied after {now}"
+            ));
         }
     }
 
     fn judge_id(&mut self, node: u64, storage_id: &Bytes) {
         let known = self.storage_ids.entry(node).or_insert_with(|| storage_id.clone());
         if known != storage_id {
-            self.wrong(format!("two data folders have the node id {node}"));
+            self.note_violation(format!("two data folders have the node id {node}"));
         }
         let same = self.storage_ids.iter().find(|(other, id)| **other != node && *id == storage_id);
         if let Some((other, _)) = same {
             let what = format!("one data folder has the node ids {node} and {other}");
-            self.wrong(what);
+            self.note_violation(what);
         }
     }
 }

@@ -33,7 +33,7 @@ impl Write for Hash {
 
 /// Starts logging to standard error as RUST_LOG says; if `traced`, hashes all events instead.
 pub(crate) fn start(traced: bool) -> Option<Hash> {
-    let log = tracing_subscriber::fmt().with_timer(Simulated).with_ansi(false);
+    let log = tracing_subscriber::fmt().with_timer(SimulatedTimer).with_ansi(false);
     if traced {
         let hash = Hash::default();
         let into = hash.clone();
@@ -47,9 +47,9 @@ pub(crate) fn start(traced: bool) -> Option<Hash> {
 }
 
 /// Prints the simulated seconds since the start.
-struct Simulated;
+struct SimulatedTimer;
 
-impl FormatTime for Simulated {
+impl FormatTime for SimulatedTimer {
     fn format_time(&self, out: &mut Writer<'_>) -> std::fmt::Result {
         write!(out, "{:.3}", kernel::elapsed().as_secs_f64())
     }

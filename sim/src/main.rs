@@ -102,23 +102,23 @@ fn bug(name: &str) -> Result<KnownBug> {
 
 fn main() -> Result<ExitCode> {
     match Arguments::parse().command {
-        Command::Seed { seed, trace, bug, json } => one(seed, trace, bug, json),
+        Command::Seed { seed, trace, bug, json } => run_one(seed, trace, bug, json),
         Command::Seeds { seeds, jobs } => seeds::run(seeds, jobs),
         Command::Bugs { bug, seeds } => bugs::run(bug, seeds),
-        Command::Tree { seeds, nodes } => trees(seeds, nodes.into()),
-        Command::Drip { seeds, nodes } => meshes(seeds, nodes.into()),
-        Command::Topics { seeds, brokers } => messages(seeds, brokers.into()),
+        Command::Tree { seeds, nodes } => run_trees(seeds, nodes.into()),
+        Command::Drip { seeds, nodes } => run_meshes(seeds, nodes.into()),
+        Command::Topics { seeds, brokers } => run_topics(seeds, brokers.into()),
     }
 }
 
 /// Prints the worst outcome of each disaster over all seeds.
-fn trees(seeds: Range<u64>, nodes: usize) -> Result<ExitCode> {
+fn run_trees(seeds: Range<u64>, nodes: usize) -> Result<ExitCode> {
     let mut worst: Vec<(&str, tree::Outcome)> = Vec::new();
     for seed in seeds {
         let outcomes = tree::run(seed, nodes).with_context(|| format!("seed {seed}"))?;
         worst.resize(outcomes.len(), ("", tree::Outcome::default()));
         for (worst, (what, outcome)) in worst.iter_mut().zip(outcomes) {
-            *worst = (what, worst.1.or(outcome));
+            *worst = (what, worst.1.worst_of(outcome));
         }
     }
     println!(
@@ -132,7 +132,7 @@ fn trees(seeds: Range<u64>, nodes: usize) -> Result<ExitCode> {
 }
 
 /// Prints the median and the worst of each measurement over all seeds.
-fn meshes(seeds: Range<u64>, nodes: usize) -> Result<ExitCode> {
+fn run_meshes(seeds: Range<u64>, nodes: usize) -> Result<ExitCode> {
     let mut all: Vec<(&str, Vec<f64>)> = Vec::new();
     for seed in seeds {
         let measured = drip::run(seed, nodes).with_context(|| format!("seed {seed}"))?;
@@ -155,10 +155,10 @@ fn meshes(seeds: Range<u64>, nodes: usize) -> Result<ExitCode> {
 }
 
 /// Runs each seed on a new thread, so that even its first random number comes from the seed.
-fn messages(seeds: Range<u64>, brokers: u64) -> Result<ExitCode> {
+fn run_topics(seeds: Range<u64>, brokers: u64) -> Result<ExitCode> {
     log::start(false);
     for seed in seeds {
-        kernel::bend(seed);
+        kernel::take_over(seed);
         kernel::set_elapsed(Duration::ZERO);
         let running = std::thread::spawn(move || topics::run(seed, brokers, &mut kernel::set_elapsed));
         let ran = running.join().map_err(|_| anyhow::anyhow!("the run itself panicked"))?;
@@ -168,11 +168,11 @@ fn messages(seeds: Range<u64>, brokers: u64) -> Result<ExitCode> {
 }
 
 /// Runs one seed on a new thread, so that even its first random number comes from the seed.
-fn one(seed: u64, trace: bool, bug: Option<KnownBug>, json: bool) -> Result<ExitCode> {
+fn run_one(seed: u64, trace: bool, bug: Option<KnownBug>, json: bool) -> Result<ExitCode> {
     if let Some(bug) = bug {
         known_bug::bring_back(bug);
     }
-    kernel::bend(seed);
+    kernel::take_over(seed);
     let hash = log::start(trace);
     let running = std::thread::spawn(move || run::seed(seed, &mut kernel::set_elapsed));
     let ran = running.join().map_err(|_| anyhow::anyhow!("the run itself panicked"))?;

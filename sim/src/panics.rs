@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::sync::Once;
 
 thread_local! {
-    static SEEN: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
+    static PANICS: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Starts to note the panics of this thread, and forgets earlier ones.
@@ -13,14 +13,14 @@ pub fn watch() {
     HOOK.call_once(|| {
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
-            SEEN.with_borrow_mut(|seen| seen.push(panic.to_string()));
+            PANICS.with_borrow_mut(|seen| seen.push(panic.to_string()));
             before(panic);
         }));
     });
-    SEEN.take();
+    PANICS.take();
 }
 
 /// The panics of this thread since [`watch`].
 pub fn seen() -> Vec<String> {
-    SEEN.with_borrow(Clone::clone)
+    PANICS.with_borrow(Clone::clone)
 }

@@ -16,24 +16,24 @@ use serde::{Deserialize, Serialize};
 use turmoil::{Builder, Sim};
 
 use crate::coverage::{Counter, Coverage};
-use crate::durable::{Durable, Look};
+use crate::durable::{CheckInput, DurabilityChecker};
 use crate::faults::members::Removals;
-use crate::faults::nemesis::{Nemesis, Scene};
+use crate::faults::nemesis::{Nemesis, SimulatedCluster};
 use crate::faults::plan::{self, Plan};
 use crate::heal;
 use crate::host::Server;
 use crate::ledger::Ledger;
 use crate::panics;
 use crate::setup::{CLIENT_HOSTS, CLIENTS, Setup};
-use crate::workload::{Phase, Shared, Worker};
-use crate::world::{self, Wires};
+use crate::workload::{Phase, RunState, Worker};
+use crate::world::{self, Connections};
 
 /// Limit for a run, in simulated time.
-const LONGEST: Duration = Duration::from_secs(400);
+const MAX_SIMULATED_TIME: Duration = Duration::from_secs(400);
 /// Maximum disk usage, bytes: overwritten data must be freed, so no machine needs more.
-const DISK_BYTES: u64 = 2 << 30;
+const MAX_DISK_BYTES: u64 = 2 << 30;
 /// The patience of the judge's client.
-const PATIENCE: Duration = Duration::from_secs(20);
+const JUDGE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The result of a run that passed.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -54,8 +54,8 @@ pub struct Outcome {
     pub coverage: Coverage,
 }
 
-/// Runs one seed; `tell` is called with the simulated time as it passes. An error names a violation, or says why the run proves nothing.
-pub fn seed(seed: u64, tell: &mut dyn FnMut(Duration)) -> Result<Outcome> {
+/// Runs one seed; `set_time` is called with the simulated time as it passes. An error names a violation, or says why the run proves nothing.
+pub fn seed(seed: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
     panics::watch();
     let mut random = SmallRng::seed_from_u64(seed);
     let setup = Setup::draw(&mut random);
@@ -64,7 +64,7 @@ pub fn seed(seed: u64, tell: &mut dyn FnMut(Duration)) -> Result<Outcome> {
     let mut sim = Builder::new()
         .rng_seed(random.random())
         .epoch(SystemTime::UNIX_EPOCH + Duration::from_secs(1_800_000_000))
-        .simulation_duration(LONGEST)
+        .simulation_duration(MAX_SIMULATED_TIME)
         .tick_duration(Duration::from_millis(1))
         // A message never arrives in the tick in which it was sent: a host that has already run in that tick would receive it too early.
         .min_message_latency(Duration::from_millis(1))
@@ -72,12 +72,14 @@ pub fn seed(seed: u64, tell: &mut dyn FnMut(Duration)) -> Result<Outcome> {
         .tcp_capacity(65_536)
         .build();
     let counter = Counter::default();
-    let (wires, ledger, removals) = (Wires::default(), Ledger::new(counter.clone()), Removals::default());
-    let servers = servers(&mut sim, &setup, &wires, &ledger, &mut random);
-    let shared = clients(&mut sim, &setup, &wires, &removals, &counter, &mut random);
-    let scene = Scene { servers, wires, ledger: ledger.clone(), counter: counter.clone(), removals };
-    let mut run = Run { setup, shared, ledger, counter, durable: Durable::default(), tell };
-    let ran = run.drive(&mut sim, scene, plan);
+    let (connections, ledger, removals) =
+        (Connections::default(), Ledger::new(counter.clone()), Removals::default());
+    let servers = servers(&mut sim, &setup, &connections, &ledger, &mut random);
+    let state = clients(&mut sim, &setup, &connections, &removals, &counter, &mut random);
+    let cluster =
+        SimulatedCluster { servers, connections, ledger: ledger.clone(), counter: counter.clone(), removals };
+    let mut run = Run { setup, state, ledger, counter, durable: DurabilityChecker::default(), set_time };
+    let ran = run.drive(&mut sim, cluster, plan);
     let simulated = sim.elapsed();
     // Shutting down may cause panics, too, and they count.
     drop(sim);
@@ -90,16 +92,16 @@ pub fn seed(seed: u64, tell: &mut dyn FnMut(Duration)) -> Result<Outcome> {
 fn servers(
     sim: &mut Sim<'_>,
     setup: &Setup,
-    wires: &Wires,
+    connections: &Connections,
     ledger: &Ledger,
     random: &mut SmallRng,
 ) -> Vec<Server> {
     let mut servers = Vec::new();
     for host in setup.queue_hosts() {
-        servers.push(Server::queue(sim, &host, wires, random.random()));
+        servers.push(Server::queue(sim, &host, connections, random.random()));
     }
     for host in [setup.node_hosts(), setup.spare_hosts()].concat() {
-        servers.push(Server::node(sim, &host, setup, wires, ledger, random.random()));
+        servers.push(Server::node(sim, &host, setup, connections, ledger, random.random()));
     }
     servers
 }
@@ -108,27 +110,27 @@ fn servers(
 fn clients(
     sim: &mut Sim<'_>,
     setup: &Setup,
-    wires: &Wires,
+    connections: &Connections,
     removals: &Removals,
     counter: &Counter,
     random: &mut SmallRng,
-) -> Rc<Shared> {
-    let shared = Rc::new(Shared::new(CLIENTS, counter.clone()));
+) -> Rc<RunState> {
+    let state = Rc::new(RunState::new(CLIENTS, counter.clone()));
     for (at, host) in setup.client_hosts().into_iter().enumerate() {
-        let world = world::of_host(&host, &Memory::new(), wires, random.random());
+        let world = world::of_host(&host, &Memory::new(), connections, random.random());
         let own = (at..CLIENTS).step_by(CLIENT_HOSTS);
         let seeds: Vec<(usize, u64)> = own.map(|number| (number, random.random())).collect();
-        let (setup, shared, removals) = (setup.clone(), shared.clone(), removals.clone());
+        let (setup, state, removals) = (setup.clone(), state.clone(), removals.clone());
         sim.client(host, async move {
             let mut work = tokio::task::JoinSet::new();
             for (number, seed) in seeds {
                 let client = client(&world, &setup, number, setup.patience[number])?;
                 let random = SmallRng::seed_from_u64(seed);
-                work.spawn_local(Worker::new(client, shared.clone(), random, setup.pause_ms).run());
+                work.spawn_local(Worker::new(client, state.clone(), random, setup.pause_ms).run());
             }
             if at == 0 {
-                let admin = removals.clone().run(client(&world, &setup, 0, PATIENCE)?);
-                let judge = heal::judge(client(&world, &setup, 0, PATIENCE)?, &setup, &removals, shared);
+                let admin = removals.clone().run(client(&world, &setup, 0, JUDGE_TIMEOUT)?);
+                let judge = heal::judge(client(&world, &setup, 0, JUDGE_TIMEOUT)?, &setup, &removals, state);
                 tokio::select! {
                     judged = judge => judged?,
                     removed = admin => removed?,
@@ -140,7 +142,7 @@ fn clients(
             Ok(())
         });
     }
-    shared
+    state
 }
 
 /// A client that prefers one of the queue servers.
@@ -156,18 +158,18 @@ fn client(world: &World, setup: &Setup, number: usize, patience: Duration) -> Re
 /// A run in progress.
 struct Run<'a> {
     setup: Setup,
-    shared: Rc<Shared>,
+    state: Rc<RunState>,
     ledger: Ledger,
     counter: Counter,
-    durable: Durable,
-    tell: &'a mut dyn FnMut(Duration),
+    durable: DurabilityChecker,
+    set_time: &'a mut dyn FnMut(Duration),
 }
 
 impl Run<'_> {
     /// Lets simulated time pass until all clients and the judge have ended. Returns the number of faults.
-    fn drive(&mut self, sim: &mut Sim<'_>, scene: Scene, plan: Plan) -> Result<usize> {
+    fn drive(&mut self, sim: &mut Sim<'_>, cluster: SimulatedCluster, plan: Plan) -> Result<usize> {
         let planned = plan.iter().map(Vec::len).sum::<usize>();
-        let mut nemesis = Nemesis::new(&self.setup, scene, plan);
+        let mut nemesis = Nemesis::new(&self.setup, cluster, plan);
         // The other queue servers start later: two that know of no cluster yet would let two clusters be founded.
         let late: Vec<String> = self.setup.queue_hosts().into_iter().skip(1).collect();
         for host in late.iter().chain(&self.setup.spare_hosts()) {
@@ -183,17 +185,17 @@ impl Run<'_> {
         let began = sim.elapsed();
         while !nemesis.is_over() {
             nemesis.step(sim, sim.elapsed() - began)?;
-            self.shared.broken.set(nemesis.broken());
+            self.state.broken.set(nemesis.broken());
             self.step(sim, &nemesis)?;
         }
         ensure!(nemesis.begun == planned, "{} of {planned} faults happened", nemesis.begun);
-        self.shared.phase.set(Phase::Mended);
+        self.state.phase.set(Phase::Repaired);
         self.step_until(sim, &nemesis, Phase::Over)?;
         Ok(nemesis.begun)
     }
 
     fn step_until(&mut self, sim: &mut Sim<'_>, nemesis: &Nemesis, phase: Phase) -> Result<()> {
-        while self.shared.phase.get() < phase {
+        while self.state.phase.get() < phase {
             self.step(sim, nemesis)?;
         }
         Ok(())
@@ -201,32 +203,33 @@ impl Run<'_> {
 
     /// Simulates one step, and checks what must hold after it.
     fn step(&mut self, sim: &mut Sim<'_>, nemesis: &Nemesis) -> Result<()> {
-        self.shared.see_full(nemesis.is_full(), sim.elapsed());
+        self.state.see_full(nemesis.is_full(), sim.elapsed());
         nemesis.revive(sim);
         sim.step().map_err(|error| anyhow!("a host failed: {error}"))?;
-        (self.tell)(sim.elapsed());
-        let wrong = [self.shared.wrong.borrow().clone(), self.ledger.wrong(), nemesis.wrong()].concat();
-        ensure!(wrong.is_empty(), "after {:?}: {wrong:?}", sim.elapsed());
-        let acknowledged = self.shared.acknowledged.take().into_iter().max();
+        (self.set_time)(sim.elapsed());
+        let violations =
+            [self.state.violations.borrow().clone(), self.ledger.violations(), nemesis.violations()].concat();
+        ensure!(violations.is_empty(), "after {:?}: {violations:?}", sim.elapsed());
+        let acknowledged = self.state.acknowledged.take().into_iter().max();
         for (host, disk) in nemesis.disks() {
-            ensure!(disk.used() < DISK_BYTES, "{} bytes are used on the disk of {host}", disk.used());
+            ensure!(disk.used() < MAX_DISK_BYTES, "{} bytes are used on the disk of {host}", disk.used());
         }
         let now = sim.elapsed();
         let Some(index) = acknowledged.filter(|_| self.durable.is_due(now)) else { return Ok(()) };
         let disks = nemesis.disks().map(|(host, disk)| (host.to_owned(), disk.clone())).collect();
-        let look = Look { now, damaged: nemesis.damaged(), lost: nemesis.lost_lately(now), disks };
-        self.durable.check(look, index, &self.ledger, &self.counter)
+        let input = CheckInput { now, damaged: nemesis.damaged(), lost: nemesis.lost_lately(now), disks };
+        self.durable.check(input, index, &self.ledger, &self.counter)
     }
 
     /// Judges the clients' history.
     fn judge(&self, faults: usize, simulated: Duration) -> Result<Outcome> {
-        let history = self.shared.history.take();
+        let history = self.state.history.take();
         check(&history)?;
-        let count = |wanted: fn(&Return) -> bool| history.iter().filter(|it| wanted(&it.back)).count();
-        let failed = count(|back| *back == Return::Failed);
-        let unknown = count(|back| *back == Return::Unknown);
+        let count = |wanted: fn(&Return) -> bool| history.iter().filter(|it| wanted(&it.outcome)).count();
+        let failed = count(|outcome| *outcome == Return::Failed);
+        let unknown = count(|outcome| *outcome == Return::Unknown);
         let answered = history.len() - failed - unknown;
-        let despite = self.shared.despite.get();
+        let despite = self.state.despite.get();
         // With a single node, no operation can succeed while it is down.
         ensure!(despite > 0 || self.setup.nodes == 1, "nothing succeeded while something was broken");
         Ok(Outcome {

@@ -14,13 +14,13 @@ use gossamer_sim::run::Outcome;
 use gossamer_world::known_bug::KnownBug;
 
 /// Time limit for one seed; beyond it the seed has failed.
-const LONGEST: Duration = Duration::from_secs(300);
+const SEED_TIMEOUT: Duration = Duration::from_secs(300);
 /// From this many seeds on, every event on the coverage list must have happened at least once.
 const COVERING_SEEDS: u64 = 100;
 
 /// Runs the seeds and prints their combined results.
 pub(crate) fn run(seeds: Range<u64>, jobs: Option<usize>) -> Result<ExitCode> {
-    let (next, sum) = (AtomicU64::new(seeds.start), Mutex::new(Sum::default()));
+    let (next, totals) = (AtomicU64::new(seeds.start), Mutex::new(Totals::default()));
     let jobs = jobs.unwrap_or_else(|| thread::available_parallelism().map_or(1, usize::from));
     let began = Instant::now();
     thread::scope(|scope| {
@@ -31,25 +31,25 @@ pub(crate) fn run(seeds: Range<u64>, jobs: Option<usize>) -> Result<ExitCode> {
                     if seed >= seeds.end {
                         return;
                     }
-                    let ended = one(seed, None);
-                    sum.lock().expect("nothing panics while holding it").add(seed, ended);
+                    let ended = run_one(seed, None);
+                    totals.lock().expect("nothing panics while holding it").add(seed, ended);
                 }
             });
         }
     });
-    let sum = sum.into_inner().expect("nothing panics while holding it");
-    sum.print(began.elapsed());
+    let totals = totals.into_inner().expect("nothing panics while holding it");
+    totals.print(began.elapsed());
     let enough = seeds.end - seeds.start >= COVERING_SEEDS;
-    let missing = if enough { sum.coverage.missing() } else { Vec::new() };
+    let missing = if enough { totals.coverage.missing() } else { Vec::new() };
     for what in &missing {
         eprintln!("never happened: {what}");
     }
-    let well = sum.failures.is_empty() && missing.is_empty();
-    Ok(if well { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    let passed_all = totals.failures.is_empty() && missing.is_empty();
+    Ok(if passed_all { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 /// Runs one seed in a process of its own. An error contains the output of that process.
-pub(crate) fn one(seed: u64, bug: Option<KnownBug>) -> Result<Outcome> {
+pub(crate) fn run_one(seed: u64, bug: Option<KnownBug>) -> Result<Outcome> {
     let mut command = Command::new(std::env::current_exe()?);
     command.args(["seed", &seed.to_string(), "--json"]).env_remove("RUST_LOG").env("RUST_BACKTRACE", "0");
     // Large buffers are allocated and freed all the time: returning each to the kernel would take a third of the run time.
@@ -76,7 +76,7 @@ fn finish(mut child: Child) -> Result<(ExitStatus, String, String)> {
         out.as_mut().map(|out| out.read_to_string(&mut text));
         text
     });
-    let until = Instant::now() + LONGEST;
+    let until = Instant::now() + SEED_TIMEOUT;
     let ended = loop {
         if let Some(ended) = child.try_wait()? {
             break ended;
@@ -84,7 +84,7 @@ fn finish(mut child: Child) -> Result<(ExitStatus, String, String)> {
         if Instant::now() > until {
             child.kill()?;
             child.wait()?;
-            anyhow::bail!("did not end within {LONGEST:?}");
+            anyhow::bail!("did not end within {SEED_TIMEOUT:?}");
         }
         thread::sleep(Duration::from_millis(5));
     };
@@ -95,7 +95,7 @@ fn finish(mut child: Child) -> Result<(ExitStatus, String, String)> {
 
 /// The combined results of all runs.
 #[derive(Default)]
-struct Sum {
+struct Totals {
     passed: u64,
     answered: usize,
     failed: usize,
@@ -107,7 +107,7 @@ struct Sum {
     failures: Vec<u64>,
 }
 
-impl Sum {
+impl Totals {
     fn add(&mut self, seed: u64, ended: Result<Outcome>) {
         match ended {
             Ok(outcome) => {

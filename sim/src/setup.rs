@@ -35,13 +35,13 @@ pub struct Setup {
     pub collect_every: Duration,
     /// The highest level that nodes know. Beyond the first one, the cluster rises to it during the run.
     pub highest: u32,
-    /// Whether [`Setup::OLDER`] begins with a program that knows only the first level. It gets the other one when it starts again.
+    /// Whether [`Setup::OLDER_HOST`] begins with a program that knows only the first level. It gets the other one when it starts again.
     pub older: bool,
 }
 
 impl Setup {
     /// Name of a node's host.
-    pub const OLDER: &str = "node-2";
+    pub const OLDER_HOST: &str = "node-2";
 
     /// Draws the parameters of a run at random.
     pub fn draw(random: &mut SmallRng) -> Self {

@@ -29,20 +29,20 @@ use turmoil::{Builder, Sim};
 use self::broker::Machine;
 use self::client::Client;
 use crate::panics;
-use crate::world::{self, Wires};
+use crate::world::{self, Connections};
 
 /// Length of a step of the simulation, and shortest time that a message takes.
 const TICK: Duration = Duration::from_millis(2);
 /// Longest time that a message takes.
-const SLOWEST: Duration = Duration::from_millis(10);
+const MAX_LATENCY: Duration = Duration::from_millis(10);
 /// Limit for a run, in simulated time.
-const LONGEST: Duration = Duration::from_secs(900);
+const MAX_SIMULATED_TIME: Duration = Duration::from_secs(900);
 /// Faults begin this long after each other.
-const PAUSE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(4));
+const FAULT_INTERVAL_RANGE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(4));
 /// How long a fault lasts. After 15 s, the brokers with copies take over an absent broker's sessions.
-const FAULT: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(20));
+const FAULT_DURATION_RANGE: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(20));
 /// Name of the machine on which all clients run.
-const CLIENTS: &str = "clients";
+const CLIENT_HOST: &str = "clients";
 
 /// The figures of a run that has passed.
 #[derive(Clone, Debug, Default)]
@@ -61,28 +61,28 @@ pub struct Outcome {
 
 /// What the clients know of each other and of the faults.
 #[derive(Default)]
-struct Board {
+struct Progress {
     /// Subscribers whose first subscription has been confirmed.
     ready: Cell<usize>,
     /// Whether all faults are over.
-    is_mended: Cell<bool>,
+    are_faults_over: Cell<bool>,
     /// How many messages of each publisher were acknowledged.
     published: RefCell<Vec<u32>>,
     /// Publishers that have published their last message.
     ended: Cell<usize>,
-    heard: RefCell<Vec<Heard>>,
+    inboxes: RefCell<Vec<Inbox>>,
 }
 
 /// The messages that a subscriber has received.
 #[derive(Clone, Default)]
-struct Heard {
+struct Inbox {
     /// By publisher.
     got: Vec<BTreeSet<u32>>,
     /// How many messages are missing, as far as it was told.
     lost: u64,
 }
 
-impl Heard {
+impl Inbox {
     /// Takes a message. Duplicates are allowed; a new message out of order is an error.
     fn take(&mut self, publish: &Publish) -> Result<()> {
         let text = str::from_utf8(&publish.payload)?;
@@ -108,58 +108,64 @@ impl Heard {
     }
 }
 
-/// Runs one seed with this many brokers; `tell` is called with the simulated time as it passes. An error names a violation, or says why the
+/// Runs one seed with this many brokers; `set_time` is called with the simulated time as it passes. An error names a violation, or says why the
 /// run proves nothing.
-pub fn run(seed: u64, brokers: u64, tell: &mut dyn FnMut(Duration)) -> Result<Outcome> {
+pub fn run(seed: u64, brokers: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
     panics::watch();
     let mut random = SmallRng::seed_from_u64(seed);
     let mut sim = Builder::new()
         .rng_seed(random.random())
         .epoch(SystemTime::UNIX_EPOCH + Duration::from_secs(1_800_000_000))
-        .simulation_duration(LONGEST)
+        .simulation_duration(MAX_SIMULATED_TIME)
         .tick_duration(TICK)
         .min_message_latency(TICK)
-        .max_message_latency(SLOWEST)
+        .max_message_latency(MAX_LATENCY)
         .tcp_capacity(65_536)
         .build();
-    let wires = Wires::default();
-    let machines: Vec<Machine> =
-        (1..=brokers).map(|node| Machine::start(&mut sim, node, brokers, &wires, random.random())).collect();
-    let board = clients(&mut sim, brokers, &wires, &mut random);
-    let ran = drive(&mut sim, &machines, &board, &mut random, tell);
+    let connections = Connections::default();
+    let machines: Vec<Machine> = (1..=brokers)
+        .map(|node| Machine::start(&mut sim, node, brokers, &connections, random.random()))
+        .collect();
+    let progress = clients(&mut sim, brokers, &connections, &mut random);
+    let ran = drive(&mut sim, &machines, &progress, &mut random, set_time);
     let simulated = sim.elapsed();
     // Shutting down may cause panics, too, and they count.
     drop(sim);
     let panicked = panics::seen();
     ensure!(panicked.is_empty(), "panicked: {panicked:?}");
     let faults = ran?;
-    let (published, heard) = (board.published.borrow(), board.heard.borrow());
-    for (number, heard) in heard.iter().enumerate() {
-        let missing = heard.missing(&published);
+    let (published, inboxes) = (progress.published.borrow(), progress.inboxes.borrow());
+    for (number, inbox) in inboxes.iter().enumerate() {
+        let missing = inbox.missing(&published);
         ensure!(
-            missing == 0 || heard.lost > 0,
+            missing == 0 || inbox.lost > 0,
             "subscriber {number} lacks {missing} messages, and was not told"
         );
     }
-    let complete = heard.iter().filter(|heard| heard.missing(&published) == 0).count();
+    let complete = inboxes.iter().filter(|inbox| inbox.missing(&published) == 0).count();
     ensure!(complete > 0, "not one subscriber has got everything");
-    Ok(Outcome { published: published.iter().sum(), faults, subscribers: heard.len(), complete, simulated })
+    Ok(Outcome { published: published.iter().sum(), faults, subscribers: inboxes.len(), complete, simulated })
 }
 
 /// Starts a subscriber for each broker, and a publisher for every fifth.
-fn clients(sim: &mut Sim<'_>, brokers: u64, wires: &Wires, random: &mut SmallRng) -> Rc<Board> {
+fn clients(
+    sim: &mut Sim<'_>,
+    brokers: u64,
+    connections: &Connections,
+    random: &mut SmallRng,
+) -> Rc<Progress> {
     let (subscribers, publishers) = (brokers as usize, (brokers / 5).max(2) as usize);
-    let board = Rc::new(Board::default());
-    board.published.replace(vec![0; publishers]);
-    board.heard.replace(vec![Heard { got: vec![BTreeSet::new(); publishers], lost: 0 }; subscribers]);
-    let world = world::of_host(CLIENTS, &Memory::new(), wires, random.random());
+    let progress = Rc::new(Progress::default());
+    progress.published.replace(vec![0; publishers]);
+    progress.inboxes.replace(vec![Inbox { got: vec![BTreeSet::new(); publishers], lost: 0 }; subscribers]);
+    let world = world::of_host(CLIENT_HOST, &Memory::new(), connections, random.random());
     let mut client = |name: String| {
         let random = SmallRng::seed_from_u64(random.random());
-        Client { world: world.clone(), brokers, name, random, board: board.clone() }
+        Client { world: world.clone(), brokers, name, random, progress: progress.clone() }
     };
     let subscribers: Vec<Client> = (0..subscribers).map(|number| client(format!("s{number}"))).collect();
     let publishers: Vec<Client> = (0..publishers).map(|number| client(format!("p{number}"))).collect();
-    sim.client(CLIENTS, async move {
+    sim.client(CLIENT_HOST, async move {
         let mut all = JoinSet::new();
         for (number, client) in subscribers.into_iter().enumerate() {
             all.spawn_local(client.subscribe(number));
@@ -172,16 +178,16 @@ fn clients(sim: &mut Sim<'_>, brokers: u64, wires: &Wires, random: &mut SmallRng
         }
         Ok(())
     });
-    board
+    progress
 }
 
 /// Injects faults, then runs until all clients have ended. Returns the number of faults.
 fn drive(
     sim: &mut Sim<'_>,
     machines: &[Machine],
-    board: &Board,
+    progress: &Progress,
     random: &mut SmallRng,
-    tell: &mut dyn FnMut(Duration),
+    set_time: &mut dyn FnMut(Duration),
 ) -> Result<usize> {
     let planned = machines.len() + 4;
     let (mut begun, mut next) = (0, Duration::ZERO);
@@ -196,10 +202,10 @@ fn drive(
             *until > now
         });
         let is_quiet = cuts.is_empty() && machines.iter().all(|machine| machine.until.get() <= now);
-        board.is_mended.set(begun == planned && is_quiet);
-        if board.ready.get() == machines.len() && begun < planned && now >= next {
-            next = now + random.random_range(PAUSE.0..PAUSE.1);
-            let until = now + random.random_range(FAULT.0..FAULT.1);
+        progress.are_faults_over.set(begun == planned && is_quiet);
+        if progress.ready.get() == machines.len() && begun < planned && now >= next {
+            next = now + random.random_range(FAULT_INTERVAL_RANGE.0..FAULT_INTERVAL_RANGE.1);
+            let until = now + random.random_range(FAULT_DURATION_RANGE.0..FAULT_DURATION_RANGE.1);
             let alive = machines.iter().filter(|machine| machine.until.get() <= now);
             let some = alive.choose_multiple(random, 2);
             match some[..] {
@@ -217,7 +223,7 @@ fn drive(
             }
         }
         let is_over = sim.step().map_err(|error| anyhow!("a client or broker failed: {error}"))?;
-        tell(sim.elapsed());
+        set_time(sim.elapsed());
         if is_over {
             return Ok(begun);
         }

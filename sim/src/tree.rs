@@ -16,9 +16,9 @@ use rand::{Rng, SeedableRng};
 /// The numbers of children that nodes accept, each for a quarter of the nodes.
 const CAPACITIES: [u32; 4] = [1, 2, 4, 8];
 /// Time from the death of a leader to the first pulse of the next one: what a failover takes. A beat is 500 ms.
-const ELECTION: Duration = Duration::from_millis(450);
+const ELECTION_TIME: Duration = Duration::from_millis(450);
 /// Checks of the tree per beat.
-const LOOKS: u32 = 16;
+const CHECKS_PER_BEAT: u32 = 16;
 
 /// The outcome of one disaster, or the worst outcome of several of the same kind.
 #[derive(Clone, Copy, Debug, Default)]
@@ -33,7 +33,7 @@ pub struct Outcome {
 
 impl Outcome {
     /// The worse of both in every respect.
-    pub fn or(self, other: Outcome) -> Outcome {
+    pub fn worst_of(self, other: Outcome) -> Outcome {
         Outcome {
             beats: self.beats.max(other.beats),
             too_deep: self.too_deep.max(other.too_deep),
@@ -44,27 +44,27 @@ impl Outcome {
 
 /// Lets one disaster after the other hit the same nodes. Fails if a node is ever its own ancestor, or ends up with two parents or none.
 pub fn run(seed: u64, nodes: usize) -> Result<Vec<(&'static str, Outcome)>> {
-    let mut forest = Forest::plant(seed, nodes);
-    let mut outcomes = vec![("all start at once", forest.settle(6)?)];
+    let mut tree = SimulatedTree::with_nodes(seed, nodes);
+    let mut outcomes = vec![("all start at once", tree.settle(6)?)];
     for (what, share) in [("1 % killed, the leader too", 1), ("10 %", 10), ("30 %", 30)] {
-        forest.kill(forest.living.len() * share / 100);
-        forest.depose();
-        outcomes.push((what, forest.settle(10)?));
+        tree.kill(tree.living.len() * share / 100);
+        tree.replace_leader();
+        outcomes.push((what, tree.settle(10)?));
     }
-    forest.kill(forest.living.len() * 30 / 100);
-    outcomes.push(("30 % killed, but not the leader", forest.settle(10)?));
-    forest.revive();
-    outcomes.push(("all of them come back", forest.settle(20)?));
+    tree.kill(tree.living.len() * 30 / 100);
+    outcomes.push(("30 % killed, but not the leader", tree.settle(10)?));
+    tree.revive();
+    outcomes.push(("all of them come back", tree.settle(20)?));
     let mut changing = Outcome::default();
     for _ in 0..100 {
         // In each beat of half a second, five nodes join and five leave: twenty changes a second.
         for _ in 0..5 {
-            forest.kill(1);
-            forest.add();
+            tree.kill(1);
+            tree.add();
         }
-        changing.messages = changing.messages.max(forest.beat()?.0);
+        changing.messages = changing.messages.max(tree.beat()?.0);
     }
-    outcomes.push(("10 join and 10 leave a second, for 50 s; and then", changing.or(forest.settle(10)?)));
+    outcomes.push(("10 join and 10 leave a second, for 50 s; and then", changing.worst_of(tree.settle(10)?)));
     Ok(outcomes)
 }
 
@@ -75,13 +75,13 @@ enum Event {
     Referred { to: u64, node: u64 },
 }
 
-struct Forest {
+struct SimulatedTree {
     random: SmallRng,
     now: Duration,
     /// Times and numbers of the pending events, the earliest first.
     due: BinaryHeap<Reverse<(Duration, u64)>>,
     events: BTreeMap<u64, Event>,
-    planned: u64,
+    scheduled: u64,
     /// The members according to the log.
     members: Vec<TreeMember>,
     living: BTreeMap<u64, Place>,
@@ -92,14 +92,14 @@ struct Forest {
     messages: u64,
 }
 
-impl Forest {
-    fn plant(seed: u64, nodes: usize) -> Self {
-        let mut forest = Forest {
+impl SimulatedTree {
+    fn with_nodes(seed: u64, nodes: usize) -> Self {
+        let mut tree = SimulatedTree {
             random: SmallRng::seed_from_u64(seed),
             now: Duration::ZERO,
             due: BinaryHeap::new(),
             events: BTreeMap::new(),
-            planned: 0,
+            scheduled: 0,
             members: Vec::new(),
             living: BTreeMap::new(),
             leader: 1,
@@ -107,8 +107,8 @@ impl Forest {
             leads_at: Duration::ZERO,
             messages: 0,
         };
-        (0..nodes).for_each(|_| forest.add());
-        forest
+        (0..nodes).for_each(|_| tree.add());
+        tree
     }
 
     /// Adds a member and starts its node.
@@ -122,7 +122,7 @@ impl Forest {
     fn start(&mut self, id: u64) {
         self.living.insert(id, Place::new(id, self.capacity(id), TREE_BEAT));
         let first = self.random.random_range(Duration::ZERO..TREE_BEAT / 8);
-        self.plan(first, Event::Tick(id));
+        self.schedule(first, Event::Tick(id));
     }
 
     fn capacity(&self, id: u64) -> u32 {
@@ -138,11 +138,11 @@ impl Forest {
     }
 
     /// Kills the leader and makes another node lead.
-    fn depose(&mut self) {
+    fn replace_leader(&mut self) {
         self.living.remove(&self.leader);
         self.leader = *self.living.keys().choose(&mut self.random).expect("not all were killed");
         self.term += 1;
-        self.leads_at = self.now + ELECTION;
+        self.leads_at = self.now + ELECTION_TIME;
     }
 
     /// Restarts all killed nodes, with empty memory.
@@ -160,7 +160,7 @@ impl Forest {
             let (messages, apart) = self.beat()?;
             outcome.messages = outcome.messages.max(messages);
             if apart > 0 {
-                outcome.beats = f64::from(beat) + f64::from(apart) / f64::from(LOOKS);
+                outcome.beats = f64::from(beat) + f64::from(apart) / f64::from(CHECKS_PER_BEAT);
             }
         }
         let depths = self.depths();
@@ -185,33 +185,33 @@ impl Forest {
     fn beat(&mut self) -> Result<(f64, u32)> {
         let (before, began) = (self.messages, self.now);
         let mut apart = 0;
-        for look in 1..=LOOKS {
-            self.pass(began + TREE_BEAT * look / LOOKS);
+        for check in 1..=CHECKS_PER_BEAT {
+            self.advance(began + TREE_BEAT * check / CHECKS_PER_BEAT);
             if self.depths().len() < self.living.len() {
-                apart = look;
+                apart = check;
             }
-            self.look_for_loops()?;
+            self.check_no_cycles()?;
         }
         Ok(((self.messages - before) as f64 / self.living.len() as f64, apart))
     }
 
-    fn plan(&mut self, after: Duration, event: Event) {
-        self.planned += 1;
-        self.due.push(Reverse((self.now + after, self.planned)));
-        self.events.insert(self.planned, event);
+    fn schedule(&mut self, after: Duration, event: Event) {
+        self.scheduled += 1;
+        self.due.push(Reverse((self.now + after, self.scheduled)));
+        self.events.insert(self.scheduled, event);
     }
 
-    fn pass(&mut self, until: Duration) {
+    fn advance(&mut self, until: Duration) {
         while let Some(Reverse((when, number))) = self.due.peek().copied().filter(|next| next.0.0 <= until) {
             self.due.pop();
             self.now = when;
             let event = self.events.remove(&number).expect("each is planned once");
-            self.happen(event);
+            self.deliver(event);
         }
         self.now = until;
     }
 
-    fn happen(&mut self, event: Event) {
+    fn deliver(&mut self, event: Event) {
         let now = self.now;
         let at = match event {
             Event::Tick(id) => {
@@ -223,12 +223,12 @@ impl Forest {
                 } else if now >= self.leads_at && place.is_due(self.term, now) {
                     place.lead(self.term, self.members.clone(), now);
                 }
-                self.plan(TREE_BEAT / 8, Event::Tick(id));
+                self.schedule(TREE_BEAT / 8, Event::Tick(id));
                 id
             }
             Event::Asked { from, to, call } => {
                 let (back, answers) = match self.living.get_mut(&to) {
-                    Some(_) => (self.hop(), 1),
+                    Some(_) => (self.latency(), 1),
                     // A machine that is gone does not refuse the connection, so the caller waits for its timeout.
                     None => (TREE_ANSWER, 0),
                 };
@@ -243,7 +243,7 @@ impl Forest {
                         Event::Referred { to: place.map_or(0, |place| place.joined(from)), node: from }
                     }
                 };
-                self.plan(back, answer);
+                self.schedule(back, answer);
                 to
             }
             Event::Pulsed { child, by, answer } => {
@@ -262,12 +262,12 @@ impl Forest {
         let calls = self.living.get_mut(&at).map(Place::calls).unwrap_or_default();
         for (to, call) in calls {
             self.messages += 1;
-            let there = self.hop();
-            self.plan(there, Event::Asked { from: at, to, call });
+            let there = self.latency();
+            self.schedule(there, Event::Asked { from: at, to, call });
         }
     }
 
-    fn hop(&mut self) -> Duration {
+    fn latency(&mut self) -> Duration {
         Duration::from_micros(self.random.random_range(100..3000))
     }
 
@@ -288,15 +288,15 @@ impl Forest {
         depths
     }
 
-    fn look_for_loops(&self) -> Result<()> {
-        let mut well = BTreeSet::new();
+    fn check_no_cycles(&self) -> Result<()> {
+        let mut checked = BTreeSet::new();
         for start in self.living.keys() {
-            let (mut way, mut at) = (BTreeSet::new(), Some(*start));
-            while let Some(id) = at.filter(|id| !well.contains(id)) {
-                ensure!(way.insert(id), "node {id} is below itself");
+            let (mut path, mut at) = (BTreeSet::new(), Some(*start));
+            while let Some(id) = at.filter(|id| !checked.contains(id)) {
+                ensure!(path.insert(id), "node {id} is below itself");
                 at = self.living.get(&id).and_then(Place::parent);
             }
-            well.extend(way);
+            checked.extend(path);
         }
         Ok(())
     }

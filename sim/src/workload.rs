@@ -15,7 +15,7 @@ use crate::coverage::Counter;
 /// Names in use: few, so that clients compete for them.
 pub const NAMES: [&str; 5] = ["files/a", "files/b", "files/c", "other/d", "other/ä e"];
 /// A client may still report a full disk for this long after it had space again: no client's patience is longer.
-const FULL_LINGERS: Duration = Duration::from_secs(20);
+const FULL_DISK_GRACE_PERIOD: Duration = Duration::from_secs(20);
 
 /// The phase of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,13 +25,13 @@ pub enum Phase {
     /// Clients work while faults happen.
     Working,
     /// All faults are over, and the clients finish.
-    Mended,
+    Repaired,
     /// All checks are done.
     Over,
 }
 
 /// The state that all parts of a run share.
-pub struct Shared {
+pub struct RunState {
     /// The present phase.
     pub phase: Cell<Phase>,
     /// Number of faults in effect.
@@ -50,17 +50,17 @@ pub struct Shared {
     /// Counts events for the coverage.
     pub counter: Counter,
     /// Answers that no fault explains, and all other violations.
-    pub wrong: RefCell<Vec<String>>,
+    pub violations: RefCell<Vec<String>>,
     /// The number of moments so far. They can serve as times because the simulation has one thread, on which events happen
     /// in a definite order.
     moment: Cell<u64>,
     value: Cell<Value>,
 }
 
-impl Shared {
+impl RunState {
     /// The state at the start of a run.
     pub fn new(clients: usize, counter: Counter) -> Self {
-        Shared {
+        RunState {
             phase: Cell::new(Phase::Founding),
             broken: Cell::new(0),
             despite: Cell::new(0),
@@ -70,7 +70,7 @@ impl Shared {
             full: Cell::new(false),
             full_until: Cell::new(Duration::ZERO),
             counter,
-            wrong: RefCell::default(),
+            violations: RefCell::default(),
             moment: Cell::new(0),
             value: Cell::new(0),
         }
@@ -86,7 +86,7 @@ impl Shared {
     /// Notes whether a disk is full. Answers to requests from that time may arrive later.
     pub fn see_full(&self, full: bool, now: Duration) {
         if full {
-            self.full_until.set(now + FULL_LINGERS);
+            self.full_until.set(now + FULL_DISK_GRACE_PERIOD);
         }
         self.full.set(now < self.full_until.get());
     }
@@ -103,7 +103,7 @@ impl Shared {
     }
 }
 
-impl Record for Shared {
+impl Record for RunState {
     fn stored(&self, stored: &Stored) {
         self.acknowledged.borrow_mut().push(stored.version);
         if stored.resumed_bytes > 0 {
@@ -115,9 +115,9 @@ impl Record for Shared {
         self.full.get()
     }
 
-    fn wrong(&self, what: String) {
+    fn note_violation(&self, what: String) {
         tracing::error!(what, "wrong");
-        self.wrong.borrow_mut().push(what);
+        self.violations.borrow_mut().push(what);
     }
 }
 
@@ -126,7 +126,7 @@ pub struct Worker {
     /// The client.
     pub client: Client,
     /// The state of the run.
-    pub shared: Rc<Shared>,
+    pub state: Rc<RunState>,
     /// Decides what the client does.
     pub random: SmallRng,
     /// Its longest pause between two operations, milliseconds.
@@ -139,14 +139,14 @@ pub struct Worker {
 
 impl Worker {
     /// A client that has not seen anything yet.
-    pub fn new(client: Client, shared: Rc<Shared>, random: SmallRng, pause_ms: u64) -> Self {
-        Worker { client, shared, random, pause_ms, again: None, seen: Default::default() }
+    pub fn new(client: Client, state: Rc<RunState>, random: SmallRng, pause_ms: u64) -> Self {
+        Worker { client, state, random, pause_ms, again: None, seen: Default::default() }
     }
 
     /// Works as long as the run is in [`Phase::Working`].
     pub async fn run(mut self) {
-        self.shared.reaches(Phase::Working).await;
-        while self.shared.phase.get() == Phase::Working {
+        self.state.reaches(Phase::Working).await;
+        while self.state.phase.get() == Phase::Working {
             let (name, call) = match self.again.take() {
                 Some((name, value)) => (name, Call::Put { value, condition: Condition::None }),
                 None => {
@@ -154,8 +154,8 @@ impl Worker {
                     (name, self.draw(name))
                 }
             };
-            let back = perform(&self.client, &self.shared, NAMES[name], call.clone()).await;
-            match back {
+            let outcome = perform(&self.client, &self.state, NAMES[name], call.clone()).await;
+            match outcome {
                 Return::Written(version) | Return::Found { version, .. } => self.seen[name] = Some(version),
                 Return::Removed(_) | Return::Nothing => self.seen[name] = None,
                 Return::Unknown => {
@@ -169,7 +169,7 @@ impl Worker {
             let pause = Duration::from_millis(self.random.random_range(1..self.pause_ms));
             tokio::time::sleep(pause).await;
         }
-        self.shared.working.set(self.shared.working.get() - 1);
+        self.state.working.set(self.state.working.get() - 1);
     }
 
     fn draw(&mut self, name: usize) -> Call {
@@ -180,25 +180,25 @@ impl Worker {
             (60..70, _) => return Call::Delete,
             _ => return Call::Get,
         };
-        Call::Put { value: self.shared.value(), condition }
+        Call::Put { value: self.state.value(), condition }
     }
 }
 
 /// Performs one operation and records it.
-pub async fn perform(client: &Client, shared: &Shared, name: &str, call: Call) -> Return {
-    let (called_at, before) = (shared.moment(), shared.broken.get());
-    let back = perform::perform(client, shared, name, &call).await;
-    tracing::info!(name, ?call, ?back, "operation");
-    if before > 0 && shared.broken.get() > 0 && !matches!(back, Return::Failed | Return::Unknown) {
-        shared.despite.set(shared.despite.get() + 1);
+pub async fn perform(client: &Client, state: &RunState, name: &str, call: Call) -> Return {
+    let (called_at, before) = (state.moment(), state.broken.get());
+    let outcome = perform::perform(client, state, name, &call).await;
+    tracing::info!(name, ?call, back = ?outcome, "operation");
+    if before > 0 && state.broken.get() > 0 && !matches!(outcome, Return::Failed | Return::Unknown) {
+        state.despite.set(state.despite.get() + 1);
     }
     let operation = Operation {
         name: Name::from(name),
         call,
-        back: back.clone(),
+        outcome: outcome.clone(),
         called_at,
-        returned_at: shared.moment(),
+        returned_at: state.moment(),
     };
-    shared.history.borrow_mut().push(operation);
-    back
+    state.history.borrow_mut().push(operation);
+    outcome
 }

@@ -16,12 +16,12 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use turmoil::net::{TcpListener, TcpStream};
 
 /// The world of one host. It is created once and kept over restarts, so that no random number is drawn twice.
-pub fn of_host(host: &str, disk: &Memory, wires: &Wires, seed: u64) -> World {
+pub fn of_host(host: &str, disk: &Memory, connections: &Connections, seed: u64) -> World {
     World {
-        network: Arc::new(Simulated { host: host.to_owned(), wires: wires.clone() }),
+        network: Arc::new(SimulatedNetwork { host: host.to_owned(), connections: connections.clone() }),
         files: Arc::new(disk.clone()),
         clock: Arc::new(SimulatedTime),
-        random: Arc::new(Seeded(Mutex::new(SmallRng::seed_from_u64(seed)))),
+        random: Arc::new(SeededRandom(Mutex::new(SmallRng::seed_from_u64(seed)))),
         blocking: Blocking::Inline,
     }
 }
@@ -31,11 +31,11 @@ type Pair = (IpAddr, IpAddr);
 
 /// All connections of the network, so that they can be broken. Clones share them.
 #[derive(Clone, Default)]
-pub struct Wires(Arc<Mutex<BTreeMap<Pair, Wire>>>);
+pub struct Connections(Arc<Mutex<BTreeMap<Pair, Link>>>);
 
 /// The connections between two machines.
 #[derive(Default)]
-struct Wire {
+struct Link {
     /// How often the connections were broken.
     breaks: u64,
     /// Wakers of connection ends that wait for data.
@@ -44,35 +44,35 @@ struct Wire {
     live: u64,
 }
 
-impl Wires {
+impl Connections {
     /// Breaks all connections between two machines; `number` selects one of the pairs that have any. Returns false if there are none.
     pub fn cut(&self, number: usize) -> bool {
-        let mut wires = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut live: Vec<&mut Wire> = wires.values_mut().filter(|wire| wire.live > 0).collect();
+        let mut connections = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut live: Vec<&mut Link> = connections.values_mut().filter(|link| link.live > 0).collect();
         if live.is_empty() {
             return false;
         }
         let at = number % live.len();
-        let wire = &mut live[at];
-        wire.breaks += 1;
-        wire.live = 0;
-        let waiting = std::mem::take(&mut wire.waiting);
-        drop(wires);
+        let link = &mut live[at];
+        link.breaks += 1;
+        link.live = 0;
+        let waiting = std::mem::take(&mut link.waiting);
+        drop(connections);
         waiting.into_iter().for_each(Waker::wake);
         true
     }
 
-    fn with<T>(&self, pair: Pair, call: impl FnOnce(&mut Wire) -> T) -> T {
+    fn with<T>(&self, pair: Pair, call: impl FnOnce(&mut Link) -> T) -> T {
         call(self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(pair).or_default())
     }
 
     fn join(&self, a: IpAddr, b: IpAddr, stream: TcpStream) -> Stream {
         let pair = pair(a, b);
-        let breaks = self.with(pair, |wire| {
-            wire.live += 1;
-            wire.breaks
+        let breaks = self.with(pair, |link| {
+            link.live += 1;
+            link.breaks
         });
-        Box::new(End { stream, wires: self.clone(), pair, breaks })
+        Box::new(ConnectionEnd { stream, connections: self.clone(), pair, breaks })
     }
 }
 
@@ -81,24 +81,24 @@ fn pair(a: IpAddr, b: IpAddr) -> Pair {
 }
 
 /// One end of a connection.
-struct End {
+struct ConnectionEnd {
     stream: TcpStream,
-    wires: Wires,
+    connections: Connections,
     pair: Pair,
     /// The `breaks` of the wire when this connection was made. If it has grown since, the connection is broken.
     breaks: u64,
 }
 
-impl End {
+impl ConnectionEnd {
     fn intact(&self) -> io::Result<()> {
-        let broken = self.wires.with(self.pair, |wire| wire.breaks) != self.breaks;
+        let broken = self.connections.with(self.pair, |link| link.breaks) != self.breaks;
         if broken { Err(io::ErrorKind::ConnectionReset.into()) } else { Ok(()) }
     }
 }
 
-impl Connection for End {}
+impl Connection for ConnectionEnd {}
 
-impl AsyncRead for End {
+impl AsyncRead for ConnectionEnd {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -107,16 +107,16 @@ impl AsyncRead for End {
         self.intact()?;
         let read = Pin::new(&mut self.stream).poll_read(context, into);
         if read.is_pending() {
-            self.wires.with(self.pair, |wire| {
-                wire.waiting.retain(|other| !other.will_wake(context.waker()));
-                wire.waiting.push(context.waker().clone());
+            self.connections.with(self.pair, |link| {
+                link.waiting.retain(|other| !other.will_wake(context.waker()));
+                link.waiting.push(context.waker().clone());
             });
         }
         read
     }
 }
 
-impl AsyncWrite for End {
+impl AsyncWrite for ConnectionEnd {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -136,34 +136,35 @@ impl AsyncWrite for End {
     }
 }
 
-impl Drop for End {
+impl Drop for ConnectionEnd {
     fn drop(&mut self) {
-        self.wires.with(self.pair, |wire| {
-            if wire.breaks == self.breaks {
-                wire.live -= 1;
+        self.connections.with(self.pair, |link| {
+            if link.breaks == self.breaks {
+                link.live -= 1;
             }
         });
     }
 }
 
-struct Simulated {
+struct SimulatedNetwork {
     host: String,
-    wires: Wires,
+    connections: Connections,
 }
 
-impl Network for Simulated {
+impl Network for SimulatedNetwork {
     fn connect<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<Stream>> {
         Box::pin(async move {
             let stream = TcpStream::connect(addr).await?;
             let to = stream.peer_addr()?.ip();
-            Ok(self.wires.join(turmoil::lookup(self.host.as_str()), to, stream))
+            Ok(self.connections.join(turmoil::lookup(self.host.as_str()), to, stream))
         })
     }
 
     fn bind(&self, addr: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Listener>>> {
         Box::pin(async move {
-            let (listener, wires) = (TcpListener::bind(addr).await?, self.wires.clone());
-            Ok(Box::new(Listening { listener, host: self.host.clone(), wires }) as Box<dyn Listener>)
+            let (listener, connections) = (TcpListener::bind(addr).await?, self.connections.clone());
+            Ok(Box::new(SimulatedListener { listener, host: self.host.clone(), connections })
+                as Box<dyn Listener>)
         })
     }
 
@@ -172,17 +173,17 @@ impl Network for Simulated {
     }
 }
 
-struct Listening {
+struct SimulatedListener {
     listener: TcpListener,
     host: String,
-    wires: Wires,
+    connections: Connections,
 }
 
-impl Listener for Listening {
+impl Listener for SimulatedListener {
     fn accept(&self) -> BoxFuture<'_, io::Result<(Stream, SocketAddr)>> {
         Box::pin(async move {
             let (stream, from) = self.listener.accept().await?;
-            Ok((self.wires.join(turmoil::lookup(self.host.as_str()), from.ip(), stream), from))
+            Ok((self.connections.join(turmoil::lookup(self.host.as_str()), from.ip(), stream), from))
         })
     }
 
@@ -200,9 +201,9 @@ impl Clock for SimulatedTime {
     }
 }
 
-struct Seeded(Mutex<SmallRng>);
+struct SeededRandom(Mutex<SmallRng>);
 
-impl Random for Seeded {
+impl Random for SeededRandom {
     fn fill(&self, into: &mut [u8]) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).fill_bytes(into);
     }

@@ -1,10 +1,10 @@
 //! Tests that the checker accepts linearizable histories and rejects others.
 
-use gossamer_history::check::{Rejected, check};
+use gossamer_history::check::{Rejection, check};
 use gossamer_history::{Call, Condition, Operation, Return};
 
-fn operation(call: Call, back: Return, called_at: u64, returned_at: u64) -> Operation {
-    Operation { name: "n".to_owned(), call, back, called_at, returned_at }
+fn operation(call: Call, outcome: Return, called_at: u64, returned_at: u64) -> Operation {
+    Operation { name: "n".to_owned(), call, outcome, called_at, returned_at }
 }
 
 fn put(value: u64, version: u64, from: u64, to: u64) -> Operation {
@@ -15,8 +15,8 @@ fn put_unknown(value: u64, from: u64) -> Operation {
     operation(Call::Put { value, condition: Condition::None }, Return::Unknown, from, from + 1)
 }
 
-fn put_if(value: u64, condition: Condition, back: Return, from: u64, to: u64) -> Operation {
-    operation(Call::Put { value, condition }, back, from, to)
+fn put_if(value: u64, condition: Condition, outcome: Return, from: u64, to: u64) -> Operation {
+    operation(Call::Put { value, condition }, outcome, from, to)
 }
 
 fn get(value: u64, version: u64, from: u64, to: u64) -> Operation {
@@ -94,7 +94,7 @@ fn ten_bad_histories_are_rejected() {
     ];
     assert_eq!(bad.len(), 10);
     for (what, history) in bad {
-        assert_eq!(check(&history), Err(Rejected::NotLinearizable("n".to_owned())), "{what}");
+        assert_eq!(check(&history), Err(Rejection::NotLinearizable("n".to_owned())), "{what}");
     }
 }
 
@@ -102,6 +102,6 @@ fn ten_bad_histories_are_rejected() {
 #[test]
 fn other_rejections() {
     let twice = [put(1, 5, 0, 1), put(2, 5, 2, 3)];
-    assert_eq!(check(&twice), Err(Rejected::VersionTwice { name: "n".to_owned(), version: 5 }));
-    assert_eq!(check(&[put_unknown(1, 0)]), Err(Rejected::Vacuous));
+    assert_eq!(check(&twice), Err(Rejection::VersionTwice { name: "n".to_owned(), version: 5 }));
+    assert_eq!(check(&[put_unknown(1, 0)]), Err(Rejection::Vacuous));
 }

@@ -12,15 +12,15 @@ use rand::Rng;
 use rand::rngs::SmallRng;
 
 use crate::cluster::{Cluster, PATIENCE};
-use crate::lab::Inside;
+use crate::lab::HostRuntime;
 
 /// Number of names. Each round writes some of them, so that most files are from different rounds.
-const NAMES: usize = 24;
+const NAME_COUNT: usize = 24;
 /// Names that are written at a time.
-const WRITTEN: usize = 8;
+const WRITES_PER_BATCH: usize = 8;
 
-pub(super) struct Known {
-    inside: Inside,
+pub(super) struct KnownFiles {
+    runtime: HostRuntime,
     random: SmallRng,
     /// The value that was acknowledged last for each name.
     files: BTreeMap<String, Value>,
@@ -29,7 +29,7 @@ pub(super) struct Known {
 
 /// A file without the content that was acknowledged last.
 #[derive(Debug)]
-pub(super) struct Lost {
+pub(super) struct LostFile {
     name: String,
     /// The value that was acknowledged.
     value: Value,
@@ -37,34 +37,35 @@ pub(super) struct Lost {
     now: Option<Value>,
 }
 
-impl Known {
-    pub(super) fn new(cluster: &Cluster, random: SmallRng) -> anyhow::Result<Known> {
-        let inside = Inside::enter(&cluster.lab, cluster.clients())?;
-        Ok(Known { inside, random, files: BTreeMap::new(), last: 0 })
+impl KnownFiles {
+    pub(super) fn new(cluster: &Cluster, random: SmallRng) -> anyhow::Result<KnownFiles> {
+        let runtime = HostRuntime::enter(&cluster.lab, cluster.clients())?;
+        Ok(KnownFiles { runtime, random, files: BTreeMap::new(), last: 0 })
     }
 
     /// Writes new content to some of the files. Fails unless every write is acknowledged.
     pub(super) fn write(&mut self, cluster: &Cluster) -> anyhow::Result<()> {
         let client = self.client(cluster)?;
-        for _ in 0..WRITTEN {
-            let (name, value) = (format!("known/{}", self.random.random_range(0..NAMES)), self.value());
+        for _ in 0..WRITES_PER_BATCH {
+            let (name, value) = (format!("known/{}", self.random.random_range(0..NAME_COUNT)), self.value());
             let (client, written) = (client.clone(), name.clone());
             let put = async move {
                 client.put_bytes(&written, content::of(value), PutOptions::default()).await.map(drop)
             };
-            self.inside.run(put).with_context(|| format!("a write of {name}"))?;
+            self.runtime.run(put).with_context(|| format!("a write of {name}"))?;
             self.files.insert(name, value);
         }
         Ok(())
     }
 
     /// Reads all files and returns those that do not have the content that was acknowledged last.
-    pub(super) fn lost(&self, cluster: &Cluster) -> anyhow::Result<Vec<Lost>> {
+    pub(super) fn lost(&self, cluster: &Cluster) -> anyhow::Result<Vec<LostFile>> {
         let client = self.client(cluster)?;
         let mut lost = Vec::new();
         for (name, value) in &self.files {
             let (client, read) = (client.clone(), name.clone());
-            let got = self.inside.run(async move { client.get_bytes(&read, content::LARGEST as u64).await });
+            let got =
+                self.runtime.run(async move { client.get_bytes(&read, content::MAX_BYTES as u64).await });
             let now = match got {
                 Ok((_, bytes)) => Some(
                     content::value(&bytes).with_context(|| format!("{name} has bytes that nobody wrote"))?,
@@ -73,15 +74,15 @@ impl Known {
                 Err(error) => return Err(anyhow::Error::new(error).context(format!("a read of {name}"))),
             };
             if now != Some(*value) {
-                lost.push(Lost { name: name.clone(), value: *value, now });
+                lost.push(LostFile { name: name.clone(), value: *value, now });
             }
         }
         Ok(lost)
     }
 
     /// From now on, these files are expected to have what they have now.
-    pub(super) fn give_up(&mut self, lost: Vec<Lost>) {
-        for Lost { name, now, .. } in lost {
+    pub(super) fn accept_loss(&mut self, lost: Vec<LostFile>) {
+        for LostFile { name, now, .. } in lost {
             match now {
                 Some(now) => _ = self.files.insert(name, now),
                 None => _ = self.files.remove(&name),
@@ -90,7 +91,7 @@ impl Known {
     }
 
     fn client(&self, cluster: &Cluster) -> anyhow::Result<Client> {
-        Ok(cluster.connect(&self.inside, 1, PATIENCE)?.remove(0))
+        Ok(cluster.connect(&self.runtime, 1, PATIENCE)?.remove(0))
     }
 
     /// A value that was never written and whose content has a single chunk.
@@ -103,7 +104,7 @@ impl Known {
     }
 }
 
-impl Lost {
+impl LostFile {
     /// Whether the content is among files that were rescued into this folder.
     pub(super) fn is_in(&self, rescued: &Path) -> bool {
         let read = fs::read(rescued.join(&self.name)).map(Bytes::from);

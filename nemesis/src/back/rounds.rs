@@ -11,33 +11,33 @@ use rand::seq::SliceRandom;
 use rand::{Rng, SeedableRng};
 use tokio::time::Instant;
 
-use super::known::Known;
+use super::known::KnownFiles;
 use super::{Kind, Summary};
 use crate::cluster::{Cluster, PATIENCE, Watch};
 use crate::judge;
 use crate::lab::Host;
-use crate::load::Load;
+use crate::load::Workload;
 
 /// Time after the last write until all nodes have noted on disk that it is committed, and have told the queue servers.
-const HEARD: Duration = Duration::from_millis(1500);
+const COMMIT_SPREAD_TIME: Duration = Duration::from_millis(1500);
 /// How long two machines may take to elect a leader without the third. They may also have to wait for it.
-const ALONE: Duration = Duration::from_secs(10);
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const TWO_NODE_ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Exit codes of `gossamer`.
-const UNAVAILABLE: i32 = 5;
-const REFUSED: i32 = 6;
+const EXIT_UNAVAILABLE: i32 = 5;
+const EXIT_REFUSED: i32 = 6;
 
 pub(super) struct Rounds<'a> {
     pub(super) cluster: &'a Cluster,
     pub(super) watch: Watch,
-    pub(super) known: Known,
+    pub(super) known: KnownFiles,
     random: SmallRng,
 }
 
 impl<'a> Rounds<'a> {
     pub(super) fn new(cluster: &'a Cluster, seed: u64) -> anyhow::Result<Rounds<'a>> {
         let mut random = SmallRng::seed_from_u64(seed);
-        let known = Known::new(cluster, SmallRng::seed_from_u64(random.random()))?;
+        let known = KnownFiles::new(cluster, SmallRng::seed_from_u64(random.random()))?;
         Ok(Rounds { cluster, watch: cluster.watch()?, known, random })
     }
 
@@ -45,12 +45,12 @@ impl<'a> Rounds<'a> {
     pub(super) fn round(&mut self, kind: Kind, number: usize, summary: &mut Summary) -> anyhow::Result<()> {
         let before = self.ids()?;
         let load = match kind.has_majority() {
-            true => Some(Load::start_in(self.cluster, &format!("back-{number}"), self.random.random())?),
+            true => Some(Workload::start_in(self.cluster, &format!("back-{number}"), self.random.random())?),
             false => None,
         };
         self.known.write(self.cluster)?;
         if let Some(load) = &load {
-            load.book.set_broken(1);
+            load.journal.set_broken(1);
         }
         match kind {
             Kind::SetBack => self.set_back()?,
@@ -59,9 +59,9 @@ impl<'a> Rounds<'a> {
             Kind::Recovered => self.recovered(&before, false)?,
             Kind::RecoveredBehind => self.recovered(&before, true)?,
         }
-        let diverged = self.agreed()?;
+        let diverged = self.wait_for_agreement()?;
         if let Some(load) = load {
-            load.book.set_broken(0);
+            load.journal.set_broken(0);
             ensure!(
                 diverged.is_empty(),
                 "a majority ran all the time, and these have diverged: {diverged:?}"
@@ -72,9 +72,9 @@ impl<'a> Rounds<'a> {
         summary.rescued += self.judge(&diverged)?;
         let after = self.ids()?;
         ensure!(kind != Kind::Unmounted || after == before, "ids were {before:?} and are {after:?}");
-        let is_anew =
+        let has_rejoined =
             |&(host, id): &(&Host, &u64)| !diverged.contains_key(host) && before.get(host) != Some(id);
-        summary.joined_anew += after.iter().filter(is_anew).count();
+        summary.joined_anew += after.iter().filter(has_rejoined).count();
         Ok(())
     }
 
@@ -98,7 +98,7 @@ impl<'a> Rounds<'a> {
         let [host, ..] = self.shuffled()?;
         let backup = self.cluster.back_up(host)?;
         self.known.write(self.cluster)?;
-        sleep(HEARD);
+        sleep(COMMIT_SPREAD_TIME);
         self.cluster.set_back(host, &backup)?;
         self.known.write(self.cluster)
     }
@@ -109,11 +109,11 @@ impl<'a> Rounds<'a> {
         self.known.write(self.cluster)?;
         let backup = self.cluster.back_up(host)?;
         self.known.write(self.cluster)?;
-        sleep(HEARD);
+        sleep(COMMIT_SPREAD_TIME);
         self.cluster.node(knows)?.kill()?;
         self.cluster.set_back(host, &backup)?;
         self.cluster.start_node(away)?;
-        if self.watch.leader(ALONE).is_ok() {
+        if self.watch.leader(TWO_NODE_ELECTION_TIMEOUT).is_ok() {
             self.known.write(self.cluster)?;
         }
         self.cluster.start_node(knows)
@@ -129,7 +129,7 @@ impl<'a> Rounds<'a> {
         // Without a token, `up` would found a cluster.
         let founds = cluster.lab.run(host, &["gossamer", "up", "--dir", &dir])?;
         for ran in [cluster.refused_node(host)?, founds] {
-            let is_asked = ran.code == REFUSED && ran.output().contains("is its disk mounted?");
+            let is_asked = ran.code == EXIT_REFUSED && ran.output().contains("is its disk mounted?");
             ensure!(is_asked, "{host} was started without its disk: {ran:?}");
         }
         let written = fs::read_dir(&folder)?.flatten().next();
@@ -146,7 +146,7 @@ impl<'a> Rounds<'a> {
             cluster.node(stays)?.kill()?;
             self.known.write(cluster)?;
         }
-        sleep(HEARD);
+        sleep(COMMIT_SPREAD_TIME);
         lost.iter().try_for_each(|host| cluster.node(*host)?.begin_kill())?;
         lost.iter().try_for_each(|host| cluster.node(*host)?.ended())?;
         if is_behind {
@@ -167,7 +167,7 @@ impl<'a> Rounds<'a> {
             match looked.code {
                 // The command prints this line only if the cluster can be recovered.
                 0 if looked.output().contains("gossamer recover --lost") => break,
-                0 | UNAVAILABLE | REFUSED if begun.elapsed() < PATIENCE => sleep(LOOK_EVERY),
+                0 | EXIT_UNAVAILABLE | EXIT_REFUSED if begun.elapsed() < PATIENCE => sleep(POLL_INTERVAL),
                 _ => bail!("`gossamer recover` on {host}: {looked:?}"),
             }
         }
@@ -178,11 +178,11 @@ impl<'a> Rounds<'a> {
 }
 
 /// Stops the clients. Fails unless what they saw is linearizable, also while something was broken.
-fn check(load: Load) -> anyhow::Result<()> {
-    let book = load.stop()?;
-    book.check()?;
-    if let Some(wrong) = book.wrongs().first() {
-        bail!("an answer that must not be: {wrong}");
+fn check(load: Workload) -> anyhow::Result<()> {
+    let journal = load.stop()?;
+    journal.check()?;
+    if let Some(violation) = journal.violations().first() {
+        bail!("an answer that must not be: {violation}");
     }
-    judge::shows(book.counts())
+    judge::check_not_vacuous(journal.counts())
 }

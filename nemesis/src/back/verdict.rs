@@ -15,27 +15,27 @@ use crate::judge;
 use crate::lab::Host;
 
 /// Timeout for all machines to find their place. A machine that was set back joins as a new one, after its data was checked.
-const AGREES: Duration = Duration::from_secs(90);
+const AGREEMENT_TIMEOUT: Duration = Duration::from_secs(90);
 /// A node that starts takes a moment to notice that the others lack something.
-const HOLDS: Duration = Duration::from_secs(1);
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const MIN_STABLE_TIME: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Folders that a node has left behind inside its own, and that may be deleted. They are deleted, because the disks here are in memory.
-const LEFT_BEHIND: [&str; 2] = ["diverged-", "log-before-"];
+const LEFTOVER_PREFIXES: [&str; 2] = ["diverged-", "log-before-"];
 
 impl Rounds<'_> {
     /// Waits until one cluster serves all machines but those that have diverged. Returns these, with the ids of their nodes.
-    pub(super) fn agreed(&self) -> anyhow::Result<BTreeMap<Host, u64>> {
+    pub(super) fn wait_for_agreement(&self) -> anyhow::Result<BTreeMap<Host, u64>> {
         let machines = self.cluster.first_nodes().len();
         let mut last: Option<(BTreeMap<Host, u64>, Instant)> = None;
-        self.watch.until("one cluster of all machines", AGREES, |seen| {
+        self.watch.until("one cluster of all machines", AGREEMENT_TIMEOUT, |seen| {
             let diverged = seen.diverged();
-            let is_whole = seen.reports().count() + diverged.len() == machines && seen.is_even();
+            let is_whole = seen.reports().count() + diverged.len() == machines && seen.is_caught_up();
             if !is_whole || !seen.is_one_cluster(machines) {
                 return None;
             }
             match &last {
                 Some((before, since)) if before == diverged => {
-                    (since.elapsed() > HOLDS).then(|| diverged.clone())
+                    (since.elapsed() > MIN_STABLE_TIME).then(|| diverged.clone())
                 }
                 _ => {
                     last = Some((diverged.clone(), Instant::now()));
@@ -49,7 +49,7 @@ impl Rounds<'_> {
     /// anew. Fails unless all nodes hold the same data in the end. Returns how many files were rescued.
     pub(super) fn judge(&mut self, diverged: &BTreeMap<Host, u64>) -> anyhow::Result<usize> {
         let lost = self.known.lost(self.cluster)?;
-        self.are_named(diverged)?;
+        self.wait_until_status_names(diverged)?;
         let rescued: anyhow::Result<Vec<PathBuf>> = diverged.keys().map(|host| self.rescue(*host)).collect();
         let rescued = rescued?;
         for file in &lost {
@@ -60,24 +60,24 @@ impl Rounds<'_> {
             );
         }
         let count = lost.len();
-        self.known.give_up(lost);
+        self.known.accept_loss(lost);
         diverged.keys().try_for_each(|host| self.cluster.start_node_with(*host, &["--new"]))?;
-        judge::whole(self.cluster, &self.watch, false)?;
+        judge::check_nodes(self.cluster, &self.watch, false)?;
         let lost = self.known.lost(self.cluster)?;
         ensure!(lost.is_empty(), "lost when the machines had joined anew: {lost:?}");
-        self.cluster.first_nodes().into_iter().try_for_each(|host| self.tidy(host))?;
+        self.cluster.first_nodes().into_iter().try_for_each(|host| self.delete_leftovers(host))?;
         Ok(count)
     }
 
     /// Waits until `gossamer status` says of each of these nodes that it has diverged.
-    fn are_named(&self, diverged: &BTreeMap<Host, u64>) -> anyhow::Result<()> {
+    fn wait_until_status_names(&self, diverged: &BTreeMap<Host, u64>) -> anyhow::Result<()> {
         let begun = Instant::now();
         while !diverged.is_empty() {
             let said = self.cluster.command(self.cluster.clients(), &["status"])?.output();
             let is_named = |id: &&u64| said.contains(&format!("node {id} has files that this cluster lacks"));
             let Some(id) = diverged.values().find(|id| !is_named(id)) else { break };
             ensure!(begun.elapsed() < PATIENCE, "status does not say that node {id} has diverged: {said}");
-            sleep(LOOK_EVERY);
+            sleep(POLL_INTERVAL);
         }
         Ok(())
     }
@@ -96,11 +96,11 @@ impl Rounds<'_> {
         Ok(out)
     }
 
-    fn tidy(&self, host: Host) -> anyhow::Result<()> {
+    fn delete_leftovers(&self, host: Host) -> anyhow::Result<()> {
         let folder = self.cluster.node_folder(host);
         for entry in fs::read_dir(&folder).with_context(|| folder.display().to_string())? {
             let entry = entry?;
-            if LEFT_BEHIND.iter().any(|name| entry.file_name().to_string_lossy().starts_with(*name)) {
+            if LEFTOVER_PREFIXES.iter().any(|name| entry.file_name().to_string_lossy().starts_with(*name)) {
                 fs::remove_dir_all(entry.path())?;
             }
         }

@@ -14,7 +14,7 @@ const LIBRARY: &str = "faketime/libfaketimeMT.so.1";
 
 impl Cluster {
     /// The reason why clocks cannot jump on this machine, or None if they can.
-    pub fn clocks_want() -> Option<&'static str> {
+    pub fn missing_for_clocks() -> Option<&'static str> {
         library().is_none().then_some("clocks that jump need libfaketime: apt-get install faketime")
     }
 
@@ -36,7 +36,7 @@ impl Cluster {
     }
 
     /// The prefix of a command line that makes the program use its host's clock.
-    pub(super) fn on_its_clock(&self, host: Host) -> Vec<String> {
+    pub(super) fn clock_prefix(&self, host: Host) -> Vec<String> {
         let Some(library) = library().filter(|_| self.plan.clocks) else { return Vec::new() };
         vec![
             "env".to_owned(),

@@ -45,6 +45,6 @@ impl Cluster {
         };
         let common = ["--dir", &dir, "-v", "--reserve", &reserve];
         let words = program.into_iter().chain(common).map(str::to_owned);
-        self.on_its_clock(host).into_iter().chain(words).chain(self.plan.options.iter().cloned()).collect()
+        self.clock_prefix(host).into_iter().chain(words).chain(self.plan.options.iter().cloned()).collect()
     }
 }

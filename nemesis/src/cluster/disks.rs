@@ -16,7 +16,7 @@ use crate::disk::{Backup, Disk, Loss};
 use crate::lab::{Host, Process};
 
 /// Machines that lose power together all lose it within this time.
-const AT_ONCE: Duration = Duration::from_millis(50);
+const POWER_LOSS_WINDOW: Duration = Duration::from_millis(50);
 
 /// Whether a node may carry on after a failed sync of this file or folder. It rebuilds the catalogue from its other files, and sled carries
 /// on after a failed sync of its own. The data folder itself also has files that are soon written again.
@@ -76,7 +76,8 @@ impl Cluster {
         for host in hosts {
             let disk = self.disk(*host).with_context(|| format!("{host} has no disk"))?;
             let loss = if random.random() { Loss::All } else { Loss::Torn(random.random()) };
-            let (after, runs_on) = (AT_ONCE.mul_f64(random.random_range(0.0..0.5)), random.random());
+            let (after, runs_on) =
+                (POWER_LOSS_WINDOW.mul_f64(random.random_range(0.0..0.5)), random.random());
             failing.push((disk, self.program_of(*host)?, loss, after, runs_on));
         }
         let begun = Instant::now();
@@ -96,7 +97,7 @@ impl Cluster {
             threads.into_iter().map(|it| it.join().expect("a power loss does not panic")).collect()
         });
         let last = failed?.into_iter().max().unwrap_or_default();
-        if last > AT_ONCE {
+        if last > POWER_LOSS_WINDOW {
             eprintln!("the power of {hosts:?} took {last:?} to fail: this machine is busy");
         }
         Ok(())

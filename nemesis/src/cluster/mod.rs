@@ -23,10 +23,10 @@ use gossamer_world::World;
 
 pub use disks::may_carry_on;
 pub use gossamer_testbed::PATIENCE;
-pub use watch::{Seen, Watch};
+pub use watch::{Observation, Watch};
 
 use crate::disk::Disk;
-use crate::lab::{Host, Inside, Lab, Process};
+use crate::lab::{Host, HostRuntime, Lab, Process};
 
 /// Disk space that nodes here keep free, MiB: less than on a real machine, but enough to rebuild a catalogue.
 pub const RESERVE_MIB: u64 = 256;
@@ -61,7 +61,7 @@ pub struct Plan {
     pub options: Vec<String>,
     /// Whether each data folder is on a [`Disk`] of its own, whose power can fail.
     pub disks: bool,
-    /// Whether wall clocks can be made to jump; requires that [`Cluster::clocks_want`] returns None.
+    /// Whether wall clocks can be made to jump; requires that [`Cluster::missing_for_clocks`] returns None.
     pub clocks: bool,
 }
 
@@ -197,19 +197,24 @@ impl Cluster {
         self.lab.call(&std::iter::once(word).chain(hosts).collect::<Vec<_>>()).map(drop)
     }
 
-    /// The configuration of a client that prefers the queue servers in this order. Call it within [`Inside`].
+    /// The configuration of a client that prefers the queue servers in this order. Call it within [`HostRuntime`].
     pub fn config(&self, queues: &[Host], patience: Duration) -> Config {
         let queues = queues.iter().map(|host| self.queue_addr(*host)).collect();
         Config { trust: self.trust.clone(), patience, ..Config::new(World::real(), queues) }
     }
 
     /// Clients on the clients' host, each of which prefers a different queue server.
-    pub fn connect(&self, inside: &Inside, count: usize, patience: Duration) -> anyhow::Result<Vec<Client>> {
+    pub fn connect(
+        &self,
+        runtime: &HostRuntime,
+        count: usize,
+        patience: Duration,
+    ) -> anyhow::Result<Vec<Client>> {
         let mut queues = self.queues();
         let mut clients = Vec::new();
         for _ in 0..count {
             let config = self.config(&queues, patience);
-            clients.push(inside.run(async { Client::new(config) })?);
+            clients.push(runtime.run(async { Client::new(config) })?);
             queues.rotate_left(1);
         }
         Ok(clients)

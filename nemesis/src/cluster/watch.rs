@@ -12,26 +12,26 @@ use gossamer_proto::v1::{Barred, Description, NodeReport};
 use tokio::time::Instant;
 
 use super::Cluster;
-use crate::lab::{Host, Inside};
+use crate::lab::{Host, HostRuntime};
 
 /// Timeout for the answer of one queue server.
-const ANSWER: Duration = Duration::from_millis(400);
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(400);
 /// Older reports say nothing about the present and are ignored.
-const FRESH: Duration = Duration::from_millis(500);
+const MAX_REPORT_AGE: Duration = Duration::from_millis(500);
 /// A node that takes no part sends reports less often: older ones of such nodes are ignored.
-const FRESH_ASIDE: Duration = Duration::from_secs(2);
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const MAX_DIVERGED_REPORT_AGE: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Observes a cluster from the clients' host.
 pub struct Watch {
-    inside: Inside,
+    runtime: HostRuntime,
     clients: Vec<Client>,
     hosts: BTreeMap<String, Host>,
 }
 
 /// The state of the cluster at one moment.
 #[derive(Clone, Debug, Default)]
-pub struct Seen {
+pub struct Observation {
     /// The newest report of each node that takes part.
     reports: BTreeMap<Host, NodeReport>,
     /// The ids of nodes that have diverged.
@@ -42,14 +42,14 @@ pub struct Seen {
 
 impl Watch {
     pub(super) fn new(cluster: &Cluster) -> anyhow::Result<Watch> {
-        let inside = Inside::enter(&cluster.lab, cluster.clients())?;
+        let runtime = HostRuntime::enter(&cluster.lab, cluster.clients())?;
         let mut clients = Vec::new();
         for host in cluster.queues() {
-            let config = cluster.config(&[host], ANSWER);
-            clients.push(inside.run(async { Client::new(config) })?);
+            let config = cluster.config(&[host], ANSWER_TIMEOUT);
+            clients.push(runtime.run(async { Client::new(config) })?);
         }
         let hosts = cluster.nodes().into_iter().map(|host| (cluster.lab.address(host), host)).collect();
-        Ok(Watch { inside, clients, hosts })
+        Ok(Watch { runtime, clients, hosts })
     }
 
     /// The answers of all queue servers that respond.
@@ -59,10 +59,11 @@ impl Watch {
             .iter()
             .map(|client| {
                 let client = client.clone();
-                self.inside.spawn(async move { tokio::time::timeout(ANSWER, client.describe()).await })
+                self.runtime
+                    .spawn(async move { tokio::time::timeout(ANSWER_TIMEOUT, client.describe()).await })
             })
             .collect();
-        self.inside.run(async move {
+        self.runtime.run(async move {
             let mut descriptions = Vec::new();
             for answer in asked {
                 if let Ok(Ok(Ok(description))) = answer.await {
@@ -74,7 +75,7 @@ impl Watch {
     }
 
     /// Polls the queue servers once.
-    pub fn look(&self) -> Seen {
+    pub fn poll(&self) -> Observation {
         let descriptions = self.descriptions();
         let served = descriptions.iter().filter(|description| outage::leader(description).is_some());
         let served = served.map(|description| {
@@ -88,14 +89,14 @@ impl Watch {
             let Some(report) = state.report else { continue };
             let host = report.control_addr.rsplit_once(':').and_then(|(ip, _)| self.hosts.get(ip));
             let (Some(host), age) = (host, state.age_ms) else { continue };
-            if report.barred() == Barred::Diverged && u128::from(age) <= FRESH_ASIDE.as_millis() {
+            if report.barred() == Barred::Diverged && u128::from(age) <= MAX_DIVERGED_REPORT_AGE.as_millis() {
                 diverged.insert(*host, report.id);
             }
             if !state.connected {
                 continue;
             }
             let known = freshest.get(host).is_some_and(|(known, _)| *known <= age);
-            if u128::from(age) <= FRESH.as_millis() && !known {
+            if u128::from(age) <= MAX_REPORT_AGE.as_millis() && !known {
                 freshest.insert(*host, (age, report));
             }
         }
@@ -103,7 +104,7 @@ impl Watch {
             freshest.into_iter().map(|(host, (_, report))| (host, report)).collect();
         // A node that has begun anew takes part under another id.
         diverged.retain(|host, _| !reports.contains_key(host));
-        Seen { reports, diverged, served }
+        Observation { reports, diverged, served }
     }
 
     /// Polls until a condition gives a result.
@@ -111,24 +112,24 @@ impl Watch {
         &self,
         what: &str,
         patience: Duration,
-        mut is_so: impl FnMut(&Seen) -> Option<T>,
+        mut condition: impl FnMut(&Observation) -> Option<T>,
     ) -> anyhow::Result<T> {
         let begun = Instant::now();
         loop {
-            let seen = self.look();
-            if let Some(so) = is_so(&seen) {
+            let seen = self.poll();
+            if let Some(so) = condition(&seen) {
                 return Ok(so);
             }
             if begun.elapsed() > patience {
                 bail!("waited {patience:?} for {what}; what is seen: {seen:?}");
             }
-            sleep(LOOK_EVERY);
+            sleep(POLL_INTERVAL);
         }
     }
 
     /// The host of the leader; waits until there is one.
     pub fn leader(&self, patience: Duration) -> anyhow::Result<Host> {
-        self.until("a leader", patience, Seen::leader)
+        self.until("a leader", patience, Observation::leader)
     }
 
     /// Waits until there are exactly this many voters, one of them leads, and all nodes are up to date.
@@ -139,7 +140,7 @@ impl Watch {
     }
 }
 
-impl Seen {
+impl Observation {
     /// The host of the leader with a quorum: of the nodes that claim to lead, the one with the highest term.
     pub fn leader(&self) -> Option<Host> {
         let leaders = self.reports.iter().filter(|(_, report)| report.leading);
@@ -172,16 +173,16 @@ impl Seen {
     pub fn is_settled(&self, voters: usize) -> bool {
         let Some(leader) = self.leader().and_then(|host| self.report(host)) else { return false };
         let here = leader.voters.iter().filter(|id| self.reports.values().any(|report| report.id == **id));
-        here.count() >= voters && self.is_even()
+        here.count() >= voters && self.is_caught_up()
     }
 
     /// Whether one node leads, the voters are not changing, and all nodes that take part are up to date.
-    pub fn is_even(&self) -> bool {
+    pub fn is_caught_up(&self) -> bool {
         let Some(leader) = self.leader().and_then(|host| self.report(host)) else { return false };
         let last = leader.last_log_index;
-        let even = |report: &NodeReport| {
+        let is_up_to_date = |report: &NodeReport| {
             report.term == leader.term && report.applied_index + 20 > last && report.missing_chunks == 0
         };
-        !leader.joint && self.reports.values().all(even)
+        !leader.joint && self.reports.values().all(is_up_to_date)
     }
 }

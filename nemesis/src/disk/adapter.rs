@@ -17,18 +17,18 @@ use super::faults::{Access, Faults};
 use super::inodes::{Inodes, Node};
 
 /// The block size that the disk reports, bytes.
-pub(super) const BLOCK: u64 = 4096;
+pub(super) const BLOCK_BYTES: u64 = 4096;
 
-pub(super) struct Front {
+pub(super) struct Adapter {
     memory: Memory,
     pub(super) faults: Faults,
     inodes: Mutex<Inodes>,
-    opened: RwLock<HashMap<u64, Arc<Opened>>>,
+    opened: RwLock<HashMap<u64, Arc<OpenHandle>>>,
     handles: AtomicU64,
 }
 
 /// A file or directory that a process has open.
-pub(super) enum Opened {
+pub(super) enum OpenHandle {
     /// An open file, with its path at the time of opening.
     File(Arc<dyn File>, PathBuf),
     /// The entries of a directory at the time of opening.
@@ -36,15 +36,15 @@ pub(super) enum Opened {
 }
 
 /// A sync that was requested, and the path that it is for.
-pub(super) struct Syncing<S> {
+pub(super) struct PendingSync<S> {
     pub(super) path: PathBuf,
     pub(super) sync: S,
 }
 
-impl Front {
+impl Adapter {
     pub(super) fn new(memory: Memory) -> Self {
         let (faults, inodes, opened, handles) = Default::default();
-        Front { memory, faults, inodes, opened, handles }
+        Adapter { memory, faults, inodes, opened, handles }
     }
 
     /// Forgets all inodes and handles: after a power loss, those that the kernel still holds are invalid.
@@ -94,7 +94,9 @@ impl Front {
     pub(super) fn open(&self, number: INodeNo) -> io::Result<u64> {
         let inodes = self.inodes();
         match inodes.node(number.0)? {
-            Node::File(file) => Ok(self.keep(Opened::File(file, inodes.path(number.0).unwrap_or_default()))),
+            Node::File(file) => {
+                Ok(self.add_handle(OpenHandle::File(file, inodes.path(number.0).unwrap_or_default())))
+            }
             Node::Dir => Err(ErrorKind::IsADirectory.into()),
         }
     }
@@ -109,27 +111,27 @@ impl Front {
             Err(error) => Some(Err(error)),
         };
         let entries: io::Result<_> = self.memory.list(&path)?.into_iter().filter_map(kind).collect();
-        Ok(self.keep(Opened::Dir(entries?)))
+        Ok(self.add_handle(OpenHandle::Dir(entries?)))
     }
 
     pub(super) fn close(&self, handle: u64) {
         self.opened_mut().remove(&handle);
     }
 
-    pub(super) fn opened(&self, handle: u64) -> io::Result<Arc<Opened>> {
+    pub(super) fn opened(&self, handle: u64) -> io::Result<Arc<OpenHandle>> {
         let opened: RwLockReadGuard<'_, _> = self.opened.read().unwrap_or_else(PoisonError::into_inner);
         opened.get(&handle).cloned().ok_or_else(|| io::Error::from_raw_os_error(libc::ESTALE))
     }
 
     pub(super) fn file(&self, handle: u64) -> io::Result<Arc<dyn File>> {
         match &*self.opened(handle)? {
-            Opened::File(file, _) => Ok(file.clone()),
-            Opened::Dir(_) => Err(ErrorKind::IsADirectory.into()),
+            OpenHandle::File(file, _) => Ok(file.clone()),
+            OpenHandle::Dir(_) => Err(ErrorKind::IsADirectory.into()),
         }
     }
 
     pub(super) fn read(&self, handle: u64, offset: u64, size: u32) -> io::Result<Vec<u8>> {
-        let file = self.reach(handle, Access::Read)?;
+        let file = self.file_for(handle, Access::Read)?;
         let mut bytes = vec![0; size as usize];
         let length = file.read_at(&mut bytes, offset)?;
         bytes.truncate(length);
@@ -137,7 +139,7 @@ impl Front {
     }
 
     pub(super) fn write(&self, handle: u64, offset: u64, bytes: &[u8]) -> io::Result<()> {
-        self.reach(handle, Access::Write)?.write_all_at(bytes, offset)
+        self.file_for(handle, Access::Write)?.write_all_at(bytes, offset)
     }
 
     pub(super) fn make_dir(&self, dir: INodeNo, name: &OsStr) -> io::Result<FileAttr> {
@@ -193,22 +195,22 @@ impl Front {
     pub(super) fn file_sync(
         &self,
         handle: u64,
-    ) -> io::Result<Syncing<impl FnOnce() -> io::Result<()> + use<>>> {
+    ) -> io::Result<PendingSync<impl FnOnce() -> io::Result<()> + use<>>> {
         match &*self.opened(handle)? {
-            Opened::File(file, path) => {
+            OpenHandle::File(file, path) => {
                 let (path, file) = (path.clone(), file.clone());
-                Ok(Syncing { path, sync: move || file.sync_data() })
+                Ok(PendingSync { path, sync: move || file.sync_data() })
             }
-            Opened::Dir(_) => Err(ErrorKind::IsADirectory.into()),
+            OpenHandle::Dir(_) => Err(ErrorKind::IsADirectory.into()),
         }
     }
 
     pub(super) fn dir_sync(
         &self,
         number: INodeNo,
-    ) -> io::Result<Syncing<impl FnOnce() -> io::Result<()> + use<>>> {
+    ) -> io::Result<PendingSync<impl FnOnce() -> io::Result<()> + use<>>> {
         let (path, memory) = (self.inodes().path(number.0)?, self.memory.clone());
-        Ok(Syncing { path: path.clone(), sync: move || memory.sync_dir(&path) })
+        Ok(PendingSync { path: path.clone(), sync: move || memory.sync_dir(&path) })
     }
 
     pub(super) fn fail_next_sync(&self) {
@@ -236,15 +238,17 @@ impl Front {
     }
 
     /// Returns the open file of a handle, or an error if this access is to fail.
-    fn reach(&self, handle: u64, access: Access) -> io::Result<Arc<dyn File>> {
+    fn file_for(&self, handle: u64, access: Access) -> io::Result<Arc<dyn File>> {
         match &*self.opened(handle)? {
-            Opened::File(_, path) if self.faults.strikes(access, path) => Err(io::Error::other("injected")),
-            Opened::File(file, _) => Ok(file.clone()),
-            Opened::Dir(_) => Err(ErrorKind::IsADirectory.into()),
+            OpenHandle::File(_, path) if self.faults.should_fail(access, path) => {
+                Err(io::Error::other("injected"))
+            }
+            OpenHandle::File(file, _) => Ok(file.clone()),
+            OpenHandle::Dir(_) => Err(ErrorKind::IsADirectory.into()),
         }
     }
 
-    fn keep(&self, opened: Opened) -> u64 {
+    fn add_handle(&self, opened: OpenHandle) -> u64 {
         let handle = self.handles.fetch_add(1, Ordering::Relaxed);
         self.opened_mut().insert(handle, Arc::new(opened));
         handle
@@ -254,7 +258,7 @@ impl Front {
         self.inodes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn opened_mut(&self) -> RwLockWriteGuard<'_, HashMap<u64, Arc<Opened>>> {
+    fn opened_mut(&self) -> RwLockWriteGuard<'_, HashMap<u64, Arc<OpenHandle>>> {
         self.opened.write().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -284,7 +288,7 @@ fn attributes(number: u64, node: &Node) -> io::Result<FileAttr> {
         uid: 0,
         gid: 0,
         rdev: 0,
-        blksize: BLOCK as u32,
+        blksize: BLOCK_BYTES as u32,
         flags: 0,
     })
 }

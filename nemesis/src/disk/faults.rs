@@ -29,10 +29,10 @@ pub struct Counts {
 }
 
 #[derive(Default)]
-pub(super) struct Faults(Mutex<State>);
+pub(super) struct Faults(Mutex<FaultState>);
 
 #[derive(Default)]
-struct State {
+struct FaultState {
     broken: Vec<(Access, PathBuf)>,
     delay: Duration,
     counts: Counts,
@@ -59,17 +59,17 @@ impl Faults {
     }
 
     /// Whether this read, write or sync is to fail; counts it if so.
-    pub(super) fn strikes(&self, access: Access, path: &Path) -> bool {
+    pub(super) fn should_fail(&self, access: Access, path: &Path) -> bool {
         let mut state = self.state();
-        let struck = state.broken.iter().any(|(broken, below)| *broken == access && path.starts_with(below));
-        if struck {
+        let fails = state.broken.iter().any(|(broken, below)| *broken == access && path.starts_with(below));
+        if fails {
             match access {
                 Access::Read => state.counts.failed_reads += 1,
                 Access::Write => state.counts.failed_writes += 1,
                 Access::Sync => state.counts.failed_syncs += 1,
             }
         }
-        struck
+        fails
     }
 
     /// The delay before this sync begins; counts the sync if there is one.
@@ -94,7 +94,7 @@ impl Faults {
         self.state().failed_sync.clone()
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, FaultState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

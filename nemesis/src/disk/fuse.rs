@@ -11,41 +11,41 @@ use fuser::{
     ReplyOpen, ReplyStatfs, ReplyWrite, Request, TimeOrNow, WriteFlags,
 };
 
-use super::adapter::{BLOCK, Front, Opened, Syncing};
+use super::adapter::{Adapter, BLOCK_BYTES, OpenHandle, PendingSync};
 use super::faults::Access;
 
 /// The kernel may not cache attributes or names at all.
-const NOT_AT_ALL: Duration = Duration::ZERO;
+const CACHE_TTL: Duration = Duration::ZERO;
 /// File contents are not cached, and writes to the same file run in parallel.
 const UNCACHED: FopenFlags = FopenFlags::FOPEN_DIRECT_IO.union(FopenFlags::FOPEN_PARALLEL_DIRECT_WRITES);
 /// A placeholder inode number for directory listings, where the number has no meaning.
-const SOME: INodeNo = INodeNo(u32::MAX as u64);
+const PLACEHOLDER_INODE: INodeNo = INodeNo(u32::MAX as u64);
 
-pub(super) struct Fuse(pub(super) Arc<Front>);
+pub(super) struct Fuse(pub(super) Arc<Adapter>);
 
 impl Fuse {
     /// Answers a sync after its delay, without blocking other requests.
     fn sync(
         &self,
-        what: io::Result<Syncing<impl FnOnce() -> io::Result<()> + Send + 'static>>,
+        what: io::Result<PendingSync<impl FnOnce() -> io::Result<()> + Send + 'static>>,
         reply: ReplyEmpty,
     ) {
-        let Syncing { path, sync } = match what {
+        let PendingSync { path, sync } = match what {
             Ok(what) => what,
             Err(error) => return reply.error(errno(&error)),
         };
-        let (front, delay) = (self.0.clone(), self.0.faults.delay());
+        let (adapter, delay) = (self.0.clone(), self.0.faults.delay());
         let answer = move || {
-            if front.faults.strikes(Access::Sync, &path) {
-                front.fail_next_sync();
+            if adapter.faults.should_fail(Access::Sync, &path) {
+                adapter.fail_next_sync();
             }
-            let due = front.is_sync_to_fail();
+            let due = adapter.is_sync_to_fail();
             let synced = sync();
             // A sync that failed for another reason (such as a power loss) does not count.
-            if synced.is_err() && due && !front.is_sync_to_fail() {
-                front.faults.sync_failed(path);
+            if synced.is_err() && due && !adapter.is_sync_to_fail() {
+                adapter.faults.sync_failed(path);
             }
-            end(reply, synced);
+            reply_with(reply, synced);
         };
         if delay.is_zero() {
             return answer();
@@ -60,7 +60,7 @@ impl Fuse {
 impl Filesystem for Fuse {
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
         match self.0.lookup(parent, name) {
-            Ok(attributes) => reply.entry(&NOT_AT_ALL, &attributes, Generation(0)),
+            Ok(attributes) => reply.entry(&CACHE_TTL, &attributes, Generation(0)),
             Err(error) => reply.error(errno(&error)),
         }
     }
@@ -71,7 +71,7 @@ impl Filesystem for Fuse {
 
     fn getattr(&self, _: &Request, ino: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
         match self.0.attributes(ino) {
-            Ok(attributes) => reply.attr(&NOT_AT_ALL, &attributes),
+            Ok(attributes) => reply.attr(&CACHE_TTL, &attributes),
             Err(error) => reply.error(errno(&error)),
         }
     }
@@ -96,24 +96,24 @@ impl Filesystem for Fuse {
     ) {
         let set = size.map_or(Ok(()), |size| self.0.set_len(ino, size));
         match set.and_then(|()| self.0.attributes(ino)) {
-            Ok(attributes) => reply.attr(&NOT_AT_ALL, &attributes),
+            Ok(attributes) => reply.attr(&CACHE_TTL, &attributes),
             Err(error) => reply.error(errno(&error)),
         }
     }
 
     fn mkdir(&self, _: &Request, parent: INodeNo, name: &OsStr, _mode: u32, _umask: u32, reply: ReplyEntry) {
         match self.0.make_dir(parent, name) {
-            Ok(attributes) => reply.entry(&NOT_AT_ALL, &attributes, Generation(0)),
+            Ok(attributes) => reply.entry(&CACHE_TTL, &attributes, Generation(0)),
             Err(error) => reply.error(errno(&error)),
         }
     }
 
     fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        end(reply, self.0.unlink(parent, name));
+        reply_with(reply, self.0.unlink(parent, name));
     }
 
     fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        end(reply, self.0.remove_dir(parent, name));
+        reply_with(reply, self.0.remove_dir(parent, name));
     }
 
     fn rename(
@@ -130,7 +130,7 @@ impl Filesystem for Fuse {
             return reply.error(Errno::EINVAL);
         }
         let replaces = !flags.contains(RenameFlags::RENAME_NOREPLACE);
-        end(reply, self.0.rename((parent, name), (newparent, newname), replaces));
+        reply_with(reply, self.0.rename((parent, name), (newparent, newname), replaces));
     }
 
     fn open(&self, _: &Request, ino: INodeNo, _: OpenFlags, reply: ReplyOpen) {
@@ -152,7 +152,7 @@ impl Filesystem for Fuse {
     ) {
         match self.0.create(parent, name) {
             Ok((attributes, handle)) => {
-                reply.created(&NOT_AT_ALL, &attributes, Generation(0), FileHandle(handle), UNCACHED);
+                reply.created(&CACHE_TTL, &attributes, Generation(0), FileHandle(handle), UNCACHED);
             }
             Err(error) => reply.error(errno(&error)),
         }
@@ -229,7 +229,7 @@ impl Filesystem for Fuse {
         if mode != 0 {
             return reply.error(Errno::EOPNOTSUPP);
         }
-        end(reply, self.0.file(fh.0).and_then(|file| file.allocate(offset + length)));
+        reply_with(reply, self.0.file(fh.0).and_then(|file| file.allocate(offset + length)));
     }
 
     fn opendir(&self, _: &Request, ino: INodeNo, _: OpenFlags, reply: ReplyOpen) {
@@ -244,9 +244,9 @@ impl Filesystem for Fuse {
             Ok(opened) => opened,
             Err(error) => return reply.error(errno(&error)),
         };
-        let Opened::Dir(entries) = &*opened else { return reply.error(Errno::ENOTDIR) };
-        let dots = [(ino, FileType::Directory, "."), (SOME, FileType::Directory, "..")];
-        let entries = entries.iter().map(|(name, kind)| (SOME, *kind, name.as_str()));
+        let OpenHandle::Dir(entries) = &*opened else { return reply.error(Errno::ENOTDIR) };
+        let dots = [(ino, FileType::Directory, "."), (PLACEHOLDER_INODE, FileType::Directory, "..")];
+        let entries = entries.iter().map(|(name, kind)| (PLACEHOLDER_INODE, *kind, name.as_str()));
         for (position, (number, kind, name)) in
             (1..).zip(dots.into_iter().chain(entries)).skip(offset as usize)
         {
@@ -269,15 +269,24 @@ impl Filesystem for Fuse {
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
         match self.0.space() {
             Ok(space) => {
-                let free = space.free / BLOCK;
-                reply.statfs(space.total / BLOCK, free, free, 0, 0, BLOCK as u32, 255, BLOCK as u32);
+                let free = space.free / BLOCK_BYTES;
+                reply.statfs(
+                    space.total / BLOCK_BYTES,
+                    free,
+                    free,
+                    0,
+                    0,
+                    BLOCK_BYTES as u32,
+                    255,
+                    BLOCK_BYTES as u32,
+                );
             }
             Err(error) => reply.error(errno(&error)),
         }
     }
 }
 
-fn end(reply: ReplyEmpty, result: io::Result<()>) {
+fn reply_with(reply: ReplyEmpty, result: io::Result<()>) {
     match result {
         Ok(()) => reply.ok(),
         Err(error) => reply.error(errno(&error)),

@@ -19,7 +19,7 @@ pub(super) struct Inodes {
 
 struct Inode {
     /// Parent directory and name; None if the file was removed.
-    place: Option<(u64, String)>,
+    location: Option<(u64, String)>,
     node: Node,
     /// The kernel's lookup count: how often it was told of this inode and has not forgotten it.
     lookups: u64,
@@ -46,7 +46,7 @@ impl Inodes {
         let mut number = number;
         while number != ROOT {
             let (dir, name) =
-                self.known.get(&number).and_then(|inode| inode.place.as_ref()).ok_or_else(stale)?;
+                self.known.get(&number).and_then(|inode| inode.location.as_ref()).ok_or_else(stale)?;
             names.push(name);
             number = *dir;
         }
@@ -62,16 +62,16 @@ impl Inodes {
 
     /// The inode number for a name; counts as one lookup by the kernel.
     pub(super) fn enter(&mut self, dir: u64, name: &str, node: impl FnOnce() -> Node) -> u64 {
-        let place = (dir, name.to_owned());
-        if let Some(number) = self.names.get(&place)
+        let location = (dir, name.to_owned());
+        if let Some(number) = self.names.get(&location)
             && let Some(inode) = self.known.get_mut(number)
         {
             inode.lookups += 1;
             return *number;
         }
         self.last += 1;
-        self.names.insert(place.clone(), self.last);
-        self.known.insert(self.last, Inode { place: Some(place), node: node(), lookups: 1 });
+        self.names.insert(location.clone(), self.last);
+        self.known.insert(self.last, Inode { location: Some(location), node: node(), lookups: 1 });
         self.last
     }
 
@@ -79,16 +79,16 @@ impl Inodes {
         let Some(inode) = self.known.get_mut(&number) else { return };
         inode.lookups = inode.lookups.saturating_sub(lookups);
         if inode.lookups == 0
-            && let Some(Inode { place: Some(place), .. }) = self.known.remove(&number)
+            && let Some(Inode { location: Some(location), .. }) = self.known.remove(&number)
         {
-            self.names.remove(&place);
+            self.names.remove(&location);
         }
     }
 
     pub(super) fn remove(&mut self, dir: u64, name: &str) {
         let number = self.names.remove(&(dir, name.to_owned()));
         if let Some(inode) = number.and_then(|number| self.known.get_mut(&number)) {
-            inode.place = None;
+            inode.location = None;
         }
     }
 
@@ -97,7 +97,7 @@ impl Inodes {
         let to = (to.0, to.1.to_owned());
         let Some(number) = self.names.remove(&(from.0, from.1.to_owned())) else { return };
         if let Some(inode) = self.known.get_mut(&number) {
-            inode.place = Some(to.clone());
+            inode.location = Some(to.clone());
             self.names.insert(to, number);
         }
     }

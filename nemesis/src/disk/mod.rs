@@ -22,7 +22,7 @@ use std::time::Duration;
 use fuser::BackgroundSession;
 use gossamer_world::memory::{Events, Memory};
 
-use adapter::Front;
+use adapter::Adapter;
 pub use faults::{Access, Counts};
 
 /// What happens to writes that were not synced when the power fails. Names that were not synced are always lost.
@@ -38,7 +38,7 @@ pub enum Loss {
 /// `/` is the mount point.
 pub struct Disk {
     memory: Memory,
-    front: Arc<Front>,
+    adapter: Arc<Adapter>,
     at: PathBuf,
     /// None while the disk is not mounted.
     session: Mutex<Option<BackgroundSession>>,
@@ -75,7 +75,7 @@ impl Disk {
 
     /// Ends a power loss and cancels every pending fault except a lie. Returns whether the power was off.
     pub fn power_on(&self) -> bool {
-        self.front.forget_all();
+        self.adapter.forget_all();
         self.heal();
         self.memory.power_on()
     }
@@ -83,18 +83,18 @@ impl Disk {
     /// Makes the `n`-th sync from now (1 is the next) fail with EIO; nothing becomes durable by it. As on Linux, the pages
     /// count as clean afterwards, so a later sync does not write them either.
     pub fn fail_sync(&self, n: u64) {
-        self.front.faults.expect_failed_sync();
+        self.adapter.faults.expect_failed_sync();
         self.memory.fail_sync(n);
     }
 
     /// The file or directory whose sync was the first to fail since [`Disk::fail_sync`], by its path at the time of opening.
     pub fn failed_sync(&self) -> Option<PathBuf> {
-        self.front.faults.failed_sync()
+        self.adapter.faults.failed_sync()
     }
 
     /// Delays every sync by this much from now on.
     pub fn slow_syncs(&self, by: Duration) {
-        self.front.faults.slow_syncs(by);
+        self.adapter.faults.slow_syncs(by);
     }
 
     /// If `lies`, syncs succeed from now on without making anything durable; otherwise they work again.
@@ -104,12 +104,12 @@ impl Disk {
 
     /// Makes this access fail with EIO for every file that was opened at or below `path`.
     pub fn fail(&self, access: Access, path: &Path) {
-        self.front.faults.fail(access, path);
+        self.adapter.faults.fail(access, path);
     }
 
     /// Ends the faults of [`Disk::fail`] and [`Disk::slow_syncs`].
     pub fn heal(&self) {
-        self.front.faults.heal();
+        self.adapter.faults.heal();
     }
 
     /// Limits the sum of all file lengths, bytes (0 means no limit). Writes beyond it fail with ENOSPC.
@@ -134,7 +134,7 @@ impl Disk {
 
     /// Empties the disk, as if it had been replaced by a new one. Open files never work again.
     pub fn wipe(&self) {
-        self.front.forget_all();
+        self.adapter.forget_all();
         self.memory.wipe();
     }
 
@@ -145,7 +145,7 @@ impl Disk {
 
     /// Replaces the whole content by an older copy. Open files never work again.
     pub fn set_back(&self, backup: &Backup) {
-        self.front.forget_all();
+        self.adapter.forget_all();
         self.memory.set_back(&backup.0);
     }
 
@@ -156,6 +156,6 @@ impl Disk {
 
     /// Faults injected between the kernel and the disk so far.
     pub fn counts(&self) -> Counts {
-        self.front.faults.counts()
+        self.adapter.faults.counts()
     }
 }

@@ -10,11 +10,11 @@ use gossamer_world::memory::Memory;
 use rustix::mount::{UnmountFlags, unmount};
 
 use super::Disk;
-use super::adapter::Front;
+use super::adapter::Adapter;
 use super::fuse::Fuse;
 
 /// The mount name of our disks; the process id follows.
-const NAME: &str = "gossamer-disk-";
+const MOUNT_NAME_PREFIX: &str = "gossamer-disk-";
 /// Threads that serve requests in parallel.
 const THREADS: usize = 4;
 
@@ -23,10 +23,10 @@ impl Disk {
     pub fn mount(at: &Path) -> io::Result<Disk> {
         unmount_leftovers();
         let memory = Memory::new();
-        let front = Arc::new(Front::new(memory.clone()));
+        let adapter = Arc::new(Adapter::new(memory.clone()));
         let at = at.canonicalize()?;
-        let session = Mutex::new(Some(begin(&front, &at)?));
-        Ok(Disk { memory, front, at, session })
+        let session = Mutex::new(Some(start_session(&adapter, &at)?));
+        Ok(Disk { memory, adapter, at, session })
     }
 
     /// Unmounts the disk and keeps its content: an empty directory is left. The programs that use the disk must have ended.
@@ -39,8 +39,8 @@ impl Disk {
 
     /// Mounts the disk again after [`Disk::unmount`]. Only programs that are started afterwards see it.
     pub fn mount_again(&self) -> io::Result<()> {
-        self.front.forget_all();
-        *self.session() = Some(begin(&self.front, &self.at)?);
+        self.adapter.forget_all();
+        *self.session() = Some(start_session(&self.adapter, &self.at)?);
         Ok(())
     }
 
@@ -69,14 +69,14 @@ impl Drop for Disk {
     }
 }
 
-fn begin(front: &Arc<Front>, at: &Path) -> io::Result<BackgroundSession> {
+fn start_session(adapter: &Arc<Adapter>, at: &Path) -> io::Result<BackgroundSession> {
     let mut config = Config::default();
-    let name = format!("{NAME}{}", std::process::id());
+    let name = format!("{MOUNT_NAME_PREFIX}{}", std::process::id());
     config.mount_options = vec![MountOption::FSName(name), MountOption::Subtype("gossamer".to_owned())];
     config.acl = SessionACL::All;
     config.n_threads = Some(THREADS);
     config.clone_fd = true;
-    Session::new(Fuse(front.clone()), at, &config)?.spawn()
+    Session::new(Fuse(adapter.clone()), at, &config)?.spawn()
 }
 
 /// If a process still has a file open, a lazy unmount hides the disk from all others.
@@ -90,7 +90,7 @@ fn unmount_leftovers() {
     for mount in fs::read_to_string("/proc/self/mounts").unwrap_or_default().lines() {
         let mut words = mount.split(' ');
         let (Some(name), Some(at)) = (words.next(), words.next()) else { continue };
-        let Some(process) = name.strip_prefix(NAME) else { continue };
+        let Some(process) = name.strip_prefix(MOUNT_NAME_PREFIX) else { continue };
         if !Path::new("/proc").join(process).exists() {
             let _ = unmount(PathBuf::from(at), UnmountFlags::DETACH);
         }

@@ -16,7 +16,7 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use crate::cluster::{Cluster, PATIENCE, Watch};
-use crate::lab::{Cables, Host};
+use crate::lab::{Firewall, Host};
 use traffic::Traffic;
 
 /// A fault, each time applied to the node that has the role at that moment.
@@ -27,7 +27,7 @@ pub enum Fault {
     LeaderKilled,
     /// The leader's process is told to stop (SIGTERM), and restarted once it has ended.
     LeaderStopped,
-    /// The leader's process is paused (SIGSTOP) for [`LASTS`].
+    /// The leader's process is paused (SIGSTOP) for [`FAULT_DURATION`].
     LeaderPaused,
     /// No node hears the leader any more; the leader still hears all.
     LeaderMute,
@@ -40,15 +40,15 @@ pub enum Fault {
 }
 
 /// Duration of pauses and cuts.
-const LASTS: Duration = Duration::from_secs(3);
+const FAULT_DURATION: Duration = Duration::from_secs(3);
 /// Timeout for the first acknowledged write after a fault.
-const LONGEST: Duration = Duration::from_secs(30);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// If this process itself was stalled for longer, milliseconds, the measurement says nothing about the cluster.
-const HELD_UP_MS: f64 = 250.0;
+const MAX_STALL_MS: f64 = 250.0;
 
 /// At most one in this many faults may be set aside because of such a stall.
-const MOST_SET_ASIDE: usize = 20;
+const FAULTS_PER_SET_ASIDE: usize = 20;
 
 /// What one fault cost.
 #[derive(Clone, Debug, Serialize)]
@@ -73,7 +73,7 @@ pub struct Cost {
 
 /// The results of all faults.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Measured {
+pub struct Measurements {
     /// The cost of each fault.
     pub costs: Vec<Cost>,
     /// Faults that were repeated because the measuring process was stalled meanwhile. No request failed in any of them.
@@ -81,7 +81,7 @@ pub struct Measured {
 }
 
 /// Injects each of these faults the given number of times, in shuffled order, and measures their costs.
-pub fn measure(cluster: &Cluster, plan: &[(Fault, usize)], seed: u64) -> anyhow::Result<Measured> {
+pub fn measure(cluster: &Cluster, plan: &[(Fault, usize)], seed: u64) -> anyhow::Result<Measurements> {
     let mut random = SmallRng::seed_from_u64(seed);
     let mut faults: Vec<Fault> =
         plan.iter().flat_map(|(fault, times)| std::iter::repeat_n(*fault, *times)).collect();
@@ -90,21 +90,21 @@ pub fn measure(cluster: &Cluster, plan: &[(Fault, usize)], seed: u64) -> anyhow:
     }
     let watch = cluster.watch()?;
     let traffic = Traffic::start(cluster)?;
-    let mut measured = Measured::default();
+    let mut measured = Measurements::default();
     let mut number = 0;
     while let Some(fault) = faults.get(number) {
         watch.settled(cluster.first_nodes().len(), PATIENCE)?;
         // A random wait, so that faults hit heartbeats, ticks and batches at any phase.
         sleep(Duration::from_millis(random.random_range(500..900)));
-        let cost = once(cluster, &watch, &traffic, *fault, &mut random)
+        let cost = measure_one(cluster, &watch, &traffic, *fault, &mut random)
             .with_context(|| format!("{fault:?}, number {number}"))?;
         // A failed request always counts, however busy the machine was.
-        let held_up = cost.stalled_ms > HELD_UP_MS && cost.failed == 0;
-        let note = if held_up { ": this machine stood still, once more" } else { "" };
+        let was_stalled = cost.stalled_ms > MAX_STALL_MS && cost.failed == 0;
+        let note = if was_stalled { ": this machine stood still, once more" } else { "" };
         eprintln!("{:>4}/{} {cost}{note}", number + 1, faults.len());
-        if held_up {
+        if was_stalled {
             measured.set_aside.push(cost);
-            let most = faults.len().div_ceil(MOST_SET_ASIDE);
+            let most = faults.len().div_ceil(FAULTS_PER_SET_ASIDE);
             ensure!(measured.set_aside.len() <= most, "this machine stands still too often to measure on it");
         } else {
             measured.costs.push(cost);
@@ -121,7 +121,7 @@ pub fn measure(cluster: &Cluster, plan: &[(Fault, usize)], seed: u64) -> anyhow:
     Ok(measured)
 }
 
-fn once(
+fn measure_one(
     cluster: &Cluster,
     watch: &Watch,
     traffic: &Traffic,
@@ -132,13 +132,13 @@ fn once(
     let (begun, undo) = inject(cluster, leader, fault, random)?;
     // A request that began earlier may have been answered by the process just before it died.
     let sure = Instant::now();
-    let gaps = traffic.first_after(sure, LONGEST);
+    let gaps = traffic.first_after(sure, RECOVERY_TIMEOUT);
     let (write, read) =
-        gaps.with_context(|| format!("nothing flows {LONGEST:?} after {fault:?} of {leader}"))?;
+        gaps.with_context(|| format!("nothing flows {RECOVERY_TIMEOUT:?} after {fault:?} of {leader}"))?;
     undo(cluster)?;
     watch.settled(cluster.first_nodes().len(), PATIENCE)?;
-    let whole = Instant::now();
-    let window = traffic.window(begun, whole)?;
+    let recovered = Instant::now();
+    let window = traffic.window(begun, recovered)?;
     let ms = |duration: Duration| duration.as_secs_f64() * 1000.0;
     Ok(Cost {
         fault,
@@ -161,7 +161,7 @@ fn inject(
     fault: Fault,
     random: &mut SmallRng,
 ) -> anyhow::Result<(Instant, Undo)> {
-    let after = |begun: Instant| sleep(LASTS.saturating_sub(begun.elapsed()));
+    let after = |begun: Instant| sleep(FAULT_DURATION.saturating_sub(begun.elapsed()));
     Ok(match fault {
         Fault::LeaderKilled => {
             let begun = cluster.node(leader)?.kill()?;
@@ -194,11 +194,11 @@ fn inject(
                 _ => (leader, *other),
             };
             let pairs: Vec<_> = others.iter().map(pair).collect();
-            let mut cables = Cables::new(others);
-            let begun = cables.cut(&cluster.lab, &pairs)?;
+            let mut firewall = Firewall::new(others);
+            let begun = firewall.cut(&cluster.lab, &pairs)?;
             let undo = move |cluster: &Cluster| {
                 after(begun);
-                cables.mend(&cluster.lab, &pairs).map(drop)
+                firewall.repair(&cluster.lab, &pairs).map(drop)
             };
             (begun, Box::new(undo))
         }
@@ -222,7 +222,7 @@ fn inject(
     })
 }
 
-/// Fails if a limit is exceeded: those of `docs/guarantees.md`, and [`table::ENDED_MS`].
+/// Fails if a limit is exceeded: those of `docs/guarantees.md`, and [`table::MAX_LEADER_EXIT_PAUSE_MS`].
 pub fn judge(costs: &[Cost]) -> anyhow::Result<()> {
     let mut missed = Vec::new();
     for row in table::rows(costs) {

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::{Cost, Fault};
 
 /// Longest pause of writes, 99 times of 100, when the leader's process ends, milliseconds. For disks that sync within 5 ms.
-pub const ENDED_MS: f64 = 100.0;
+pub const MAX_LEADER_EXIT_PAUSE_MS: f64 = 100.0;
 
 /// The cost of one kind of fault, all times in milliseconds. A leader that is told to stop still answers the first requests after that, so
 /// its row has the longest time without an answer instead of the time until the first one.
@@ -71,7 +71,9 @@ impl Row {
             }
         };
         match self.fault {
-            Fault::LeaderKilled | Fault::LeaderStopped => check("write p99, ms", p99, ENDED_MS),
+            Fault::LeaderKilled | Fault::LeaderStopped => {
+                check("write p99, ms", p99, MAX_LEADER_EXIT_PAUSE_MS)
+            }
             Fault::LeaderPaused | Fault::LeaderMute | Fault::LeaderDeaf => {
                 check("write p99, ms", p99, 2000.0)
             }
@@ -86,7 +88,7 @@ impl Row {
 }
 
 /// The header of the table.
-pub const HEAD: &str = "\
+pub const HEADER: &str = "\
 fault            times | write p50  p99   max | read p50  p99   max | silence: write  read | failed";
 
 impl fmt::Display for Row {

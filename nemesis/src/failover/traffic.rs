@@ -15,38 +15,38 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use crate::cluster::Cluster;
-use crate::lab::Inside;
+use crate::lab::HostRuntime;
 
 /// Interval between requests.
-const EVERY: Duration = Duration::from_millis(5);
+const REQUEST_INTERVAL: Duration = Duration::from_millis(5);
 /// Number of clients, which take turns.
 const CLIENTS: usize = 4;
 /// Number of names: more than there are ever requests in flight.
-const NAMES: usize = 4096;
+const NAME_COUNT: usize = 4096;
 /// Maximum of requests in flight; reached only if nothing is answered for ten seconds.
-const UNDER_WAY: usize = 2048;
+const MAX_IN_FLIGHT: usize = 2048;
 /// If the next request is sent later than this, this process itself was stalled.
-const HELD_UP: Duration = Duration::from_millis(100);
+const STALL_THRESHOLD: Duration = Duration::from_millis(100);
 /// Every request has ended by then, successfully or not: the clients' patience is shorter.
-const ENDS: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Size of a file, bytes.
-const BYTES: usize = 256;
+const FILE_BYTES: usize = 256;
 /// Files that exist before the first read.
-const FIRST: usize = 64;
+const INITIAL_FILES: usize = 64;
 
 /// A stream of requests that runs until it is stopped.
 pub struct Traffic {
-    inside: Inside,
-    book: Arc<Book>,
+    runtime: HostRuntime,
+    log: Arc<RequestLog>,
     sender: JoinHandle<()>,
 }
 
 #[derive(Default)]
-struct Book {
+struct RequestLog {
     stop: AtomicBool,
     requests: Mutex<Vec<Request>>,
     /// Start times of the requests in flight, by number.
-    under_way: Mutex<BTreeMap<usize, Instant>>,
+    in_flight: Mutex<BTreeMap<usize, Instant>>,
     /// Periods in which this process itself was stalled.
     stalls: Mutex<Vec<(Instant, Instant)>>,
 }
@@ -57,7 +57,7 @@ struct Request {
     writes: bool,
     begun: Instant,
     ended: Instant,
-    well: bool,
+    succeeded: bool,
 }
 
 /// What happened in a period.
@@ -74,13 +74,13 @@ pub struct Window {
     pub stalled: Duration,
 }
 
-impl Book {
+impl RequestLog {
     fn requests(&self) -> MutexGuard<'_, Vec<Request>> {
         self.requests.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn under_way(&self) -> MutexGuard<'_, BTreeMap<usize, Instant>> {
-        self.under_way.lock().unwrap_or_else(PoisonError::into_inner)
+    fn in_flight(&self) -> MutexGuard<'_, BTreeMap<usize, Instant>> {
+        self.in_flight.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn stalls(&self) -> MutexGuard<'_, Vec<(Instant, Instant)>> {
@@ -96,18 +96,18 @@ impl Book {
 impl Traffic {
     /// Starts the requests, after creating the first files.
     pub fn start(cluster: &Cluster) -> anyhow::Result<Traffic> {
-        let inside = Inside::enter(&cluster.lab, cluster.clients())?;
-        let clients = cluster.connect(&inside, CLIENTS, Cluster::CLIENT_PATIENCE)?;
-        let book = Arc::new(Book::default());
+        let runtime = HostRuntime::enter(&cluster.lab, cluster.clients())?;
+        let clients = cluster.connect(&runtime, CLIENTS, Cluster::CLIENT_PATIENCE)?;
+        let log = Arc::new(RequestLog::default());
         let first = clients[0].clone();
-        inside.run(async move {
-            for number in 0..FIRST {
+        runtime.run(async move {
+            for number in 0..INITIAL_FILES {
                 first.put_bytes(&name(number), content(), PutOptions::default()).await?;
             }
             anyhow::Ok(())
         })?;
-        let sender = inside.spawn(send(clients, book.clone()));
-        Ok(Traffic { inside, book, sender })
+        let sender = runtime.spawn(send(clients, log.clone()));
+        Ok(Traffic { runtime, log, sender })
     }
 
     /// When the first write and the first read that began after `moment` were answered successfully; None if either takes
@@ -115,10 +115,10 @@ impl Traffic {
     pub fn first_after(&self, moment: Instant, within: Duration) -> Option<(Instant, Instant)> {
         loop {
             let first = |writes: bool| {
-                let requests = self.book.requests();
+                let requests = self.log.requests();
                 let those = requests.iter().rev().take_while(|request| request.ended >= moment);
-                let well = those.filter(|it| it.writes == writes && it.well && it.begun >= moment);
-                well.map(|request| request.ended).min()
+                let succeeded = those.filter(|it| it.writes == writes && it.succeeded && it.begun >= moment);
+                succeeded.map(|request| request.ended).min()
             };
             if let (Some(write), Some(read)) = (first(true), first(false)) {
                 return Some((write, read));
@@ -133,18 +133,21 @@ impl Traffic {
     /// What happened in a period; waits until every request that began before its end has ended. So a request belongs to
     /// at most one window, if one window ends before the next begins.
     pub fn window(&self, from: Instant, to: Instant) -> anyhow::Result<Window> {
-        while self.book.under_way().values().any(|begun| *begun <= to) {
-            ensure!(to.elapsed() < ENDS, "a request had no answer {ENDS:?} after all was whole again");
+        while self.log.in_flight().values().any(|begun| *begun <= to) {
+            ensure!(
+                to.elapsed() < REQUEST_TIMEOUT,
+                "a request had no answer {REQUEST_TIMEOUT:?} after all was whole again"
+            );
             sleep(Duration::from_millis(5));
         }
-        let requests = self.book.requests();
+        let requests = self.log.requests();
         let there: Vec<&Request> =
             requests.iter().filter(|request| request.ended >= from && request.begun <= to).collect();
         let silence = |writes: bool| {
             let mut longest = Duration::ZERO;
             let mut last = from;
             // Requests are recorded in the order in which they end.
-            for request in there.iter().filter(|it| it.writes == writes && it.well && it.ended <= to) {
+            for request in there.iter().filter(|it| it.writes == writes && it.succeeded && it.ended <= to) {
                 longest = longest.max(request.ended.saturating_duration_since(last));
                 last = last.max(request.ended);
             }
@@ -155,70 +158,70 @@ impl Traffic {
             write_silence: silence(true),
             read_silence: silence(false),
             slowest: began.map(|request| request.ended - request.begun).max().unwrap_or_default(),
-            failed: there.iter().filter(|request| !request.well).count(),
-            stalled: self.book.stalled(from, to),
+            failed: there.iter().filter(|request| !request.succeeded).count(),
+            stalled: self.log.stalled(from, to),
         })
     }
 
     /// Stops the requests; returns how many failed. Fails if none was sent.
     pub fn stop(self) -> anyhow::Result<usize> {
-        self.book.stop.store(true, Ordering::Relaxed);
+        self.log.stop.store(true, Ordering::Relaxed);
         let sender = self.sender;
-        self.inside.run(sender)?;
-        let requests = self.book.requests();
-        let well = requests.iter().filter(|request| request.well).count();
-        let failed = requests.len() - well;
+        self.runtime.run(sender)?;
+        let requests = self.log.requests();
+        let succeeded = requests.iter().filter(|request| request.succeeded).count();
+        let failed = requests.len() - succeeded;
         eprintln!("{} requests, {failed} of them failed", requests.len());
-        ensure!(well > 0, "nothing succeeded");
+        ensure!(succeeded > 0, "nothing succeeded");
         Ok(failed)
     }
 }
 
 fn name(number: usize) -> String {
-    format!("failover/{}", number % NAMES)
+    format!("failover/{}", number % NAME_COUNT)
 }
 
 fn content() -> Bytes {
-    Bytes::from_static(&[7; BYTES])
+    Bytes::from_static(&[7; FILE_BYTES])
 }
 
-async fn send(clients: Vec<Client>, book: Arc<Book>) {
-    let mut ticks = tokio::time::interval(EVERY);
+async fn send(clients: Vec<Client>, log: Arc<RequestLog>) {
+    let mut ticks = tokio::time::interval(REQUEST_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Burst);
-    let room = Arc::new(Semaphore::new(UNDER_WAY));
+    let permits = Arc::new(Semaphore::new(MAX_IN_FLIGHT));
     let (mut number, mut last) = (0, Instant::now());
-    while !book.stop.load(Ordering::Relaxed) {
+    while !log.stop.load(Ordering::Relaxed) {
         ticks.tick().await;
         let now = Instant::now();
-        if now - last > HELD_UP {
-            book.stalls().push((last, now));
+        if now - last > STALL_THRESHOLD {
+            log.stalls().push((last, now));
         }
         last = now;
-        let Ok(place) = room.clone().try_acquire_owned() else { continue };
-        let (client, book) = (clients[number / 2 % clients.len()].clone(), book.clone());
+        let Ok(permit) = permits.clone().try_acquire_owned() else { continue };
+        let (client, log) = (clients[number / 2 % clients.len()].clone(), log.clone());
         let request = number;
         number += 1;
         let begun = Instant::now();
-        book.under_way().insert(request, begun);
+        log.in_flight().insert(request, begun);
         tokio::spawn(async move {
             let writes = request % 2 == 0;
             let answer = if writes {
                 let put = client.put_bytes(&name(request / 2), content(), PutOptions::default()).await;
                 put.map(drop).map_err(|error| error.to_string())
             } else {
-                let got = client.get_bytes(&name(request / 2 % FIRST), BYTES as u64).await;
+                let got = client.get_bytes(&name(request / 2 % INITIAL_FILES), FILE_BYTES as u64).await;
                 got.map(drop).map_err(|error| error.to_string())
             };
             let ended = Instant::now();
             if let Err(error) = &answer {
                 eprintln!("a request failed after {:?}: {error}", ended - begun);
             }
-            let mut requests = book.requests();
-            requests.push(Request { writes, begun, ended, well: answer.is_ok() });
-            drop((requests, place));
-            book.under_way().remove(&request);
+            let mut requests = log.requests();
+            requests.push(Request { writes, begun, ended, succeeded: answer.is_ok() });
+            drop((requests, permit));
+            log.in_flight().remove(&request);
         });
     }
     // Waits for all requests in flight.
-    let _ = room.acquire_many(UNDER_WAY as u32).await;
+    let _ = permits.acquire_many(MAX_IN_FLIGHT as u32).await;
 }

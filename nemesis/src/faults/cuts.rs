@@ -5,13 +5,13 @@ use std::time::Duration;
 use rand::Rng;
 use rand::seq::IndexedRandom;
 
-use super::{Field, Kind, Undo};
-use crate::lab::{Cables, Host, Weather};
+use super::{Injector, Kind, Undo};
+use crate::lab::{Firewall, Host, Impairment};
 
 /// Bandwidth of slow links, Mbit/s.
-const MBITS: std::ops::RangeInclusive<u32> = 2..=20;
+const SLOW_LINK_MBITS: std::ops::RangeInclusive<u32> = 2..=20;
 
-impl Field<'_> {
+impl Injector<'_> {
     /// Cuts links. There is only one cut at a time, whatever else is broken.
     pub(super) fn cut(&mut self, kind: Kind) -> anyhow::Result<Option<Undo>> {
         if self.is_cut {
@@ -28,40 +28,40 @@ impl Field<'_> {
         let without =
             |host: Host| -> Vec<Host> { nodes.iter().copied().filter(|node| *node != host).collect() };
         let pairs = match kind {
-            Kind::IsolateLeader => Cables::between(&[leader], &rest),
-            Kind::IsolateFollower => Cables::between(&[other], &without(other)),
-            Kind::Mute => rest.iter().map(|hearer| (*hearer, leader)).collect(),
+            Kind::IsolateLeader => Firewall::between(&[leader], &rest),
+            Kind::IsolateFollower => Firewall::between(&[other], &without(other)),
+            Kind::Mute => rest.iter().map(|receiver| (*receiver, leader)).collect(),
             Kind::Deaf => rest.iter().map(|sender| (leader, *sender)).collect(),
             Kind::MinorityWithLeader => halves(leader, &rest, minority),
             Kind::MajorityWithLeader => halves(leader, &rest, minority + 1),
-            Kind::Partial => Cables::between(&[leader], &[other]),
+            Kind::Partial => Firewall::between(&[leader], &[other]),
             Kind::Ring => ring(&nodes),
             _ => return Ok(None),
         };
-        self.cables.cut(&self.cluster.lab, &pairs)?;
+        self.firewall.cut(&self.cluster.lab, &pairs)?;
         self.is_cut = true;
-        Ok(Some(Undo::Mend(pairs)))
+        Ok(Some(Undo::Reconnect(pairs)))
     }
 
     /// Delays, reorders, drops and duplicates the packets of all nodes, each packet at random.
-    pub(super) fn storm(&mut self) -> anyhow::Result<Option<Undo>> {
-        if self.is_stormy {
+    pub(super) fn impair_packets(&mut self) -> anyhow::Result<Option<Undo>> {
+        if self.is_impaired {
             return Ok(None);
         }
         let mut ms = |most| Duration::from_millis(self.random.random_range(1..most));
         let (delay, jitter) = (ms(20), ms(20));
-        let weather = Weather { delay, jitter, loss: self.random.random_range(0.0..0.05), twice: 0.05 };
+        let impairment = Impairment { delay, jitter, loss: self.random.random_range(0.0..0.05), twice: 0.05 };
         let nodes = self.cluster.first_nodes();
         for host in &nodes {
-            self.cables.begin_weather(&self.cluster.lab, *host, weather, self.random.random())?;
+            self.firewall.begin_impairment(&self.cluster.lab, *host, impairment, self.random.random())?;
         }
-        self.is_stormy = true;
-        Ok(Some(Undo::Clear(nodes)))
+        self.is_impaired = true;
+        Ok(Some(Undo::EndImpairment(nodes)))
     }
 
     /// Limits the bandwidth of one node's link, or of all.
-    pub(super) fn narrow(&mut self) -> anyhow::Result<Option<Undo>> {
-        if !self.narrow.is_empty() {
+    pub(super) fn slow_links(&mut self) -> anyhow::Result<Option<Undo>> {
+        if !self.slow_hosts.is_empty() {
             return Ok(None);
         }
         let mut nodes = self.cluster.first_nodes();
@@ -71,8 +71,8 @@ impl Field<'_> {
         for host in &nodes {
             self.set_rate(*host)?;
         }
-        self.narrow.clone_from(&nodes);
-        Ok(Some(Undo::Widen(nodes)))
+        self.slow_hosts.clone_from(&nodes);
+        Ok(Some(Undo::RestoreBandwidth(nodes)))
     }
 
     /// Blocks broadcasts, as a newly configured firewall does: existing connections stay.
@@ -88,14 +88,14 @@ impl Field<'_> {
 
     /// Changes the bandwidth of one of the slow links.
     pub fn change_a_link(&mut self) -> anyhow::Result<()> {
-        match self.narrow.choose(&mut self.random).copied() {
+        match self.slow_hosts.choose(&mut self.random).copied() {
             Some(host) => self.set_rate(host),
             None => Ok(()),
         }
     }
 
     fn set_rate(&mut self, host: Host) -> anyhow::Result<()> {
-        let rate = format!("{}mbit", self.random.random_range(MBITS));
+        let rate = format!("{}mbit", self.random.random_range(SLOW_LINK_MBITS));
         self.cluster.lab.call(&["slow", &host.to_string(), &rate]).map(drop)
     }
 }
@@ -103,7 +103,7 @@ impl Field<'_> {
 /// Cuts between two groups: `size` nodes with the leader among them, and the others.
 fn halves(leader: Host, rest: &[Host], size: usize) -> Vec<(Host, Host)> {
     let (with, without) = rest.split_at(size.saturating_sub(1).min(rest.len()));
-    Cables::between(&[&[leader], with].concat(), without)
+    Firewall::between(&[&[leader], with].concat(), without)
 }
 
 /// Cuts that leave a ring, in which each node hears only its nearest neighbours: half of the others.
@@ -124,8 +124,8 @@ mod tests {
     fn a_ring_of_majorities() {
         let nodes: Vec<Host> = (1..=5).map(Host).collect();
         let cut = ring(&nodes);
-        let heard = |hearer: Host| -> Vec<Host> {
-            nodes.iter().copied().filter(|sender| !cut.contains(&(hearer, *sender))).collect()
+        let heard = |receiver: Host| -> Vec<Host> {
+            nodes.iter().copied().filter(|sender| !cut.contains(&(receiver, *sender))).collect()
         };
         let all: std::collections::BTreeSet<Vec<Host>> = nodes.iter().map(|host| heard(*host)).collect();
         assert_eq!(all.len(), 5);
@@ -138,6 +138,6 @@ mod tests {
         let rest = [Host(2), Host(3), Host(4), Host(5)];
         assert_eq!(halves(Host(1), &rest, 2).len(), 2 * 2 * 3);
         assert_eq!(halves(Host(1), &rest, 3).len(), 2 * 3 * 2);
-        assert_eq!(halves(Host(1), &rest, 1), Cables::between(&[Host(1)], &rest));
+        assert_eq!(halves(Host(1), &rest, 1), Firewall::between(&[Host(1)], &rest));
     }
 }

@@ -10,7 +10,7 @@ use rand::Rng;
 use rand::seq::IndexedRandom;
 use tokio::time::Instant;
 
-use super::{Field, Kind, Undo};
+use super::{Injector, Kind, Undo};
 use crate::cluster::{RESERVE_MIB, may_carry_on};
 use crate::disk::Disk;
 use crate::lab::Host;
@@ -18,12 +18,12 @@ use crate::lab::Host;
 /// Extra time that a slow sync takes.
 const SYNC_DELAY: Duration = Duration::from_millis(200);
 /// A working node must have synced something within this.
-const SYNCS: Duration = Duration::from_secs(20);
-const LOOK_EVERY: Duration = Duration::from_millis(2);
+const SYNC_TIMEOUT: Duration = Duration::from_secs(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The subfolders in which a node stores its data.
 const PARTS: [&str; 4] = ["log", "snapshots", "extents", "catalogue"];
 
-impl Field<'_> {
+impl Injector<'_> {
     pub(super) fn break_disks(&mut self, kind: Kind) -> anyhow::Result<Option<Undo>> {
         if kind == Kind::PowerAll {
             let hosts = self.cluster.powered();
@@ -58,7 +58,7 @@ impl Field<'_> {
             Kind::FullDisk => {
                 let disk = self.disk(host)?;
                 let mut capacity = u64::MAX;
-                self.watch.until("a node that knows that its disk is full", SYNCS, |seen| {
+                self.watch.until("a node that knows that its disk is full", SYNC_TIMEOUT, |seen| {
                     // The limit is lowered on each pass, because the node may have freed space meanwhile.
                     capacity = capacity.min(disk.used() + (RESERVE_MIB << 20));
                     disk.set_capacity(capacity);
@@ -112,7 +112,7 @@ impl Field<'_> {
     /// Flips a few bits in one file of the machine chosen for bit rot, while its node is down.
     fn rot(&mut self) -> anyhow::Result<Option<Undo>> {
         let host = self.rotten;
-        if !self.is_whole() {
+        if !self.is_healthy() {
             return Ok(None);
         }
         self.cluster.node(host)?.kill()?;
@@ -144,11 +144,11 @@ fn written(disk: &Disk, file: &Path) -> Option<(PathBuf, u64)> {
     Some((file.to_owned(), bytes.iter().rposition(|byte| *byte != 0)? as u64 + 1))
 }
 
-fn until(what: &str, is_so: impl Fn() -> bool) -> anyhow::Result<()> {
+fn until(what: &str, condition: impl Fn() -> bool) -> anyhow::Result<()> {
     let begun = Instant::now();
-    while !is_so() {
-        ensure!(begun.elapsed() < SYNCS, "waited {SYNCS:?} for {what}");
-        sleep(LOOK_EVERY);
+    while !condition() {
+        ensure!(begun.elapsed() < SYNC_TIMEOUT, "waited {SYNC_TIMEOUT:?} for {what}");
+        sleep(POLL_INTERVAL);
     }
     Ok(())
 }

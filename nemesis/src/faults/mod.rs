@@ -1,5 +1,5 @@
 //! The faults: each is injected, confirmed to have taken effect, and undone. All of them can be chosen at random. No
-//! combination that [`Field::begin`] allows may lose an acknowledged write or return stale data.
+//! combination that [`Injector::begin`] allows may lose an acknowledged write or return stale data.
 //!
 //! - [`cuts`]: links and what happens on them; [`processes`]: kills, pauses, stops, wipes; [`members`]: nodes that join
 //!   and leave
@@ -22,7 +22,7 @@ use rand::seq::SliceRandom;
 use tokio::time::Instant;
 
 use crate::cluster::{Cluster, Layout, Watch};
-use crate::lab::{Cables, Host, Inside, Process};
+use crate::lab::{Firewall, Host, HostRuntime, Process};
 
 /// Every kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
@@ -145,7 +145,7 @@ impl Kind {
 }
 
 /// A fault that is in effect.
-pub struct Broken {
+pub struct ActiveFault {
     /// The kind of fault.
     pub kind: Kind,
     /// When to undo it.
@@ -158,9 +158,9 @@ enum Undo {
     StartNodes(Vec<Host>),
     StartQueue(Host),
     Resume(Process),
-    Mend(Vec<(Host, Host)>),
-    Clear(Vec<Host>),
-    Widen(Vec<Host>),
+    Reconnect(Vec<(Host, Host)>),
+    EndImpairment(Vec<Host>),
+    RestoreBandwidth(Vec<Host>),
     Unmute(Vec<Host>),
     Remove(Host, u64),
     PowerOn(Vec<Host>),
@@ -169,13 +169,13 @@ enum Undo {
 }
 
 /// Injects faults into a cluster, and keeps track of those in effect.
-pub struct Field<'a> {
+pub struct Injector<'a> {
     /// The cluster to break.
     pub cluster: &'a Cluster,
     /// Observes the cluster.
     pub watch: Watch,
-    cables: Cables,
-    inside: Inside,
+    firewall: Firewall,
+    runtime: HostRuntime,
     admin: Client,
     random: SmallRng,
     /// Hosts whose processes are dead or paused now.
@@ -183,44 +183,44 @@ pub struct Field<'a> {
     /// A cut is in effect.
     is_cut: bool,
     /// Packets are delayed, lost or duplicated.
-    is_stormy: bool,
+    is_impaired: bool,
     /// Hosts whose links are slow.
-    narrow: Vec<Host>,
+    slow_hosts: Vec<Host>,
     /// Broadcasts are blocked.
     is_muted: bool,
     /// A membership change is in progress.
     is_changing: bool,
     /// A clock is wrong.
-    is_untimely: bool,
+    is_clock_wrong: bool,
     /// The only machine with bit rot, so that a majority of the disks stays intact.
     rotten: Host,
 }
 
 /// Timeout for a membership change that no other fault delays.
-const CHANGE: Duration = Duration::from_secs(60);
+const MEMBERSHIP_TIMEOUT: Duration = Duration::from_secs(60);
 
-impl<'a> Field<'a> {
+impl<'a> Injector<'a> {
     /// Starts with nothing broken.
     pub fn new(cluster: &'a Cluster, mut random: SmallRng) -> anyhow::Result<Self> {
-        let inside = Inside::enter(&cluster.lab, cluster.clients())?;
-        let admin = cluster.connect(&inside, 1, CHANGE)?.remove(0);
+        let runtime = HostRuntime::enter(&cluster.lab, cluster.clients())?;
+        let admin = cluster.connect(&runtime, 1, MEMBERSHIP_TIMEOUT)?.remove(0);
         let every = (1..=cluster.clients().0).map(Host).collect();
-        let (watch, cables) = (cluster.watch()?, Cables::new(every));
+        let (watch, firewall) = (cluster.watch()?, Firewall::new(every));
         let rotten = Host(random.random_range(1..=cluster.first_nodes().len() as u8));
-        Ok(Field {
+        Ok(Injector {
             cluster,
             watch,
-            cables,
-            inside,
+            firewall,
+            runtime,
             admin,
             random,
             down: BTreeSet::new(),
             is_cut: false,
-            is_stormy: false,
-            narrow: Vec::new(),
+            is_impaired: false,
+            slow_hosts: Vec::new(),
             is_muted: false,
             is_changing: false,
-            is_untimely: false,
+            is_clock_wrong: false,
             rotten,
         })
     }
@@ -228,11 +228,11 @@ impl<'a> Field<'a> {
     /// Lets the cluster replace voters that have been silent for this long.
     pub fn replace_after(&self, silence: Duration) -> anyhow::Result<()> {
         let (admin, ms) = (self.admin.clone(), silence.as_millis() as u64);
-        self.inside.run(async move { admin.configure("replace-after", ms).await }).context("replace-after")
+        self.runtime.run(async move { admin.configure("replace-after", ms).await }).context("replace-after")
     }
 
     /// Injects a fault of this kind, or returns None if the faults already in effect rule it out. Fails if the fault took no effect.
-    pub fn begin(&mut self, kind: Kind) -> anyhow::Result<Option<Broken>> {
+    pub fn begin(&mut self, kind: Kind) -> anyhow::Result<Option<ActiveFault>> {
         use Kind::*;
         let lasts = Duration::from_millis(self.random.random_range(800..4000));
         let undo = match kind {
@@ -240,18 +240,18 @@ impl<'a> Field<'a> {
             | PauseFollower | PauseQueue | Wipe => self.break_processes(kind)?,
             IsolateLeader | IsolateFollower | Mute | Deaf | MinorityWithLeader | MajorityWithLeader
             | Partial | Ring => self.cut(kind)?,
-            Weather => self.storm()?,
-            SlowLinks => self.narrow()?,
+            Weather => self.impair_packets()?,
+            SlowLinks => self.slow_links()?,
             NoBroadcasts => self.block_broadcasts()?,
             JoinAndRemove => self.join()?,
             PowerOne | PowerAll | FailSync | SlowSyncs | FullDisk | Rot => self.break_disks(kind)?,
             JumpClock => self.jump()?,
         };
-        Ok(undo.map(|undo| Broken { kind, until: Instant::now() + lasts, undo }))
+        Ok(undo.map(|undo| ActiveFault { kind, until: Instant::now() + lasts, undo }))
     }
 
     /// Undoes a fault; fails if it turns out to have had no effect.
-    pub fn mend(&mut self, broken: Broken) -> anyhow::Result<()> {
+    pub fn repair(&mut self, broken: ActiveFault) -> anyhow::Result<()> {
         let lab = &self.cluster.lab;
         match broken.undo {
             Undo::StartNodes(hosts) => {
@@ -271,18 +271,18 @@ impl<'a> Field<'a> {
                     !of.into_iter().flatten().any(|it| it == process)
                 });
             }
-            Undo::Mend(pairs) => {
+            Undo::Reconnect(pairs) => {
                 self.is_cut = false;
-                self.cables.mend(lab, &pairs)?;
+                self.firewall.repair(lab, &pairs)?;
             }
-            Undo::Clear(hosts) => {
-                self.is_stormy = false;
+            Undo::EndImpairment(hosts) => {
+                self.is_impaired = false;
                 for host in hosts {
-                    self.cables.end_weather(lab, host)?;
+                    self.firewall.end_impairment(lab, host)?;
                 }
             }
-            Undo::Widen(hosts) => {
-                self.narrow.clear();
+            Undo::RestoreBandwidth(hosts) => {
+                self.slow_hosts.clear();
                 for host in hosts {
                     lab.call(&["fast", &host.to_string()])?;
                 }
@@ -299,7 +299,7 @@ impl<'a> Field<'a> {
             Undo::HealDisk(host) => self.heal_disk(host),
             Undo::SetClock(host) => {
                 self.cluster.set_clock(host, 0)?;
-                self.is_untimely = false;
+                self.is_clock_wrong = false;
             }
         }
         if matches!(broken.kind, Kind::Wipe | Kind::Rot) {
@@ -316,14 +316,14 @@ impl<'a> Field<'a> {
     }
 
     /// Whether nothing is down, cut or changing and all nodes are up to date, so that the data of one node may be lost.
-    fn is_whole(&self) -> bool {
+    fn is_healthy(&self) -> bool {
         let still = !self.is_changing && !self.is_cut && self.down.is_empty();
-        still && self.watch.look().is_settled(self.cluster.first_nodes().len())
+        still && self.watch.poll().is_settled(self.cluster.first_nodes().len())
     }
 
     /// The leader, and the other nodes that are up, in random order; None if no leader is up.
     fn roles(&mut self) -> Option<(Host, Vec<Host>)> {
-        let leader = self.watch.look().leader().filter(|leader| !self.down.contains(leader))?;
+        let leader = self.watch.poll().leader().filter(|leader| !self.down.contains(leader))?;
         let mut others = self.cluster.first_nodes();
         others.retain(|host| *host != leader && !self.down.contains(host));
         others.shuffle(&mut self.random);

@@ -1,10 +1,10 @@
 //! Process faults: kills, pauses, stops, wipes.
 
-use super::{Field, Kind, Undo};
+use super::{Injector, Kind, Undo};
 use crate::cluster::Layout;
 use crate::lab::Host;
 
-impl Field<'_> {
+impl Injector<'_> {
     pub(super) fn break_processes(&mut self, kind: Kind) -> anyhow::Result<Option<Undo>> {
         let nodes = self.cluster.first_nodes();
         if matches!(kind, Kind::KillQueue | Kind::PauseQueue) {
@@ -83,7 +83,7 @@ impl Field<'_> {
 
     /// Empties a node's folder. Only while all else is intact, because its data is lost for good.
     fn wipe(&mut self, host: Host) -> anyhow::Result<Option<Undo>> {
-        if !self.is_whole() {
+        if !self.is_healthy() {
             return Ok(None);
         }
         self.cluster.node(host)?.kill()?;

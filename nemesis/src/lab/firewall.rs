@@ -9,62 +9,62 @@ use std::process::{Child, Command, Stdio};
 use anyhow::{Context, bail, ensure};
 use tokio::time::Instant;
 
-use super::packets::{Packets, Tally, Weather};
+use super::packets::{Impairment, PacketCounts, PacketThread};
 use super::{Host, Lab};
 
 /// All rules now in effect.
 #[derive(Default)]
-pub struct Cables {
+pub struct Firewall {
     /// Pairs of receiver and sender that are cut, with the number of packets dropped up to the last change of the receiver's rules.
     cuts: BTreeMap<(Host, Host), u64>,
-    weather: BTreeMap<Host, (Weather, Packets)>,
+    impairment: BTreeMap<Host, (Impairment, PacketThread)>,
     hosts: Vec<Host>,
 }
 
-impl Cables {
+impl Firewall {
     /// Starts without any faults between these hosts.
     pub fn new(hosts: Vec<Host>) -> Self {
-        Cables { hosts, ..Cables::default() }
+        Firewall { hosts, ..Firewall::default() }
     }
 
     /// The first host of each pair no longer receives from the second. Returns the time at which the cut began.
     pub fn cut(&mut self, lab: &Lab, pairs: &[(Host, Host)]) -> anyhow::Result<Instant> {
-        let hearers = hearers(pairs);
-        self.count(lab, &hearers)?;
+        let receivers = receivers(pairs);
+        self.count(lab, &receivers)?;
         for pair in pairs {
             self.cuts.entry(*pair).or_default();
         }
-        self.apply(lab, &hearers)
+        self.apply(lab, &receivers)
     }
 
     /// Ends these cuts and returns how many packets they dropped; fails if there were none.
-    pub fn mend(&mut self, lab: &Lab, pairs: &[(Host, Host)]) -> anyhow::Result<u64> {
-        let hearers = hearers(pairs);
-        self.count(lab, &hearers)?;
-        let swallowed = pairs.iter().filter_map(|pair| self.cuts.remove(pair)).sum();
-        self.apply(lab, &hearers)?;
-        ensure!(swallowed > 0, "a cut swallowed nothing: {pairs:?}");
-        Ok(swallowed)
+    pub fn repair(&mut self, lab: &Lab, pairs: &[(Host, Host)]) -> anyhow::Result<u64> {
+        let receivers = receivers(pairs);
+        self.count(lab, &receivers)?;
+        let dropped_packets = pairs.iter().filter_map(|pair| self.cuts.remove(pair)).sum();
+        self.apply(lab, &receivers)?;
+        ensure!(dropped_packets > 0, "a cut swallowed nothing: {pairs:?}");
+        Ok(dropped_packets)
     }
 
     /// Subjects the packets that a host sends to this weather from now on.
-    pub fn begin_weather(
+    pub fn begin_impairment(
         &mut self,
         lab: &Lab,
         host: Host,
-        weather: Weather,
+        impairment: Impairment,
         seed: u64,
     ) -> anyhow::Result<()> {
-        let packets = Packets::begin(lab, host, weather, seed)?;
-        self.weather.insert(host, (weather, packets));
+        let packets = PacketThread::begin(lab, host, impairment, seed)?;
+        self.impairment.insert(host, (impairment, packets));
         let changed = BTreeSet::from([host]);
         self.count(lab, &changed)?;
         self.apply(lab, &changed).map(drop)
     }
 
     /// Ends a host's weather; fails if it affected no packet.
-    pub fn end_weather(&mut self, lab: &Lab, host: Host) -> anyhow::Result<Tally> {
-        let (_, packets) = self.weather.remove(&host).with_context(|| format!("no weather in {host}"))?;
+    pub fn end_impairment(&mut self, lab: &Lab, host: Host) -> anyhow::Result<PacketCounts> {
+        let (_, packets) = self.impairment.remove(&host).with_context(|| format!("no weather in {host}"))?;
         let changed = BTreeSet::from([host]);
         self.count(lab, &changed)?;
         self.apply(lab, &changed)?;
@@ -77,14 +77,14 @@ impl Cables {
     }
 
     /// Saves how many packets the rules of these hosts have dropped: replacing the rules resets their counters.
-    fn count(&mut self, lab: &Lab, hearers: &BTreeSet<Host>) -> anyhow::Result<()> {
-        for hearer in hearers {
-            if !self.cuts.keys().any(|(deaf, _)| deaf == hearer) {
+    fn count(&mut self, lab: &Lab, receivers: &BTreeSet<Host>) -> anyhow::Result<()> {
+        for receiver in receivers {
+            if !self.cuts.keys().any(|(deaf, _)| deaf == receiver) {
                 continue;
             }
-            for (sender, packets) in dropped(lab, *hearer)? {
-                if let Some(swallowed) = self.cuts.get_mut(&(*hearer, sender)) {
-                    *swallowed += packets;
+            for (sender, packets) in dropped(lab, *receiver)? {
+                if let Some(dropped_packets) = self.cuts.get_mut(&(*receiver, sender)) {
+                    *dropped_packets += packets;
                 }
             }
         }
@@ -98,18 +98,18 @@ impl Cables {
             changed.iter().map(|host| Restore::begin(lab, *host, self.rules(lab, *host))).collect();
         let mut restoring = restoring?;
         let now = Instant::now();
-        restoring.iter_mut().try_for_each(Restore::go)?;
+        restoring.iter_mut().try_for_each(Restore::commit)?;
         restoring.into_iter().try_for_each(Restore::end)?;
         Ok(now)
     }
 
     fn rules(&self, lab: &Lab, host: Host) -> String {
         let mut rules = String::from("*mangle\n:INPUT ACCEPT [0:0]\n:POSTROUTING ACCEPT [0:0]\n");
-        for (_, sender) in self.cuts.keys().filter(|(hearer, _)| *hearer == host) {
+        for (_, sender) in self.cuts.keys().filter(|(receiver, _)| *receiver == host) {
             let mac = Lab::mac(*sender);
             let _ = writeln!(rules, "-A INPUT -i eth0 -m mac --mac-source {mac} -j DROP");
         }
-        if let Some((Weather { twice, .. }, Packets { number, .. })) = self.weather.get(&host) {
+        if let Some((Impairment { twice, .. }, PacketThread { number, .. })) = self.impairment.get(&host) {
             for other in self.hosts.iter().filter(|other| **other != host && *twice > 0.0) {
                 let to = lab.address(*other);
                 let _ = writeln!(
@@ -123,8 +123,8 @@ impl Cables {
     }
 }
 
-fn hearers(pairs: &[(Host, Host)]) -> BTreeSet<Host> {
-    pairs.iter().map(|(hearer, _)| *hearer).collect()
+fn receivers(pairs: &[(Host, Host)]) -> BTreeSet<Host> {
+    pairs.iter().map(|(receiver, _)| *receiver).collect()
 }
 
 /// An `iptables-restore` that has read a host's rules and waits for the COMMIT line.
@@ -144,7 +144,7 @@ impl Restore {
         Ok(Restore { host, child, rules })
     }
 
-    fn go(&mut self) -> anyhow::Result<()> {
+    fn commit(&mut self) -> anyhow::Result<()> {
         Ok(self.child.stdin.take().context("a pipe")?.write_all(b"COMMIT\n")?)
     }
 

@@ -11,11 +11,11 @@ use tokio::task::JoinHandle;
 use super::{Host, Lab};
 
 /// A runtime whose threads are all in one host's network namespace. Its clock is that of the rest of the process, so times can be compared.
-pub struct Inside {
+pub struct HostRuntime {
     runtime: Option<Runtime>,
 }
 
-impl Inside {
+impl HostRuntime {
     /// Starts a runtime in the network of a host.
     pub fn enter(lab: &Lab, host: Host) -> anyhow::Result<Self> {
         let path = format!("/run/netns/{}", lab.space(host));
@@ -27,10 +27,10 @@ impl Inside {
         };
         let runtime =
             Builder::new_multi_thread().worker_threads(2).enable_all().on_thread_start(enter).build()?;
-        let inside = Inside { runtime: Some(runtime) };
-        let entered = inside.run(async { rustix::fs::stat("/proc/thread-self/ns/net") })?;
+        let host_runtime = HostRuntime { runtime: Some(runtime) };
+        let entered = host_runtime.run(async { rustix::fs::stat("/proc/thread-self/ns/net") })?;
         ensure!(entered.st_ino == expected, "a thread is not where it was sent");
-        Ok(inside)
+        Ok(host_runtime)
     }
 
     /// Runs a future inside and waits for it.
@@ -49,7 +49,7 @@ impl Inside {
     }
 }
 
-impl Drop for Inside {
+impl Drop for HostRuntime {
     fn drop(&mut self) {
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();

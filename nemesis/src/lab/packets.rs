@@ -23,15 +23,15 @@ use super::{Host, Lab};
 
 /// The number of the next queue. Numbers are never reused: a process started meanwhile may have inherited the socket
 /// (close-on-exec cannot be set on it), and then the old queue stays bound.
-static NEXT: AtomicU16 = AtomicU16::new(1);
+static NEXT_QUEUE_NUMBER: AtomicU16 = AtomicU16::new(1);
 /// Packets that the kernel queues for this process; it drops any beyond.
-const WAITING: u32 = 8192;
+const MAX_QUEUED_PACKETS: u32 = 8192;
 /// How often due packets are released, which is also the precision of a delay.
-const STEP: Duration = Duration::from_micros(500);
+const RELEASE_INTERVAL: Duration = Duration::from_micros(500);
 
 /// What happens to the packets that a host sends.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Weather {
+pub struct Impairment {
     /// Every packet is delayed by this much.
     pub delay: Duration,
     /// Each packet is delayed by a random extra time up to this, so that packets overtake each other.
@@ -44,7 +44,7 @@ pub struct Weather {
 
 /// Number of packets affected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Tally {
+pub struct PacketCounts {
     /// Packets that were delayed.
     pub delayed: u64,
     /// Packets that were dropped.
@@ -52,52 +52,57 @@ pub struct Tally {
 }
 
 /// The thread that handles a host's packets.
-pub(super) struct Packets {
+pub(super) struct PacketThread {
     /// The number of its NFQUEUE.
     pub(super) number: u16,
     stop: Arc<AtomicBool>,
-    thread: JoinHandle<io::Result<Tally>>,
+    thread: JoinHandle<io::Result<PacketCounts>>,
 }
 
-impl Packets {
+impl PacketThread {
     /// Starts the thread; returns when it is ready for packets.
-    pub(super) fn begin(lab: &Lab, host: Host, weather: Weather, seed: u64) -> anyhow::Result<Packets> {
+    pub(super) fn begin(
+        lab: &Lab,
+        host: Host,
+        impairment: Impairment,
+        seed: u64,
+    ) -> anyhow::Result<PacketThread> {
         let space = File::open(format!("/run/netns/{}", lab.space(host)))?;
         let stop = Arc::new(AtomicBool::new(false));
         let (ready, opened) = mpsc::sync_channel(1);
         let stopping = stop.clone();
-        let number = NEXT.fetch_add(1, Ordering::Relaxed);
+        let number = NEXT_QUEUE_NUMBER.fetch_add(1, Ordering::Relaxed);
         let thread = thread::spawn(move || {
             move_into_link_name_space(space.as_fd(), Some(LinkNameSpaceType::Network))?;
             let mut queue = Queue::open()?;
             queue.bind(number)?;
-            queue.set_queue_max_len(number, WAITING)?;
+            queue.set_queue_max_len(number, MAX_QUEUED_PACKETS)?;
             queue.set_nonblocking(true);
             // Sending fails only if the receiver has timed out and gone.
             let _ = ready.send(());
-            Belt { queue, weather, random: SmallRng::seed_from_u64(seed), held: BinaryHeap::new() }
+            DelayLine { queue, impairment, random: SmallRng::seed_from_u64(seed), held: BinaryHeap::new() }
                 .run(&stopping)
         });
         if opened.recv_timeout(Duration::from_secs(5)).is_err() {
             let why = if thread.is_finished() { thread.join().ok() } else { None };
             bail!("no queue for packets in {host}: {why:?}");
         }
-        Ok(Packets { number, stop, thread })
+        Ok(PacketThread { number, stop, thread })
     }
 
     /// Releases all packets and ends; fails if none was delayed.
-    pub(super) fn end(self) -> anyhow::Result<Tally> {
+    pub(super) fn end(self) -> anyhow::Result<PacketCounts> {
         self.stop.store(true, Ordering::Relaxed);
-        let tally =
+        let counts =
             self.thread.join().map_err(|_| anyhow::anyhow!("the thread with the packets panicked"))??;
-        ensure!(tally.delayed > 0, "no packet was held up");
-        Ok(tally)
+        ensure!(counts.delayed > 0, "no packet was held up");
+        Ok(counts)
     }
 }
 
-struct Belt {
+struct DelayLine {
     queue: Queue,
-    weather: Weather,
+    impairment: Impairment,
     random: SmallRng,
     held: BinaryHeap<Reverse<DelayedPacket>>,
 }
@@ -128,22 +133,22 @@ impl Ord for DelayedPacket {
     }
 }
 
-impl Belt {
-    fn run(mut self, stop: &AtomicBool) -> io::Result<Tally> {
-        let mut tally = Tally::default();
+impl DelayLine {
+    fn run(mut self, stop: &AtomicBool) -> io::Result<PacketCounts> {
+        let mut counts = PacketCounts::default();
         while !stop.load(Ordering::Relaxed) {
-            self.take(&mut tally)?;
-            self.give(Instant::now(), &mut tally)?;
-            sleep(STEP);
+            self.receive(&mut counts)?;
+            self.release_due(Instant::now(), &mut counts)?;
+            sleep(RELEASE_INTERVAL);
         }
-        self.take(&mut tally)?;
+        self.receive(&mut counts)?;
         let last = self.held.iter().map(|held| held.0.due).max();
-        self.give(last.unwrap_or_else(Instant::now), &mut tally)?;
-        Ok(tally)
+        self.release_due(last.unwrap_or_else(Instant::now), &mut counts)?;
+        Ok(counts)
     }
 
     /// Takes all packets that the kernel has queued.
-    fn take(&mut self, tally: &mut Tally) -> io::Result<()> {
+    fn receive(&mut self, counts: &mut PacketCounts) -> io::Result<()> {
         loop {
             let mut packet = match self.queue.recv() {
                 Ok(packet) => packet,
@@ -152,24 +157,24 @@ impl Belt {
                 Err(error) if matches!(error.raw_os_error(), Some(libc::ENOBUFS | libc::ENOENT)) => continue,
                 Err(error) => return Err(error),
             };
-            if self.random.random_bool(self.weather.loss) {
+            if self.random.random_bool(self.impairment.loss) {
                 packet.set_verdict(Verdict::Drop);
                 self.queue.verdict(packet)?;
-                tally.lost += 1;
+                counts.lost += 1;
                 continue;
             }
-            let late = self.weather.delay + self.weather.jitter.mul_f64(self.random.random());
+            let late = self.impairment.delay + self.impairment.jitter.mul_f64(self.random.random());
             self.held.push(Reverse(DelayedPacket { due: Instant::now() + late, packet }));
         }
     }
 
     /// Releases all packets that are due.
-    fn give(&mut self, now: Instant, tally: &mut Tally) -> io::Result<()> {
+    fn release_due(&mut self, now: Instant, counts: &mut PacketCounts) -> io::Result<()> {
         while self.held.peek().is_some_and(|held| held.0.due <= now) {
             let Some(Reverse(DelayedPacket { mut packet, .. })) = self.held.pop() else { break };
             packet.set_verdict(Verdict::Accept);
             self.queue.verdict(packet)?;
-            tally.delayed += 1;
+            counts.delayed += 1;
         }
         Ok(())
     }

@@ -6,20 +6,20 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use gossamer_client::Stored;
-use gossamer_history::check::{self, Rejected};
+use gossamer_history::check::{self, Rejection};
 use gossamer_history::perform::Record;
 use gossamer_history::{Operation, Return, Value};
 use tokio::time::Instant;
 
 /// A client may still report a full disk for this long after it had space again: no client's patience is longer.
-const FULL_LINGERS: Duration = Duration::from_secs(60);
+const FULL_DISK_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
 /// The state that all clients of a run share.
-pub struct Book {
+pub struct Journal {
     begun: Instant,
     open: AtomicBool,
     history: Mutex<Vec<Operation>>,
-    wrong: Mutex<Vec<String>>,
+    violations: Mutex<Vec<String>>,
     numbers: AtomicU64,
     value: AtomicU64,
     broken: AtomicUsize,
@@ -42,14 +42,14 @@ pub struct Counts {
     pub despite: usize,
 }
 
-impl Book {
+impl Journal {
     /// An empty record. The values that it gives out differ from those of other seeds.
     pub fn new(seed: u64) -> Self {
-        Book {
+        Journal {
             begun: Instant::now(),
             open: AtomicBool::new(true),
             history: Mutex::default(),
-            wrong: Mutex::default(),
+            violations: Mutex::default(),
             numbers: AtomicU64::new(0),
             value: AtomicU64::new((seed & 0xffff) << 32),
             broken: AtomicUsize::new(0),
@@ -94,12 +94,12 @@ impl Book {
         self.broken.load(Relaxed)
     }
 
-    /// Notes that a disk is full. Returns the value that [`Book::forget_full`] needs to take it back.
+    /// Notes that a disk is full. Returns the value that [`Journal::forget_full`] needs to take it back.
     pub fn see_full(&self) -> u64 {
-        self.full_until.swap(self.moment() + FULL_LINGERS.as_nanos() as u64, Relaxed)
+        self.full_until.swap(self.moment() + FULL_DISK_GRACE_PERIOD.as_nanos() as u64, Relaxed)
     }
 
-    /// Takes back [`Book::see_full`]: no disk was filled after all.
+    /// Takes back [`Journal::see_full`]: no disk was filled after all.
     pub fn forget_full(&self, before: u64) {
         self.full_until.store(before, Relaxed);
     }
@@ -110,13 +110,13 @@ impl Book {
     }
 
     /// All violations so far.
-    pub fn wrongs(&self) -> Vec<String> {
-        self.lines().clone()
+    pub fn violations(&self) -> Vec<String> {
+        self.locked_violations().clone()
     }
 
     /// Records an operation; `before` is the number of faults in effect when it began.
     pub fn note(&self, operation: Operation, before: usize) {
-        let answered = !matches!(operation.back, Return::Failed | Return::Unknown);
+        let answered = !matches!(operation.outcome, Return::Failed | Return::Unknown);
         if answered && before > 0 && self.broken() > 0 {
             self.despite.fetch_add(1, Relaxed);
         }
@@ -129,7 +129,7 @@ impl Book {
     }
 
     /// Whether the history is linearizable.
-    pub fn check(&self) -> Result<(), Rejected> {
+    pub fn check(&self) -> Result<(), Rejection> {
         check::check(&self.operations())
     }
 
@@ -137,7 +137,7 @@ impl Book {
     pub fn counts(&self) -> Counts {
         let mut counts = Counts { despite: self.despite.load(Relaxed), ..Counts::default() };
         for operation in self.operations().iter() {
-            match operation.back {
+            match operation.outcome {
                 Return::Failed => counts.failed += 1,
                 Return::Unknown => counts.unknown += 1,
                 _ => counts.ok += 1,
@@ -159,12 +159,12 @@ impl Book {
         self.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn lines(&self) -> MutexGuard<'_, Vec<String>> {
-        self.wrong.lock().unwrap_or_else(PoisonError::into_inner)
+    fn locked_violations(&self) -> MutexGuard<'_, Vec<String>> {
+        self.violations.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Record for Book {
+impl Record for Journal {
     fn stored(&self, stored: &Stored) {
         self.resumed.fetch_add(stored.resumed_bytes, Relaxed);
     }
@@ -173,8 +173,8 @@ impl Record for Book {
         self.moment() < self.full_until.load(Relaxed)
     }
 
-    fn wrong(&self, what: String) {
+    fn note_violation(&self, what: String) {
         eprintln!("WRONG: {what}");
-        self.lines().push(what);
+        self.locked_violations().push(what);
     }
 }

@@ -15,60 +15,61 @@ use rand::{Rng, SeedableRng};
 use tokio::task::JoinHandle;
 
 use crate::cluster::Cluster;
-use crate::lab::Inside;
-use journal::Book;
+use crate::lab::HostRuntime;
+use journal::Journal;
 
 /// Number of clients. The checker's search grows with it.
 const CLIENTS: usize = 6;
 /// Names in use at a time: few, so that clients compete for them.
-const NAMES: u64 = 4;
+const ACTIVE_NAMES: u64 = 4;
 /// Operations on each name before a new name replaces it. The checker's search grows with it.
-const OPERATIONS: u64 = 400;
+const OPERATIONS_PER_NAME: u64 = 400;
 /// How long a client waits without progress: less than most faults last, so that many operations end with an unknown outcome.
-const PATIENCE: Duration = Duration::from_secs(4);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(4);
 /// Longest pause between two operations of a client.
-const PAUSE_MS: u64 = 40;
+const MAX_PAUSE_MS: u64 = 40;
 
 /// Clients that work until they are stopped.
-pub struct Load {
-    inside: Inside,
+pub struct Workload {
+    runtime: HostRuntime,
     /// The record of what they do and see.
-    pub book: Arc<Book>,
+    pub journal: Arc<Journal>,
     working: Vec<JoinHandle<()>>,
 }
 
-impl Load {
+impl Workload {
     /// Starts the clients.
-    pub fn start(cluster: &Cluster, seed: u64) -> anyhow::Result<Load> {
-        Load::start_in(cluster, "nemesis", seed)
+    pub fn start(cluster: &Cluster, seed: u64) -> anyhow::Result<Workload> {
+        Workload::start_in(cluster, "nemesis", seed)
     }
 
     /// Starts the clients, with names in a folder that has no files yet.
-    pub fn start_in(cluster: &Cluster, folder: &str, seed: u64) -> anyhow::Result<Load> {
-        let inside = Inside::enter(&cluster.lab, cluster.clients())?;
-        let book = Arc::new(Book::new(seed));
-        let clients = cluster.connect(&inside, CLIENTS, PATIENCE)?;
+    pub fn start_in(cluster: &Cluster, folder: &str, seed: u64) -> anyhow::Result<Workload> {
+        let runtime = HostRuntime::enter(&cluster.lab, cluster.clients())?;
+        let journal = Arc::new(Journal::new(seed));
+        let clients = cluster.connect(&runtime, CLIENTS, CLIENT_TIMEOUT)?;
         let work = |(number, client)| {
             let random = SmallRng::seed_from_u64(seed ^ (number as u64 + 1) << 32);
-            inside.spawn(Worker { client, book: book.clone(), random, folder: folder.to_owned() }.run())
+            runtime
+                .spawn(Worker { client, journal: journal.clone(), random, folder: folder.to_owned() }.run())
         };
         let working = clients.into_iter().enumerate().map(work).collect();
-        Ok(Load { inside, book, working })
+        Ok(Workload { runtime, journal, working })
     }
 
     /// Stops the clients, waits for their last operations, and returns the record.
-    pub fn stop(self) -> anyhow::Result<Arc<Book>> {
-        self.book.close();
+    pub fn stop(self) -> anyhow::Result<Arc<Journal>> {
+        self.journal.close();
         for worker in self.working {
-            self.inside.run(worker)?;
+            self.runtime.run(worker)?;
         }
-        Ok(self.book)
+        Ok(self.journal)
     }
 }
 
 struct Worker {
     client: Client,
-    book: Arc<Book>,
+    journal: Arc<Journal>,
     random: SmallRng,
     folder: String,
 }
@@ -76,18 +77,18 @@ struct Worker {
 impl Worker {
     async fn run(mut self) {
         let mut seen = None;
-        while self.book.is_open() {
-            let number = self.book.next();
-            let generation = number / (NAMES * OPERATIONS);
-            let name = format!("{}/{generation}-{}", self.folder, self.random.random_range(0..NAMES));
+        while self.journal.is_open() {
+            let number = self.journal.next();
+            let generation = number / (ACTIVE_NAMES * OPERATIONS_PER_NAME);
+            let name = format!("{}/{generation}-{}", self.folder, self.random.random_range(0..ACTIVE_NAMES));
             let call = self.draw(&seen);
             let interrupt = self.interrupt(&call);
-            match operation::perform(&self.client, &self.book, &name, call, interrupt).await {
+            match operation::perform(&self.client, &self.journal, &name, call, interrupt).await {
                 Return::Written(version) | Return::Found { version, .. } => seen = Some(version),
                 Return::Removed(_) | Return::Nothing => seen = None,
                 Return::ConditionFailed | Return::Failed | Return::Unknown => {}
             }
-            let pause = self.random.random_range(1..PAUSE_MS);
+            let pause = self.random.random_range(1..MAX_PAUSE_MS);
             tokio::time::sleep(Duration::from_millis(pause)).await;
         }
     }
@@ -100,7 +101,7 @@ impl Worker {
             (45..55, _) => return Call::Delete,
             _ => return Call::Get,
         };
-        Call::Put { value: self.book.value(), condition }
+        Call::Put { value: self.journal.value(), condition }
     }
 
     /// After what time a put is interrupted and repeated: most puts of large files are, at any stage; others never.

@@ -5,34 +5,34 @@ use std::time::Duration;
 use gossamer_client::Client;
 use gossamer_history::{Call, Operation, Return, perform};
 
-use super::journal::Book;
+use super::journal::Journal;
 
 /// Performs an operation. With `interrupt`, it is dropped after that time unless it has ended by then, and is then
 /// repeated: the outcome of the first attempt is unknown.
 pub async fn perform(
     client: &Client,
-    book: &Book,
+    journal: &Journal,
     name: &str,
     call: Call,
     interrupt: Option<Duration>,
 ) -> Return {
     if let Some(after) = interrupt {
-        let (called_at, before) = (book.moment(), book.broken());
-        let once = perform::perform(client, book, name, &call);
-        let back = tokio::time::timeout(after, once).await.unwrap_or(Return::Unknown);
-        let has_ended = back != Return::Unknown;
-        note(book, name, call.clone(), &back, called_at, before);
+        let (called_at, before) = (journal.moment(), journal.broken());
+        let once = perform::perform(client, journal, name, &call);
+        let outcome = tokio::time::timeout(after, once).await.unwrap_or(Return::Unknown);
+        let has_ended = outcome != Return::Unknown;
+        note(journal, name, call.clone(), &outcome, called_at, before);
         if has_ended {
-            return back;
+            return outcome;
         }
     }
-    let (called_at, before) = (book.moment(), book.broken());
-    let back = perform::perform(client, book, name, &call).await;
-    note(book, name, call, &back, called_at, before);
-    back
+    let (called_at, before) = (journal.moment(), journal.broken());
+    let outcome = perform::perform(client, journal, name, &call).await;
+    note(journal, name, call, &outcome, called_at, before);
+    outcome
 }
 
-fn note(book: &Book, name: &str, call: Call, back: &Return, called_at: u64, before: usize) {
-    let (name, back, returned_at) = (name.to_owned(), back.clone(), book.moment());
-    book.note(Operation { name, call, back, called_at, returned_at }, before);
+fn note(journal: &Journal, name: &str, call: Call, outcome: &Return, called_at: u64, before: usize) {
+    let (name, outcome, returned_at) = (name.to_owned(), outcome.clone(), journal.moment());
+    journal.note(Operation { name, call, outcome, called_at, returned_at }, before);
 }

@@ -12,11 +12,11 @@ use rand::{Rng, SeedableRng};
 use super::{Damage, Harm, Part};
 
 /// Number of places that are damaged at once.
-const PLACES: usize = 3;
+const DAMAGED_PLACES: usize = 3;
 /// Bytes that are read at a time.
-const PAGE: usize = 4096;
+const PAGE_BYTES: usize = 4096;
 /// Space left on a full disk, bytes.
-pub const LEFT: u64 = 4096;
+pub const FULL_DISK_FREE_BYTES: u64 = 4096;
 
 /// Damages written bytes in the files of one part of the node's folder. Returns the number of damaged places.
 pub fn damage(disk: &Memory, damage: Damage) -> Result<usize> {
@@ -33,7 +33,7 @@ pub fn damage(disk: &Memory, damage: Damage) -> Result<usize> {
         }
     }
     let mut damaged = 0;
-    for _ in 0..PLACES {
+    for _ in 0..DAMAGED_PLACES {
         if written.is_empty() {
             break;
         }
@@ -64,9 +64,9 @@ pub fn name(damage: Damage) -> &'static str {
 fn written_length(disk: &Memory, path: &Path) -> Result<u64> {
     let file = disk.open(path, Mode::Read)?;
     let mut end = file.len()?;
-    let mut page = [0; PAGE];
+    let mut page = [0; PAGE_BYTES];
     while end > 0 {
-        let start = (end - 1) / PAGE as u64 * PAGE as u64;
+        let start = (end - 1) / PAGE_BYTES as u64 * PAGE_BYTES as u64;
         let page = &mut page[..(end - start) as usize];
         if file.read_exact_at(page, start).is_err() {
             return Ok(end);

@@ -9,9 +9,9 @@ use anyhow::{Result, bail};
 use gossamer_client::{Client, Removal, RemoveNodeError};
 
 /// Interval between two attempts.
-const RETRY_EVERY: Duration = Duration::from_millis(300);
+const RETRY_INTERVAL: Duration = Duration::from_millis(300);
 /// Attempts before the removal counts as failed: together they take longer than any fault lasts.
-const ATTEMPTS: usize = 200;
+const MAX_ATTEMPTS: usize = 200;
 
 /// The ids of nodes to be removed for good, in order. Clones share the list.
 #[derive(Clone, Default)]
@@ -41,13 +41,13 @@ impl Removals {
                 remove(&client, node).await?;
                 self.0.borrow_mut().pop_front();
             }
-            tokio::time::sleep(RETRY_EVERY).await;
+            tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }
 }
 
 async fn remove(client: &Client, node: u64) -> Result<()> {
-    for _ in 0..ATTEMPTS {
+    for _ in 0..MAX_ATTEMPTS {
         match client.remove_node(node, true).await {
             Ok(Removal::Done { .. }) => return Ok(()),
             // The folder came back with a new id, and the old id has left the cluster already.
@@ -55,7 +55,7 @@ async fn remove(client: &Client, node: u64) -> Result<()> {
             Ok(Removal::FewerVoters { .. }) => {}
             Err(error) => tracing::info!(node, %error, "not removed yet"),
         }
-        tokio::time::sleep(RETRY_EVERY).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
     bail!("node {node} could not be removed")
 }

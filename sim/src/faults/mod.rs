@@ -114,7 +114,7 @@ impl Part {
 
 /// A fault and its time, counted from when the clients began.
 #[derive(Clone, Debug)]
-pub struct Planned {
+pub struct PlannedFault {
     /// What.
     pub fault: Fault,
     /// From when; later, if it is not possible then.

@@ -10,23 +10,23 @@ use turmoil::Sim;
 
 use super::members::Removals;
 use super::plan::{LANES, Plan};
-use super::{Fault, Planned};
+use super::{Fault, PlannedFault};
 use crate::coverage::Counter;
 use crate::host::Server;
 use crate::ledger::Ledger;
 use crate::setup::Setup;
-use crate::world::Wires;
+use crate::world::Connections;
 
 /// Longest time that a fault waits until it can begin, and later until it can be undone. If it waits longer, the run fails.
-const PATIENCE: Duration = Duration::from_secs(40);
+const MAX_FAULT_WAIT: Duration = Duration::from_secs(40);
 
 /// For this long after the loss of a disk, clients may still get acknowledgements that counted on it, because a call may take that long.
-const COUNTED: Duration = Duration::from_secs(2);
+const LOST_DISK_GRACE_PERIOD: Duration = Duration::from_secs(2);
 
 /// See the module.
 pub struct Nemesis {
     pub(super) setup: Setup,
-    pub(super) wires: Wires,
+    pub(super) connections: Connections,
     pub(super) ledger: Ledger,
     pub(super) counter: Counter,
     servers: Vec<Server>,
@@ -41,13 +41,13 @@ pub struct Nemesis {
 }
 
 struct Lane {
-    plan: std::vec::IntoIter<Planned>,
-    next: Option<Planned>,
-    now: Option<Current>,
+    plan: std::vec::IntoIter<PlannedFault>,
+    next: Option<PlannedFault>,
+    active: Option<ActiveFault>,
 }
 
 /// A fault under way.
-pub(super) struct Current {
+pub(super) struct ActiveFault {
     pub(super) fault: Fault,
     pub(super) until: Duration,
     /// The node that leaves the cluster because of this fault.
@@ -61,11 +61,11 @@ pub(super) struct Current {
 }
 
 /// What the nemesis works on.
-pub struct Scene {
+pub struct SimulatedCluster {
     /// The machines.
     pub servers: Vec<Server>,
     /// Their connections.
-    pub wires: Wires,
+    pub connections: Connections,
     /// What their nodes do.
     pub ledger: Ledger,
     /// Counts what happens.
@@ -76,44 +76,44 @@ pub struct Scene {
 
 impl Nemesis {
     /// A nemesis that has not begun any fault yet.
-    pub fn new(setup: &Setup, scene: Scene, plan: Plan) -> Self {
-        let Scene { servers, wires, ledger, counter, removals } = scene;
+    pub fn new(setup: &Setup, cluster: SimulatedCluster, plan: Plan) -> Self {
+        let SimulatedCluster { servers, connections, ledger, counter, removals } = cluster;
         let lanes = plan.map(|plan| {
             let mut plan = plan.into_iter();
-            Lane { next: plan.next(), plan, now: None }
+            Lane { next: plan.next(), plan, active: None }
         });
         let (setup, lost, set_back, begun) = (setup.clone(), None, Vec::new(), 0);
-        Nemesis { setup, wires, ledger, counter, servers, removals, lanes, lost, set_back, begun }
+        Nemesis { setup, connections, ledger, counter, servers, removals, lanes, lost, set_back, begun }
     }
 
     /// Number of faults under way.
     pub fn broken(&self) -> usize {
-        self.lanes.iter().filter(|lane| lane.now.is_some()).count()
+        self.lanes.iter().filter(|lane| lane.active.is_some()).count()
     }
 
     /// Whether a disk is full now.
     pub fn is_full(&self) -> bool {
-        self.lanes.iter().flat_map(|lane| &lane.now).any(|now| matches!(now.fault, Fault::Full(_)))
+        self.lanes.iter().flat_map(|lane| &lane.active).any(|active| matches!(active.fault, Fault::Full(_)))
     }
 
     /// The hosts whose disks are damaged or set back now. Their disks may lack entries that these hosts have acknowledged before.
     pub fn damaged(&self) -> Vec<String> {
-        let damaged = |now: &Current| match &now.fault {
+        let damaged = |active: &ActiveFault| match &active.fault {
             Fault::Crash { hosts, damage: Some(_), .. } => hosts.first().cloned(),
-            Fault::SetBack(host) if now.started.is_some() => Some(host.clone()),
+            Fault::SetBack(host) if active.started.is_some() => Some(host.clone()),
             _ => None,
         };
-        self.lanes.iter().flat_map(|lane| &lane.now).filter_map(damaged).collect()
+        self.lanes.iter().flat_map(|lane| &lane.active).filter_map(damaged).collect()
     }
 
     /// Whether a disk was lost for ever so recently that a write acknowledged now may have counted on it.
     pub fn lost_lately(&self, now: Duration) -> bool {
-        self.lost.is_some_and(|lost| now < lost + COUNTED)
+        self.lost.is_some_and(|lost| now < lost + LOST_DISK_GRACE_PERIOD)
     }
 
     /// Whether all planned faults are over.
     pub fn is_over(&self) -> bool {
-        self.lanes.iter().all(|lane| lane.now.is_none() && lane.next.is_none())
+        self.lanes.iter().all(|lane| lane.active.is_none() && lane.next.is_none())
     }
 
     /// The disks of all machines, by host.
@@ -122,7 +122,7 @@ impl Nemesis {
     }
 
     /// The violations so far: those that the servers report, and each node that was suspended without a reason.
-    pub fn wrong(&self) -> Vec<String> {
+    pub fn violations(&self) -> Vec<String> {
         let is_accused = |server: &&Server| {
             !self.set_back.contains(&server.host)
                 && server.disk.exists(Path::new("/node/suspended")).unwrap_or(false)
@@ -130,21 +130,25 @@ impl Nemesis {
         let accused = self.servers.iter().filter(is_accused);
         let accused =
             accused.map(|server| format!("{} was suspended, and nobody had set it back", server.host));
-        self.servers.iter().flat_map(Server::wrong).chain(accused).collect()
+        self.servers.iter().flat_map(Server::violations).chain(accused).collect()
     }
 
     /// Begins and ends the faults that are due, `at` after the clients began.
     pub fn step(&mut self, sim: &mut Sim<'_>, at: Duration) -> Result<()> {
         for lane in 0..LANES {
-            if let Some(mut now) = self.lanes[lane].now.take_if(|now| now.until <= at) {
-                if self.mend(sim, &mut now, at)? {
-                    tracing::info!(fault = ?now.fault, "over");
+            if let Some(mut active) = self.lanes[lane].active.take_if(|active| active.until <= at) {
+                if self.undo(sim, &mut active, at)? {
+                    tracing::info!(fault = ?active.fault, "over");
                 } else {
-                    ensure!(now.until + PATIENCE > at, "{:?} could not be mended in {PATIENCE:?}", now.fault);
-                    self.lanes[lane].now = Some(now);
+                    ensure!(
+                        active.until + MAX_FAULT_WAIT > at,
+                        "{:?} could not be mended in {MAX_FAULT_WAIT:?}",
+                        active.fault
+                    );
+                    self.lanes[lane].active = Some(active);
                 }
-            } else if self.lanes[lane].now.is_none()
-                && !self.is_judged(at)
+            } else if self.lanes[lane].active.is_none()
+                && !self.is_in_quiet_period(at)
                 && let Some(planned) = self.lanes[lane].next.take_if(|planned| planned.from <= at)
             {
                 let refused = self.refused(&planned.fault);
@@ -157,7 +161,7 @@ impl Nemesis {
                         tracing::info!(fault = ?planned.fault, "now");
                         self.begun += 1;
                         let until = at + planned.lasts;
-                        self.lanes[lane].now = Some(Current {
+                        self.lanes[lane].active = Some(ActiveFault {
                             fault: planned.fault,
                             until,
                             leaving,
@@ -168,8 +172,8 @@ impl Nemesis {
                         self.lanes[lane].next = self.lanes[lane].plan.next();
                     }
                     None => {
-                        let limit = planned.from + PATIENCE;
-                        ensure!(limit > at, "{:?} was not possible for {PATIENCE:?}", planned.fault);
+                        let limit = planned.from + MAX_FAULT_WAIT;
+                        ensure!(limit > at, "{:?} was not possible for {MAX_FAULT_WAIT:?}", planned.fault);
                         self.lanes[lane].next = Some(planned);
                     }
                 }
@@ -180,7 +184,8 @@ impl Nemesis {
 
     /// Restarts the processes that have exited because of a fault that is over. Some exit only after its end.
     pub fn revive(&self, sim: &mut Sim<'_>) {
-        for server in self.servers.iter().filter(|server| server.has_ended() && !self.is_taken(&server.host))
+        for server in
+            self.servers.iter().filter(|server| server.has_ended() && !self.is_affected(&server.host))
         {
             if !server.is_running(sim) {
                 self.ledger.down(&server.host);
@@ -190,8 +195,8 @@ impl Nemesis {
     }
 
     /// The faults under way in all lanes, except for the one that is being undone.
-    pub(super) fn under_way(&self) -> impl Iterator<Item = &Current> {
-        self.lanes.iter().flat_map(|lane| &lane.now)
+    pub(super) fn active_faults(&self) -> impl Iterator<Item = &ActiveFault> {
+        self.lanes.iter().flat_map(|lane| &lane.active)
     }
 
     /// Whether all queue servers run, and all nodes that have joined.
@@ -218,12 +223,12 @@ impl Nemesis {
             use Fault::{Freeze, Halves, Isolate, OneWay, Partition, Ring};
             matches!(fault, Partition(..) | OneWay(..) | Halves(_) | Ring(_) | Isolate(_) | Freeze(_))
         };
-        self.lanes.iter().flat_map(|lane| &lane.now).map(|now| now.fault.clone()).find(is_cut)
+        self.lanes.iter().flat_map(|lane| &lane.active).map(|active| active.fault.clone()).find(is_cut)
     }
 
     /// Whether a fault affects this host's process or disk.
-    fn is_taken(&self, host: &str) -> bool {
-        self.lanes.iter().flat_map(|lane| &lane.now).any(|now| match &now.fault {
+    fn is_affected(&self, host: &str) -> bool {
+        self.lanes.iter().flat_map(|lane| &lane.active).any(|active| match &active.fault {
             Fault::Crash { hosts, .. } | Fault::Full(hosts) => hosts.iter().any(|other| other == host),
             Fault::Stop(other)
             | Fault::FailSync(other, _)
@@ -232,13 +237,13 @@ impl Nemesis {
             | Fault::Wipe(other)
             | Fault::Replace(other) => other == host,
             // Until the copy has replaced its disk, the machine runs like any other.
-            Fault::SetBack(other) => now.started.is_some() && other == host,
+            Fault::SetBack(other) => active.started.is_some() && other == host,
             _ => false,
         })
     }
 
     /// Whether all these hosts are running, and no other fault affects their processes or disks.
     pub(super) fn are_free(&self, sim: &mut Sim<'_>, hosts: &[String]) -> bool {
-        hosts.iter().all(|host| !self.is_taken(host) && self.server(host).is_running(sim))
+        hosts.iter().all(|host| !self.is_affected(host) && self.server(host).is_running(sim))
     }
 }

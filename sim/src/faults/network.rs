@@ -17,7 +17,7 @@ impl Nemesis {
             Fault::Slow(a, b, longest) => {
                 sim.set_link_max_message_latency(a.as_str(), b.as_str(), *longest);
             }
-            Fault::Break(number) => return self.wires.cut(*number),
+            Fault::Break(number) => return self.connections.cut(*number),
             _ => self.links(fault).iter().for_each(|(a, b)| sim.partition(a.as_str(), b.as_str())),
         }
         true

@@ -6,7 +6,7 @@ use rand::Rng;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom;
 
-use super::{Damage, Fault, Harm, Part, Planned};
+use super::{Damage, Fault, Harm, Part, PlannedFault};
 use crate::host::End;
 use crate::setup::Setup;
 
@@ -14,7 +14,7 @@ use crate::setup::Setup;
 pub const LANES: usize = 4;
 
 /// A list for each lane.
-pub type Plan = [Vec<Planned>; LANES];
+pub type Plan = [Vec<PlannedFault>; LANES];
 
 /// Draws the faults of one run. Only the disk of the last node is ever damaged or lost, because the cluster promises to survive no more
 /// than the loss of a minority.
@@ -26,7 +26,7 @@ pub fn draw(random: &mut SmallRng, setup: &Setup) -> Plan {
             let from = at + Duration::from_millis(random.random_range(200..1800));
             let lasts = Duration::from_millis(random.random_range(200..3000));
             at = from + lasts;
-            planned.push(Planned { fault: draw(random, setup), from, lasts });
+            planned.push(PlannedFault { fault: draw(random, setup), from, lasts });
         }
         planned
     };
@@ -34,7 +34,7 @@ pub fn draw(random: &mut SmallRng, setup: &Setup) -> Plan {
     if let Some(spare) = setup.spare_hosts().first() {
         let from = Duration::from_millis(random.random_range(0..8000));
         let lasts = Duration::from_millis(200);
-        members.push(Planned { fault: Fault::Join(spare.clone()), from, lasts });
+        members.push(PlannedFault { fault: Fault::Join(spare.clone()), from, lasts });
     }
     [lane(random, 6, of_processes), lane(random, 6, of_network), lane(random, 3, of_disks), members]
 }

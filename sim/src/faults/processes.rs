@@ -5,12 +5,12 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use turmoil::Sim;
 
-use super::nemesis::{Current, Nemesis};
+use super::nemesis::{ActiveFault, Nemesis};
 use super::{Damage, Part, disks};
-use crate::host::{End, MayEnd};
+use crate::host::{End, ExitReason};
 
 /// A process reads its disk, and gives up if it must, within this time after its start.
-const LOOKS: Duration = Duration::from_secs(1);
+const STARTUP_TIME: Duration = Duration::from_secs(1);
 
 impl Nemesis {
     /// Ends the processes on these hosts, all of which must be running.
@@ -59,23 +59,23 @@ impl Nemesis {
     pub(super) fn start_damaged(
         &mut self,
         sim: &mut Sim<'_>,
-        now: &mut Current,
+        active: &mut ActiveFault,
         host: &str,
         at: Duration,
     ) -> bool {
         let server = self.server(host);
-        match (now.started, now.leaving) {
+        match (active.started, active.leaving) {
             (None, _) => {
                 server.start(sim);
-                server.may_end(MayEnd::Damaged);
-                now.started = Some(at);
+                server.allow_exit(ExitReason::Damaged);
+                active.started = Some(at);
                 false
             }
-            (Some(started), None) if at < started + LOOKS => false,
+            (Some(started), None) if at < started + STARTUP_TIME => false,
             (Some(_), None) if server.is_running(sim) => true,
             (Some(_), None) => {
                 // An administrator would find the node's old id in the log of another node.
-                now.leaving = self.ledger.ids(host).last().copied();
+                active.leaving = self.ledger.ids(host).last().copied();
                 self.remove_all(host);
                 false
             }

@@ -7,9 +7,9 @@ use anyhow::Result;
 use gossamer_history::failed_sync::is_soon_rewritten;
 use turmoil::Sim;
 
-use super::nemesis::{Current, Nemesis};
+use super::nemesis::{ActiveFault, Nemesis};
 use super::{Fault, Harm, disks};
-use crate::host::{End, MayEnd};
+use crate::host::{End, ExitReason};
 
 /// The data folder of each node.
 const FOLDER: &str = "/node";
@@ -31,8 +31,8 @@ impl Nemesis {
                 }
                 for server in hosts.iter().map(|host| self.server(host)) {
                     // When the log has used up what it has reserved, the process ends.
-                    server.may_end(MayEnd::DiskFull);
-                    server.disk.set_capacity(server.disk.used() + disks::LEFT);
+                    server.allow_exit(ExitReason::DiskFull);
+                    server.disk.set_capacity(server.disk.used() + disks::FULL_DISK_FREE_BYTES);
                 }
             }
             Fault::Stop(host)
@@ -59,7 +59,7 @@ impl Nemesis {
                     self.lost = Some(sim.elapsed());
                     self.counter.happened("fault: wipe");
                 } else {
-                    self.server(host).may_end(MayEnd::Removed);
+                    self.server(host).allow_exit(ExitReason::Removed);
                     self.counter.happened("fault: replacement");
                 }
                 leaving = Some(id);
@@ -98,12 +98,12 @@ impl Nemesis {
                 self.counter.happened("fault: stop");
             }
             Fault::FailSync(_, n) => {
-                server.may_end(MayEnd::DiskFails);
+                server.allow_exit(ExitReason::DiskFails);
                 server.disk.fail_sync(*n);
                 self.counter.happened("fault: failing sync");
             }
             Fault::FailWrite(_, part, n) => {
-                server.may_end(MayEnd::DiskFails);
+                server.allow_exit(ExitReason::DiskFails);
                 server.disk.fail_write(*n, part.folder());
                 self.counter.happened("fault: failing write");
             }
@@ -113,7 +113,7 @@ impl Nemesis {
                 }
                 if damage.how == Harm::Spoil {
                     // If the next record is to begin in an unreadable sector, its write fails.
-                    server.may_end(MayEnd::DiskFails);
+                    server.allow_exit(ExitReason::DiskFails);
                 }
                 self.counter.happened(disks::name(*damage));
             }
@@ -123,11 +123,11 @@ impl Nemesis {
     }
 
     /// Undoes a fault. Returns false if that is not finished yet, and has to be tried again.
-    pub(super) fn mend(&mut self, sim: &mut Sim<'_>, now: &mut Current, at: Duration) -> Result<bool> {
-        match &now.fault {
+    pub(super) fn undo(&mut self, sim: &mut Sim<'_>, active: &mut ActiveFault, at: Duration) -> Result<bool> {
+        match &active.fault {
             Fault::Crash { hosts, damage: Some(_), .. } => {
                 let host = hosts[0].clone();
-                return Ok(self.start_damaged(sim, now, &host, at));
+                return Ok(self.start_damaged(sim, active, &host, at));
             }
             Fault::Crash { hosts, .. } => hosts.iter().for_each(|host| self.server(host).start(sim)),
             Fault::Stop(host) | Fault::FailSync(host, _) | Fault::FailWrite(host, ..) => {
@@ -138,7 +138,7 @@ impl Nemesis {
                 }
                 if server.is_running(sim) {
                     let failed = server.disk.failed_sync();
-                    let may_carry_on = matches!(now.fault, Fault::FailSync(..))
+                    let may_carry_on = matches!(active.fault, Fault::FailSync(..))
                         && failed.is_some_and(|file| file == Path::new(FOLDER) || is_soon_rewritten(&file));
                     if !may_carry_on {
                         return Ok(false);
@@ -150,7 +150,7 @@ impl Nemesis {
             }
             Fault::Full(hosts) => {
                 // The nodes may have stopped writing before a disk refused anything. Then the fault does not count.
-                if self.refused(&now.fault) > now.refused {
+                if self.refused(&active.fault) > active.refused {
                     let all = hosts.len() == self.setup.node_hosts().len();
                     self.counter.happened(if all {
                         "fault: full disks of all nodes"
@@ -161,14 +161,14 @@ impl Nemesis {
                 hosts.iter().for_each(|host| self.server(host).disk.set_capacity(0));
             }
             Fault::Wipe(host) => {
-                if !self.removals.is_done(now.leaving.unwrap_or_default()) {
+                if !self.removals.is_done(active.leaving.unwrap_or_default()) {
                     return Ok(false);
                 }
                 self.server(host).start(sim);
             }
             Fault::Replace(host) => {
                 let server = self.server(host);
-                if !self.removals.is_done(now.leaving.unwrap_or_default()) || server.is_running(sim) {
+                if !self.removals.is_done(active.leaving.unwrap_or_default()) || server.is_running(sim) {
                     return Ok(false);
                 }
                 server.disk.wipe();
@@ -177,7 +177,7 @@ impl Nemesis {
             }
             Fault::SetBack(host) => {
                 let host = host.clone();
-                return self.set_back(sim, now, &host, at);
+                return self.set_back(sim, active, &host, at);
             }
             Fault::Rot(..) | Fault::Join(_) | Fault::Break(_) => {}
             network => self.rejoin(sim, network),

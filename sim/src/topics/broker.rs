@@ -17,12 +17,12 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use turmoil::Sim;
 
-use crate::world::{self, Wires};
+use crate::world::{self, Connections};
 
 /// For clients.
 pub(super) const PORT: u16 = 1883;
 /// For other brokers.
-const LINKS: u16 = 4168;
+const PEER_PORT: u16 = 4168;
 /// The broker's folder.
 const DIR: &str = "/broker";
 
@@ -43,9 +43,15 @@ pub(super) fn host(node: u64) -> String {
 
 impl Machine {
     /// Starts the machine with this number, one of `count` whose brokers know each other.
-    pub(super) fn start(sim: &mut Sim<'_>, node: u64, count: u64, wires: &Wires, seed: u64) -> Self {
+    pub(super) fn start(
+        sim: &mut Sim<'_>,
+        node: u64,
+        count: u64,
+        connections: &Connections,
+        seed: u64,
+    ) -> Self {
         let (host, disk, pause) = (host(node), Memory::new(), Rc::<Cell<Duration>>::default());
-        let world = world::of_host(&host, &disk, wires, seed);
+        let world = world::of_host(&host, &disk, connections, seed);
         let waits = pause.clone();
         sim.host(host.as_str(), move || {
             let (world, waits) = (world.clone(), waits.clone());
@@ -53,11 +59,12 @@ impl Machine {
             Box::pin(async move {
                 sleep(waits.take()).await;
                 world.files.create_dir_all(Path::new(DIR))?;
-                let clients = Bound::bind(&world, any(PORT), &Trust::Insecure).await?;
-                let links = Bound::bind(&world, any(LINKS), &Trust::Insecure).await?;
+                let clients = Bound::bind(&world, any_address(PORT), &Trust::Insecure).await?;
+                let links = Bound::bind(&world, any_address(PEER_PORT), &Trust::Insecure).await?;
                 let broker = Broker::new(&world, DIR.into());
                 let channels = Channels::new(&world, Trust::Insecure);
-                let addrs = (1..=count).map(|node| (node, format!("{}:{LINKS}", self::host(node)))).collect();
+                let addrs =
+                    (1..=count).map(|node| (node, format!("{}:{PEER_PORT}", self::host(node)))).collect();
                 broker.join(Some(Arc::new(StaticPeers::new(node, addrs, channels))));
                 let never = CancellationToken::new();
                 tokio::join!(
@@ -87,6 +94,6 @@ async fn link(broker: &Broker, node: u64, links: Bound) {
     }
 }
 
-fn any(port: u16) -> SocketAddr {
+fn any_address(port: u16) -> SocketAddr {
     (Ipv4Addr::UNSPECIFIED, port).into()
 }

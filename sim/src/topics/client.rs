@@ -17,68 +17,68 @@ use rand::rngs::SmallRng;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
 
-use super::Board;
+use super::Progress;
 use super::broker::{PORT, host};
 
 const TOPIC: &str = "numbers";
 /// How long a session waits for its client, in seconds.
-const SESSION_S: u32 = 600;
+const SESSION_EXPIRY_SECONDS: u32 = 600;
 /// A silent broker is asked whether it is there after this time, and given up after as much again.
-const SILENCE: Duration = Duration::from_secs(2);
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a broker may take to let a client in. It may have to wait for others that are gone.
-const ANSWER: Duration = Duration::from_secs(8);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
 /// Pause between two attempts.
-const AGAIN: Duration = Duration::from_millis(100);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// Pause between two messages of a publisher, in milliseconds.
-const PAUSE_MS: (u64, u64) = (20, 300);
+const PAUSE_RANGE_MS: (u64, u64) = (20, 300);
 /// Brokers that were cut off know of each other again within this time.
-const MENDED: Duration = Duration::from_secs(10);
+const RECONNECT_TIME: Duration = Duration::from_secs(10);
 /// On average, a subscriber leaves its broker after this many messages, and connects to any broker again.
-const STAYS: u32 = 200;
+const MESSAGES_PER_CONNECTION: u32 = 200;
 
 pub(super) struct Client {
     pub(super) world: World,
     pub(super) brokers: u64,
     pub(super) name: String,
     pub(super) random: SmallRng,
-    pub(super) board: Rc<Board>,
+    pub(super) progress: Rc<Progress>,
 }
 
 impl Client {
     /// Publishes one message after the other until all faults are over, and then a last one.
     pub(super) async fn publish(mut self, number: usize) -> Result<()> {
-        let board = self.board.clone();
-        while board.ready.get() < board.heard.borrow().len() {
-            sleep(AGAIN).await;
+        let progress = self.progress.clone();
+        while progress.ready.get() < progress.inboxes.borrow().len() {
+            sleep(RETRY_INTERVAL).await;
         }
         let (mut link, _) = self.connect(true).await;
         for count in 0.. {
-            let is_last = board.is_mended.get();
+            let is_last = progress.are_faults_over.get();
             if is_last {
-                sleep(MENDED).await;
+                sleep(RECONNECT_TIME).await;
             }
             while !link.publish(format!("{number} {count}")).await {
                 link = self.connect(true).await.0;
             }
-            board.published.borrow_mut()[number] = count + 1;
+            progress.published.borrow_mut()[number] = count + 1;
             if is_last {
                 break;
             }
-            sleep(Duration::from_millis(self.random.random_range(PAUSE_MS.0..PAUSE_MS.1))).await;
+            sleep(Duration::from_millis(self.random.random_range(PAUSE_RANGE_MS.0..PAUSE_RANGE_MS.1))).await;
         }
-        board.ended.set(board.ended.get() + 1);
+        progress.ended.set(progress.ended.get() + 1);
         Ok(())
     }
 
     /// Takes messages until the last one of each publisher is there.
     pub(super) async fn subscribe(mut self, number: usize) -> Result<()> {
-        let board = self.board.clone();
+        let progress = self.progress.clone();
         let (mut has_begun, mut is_subscribed) = (false, false);
         loop {
             let (mut link, is_present) = self.connect(!has_begun).await;
             if has_begun && !is_present {
                 // So a client learns that it may have missed something.
-                board.heard.borrow_mut()[number].lost += 1;
+                progress.inboxes.borrow_mut()[number].lost += 1;
             }
             is_subscribed &= is_present;
             if !is_subscribed {
@@ -88,20 +88,20 @@ impl Client {
                 match packet {
                     Packet::SubAck(_, reasons) => {
                         ensure!(reasons[..] == [Qos::Least as u8], "a subscription was refused: {reasons:?}");
-                        board.ready.set(board.ready.get() + usize::from(!has_begun));
+                        progress.ready.set(progress.ready.get() + usize::from(!has_begun));
                         (has_begun, is_subscribed) = (true, true);
                     }
                     Packet::Publish(publish) => {
-                        board.heard.borrow_mut()[number].take(&publish)?;
-                        link.say(&Packet::Ack(Step::Acknowledged, Ack::new(publish.id, 0))).await;
-                        if self.random.random_ratio(1, STAYS) {
+                        progress.inboxes.borrow_mut()[number].take(&publish)?;
+                        link.send(&Packet::Ack(Step::Acknowledged, Ack::new(publish.id, 0))).await;
+                        if self.random.random_ratio(1, MESSAGES_PER_CONNECTION) {
                             break;
                         }
                     }
                     _ => {}
                 }
-                let (published, all) = (board.published.borrow(), board.heard.borrow());
-                if board.ended.get() == published.len() && all[number].is_over(&published) {
+                let (published, all) = (progress.published.borrow(), progress.inboxes.borrow());
+                if progress.ended.get() == published.len() && all[number].is_over(&published) {
                     return Ok(());
                 }
             }
@@ -112,11 +112,11 @@ impl Client {
     async fn connect(&mut self, is_clean: bool) -> (Link, bool) {
         loop {
             let at = format!("{}:{PORT}", host(self.random.random_range(1..=self.brokers)));
-            let opened = timeout(ANSWER, Link::open(&self.world, &at, &self.name, is_clean)).await;
+            let opened = timeout(CONNECT_TIMEOUT, Link::open(&self.world, &at, &self.name, is_clean)).await;
             if let Ok(Some(opened)) = opened {
                 return opened;
             }
-            sleep(AGAIN).await;
+            sleep(RETRY_INTERVAL).await;
         }
     }
 }
@@ -126,16 +126,16 @@ struct Link {
     stream: Stream,
     arrived: BytesMut,
     /// Whether the broker was asked if it is there.
-    is_asked: bool,
+    is_pinged: bool,
 }
 
 impl Link {
     async fn open(world: &World, at: &str, name: &str, is_clean: bool) -> Option<(Self, bool)> {
         let stream = world.network.connect(at).await.ok()?;
-        let mut link = Link { stream, arrived: BytesMut::new(), is_asked: false };
-        let properties = Properties::default().with_number(Key::SessionExpiry, SESSION_S);
+        let mut link = Link { stream, arrived: BytesMut::new(), is_pinged: false };
+        let properties = Properties::default().with_number(Key::SessionExpiry, SESSION_EXPIRY_SECONDS);
         let connect = Connect { client: name.to_owned(), is_clean, properties, ..Connect::default() };
-        link.say(&Packet::Connect(Box::new(connect))).await;
+        link.send(&Packet::Connect(Box::new(connect))).await;
         match link.next().await? {
             Packet::ConnAck(ack) if ack.reason == reason::SUCCESS => Some((link, ack.is_present)),
             _ => None,
@@ -144,14 +144,14 @@ impl Link {
 
     async fn subscribe(&mut self) {
         let filters = vec![(TOPIC.to_owned(), Wish { qos: Qos::Least, ..Wish::default() })];
-        self.say(&Packet::Subscribe(Subscribe { id: 1, filters, ..Subscribe::default() })).await;
+        self.send(&Packet::Subscribe(Subscribe { id: 1, filters, ..Subscribe::default() })).await;
     }
 
     /// Publishes a message, and returns whether it was acknowledged.
     async fn publish(&mut self, text: String) -> bool {
         let (topic, payload) = (TOPIC.to_owned(), text.into());
         let publish = Publish { qos: Qos::Least, id: 1, topic, payload, ..Publish::default() };
-        self.say(&Packet::Publish(Box::new(publish))).await;
+        self.send(&Packet::Publish(Box::new(publish))).await;
         while let Some(packet) = self.next().await {
             if let Packet::Ack(Step::Acknowledged, ack) = packet {
                 return ack.reason < reason::UNSPECIFIED;
@@ -161,7 +161,7 @@ impl Link {
     }
 
     /// Sends a packet. If that fails, the connection is broken, and [`Link::next`] says so.
-    async fn say(&mut self, packet: &Packet) {
+    async fn send(&mut self, packet: &Packet) {
         let mut leaving = BytesMut::new();
         encode(packet, Version::V5, &mut leaving);
         let _ = self.stream.write_all(&leaving).await;
@@ -173,13 +173,13 @@ impl Link {
             if let Some(packet) = decode(&mut self.arrived, Version::V5, 2 * TOPIC_PACKET_BYTES).ok()? {
                 return Some(packet);
             }
-            match timeout(SILENCE, self.stream.read_buf(&mut self.arrived)).await {
+            match timeout(SILENCE_TIMEOUT, self.stream.read_buf(&mut self.arrived)).await {
                 Ok(Ok(0) | Err(_)) => return None,
-                Ok(Ok(_)) => self.is_asked = false,
-                Err(_) if self.is_asked => return None,
+                Ok(Ok(_)) => self.is_pinged = false,
+                Err(_) if self.is_pinged => return None,
                 Err(_) => {
-                    self.is_asked = true;
-                    self.say(&Packet::PingReq).await;
+                    self.is_pinged = true;
+                    self.send(&Packet::PingReq).await;
                 }
             }
         }

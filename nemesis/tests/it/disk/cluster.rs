@@ -8,7 +8,7 @@ use gossamer_testbed::{Server, Turn, built_program, turn};
 
 pub(super) use gossamer_testbed::{RESERVE_MIB, wait};
 
-use super::mounted::Mounted;
+use super::mounted::MountedDisk;
 
 /// A [`gossamer_testbed::Cluster`] on such machines.
 pub(super) struct Cluster {
@@ -20,7 +20,7 @@ pub(super) struct Cluster {
 pub(super) struct Machine {
     // Declared before the disk, which is unmounted when the server has ended.
     server: Server,
-    pub(super) disk: Mounted,
+    pub(super) disk: MountedDisk,
 }
 
 impl Cluster {
@@ -29,11 +29,11 @@ impl Cluster {
     #[track_caller]
     pub(super) fn start(nodes: usize, tuning: &[&str]) -> Option<Cluster> {
         let turn = turn();
-        let disk = Mounted::new()?;
+        let disk = MountedDisk::new()?;
         let mut cluster = gossamer_testbed::Cluster::new(built_program(), tuning);
         cluster.add_queue_on(|server| Machine::new(server, disk));
         for _ in 0..nodes {
-            let disk = Mounted::new()?;
+            let disk = MountedDisk::new()?;
             cluster.add_node_on(|server| Machine::new(server, disk));
         }
         cluster.wait_voters(nodes);
@@ -65,7 +65,7 @@ impl DerefMut for Cluster {
 }
 
 impl Machine {
-    fn new(server: Server, disk: Mounted) -> Machine {
+    fn new(server: Server, disk: MountedDisk) -> Machine {
         let server = server.in_folder(disk.at("data"));
         server.boot();
         Machine { server, disk }
@@ -122,7 +122,7 @@ impl Machine {
     }
 
     /// Its output on standard error so far.
-    pub(super) fn said(&self) -> String {
+    pub(super) fn stderr(&self) -> String {
         self.server.log()
     }
 }

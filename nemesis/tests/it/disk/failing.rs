@@ -9,7 +9,7 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
 use super::cluster::{Cluster, Machine, wait};
-use super::load::Load;
+use super::load::Workload;
 use super::mounted::say;
 use super::outage::{machines, outage};
 use super::rounds;
@@ -21,13 +21,13 @@ fn on_one_of_three(leads: bool, seed: u64) {
         return;
     };
     let mut random = SmallRng::seed_from_u64(seed);
-    let mut load = Load::start(&cluster, seed);
+    let mut load = Workload::start(&cluster, seed);
     let mut longest = Duration::ZERO;
     let rounds = rounds(2);
     for round in 0..rounds {
         let at = if leads { cluster.leader() } else { cluster.follower() };
         longest = longest.max(fail(&mut cluster.nodes[at], random.random_range(1..40)));
-        load.goes_on(20);
+        load.wait_for_puts(20);
         let node = &mut cluster.nodes[at];
         if round % 2 == 0 {
             node.lose_power(Loss::All);
@@ -36,14 +36,14 @@ fn on_one_of_three(leads: bool, seed: u64) {
             node.start();
         }
         cluster.wait_voters(3);
-        load.goes_on(20);
+        load.wait_for_puts(20);
     }
     outage(&mut cluster, &mut random, Some(rounds), || load.pause());
     machines(&mut cluster).for_each(Machine::power_on);
     cluster.wait_voters(3);
-    load.rest();
-    let wrong = load.audit(&cluster);
-    assert!(wrong.is_empty(), "seed {seed}: {wrong:#?}");
+    load.wait_idle();
+    let violations = load.audit(&cluster);
+    assert!(violations.is_empty(), "seed {seed}: {violations:#?}");
     cluster.verify();
     let who = if leads { "the leader" } else { "a follower" };
     say(&format!(
@@ -64,7 +64,7 @@ fn fail(node: &mut Machine, n: u64) -> Duration {
         });
         let failed = Instant::now();
         if file.is_none_or(|file| !may_carry_on(&file)) {
-            assert_eq!(node.ended(), Some(1), "{}", node.said());
+            assert_eq!(node.ended(), Some(1), "{}", node.stderr());
             return failed.elapsed();
         }
     }
@@ -72,11 +72,11 @@ fn fail(node: &mut Machine, n: u64) -> Duration {
 }
 
 /// Asserts that there are three voters, that the load goes on, and that everything acknowledged is there.
-fn all_is_well(cluster: &Cluster, load: &mut Load) {
+fn assert_healthy(cluster: &Cluster, load: &mut Workload) {
     cluster.wait_voters(3);
-    load.goes_on(20);
+    load.wait_for_puts(20);
     load.pause();
-    load.rest();
+    load.wait_idle();
     assert_eq!(load.audit(cluster), [""; 0]);
     cluster.verify();
 }
@@ -86,20 +86,20 @@ fn all_is_well(cluster: &Cluster, load: &mut Load) {
 #[test]
 fn of_the_catalogue() {
     let Some(mut cluster) = Cluster::start(3, &[]) else { return };
-    let mut load = Load::start(&cluster, 26);
-    load.goes_on(50);
+    let mut load = Workload::start(&cluster, 26);
+    load.wait_for_puts(50);
     let at = cluster.follower();
     let node = &mut cluster.nodes[at];
     node.disk.fail(Access::Sync, Path::new("/data/catalogue"));
-    load.goes_on(100);
+    load.wait_for_puts(100);
     wait("syncs to fail", || (node.disk.counts().failed_syncs > 1).then_some(()));
     node.disk.heal();
-    load.goes_on(20);
-    assert_eq!(node.terminate(), Some(0), "{}", node.said());
-    assert!(node.said().contains("failed to fsync"), "{}", node.said());
+    load.wait_for_puts(20);
+    assert_eq!(node.terminate(), Some(0), "{}", node.stderr());
+    assert!(node.stderr().contains("failed to fsync"), "{}", node.stderr());
     node.lose_power(Loss::All);
     node.power_on();
-    all_is_well(&cluster, &mut load);
+    assert_healthy(&cluster, &mut load);
 }
 
 #[test]
@@ -118,18 +118,18 @@ fn of_the_leader() {
 fn of_the_only_node() {
     let Some(mut cluster) = Cluster::start(1, &[]) else { return };
     let mut random = SmallRng::seed_from_u64(23);
-    let mut load = Load::start(&cluster, 23);
+    let mut load = Workload::start(&cluster, 23);
     for round in 0..rounds(1) {
         fail(&mut cluster.nodes[0], random.random_range(1..40));
         cluster.nodes[0].start();
         cluster.wait_voters(1);
-        load.goes_on(50);
+        load.wait_for_puts(50);
         outage(&mut cluster, &mut random, Some(round), || load.pause());
         machines(&mut cluster).for_each(Machine::power_on);
         cluster.wait_voters(1);
-        load.rest();
-        let wrong = load.audit(&cluster);
-        assert!(wrong.is_empty(), "round {round}: {wrong:#?}");
+        load.wait_idle();
+        let violations = load.audit(&cluster);
+        assert!(violations.is_empty(), "round {round}: {violations:#?}");
         cluster.verify();
         load.resume();
     }
@@ -139,34 +139,34 @@ fn of_the_only_node() {
 #[test]
 fn writes_of_the_leader() {
     let Some(mut cluster) = Cluster::start(3, &[]) else { return };
-    let mut load = Load::start(&cluster, 24);
+    let mut load = Workload::start(&cluster, 24);
     let at = cluster.leader();
     let node = &mut cluster.nodes[at];
     node.disk.fail(Access::Write, Path::new("/data/extents"));
     wait("a write to fail", || (node.disk.counts().failed_writes > 0).then_some(()));
-    assert_eq!(node.ended(), Some(1), "{}", node.said());
-    load.goes_on(50);
+    assert_eq!(node.ended(), Some(1), "{}", node.stderr());
+    load.wait_for_puts(50);
     cluster.nodes[at].disk.heal();
     cluster.nodes[at].start();
-    all_is_well(&cluster, &mut load);
+    assert_healthy(&cluster, &mut load);
 }
 
 /// When a follower cannot read its extents, clients get the right data from other nodes, and no request fails.
 #[test]
 fn reads_of_a_follower() {
     let Some(cluster) = Cluster::start(3, &[]) else { return };
-    let mut load = Load::start(&cluster, 25);
-    load.goes_on(100);
+    let mut load = Workload::start(&cluster, 25);
+    load.wait_for_puts(100);
     let disk = &cluster.nodes[cluster.follower()].disk;
     disk.fail(Access::Read, Path::new("/data/extents"));
     // A node that a busy machine has made slow gets few reads.
     wait("a read to fail", || (disk.counts().failed_reads > 0).then_some(()));
     let read = load.read();
     wait("reads", || (load.read() > read + 50).then_some(()));
-    load.goes_on(50);
+    load.wait_for_puts(50);
     disk.heal();
     load.pause();
-    load.rest();
+    load.wait_idle();
     assert_eq!(load.audit(&cluster), [""; 0]);
     wait("what could not be read to be fetched", || (cluster.run(&["verify"]).code == 0).then_some(()));
     cluster.verify();

@@ -7,12 +7,12 @@ use gossamer_client::{Client, Kind, PutError, PutOptions, Stored};
 use tokio::runtime::Runtime;
 
 use super::cluster::{Cluster, RESERVE_MIB, wait};
-use super::load::Load;
+use super::load::Workload;
 
 const MIB: u64 = 1 << 20;
 
 /// The clients' patience. A full disk leads to a definite refusal, long before this time is over.
-const PATIENCE: Duration = Duration::from_secs(20);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(20);
 
 fn put(runtime: &Runtime, client: &Client, number: u64) -> Result<Stored, PutError> {
     let mut content = vec![0; 5 << 20];
@@ -25,14 +25,14 @@ fn put(runtime: &Runtime, client: &Client, number: u64) -> Result<Stored, PutErr
 #[test]
 fn disks() {
     let Some(mut cluster) = Cluster::start(3, &["--collect-every", "1s"]) else { return };
-    let mut load = Load::start(&cluster, 41);
-    load.goes_on(100);
+    let mut load = Workload::start(&cluster, 41);
+    load.wait_for_puts(100);
     load.pause();
-    load.rest();
+    load.wait_idle();
     let runtime = Runtime::new().unwrap();
     let client = {
         let _entered = runtime.enter();
-        cluster.patient_client(PATIENCE)
+        cluster.patient_client(CLIENT_TIMEOUT)
     };
     let bound = |node: usize, mib: u64| {
         let disk = &cluster.nodes[node].disk;
@@ -61,13 +61,13 @@ fn disks() {
     }
     wait("room that was made by deletes", || put(&runtime, &client, 100).ok());
     for node in &mut cluster.nodes {
-        assert!(node.is_alive(), "a full disk ends no node: {}", node.said());
+        assert!(node.is_alive(), "a full disk ends no node: {}", node.stderr());
         node.disk.set_capacity(0);
     }
     load.resume();
-    load.goes_on(100);
+    load.wait_for_puts(100);
     load.pause();
-    load.rest();
+    load.wait_idle();
     assert_eq!(load.audit(&cluster), [""; 0]);
     cluster.verify();
 }

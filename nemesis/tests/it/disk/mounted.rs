@@ -10,22 +10,22 @@ use tempfile::TempDir;
 pub(super) use gossamer_testbed::say;
 
 /// An empty disk, unmounted when dropped.
-pub(super) struct Mounted {
+pub(super) struct MountedDisk {
     disk: Disk,
     // Declared after the disk, because a mount point cannot be removed.
     _folder: TempDir,
 }
 
-impl Mounted {
+impl MountedDisk {
     /// Mounts a disk. Where that is impossible, says so and returns None, or fails if `CI` is set.
     #[track_caller]
-    pub(super) fn new() -> Option<Mounted> {
+    pub(super) fn new() -> Option<MountedDisk> {
         if let Err(wanting) = Disk::possible() {
             skip(wanting);
             return None;
         }
         let folder = tempfile::Builder::new().prefix("gossamer-disk-").tempdir().unwrap();
-        Some(Mounted { disk: Disk::mount(folder.path()).unwrap(), _folder: folder })
+        Some(MountedDisk { disk: Disk::mount(folder.path()).unwrap(), _folder: folder })
     }
 
     /// The path under the mount point for `path` on the disk.
@@ -34,7 +34,7 @@ impl Mounted {
     }
 }
 
-impl Deref for Mounted {
+impl Deref for MountedDisk {
     type Target = Disk;
 
     fn deref(&self) -> &Disk {

@@ -7,12 +7,12 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
 use super::cluster::{Cluster, Machine};
-use super::load::Load;
+use super::load::Workload;
 use super::mounted::say;
 use super::rounds;
 
 /// How many rounds may lose no data for each round that loses some.
-const IN_VAIN: u32 = 10;
+const MAX_LOSSLESS_ROUNDS_RATIO: u32 = 10;
 
 /// Whatever was acknowledged or read survives every power loss, and every put is applied exactly once. A round in which no
 /// un-synced data was lost proves little, and does not count.
@@ -22,24 +22,27 @@ fn outages(nodes: usize, seed: u64, rounds: u32) {
         return;
     };
     let mut random = SmallRng::seed_from_u64(seed);
-    let mut load = Load::start(&cluster, seed);
-    let (mut round, mut in_vain) = (0, 0);
+    let mut load = Workload::start(&cluster, seed);
+    let (mut round, mut lossless_rounds) = (0, 0);
     while round < rounds {
         std::thread::sleep(Duration::from_millis(random.random_range(300..1500)));
-        load.goes_on(10);
+        load.wait_for_puts(10);
         let before = lost_bytes(&cluster);
         outage(&mut cluster, &mut random, Some(round), || load.pause());
         let counts = lost_bytes(&cluster) > before;
         machines(&mut cluster).for_each(Machine::power_on);
         cluster.wait_voters(nodes);
-        load.rest();
-        let wrong = load.audit(&cluster);
-        assert!(wrong.is_empty(), "seed {seed}, round {round}: {wrong:#?}");
+        load.wait_idle();
+        let violations = load.audit(&cluster);
+        assert!(violations.is_empty(), "seed {seed}, round {round}: {violations:#?}");
         cluster.verify();
         load.resume();
         round += u32::from(counts);
-        in_vain += u32::from(!counts);
-        assert!(in_vain <= IN_VAIN * rounds, "seed {seed}: hardly anything un-synced is ever lost");
+        lossless_rounds += u32::from(!counts);
+        assert!(
+            lossless_rounds <= MAX_LOSSLESS_ROUNDS_RATIO * rounds,
+            "seed {seed}: hardly anything un-synced is ever lost"
+        );
     }
     let lost = lost_bytes(&cluster);
     say(&format!(
@@ -96,26 +99,26 @@ fn right_after_a_clean_stop() {
         return;
     };
     let mut random = SmallRng::seed_from_u64(14);
-    let mut load = Load::start(&cluster, 14);
+    let mut load = Workload::start(&cluster, 14);
     for round in 0..rounds(3) {
-        load.goes_on(random.random_range(20..200));
+        load.wait_for_puts(random.random_range(20..200));
         cluster.nodes.iter().for_each(Machine::begin_stop);
         for node in &mut cluster.nodes {
-            assert_eq!(node.ended(), Some(0), "round {round}: {}", node.said());
+            assert_eq!(node.ended(), Some(0), "round {round}: {}", node.stderr());
             node.lose_power(if random.random() { Loss::Torn(random.random()) } else { Loss::All });
         }
         cluster.nodes.iter_mut().for_each(Machine::power_on);
         cluster.wait_voters(3);
-        load.goes_on(20);
+        load.wait_for_puts(20);
         load.pause();
-        load.rest();
-        let wrong = load.audit(&cluster);
-        assert!(wrong.is_empty(), "round {round}: {wrong:#?}");
+        load.wait_idle();
+        let violations = load.audit(&cluster);
+        assert!(violations.is_empty(), "round {round}: {violations:#?}");
         cluster.verify();
         load.resume();
     }
     for node in &cluster.nodes {
-        assert!(!node.said().contains("built anew"), "it was not believed: {}", node.said());
+        assert!(!node.stderr().contains("built anew"), "it was not believed: {}", node.stderr());
     }
 }
 
@@ -124,17 +127,17 @@ fn right_after_a_clean_stop() {
 #[test]
 fn lying_disks_are_found_out() {
     let Some(mut cluster) = Cluster::start(3, &[]) else { return };
-    let mut load = Load::start(&cluster, 13);
+    let mut load = Workload::start(&cluster, 13);
     cluster.nodes.iter().for_each(|node| node.disk.lie(true));
-    load.goes_on(200);
+    load.wait_for_puts(200);
     load.pause();
-    load.rest();
+    load.wait_idle();
     assert!(load.audit(&cluster).is_empty(), "all is well until the power fails");
     outage(&mut cluster, &mut SmallRng::seed_from_u64(13), None, || {});
     cluster.nodes.iter().for_each(|node| node.disk.lie(false));
     machines(&mut cluster).for_each(Machine::power_on);
     cluster.wait_voters(3);
-    let wrong = load.audit(&cluster);
+    let violations = load.audit(&cluster);
     let lies: u64 = cluster.nodes.iter().map(|node| node.disk.events().lies).sum();
-    assert!(lies > 0 && wrong.len() > 10, "{lies} lies, {} found", wrong.len());
+    assert!(lies > 0 && violations.len() > 10, "{lies} lies, {} found", violations.len());
 }

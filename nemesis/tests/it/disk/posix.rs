@@ -7,9 +7,9 @@ use std::os::unix::fs::FileExt;
 use gossamer_world::Files;
 use gossamer_world::files::Mode;
 
-use super::mounted::Mounted;
+use super::mounted::MountedDisk;
 
-fn names(mounted: &Mounted, path: &str) -> Vec<String> {
+fn names(mounted: &MountedDisk, path: &str) -> Vec<String> {
     let entries = fs::read_dir(mounted.at(path)).unwrap();
     let mut names: Vec<_> = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
     names.sort();
@@ -17,7 +17,7 @@ fn names(mounted: &Mounted, path: &str) -> Vec<String> {
 }
 
 /// Waits until a deleted file is closed and its space is free: `close` returns before the disk is told of it.
-fn wait_used(mounted: &Mounted, bytes: u64) {
+fn wait_used(mounted: &MountedDisk, bytes: u64) {
     while mounted.used() != bytes {
         std::thread::yield_now();
     }
@@ -26,7 +26,7 @@ fn wait_used(mounted: &Mounted, bytes: u64) {
 /// Writes at positions, holes, appends, truncation, and growth after truncation.
 #[test]
 fn content() {
-    let Some(mounted) = Mounted::new() else { return };
+    let Some(mounted) = MountedDisk::new() else { return };
     let path = mounted.at("f");
     let mut file = OpenOptions::new().read(true).write(true).create_new(true).open(&path).unwrap();
     assert_eq!(File::create_new(&path).unwrap_err().kind(), ErrorKind::AlreadyExists);
@@ -59,7 +59,7 @@ fn content() {
 /// Renames work for files and directories, also open ones; open files outlive their names.
 #[test]
 fn names_and_open_files() {
-    let Some(mounted) = Mounted::new() else { return };
+    let Some(mounted) = MountedDisk::new() else { return };
     fs::create_dir_all(mounted.at("a/b")).unwrap();
     let mut file = File::create(mounted.at("a/b/f")).unwrap();
     file.write_all(b"one").unwrap();
@@ -108,7 +108,7 @@ fn names_and_open_files() {
 /// The kernel handles file locks, and the free space reported is that of the disk.
 #[test]
 fn locks_and_space() {
-    let Some(mounted) = Mounted::new() else { return };
+    let Some(mounted) = MountedDisk::new() else { return };
     let files = gossamer_world::disk::Disk;
     let lock = files.lock(&mounted.at("lock")).unwrap();
     assert_eq!(files.lock(&mounted.at("lock")).map(drop).unwrap_err().kind(), ErrorKind::WouldBlock);

@@ -10,10 +10,10 @@ use gossamer_nemesis::disk::{Access, Loss};
 use gossamer_world::Files;
 use gossamer_world::disk::Disk as RealFiles;
 
-use super::mounted::Mounted;
+use super::mounted::MountedDisk;
 
 /// Writes a file, then syncs it and its directory.
-fn durably(mounted: &Mounted, name: &str, bytes: &[u8]) -> File {
+fn durably(mounted: &MountedDisk, name: &str, bytes: &[u8]) -> File {
     let path = mounted.at(name);
     let file = OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&path).unwrap();
     file.write_all_at(bytes, 0).unwrap();
@@ -26,7 +26,7 @@ fn durably(mounted: &Mounted, name: &str, bytes: &[u8]) -> File {
 /// process can do anything while the power is off. All this holds repeatedly on the same mount.
 #[test]
 fn unsynced_is_lost() {
-    let Some(mounted) = Mounted::new() else { return };
+    let Some(mounted) = MountedDisk::new() else { return };
     RealFiles.create_dir_durably(&mounted.at("d/e")).unwrap();
     for round in 0..3u8 {
         let file = durably(&mounted, "d/e/kept", &[round; 10_000]);
@@ -61,7 +61,7 @@ fn unsynced_is_lost() {
 /// After a torn write, each sector has either its old or its new content.
 #[test]
 fn torn() {
-    let Some(mounted) = Mounted::new() else { return };
+    let Some(mounted) = MountedDisk::new() else { return };
     let file = durably(&mounted, "f", &[1; 512 * 100]);
     file.write_all_at(&[2; 512 * 100], 0).unwrap();
     mounted.lose_power(Loss::Torn(7));
@@ -75,7 +75,7 @@ fn torn() {
 /// A failed fsync returns EIO once. A second fsync succeeds, but does not make durable what the first one should have.
 #[test]
 fn failing_sync() {
-    let Some(mounted) = Mounted::new() else { return };
+    let Some(mounted) = MountedDisk::new() else { return };
     let file = durably(&mounted, "f", b"old");
     mounted.fail_sync(2);
     file.sync_data().unwrap();
@@ -100,7 +100,7 @@ fn failing_sync() {
 /// Reads or writes fail for some files only; delays are counted; a lying sync makes nothing durable; bits flip.
 #[test]
 fn other_faults() {
-    let Some(mounted) = Mounted::new() else { return };
+    let Some(mounted) = MountedDisk::new() else { return };
     RealFiles.create_dir_durably(&mounted.at("d")).unwrap();
     let (good, bad) = (durably(&mounted, "good", b"good"), durably(&mounted, "d/bad", b"bad"));
     mounted.fail(Access::Read, Path::new("/d"));
@@ -141,7 +141,7 @@ fn other_faults() {
 /// files of the copy, as often as that is used.
 #[test]
 fn unmounted_and_set_back() {
-    let Some(mounted) = Mounted::new() else { return };
+    let Some(mounted) = MountedDisk::new() else { return };
     durably(&mounted, "file", b"old");
     let backup = mounted.back_up();
     for _ in 0..2 {

@@ -8,7 +8,7 @@ use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 
 use super::cluster::{Cluster, Machine, wait};
-use super::load::Load;
+use super::load::Workload;
 use super::mounted::say;
 use super::rounds;
 
@@ -23,8 +23,8 @@ fn anywhere() {
         return;
     };
     let mut random = SmallRng::seed_from_u64(seed);
-    let mut load = Load::start(&cluster, seed);
-    load.goes_on(300);
+    let mut load = Workload::start(&cluster, seed);
+    load.wait_for_puts(300);
     let rounds = rounds(PARTS.len() as u32);
     for round in 0..rounds {
         let at = random.random_range(0..3);
@@ -38,15 +38,15 @@ fn anywhere() {
         let damage = damage(node, &written(node, PARTS[part]), (pass + part) % 2 == 1, &mut random);
         node.start();
         cluster.wait_voters(3);
-        load.goes_on(20);
+        load.wait_for_puts(20);
         say(&format!("seed {seed}, round {round}: {damage}; node {before} came back as {}", cluster.id(at)));
     }
     load.pause();
-    load.rest();
+    load.wait_idle();
     // A bad chunk is reported once by the command that finds it, and then repaired; so this repeats until none is left.
     wait("bad chunks to be healed", || (cluster.run(&["verify"]).code == 0).then_some(()));
-    let wrong = load.audit(&cluster);
-    assert!(wrong.is_empty(), "seed {seed}: {wrong:#?}");
+    let violations = load.audit(&cluster);
+    assert!(violations.is_empty(), "seed {seed}: {violations:#?}");
     cluster.verify();
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::cluster::Cluster;
-use super::load::Load;
+use super::load::Workload;
 use super::mounted::say;
 
 /// Extra time that each sync of the slow disk takes.
@@ -14,7 +14,7 @@ const SYNC_DELAY: Duration = Duration::from_millis(200);
 #[test]
 fn follower() {
     let Some(cluster) = Cluster::start(3, &[]) else { return };
-    let mut load = Load::start(&cluster, 31);
+    let mut load = Workload::start(&cluster, 31);
     let measured = |what: &str| {
         let took = load.latencies();
         let at = |share: f64| took[((took.len() - 1) as f64 * share) as usize];
@@ -22,20 +22,20 @@ fn follower() {
         at(0.5)
     };
     load.latencies();
-    load.goes_on(200);
+    load.wait_for_puts(200);
     let healthy = measured("healthy disks");
     let slow = &cluster.nodes[cluster.follower()].disk;
     slow.slow_syncs(SYNC_DELAY);
     while slow.counts().slowed_syncs < 10 {
-        load.goes_on(50);
+        load.wait_for_puts(50);
     }
     let beside_slow = measured("a follower whose fsync takes 200 ms more");
     assert!(beside_slow < healthy + SYNC_DELAY, "half of the puts waited for the slow disk");
     slow.heal();
-    load.goes_on(200);
+    load.wait_for_puts(200);
     measured("healthy again");
     load.pause();
-    load.rest();
+    load.wait_idle();
     assert_eq!(load.audit(&cluster), [""; 0]);
     cluster.verify();
 }

@@ -2,16 +2,16 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use gossamer_nemesis::cluster::{Layout, PATIENCE, Seen};
-use gossamer_nemesis::faults::clocks::{JUMP, is_off};
+use gossamer_nemesis::cluster::{Layout, Observation, PATIENCE};
+use gossamer_nemesis::faults::clocks::{JUMP_SECONDS, is_off};
 use tokio::time::Instant;
 
 use super::{Extras, Scenario};
 
 /// How long writes and reads must succeed after each jump.
-const FLOW: Duration = Duration::from_secs(2);
+const TRAFFIC_DURATION: Duration = Duration::from_secs(2);
 /// A node's reports must show the changed time within this.
-const SEEN: Duration = Duration::from_secs(10);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The clocks of the leader and of a follower jump an hour ahead, an hour back, and to the right time again. There is no
 /// election and no failed request; the only effect is that files carry the leader's time as their time of writing.
@@ -22,20 +22,25 @@ fn by_an_hour() {
     let watch = scenario.watch().unwrap();
     let leader = watch.leader(PATIENCE).unwrap();
     let other = scenario.first_nodes().into_iter().find(|host| *host != leader).unwrap();
-    let term = |seen: &Seen| Some((seen.leader()?, seen.report(seen.leader()?)?.term));
+    let term = |seen: &Observation| Some((seen.leader()?, seen.report(seen.leader()?)?.term));
     let before = watch.until("a leader", PATIENCE, term).unwrap();
     let client = scenario.client(&scenario.queues(), PATIENCE);
-    for (host, ahead) in
-        [(leader, JUMP), (leader, -JUMP), (leader, 0), (other, JUMP), (other, -JUMP), (other, 0)]
-    {
+    for (host, ahead) in [
+        (leader, JUMP_SECONDS),
+        (leader, -JUMP_SECONDS),
+        (leader, 0),
+        (other, JUMP_SECONDS),
+        (other, -JUMP_SECONDS),
+        (other, 0),
+    ] {
         scenario.set_clock(host, ahead).unwrap();
-        let jumped = |seen: &Seen| is_off(seen, host, ahead).filter(|is_off| *is_off).map(drop);
-        watch.until("a clock to have jumped", SEEN, jumped).unwrap();
+        let jumped = |seen: &Observation| is_off(seen, host, ahead).filter(|is_off| *is_off).map(drop);
+        watch.until("a clock to have jumped", REPORT_TIMEOUT, jumped).unwrap();
         let begun = Instant::now();
-        while begun.elapsed() < FLOW {
+        while begun.elapsed() < TRAFFIC_DURATION {
             let version = scenario.put(&client, "clock/x", "x");
             let reader = client.clone();
-            let read = scenario.inside.run(async move { reader.get_bytes("clock/x", 10).await });
+            let read = scenario.runtime.run(async move { reader.get_bytes("clock/x", 10).await });
             let (info, _) = read.unwrap();
             assert_eq!(info.version, version);
             let off = if host == leader { ahead } else { 0 };

@@ -12,7 +12,7 @@ use super::Scenario;
 
 const CYCLES: u32 = 100;
 /// A write and a read must succeed within this after a process was restarted.
-const RECOVERS: Duration = Duration::from_secs(10);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One or several random processes are killed and restarted at a random moment. Each time a write and a read succeed
 /// within ten seconds, and the data of the previous cycle is there. Runs only with `GOSSAMER_LONG`.
@@ -24,7 +24,7 @@ fn a_hundred_times() {
     }
     let Some(scenario) = Scenario::start(Layout::Apart, 3, 0, Vec::new()) else { return };
     let mut random = SmallRng::seed_from_u64(17);
-    let (watch, client) = (scenario.watch().unwrap(), scenario.client(&scenario.queues(), RECOVERS));
+    let (watch, client) = (scenario.watch().unwrap(), scenario.client(&scenario.queues(), RECOVERY_TIMEOUT));
     let (mut version, mut longest) = (scenario.put(&client, "kill/x", "x"), Duration::ZERO);
     for cycle in 0..CYCLES {
         let (nodes, queues) = (scenario.first_nodes(), scenario.queues());
@@ -43,12 +43,12 @@ fn a_hundred_times() {
         }
         let begun = Instant::now();
         let reader = client.clone();
-        let read = scenario.inside.run(async move { reader.get_bytes("kill/x", 10).await });
+        let read = scenario.runtime.run(async move { reader.get_bytes("kill/x", 10).await });
         let (info, _) = read.unwrap_or_else(|error| panic!("cycle {cycle}, {killed:?}: {error}"));
         assert_eq!(info.version, version, "cycle {cycle}, {killed:?}");
         version = scenario.put(&client, "kill/x", "x");
         longest = longest.max(begun.elapsed());
-        assert!(begun.elapsed() < RECOVERS, "cycle {cycle}, {killed:?}: {:?}", begun.elapsed());
+        assert!(begun.elapsed() < RECOVERY_TIMEOUT, "cycle {cycle}, {killed:?}: {:?}", begun.elapsed());
         // Only half of the cycles wait for this; the others begin while the cluster is still recovering.
         if random.random() {
             watch.settled(nodes.len(), PATIENCE).unwrap();

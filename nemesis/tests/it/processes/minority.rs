@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gossamer_client::{Client, Kind};
 use gossamer_nemesis::cluster::{Layout, PATIENCE};
-use gossamer_nemesis::lab::{Cables, Host, Inside};
+use gossamer_nemesis::lab::{Firewall, Host, HostRuntime};
 use tokio::time::Instant;
 
 use super::Scenario;
@@ -13,9 +13,9 @@ use super::Scenario;
 const DEADLINE: Duration = Duration::from_secs(3);
 /// Longest time for one read and one write. Each may make some progress before it waits in vain, and the machine may be busy; without
 /// the deadline they would take a minute.
-const KEPT: Duration = Duration::from_secs(20);
+const MAX_READ_AND_WRITE_TIME: Duration = Duration::from_secs(20);
 /// After a partial cut, one stable leader must exist within this.
-const STABLE: Duration = Duration::from_secs(10);
+const STABLE_LEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The leader, its queue server and a client are cut off from the others. The client's write and read end with an error within
 /// their deadline, and it never reads old content. The majority goes on. After the cut, the minority's write was applied once
@@ -26,7 +26,7 @@ fn errors_and_no_old_data() {
     let leader = scenario.watch().unwrap().leader(PATIENCE).unwrap();
     let others: Vec<Host> = scenario.first_nodes().into_iter().filter(|host| *host != leader).collect();
     // The client must run on the leader's machine: it learns of all queue servers and would use any that it can reach.
-    let beside_leader = Inside::enter(&scenario.lab, leader).unwrap();
+    let beside_leader = HostRuntime::enter(&scenario.lab, leader).unwrap();
     let config = scenario.config(&[leader], DEADLINE);
     let inside = beside_leader.run(async { Client::new(config) }).unwrap();
     let outside = scenario.client(&others, PATIENCE);
@@ -35,9 +35,9 @@ fn errors_and_no_old_data() {
     let read = beside_leader.run(async move { client.get_bytes("minority/x", 10).await }).unwrap();
     assert_eq!(read.1, "old");
 
-    let pairs = Cables::between(&[leader], &others);
-    let mut cables = Cables::new(scenario.nodes());
-    cables.cut(&scenario.lab, &pairs).unwrap();
+    let pairs = Firewall::between(&[leader], &others);
+    let mut firewall = Firewall::new(scenario.nodes());
+    firewall.cut(&scenario.lab, &pairs).unwrap();
     scenario.put(&outside, "minority/x", "new");
     for _ in 0..3 {
         let (client, begun) = (inside.clone(), Instant::now());
@@ -50,16 +50,16 @@ fn errors_and_no_old_data() {
         });
         let kind = write.map_err(|error| error.kind());
         assert!(matches!(kind, Err(Kind::Unavailable | Kind::Unknown)), "a write: {kind:?}");
-        assert!(begun.elapsed() < KEPT, "they took {:?}", begun.elapsed());
+        assert!(begun.elapsed() < MAX_READ_AND_WRITE_TIME, "they took {:?}", begun.elapsed());
     }
-    cables.mend(&scenario.lab, &pairs).unwrap();
+    firewall.repair(&scenario.lab, &pairs).unwrap();
     scenario.watch().unwrap().settled(3, PATIENCE).unwrap();
     let client = scenario.client(&[leader], PATIENCE);
     let reader = client.clone();
-    let read = scenario.inside.run(async move { reader.get_bytes("minority/x", 10).await }).unwrap();
+    let read = scenario.runtime.run(async move { reader.get_bytes("minority/x", 10).await }).unwrap();
     assert_eq!(read.1, "new");
     // The write on the side of the minority may have been applied or not: its client was not told that it was.
-    let read = scenario.inside.run(async move { client.get_bytes("minority/y", 10).await });
+    let read = scenario.runtime.run(async move { client.get_bytes("minority/y", 10).await });
     match read {
         Ok((_, bytes)) => assert_eq!(bytes, "y"),
         Err(error) => assert_eq!(error.kind(), Kind::NotFound),
@@ -74,11 +74,11 @@ fn a_partial_cut_leaves_one_leader() {
     let watch = scenario.watch().unwrap();
     let leader = watch.leader(PATIENCE).unwrap();
     let other = scenario.first_nodes().into_iter().find(|host| *host != leader).unwrap();
-    let pairs = Cables::between(&[leader], &[other]);
-    let mut cables = Cables::new(scenario.nodes());
-    cables.cut(&scenario.lab, &pairs).unwrap();
-    std::thread::sleep(STABLE);
-    let term = |seen: &gossamer_nemesis::cluster::Seen| {
+    let pairs = Firewall::between(&[leader], &[other]);
+    let mut firewall = Firewall::new(scenario.nodes());
+    firewall.cut(&scenario.lab, &pairs).unwrap();
+    std::thread::sleep(STABLE_LEADER_TIMEOUT);
+    let term = |seen: &gossamer_nemesis::cluster::Observation| {
         let leader = seen.leader()?;
         Some((leader, seen.report(leader)?.term))
     };
@@ -93,6 +93,6 @@ fn a_partial_cut_leaves_one_leader() {
         before,
         "leader and term changed"
     );
-    cables.mend(&scenario.lab, &pairs).unwrap();
+    firewall.repair(&scenario.lab, &pairs).unwrap();
     watch.settled(3, PATIENCE).unwrap();
 }

@@ -15,7 +15,7 @@ use std::time::Duration;
 use gossamer_client::{Client, PutOptions};
 use gossamer_nemesis::cluster::{Cluster, Layout, Plan};
 use gossamer_nemesis::disk::Disk;
-use gossamer_nemesis::lab::{Host, Inside, Lab};
+use gossamer_nemesis::lab::{Host, HostRuntime, Lab};
 use gossamer_testbed::lab::free_name;
 use gossamer_testbed::{Turn, built_program, say, skip, turn};
 use tempfile::TempDir;
@@ -23,7 +23,7 @@ use tempfile::TempDir;
 /// A cluster in a lab of its own, and a runtime on its clients' host.
 struct Scenario {
     cluster: Cluster,
-    inside: Inside,
+    runtime: HostRuntime,
     dir: TempDir,
     _turn: Turn,
 }
@@ -58,7 +58,7 @@ impl Scenario {
         Extras { disks, clocks }: Extras,
     ) -> Option<Scenario> {
         let no_disks = || Disk::possible().err().filter(|_| disks);
-        let no_clocks = || Cluster::clocks_want().filter(|_| clocks);
+        let no_clocks = || Cluster::missing_for_clocks().filter(|_| clocks);
         if let Some(wanting) = Lab::wanting().or_else(no_disks).or_else(no_clocks) {
             skip(wanting);
             return None;
@@ -69,21 +69,21 @@ impl Scenario {
         let plan =
             Plan { lab, net, program: built_program(), folder, layout, nodes, spare, options, disks, clocks };
         let cluster = Cluster::found(plan).unwrap();
-        let inside = Inside::enter(&cluster.lab, cluster.clients()).unwrap();
-        Some(Scenario { cluster, inside, dir, _turn: turn })
+        let runtime = HostRuntime::enter(&cluster.lab, cluster.clients()).unwrap();
+        Some(Scenario { cluster, runtime, dir, _turn: turn })
     }
 
     /// A client that prefers the queue servers in this order.
     fn client(&self, queues: &[Host], patience: Duration) -> Client {
         let config = self.config(queues, patience);
-        self.inside.run(async { Client::new(config) }).unwrap()
+        self.runtime.run(async { Client::new(config) }).unwrap()
     }
 
     /// Puts a file; returns its version.
     fn put(&self, client: &Client, name: &'static str, content: &'static str) -> u64 {
         let client = client.clone();
         let put = async move { client.put_bytes(name, content.into(), PutOptions::default()).await };
-        self.inside.run(put).unwrap().version
+        self.runtime.run(put).unwrap().version
     }
 }
 

@@ -8,9 +8,9 @@ use gossamer_nemesis::cluster::{Layout, PATIENCE};
 use super::Scenario;
 
 /// The counter reaches at least this value.
-const STEPS: u64 = 300;
+const MIN_STEPS: u64 = 300;
 /// The counter goes on until there have been this many faults. On a busy machine, the steps may end before.
-const FAULTS: usize = 3;
+const MIN_FAULTS: usize = 3;
 
 /// A client increments a counter in a file while the leader is killed and paused; each put requires the version of
 /// the previous step. If a step were applied twice, or its repetition got another answer than the first attempt,
@@ -20,9 +20,9 @@ fn a_counter_through_kills_and_pauses() {
     let Some(scenario) = Scenario::start(Layout::Apart, 3, 0, Vec::new()) else { return };
     let client = scenario.client(&scenario.queues(), PATIENCE);
     let (tell, is_enough) = tokio::sync::watch::channel(false);
-    let counting = scenario.inside.spawn(async move {
+    let counting = scenario.runtime.spawn(async move {
         let (mut version, mut step) = (None, 0);
-        while step < STEPS || !*is_enough.borrow() {
+        while step < MIN_STEPS || !*is_enough.borrow() {
             step += 1;
             let condition = Some(version.map_or(Condition::IfAbsent, Condition::IfVersion));
             let options = PutOptions { condition, ..PutOptions::default() };
@@ -47,9 +47,9 @@ fn a_counter_through_kills_and_pauses() {
             process.resume().unwrap();
         }
         faults += 1;
-        tell.send_replace(faults >= FAULTS);
+        tell.send_replace(faults >= MIN_FAULTS);
         watch.settled(3, PATIENCE).unwrap();
     }
-    let (last, read) = scenario.inside.run(counting).unwrap().unwrap();
+    let (last, read) = scenario.runtime.run(counting).unwrap().unwrap();
     assert_eq!(read, last);
 }

@@ -15,7 +15,7 @@ use super::{Extras, Scenario};
 fn random_faults() {
     let options = run::options();
     // Where clocks cannot jump, all other faults still happen; the test `clock_jump` reports what is missing.
-    let extras = Extras { disks: true, clocks: Cluster::clocks_want().is_none() };
+    let extras = Extras { disks: true, clocks: Cluster::missing_for_clocks().is_none() };
     let Some(scenario) = Scenario::start_with(Layout::Machines, 3, 1, options, extras) else { return };
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
     let seed = number("GOSSAMER_SEED").unwrap_or(1);

@@ -21,7 +21,7 @@ fn never_from_a_paused_leader() {
     scenario.put(&there, "stale/x", "1");
     let asked = |client: &gossamer_client::Client| {
         let client = client.clone();
-        scenario.inside.run(async move { client.get_bytes("stale/x", 10).await })
+        scenario.runtime.run(async move { client.get_bytes("stale/x", 10).await })
     };
     assert_eq!(asked(&there).unwrap().1, "1");
 
