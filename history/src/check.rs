@@ -1,5 +1,5 @@
 //! Checks whether a history is linearizable, by Wing and Gong's search ("Testing and Verifying Concurrent Objects", 1993)
-//! with Lowe's memory ("Testing for linearizability", 2017): a configuration that was seen before is not searched again.
+//! with Lowe's memoization ("Testing for linearizability", 2017): a configuration that was seen before is not searched again.
 //!
 //! Names are independent registers, so each is checked alone (linearizability is local: Herlihy and Wing, 1990).
 
@@ -13,7 +13,7 @@ pub enum Rejection {
     /// No order of the operations explains the answers.
     #[error("the operations on {0:?} have no linearization")]
     NotLinearizable(Name),
-    /// Two puts returned the same version, or a version decreased in every possible order.
+    /// Two puts returned the same version.
     #[error("version {version} of {name:?} was given to two puts")]
     VersionTwice {
         /// The name.
@@ -81,9 +81,8 @@ fn check_name(name: &Name, operations: Vec<&Operation>) -> Result<(), Rejection>
     }
 }
 
-/// For each operation without an answer: the latest earlier one whose effect cannot be told from its own. The later of the
-/// two need not be tried before the earlier one has been used: if only one of them happened, it may as well have been the
-/// earlier.
+/// For each unanswered operation, the index of the last earlier operation that has the same observable effect. The search tries the later
+/// one only after it has used the earlier one: if only one of them happened, it may as well have been the earlier.
 fn earlier_equivalents(operations: &[&Operation]) -> Vec<Option<usize>> {
     let kind = |operation: &Operation| match (&operation.call, &operation.outcome) {
         (Call::Delete, Return::Unknown) => Some(None),
@@ -120,7 +119,7 @@ struct Search<'a> {
     steps: u64,
 }
 
-/// A point of the search: the operations that are already in order, and the resulting state of the register.
+/// A point of the search: the operations that are already linearized, and the resulting state of the register.
 struct Point {
     done: Vec<u64>,
     state: Register,
@@ -178,12 +177,12 @@ fn is_done(done: &[u64], index: usize) -> bool {
     done[index / 64] & (1 << (index % 64)) != 0
 }
 
-/// Whether every answered operation is in order. Those without an answer may never have happened.
+/// Whether every answered operation is linearized. Those without an answer may never have happened.
 fn is_complete(operations: &[&Operation], done: &[u64]) -> bool {
     operations.iter().enumerate().all(|(index, it)| it.outcome == Return::Unknown || is_done(done, index))
 }
 
-/// The earliest answer of the operations that are not in order yet. An operation called later than that cannot come next.
+/// The time of the earliest answer among the operations that are not linearized yet. An operation called later than that cannot come next.
 fn earliest_return(operations: &[&Operation], done: &[u64]) -> u64 {
     let waiting = operations.iter().enumerate().filter(|(index, _)| !is_done(done, *index));
     let answered = waiting.filter(|(_, operation)| operation.outcome != Return::Unknown);

@@ -3,8 +3,8 @@
 use std::ffi::OsStr;
 use std::path::Path;
 
-/// Whether this is `terms` or `voters`, or the new version of one. These files only help to notice older copies, and are soon written
-/// again: so a node may carry on after a failed sync of one.
+/// Whether this is the file `terms` or `voters`, or its `.new` version. A node may carry on after a failed sync of such a file: it only
+/// helps to detect that a data folder is an older copy, and is soon written again.
 pub fn is_soon_rewritten(file: &Path) -> bool {
     let name = file.file_name().and_then(OsStr::to_str).unwrap_or_default();
     ["terms", "voters"].contains(&name.trim_end_matches(".new"))

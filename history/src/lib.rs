@@ -1,4 +1,4 @@
-//! Histories: what clients asked of a cluster under test, and what they were answered.
+//! Histories: what clients asked of a cluster under test, and the answers that they got.
 //!
 //! # Layout
 //! - `operation`: requests and their outcomes; [`check`]: whether a history is linearizable
@@ -6,7 +6,7 @@
 //! - [`failed_sync`]: after which failed syncs a node may carry on
 //!
 //! # Invariants
-//! - An outcome that a client cannot know counts as unknown. Only what it was told to have failed counts as failed.
+//! - An outcome that a client cannot know counts as unknown. An operation counts as failed only if the client was told that it failed.
 
 pub mod check;
 pub mod content;

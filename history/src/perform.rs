@@ -4,9 +4,9 @@ use gossamer_client::{Client, GetError, Kind, PutError, PutOptions, Stored};
 
 use crate::{Call, Condition, Return, Value, content};
 
-/// The record of a run while it goes on.
+/// Records what happens during a run.
 pub trait Record {
-    /// A put was acknowledged.
+    /// Notes that a put was acknowledged.
     fn stored(&self, stored: &Stored);
     /// Whether a client may be told now that a disk is full.
     fn is_full(&self) -> bool;

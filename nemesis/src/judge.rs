@@ -41,7 +41,7 @@ pub struct Coverage {
     pub term: u64,
 }
 
-/// Fails unless every name can be written and read in time; records these operations in the book.
+/// Fails unless every name can be written and read in time; records these operations in the journal.
 pub fn check_service(cluster: &Cluster, journal: &std::sync::Arc<Journal>) -> anyhow::Result<()> {
     let runtime = HostRuntime::enter(&cluster.lab, cluster.clients())?;
     let client = cluster.connect(&runtime, 1, SERVICE_TIMEOUT)?.remove(0);

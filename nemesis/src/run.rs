@@ -24,7 +24,7 @@ const MAX_ACTIVE_FAULTS: usize = 3;
 const MAX_FAULT_WAIT: Duration = Duration::from_secs(90);
 /// A run of this length has time for every kind of fault.
 const COMPLETE_RUN_DURATION: Duration = Duration::from_secs(120);
-/// A voter that is silent for this long is replaced if there is a replica: short enough to happen within a run.
+/// A voter that is silent for this long is replaced if there is a replica. The time is short so that this happens within a run.
 const REPLACE_AFTER: Duration = Duration::from_secs(2);
 
 /// Options for nodes that let a short run see what otherwise takes hours: snapshots installed, chunks collected.

@@ -21,7 +21,7 @@ fn symptom(bug: KnownBug) -> &'static str {
     }
 }
 
-/// The seed that found the bug last. It is tried first, because it mostly finds it again.
+/// The seed that found the bug last. It is tried first, because it usually finds the bug again.
 fn last_found_by(bug: KnownBug) -> u64 {
     match bug {
         KnownBug::AcknowledgedBeforeSync => 0,

@@ -58,25 +58,25 @@ pub const REQUIRED_EVENTS: [&str; 43] = [
 ];
 
 impl Coverage {
-    /// Adds what happened elsewhere.
+    /// Adds the counts of another run.
     pub fn add(&mut self, other: &Coverage) {
         for (what, count) in &other.0 {
             *self.0.entry(what.clone()).or_default() += count;
         }
     }
 
-    /// What is required and did not happen.
+    /// The required events that did not happen.
     pub fn missing(&self) -> Vec<&'static str> {
         REQUIRED_EVENTS.into_iter().filter(|what| !self.0.contains_key(*what)).collect()
     }
 }
 
-/// Counts, from wherever something happens. Clones share the count.
+/// Counts events from anywhere in a run. Clones share the counts.
 #[derive(Clone, Default)]
 pub struct Counter(Arc<Mutex<Coverage>>);
 
 impl Counter {
-    /// This happened.
+    /// Counts one occurrence of this event.
     pub fn happened(&self, what: &str) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner).0.entry(what.to_owned()).or_default() += 1;
     }

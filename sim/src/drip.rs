@@ -1,5 +1,5 @@
-//! Simulates a DRiP mesh of a thousand nodes: only the [`Member`] of each node is real. Rivals write the same key, the mesh is
-//! split, writers are killed, and a tenth of the nodes lose power.
+//! Simulates a DRiP mesh of a thousand nodes: only the [`Member`] of each node is real. Several nodes write the same key at once, the mesh
+//! is split, writers are killed, and a tenth of the nodes lose power.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -17,9 +17,9 @@ use rand::{Rng, SeedableRng};
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a caller waits for a machine without power.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
-/// Time between two looks at the mesh while something is measured.
+/// Time between two checks of the mesh while something is measured.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// The longest time that anything may take.
+/// The longest wait for a condition, in simulated time.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The most peers that a node has.
 const MAX_PEERS: usize = 4;
@@ -28,8 +28,8 @@ const START_UNIX_MS: u64 = 1_750_000_000_000;
 /// How far the wall clocks are apart, in milliseconds: an hour.
 const MAX_CLOCK_SKEW_MS: u64 = 3_600_000;
 
-/// Lets one disaster after the other hit the same mesh. Returns what was measured: milliseconds, except for the messages. Fails if a write
-/// does not succeed, or if nodes that are connected do not agree in the end.
+/// Runs several fault scenarios on the same mesh, one after the other. Returns what was measured: milliseconds, except for the messages.
+/// Fails if a write does not succeed, or if nodes that are connected do not agree in the end.
 pub fn run(seed: u64, nodes: usize) -> Result<Vec<(&'static str, f64)>> {
     let mut mesh = Mesh::start(seed, nodes);
     mesh.advance(4 * HEARTBEAT_INTERVAL);
@@ -60,7 +60,7 @@ pub fn run(seed: u64, nodes: usize) -> Result<Vec<(&'static str, f64)>> {
     measured.push(("halves that wrote agree again", ms(mesh.until(|mesh| mesh.agrees(0))?)));
     mesh.advance(4 * HEARTBEAT_INTERVAL);
 
-    // Of the time until a write is everywhere, the vote takes the first two thirds and the commit the last third.
+    // The vote takes the first two thirds of the time until a write is everywhere, and the commit takes the last third.
     for (what, after) in [
         ("the next write is everywhere: writer killed in its vote", everywhere / 3),
         ("writer killed in its commit", everywhere * 5 / 6),
@@ -98,7 +98,7 @@ enum MeshEvent {
 struct Mesh {
     random: SmallRng,
     now: Duration,
-    /// Times and numbers of what is to happen, the earliest first.
+    /// Times and numbers of the pending events, the earliest first.
     due: BinaryHeap<Reverse<(Duration, u64)>>,
     events: BTreeMap<u64, (usize, MeshEvent)>,
     scheduled: u64,
@@ -120,7 +120,7 @@ struct Mesh {
 }
 
 impl Mesh {
-    /// Starts all nodes at once: a ring with as many chords as half of the nodes.
+    /// Starts all nodes at once: they form a ring, with up to one random extra link for every two nodes.
     fn start(seed: u64, nodes: usize) -> Self {
         let mut random = SmallRng::seed_from_u64(seed);
         let neighbours = |node: usize| BTreeSet::from([(node + 1) % nodes, (node + nodes - 1) % nodes]);

@@ -52,7 +52,7 @@ impl DurabilityChecker {
     pub fn check(&mut self, input: CheckInput, index: u64, ledger: &Ledger, counter: &Counter) -> Result<()> {
         let CheckInput { now, damaged, lost, disks } = input;
         self.last_check = now;
-        // Chunks are not checked once bits have flipped, because a damaged chunk had been on the disk.
+        // Chunks are not checked once bits have flipped: a damaged chunk would count as missing although it was written.
         let rotten = counter.coverage().0.contains_key("fault: flipped bits in an extent");
         let chunks = if rotten { Vec::new() } else { ledger.chunks(index) };
         for voters in ledger.voters() {
@@ -95,7 +95,8 @@ fn reaches(disk: &Memory, index: u64) -> Result<bool> {
     if !world.files.exists(dir).unwrap_or(false) {
         return Ok(false);
     }
-    // A runtime of its own, because dropping it ends the log's writer, which keeps the whole copy of the disk in memory.
+    // The log gets a runtime of its own. Dropping that runtime ends the log's writer, which would otherwise keep the whole copy of the disk
+    // in memory.
     let runtime = Builder::new_current_thread().build()?;
     match runtime.block_on(Log::open(&world, dir, config)) {
         Ok(log) => Ok(log.indexes().end > index),

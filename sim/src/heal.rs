@@ -18,7 +18,7 @@ const FORMATION_TIMEOUT: Duration = Duration::from_secs(30);
 const SERVICE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The whole cluster must have recovered within this simulated time.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
-/// The shortest interval that can be set, milliseconds.
+/// The shortest scrub interval that can be set, milliseconds.
 const SCRUB_INTERVAL_MS: u64 = 1000;
 /// Interval between two checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);

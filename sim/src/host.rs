@@ -48,7 +48,7 @@ pub struct Server {
     shutdown: Rc<RefCell<CancellationToken>>,
     /// The reason for which the present process may exit with an error.
     allowed_exit: Rc<Cell<Option<ExitReason>>>,
-    /// Whether it has exited for that reason.
+    /// Whether the process has exited for the allowed reason.
     ended: Rc<Cell<bool>>,
     /// The leases of every process that ran here, if they were queue servers.
     leases: Rc<RefCell<Vec<Leases>>>,
@@ -207,7 +207,7 @@ impl Server {
     /// The violations so far.
     pub fn violations(&self) -> Vec<String> {
         let mut violations: Vec<String> = self.leases.borrow().iter().flat_map(Leases::violations).collect();
-        // Even if a folder was set back, no node may lead that lacks a committed entry.
+        // Even if a folder was set back, a node that lacks a committed entry must never lead.
         if self.disk.exists(Path::new("/node/diverged")).unwrap_or_default() {
             violations.push(format!("{} takes no part: a leader lacked what was committed there", self.host));
         }

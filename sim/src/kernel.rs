@@ -17,8 +17,8 @@ static ELAPSED_NANOS: AtomicU64 = AtomicU64::new(0);
 /// The time that the clocks show when [`take_over`] is called, seconds: a day in 2027.
 const START_UNIX_SECONDS: u64 = 1_800_000_000;
 
-/// From now on, the seed and simulated time answer for the whole process. Threads keep the random numbers that they have already drawn, so
-/// the simulation must run on a new thread.
+/// From now on, the whole process gets its random numbers from the seed, and its clocks show simulated time. Threads keep the random
+/// numbers that they have already drawn, so the simulation must run on a new thread.
 pub(crate) fn take_over(seed: u64) {
     RANDOM_STATE.store(seed, Ordering::SeqCst);
     IS_TAKEN_OVER.store(true, Ordering::SeqCst);

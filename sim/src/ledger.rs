@@ -35,7 +35,7 @@ struct LedgerState {
     digests: BTreeMap<u64, [u8; 32]>,
     last: Option<Position>,
     storage_ids: BTreeMap<u64, Bytes>,
-    /// The version that each operation made when it was carried out.
+    /// The version that each operation created when it was carried out.
     versions: BTreeMap<(Bytes, u64), u64>,
     /// The chunks that the latest commits refer to, by log index.
     chunks: BTreeMap<u64, Vec<Hash>>,

@@ -9,10 +9,10 @@
 //! - [`workload`]: what clients do; [`faults`]: what breaks
 //! - [`ledger`], [`leases`], [`durable`]: what must hold at every step; [`coverage`]: which rare events happened
 //! - [`heal`]: what must hold once all faults are over
-//! - the crate `history`: what clients were answered, and whether that is linearizable
+//! - the crate `history`: the answers that clients got, and whether that is linearizable
 //! - [`panics`]: panics in tasks that nothing waits for
-//! - [`tree`]: a thousand nodes, of which only the tree is real; [`drip`]: a thousand members of a registry without a server, of which only
-//!   the rules are real
+//! - [`tree`]: the replication tree of a thousand nodes; [`drip`]: a registry without a server, with a thousand members. Both run only the
+//!   real state machines, not whole services
 //! - [`topics`]: MQTT brokers without nodes, and their clients
 //! - the program `gossamer-sim`: `kernel`: randomness and clocks derived from the seed; `seeds`: many seeds, each in a
 //!   process of its own; `bugs`: known bugs, reintroduced and found

@@ -111,7 +111,7 @@ fn main() -> Result<ExitCode> {
     }
 }
 
-/// Prints the worst outcome of each disaster over all seeds.
+/// Prints the worst outcome of each fault scenario over all seeds.
 fn run_trees(seeds: Range<u64>, nodes: usize) -> Result<ExitCode> {
     let mut worst: Vec<(&str, tree::Outcome)> = Vec::new();
     for seed in seeds {
@@ -147,7 +147,7 @@ fn run_meshes(seeds: Range<u64>, nodes: usize) -> Result<ExitCode> {
     for (what, mut values) in all {
         values.sort_by(f64::total_cmp);
         let [median, worst] = [values[values.len() / 2], values[values.len() - 1]];
-        // Times are whole milliseconds, messages are few.
+        // Times are printed as whole milliseconds. Small values, such as message counts, get one decimal.
         let digits = usize::from(worst < 100.0);
         println!("| {median:.digits$} | {worst:.digits$} | {what} |");
     }

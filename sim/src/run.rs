@@ -32,7 +32,7 @@ use crate::world::{self, Connections};
 const MAX_SIMULATED_TIME: Duration = Duration::from_secs(400);
 /// Maximum disk usage, bytes: overwritten data must be freed, so no machine needs more.
 const MAX_DISK_BYTES: u64 = 2 << 30;
-/// The patience of the judge's client.
+/// How long the clients of the judge and of the administrator wait without progress.
 const JUDGE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The result of a run that passed.
@@ -54,7 +54,8 @@ pub struct Outcome {
     pub coverage: Coverage,
 }
 
-/// Runs one seed; `set_time` is called with the simulated time as it passes. An error names a violation, or says why the run proves nothing.
+/// Runs one seed; `set_time` is called with the simulated time as it passes. An error names a violation, or says why the run proves
+/// nothing.
 pub fn seed(seed: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
     panics::watch();
     let mut random = SmallRng::seed_from_u64(seed);

@@ -15,7 +15,7 @@ use gossamer_world::known_bug::KnownBug;
 
 /// Time limit for one seed; beyond it the seed has failed.
 const SEED_TIMEOUT: Duration = Duration::from_secs(300);
-/// From this many seeds on, every event on the coverage list must have happened at least once.
+/// With at least this many seeds, every event on the coverage list must have happened at least once.
 const COVERING_SEEDS: u64 = 100;
 
 /// Runs the seeds and prints their combined results.

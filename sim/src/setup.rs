@@ -33,19 +33,19 @@ pub struct Setup {
     pub snapshot_entries: u64,
     /// How often unreferenced chunks may be freed: often enough to happen several times in a run.
     pub collect_every: Duration,
-    /// The highest level that nodes know. Beyond the first one, the cluster rises to it during the run.
+    /// The highest level that nodes know. If it is above the first level, the cluster rises to it during the run.
     pub highest: u32,
-    /// Whether [`Setup::OLDER_HOST`] begins with a program that knows only the first level. It gets the other one when it starts again.
+    /// Whether [`Setup::OLDER_HOST`] begins with a program that knows only the first level. It is upgraded at its next start.
     pub older: bool,
 }
 
 impl Setup {
-    /// Name of a node's host.
+    /// The host whose node may begin with an older program.
     pub const OLDER_HOST: &str = "node-2";
 
     /// Draws the parameters of a run at random.
     pub fn draw(random: &mut SmallRng) -> Self {
-        // The levels are drawn from a copy, so that they do not change what else the seed decides.
+        // The levels are drawn from a copy of the generator, so that they do not change what else the seed decides.
         let mut copy = random.clone();
         let nodes = [3, 3, 3, 3, 3, 3, 3, 5, 5, 1][random.random_range(0..10)];
         Setup {

@@ -1,12 +1,12 @@
 //! Simulates many MQTT brokers, some of which are killed or cut off from each other.
 //!
-//! The brokers are real, and so are the messages between them and to their clients. There are neither nodes nor files beside them.
-//! Publishers count their messages, and send each one until it is acknowledged. Subscribers go on at another broker when theirs has died,
-//! and now and then without a reason.
+//! The brokers are real, and so are the messages between them and to their clients. No nodes run, and no files are stored.
+//! Publishers number their messages, and send each one until it is acknowledged. Subscribers reconnect to another broker when theirs has
+//! died, and sometimes at random.
 //!
 //! # Invariants
-//! - Every subscriber gets each acknowledged message, and those of a publisher in order, or is told that some are missing.
-//! - What is published once all faults are over arrives in any case.
+//! - Every subscriber gets each acknowledged message, or is told that some are missing. The messages of a publisher arrive in order.
+//! - A message that is published after all faults are over always arrives.
 
 mod broker;
 mod client;
@@ -37,7 +37,7 @@ const TICK: Duration = Duration::from_millis(2);
 const MAX_LATENCY: Duration = Duration::from_millis(10);
 /// Limit for a run, in simulated time.
 const MAX_SIMULATED_TIME: Duration = Duration::from_secs(900);
-/// Faults begin this long after each other.
+/// Shortest and longest time from the start of one fault to the start of the next.
 const FAULT_INTERVAL_RANGE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(4));
 /// How long a fault lasts. After 15 s, the brokers with copies take over an absent broker's sessions.
 const FAULT_DURATION_RANGE: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(20));
@@ -53,7 +53,7 @@ pub struct Outcome {
     pub faults: usize,
     /// Subscribers.
     pub subscribers: usize,
-    /// Those that have got every message.
+    /// Subscribers that received every message.
     pub complete: usize,
     /// How long it took in simulated time.
     pub simulated: Duration,
@@ -76,9 +76,9 @@ struct Progress {
 /// The messages that a subscriber has received.
 #[derive(Clone, Default)]
 struct Inbox {
-    /// By publisher.
+    /// The numbers of the received messages, by publisher.
     got: Vec<BTreeSet<u32>>,
-    /// How many messages are missing, as far as it was told.
+    /// How many messages are missing, as far as the subscriber was told.
     lost: u64,
 }
 
@@ -102,14 +102,14 @@ impl Inbox {
         self.got.iter().zip(published).all(|(got, count)| got.last().is_some_and(|last| last + 1 == *count))
     }
 
-    /// How many acknowledged messages it has not got.
+    /// How many acknowledged messages the subscriber has not received.
     fn missing(&self, published: &[u32]) -> usize {
         self.got.iter().zip(published).map(|(got, count)| (*count as usize).saturating_sub(got.len())).sum()
     }
 }
 
-/// Runs one seed with this many brokers; `set_time` is called with the simulated time as it passes. An error names a violation, or says why the
-/// run proves nothing.
+/// Runs one seed with this many brokers; `set_time` is called with the simulated time as it passes. An error names a violation, or says why
+/// the run proves nothing.
 pub fn run(seed: u64, brokers: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
     panics::watch();
     let mut random = SmallRng::seed_from_u64(seed);

@@ -20,7 +20,7 @@ const ELECTION_TIME: Duration = Duration::from_millis(450);
 /// Checks of the tree per beat.
 const CHECKS_PER_BEAT: u32 = 16;
 
-/// The outcome of one disaster, or the worst outcome of several of the same kind.
+/// The outcome of one fault scenario, or the worst outcome of several of the same kind.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Outcome {
     /// Beats until every living node had a chain of living parents up to the leader.
@@ -32,7 +32,7 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// The worse of both in every respect.
+    /// Combines two outcomes, with the worse value of each field.
     pub fn worst_of(self, other: Outcome) -> Outcome {
         Outcome {
             beats: self.beats.max(other.beats),
@@ -42,7 +42,8 @@ impl Outcome {
     }
 }
 
-/// Lets one disaster after the other hit the same nodes. Fails if a node is ever its own ancestor, or ends up with two parents or none.
+/// Runs several fault scenarios on the same nodes, one after the other. Fails if a node is ever its own ancestor, or ends up with two
+/// parents or none.
 pub fn run(seed: u64, nodes: usize) -> Result<Vec<(&'static str, Outcome)>> {
     let mut tree = SimulatedTree::with_nodes(seed, nodes);
     let mut outcomes = vec![("all start at once", tree.settle(6)?)];

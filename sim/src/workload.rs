@@ -14,7 +14,7 @@ use crate::coverage::Counter;
 
 /// Names in use: few, so that clients compete for them.
 pub const NAMES: [&str; 5] = ["files/a", "files/b", "files/c", "other/d", "other/ä e"];
-/// A client may still report a full disk for this long after it had space again: no client's patience is longer.
+/// A client may still report a full disk for this long after the disk has space again. No client retries for longer.
 const FULL_DISK_GRACE_PERIOD: Duration = Duration::from_secs(20);
 
 /// The phase of a run.
@@ -36,7 +36,7 @@ pub struct RunState {
     pub phase: Cell<Phase>,
     /// Number of faults in effect.
     pub broken: Cell<usize>,
-    /// Operations that succeeded, begun and ended while something was broken.
+    /// Number of answered operations that began and ended while something was broken.
     pub despite: Cell<usize>,
     /// Number of clients that are still working.
     pub working: Cell<usize>,
@@ -51,8 +51,8 @@ pub struct RunState {
     pub counter: Counter,
     /// Answers that no fault explains, and all other violations.
     pub violations: RefCell<Vec<String>>,
-    /// The number of moments so far. They can serve as times because the simulation has one thread, on which events happen
-    /// in a definite order.
+    /// A logical clock that ticks at each call and each answer. It can serve as the time because the simulation has one thread, on which
+    /// events happen in a definite order.
     moment: Cell<u64>,
     value: Cell<Value>,
 }

@@ -85,7 +85,7 @@ struct ConnectionEnd {
     stream: TcpStream,
     connections: Connections,
     pair: Pair,
-    /// The `breaks` of the wire when this connection was made. If it has grown since, the connection is broken.
+    /// The `breaks` of the link when this connection was made. If it has grown since, the connection is broken.
     breaks: u64,
 }
 

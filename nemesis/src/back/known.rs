@@ -16,7 +16,7 @@ use crate::lab::HostRuntime;
 
 /// Number of names. Each round writes some of them, so that most files are from different rounds.
 const NAME_COUNT: usize = 24;
-/// Names that are written at a time.
+/// Number of puts in each call of [`KnownFiles::write`].
 const WRITES_PER_BATCH: usize = 8;
 
 pub(super) struct KnownFiles {
@@ -80,7 +80,7 @@ impl KnownFiles {
         Ok(lost)
     }
 
-    /// From now on, these files are expected to have what they have now.
+    /// Accepts the loss of these files: their present content becomes the expected one.
     pub(super) fn accept_loss(&mut self, lost: Vec<LostFile>) {
         for LostFile { name, now, .. } in lost {
             match now {

@@ -4,11 +4,11 @@
 //! - [`rounds`]: the rounds; [`known`]: files whose content is known; [`verdict`]: the conditions that must hold after each round
 //!
 //! # Invariants
-//! - After each round, one cluster serves all machines, except those that report files which it lacks.
-//! - Each file has the content that was acknowledged last. Otherwise one of the excepted machines has it, and `gossamer rescue` gets it
-//!   out.
-//! - If a majority ran all the time, no machine is excepted, and the history of the clients is linearizable.
-//! - After the excepted machines have joined as new ones, all nodes hold the same data.
+//! - After each round, one cluster serves all machines, except the diverged ones: those that report files which the cluster lacks.
+//! - Each file has the content that was acknowledged last. Otherwise a diverged machine has that content, and `gossamer rescue` extracts
+//!   it.
+//! - If a majority ran all the time, no machine diverges, and the history of the clients is linearizable.
+//! - After the diverged machines have joined as new ones, all nodes hold the same data.
 
 mod known;
 mod rounds;
@@ -31,16 +31,16 @@ use rounds::Rounds;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
-    /// The disk of one machine is set back to an older copy. The others run, and know better.
+    /// The disk of one machine is set back to an older copy. The other machines keep running, and have newer data.
     SetBack,
-    /// The disk of one machine is set back. The only other machine that runs at first was off since before the copy was made, and the one
-    /// that knows better comes last.
+    /// The disk of one machine is set back. At first only one other machine runs, and that one has been off since before the copy was made.
+    /// The machine with the newer data starts last.
     SetBackUnnoticed,
     /// A machine is started while its disk is not mounted.
     Unmounted,
     /// Two machines are declared lost, and come back with their disks.
     Recovered,
-    /// Two machines are declared lost, as above, but the machine that went on alone had missed the last files.
+    /// Two machines are declared lost, and come back with their disks. The machine that continued alone had missed the last files.
     RecoveredBehind,
 }
 

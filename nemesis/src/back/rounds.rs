@@ -20,7 +20,7 @@ use crate::load::Workload;
 
 /// Time after the last write until all nodes have noted on disk that it is committed, and have told the queue servers.
 const COMMIT_SPREAD_TIME: Duration = Duration::from_millis(1500);
-/// How long two machines may take to elect a leader without the third. They may also have to wait for it.
+/// How long two machines may take to elect a leader without the third. This includes the time that they may have to wait for the third.
 const TWO_NODE_ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Exit codes of `gossamer`.
@@ -139,7 +139,8 @@ impl<'a> Rounds<'a> {
         cluster.start_node(host)
     }
 
-    /// `is_behind`: the machine that goes on was off while the last files were written.
+    /// Declares two machines lost, recovers the cluster on the third, and restarts the two. If `is_behind`, the third machine is off while
+    /// the last files are written.
     fn recovered(&mut self, ids: &BTreeMap<Host, u64>, is_behind: bool) -> anyhow::Result<()> {
         let ([stays, lost @ ..], cluster) = (self.shuffled()?, self.cluster);
         if is_behind {
@@ -158,7 +159,7 @@ impl<'a> Rounds<'a> {
         lost.iter().try_for_each(|host| cluster.start_node(*host))
     }
 
-    /// Lets a machine go on without the nodes with these ids, as soon as it knows that they are silent.
+    /// Recovers the cluster on a machine without the `lost` nodes, as soon as that machine knows that they are silent.
     fn recover(&self, host: Host, lost: &str) -> anyhow::Result<()> {
         let recover = ["--queue", "127.0.0.1:4068", "recover"];
         let begun = Instant::now();
@@ -177,7 +178,7 @@ impl<'a> Rounds<'a> {
     }
 }
 
-/// Stops the clients. Fails unless what they saw is linearizable, also while something was broken.
+/// Stops the clients. Fails unless their history is linearizable, no answer was a violation, and some operation succeeded during a fault.
 fn check(load: Workload) -> anyhow::Result<()> {
     let journal = load.stop()?;
     journal.check()?;

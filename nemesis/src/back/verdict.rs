@@ -1,4 +1,5 @@
-//! The verdict on a round: one cluster serves the machines, and each file that it has lost is on a machine that reports it.
+//! The verdict on a round: one cluster serves the machines, and each file that the cluster has lost is on a machine that reports having
+//! diverged.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,16 +15,18 @@ use crate::cluster::PATIENCE;
 use crate::judge;
 use crate::lab::Host;
 
-/// Timeout for all machines to find their place. A machine that was set back joins as a new one, after its data was checked.
+/// Timeout until every machine has either joined the cluster or reported that it has diverged. A machine that was set back joins as a new
+/// one, after its data was checked.
 const AGREEMENT_TIMEOUT: Duration = Duration::from_secs(90);
-/// A node that starts takes a moment to notice that the others lack something.
+/// How long the set of diverged machines must stay the same. A node that starts needs a moment to notice that the others lack something.
 const MIN_STABLE_TIME: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// Folders that a node has left behind inside its own, and that may be deleted. They are deleted, because the disks here are in memory.
+/// Name prefixes of the folders that a node leaves behind in its data folder. They are deleted, because the disks here are in memory.
 const LEFTOVER_PREFIXES: [&str; 2] = ["diverged-", "log-before-"];
 
 impl Rounds<'_> {
-    /// Waits until one cluster serves all machines but those that have diverged. Returns these, with the ids of their nodes.
+    /// Waits until one cluster serves all machines but those that have diverged. Returns the diverged machines, with the ids of their
+    /// nodes.
     pub(super) fn wait_for_agreement(&self) -> anyhow::Result<BTreeMap<Host, u64>> {
         let machines = self.cluster.first_nodes().len();
         let mut last: Option<(BTreeMap<Host, u64>, Instant)> = None;
@@ -45,8 +48,8 @@ impl Rounds<'_> {
         })
     }
 
-    /// Fails if a file is lost that no diverged machine has, or if `gossamer status` does not name such a machine. Then these machines join
-    /// anew. Fails unless all nodes hold the same data in the end. Returns how many files were rescued.
+    /// Fails if a file is lost that no diverged machine has, or if `gossamer status` does not name such a machine. Then lets the diverged
+    /// machines join as new nodes. Fails unless all nodes hold the same data in the end. Returns how many files were rescued.
     pub(super) fn judge(&mut self, diverged: &BTreeMap<Host, u64>) -> anyhow::Result<usize> {
         let lost = self.known.lost(self.cluster)?;
         self.wait_until_status_names(diverged)?;
@@ -91,7 +94,7 @@ impl Rounds<'_> {
         }
         let [from, to] = [&self.cluster.node_folder(host), &out].map(|folder| folder.display().to_string());
         let ran = self.cluster.lab.run(host, &["gossamer", "rescue", &from, &to])?;
-        // Code 1 means that some files are not whole there. The caller checks those that matter.
+        // Code 1 means that some files are incomplete there. The caller checks those that matter.
         ensure!(matches!(ran.code, 0 | 1), "`gossamer rescue` on {host}: {ran:?}");
         Ok(out)
     }

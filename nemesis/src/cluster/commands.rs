@@ -6,7 +6,7 @@ use super::{Cluster, Layout, RESERVE_MIB};
 use crate::lab::Host;
 
 impl Cluster {
-    /// Runs a client command of this cluster on a host, to its end.
+    /// Runs a client command of this cluster on a host, and waits until it exits.
     pub fn command(&self, host: Host, words: &[&str]) -> anyhow::Result<Ran> {
         let token = self.token();
         let proof = match &token {

@@ -18,8 +18,9 @@ use crate::lab::{Host, Process};
 /// Machines that lose power together all lose it within this time.
 const POWER_LOSS_WINDOW: Duration = Duration::from_millis(50);
 
-/// Whether a node may carry on after a failed sync of this file or folder. It rebuilds the catalogue from its other files, and sled carries
-/// on after a failed sync of its own. The data folder itself also has files that are soon written again.
+/// Whether a node may carry on after a failed sync of this file or folder. That holds for the catalogue, which the node can rebuild from
+/// its other files and whose store (sled) carries on after a failed sync. It also holds for files that are soon written again, and for the
+/// data folder itself, which contains them.
 pub fn may_carry_on(file: &Path) -> bool {
     let is_data_folder = file.file_name().is_none_or(|name| name == "data");
     is_data_folder || file.components().any(|name| name.as_os_str() == "catalogue") || is_soon_rewritten(file)
@@ -53,7 +54,7 @@ impl Cluster {
         hosts
     }
 
-    /// The machines that lose power when all do: those of [`Cluster::first_nodes`], and queue servers on machines of their own.
+    /// The machines that a total power loss affects: those of [`Cluster::first_nodes`], and queue servers on machines of their own.
     pub fn powered(&self) -> Vec<Host> {
         let first = self.first_nodes();
         let spare = |host: &Host| self.nodes().contains(host) && !first.contains(host);
@@ -150,7 +151,7 @@ impl Cluster {
             disk.wipe();
             return Ok(());
         }
-        // The directory itself stays: if it were created anew, the node would conclude that its disk is not mounted.
+        // The directory itself stays: if it were created again, the node would conclude that its disk is not mounted.
         let folder = self.node_folder(host);
         for entry in fs::read_dir(&folder).with_context(|| folder.display().to_string())? {
             let entry = entry?;

@@ -1,8 +1,8 @@
-//! A cluster of real processes in a lab: founds, starts, restarts and observes it. The lab is that of `gossamer-testbed`; disks and clocks
-//! that fail, and the choice of what runs where, are only here, because only these faults need them.
+//! A cluster of real processes in a lab: founds, starts, restarts and observes it. The lab comes from `gossamer-testbed`. This module adds
+//! disks and clocks that can fail, and the choice of what runs where, because only the nemesis needs them.
 //!
 //! - [`Watch`]: what can be observed from outside; `commands`: what a person would type on a machine
-//! - `disks`: the machines' disks and their power; `clocks`: their wall clocks; `token`: what clients prove
+//! - `disks`: the machines' disks and their power; `clocks`: their wall clocks; `token`: the clients' credentials
 
 mod clocks;
 mod commands;
@@ -220,7 +220,7 @@ impl Cluster {
         Ok(clients)
     }
 
-    /// The default patience of clients.
+    /// How long a client waits without progress by default.
     pub const CLIENT_PATIENCE: Duration = CLIENT_PATIENCE;
 
     /// An observer of the cluster, on the clients' host.

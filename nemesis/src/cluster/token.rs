@@ -13,7 +13,7 @@ impl Cluster {
         self.trust.token().map(|token| token.to_string())
     }
 
-    /// Gives all clients a later token, if a machine has one.
+    /// Gives all clients the token that has replaced theirs. Returns None if no machine has such a token.
     pub(crate) fn follow_token(&self) -> Option<()> {
         let Trust::Cluster(credentials) = &self.trust else { return None };
         let own = credentials.token();

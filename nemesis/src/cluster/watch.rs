@@ -18,7 +18,7 @@ use crate::lab::{Host, HostRuntime};
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(400);
 /// Older reports say nothing about the present and are ignored.
 const MAX_REPORT_AGE: Duration = Duration::from_millis(500);
-/// A node that takes no part sends reports less often: older ones of such nodes are ignored.
+/// Older reports of diverged nodes are ignored. Such nodes report less often than others.
 const MAX_DIVERGED_REPORT_AGE: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -102,7 +102,7 @@ impl Watch {
         }
         let reports: BTreeMap<Host, NodeReport> =
             freshest.into_iter().map(|(host, (_, report))| (host, report)).collect();
-        // A node that has begun anew takes part under another id.
+        // A host no longer counts as diverged once its node has joined again under a new id.
         diverged.retain(|host, _| !reports.contains_key(host));
         Observation { reports, diverged, served }
     }
@@ -162,7 +162,7 @@ impl Observation {
         &self.diverged
     }
 
-    /// Whether this many queue servers hear a leader, all of them one of the same cluster.
+    /// Whether this many queue servers hear a leader, and all of them serve the same cluster.
     pub fn is_one_cluster(&self, queues: usize) -> bool {
         let mut served = self.served.values();
         let first = served.next();

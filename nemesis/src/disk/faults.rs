@@ -72,7 +72,7 @@ impl Faults {
         fails
     }
 
-    /// The delay before this sync begins; counts the sync if there is one.
+    /// The delay before this sync begins; counts the sync as slowed if the delay is not zero.
     pub(super) fn delay(&self) -> Duration {
         let mut state = self.state();
         if !state.delay.is_zero() {
@@ -81,7 +81,7 @@ impl Faults {
         state.delay
     }
 
-    /// Forgets which sync failed, because another one is about to.
+    /// Forgets which sync failed, because another one is about to fail.
     pub(super) fn expect_failed_sync(&self) {
         self.state().failed_sync = None;
     }

@@ -73,7 +73,7 @@ impl Disk {
         self.memory.crash_at_sync(n, loss.seed());
     }
 
-    /// Ends a power loss and cancels every pending fault except a lie. Returns whether the power was off.
+    /// Ends a power loss and cancels every pending fault except [`Disk::lie`]. Returns whether the power was off.
     pub fn power_on(&self) -> bool {
         self.adapter.forget_all();
         self.heal();
@@ -138,7 +138,8 @@ impl Disk {
         self.memory.wipe();
     }
 
-    /// Copies what a power loss would leave on the disk now. No program may be writing meanwhile: the files would be of different moments.
+    /// Copies what a power loss would leave on the disk now. No program may be writing meanwhile: the files would be copied at different
+    /// moments.
     pub fn back_up(&self) -> Backup {
         Backup(self.memory.durable_copy())
     }

@@ -32,7 +32,7 @@ impl Disk {
     /// Unmounts the disk and keeps its content: an empty directory is left. The programs that use the disk must have ended.
     pub fn unmount(&self) -> io::Result<()> {
         unmount_from(&self.at)?;
-        // If this session ended after the next one has begun, it could unmount that one.
+        // The session ends here: if it ended after the next mount, it could undo that mount.
         drop(self.session().take());
         Ok(())
     }
@@ -64,7 +64,7 @@ impl Drop for Disk {
     fn drop(&mut self) {
         // Fails if the disk is not mounted now.
         let _ = unmount_from(&self.at);
-        // The FUSE thread ends when the last process that sees the mount does, which may be later.
+        // The FUSE thread may end later: it runs until the last process that sees the mount has exited.
         drop(self.session().take());
     }
 }
@@ -79,7 +79,7 @@ fn start_session(adapter: &Arc<Adapter>, at: &Path) -> io::Result<BackgroundSess
     Session::new(Fuse(adapter.clone()), at, &config)?.spawn()
 }
 
-/// If a process still has a file open, a lazy unmount hides the disk from all others.
+/// Unmounts the disk. If a process still has a file open, unmounts lazily, which hides the disk from all other processes.
 fn unmount_from(at: &Path) -> io::Result<()> {
     unmount(at, UnmountFlags::empty()).or_else(|_| unmount(at, UnmountFlags::DETACH))?;
     Ok(())

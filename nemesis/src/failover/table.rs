@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::{Cost, Fault};
 
-/// Longest pause of writes, 99 times of 100, when the leader's process ends, milliseconds. For disks that sync within 5 ms.
+/// Limit for the 99th percentile of the pause in writes when the leader's process ends, milliseconds. For disks that sync within 5 ms.
 pub const MAX_LEADER_EXIT_PAUSE_MS: f64 = 100.0;
 
 /// The cost of one kind of fault, all times in milliseconds. A leader that is told to stop still answers the first requests after that, so

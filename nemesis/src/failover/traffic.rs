@@ -27,7 +27,7 @@ const NAME_COUNT: usize = 4096;
 const MAX_IN_FLIGHT: usize = 2048;
 /// If the next request is sent later than this, this process itself was stalled.
 const STALL_THRESHOLD: Duration = Duration::from_millis(100);
-/// Every request has ended by then, successfully or not: the clients' patience is shorter.
+/// Every request ends within this time, successfully or not, because the clients give up sooner.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Size of a file, bytes.
 const FILE_BYTES: usize = 256;
@@ -68,7 +68,7 @@ pub struct Window {
     pub read_silence: Duration,
     /// The slowest request that began in the period.
     pub slowest: Duration,
-    /// Requests in flight during the period that ended with an error, even if later.
+    /// Requests in flight during the period that ended with an error, even if they ended after the period.
     pub failed: usize,
     /// The longest stall of this process itself: the machine was too busy to run it.
     pub stalled: Duration,

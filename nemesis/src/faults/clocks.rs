@@ -11,7 +11,7 @@ use crate::lab::Host;
 
 /// How far clocks jump, seconds.
 pub const JUMP_SECONDS: i64 = 3600;
-/// The node's reports must show the changed time within this.
+/// The node's reports must show the changed clock within this time.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Injector<'_> {

@@ -17,7 +17,7 @@ use crate::lab::Host;
 
 /// Extra time that a slow sync takes.
 const SYNC_DELAY: Duration = Duration::from_millis(200);
-/// A working node must have synced something within this.
+/// A working node must have synced something within this time.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The subfolders in which a node stores its data.
@@ -27,7 +27,7 @@ impl Injector<'_> {
     pub(super) fn break_disks(&mut self, kind: Kind) -> anyhow::Result<Option<Undo>> {
         if kind == Kind::PowerAll {
             let hosts = self.cluster.powered();
-            // During a membership change the lost machines could be a permanent majority of the voters.
+            // During a membership change the machines without power could remain a majority of the voters for good.
             if self.is_changing || hosts.iter().any(|host| self.down.contains(host)) {
                 return Ok(None);
             }

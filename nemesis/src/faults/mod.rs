@@ -64,11 +64,11 @@ pub enum Kind {
     MajorityWithLeader,
     /// The leader and one follower do not hear each other; both hear all others.
     Partial,
-    /// With five or more nodes: each hears a majority, and no two hear the same one.
+    /// With five or more nodes: each hears a majority, and no two hear the same majority.
     Ring,
     /// Packets are delayed, reordered, lost and duplicated.
     Weather,
-    /// Links carry only a few Mbit/s, and the rate changes every moment.
+    /// Links carry only a few Mbit/s, and the rate keeps changing.
     SlowLinks,
     /// Broadcasts do not reach other machines: nodes that start must find each other without them.
     NoBroadcasts,

@@ -11,7 +11,7 @@ impl Injector<'_> {
             return self.break_queue(kind);
         }
         if kind == Kind::KillAll || kind == Kind::KillMajority {
-            // During a membership change the dead could be a permanent majority of the voters.
+            // During a membership change the killed nodes could remain a majority of the voters for good.
             if self.is_changing || nodes.iter().any(|host| self.down.contains(host)) {
                 return Ok(None);
             }
@@ -59,7 +59,7 @@ impl Injector<'_> {
         Ok(Some(Undo::Resume(process)))
     }
 
-    /// Kills all of them at once, without waiting for one to exit before killing the next.
+    /// Kills the nodes on these hosts at once, without waiting for one to exit before killing the next.
     fn kill(&mut self, hosts: Vec<Host>) -> anyhow::Result<Undo> {
         std::thread::scope(|scope| {
             let cluster = self.cluster;

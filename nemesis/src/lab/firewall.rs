@@ -37,7 +37,7 @@ impl Firewall {
         self.apply(lab, &receivers)
     }
 
-    /// Ends these cuts and returns how many packets they dropped; fails if there were none.
+    /// Ends these cuts and returns how many packets they dropped; fails if they dropped none.
     pub fn repair(&mut self, lab: &Lab, pairs: &[(Host, Host)]) -> anyhow::Result<u64> {
         let receivers = receivers(pairs);
         self.count(lab, &receivers)?;
@@ -47,7 +47,7 @@ impl Firewall {
         Ok(dropped_packets)
     }
 
-    /// Subjects the packets that a host sends to this weather from now on.
+    /// Applies this impairment to all packets that a host sends from now on.
     pub fn begin_impairment(
         &mut self,
         lab: &Lab,
@@ -62,7 +62,7 @@ impl Firewall {
         self.apply(lab, &changed).map(drop)
     }
 
-    /// Ends a host's weather; fails if it affected no packet.
+    /// Ends the impairment of a host's packets; fails if it affected no packet.
     pub fn end_impairment(&mut self, lab: &Lab, host: Host) -> anyhow::Result<PacketCounts> {
         let (_, packets) = self.impairment.remove(&host).with_context(|| format!("no weather in {host}"))?;
         let changed = BTreeSet::from([host]);

@@ -33,14 +33,14 @@ impl HostRuntime {
         Ok(host_runtime)
     }
 
-    /// Runs a future inside and waits for it.
+    /// Runs a future in the host's network and waits for it.
     pub fn run<T: Send + 'static>(&self, future: impl Future<Output = T> + Send + 'static) -> T {
         let runtime = self.runtime.as_ref().expect("taken only when dropped");
         // The future is spawned because this thread is not in the host's network; the workers are.
         runtime.block_on(async { tokio::spawn(future).await.expect("a task that panics ends the run") })
     }
 
-    /// Runs a future inside, in the background.
+    /// Runs a future in the host's network, in the background.
     pub fn spawn<T: Send + 'static>(
         &self,
         future: impl Future<Output = T> + Send + 'static,

@@ -11,7 +11,7 @@ use gossamer_history::perform::Record;
 use gossamer_history::{Operation, Return, Value};
 use tokio::time::Instant;
 
-/// A client may still report a full disk for this long after it had space again: no client's patience is longer.
+/// A client may still report a full disk for this long after the disk has space again. No client retries for longer.
 const FULL_DISK_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
 /// The state that all clients of a run share.
@@ -59,7 +59,7 @@ impl Journal {
         }
     }
 
-    /// Whether clients are to go on.
+    /// Whether the clients should keep working.
     pub fn is_open(&self) -> bool {
         self.open.load(Relaxed)
     }
@@ -94,12 +94,12 @@ impl Journal {
         self.broken.load(Relaxed)
     }
 
-    /// Notes that a disk is full. Returns the value that [`Journal::forget_full`] needs to take it back.
+    /// Notes that a disk is full. Returns the value that [`Journal::forget_full`] needs to undo this.
     pub fn see_full(&self) -> u64 {
         self.full_until.swap(self.moment() + FULL_DISK_GRACE_PERIOD.as_nanos() as u64, Relaxed)
     }
 
-    /// Takes back [`Journal::see_full`]: no disk was filled after all.
+    /// Undoes [`Journal::see_full`]: no disk was filled after all.
     pub fn forget_full(&self, before: u64) {
         self.full_until.store(before, Relaxed);
     }

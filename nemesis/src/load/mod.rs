@@ -104,7 +104,8 @@ impl Worker {
         Call::Put { value: self.journal.value(), condition }
     }
 
-    /// After what time a put is interrupted and repeated: most puts of large files are, at any stage; others never.
+    /// The time after which this call is interrupted and repeated, if at all. Most unconditional puts of large files are interrupted, at a
+    /// random stage; other calls never are.
     fn interrupt(&mut self, call: &Call) -> Option<Duration> {
         let Call::Put { value, condition: Condition::None } = call else { return None };
         let interrupted = content::is_large(*value) && self.random.random_bool(0.8);

@@ -1,4 +1,4 @@
-//! Performs an operation, which may be interrupted on purpose, and records it in the book.
+//! Performs an operation, which may be interrupted on purpose, and records it in the journal.
 
 use std::time::Duration;
 
@@ -7,8 +7,8 @@ use gossamer_history::{Call, Operation, Return, perform};
 
 use super::journal::Journal;
 
-/// Performs an operation. With `interrupt`, it is dropped after that time unless it has ended by then, and is then
-/// repeated: the outcome of the first attempt is unknown.
+/// Performs an operation. With `interrupt`, the first attempt is cancelled after that time. If its outcome is unknown then, it is recorded
+/// as unknown and the operation is repeated.
 pub async fn perform(
     client: &Client,
     journal: &Journal,

@@ -8,10 +8,10 @@ use turmoil::Sim;
 use super::nemesis::{ActiveFault, Nemesis};
 use crate::host::End;
 
-/// Time in which nothing else breaks after the node has started with the copy. It listens to the others for a second before it takes part,
-/// and is sure to detect the old copy only if a node with newer state answers.
+/// No other fault begins for this long after the node has started with the copy. The node listens to the others for a second before it
+/// takes part, and is sure to detect the old copy only if a node with newer state answers.
 const QUIET_PERIOD: Duration = Duration::from_millis(1500);
-/// Time in which the node comes back as a new one, unless nothing had happened since the copy was made.
+/// The node joins under a new id within this time, unless nothing has happened since the copy was made.
 const REJOIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Nemesis {

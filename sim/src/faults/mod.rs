@@ -2,7 +2,7 @@
 //!
 //! - [`plan`]: draws the faults and their times from the seed beforehand
 //! - [`nemesis`]: begins and ends the planned faults, each as soon as that is possible; [`single`]: how a single fault begins and ends;
-//!   [`processes`], [`network`], [`disks`]: parts of that
+//!   [`processes`], [`network`], [`disks`]: the details for each kind of fault
 //! - [`members`]: removes nodes from the cluster meanwhile; [`copies`]: sets a disk back to an older copy
 //!
 //! There is a lane for each kind of fault. In a lane, one fault follows the other; the lanes run side by side.
@@ -26,11 +26,11 @@ use crate::host::End;
 pub enum Fault {
     /// Processes end and are started again.
     Crash {
-        /// On which hosts.
+        /// The hosts whose processes end.
         hosts: Vec<String>,
-        /// How.
+        /// How they end.
         end: End,
-        /// What of the disk is damaged while the process is down.
+        /// The damage done to the disk while the process is down.
         damage: Option<Damage>,
     },
     /// A process is asked to stop, and started again.
@@ -52,9 +52,9 @@ pub enum Fault {
     Slow(String, String, Duration),
     /// All connections between two hosts break. The number selects one of the pairs that have connections.
     Break(usize),
-    /// A sync fails: the n-th from now. The process must end by itself, and is started again.
+    /// The n-th sync from now fails. The process must end by itself, and is started again.
     FailSync(String, u64),
-    /// A write to the log or to an extent fails: the n-th from now. The process must end by itself, and is started again.
+    /// The n-th write from now to the log or to an extent fails. The process must end by itself, and is started again.
     FailWrite(String, Part, u64),
     /// Disks are full.
     Full(Vec<String>),
@@ -64,7 +64,7 @@ pub enum Fault {
     Join(String),
     /// The disk is lost for ever: the node is removed, and the machine comes back with an empty disk.
     Wipe(String),
-    /// A node is removed while it runs; then its machine joins anew with an empty disk.
+    /// A node is removed while it runs; then its machine joins again with an empty disk.
     Replace(String),
     /// The disk is copied when the fault begins and replaced by the copy when it ends, as if a snapshot of a virtual machine were restored.
     SetBack(String),
@@ -73,15 +73,15 @@ pub enum Fault {
 /// Bytes that go bad, in places that follow from the seed.
 #[derive(Clone, Copy, Debug)]
 pub struct Damage {
-    /// In which files.
+    /// The part of the folder whose files are damaged.
     pub of: Part,
-    /// How.
+    /// The kind of damage.
     pub how: Harm,
-    /// Where.
+    /// Decides which bytes are damaged.
     pub seed: u64,
 }
 
-/// What a disk does to bytes that it has kept for a while.
+/// The ways in which stored bytes go bad.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Harm {
     /// Bits flip.
@@ -115,10 +115,10 @@ impl Part {
 /// A fault and its time, counted from when the clients began.
 #[derive(Clone, Debug)]
 pub struct PlannedFault {
-    /// What.
+    /// The fault.
     pub fault: Fault,
-    /// From when; later, if it is not possible then.
+    /// When the fault begins. It begins later if it is not possible then.
     pub from: Duration,
-    /// How long.
+    /// How long the fault lasts.
     pub lasts: Duration,
 }

@@ -23,7 +23,7 @@ const MAX_FAULT_WAIT: Duration = Duration::from_secs(40);
 /// For this long after the loss of a disk, clients may still get acknowledgements that counted on it, because a call may take that long.
 const LOST_DISK_GRACE_PERIOD: Duration = Duration::from_secs(2);
 
-/// See the module.
+/// Begins and ends the planned faults of a run.
 pub struct Nemesis {
     pub(super) setup: Setup,
     pub(super) connections: Connections,
@@ -64,9 +64,9 @@ pub(super) struct ActiveFault {
 pub struct SimulatedCluster {
     /// The machines.
     pub servers: Vec<Server>,
-    /// Their connections.
+    /// The connections between the machines.
     pub connections: Connections,
-    /// What their nodes do.
+    /// The record of what the nodes do.
     pub ledger: Ledger,
     /// Counts what happens.
     pub counter: Counter,
@@ -133,7 +133,7 @@ impl Nemesis {
         self.servers.iter().flat_map(Server::violations).chain(accused).collect()
     }
 
-    /// Begins and ends the faults that are due, `at` after the clients began.
+    /// Begins and ends the faults that are due. `at` is the time since the clients began.
     pub fn step(&mut self, sim: &mut Sim<'_>, at: Duration) -> Result<()> {
         for lane in 0..LANES {
             if let Some(mut active) = self.lanes[lane].active.take_if(|active| active.until <= at) {
@@ -182,7 +182,7 @@ impl Nemesis {
         Ok(())
     }
 
-    /// Restarts the processes that have exited because of a fault that is over. Some exit only after its end.
+    /// Restarts the processes that have exited because of a fault that is over. Some processes exit only after the fault has ended.
     pub fn revive(&self, sim: &mut Sim<'_>) {
         for server in
             self.servers.iter().filter(|server| server.has_ended() && !self.is_affected(&server.host))

@@ -10,10 +10,10 @@ use super::{Damage, Fault, Harm, Part, PlannedFault};
 use crate::host::End;
 use crate::setup::Setup;
 
-/// Kinds of faults that go on side by side.
+/// Number of lanes: kinds of faults that happen concurrently.
 pub const LANES: usize = 4;
 
-/// A list for each lane.
+/// The planned faults of each lane.
 pub type Plan = [Vec<PlannedFault>; LANES];
 
 /// Draws the faults of one run. Only the disk of the last node is ever damaged or lost, because the cluster promises to survive no more

@@ -9,7 +9,7 @@ use super::nemesis::{ActiveFault, Nemesis};
 use super::{Damage, Part, disks};
 use crate::host::{End, ExitReason};
 
-/// A process reads its disk, and gives up if it must, within this time after its start.
+/// Within this time after its start, a process has read its disk, and has exited if it cannot use the data.
 const STARTUP_TIME: Duration = Duration::from_secs(1);
 
 impl Nemesis {
@@ -46,7 +46,7 @@ impl Nemesis {
             }
             ensure!(damaged > 0, "nothing on the disk of {} could be damaged", hosts[0]);
             self.counter.happened(disks::name(damage));
-            // A log that is damaged at its end loses what others know that the node had.
+            // Damage at the end of a log removes entries that the node has acknowledged, so its folder looks like an older copy.
             if matches!(damage.of, Part::Log) {
                 self.set_back.push(hosts[0].clone());
             }
@@ -54,8 +54,8 @@ impl Nemesis {
         Ok(())
     }
 
-    /// Starts the process on a damaged disk. If what it can still read says that it is the only voter, it refuses to start; then it is
-    /// removed and replaced by a new node, as an administrator would do. Returns whether the host works again.
+    /// Starts the process on a damaged disk. The node refuses to start if the data that is still readable says that it is the only voter.
+    /// It is then removed and replaced by a new node, as an administrator would do. Returns whether the host works again.
     pub(super) fn start_damaged(
         &mut self,
         sim: &mut Sim<'_>,

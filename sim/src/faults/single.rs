@@ -30,7 +30,7 @@ impl Nemesis {
                     return Ok(None);
                 }
                 for server in hosts.iter().map(|host| self.server(host)) {
-                    // When the log has used up what it has reserved, the process ends.
+                    // When the log has used up its reserved space, the process ends.
                     server.allow_exit(ExitReason::DiskFull);
                     server.disk.set_capacity(server.disk.used() + disks::FULL_DISK_FREE_BYTES);
                 }
@@ -132,7 +132,7 @@ impl Nemesis {
             Fault::Crash { hosts, .. } => hosts.iter().for_each(|host| self.server(host).start(sim)),
             Fault::Stop(host) | Fault::FailSync(host, _) | Fault::FailWrite(host, ..) => {
                 let server = self.server(host);
-                // The process ends when the sync or write fails. As long as that is still to come, there is nothing to undo.
+                // The process ends when the sync or write fails. Until then, there is nothing to undo.
                 if server.disk.is_sync_to_fail() || server.disk.is_write_to_fail() {
                     return Ok(false);
                 }

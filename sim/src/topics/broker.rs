@@ -19,9 +19,9 @@ use turmoil::Sim;
 
 use crate::world::{self, Connections};
 
-/// For clients.
+/// The port for clients.
 pub(super) const PORT: u16 = 1883;
-/// For other brokers.
+/// The port for other brokers.
 const PEER_PORT: u16 = 4168;
 /// The broker's folder.
 const DIR: &str = "/broker";
@@ -78,7 +78,7 @@ impl Machine {
         Machine { host, disk, until: Cell::default(), pause }
     }
 
-    /// Kills the process. The machine goes on, so connections to it are refused until the next process has started.
+    /// Kills the process. The machine keeps running, so connections to it are refused until the next process has started.
     pub(super) fn kill(&self, sim: &mut Sim<'_>, until: Duration) {
         self.pause.set(until.saturating_sub(sim.elapsed()));
         self.until.set(until);

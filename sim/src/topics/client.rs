@@ -1,4 +1,4 @@
-//! Clients that do what the standard says, and go on at another broker when theirs has died.
+//! Clients that follow the MQTT standard, and reconnect to another broker when theirs has died.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -23,15 +23,15 @@ use super::broker::{PORT, host};
 const TOPIC: &str = "numbers";
 /// How long a session waits for its client, in seconds.
 const SESSION_EXPIRY_SECONDS: u32 = 600;
-/// A silent broker is asked whether it is there after this time, and given up after as much again.
+/// A client pings a broker that has been silent for this long, and disconnects after twice this time.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a broker may take to let a client in. It may have to wait for others that are gone.
+/// How long a broker may take to accept a client. It may have to wait for other brokers that are down.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
 /// Pause between two attempts.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// Pause between two messages of a publisher, in milliseconds.
 const PAUSE_RANGE_MS: (u64, u64) = (20, 300);
-/// Brokers that were cut off know of each other again within this time.
+/// Brokers that were cut off reconnect to each other within this time.
 const RECONNECT_TIME: Duration = Duration::from_secs(10);
 /// On average, a subscriber leaves its broker after this many messages, and connects to any broker again.
 const MESSAGES_PER_CONNECTION: u32 = 200;
@@ -77,7 +77,7 @@ impl Client {
         loop {
             let (mut link, is_present) = self.connect(!has_begun).await;
             if has_begun && !is_present {
-                // So a client learns that it may have missed something.
+                // A missing session tells the client that it may have missed messages.
                 progress.inboxes.borrow_mut()[number].lost += 1;
             }
             is_subscribed &= is_present;
@@ -108,7 +108,7 @@ impl Client {
         }
     }
 
-    /// Connects to some broker, and says whether there was a session.
+    /// Connects to a random broker. Also returns whether the broker had a session for this client.
     async fn connect(&mut self, is_clean: bool) -> (Link, bool) {
         loop {
             let at = format!("{}:{PORT}", host(self.random.random_range(1..=self.brokers)));
@@ -125,7 +125,7 @@ impl Client {
 struct Link {
     stream: Stream,
     arrived: BytesMut,
-    /// Whether the broker was asked if it is there.
+    /// Whether a ping was sent, and nothing has arrived since.
     is_pinged: bool,
 }
 

@@ -81,8 +81,8 @@ fn assert_healthy(cluster: &Cluster, load: &mut Workload) {
     cluster.verify();
 }
 
-/// A follower's syncs of its catalogue fail for a while, which sled reports only in the log. After a clean stop a power loss
-/// takes what was not synced: nothing is lost, and no read returns wrong data.
+/// A follower's syncs of its catalogue fail for a while, which sled reports only in the log. After a clean stop, a power loss discards what
+/// was not synced. No acknowledged write is lost, and no read returns wrong data.
 #[test]
 fn of_the_catalogue() {
     let Some(mut cluster) = Cluster::start(3, &[]) else { return };

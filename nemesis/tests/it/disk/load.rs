@@ -18,7 +18,7 @@ use super::cluster::{Cluster, wait};
 
 /// Number of names that each writer overwrites in turn.
 const NAMES_PER_WRITER: u64 = 24;
-/// Writers of small files, whose content travels through the queue, and of large ones, whose content does not.
+/// Writers of small files, whose content travels through the queue. The content of large files does not.
 const SMALL_WRITERS: u64 = 8;
 const LARGE_WRITERS: u64 = 1;
 const READERS: u64 = 2;

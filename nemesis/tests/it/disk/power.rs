@@ -138,7 +138,7 @@ fn other_faults() {
 }
 
 /// A disk that was unmounted leaves an empty directory, and has the same files when it is mounted again. A disk that was set back has the
-/// files of the copy, as often as that is used.
+/// files of the backup, however often that backup is restored.
 #[test]
 fn unmounted_and_set_back() {
     let Some(mounted) = MountedDisk::new() else { return };

@@ -15,7 +15,7 @@ use super::rounds;
 const PARTS: [&str; 4] = ["log", "snapshots", "extents", "catalogue"];
 
 /// Wherever the damage is, on one of three nodes at a time: no client reads wrong data, nothing acknowledged is
-/// lost, and the node comes back, as itself or as a new one, until three voters are equal and hold everything.
+/// lost, and the node comes back, as itself or as a new one, until three voters hold the same, complete data.
 #[test]
 fn anywhere() {
     let seed = 51;

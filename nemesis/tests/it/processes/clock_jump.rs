@@ -10,7 +10,7 @@ use super::{Extras, Scenario};
 
 /// How long writes and reads must succeed after each jump.
 const TRAFFIC_DURATION: Duration = Duration::from_secs(2);
-/// A node's reports must show the changed time within this.
+/// A node's reports must show the changed clock within this time.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The clocks of the leader and of a follower jump an hour ahead, an hour back, and to the right time again. There is no

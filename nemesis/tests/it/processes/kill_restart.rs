@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::Scenario;
 
 const CYCLES: u32 = 100;
-/// A write and a read must succeed within this after a process was restarted.
+/// A write and a read must succeed within this time after a process was restarted.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One or several random processes are killed and restarted at a random moment. Each time a write and a read succeed

@@ -11,10 +11,10 @@ use super::Scenario;
 
 /// The time that clients on the side of the minority allow for an operation.
 const DEADLINE: Duration = Duration::from_secs(3);
-/// Longest time for one read and one write. Each may make some progress before it waits in vain, and the machine may be busy; without
-/// the deadline they would take a minute.
+/// Longest time for one read and one write. Each may make some progress before its deadline starts to run, and the machine may be busy;
+/// without the deadline they would take a minute.
 const MAX_READ_AND_WRITE_TIME: Duration = Duration::from_secs(20);
-/// After a partial cut, one stable leader must exist within this.
+/// After a partial cut, one stable leader must exist within this time.
 const STABLE_LEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The leader, its queue server and a client are cut off from the others. The client's write and read end with an error within

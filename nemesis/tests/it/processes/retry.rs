@@ -9,7 +9,7 @@ use super::Scenario;
 
 /// The counter reaches at least this value.
 const MIN_STEPS: u64 = 300;
-/// The counter goes on until there have been this many faults. On a busy machine, the steps may end before.
+/// The counter goes on until there have been this many faults. On a busy machine, it may reach [`MIN_STEPS`] sooner than that.
 const MIN_FAULTS: usize = 3;
 
 /// A client increments a counter in a file while the leader is killed and paused; each put requires the version of

@@ -33,7 +33,7 @@ fn never_from_a_paused_leader() {
     assert_ne!(next, leader, "nobody else leads, although {leader} has stood still for three seconds");
     process.resume().unwrap();
     for number in 0..READS {
-        // An error would be correct as well, but every read can be answered within the patience, so none occurs.
+        // An error would be correct as well, but every read can be answered before the client gives up, so none occurs.
         assert_eq!(asked(&there).unwrap().1, "2", "read {number}");
     }
 }

@@ -1,4 +1,4 @@
-//! Tests that only compute. `./test` runs all of this folder beside the other tests, which mostly wait.
+//! CPU-bound tests. `./test` runs this whole folder in parallel with the other tests, which mostly wait.
 
 mod cluster;
 mod drip;
