@@ -106,10 +106,10 @@ fn halves(leader: Host, rest: &[Host], size: usize) -> Vec<(Host, Host)> {
     Firewall::between(&[&[leader], with].concat(), without)
 }
 
-/// Cuts that leave a ring, in which each node hears only its nearest neighbours: half of the others.
+/// Cuts that leave a ring, in which each node hears only its nearest neighbours: just enough for a majority.
 fn ring(nodes: &[Host]) -> Vec<(Host, Host)> {
     let count = nodes.len();
-    let near = count / 4;
+    let near = (count / 2).div_ceil(2);
     let distance = |a: usize, b: usize| a.abs_diff(b).min(count - a.abs_diff(b));
     let pairs = (0..count).flat_map(|a| (0..count).map(move |b| (a, b)));
     pairs.filter(|(a, b)| distance(*a, *b) > near).map(|(a, b)| (nodes[a], nodes[b])).collect()
@@ -119,17 +119,19 @@ fn ring(nodes: &[Host]) -> Vec<(Host, Host)> {
 mod tests {
     use super::*;
 
-    /// In a ring of five, each node hears two others, a majority with itself, and no two hear the same set.
+    /// In a ring each node hears a majority, itself included, and no two hear the same set.
     #[test]
     fn a_ring_of_majorities() {
-        let nodes: Vec<Host> = (1..=5).map(Host).collect();
-        let cut = ring(&nodes);
-        let heard = |receiver: Host| -> Vec<Host> {
-            nodes.iter().copied().filter(|sender| !cut.contains(&(receiver, *sender))).collect()
-        };
-        let all: std::collections::BTreeSet<Vec<Host>> = nodes.iter().map(|host| heard(*host)).collect();
-        assert_eq!(all.len(), 5);
-        assert!(all.iter().all(|heard| heard.len() == 3), "{all:?}");
+        for (count, majority) in [(5, 3), (6, 5), (7, 5), (8, 5), (9, 5)] {
+            let nodes: Vec<Host> = (1..=count).map(Host).collect();
+            let cut = ring(&nodes);
+            let heard = |receiver: Host| -> Vec<Host> {
+                nodes.iter().copied().filter(|sender| !cut.contains(&(receiver, *sender))).collect()
+            };
+            let all: std::collections::BTreeSet<Vec<Host>> = nodes.iter().map(|host| heard(*host)).collect();
+            assert_eq!(all.len(), nodes.len());
+            assert!(all.iter().all(|heard| heard.len() == majority), "{all:?}");
+        }
     }
 
     /// Each side has the size that the name of the fault says.
