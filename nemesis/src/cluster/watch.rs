@@ -132,7 +132,7 @@ impl Watch {
         self.until("a leader", patience, Observation::leader)
     }
 
-    /// Waits until there are exactly this many voters, one of them leads, and all nodes are up to date.
+    /// Waits until at least this many voters report, one of them leads, and all nodes are up to date.
     pub fn settled(&self, voters: usize, patience: Duration) -> anyhow::Result<()> {
         self.until(&format!("{voters} voters, all even"), patience, |seen| {
             seen.is_settled(voters).then_some(())
@@ -169,7 +169,7 @@ impl Observation {
         self.served.len() == queues && served.all(|other| Some(other) == first)
     }
 
-    /// Whether there are exactly this many voters, one of them leads, and all nodes are up to date.
+    /// Whether at least this many voters report, one of them leads, and all nodes are up to date.
     pub fn is_settled(&self, voters: usize) -> bool {
         let Some(leader) = self.leader().and_then(|host| self.report(host)) else { return false };
         let here = leader.voters.iter().filter(|id| self.reports.values().any(|report| report.id == **id));
