@@ -1,7 +1,7 @@
 //! The only place that accepts connections.
 
-mod places;
-mod seats;
+mod connection_slots;
+mod pending_slots;
 
 use std::io;
 use std::net::SocketAddr;
@@ -23,8 +23,8 @@ use crate::rights::MEMBER;
 use crate::source::Source;
 use crate::trust::{Guests, PlainChunks, Trust};
 
-pub use places::{Place, Places};
-pub use seats::{Seat, Seats};
+pub use connection_slots::{Seat, Seats};
+pub use pending_slots::{Place, Places};
 
 /// How often a listener logs that it can accept no connection. It tries twenty times a second.
 const WARN_INTERVAL: Duration = Duration::from_secs(60);

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use gossamer_cluster_node::tree::place::{Call, Place};
+use gossamer_cluster_node::tree::position::{Call, Place};
 use gossamer_proto::limits::{TREE_ANSWER, TREE_BEAT};
 use gossamer_proto::v1::{TreeMember, Whereabouts};
 use rand::rngs::SmallRng;

@@ -11,7 +11,7 @@
 //! node below it takes its place within the same interval.
 //!
 //! # Layout
-//! - [`place`]: the position of one node, as a state machine; `branches`: the nodes below it
+//! - [`position`]: the position of one node, as a state machine; `branches`: the nodes below it
 //! - `service`: the gRPC interface
 //!
 //! # Invariants
@@ -22,7 +22,7 @@
 //! - A node may have no place for a while. Until it has one again, it gets no log and serves no reads.
 
 mod branches;
-pub mod place;
+pub mod position;
 mod service;
 
 use std::collections::BTreeMap;
@@ -45,7 +45,7 @@ use crate::raft;
 use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::nodes::Nodes;
 use crate::storage::position::Position;
-use place::{Call, Place};
+use position::{Call, Place};
 
 /// What the tree needs from its node.
 #[derive(Clone)]
