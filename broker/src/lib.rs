@@ -40,7 +40,7 @@ use gossamer_proto::address::is_loopback;
 use gossamer_proto::certificate::Certificate;
 use gossamer_proto::channel::Expect;
 use gossamer_proto::limits::{CONNECT, TOPIC_ARRIVING};
-use gossamer_proto::listener::{Accepted, Bound, Place, Places};
+use gossamer_proto::listener::{Accepted, Bound, PendingSlot, PendingSlots};
 use gossamer_proto::rights::MEMBER;
 use gossamer_world::World;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -189,17 +189,17 @@ impl Broker {
         certificate: Option<Arc<Certificate>>,
         shutdown: CancellationToken,
     ) {
-        let places = Places::new(MAX_PENDING_CLIENTS, MAX_PENDING_CLIENTS / 4 * 3);
+        let slots = PendingSlots::new(MAX_PENDING_CLIENTS, MAX_PENDING_CLIENTS / 4 * 3);
         self.0.served.lock().unwrap_or_else(PoisonError::into_inner).push(bound.addr());
         loop {
             let next = async {
                 self.0.ready.cancelled().await;
-                places.room().await;
+                slots.room().await;
                 bound.accept_plain().await
             };
             let Some(accepted) = shutdown.run_until_cancelled(next).await else { return };
-            let Some(place) = places.take(accepted.from().ip(), Instant::now()) else { continue };
-            tokio::spawn(receive(self.0.clone(), accepted, certificate.clone(), place));
+            let Some(slot) = slots.take(accepted.from().ip(), Instant::now()) else { continue };
+            tokio::spawn(receive(self.0.clone(), accepted, certificate.clone(), slot));
         }
     }
 
@@ -294,15 +294,15 @@ async fn receive(
     context: Arc<BrokerContext>,
     accepted: Accepted,
     certificate: Option<Arc<Certificate>>,
-    mut place: Place,
+    mut slot: PendingSlot,
 ) {
     let from = accepted.from();
     match certificate {
-        None => serve(context, accepted.into_stream(), from, Some(place), None).await,
+        None => serve(context, accepted.into_stream(), from, Some(slot), None).await,
         Some(certificate) => {
             let accepting = async { certificate.acceptor().await.accept(accepted.into_stream()).await };
-            match place.hold(timeout(CONNECT_TIMEOUT, Box::pin(accepting))).await {
-                Some(Ok(Ok(stream))) => serve(context, stream, from, Some(place), None).await,
+            match slot.hold(timeout(CONNECT_TIMEOUT, Box::pin(accepting))).await {
+                Some(Ok(Ok(stream))) => serve(context, stream, from, Some(slot), None).await,
                 Some(Ok(Err(error))) => {
                     tracing::debug!(%from, %error, "the TLS handshake of a client failed");
                 }
@@ -317,15 +317,15 @@ async fn serve<S>(
     context: Arc<BrokerContext>,
     mut stream: S,
     from: SocketAddr,
-    place: Option<Place>,
+    slot: Option<PendingSlot>,
     known: Option<Account>,
 ) where
     S: AsyncRead + AsyncWrite + Send + Unpin,
 {
     let mut arrived = BytesMut::new();
     let connecting = timeout(CONNECT_TIMEOUT, client::connect(&context, known, &mut stream, &mut arrived));
-    let connected = match place {
-        Some(mut place) => place.hold(connecting).await,
+    let connected = match slot {
+        Some(mut slot) => slot.hold(connecting).await,
         None => Some(connecting.await),
     };
     if let Some(Ok(Some(client))) = connected {

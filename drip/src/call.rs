@@ -33,19 +33,19 @@ const MAX_ANSWER_BYTES: usize = 4 << 20;
 
 /// Where a node is reached: `http://host:port`, or `https://`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Place {
+pub struct NodeUrl {
     is_encrypted: bool,
     addr: String,
 }
 
-impl Place {
+impl NodeUrl {
     /// The host, written as in `host:port`.
     pub fn host(&self) -> &str {
         self.addr.rsplit_once(':').map_or(&self.addr, |(host, _)| host)
     }
 }
 
-impl FromStr for Place {
+impl FromStr for NodeUrl {
     type Err = AddressError;
 
     fn from_str(typed: &str) -> Result<Self, AddressError> {
@@ -53,11 +53,11 @@ impl FromStr for Place {
             typed.trim().split_once("://").filter(|(scheme, _)| scheme.eq_ignore_ascii_case("https"));
         let plain = encrypted.map_or_else(|| typed.to_owned(), |(_, rest)| format!("http://{rest}"));
         let addr = address::reached_at(&plain, PORT)?;
-        Ok(Place { is_encrypted: encrypted.is_some(), addr })
+        Ok(NodeUrl { is_encrypted: encrypted.is_some(), addr })
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for NodeUrl {
     fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(to, "{}://{}", if self.is_encrypted { "https" } else { "http" }, self.addr)
     }
@@ -68,16 +68,16 @@ impl fmt::Display for Place {
 pub enum CallError {
     /// There is no connection, so the call was not sent.
     #[error("{0} cannot be reached: {1}")]
-    Connect(Place, String),
+    Connect(NodeUrl, String),
     /// The connection broke. The call may have arrived.
     #[error("the connection to {0} broke: {1}")]
-    Broken(Place, String),
+    Broken(NodeUrl, String),
     /// There was no answer in time. The call may have arrived.
     #[error("{0} did not answer within {1:?}")]
-    Silent(Place, Duration),
+    Silent(NodeUrl, Duration),
     /// The other side is not a DRiP node.
     #[error("{0} speaks another protocol")]
-    Strange(Place),
+    Strange(NodeUrl),
 }
 
 /// The answer to `GET /state`.
@@ -114,7 +114,7 @@ struct IdleConnection {
 /// Calls the node at one address.
 pub(crate) struct Caller {
     world: World,
-    place: Place,
+    url: NodeUrl,
     tls: Tls,
     signer: Arc<Signer>,
     known: Mutex<Option<CachedState>>,
@@ -127,12 +127,12 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Caller {
-    pub(crate) fn new(world: World, place: Place, tls: Tls, signer: Arc<Signer>) -> Self {
-        Caller { world, place, tls, signer, known: Mutex::default(), idle: Mutex::default() }
+    pub(crate) fn new(world: World, url: NodeUrl, tls: Tls, signer: Arc<Signer>) -> Self {
+        Caller { world, url, tls, signer, known: Mutex::default(), idle: Mutex::default() }
     }
 
-    pub(crate) fn place(&self) -> &Place {
-        &self.place
+    pub(crate) fn url(&self) -> &NodeUrl {
+        &self.url
     }
 
     /// The last status that the node has reported.
@@ -162,7 +162,7 @@ impl Caller {
             self.exchange_within(limit, &HttpCall::new(Method::GET, "/state", Vec::new()), None).await?;
         let here: Option<StateReport> = serde_json::from_slice(&answer.body).ok();
         let here = here.filter(|_| answer.status == StatusCode::OK);
-        let here = here.ok_or_else(|| CallError::Strange(self.place.clone()))?;
+        let here = here.ok_or_else(|| CallError::Strange(self.url.clone()))?;
         *lock(&self.known) = Some(CachedState { here, at: Instant::now(), is_stale: false });
         Ok(here)
     }
@@ -190,18 +190,18 @@ impl Caller {
         token: Option<String>,
     ) -> Result<Answer, CallError> {
         let answered = timeout(limit, self.exchange(self.request(sent, token)?)).await;
-        answered.unwrap_or_else(|_| Err(CallError::Silent(self.place.clone(), limit)))
+        answered.unwrap_or_else(|_| Err(CallError::Silent(self.url.clone(), limit)))
     }
 
     fn request(&self, sent: &HttpCall, token: Option<String>) -> Result<Request<Full<Bytes>>, CallError> {
         let mut request =
-            Request::builder().method(&sent.method).uri(&sent.path).header(HOST, &self.place.addr);
+            Request::builder().method(&sent.method).uri(&sent.path).header(HOST, &self.url.addr);
         if let Some(token) = token {
             request = request.header(AUTHORIZATION, token);
         }
         let mut request = request
             .body(Full::new(Bytes::copy_from_slice(&sent.body)))
-            .map_err(|error| CallError::Connect(self.place.clone(), error.to_string()))?;
+            .map_err(|error| CallError::Connect(self.url.clone(), error.to_string()))?;
         request.headers_mut().extend(sent.headers.clone());
         if !sent.body.is_empty() {
             request.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
@@ -210,7 +210,7 @@ impl Caller {
     }
 
     async fn exchange(&self, mut request: Request<Full<Bytes>>) -> Result<Answer, CallError> {
-        let broken = |error: &dyn fmt::Display| CallError::Broken(self.place.clone(), error.to_string());
+        let broken = |error: &dyn fmt::Display| CallError::Broken(self.url.clone(), error.to_string());
         loop {
             let idle = self.take_idle();
             let is_used = idle.is_some();
@@ -250,11 +250,11 @@ impl Caller {
     }
 
     async fn connect(&self) -> Result<SendRequest<Full<Bytes>>, CallError> {
-        let failed = |error: &dyn fmt::Display| CallError::Connect(self.place.clone(), error.to_string());
+        let failed = |error: &dyn fmt::Display| CallError::Connect(self.url.clone(), error.to_string());
         let connected = timeout(CONNECT_TIMEOUT, async {
-            let stream = self.world.network.connect(&self.place.addr).await?;
-            match self.place.is_encrypted {
-                true => self.tls.connect(self.place.host(), stream).await,
+            let stream = self.world.network.connect(&self.url.addr).await?;
+            match self.url.is_encrypted {
+                true => self.tls.connect(self.url.host(), stream).await,
                 false => Ok(Box::new(stream) as crate::tls::Io),
             }
         });
@@ -276,16 +276,16 @@ mod tests {
     /// Addresses are taken as people type them.
     #[test]
     fn places() {
-        for (typed, place) in [
+        for (typed, url) in [
             ("a1", "http://a1:4072"),
             ("http://127.0.0.1:4071", "http://127.0.0.1:4071"),
             ("HTTPS://a1.example/", "https://a1.example:4072"),
             ("::1", "http://[::1]:4072"),
         ] {
-            let parsed: Place = typed.parse().unwrap();
-            assert_eq!(parsed.to_string(), place);
-            assert_eq!(place.parse(), Ok(parsed));
+            let parsed: NodeUrl = typed.parse().unwrap();
+            assert_eq!(parsed.to_string(), url);
+            assert_eq!(url.parse(), Ok(parsed));
         }
-        assert!("https://a1:99999".parse::<Place>().is_err());
+        assert!("https://a1:99999".parse::<NodeUrl>().is_err());
     }
 }

@@ -13,7 +13,7 @@ pub use hyper::Method;
 use hyper::StatusCode;
 use serde::{Deserialize, Serialize};
 
-use crate::call::{Answer, CallError, Caller, Place, StateReport};
+use crate::call::{Answer, CallError, Caller, NodeUrl, StateReport};
 use crate::entry::{Entry, If, Key, Value, Version};
 use crate::id::NodeId;
 use crate::member::{REQUEST_TIMEOUT_MS, State, Status};
@@ -38,7 +38,7 @@ pub enum ClientError {
     Differs(Option<Version>),
     /// A node refused the call.
     #[error("{0} refuses it ({1}): {2}")]
-    Refused(Place, StatusCode, String),
+    Refused(NodeUrl, StatusCode, String),
     /// The client was created without any node address.
     #[error("no node is given")]
     NoNode,
@@ -78,12 +78,12 @@ pub struct Client {
 }
 
 impl Client {
-    /// A client for the nodes at these places, of which there is at least one. Connects when it is first used.
-    pub fn new(world: &World, key: sign::Key, tls: &Tls, places: impl IntoIterator<Item = Place>) -> Self {
+    /// A client for the nodes at these URLs, of which there is at least one. Connects when it is first used.
+    pub fn new(world: &World, key: sign::Key, tls: &Tls, urls: impl IntoIterator<Item = NodeUrl>) -> Self {
         // A fresh id, so that no call number was ever used with it.
         let signer = Arc::new(Signer::new(key, NodeId(u128::from_le_bytes(world.random.id())), 1));
-        let caller = |place| Caller::new(world.clone(), place, tls.clone(), signer.clone());
-        Client { callers: places.into_iter().map(caller).collect(), first: AtomicUsize::new(0) }
+        let caller = |url| Caller::new(world.clone(), url, tls.clone(), signer.clone());
+        Client { callers: urls.into_iter().map(caller).collect(), first: AtomicUsize::new(0) }
     }
 
     /// All callers with their indexes, beginning with the one whose node answered last.
@@ -177,7 +177,7 @@ impl Client {
         let caller = self.callers.first().ok_or(ClientError::NoNode)?;
         caller.fetch_state(READ_TIMEOUT).await?;
         let token = caller.token(&HttpCall::new(method, path, body.to_vec()));
-        Ok(token.ok_or_else(|| CallError::Strange(caller.place().clone()))?)
+        Ok(token.ok_or_else(|| CallError::Strange(caller.url().clone()))?)
     }
 
     async fn read<T: for<'a> Deserialize<'a>>(&self, path: &str) -> Result<T, ClientError> {
@@ -238,12 +238,12 @@ async fn ask<T: for<'a> Deserialize<'a>>(
     }
     let Answer { status, body } = answer.inspect_err(|_| caller.mark_stale())?;
     if status == StatusCode::OK {
-        return serde_json::from_slice(&body).map_err(|_| CallError::Strange(caller.place().clone()).into());
+        return serde_json::from_slice(&body).map_err(|_| CallError::Strange(caller.url().clone()).into());
     }
     let refused: Option<Refused> = serde_json::from_slice(&body).ok();
-    let Refused { error, version } = refused.ok_or_else(|| CallError::Strange(caller.place().clone()))?;
+    let Refused { error, version } = refused.ok_or_else(|| CallError::Strange(caller.url().clone()))?;
     match status {
         StatusCode::CONFLICT => Err(ClientError::Differs(version.flatten())),
-        _ => Err(ClientError::Refused(caller.place().clone(), status, error)),
+        _ => Err(ClientError::Refused(caller.url().clone(), status, error)),
     }
 }

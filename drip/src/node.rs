@@ -19,14 +19,14 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::call::{Place, StateReport, lock};
+use crate::call::{NodeUrl, StateReport, lock};
 use crate::entry::{Entry, If, Key, Value};
 use crate::id::{NodeId, Run};
 use crate::log::{Log, OpenError, OpenedFolder, SaveError};
 use crate::member::{Action, Entries, Event, Member, Now, Outcome, Timer, Write};
 use crate::send::{Peer, Peers};
 use crate::serve;
-use crate::sign::{self, Gate, Signer};
+use crate::sign::{self, Signer, Verifier};
 use crate::tls::Tls;
 
 /// How often the state machine gets a tick.
@@ -59,7 +59,7 @@ struct NodeInner {
     began: Instant,
     member: Mutex<Member>,
     log: Log,
-    gate: Mutex<Gate>,
+    verifier: Mutex<Verifier>,
     peers: Peers,
     /// Clients that wait for their writes.
     waiting: Mutex<HashMap<u64, oneshot::Sender<Outcome>>>,
@@ -92,7 +92,7 @@ impl Node {
             began: Instant::now(),
             member: Mutex::new(Member::new(node, run, counter, entries, now)),
             log,
-            gate: Mutex::new(Gate::new(config.key.clone(), run)),
+            verifier: Mutex::new(Verifier::new(config.key.clone(), run)),
             peers: Peers::new(signer),
             waiting: Mutex::default(),
             requests: AtomicU64::new(0),
@@ -132,10 +132,10 @@ impl Node {
     }
 
     /// Links the node to these peers, too. Skips those that are known already, and the node itself.
-    pub fn link(&self, places: impl IntoIterator<Item = Place>) {
+    pub fn link(&self, urls: impl IntoIterator<Item = NodeUrl>) {
         let Config { world, tls, .. } = &self.0.config;
-        for place in places {
-            if let Some((peer, messages)) = self.0.peers.add(world, tls, place) {
+        for url in urls {
+            if let Some((peer, messages)) = self.0.peers.add(world, tls, url) {
                 self.spawn(peer.clone().send_heartbeats(self.clone()));
                 self.spawn(peer.forward(self.clone(), messages));
             }
@@ -261,7 +261,7 @@ impl Node {
         authorization: Option<&[u8]>,
         call: &sign::Call<'_>,
     ) -> Result<NodeId, sign::Unproven> {
-        lock(&self.0.gate).admit(authorization, call, self.age())
+        lock(&self.0.verifier).admit(authorization, call, self.age())
     }
 
     pub(crate) fn peers(&self) -> &Peers {

@@ -9,13 +9,13 @@ use hyper::StatusCode;
 use tokio::sync::{Notify, Semaphore, mpsc};
 use tokio::time::{Instant, sleep_until};
 
-use crate::call::{Answer, CallError, Caller, Place, lock};
+use crate::call::{Answer, CallError, Caller, NodeUrl, lock};
 use crate::id::NodeId;
 use crate::member::{Event, MAX_PEERS, Message, Status, Transaction};
 use crate::node::Node;
 use crate::sign::Signer;
 use crate::tls::Tls;
-use crate::wire::Said;
+use crate::wire::PeerCall;
 
 /// How often a peer gets a heartbeat.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
@@ -44,14 +44,14 @@ impl Peers {
         &self,
         world: &World,
         tls: &Tls,
-        place: Place,
+        url: NodeUrl,
     ) -> Option<(Arc<Peer>, mpsc::Receiver<Message>)> {
         let mut all = lock(&self.all);
-        if all.len() >= MAX_PEERS || all.iter().any(|peer| *peer.caller.place() == place) {
+        if all.len() >= MAX_PEERS || all.iter().any(|peer| *peer.caller.url() == url) {
             return None;
         }
         let (messages, waiting) = mpsc::channel(MAX_QUEUED_MESSAGES);
-        let caller = Caller::new(world.clone(), place, tls.clone(), self.signer.clone());
+        let caller = Caller::new(world.clone(), url, tls.clone(), self.signer.clone());
         let peer = Arc::new(Peer { caller, own: self.signer.id(), messages, call: Notify::new() });
         all.push(peer.clone());
         Some((peer, waiting))
@@ -78,7 +78,7 @@ impl Peers {
 
     /// Tells all peers that this node stops.
     pub(crate) async fn leave(&self) {
-        let (all, leaves) = (self.all(), Said::Inactive);
+        let (all, leaves) = (self.all(), PeerCall::Inactive);
         join_all(all.iter().filter(|peer| peer.id().is_some()).map(|peer| peer.say(&leaves))).await;
     }
 }
@@ -94,8 +94,8 @@ pub(crate) struct Peer {
 }
 
 impl Peer {
-    pub(crate) fn place(&self) -> &Place {
-        self.caller.place()
+    pub(crate) fn url(&self) -> &NodeUrl {
+        self.caller.url()
     }
 
     /// The id of the node that last answered at this address, even if it is lost now.
@@ -108,8 +108,8 @@ impl Peer {
         self.call.notify_one();
     }
 
-    async fn say(&self, said: &Said) -> Result<Answer, CallError> {
-        self.caller.call(&said.encode(self.own), CALL_TIMEOUT).await
+    async fn say(&self, peer_call: &PeerCall) -> Result<Answer, CallError> {
+        self.caller.call(&peer_call.encode(self.own), CALL_TIMEOUT).await
     }
 
     /// Sends a heartbeat each second, and tells the state machine whether the peer answers.
@@ -140,10 +140,10 @@ impl Peer {
     async fn beat(&self, node: &Node, is_new: bool) -> Option<Status> {
         self.caller.find(CALL_TIMEOUT).await.ok()?;
         let id = self.id()?;
-        if is_new && self.say(&Said::Active).await.ok()?.status != StatusCode::OK {
+        if is_new && self.say(&PeerCall::Active).await.ok()?.status != StatusCode::OK {
             return None;
         }
-        let answer = self.say(&Said::Heartbeat(node.here().status)).await.ok()?;
+        let answer = self.say(&PeerCall::Heartbeat(node.here().status)).await.ok()?;
         let status: Status = serde_json::from_slice(&answer.body).ok()?;
         (answer.status == StatusCode::OK && status.node == id).then_some(status)
     }
@@ -167,10 +167,10 @@ impl Peer {
 
     async fn deliver(&self, node: &Node, message: Message) {
         let Some(id) = self.id() else { return };
-        let message = Said::Message(message);
+        let message = PeerCall::Message(message);
         match self.say(&message).await {
             Ok(answer) if answer.status == StatusCode::OK => {
-                if let Said::Message(Message::Commit { entries, .. }) = message {
+                if let PeerCall::Message(Message::Commit { entries, .. }) = message {
                     node.on(Event::Confirmed { entries });
                 }
             }
@@ -180,7 +180,7 @@ impl Peer {
                 match failed {
                     Ok(Answer { status, body }) => {
                         let why = String::from_utf8_lossy(&body);
-                        tracing::debug!("{} refused a message with {status}: {why}", self.place());
+                        tracing::debug!("{} refused a message with {status}: {why}", self.url());
                     }
                     Err(error) => tracing::debug!("{error}"),
                 }

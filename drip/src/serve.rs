@@ -33,7 +33,7 @@ use crate::node::Node;
 use crate::path;
 use crate::sign::{Call, Unproven};
 use crate::wire::{
-    Delete, MAX_BODY_BYTES, PeerRoute, Put, Refusal, Refused, Route, Said, Written, json, parsed,
+    Delete, MAX_BODY_BYTES, PeerCall, PeerRoute, Put, Refusal, Refused, Route, Written, json, parsed,
 };
 
 /// Maximum number of connections, and of those from one address.
@@ -173,7 +173,7 @@ async fn answer(node: &Node, request: Request<Incoming>) -> Answered {
         }
         Some(Route::Peers) => {
             let neighbour = |(peer, status): (Arc<crate::send::Peer>, _)| Neighbour {
-                url: peer.place().to_string(),
+                url: peer.url().to_string(),
                 status,
             };
             done(&node.neighbours().into_iter().map(neighbour).collect::<Vec<_>>())
@@ -225,11 +225,11 @@ async fn peer(node: &Node, from: NodeId, route: PeerRoute<'_>, headers: &HeaderM
         let error = format!("{from} is not a configured peer of this node");
         return Err(Refusal::new(StatusCode::FORBIDDEN, error));
     };
-    match Said::decode(route, headers, body, from)? {
-        Said::Heartbeat(_) => return done(&node.here().status),
-        Said::Active => peer.hurry(),
-        Said::Inactive => _ = node.on(Event::Lost(from)),
-        Said::Message(message) => {
+    match PeerCall::decode(route, headers, body, from)? {
+        PeerCall::Heartbeat(_) => return done(&node.here().status),
+        PeerCall::Active => peer.hurry(),
+        PeerCall::Inactive => _ = node.on(Event::Lost(from)),
+        PeerCall::Message(message) => {
             let committed =
                 if let Message::Commit { entries, .. } = &message { Some(entries.clone()) } else { None };
             let saving = node.on(Event::Received { from, message });

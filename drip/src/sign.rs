@@ -195,7 +195,7 @@ pub enum Unproven {
 
 /// Verifies tokens for one run of a process.
 #[derive(Debug)]
-pub struct Gate {
+pub struct Verifier {
     key: Key,
     run: Run,
     senders: HashMap<NodeId, Sender>,
@@ -229,10 +229,10 @@ impl Sender {
     }
 }
 
-impl Gate {
+impl Verifier {
     /// Creates a verifier for tokens that are addressed to `run`.
     pub fn new(key: Key, run: Run) -> Self {
-        Gate { key, run, senders: HashMap::new() }
+        Verifier { key, run, senders: HashMap::new() }
     }
 
     /// Returns the id of the sender, if the value of the header `Authorization` proves the call. `age` is that of this run.
@@ -295,9 +295,9 @@ mod tests {
         let age = Duration::from_secs(5);
         let here = Receiver { run: Run(1), age };
         let token = signer.sign(here, &call, 0);
-        let mut gate = Gate::new(Key::new(&[7; 32]), Run(1));
-        assert_eq!(gate.admit(None, &call, age), Err(Unproven::Missing));
-        let mut admit = |token: &str, call: &Call<'_>, age| gate.admit(Some(token.as_bytes()), call, age);
+        let mut verifier = Verifier::new(Key::new(&[7; 32]), Run(1));
+        assert_eq!(verifier.admit(None, &call, age), Err(Unproven::Missing));
+        let mut admit = |token: &str, call: &Call<'_>, age| verifier.admit(Some(token.as_bytes()), call, age);
         for other in [
             Call { method: "POST", ..call },
             Call { path: "/keys/b", ..call },

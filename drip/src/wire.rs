@@ -126,7 +126,7 @@ impl<'a> Route<'a> {
 
 /// A call of a peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Said {
+pub enum PeerCall {
     /// A message for the state machine.
     Message(Message),
     /// The status of the peer. The answer is the status of the receiver.
@@ -142,31 +142,31 @@ struct Buckets {
     buckets: Vec<Digest>,
 }
 
-impl Said {
+impl PeerCall {
     /// Encodes this as an HTTP request from the node `from`.
     pub fn encode(&self, from: NodeId) -> HttpCall {
         let post = |path: String, body| HttpCall::new(Method::POST, path, body);
         match self {
-            Said::Heartbeat(status) => post(format!("/heartbeat/node/{from}"), json(status)),
-            Said::Active => post(format!("/node/{from}/active"), Vec::new()),
-            Said::Inactive => post(format!("/node/{from}/inactive"), Vec::new()),
-            Said::Message(Message::Voting { flood, hops, entry }) => {
+            PeerCall::Heartbeat(status) => post(format!("/heartbeat/node/{from}"), json(status)),
+            PeerCall::Active => post(format!("/node/{from}/active"), Vec::new()),
+            PeerCall::Inactive => post(format!("/node/{from}/inactive"), Vec::new()),
+            PeerCall::Message(Message::Voting { flood, hops, entry }) => {
                 let mut sent = post("/voting".to_owned(), json(entry));
                 name(&mut sent.headers, *flood, Some(*hops), Some(Transaction::Update));
                 sent
             }
-            Said::Message(Message::Answer { flood, yes }) => {
+            PeerCall::Message(Message::Answer { flood, yes }) => {
                 let answer = if *yes { "yes" } else { "no" };
                 let mut sent = post(format!("/votingphase/node/{from}/response/{answer}"), Vec::new());
                 name(&mut sent.headers, *flood, None, None);
                 sent
             }
-            Said::Message(Message::Commit { flood, hops, transaction, entries }) => {
+            PeerCall::Message(Message::Commit { flood, hops, transaction, entries }) => {
                 let mut sent = post("/commit".to_owned(), json(&entries[..]));
                 name(&mut sent.headers, *flood, Some(*hops), Some(*transaction));
                 sent
             }
-            Said::Message(Message::Sync { buckets }) => {
+            PeerCall::Message(Message::Sync { buckets }) => {
                 let body = buckets
                     .as_ref()
                     .map_or_else(Vec::new, |buckets| json(&Buckets { buckets: buckets.to_vec() }));
@@ -181,7 +181,7 @@ impl Said {
         headers: &HeaderMap,
         body: &[u8],
         from: NodeId,
-    ) -> Result<Said, Refusal> {
+    ) -> Result<PeerCall, Refusal> {
         let is_sender = |id: &str| match id.parse::<NodeId>() {
             Ok(id) if id == from => Ok(()),
             Ok(_) => Err(Refusal::bad("the path names another node than the token")),
@@ -194,33 +194,33 @@ impl Said {
                 if status.node != from {
                     return Err(Refusal::bad("the body names another node than the token"));
                 }
-                Said::Heartbeat(status)
+                PeerCall::Heartbeat(status)
             }
-            PeerRoute::Active(id) => is_sender(id).map(|()| Said::Active)?,
-            PeerRoute::Inactive(id) => is_sender(id).map(|()| Said::Inactive)?,
+            PeerRoute::Active(id) => is_sender(id).map(|()| PeerCall::Active)?,
+            PeerRoute::Inactive(id) => is_sender(id).map(|()| PeerCall::Inactive)?,
             PeerRoute::Voting => {
                 let (flood, hops, entry) = (flood(headers)?, hops(headers)?, parsed(body)?);
-                Said::Message(Message::Voting { flood, hops, entry })
+                PeerCall::Message(Message::Voting { flood, hops, entry })
             }
             PeerRoute::Answer(id, yes) => {
                 is_sender(id)?;
-                Said::Message(Message::Answer { flood: flood(headers)?, yes })
+                PeerCall::Message(Message::Answer { flood: flood(headers)?, yes })
             }
             PeerRoute::Commit => {
                 let (flood, hops, transaction) = (flood(headers)?, hops(headers)?, transaction(headers)?);
                 let entries: Vec<Entry> = parsed(body)?;
-                Said::Message(Message::Commit { flood, hops, transaction, entries: entries.into() })
+                PeerCall::Message(Message::Commit { flood, hops, transaction, entries: entries.into() })
             }
             PeerRoute::Sync(id) => {
                 is_sender(id)?;
                 if body.is_empty() {
-                    return Ok(Said::Message(Message::Sync { buckets: None }));
+                    return Ok(PeerCall::Message(Message::Sync { buckets: None }));
                 }
                 let Buckets { buckets } = parsed(body)?;
                 if buckets.len() != BUCKETS {
                     return Err(Refusal::bad(format!("there are {BUCKETS} buckets")));
                 }
-                Said::Message(Message::Sync { buckets: Some(buckets.into()) })
+                PeerCall::Message(Message::Sync { buckets: Some(buckets.into()) })
             }
         })
     }

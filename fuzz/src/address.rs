@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use gossamer_proto::address::{Listen, each, host, is_loopback, reached};
 use gossamer_proto::networks::Networks;
-use gossamer_registry::address::understood;
+use gossamer_registry::address::normalize;
 use gossamer_registry::without_password;
 
 /// The input is the typed text.
@@ -39,8 +39,8 @@ pub fn run(bytes: &[u8]) {
         assert!(ips.all(|ip| networks.contain(ip)), "{text:?}");
         assert_eq!(shown.parse(), Ok(networks), "{text:?}");
     }
-    if let Ok(url) = understood(text) {
-        assert_eq!(understood(&url).as_ref(), Ok(&url), "{text:?}");
+    if let Ok(url) = normalize(text) {
+        assert_eq!(normalize(&url).as_ref(), Ok(&url), "{text:?}");
     }
     let shown = without_password(text);
     assert_eq!(without_password(&shown), shown, "{text:?}");

@@ -8,8 +8,8 @@ use gossamer_drip::client::Method;
 use gossamer_drip::entry::Key;
 use gossamer_drip::id::{Digest, NodeId, Run};
 use gossamer_drip::member::{Event, Member, Now, State, Status};
-use gossamer_drip::sign::{self, Call, Gate, Receiver, Signer, Unproven};
-use gossamer_drip::wire::{Delete, Put, Route, Said, json, parsed};
+use gossamer_drip::sign::{self, Call, Receiver, Signer, Unproven, Verifier};
+use gossamer_drip::wire::{Delete, PeerCall, Put, Route, json, parsed};
 use gossamer_drip::{call, path};
 
 const SENDER: NodeId = NodeId(0xab);
@@ -33,9 +33,9 @@ pub fn run(bytes: &[u8]) {
     let Ok(method) = method.parse::<Method>() else { return };
     match Route::of(&method, path.split('?').next().unwrap_or_default()) {
         Some(Route::Peer(route)) => {
-            let Ok(said) = Said::decode(route, &headers, body, SENDER) else { return };
-            check_forwarding(&said);
-            check_handling(said);
+            let Ok(peer_call) = PeerCall::decode(route, &headers, body, SENDER) else { return };
+            check_forwarding(&peer_call);
+            check_handling(peer_call);
         }
         Some(Route::Key(key)) => {
             if let Ok(key) = path::decoded(key) {
@@ -55,27 +55,27 @@ pub fn run(bytes: &[u8]) {
 /// Asserts that a signed call is admitted exactly once, and that a call with forged claims is never admitted.
 fn check_tokens(call: &Call<'_>) {
     let (key, age) = (sign::Key::new(&[7; 32]), Duration::from_secs(1));
-    let mut gate = Gate::new(key.clone(), Run(1));
-    if let Some(said) = call.headers.get("authorization") {
-        assert!(gate.admit(Some(said.as_bytes()), call, age).is_err(), "nobody can guess the proof");
-        let made_up = key.prove(&String::from_utf8_lossy(said.as_bytes()));
+    let mut verifier = Verifier::new(key.clone(), Run(1));
+    if let Some(header) = call.headers.get("authorization") {
+        assert!(verifier.admit(Some(header.as_bytes()), call, age).is_err(), "nobody can guess the proof");
+        let made_up = key.prove(&String::from_utf8_lossy(header.as_bytes()));
         // The proof is right, but the checksum of the call cannot be guessed either.
-        assert!(gate.admit(Some(made_up.as_bytes()), call, age).is_err());
+        assert!(verifier.admit(Some(made_up.as_bytes()), call, age).is_err());
     }
     let token = Signer::new(key, SENDER, 1).sign(Receiver { run: Run(1), age }, call, 0);
-    assert_eq!(gate.admit(Some(token.as_bytes()), call, age), Ok(SENDER));
-    assert_eq!(gate.admit(Some(token.as_bytes()), call, age), Err(Unproven::Replay));
+    assert_eq!(verifier.admit(Some(token.as_bytes()), call, age), Ok(SENDER));
+    assert_eq!(verifier.admit(Some(token.as_bytes()), call, age), Err(Unproven::Replay));
 }
 
-fn check_forwarding(said: &Said) {
-    let sent = said.encode(SENDER);
+fn check_forwarding(peer_call: &PeerCall) {
+    let sent = peer_call.encode(SENDER);
     let Some(Route::Peer(route)) = Route::of(&sent.method, &sent.path) else { panic!("{}", sent.path) };
-    assert_eq!(Said::decode(route, &sent.headers, &sent.body, SENDER).as_ref(), Ok(said));
+    assert_eq!(PeerCall::decode(route, &sent.headers, &sent.body, SENDER).as_ref(), Ok(peer_call));
 }
 
 /// Asserts that a node still answers after it has handled a peer's message.
-fn check_handling(said: Said) {
-    let Said::Message(message) = said else { return };
+fn check_handling(peer_call: PeerCall) {
+    let PeerCall::Message(message) = peer_call else { return };
     let now = Now { ms: 1, unix_ms: 1 };
     let mut member = Member::new(RECEIVER, Run(1), 1, Vec::new(), now);
     let status = Status { state: State::Active, node: SENDER, run: Run(2), digest: Digest(0) };

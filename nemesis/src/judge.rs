@@ -9,7 +9,7 @@ use gossamer_history::{Call, Condition, Return, content};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use crate::cluster::{Cluster, PATIENCE, Watch};
+use crate::cluster::{Cluster, WAIT_TIMEOUT, Watch};
 use crate::faults::Kind;
 use crate::lab::{Host, HostRuntime};
 use crate::load::journal::{Counts, Journal};
@@ -87,9 +87,9 @@ pub fn check_nodes(cluster: &Cluster, watch: &Watch, rotten: bool) -> anyhow::Re
     for host in &nodes {
         ensure!(cluster.has_node(*host), "the node of {host} ended: {}", log_tail(cluster, *host));
     }
-    watch.settled(nodes.len(), PATIENCE)?;
+    watch.settled(nodes.len(), WAIT_TIMEOUT)?;
     let runtime = HostRuntime::enter(&cluster.lab, cluster.clients())?;
-    let client = cluster.connect(&runtime, 1, PATIENCE)?.remove(0);
+    let client = cluster.connect(&runtime, 1, WAIT_TIMEOUT)?.remove(0);
     let begun = Instant::now();
     loop {
         let client = client.clone();
@@ -97,7 +97,7 @@ pub fn check_nodes(cluster: &Cluster, watch: &Watch, rotten: bool) -> anyhow::Re
         if report.is_clean() && report.nodes.len() >= nodes.len() {
             break;
         }
-        ensure!(rotten && begun.elapsed() < PATIENCE, "not all are whole: {report:?}");
+        ensure!(rotten && begun.elapsed() < WAIT_TIMEOUT, "not all are whole: {report:?}");
     }
     for (host, log) in logs(cluster) {
         let panic = panic(&log);

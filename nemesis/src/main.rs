@@ -105,8 +105,8 @@ struct Failover {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    if let Some(wanting) = Lab::wanting() {
-        eprintln!("gossamer-nemesis: {wanting}");
+    if let Some(missing) = Lab::missing_requirement() {
+        eprintln!("gossamer-nemesis: {missing}");
         return ExitCode::from(2);
     }
     let ended = match &arguments.action {
@@ -140,12 +140,12 @@ fn run_random_faults(place: &LabOptions, what: &Run) -> anyhow::Result<()> {
     let temporary = tempfile::Builder::new().prefix("gossamer-nemesis-").tempdir()?;
     let folder = place.folder.clone().unwrap_or_else(|| temporary.path().to_owned());
     let plan = place.plan(what.layout, what.nodes, folder);
-    let wanting = [Disk::possible().err(), Cluster::missing_for_clocks()];
-    for wanting in wanting.iter().flatten() {
-        anyhow::ensure!(!what.complete, "{wanting}: without it the run cannot be complete");
-        eprintln!("gossamer-nemesis: {wanting}: SKIPPED the faults that need it");
+    let missing = [Disk::possible().err(), Cluster::missing_for_clocks()];
+    for missing in missing.iter().flatten() {
+        anyhow::ensure!(!what.complete, "{missing}: without it the run cannot be complete");
+        eprintln!("gossamer-nemesis: {missing}: SKIPPED the faults that need it");
     }
-    let [disks, clocks] = wanting.map(|wanting| wanting.is_none());
+    let [disks, clocks] = missing.map(|missing| missing.is_none());
     let cluster = Cluster::found(Plan { spare: 1, options: run::options(), disks, clocks, ..plan })?;
     let lasts = Duration::from_secs(what.seconds);
     let ended = run::run(&cluster, Settings { seed: place.seed, lasts, complete: what.complete, first: &[] });

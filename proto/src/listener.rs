@@ -23,8 +23,8 @@ use crate::rights::MEMBER;
 use crate::source::Source;
 use crate::trust::{Guests, PlainChunks, Trust};
 
-pub use connection_slots::{Seat, Seats};
-pub use pending_slots::{Place, Places};
+pub use connection_slots::{ConnectionSlot, ConnectionSlots};
+pub use pending_slots::{PendingSlot, PendingSlots};
 
 /// How often a listener logs that it can accept no connection. It tries twenty times a second.
 const WARN_INTERVAL: Duration = Duration::from_secs(60);
@@ -52,7 +52,7 @@ pub struct Bound {
     guests: Option<Guests>,
     plain: PlainChunks,
     /// Slots for the connections that are proving themselves.
-    places: Places,
+    slots: PendingSlots,
     /// The proofs in progress. They run concurrently, so that a silent connection delays no other.
     proving: tokio::sync::Mutex<JoinSet<Option<Accepted>>>,
     /// When it was last logged that a connection could not be accepted.
@@ -67,8 +67,8 @@ impl Bound {
         let addr = listener.local_addr().map_err(|error| BindError::Io(addr, error))?;
         let (world, trust) = (world.clone(), trust.clone());
         let (guests, plain, proving, warned_at) = Default::default();
-        let places = Places::new(PROOFS, PROOFS_OF_ONE);
-        Ok(Bound { world, listener, addr, trust, guests, plain, places, proving, warned_at })
+        let slots = PendingSlots::new(PROOFS, PROOFS_OF_ONE);
+        Ok(Bound { world, listener, addr, trust, guests, plain, slots, proving, warned_at })
     }
 
     /// Also admits guests, as long as there is a token for them, and people and programs whose keys are known.
@@ -98,7 +98,7 @@ impl Bound {
             let mut proving = self.proving.lock().await;
             loop {
                 let next = async {
-                    self.places.room().await;
+                    self.slots.room().await;
                     self.accept_plain().await
                 };
                 tokio::select! {
@@ -110,11 +110,11 @@ impl Bound {
                         }
                     }
                     accepted = next => {
-                        let taken = self.places.take(accepted.from().ip(), Instant::now());
-                        let Some(mut place) = taken else { continue };
+                        let taken = self.slots.take(accepted.from().ip(), Instant::now());
+                        let Some(mut slot) = taken else { continue };
                         let (random, trust) = (self.world.random.clone(), self.trust.clone());
                         let proven = prove(random, trust, self.guests.clone(), self.plain.clone(), accepted);
-                        proving.spawn(async move { place.hold(proven).await.flatten() });
+                        proving.spawn(async move { slot.hold(proven).await.flatten() });
                     }
                 }
             }

@@ -10,7 +10,7 @@ const PORT: u16 = 6379;
 
 /// Normalizes an address for the settings and for [`crate::open`]. Without a scheme it is a Redis address. A password may have characters
 /// that are reserved in URLs.
-pub fn understood(given: &str) -> Result<String, RegistryError> {
+pub fn normalize(given: &str) -> Result<String, RegistryError> {
     let text = typed::bare(given);
     if text.starts_with('/') {
         return Ok(format!("unix://{text}"));
@@ -99,8 +99,8 @@ mod tests {
             ("unix:///run/redis.sock?pass=p&user=u", "unix:///run/redis.sock?pass=p&user=u"),
             ("DRiP://A1, b1:4073,fd00::3", "drip://a1:4072,b1:4073,[fd00::3]:4072"),
         ] {
-            assert_eq!(understood(given).as_deref(), Ok(url), "{given}");
-            assert_eq!(understood(url).as_deref(), Ok(url));
+            assert_eq!(normalize(given).as_deref(), Ok(url), "{given}");
+            assert_eq!(normalize(url).as_deref(), Ok(url));
         }
         for (wrong, why) in [
             ("redis://u:secret/1@h:99999", "99999 is no port"),
@@ -109,7 +109,7 @@ mod tests {
             ("drip://", "no machine"),
             ("drip://a1,b1:0", "port 0"),
         ] {
-            let error = understood(wrong).unwrap_err().0;
+            let error = normalize(wrong).unwrap_err().0;
             assert!(error.contains(why) && !error.contains("secret"), "{error}");
         }
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use data_encoding::BASE64;
 use futures_util::future::join_all;
-use gossamer_drip::call::Place;
+use gossamer_drip::call::NodeUrl;
 use gossamer_drip::client::{Client, ClientError};
 use gossamer_drip::entry::{Entry, If, Invalid, Key, Value};
 use gossamer_drip::node::{Config, Node};
@@ -24,8 +24,8 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::address::refused;
 use crate::{
-    CLUSTERS, MemberPort, NAME_HELD, PublishError, Registry, RegistryError, SealedRecord, StoredRecord,
-    Surroundings,
+    CLUSTERS, MemberPort, NAME_RESERVATION, PublishError, Registry, RegistryContext, RegistryError,
+    SealedRecord, StoredRecord,
 };
 
 /// What the address of such a registry begins with.
@@ -53,26 +53,26 @@ pub struct Drip {
 }
 
 /// The members that an address names.
-pub(crate) fn places(url: &str) -> Result<Vec<Place>, RegistryError> {
+pub(crate) fn member_urls(url: &str) -> Result<Vec<NodeUrl>, RegistryError> {
     let members = address::each(url.strip_prefix(SCHEME).unwrap_or_default());
-    let places: Result<Vec<Place>, _> = members.map(str::parse).collect();
-    let places = places.map_err(|error| refused(url, &error))?;
-    if places.is_empty() { Err(refused(url, &"it names no machine")) } else { Ok(places) }
+    let member_urls: Result<Vec<NodeUrl>, _> = members.map(str::parse).collect();
+    let member_urls = member_urls.map_err(|error| refused(url, &error))?;
+    if member_urls.is_empty() { Err(refused(url, &"it names no machine")) } else { Ok(member_urls) }
 }
 
 impl Drip {
     /// Makes a registry, and starts the member of this machine if it listens. Must be called within a tokio runtime. Fails only if
     /// `url` is invalid.
-    pub fn new(url: &str, surroundings: Surroundings) -> Result<Self, RegistryError> {
-        let places = places(url)?;
-        let Surroundings { world, key, dir, port } = surroundings;
-        let client = Arc::new(Client::new(&world, key.drip(), &Tls::default(), places.clone()));
+    pub fn new(url: &str, context: RegistryContext) -> Result<Self, RegistryError> {
+        let member_urls = member_urls(url)?;
+        let RegistryContext { world, key, dir, port } = context;
+        let client = Arc::new(Client::new(&world, key.drip(), &Tls::default(), member_urls.clone()));
         let announced = Arc::new(Notify::new());
         let watching = tokio::spawn(watch(client.clone(), announced.clone()));
         let member = port.map(|MemberPort { bound, certificate }| {
             // Members call each other without TLS: some may have no certificate, and none knows who signs those of the others.
             let config = Config { world, dir, key: key.drip(), tls: Tls::optional(certificate) };
-            tokio::spawn(run_member(config, bound, places))
+            tokio::spawn(run_member(config, bound, member_urls))
         });
         Ok(Drip {
             shown: url.to_owned(),
@@ -112,7 +112,7 @@ impl Drip {
                 }
             }
             let only_if = there.map_or(If::Absent, |there| If::Is(there.version));
-            let ttl_ms = Some(NAME_HELD.as_millis() as u64);
+            let ttl_ms = Some(NAME_RESERVATION.as_millis() as u64);
             let put = async {
                 match self.client.put(&key, value.clone(), ttl_ms, only_if).await {
                     Err(ClientError::Differs(_)) => Ok(false),
@@ -189,7 +189,7 @@ async fn watch(client: Arc<Client>, announced: Arc<Notify>) {
 }
 
 /// Runs the member of this machine, and restarts it after a failure. Never returns.
-async fn run_member(config: Config, listener: Arc<Bound>, places: Vec<Place>) {
+async fn run_member(config: Config, listener: Arc<Bound>, member_urls: Vec<NodeUrl>) {
     let mut failures = 0;
     loop {
         let ended = match Node::open(config.clone()).await {
@@ -197,7 +197,7 @@ async fn run_member(config: Config, listener: Arc<Bound>, places: Vec<Place>) {
                 let run = node.clone().run(listener.clone(), CancellationToken::new());
                 tokio::select! {
                     ended = run => ended.map_err(|error| error.to_string()),
-                    () = link(&config, &node, &places) => Ok(()),
+                    () = link(&config, &node, &member_urls) => Ok(()),
                 }
             }
             // The member that ran with the previous settings may need a moment to stop.
@@ -215,15 +215,17 @@ async fn run_member(config: Config, listener: Arc<Bound>, places: Vec<Place>) {
 }
 
 /// Searches the members for this node until it is found, and links it to its neighbours in the list. Never returns.
-async fn link(config: &Config, node: &Node, places: &[Place]) {
+async fn link(config: &Config, node: &Node, member_urls: &[NodeUrl]) {
     let own = node.here().status.node;
-    let client = |place: &Place| Client::new(&config.world, config.key.clone(), &config.tls, [place.clone()]);
-    let members: Vec<Client> = places.iter().map(client).collect();
+    let client = |member_url: &NodeUrl| {
+        Client::new(&config.world, config.key.clone(), &config.tls, [member_url.clone()])
+    };
+    let members: Vec<Client> = member_urls.iter().map(client).collect();
     loop {
         let here = join_all(members.iter().map(Client::state)).await;
         let at = here.iter().position(|here| here.as_ref().is_ok_and(|here| here.status.node == own));
         if let Some(at) = at {
-            node.link(ring_neighbours(places, at));
+            node.link(ring_neighbours(member_urls, at));
             return std::future::pending().await;
         }
         sleep(POLL_INTERVAL).await;
@@ -231,10 +233,10 @@ async fn link(config: &Config, node: &Node, places: &[Place]) {
 }
 
 /// The two members before and the two after position `at`, treating the list as a ring.
-fn ring_neighbours(places: &[Place], at: usize) -> impl Iterator<Item = Place> {
-    let count = places.len();
+fn ring_neighbours(member_urls: &[NodeUrl], at: usize) -> impl Iterator<Item = NodeUrl> {
+    let count = member_urls.len();
     let ring_neighbours = [1, 2, 2 * count - 1, 2 * count - 2].map(|step| (at + step) % count);
-    ring_neighbours.into_iter().filter(move |other| *other != at).map(|other| places[other].clone())
+    ring_neighbours.into_iter().filter(move |other| *other != at).map(|other| member_urls[other].clone())
 }
 
 #[cfg(test)]
@@ -249,12 +251,13 @@ mod tests {
     #[test]
     fn ring() {
         for count in 1..8 {
-            let places: Vec<Place> = (1..=count).map(|host| format!("h{host}").parse().unwrap()).collect();
-            let linked = |at: usize| ring_neighbours(&places, at).collect::<Vec<_>>();
+            let member_urls: Vec<NodeUrl> =
+                (1..=count).map(|host| format!("h{host}").parse().unwrap()).collect();
+            let linked = |at: usize| ring_neighbours(&member_urls, at).collect::<Vec<_>>();
             for at in 0..count {
-                assert!(!linked(at).contains(&places[at]));
-                let others = (0..count).filter(|other| linked(*other).contains(&places[at]));
-                assert!(others.eq((0..count).filter(|other| linked(at).contains(&places[*other]))));
+                assert!(!linked(at).contains(&member_urls[at]));
+                let others = (0..count).filter(|other| linked(*other).contains(&member_urls[at]));
+                assert!(others.eq((0..count).filter(|other| linked(at).contains(&member_urls[*other]))));
             }
             assert!(linked(0).len() >= (count - 1).min(4));
         }

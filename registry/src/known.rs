@@ -10,10 +10,10 @@ use tokio::time::Instant;
 
 use crate::key::RegistryKey;
 use crate::record::{Record, RecordError};
-use crate::{CLUSTERS, NAME_HELD, StoredRecord, TIME_TO_LIVE};
+use crate::{CLUSTERS, NAME_RESERVATION, StoredRecord, TIME_TO_LIVE};
 
-/// A cluster that was silent for [`NAME_HELD`] is forgotten only after it has also been missing from a readable registry for this long.
-/// When a registry comes back, running clusters reappear in it within seconds.
+/// A cluster that was silent for [`NAME_RESERVATION`] is forgotten only after it has also been missing from a readable registry for this
+/// long. When a registry comes back, running clusters reappear in it within seconds.
 const MISSING_GRACE: Duration = Duration::from_secs(60);
 
 /// A cluster, as it was last heard of.
@@ -43,9 +43,9 @@ impl Neighbour {
 
 /// All known clusters, by name.
 #[derive(Debug, Default)]
-pub struct Known(BTreeMap<String, Neighbour>);
+pub struct KnownNeighbours(BTreeMap<String, Neighbour>);
 
-impl Known {
+impl KnownNeighbours {
     /// Merges the records that were read from a registry. Returns the names of those that are refused, and why.
     pub fn hear(&mut self, found: Vec<StoredRecord>, key: &RegistryKey) -> Vec<(String, RecordError)> {
         for neighbour in self.0.values_mut() {
@@ -65,7 +65,7 @@ impl Known {
         }
         let is_missing_too_long = |since: Instant| since.elapsed() >= MISSING_GRACE;
         self.0.retain(|_, other| {
-            other.age() < NAME_HELD || !other.missing_since.is_some_and(is_missing_too_long)
+            other.age() < NAME_RESERVATION || !other.missing_since.is_some_and(is_missing_too_long)
         });
         while self.0.len() > CLUSTERS {
             let oldest = self.0.values().max_by_key(|neighbour| neighbour.age());
@@ -109,7 +109,7 @@ impl Known {
         KnownClusters { clusters: self.0.values().map(cluster).collect() }.encode_to_vec()
     }
 
-    /// Reads what [`Known::encode`] has written. Records that do not fit the key are left out. A damaged file holds nothing.
+    /// Reads what [`KnownNeighbours::encode`] has written. Records that do not fit the key are left out. A damaged file holds nothing.
     pub fn decode(file: Bytes, now_ms: u64, key: &RegistryKey) -> Self {
         let clusters = KnownClusters::decode(file).unwrap_or_default().clusters;
         let found = clusters.into_iter().filter_map(|KnownCluster { sealed, heard_ms }| {
@@ -120,7 +120,7 @@ impl Known {
                 age: Some(Duration::from_millis(now_ms.saturating_sub(heard_ms))),
             })
         });
-        let mut known = Known::default();
+        let mut known = KnownNeighbours::default();
         known.hear(found.collect(), key);
         known
     }
@@ -146,7 +146,7 @@ mod tests {
     /// that name.
     #[tokio::test(start_paused = true)]
     async fn old_copies() {
-        let (key, mut known) = (RegistryKey::open(), Known::default());
+        let (key, mut known) = (RegistryKey::open(), KnownNeighbours::default());
         let now = Some(Duration::ZERO);
         assert!(known.hear(vec![found("b", 1, 5, 7, now)], &key).is_empty());
         tokio::time::advance(TIME_TO_LIVE).await;
@@ -165,10 +165,11 @@ mod tests {
     /// the registry.
     #[tokio::test(start_paused = true)]
     async fn forgotten() {
-        let (key, mut known) = (RegistryKey::open(), Known::default());
+        let (key, mut known) = (RegistryKey::open(), KnownNeighbours::default());
         known.hear(vec![found("b", 1, 5, 7, Some(Duration::ZERO))], &key);
-        tokio::time::advance(NAME_HELD * 3).await;
-        let mut known = Known::decode(Bytes::from(known.encode(1_000_000_000)), 1_000_000_000, &key);
+        tokio::time::advance(NAME_RESERVATION * 3).await;
+        let mut known =
+            KnownNeighbours::decode(Bytes::from(known.encode(1_000_000_000)), 1_000_000_000, &key);
         known.hear(Vec::new(), &key);
         assert!(known.get("b").is_some());
         tokio::time::advance(MISSING_GRACE).await;
@@ -179,7 +180,7 @@ mod tests {
     /// Saved records come back with their age. A stranger's record, a wrong name and a damaged file are refused.
     #[tokio::test(start_paused = true)]
     async fn kept() {
-        let (key, mut known) = (RegistryKey::open(), Known::default());
+        let (key, mut known) = (RegistryKey::open(), KnownNeighbours::default());
         let mut misnamed = found("c", 3, 1, 1, None);
         misnamed.name = "d".to_owned();
         let garbage = StoredRecord { name: "e".to_owned(), sealed: Bytes::from_static(b"?"), age: None };
@@ -187,10 +188,10 @@ mod tests {
         let refused = known.hear(vec![found("b", 1, 5, 7, age), misnamed, garbage], &key);
         assert_eq!(refused.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), ["d", "e"]);
         let file = Bytes::from(known.encode(10_000));
-        let again = Known::decode(file.clone(), 70_000, &key);
+        let again = KnownNeighbours::decode(file.clone(), 70_000, &key);
         assert_eq!(again.get("b").unwrap().age(), Duration::from_secs(62));
         let other = RegistryKey::of_secret("another secret of many letters").unwrap();
-        assert_eq!(Known::decode(file.clone(), 0, &other).all().count(), 0);
-        assert_eq!(Known::decode(file.slice(3..), 0, &key).all().count(), 0);
+        assert_eq!(KnownNeighbours::decode(file.clone(), 0, &other).all().count(), 0);
+        assert_eq!(KnownNeighbours::decode(file.slice(3..), 0, &key).all().count(), 0);
     }
 }

@@ -38,15 +38,15 @@ use gossamer_world::network::BoxFuture;
 
 pub use address::without_password;
 pub use key::{KeyError, RegistryKey};
-pub use known::{Known, Neighbour};
+pub use known::{KnownNeighbours, Neighbour};
 pub use record::Record;
 
 /// How often a cluster writes its record.
-pub const REFRESH: Duration = Duration::from_secs(5);
+pub const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a cluster counts as alive without writing its record. A few late writes, or a change of leader, do no harm.
 pub const TIME_TO_LIVE: Duration = Duration::from_secs(30);
 /// How long the record of a cluster stays in the registry, and so keeps the name reserved.
-pub const NAME_HELD: Duration = Duration::from_secs(24 * 3600);
+pub const NAME_RESERVATION: Duration = Duration::from_secs(24 * 3600);
 /// Maximum number of clusters that are read.
 pub const CLUSTERS: usize = 256;
 
@@ -117,7 +117,7 @@ pub struct SealedRecord {
 
 /// The resources of this machine that a registry may use. Redis needs none of them.
 #[derive(Clone)]
-pub struct Surroundings {
+pub struct RegistryContext {
     /// Connections, files, clock, randomness.
     pub world: World,
     /// The key that the clusters share.
@@ -139,9 +139,9 @@ pub struct MemberPort {
 
 /// Opens the registry at an address. It connects when it is first used, and again whenever the connection breaks. If this machine is
 /// a member of it, it takes part until the registry is dropped. Must be called within a tokio runtime.
-pub fn open(url: &str, surroundings: Surroundings) -> Result<Box<dyn Registry>, RegistryError> {
+pub fn open(url: &str, context: RegistryContext) -> Result<Box<dyn Registry>, RegistryError> {
     match url.starts_with(drip::SCHEME) {
-        true => Ok(Box::new(drip::Drip::new(url, surroundings)?)),
+        true => Ok(Box::new(drip::Drip::new(url, context)?)),
         false => Ok(Box::new(redis::Redis::new(url)?)),
     }
 }
@@ -149,7 +149,7 @@ pub fn open(url: &str, surroundings: Surroundings) -> Result<Box<dyn Registry>, 
 /// Refuses an address that [`open`] would refuse.
 pub fn check(url: &str) -> Result<(), RegistryError> {
     match url.starts_with(drip::SCHEME) {
-        true => drip::places(url).map(drop),
+        true => drip::member_urls(url).map(drop),
         false => redis::client(url).map(drop),
     }
 }

@@ -20,7 +20,7 @@ use tokio_util::task::AbortOnDropHandle;
 use self::connection::{ConnectedServer, Connection};
 use crate::record::RECORD_BYTES;
 use crate::{
-    CLUSTERS, NAME_HELD, PublishError, Registry, RegistryError, SealedRecord, StoredRecord, address,
+    CLUSTERS, NAME_RESERVATION, PublishError, Registry, RegistryError, SealedRecord, StoredRecord, address,
 };
 
 const CHANNEL: &str = "gossamer:clusters";
@@ -73,7 +73,7 @@ impl Redis {
             call.arg(hex(&record.cluster))
                 .arg(format!("{:020}", record.epoch))
                 .arg(&record.bytes[..])
-                .arg(NAME_HELD.as_millis() as u64)
+                .arg(NAME_RESERVATION.as_millis() as u64)
                 .arg(u8::from(announce))
                 .arg(&record.name)
                 .arg(CHANNEL);
@@ -146,7 +146,8 @@ impl ConnectedServer {
             Err(error) => return Err(error),
         };
         let left: i64 = redis::cmd("PTTL").arg(&key).query_async(&mut connection).await?;
-        let age = u64::try_from(left).ok().map(|left| NAME_HELD.saturating_sub(Duration::from_millis(left)));
+        let age =
+            u64::try_from(left).ok().map(|left| NAME_RESERVATION.saturating_sub(Duration::from_millis(left)));
         Ok(Some(StoredRecord { name, sealed: Bytes::from(sealed), age })
             .filter(|found| !found.sealed.is_empty()))
     }

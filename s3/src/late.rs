@@ -14,13 +14,13 @@ use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::{Method, Request, Response};
 use tokio::time::timeout;
 
-use crate::PATIENCE;
+use crate::CLUSTER_TIMEOUT;
 use crate::object::copy::is_copy;
 use crate::xml::DECLARATION;
 
 /// Longest time before an answer begins. It exceeds the wait for the cluster, so that the client gets the right error status if the cluster
 /// does not answer. Some clients give up after 30 s.
-const MAX_ANSWER_DELAY: Duration = PATIENCE.saturating_add(Duration::from_secs(2));
+const MAX_ANSWER_DELAY: Duration = CLUSTER_TIMEOUT.saturating_add(Duration::from_secs(2));
 /// How often a space is sent. The SDK for Rust gives up when less than a byte a second arrives for a while.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(500);
 

@@ -39,7 +39,7 @@ use std::time::Duration;
 use gossamer_client::{Config, ConnectError};
 use gossamer_proto::certificate::Certificate;
 use gossamer_proto::channel::Body;
-use gossamer_proto::listener::{Bound, Seats};
+use gossamer_proto::listener::{Bound, ConnectionSlots};
 use gossamer_proto::outside::Outside;
 use gossamer_proto::sent::{Sent, end_after_refusal};
 use hyper::body::Incoming;
@@ -66,7 +66,7 @@ use text::{Query, header};
 /// The port of the gateway.
 pub const PORT: u16 = 4070;
 /// How long the gateway waits for the cluster. SDKs give up after a minute, and then try again.
-pub const PATIENCE: Duration = Duration::from_secs(20);
+pub const CLUSTER_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a day of lifecycle rules is, except in tests.
 pub const DAY: Duration = Duration::from_secs(24 * 3600);
 /// Maximum number of connections. Others wait in the kernel, and silent ones are closed after [`HEAD_TIMEOUT`].
@@ -92,22 +92,24 @@ pub async fn serve(
     let gateway = Arc::new(gateway);
     let rules = lifecycle::work::run(config, day);
     tokio::spawn(shutdown.clone().run_until_cancelled_owned(rules));
-    let (permits, seats) =
-        (Arc::new(Semaphore::new(MAX_CONNECTIONS)), Seats::new(MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS));
+    let (permits, slots) = (
+        Arc::new(Semaphore::new(MAX_CONNECTIONS)),
+        ConnectionSlots::new(MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS),
+    );
     loop {
         let next = async {
             let permit = permits.clone().acquire_owned().await;
             (permit, bound.accept_plain().await)
         };
         let Some((permit, accepted)) = shutdown.run_until_cancelled(next).await else { return Ok(()) };
-        let Some(seat) = seats.take(accepted.from().ip()) else { continue };
+        let Some(slot) = slots.take(accepted.from().ip()) else { continue };
         let stream = Outside::new(accepted.into_stream());
         let served = connection(gateway.clone(), stream, certificate.clone());
         let served = shutdown.clone().run_until_cancelled_owned(served);
         tokio::spawn(async move {
             served.await;
             // The count for the address is released first, so that the next connection is not refused when it gets the permit.
-            drop((seat, permit));
+            drop((slot, permit));
         });
     }
 }

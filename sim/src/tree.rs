@@ -1,4 +1,4 @@
-//! Simulates the tree of a thousand nodes: only the [`Place`] of each node is real. Hundreds of nodes are killed at once, together
+//! Simulates the tree of a thousand nodes: only the [`TreePosition`] of each node is real. Hundreds of nodes are killed at once, together
 //! with the leader; others join, leave and come back.
 
 use std::cmp::Reverse;
@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use gossamer_cluster_node::tree::position::{Call, Place};
+use gossamer_cluster_node::tree::position::{Call, TreePosition};
 use gossamer_proto::limits::{TREE_ANSWER, TREE_BEAT};
 use gossamer_proto::v1::{TreeMember, Whereabouts};
 use rand::rngs::SmallRng;
@@ -85,7 +85,7 @@ struct SimulatedTree {
     scheduled: u64,
     /// The members according to the log.
     members: Vec<TreeMember>,
-    living: BTreeMap<u64, Place>,
+    living: BTreeMap<u64, TreePosition>,
     leader: u64,
     term: u64,
     /// When the present leader starts to lead.
@@ -121,7 +121,7 @@ impl SimulatedTree {
     }
 
     fn start(&mut self, id: u64) {
-        self.living.insert(id, Place::new(id, self.capacity(id), TREE_BEAT));
+        self.living.insert(id, TreePosition::new(id, self.capacity(id), TREE_BEAT));
         let first = self.random.random_range(Duration::ZERO..TREE_BEAT / 8);
         self.schedule(first, Event::Tick(id));
     }
@@ -167,13 +167,13 @@ impl SimulatedTree {
         let depths = self.depths();
         ensure!(depths.len() == self.living.len(), "{} of {} have a place", depths.len(), self.living.len());
         let mut parents: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
-        for (id, place) in &self.living {
-            place.children().for_each(|child| parents.entry(child).or_default().push(*id));
+        for (id, position) in &self.living {
+            position.children().for_each(|child| parents.entry(child).or_default().push(*id));
         }
-        for (id, place) in &self.living {
+        for (id, position) in &self.living {
             let listed = parents.remove(id).unwrap_or_default();
             ensure!(
-                listed == place.parent().into_iter().collect::<Vec<_>>(),
+                listed == position.parent().into_iter().collect::<Vec<_>>(),
                 "node {id} is a child of {listed:?}"
             );
         }
@@ -216,13 +216,13 @@ impl SimulatedTree {
         let now = self.now;
         let at = match event {
             Event::Tick(id) => {
-                let Some(place) = self.living.get_mut(&id) else { return };
+                let Some(position) = self.living.get_mut(&id) else { return };
                 if id != self.leader {
                     let members = &self.members;
                     let some = self.random.random_range(0..members.len());
-                    place.follow(|| members[some..].iter().take(8).map(|member| member.id).collect(), now);
-                } else if now >= self.leads_at && place.is_due(self.term, now) {
-                    place.lead(self.term, self.members.clone(), now);
+                    position.follow(|| members[some..].iter().take(8).map(|member| member.id).collect(), now);
+                } else if now >= self.leads_at && position.is_due(self.term, now) {
+                    position.lead(self.term, self.members.clone(), now);
                 }
                 self.schedule(TREE_BEAT / 8, Event::Tick(id));
                 id
@@ -234,33 +234,34 @@ impl SimulatedTree {
                     None => (TREE_ANSWER, 0),
                 };
                 self.messages += answers;
-                let place = self.living.get_mut(&to);
+                let position = self.living.get_mut(&to);
                 let answer = match call {
                     Call::Pulse(pulse) => {
-                        let answer = place.map(|place| place.pulsed(pulse, now));
+                        let answer = position.map(|position| position.pulsed(pulse, now));
                         Event::Pulsed { child: to, by: from, answer }
                     }
-                    Call::JoinParent => {
-                        Event::Referred { to: place.map_or(0, |place| place.joined(from)), node: from }
-                    }
+                    Call::JoinParent => Event::Referred {
+                        to: position.map_or(0, |position| position.joined(from)),
+                        node: from,
+                    },
                 };
                 self.schedule(back, answer);
                 to
             }
             Event::Pulsed { child, by, answer } => {
-                if let Some(place) = self.living.get_mut(&by) {
-                    place.answered(child, answer.as_ref(), now);
+                if let Some(position) = self.living.get_mut(&by) {
+                    position.answered(child, answer.as_ref(), now);
                 }
                 by
             }
             Event::Referred { to, node } => {
-                if let Some(place) = self.living.get_mut(&node) {
-                    place.referred(to);
+                if let Some(position) = self.living.get_mut(&node) {
+                    position.referred(to);
                 }
                 node
             }
         };
-        let calls = self.living.get_mut(&at).map(Place::calls).unwrap_or_default();
+        let calls = self.living.get_mut(&at).map(TreePosition::calls).unwrap_or_default();
         for (to, call) in calls {
             self.messages += 1;
             let there = self.latency();
@@ -275,8 +276,8 @@ impl SimulatedTree {
     /// The distance to the leader in hops, for each node that is connected to it.
     fn depths(&self) -> BTreeMap<u64, usize> {
         let mut children: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
-        for (id, place) in self.living.iter().filter(|(id, _)| **id != self.leader) {
-            place.parent().into_iter().for_each(|parent| children.entry(parent).or_default().push(*id));
+        for (id, position) in self.living.iter().filter(|(id, _)| **id != self.leader) {
+            position.parent().into_iter().for_each(|parent| children.entry(parent).or_default().push(*id));
         }
         let mut depths = BTreeMap::from([(self.leader, 0)]);
         let mut next = vec![self.leader];
@@ -295,7 +296,7 @@ impl SimulatedTree {
             let (mut path, mut at) = (BTreeSet::new(), Some(*start));
             while let Some(id) = at.filter(|id| !checked.contains(id)) {
                 ensure!(path.insert(id), "node {id} is below itself");
-                at = self.living.get(&id).and_then(Place::parent);
+                at = self.living.get(&id).and_then(TreePosition::parent);
             }
             checked.extend(path);
         }

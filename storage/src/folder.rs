@@ -199,7 +199,7 @@ impl Folder {
 
     /// Makes this the folder of a new node, which replaces the diverged one. All files of the diverged node are moved to another folder,
     /// whose path is returned. None is deleted.
-    pub fn begin_anew(&mut self) -> Result<PathBuf, FolderError> {
+    pub fn replace_diverged(&mut self) -> Result<PathBuf, FolderError> {
         let failed = |error| FolderError::Io(self.dir.clone(), error);
         let moved = barred::move_away(&self.world, &self.dir).map_err(failed)?;
         self.replace_node(self.world.random.id())?;

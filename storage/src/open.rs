@@ -103,7 +103,7 @@ pub async fn storage(config: impl Into<Config>, folder: &mut Folder) -> Result<S
     if folder.identity().member.is_none() {
         folder.clear_non_member()?;
     }
-    let storage = match as_it_is(config.clone(), folder).await {
+    let storage = match without_reset(config.clone(), folder).await {
         Ok(storage) => storage,
         Err(error) => {
             let Some(damage) = damage(&error) else { return Err(error) };
@@ -121,7 +121,7 @@ pub async fn storage(config: impl Into<Config>, folder: &mut Folder) -> Result<S
 }
 
 /// Opens all stores of a member. Fails if the log or the snapshot is damaged, and sets nothing aside.
-pub async fn as_it_is(config: impl Into<Config>, folder: &mut Folder) -> Result<Storage, OpenError> {
+pub async fn without_reset(config: impl Into<Config>, folder: &mut Folder) -> Result<Storage, OpenError> {
     let config: &Config = &config.into();
     let storage = match open(config, folder).await {
         Err(
@@ -142,7 +142,7 @@ pub async fn as_it_is(config: impl Into<Config>, folder: &mut Folder) -> Result<
 /// Syncs the catalogue's files, because its own flush does not reach the disk.
 fn sync_catalogue(world: &World, dir: &Path) -> io::Result<()> {
     let dir = dir.join("catalogue");
-    sync_files(world, &dir.join(on_disk::ROWS))?;
+    sync_files(world, &dir.join(on_disk::ROWS_DIR))?;
     sync_files(world, &dir)
 }
 

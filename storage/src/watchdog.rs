@@ -7,16 +7,16 @@ use tokio::time::{MissedTickBehavior, interval};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Waits until a write has made no progress for [`SILENT_STORE`]. `under_way` returns a number that changes with its progress.
+/// Waits until a write has made no progress for [`SILENT_STORE`]. `write_activity` returns a number that changes with its progress.
 ///
 /// Counts checks instead of elapsed time, so that the time during which the process was suspended does not count.
-pub async fn hung(under_way: impl Fn() -> Option<u64>) -> String {
+pub async fn hung(write_activity: impl Fn() -> Option<u64>) -> String {
     let mut ticks = interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut write, mut waited) = (None, Duration::ZERO);
     while waited < SILENT_STORE {
         ticks.tick().await;
-        let now = under_way();
+        let now = write_activity();
         waited = if now.is_some() && now == write { waited + POLL_INTERVAL } else { Duration::ZERO };
         write = now;
     }

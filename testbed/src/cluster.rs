@@ -13,9 +13,9 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::address::address;
-use crate::program::{Ran, command, finish};
+use crate::program::{CommandResult, command, finish};
 use crate::server::Server;
-use crate::wait::{PATIENCE, wait};
+use crate::wait::{WAIT_TIMEOUT, wait};
 
 /// Disk space that nodes here keep free, MiB: less than on a real machine, because test clusters are small.
 pub const RESERVE_MIB: u64 = 16;
@@ -150,7 +150,7 @@ impl<M: Machine> Cluster<M> {
 
     /// A client of this cluster. Call it within a tokio runtime.
     pub fn client(&self) -> Client {
-        self.patient_client(PATIENCE)
+        self.patient_client(WAIT_TIMEOUT)
     }
 
     /// A client whose requests time out after `patience`. Call it within a tokio runtime.
@@ -168,7 +168,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Runs a client command to its end.
-    pub fn run(&self, args: &[&str]) -> Ran {
+    pub fn run(&self, args: &[&str]) -> CommandResult {
         finish(self.command(args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())
     }
 
@@ -213,14 +213,14 @@ impl<M: Machine> Cluster<M> {
     /// Waits until this many voters are ready, with a leader.
     #[track_caller]
     pub fn wait_voters(&self, voters: usize) {
-        let timeout = format!("{}s", PATIENCE.as_secs());
+        let timeout = format!("{}s", WAIT_TIMEOUT.as_secs());
         self.run(&["status", "--wait", &voters.to_string(), "--timeout", &timeout, "--quiet"]).ok();
     }
 
     /// Waits until every running node is connected, has applied everything and lacks no chunk. Reports from before the call, or
     /// from just after it, may be older than the last write, and do not count.
     #[track_caller]
-    pub fn wait_even(&self) {
+    pub fn wait_caught_up(&self) {
         let pids: Vec<u32> = self.nodes.iter().filter_map(|node| node.server().pid()).collect();
         let called = Instant::now();
         self.wait("all nodes to be even", || {

@@ -26,6 +26,6 @@ mod wait;
 pub use address::address;
 pub use cluster::{Cluster, Machine, RESERVE_MIB, Who};
 pub use output::{say, skip};
-pub use program::{Ran, built_program, command, finish};
+pub use program::{CommandResult, built_program, command, finish};
 pub use server::Server;
-pub use wait::{PATIENCE, Turn, turn, wait};
+pub use wait::{Turn, WAIT_TIMEOUT, turn, wait};

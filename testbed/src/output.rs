@@ -11,9 +11,9 @@ pub fn say(line: &str) {
 
 /// Says that this test is skipped, and why. Fails if `CI` is set.
 #[track_caller]
-pub fn skip(wanting: &str) {
-    assert!(std::env::var_os("CI").is_none(), "{wanting}");
-    say(&format!("SKIPPED: {}: {wanting}", std::thread::current().name().unwrap_or("a scenario")));
+pub fn skip(missing: &str) {
+    assert!(std::env::var_os("CI").is_none(), "{missing}");
+    say(&format!("SKIPPED: {}: {missing}", std::thread::current().name().unwrap_or("a scenario")));
 }
 
 /// Prints the last lines of a log.

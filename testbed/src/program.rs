@@ -8,7 +8,7 @@ use std::process::{Child, Command};
 use serde_json::Value;
 
 /// A finished command.
-pub struct Ran {
+pub struct CommandResult {
     /// Exit code; -1 if the command was ended by a signal.
     pub code: i32,
     /// Standard output.
@@ -17,23 +17,23 @@ pub struct Ran {
     pub stderr: String,
 }
 
-impl Ran {
+impl CommandResult {
     /// Asserts that the command succeeded.
     #[track_caller]
-    pub fn ok(self) -> Ran {
+    pub fn ok(self) -> CommandResult {
         self.exit(0)
     }
 
     /// Asserts that the command ended with this exit code.
     #[track_caller]
-    pub fn exit(self, code: i32) -> Ran {
+    pub fn exit(self, code: i32) -> CommandResult {
         assert_eq!(self.code, code, "stderr: {}\nstdout: {}", self.stderr, self.text());
         self
     }
 
     /// Asserts a failure: this exit code, nothing on standard output, and an error that contains `word`.
     #[track_caller]
-    pub fn fails(self, code: i32, word: &str) -> Ran {
+    pub fn fails(self, code: i32, word: &str) -> CommandResult {
         let ran = self.exit(code);
         assert_eq!(ran.text(), "", "standard output is data");
         assert!(ran.stderr.contains(word), "{word:?} is not in {:?}", ran.stderr);
@@ -56,9 +56,9 @@ impl Ran {
     }
 }
 
-impl fmt::Debug for Ran {
+impl fmt::Debug for CommandResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Ran").field("code", &self.code).field("output", &self.output()).finish()
+        f.debug_struct("CommandResult").field("code", &self.code).field("output", &self.output()).finish()
     }
 }
 
@@ -90,9 +90,9 @@ pub fn command(program: impl AsRef<OsStr>) -> Command {
 }
 
 /// Waits for a command whose output is piped.
-pub fn finish(child: Child) -> Ran {
+pub fn finish(child: Child) -> CommandResult {
     let output = child.wait_with_output().unwrap();
-    Ran {
+    CommandResult {
         code: output.status.code().unwrap_or(-1),
         stdout: output.stdout,
         stderr: String::from_utf8_lossy(&output.stderr).into_owned(),

@@ -9,7 +9,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::output::print_tail;
 use crate::program::command;
-use crate::wait::{PATIENCE, wait};
+use crate::wait::{WAIT_TIMEOUT, wait};
 
 /// Replaces the kernel's boot id for this process only, then runs the program in its place.
 const WITH_BOOT_ID: &str = r#"mount --bind "$1" /proc/sys/kernel/random/boot_id && shift && exec "$@""#;
@@ -102,7 +102,7 @@ impl Server {
     /// A socket that receives the notifications of the process for its supervisor, beginning with the next start of the process.
     pub fn supervise(&self) -> UnixDatagram {
         let socket = UnixDatagram::bind(self.supervisor()).unwrap();
-        socket.set_read_timeout(Some(PATIENCE)).unwrap();
+        socket.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
         socket
     }
 

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout};
 use super::connect::MAX_ALIASES;
 use super::{Client, End, SMALL_PACKET_BYTES, read};
 use crate::BrokerContext;
-use crate::codec::packet::{Ack, Packet, Publish, Qos, Step, Version, Wish, reason};
+use crate::codec::packet::{Ack, Packet, Publish, Qos, Step, SubscriptionOptions, Version, reason};
 use crate::codec::properties::Key;
 use crate::codec::{CodecError, decode};
 use crate::files;
@@ -261,13 +261,13 @@ impl Incoming<'_> {
 }
 
 /// Whether this is a shared subscription with the option No Local, which the standard forbids.
-fn is_forbidden((filter, wish): &(String, Wish)) -> bool {
-    wish.no_local && shared(filter).is_some()
+fn is_forbidden((filter, options): &(String, SubscriptionOptions)) -> bool {
+    options.no_local && shared(filter).is_some()
 }
 
 /// Sets the options that a bridge would ask for if its protocol version had them.
-fn add_bridge_options((filter, wish): &mut (String, Wish)) {
-    (wish.keeps_retain, wish.no_local) = (true, shared(filter).is_none());
+fn add_bridge_options((filter, options): &mut (String, SubscriptionOptions)) {
+    (options.keeps_retain, options.no_local) = (true, shared(filter).is_none());
 }
 
 /// Waits for subscribers that are a little slower, so that they lose nothing.

@@ -5,7 +5,7 @@ use gossamer_proto::limits::TOPIC_FILTERS;
 
 use super::CodecError;
 use super::packet::{
-    Ack, ConnAck, Connect, Packet, Publish, Qos, Step, Subscribe, Unsubscribe, Version, Wish,
+    Ack, ConnAck, Connect, Packet, Publish, Qos, Step, Subscribe, SubscriptionOptions, Unsubscribe, Version,
 };
 use super::properties::{self, Key, Properties};
 
@@ -169,8 +169,8 @@ fn subscribe(reader: &mut Reader<'_>, version: Version) -> Result<Subscribe, Cod
         let is_new = version == Version::V5;
         // Version 5 reserves only the upper two bits. Other values that it does not know are forbidden.
         let error = if is_new && flags < 0x40 { CodecError::Forbidden } else { CodecError::Malformed };
-        let wish = Wish::of(flags).filter(|_| is_new || flags < 3).ok_or(error)?;
-        filters.push((filter, wish));
+        let options = SubscriptionOptions::of(flags).filter(|_| is_new || flags < 3).ok_or(error)?;
+        filters.push((filter, options));
         if filters.len() > MAX_FILTERS {
             return Err(CodecError::Forbidden);
         }

@@ -56,9 +56,9 @@ pub fn encode(packet: &Packet, version: Version, into: &mut BytesMut) {
         Packet::Subscribe(subscribe) => {
             body.put_u16(subscribe.id);
             put_properties(&mut body, version, &subscribe.properties);
-            for (filter, wish) in &subscribe.filters {
+            for (filter, options) in &subscribe.filters {
                 put_text(&mut body, filter);
-                body.put_u8(if version == Version::V5 { wish.number() } else { wish.qos as u8 });
+                body.put_u8(if version == Version::V5 { options.number() } else { options.qos as u8 });
             }
             0x82
         }

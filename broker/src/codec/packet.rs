@@ -181,12 +181,12 @@ pub struct Subscribe {
     /// The properties (version 5 only).
     pub properties: Properties,
     /// The topic filters, each with its subscription options.
-    pub filters: Vec<(String, Wish)>,
+    pub filters: Vec<(String, SubscriptionOptions)>,
 }
 
 /// The options of a subscription.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Wish {
+pub struct SubscriptionOptions {
     /// The highest QoS at which messages are delivered.
     pub qos: Qos,
     /// Leaves out what the client itself publishes (No Local).
@@ -197,18 +197,19 @@ pub struct Wish {
     pub retained: u8,
 }
 
-impl Wish {
+impl SubscriptionOptions {
     /// Encodes the options as the byte that version 5 sends.
     pub fn number(self) -> u8 {
-        let Wish { qos, no_local, keeps_retain, retained } = self;
+        let SubscriptionOptions { qos, no_local, keeps_retain, retained } = self;
         qos as u8 | (u8::from(no_local) << 2) | (u8::from(keeps_retain) << 3) | (retained << 4)
     }
 
     /// Decodes the options from their byte; `None` if it is invalid.
-    pub fn of(number: u8) -> Option<Wish> {
+    pub fn of(number: u8) -> Option<SubscriptionOptions> {
         let (qos, retained) = (Qos::of(number & 3)?, number >> 4);
-        let wish = Wish { qos, no_local: number & 4 != 0, keeps_retain: number & 8 != 0, retained };
-        Some(wish).filter(|_| retained < 3)
+        let options =
+            SubscriptionOptions { qos, no_local: number & 4 != 0, keeps_retain: number & 8 != 0, retained };
+        Some(options).filter(|_| retained < 3)
     }
 }
 

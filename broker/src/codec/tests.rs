@@ -3,7 +3,7 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
 use super::packet::{
-    Ack, ConnAck, Connect, Packet, Publish, Qos, Step, Subscribe, Unsubscribe, Version, Wish,
+    Ack, ConnAck, Connect, Packet, Publish, Qos, Step, Subscribe, SubscriptionOptions, Unsubscribe, Version,
 };
 use super::properties::{Key, Properties, Value};
 use super::{CodecError, decode, encode};
@@ -59,7 +59,12 @@ fn packet(random: &mut SmallRng, version: Version) -> Packet {
     let is_new = version == Version::V5;
     let reason = if is_new { random.random() } else { 0 };
     let ack = Ack::new(id, reason);
-    let wish = Wish { qos: Qos::Least, no_local: is_new, keeps_retain: is_new, retained: u8::from(is_new) };
+    let options = SubscriptionOptions {
+        qos: Qos::Least,
+        no_local: is_new,
+        keeps_retain: is_new,
+        retained: u8::from(is_new),
+    };
     match random.random_range(0..11) {
         0 => Packet::Connect(Box::new(connect(random, version))),
         1 => Packet::ConnAck(ConnAck { is_present: random.random(), reason, ..ConnAck::default() }),
@@ -67,7 +72,7 @@ fn packet(random: &mut SmallRng, version: Version) -> Packet {
         3 => Packet::Ack(Step::Released, ack),
         4 => Packet::Subscribe(Subscribe {
             id,
-            filters: vec![(text(random), wish), (text(random), Wish::default())],
+            filters: vec![(text(random), options), (text(random), SubscriptionOptions::default())],
             ..Subscribe::default()
         }),
         5 => Packet::SubAck(Ack::new(id, 0), vec![0, 2, 0x80]),
@@ -104,7 +109,7 @@ fn said_and_heard() {
 #[test]
 fn many_filters() {
     for (count, is_read) in [(10_000, true), (100_000, false)] {
-        let filters = vec![("a".to_owned(), Wish::default()); count];
+        let filters = vec![("a".to_owned(), SubscriptionOptions::default()); count];
         let subscribe = Subscribe { id: 1, filters, ..Subscribe::default() };
         let filters = vec!["a".to_owned(); count];
         let unsubscribe = Unsubscribe { id: 1, filters, ..Unsubscribe::default() };

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::BrokerState;
 use super::links::{Outlet, Replaced};
 use super::shared::{Recipient, Subscriber};
-use crate::codec::packet::{Qos, Wish};
+use crate::codec::packet::{Qos, SubscriptionOptions};
 use crate::topic::is_filter;
 
 /// Bytes of messages at which a batch for another broker is full.
@@ -93,8 +93,12 @@ impl BrokerState {
             return;
         }
         outlet.filters.insert(filter.to_owned());
-        let wish = Wish { qos: Qos::Exactly, ..Wish::default() };
-        self.add_subscriber(filter, Subscriber { to: Recipient::Node(node), wish, id: 0 }, subscribers - 1);
+        let options = SubscriptionOptions { qos: Qos::Exactly, ..SubscriptionOptions::default() };
+        self.add_subscriber(
+            filter,
+            Subscriber { to: Recipient::Node(node), options, id: 0 },
+            subscribers - 1,
+        );
     }
 
     /// The next messages for another broker; `None` if there are none.

@@ -20,7 +20,7 @@ use super::merge::mark_overtaken;
 use super::session::{CopyLacks, Location, Queued, Session};
 use super::stored::{last_id_after_move, read_queue, received};
 use super::wills::Will;
-use crate::codec::packet::Wish;
+use crate::codec::packet::SubscriptionOptions;
 use crate::topic::{is_filter, shared};
 
 /// How long a copy is kept if the broker of the session does not confirm it.
@@ -94,14 +94,14 @@ impl BrokerState {
         if !std::mem::take(&mut session.missing).is_empty() {
             session.lost = session.lost.max(1);
         }
-        let groups: Vec<(String, (Wish, u32))> = session
+        let groups: Vec<(String, (SubscriptionOptions, u32))> = session
             .filters
             .iter()
             .filter(|(filter, _)| shared(filter).is_some())
-            .map(|(filter, wish)| (filter.clone(), *wish))
+            .map(|(filter, options)| (filter.clone(), *options))
             .collect();
-        for (filter, (wish, id)) in groups {
-            self.route_to(at, &filter, wish, id, true);
+        for (filter, (options, id)) in groups {
+            self.route_to(at, &filter, options, id, true);
         }
         self.drop_overtaken(at);
     }
@@ -279,15 +279,17 @@ impl BrokerState {
         self.queued += bytes;
         let mut changes = Vec::new();
         for known in stored.filters.iter().filter(|known| is_filter(&known.filter)) {
-            let Some(wish) = u8::try_from(known.wish).ok().and_then(Wish::of) else { continue };
+            let Some(options) = u8::try_from(known.wish).ok().and_then(SubscriptionOptions::of) else {
+                continue;
+            };
             if let Some(session) = self.session(at) {
-                session.filters.insert(known.filter.clone(), (wish, known.id));
+                session.filters.insert(known.filter.clone(), (options, known.id));
                 if known.owes_kept {
                     session.owed.insert(known.filter.clone());
                 }
             }
             if !is_copy || shared(&known.filter).is_none() {
-                changes.extend(self.route_to(at, &known.filter, wish, known.id, true));
+                changes.extend(self.route_to(at, &known.filter, options, known.id, true));
             }
         }
         if let Some(session) = self.session(at) {

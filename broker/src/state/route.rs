@@ -26,7 +26,7 @@ impl BrokerState {
         let (qos, id) = (publish.qos, publish.id);
         let Some(session) = self.connected(by) else { return };
         let is_new = qos != Qos::Exactly || session.received.insert(id);
-        let may_matter = publish.retain || session.filters.values().any(|(wish, _)| wish.no_local);
+        let may_matter = publish.retain || session.filters.values().any(|(options, _)| options.no_local);
         let publisher = may_matter.then(|| session.client.clone());
         let ticket = match qos {
             Qos::Most => None,
@@ -272,8 +272,8 @@ impl BrokerState {
         let is_crowded = self.is_crowded();
         let Some(session) = self.sessions.get_mut(at as usize).and_then(Option::as_mut) else { return };
         let is_own = message.by.as_ref() == Some(&session.client);
-        let wanted = || subscribers.iter().filter(move |subscriber| !(is_own && subscriber.wish.no_local));
-        let Some(qos) = wanted().map(|subscriber| subscriber.wish.qos).max() else { return };
+        let wanted = || subscribers.iter().filter(move |subscriber| !(is_own && subscriber.options.no_local));
+        let Some(qos) = wanted().map(|subscriber| subscriber.options.qos).max() else { return };
         let qos = qos.min(message.qos);
         // A message of a group may come late, after another member has left without it.
         let is_seen = shared.is_none()
@@ -294,7 +294,7 @@ impl BrokerState {
             self.counts.lost += 1;
             return;
         }
-        let retain = message.retain && wanted().any(|subscriber| subscriber.wish.keeps_retain);
+        let retain = message.retain && wanted().any(|subscriber| subscriber.options.keeps_retain);
         let ids = wanted().map(|subscriber| subscriber.id).filter(|id| *id > 0).collect();
         let lost = session.lost;
         let queued = Queued {

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::AnswerTicket;
 use super::wills::Will;
 use crate::account::Account;
-use crate::codec::packet::{Packet, Qos, Wish, reason};
+use crate::codec::packet::{Packet, Qos, SubscriptionOptions, reason};
 use crate::message::Message;
 use crate::signal::Signal;
 
@@ -29,7 +29,7 @@ pub(super) struct Session {
     /// How long it lasts without a connection, in seconds.
     pub(super) expiry_s: u32,
     /// The client's subscriptions by filter, each with the subscription id that the client chose.
-    pub(super) filters: BTreeMap<String, (Wish, u32)>,
+    pub(super) filters: BTreeMap<String, (SubscriptionOptions, u32)>,
     /// Retained messages, which are sent before those in `queue`.
     pub(super) retained: VecDeque<Queued>,
     /// The filters that `retained` is for. If the client leaves before it has got everything, it gets their retained messages when it is

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::codec::packet::Wish;
+use crate::codec::packet::SubscriptionOptions;
 
 /// A receiver of the messages of a filter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,7 +19,7 @@ pub(super) enum Recipient {
 #[derive(Clone, Copy)]
 pub(super) struct Subscriber {
     pub(super) to: Recipient,
-    pub(super) wish: Wish,
+    pub(super) options: SubscriptionOptions,
     /// The subscription id that the client chose; 0 if none.
     pub(super) id: u32,
 }

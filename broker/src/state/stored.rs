@@ -80,8 +80,8 @@ impl BrokerState {
             filters: session
                 .filters
                 .iter()
-                .map(|(filter, (wish, id))| {
-                    let (wish, owes_kept) = (wish.number().into(), session.owed.contains(filter));
+                .map(|(filter, (options, id))| {
+                    let (wish, owes_kept) = (options.number().into(), session.owed.contains(filter));
                     v1::StoredFilter { filter: filter.clone(), wish, id: *id, owes_kept }
                 })
                 .collect(),

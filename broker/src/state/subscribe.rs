@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::session::{CopyLacks, Queued};
 use super::shared::{Group, Recipient, Subscriber};
 use super::{AnswerTicket, BrokerState, ConnectionHandle};
-use crate::codec::packet::{Ack, Packet, Qos, Subscribe, Unsubscribe, Wish, reason};
+use crate::codec::packet::{Ack, Packet, Qos, Subscribe, SubscriptionOptions, Unsubscribe, reason};
 use crate::codec::properties::Key;
 use crate::files;
 use crate::topic::{is_filter, shared};
@@ -26,7 +26,7 @@ impl BrokerState {
         let Some(session) = self.connected(by) else { return };
         let Some(account) = session.connection().map(|connection| connection.account.clone()) else { return };
         let (mut reasons, mut added) = (Vec::new(), Vec::new());
-        for (filter, wish) in subscribe.filters {
+        for (filter, options) in subscribe.filters {
             let is_known = session.filters.contains_key(&filter);
             // Each broker tells its own clients of files, so clients at several brokers cannot share the changes.
             let shares_files = shared(&filter).is_some_and(|(_, topics)| files::is_file(topics));
@@ -41,11 +41,11 @@ impl BrokerState {
                 let is_endless = added.len() >= TOPIC_FILTERS;
                 Some(reason::QUOTA).filter(|_| !is_known && is_full || is_endless)
             };
-            reasons.push(refused.unwrap_or(wish.qos as u8));
+            reasons.push(refused.unwrap_or(options.qos as u8));
             if refused.is_none() {
                 room = room.saturating_sub(filter.len());
-                session.filters.insert(filter.clone(), (wish, id));
-                added.push((filter, wish, is_known));
+                session.filters.insert(filter.clone(), (options, id));
+                added.push((filter, options, is_known));
             }
         }
         session.lacks = CopyLacks::All;
@@ -53,11 +53,11 @@ impl BrokerState {
             return;
         };
         self.await_copy(by.session, ticket);
-        for (filter, wish, is_known) in &added {
-            let changes = self.route_to(by.session, filter, *wish, id, !is_known);
+        for (filter, options, is_known) in &added {
+            let changes = self.route_to(by.session, filter, *options, id, !is_known);
             self.await_heard(&changes, ticket, now);
-            if shared(filter).is_none() && (wish.retained == 0 || wish.retained == 1 && !is_known) {
-                self.send_retained(by.session, filter, *wish, id, now);
+            if shared(filter).is_none() && (options.retained == 0 || options.retained == 1 && !is_known) {
+                self.send_retained(by.session, filter, *options, id, now);
             }
         }
         self.settle(ticket);
@@ -87,11 +87,11 @@ impl BrokerState {
         &mut self,
         at: u32,
         filter: &str,
-        wish: Wish,
+        options: SubscriptionOptions,
         id: u32,
         is_new: bool,
     ) -> Vec<(u64, u64)> {
-        let subscriber = Subscriber { to: Recipient::Session(at), wish, id };
+        let subscriber = Subscriber { to: Recipient::Session(at), options, id };
         self.add_subscriber(filter, subscriber, 1);
         self.count_wish(filter, is_new.into())
     }
@@ -122,10 +122,10 @@ impl BrokerState {
                 let group = Group::new(filter);
                 self.shared.insert(group.filter.clone(), number);
                 self.groups.insert(number, group);
-                let all = Wish { qos: Qos::Exactly, ..Wish::default() };
+                let all = SubscriptionOptions { qos: Qos::Exactly, ..SubscriptionOptions::default() };
                 self.tree.subscribers(topics).push(Subscriber {
                     to: Recipient::Group(number),
-                    wish: all,
+                    options: all,
                     id: 0,
                 });
                 number
@@ -217,16 +217,16 @@ impl BrokerState {
         }
     }
 
-    fn send_retained(&mut self, at: u32, filter: &str, wish: Wish, id: u32, now: Instant) {
+    fn send_retained(&mut self, at: u32, filter: &str, options: SubscriptionOptions, id: u32, now: Instant) {
         let most = (4 * self.retained.len()).max(TOPIC_QUEUE);
-        let own = self.session(at).filter(|_| wish.no_local).map(|session| session.client.clone());
+        let own = self.session(at).filter(|_| options.no_local).map(|session| session.client.clone());
         let kept: Vec<Queued> = self
             .retained
             .matching(filter, now)
             .filter(|message| own.is_none() || message.by != own)
             .map(|message| Queued {
                 message: message.clone(),
-                qos: wish.qos.min(message.qos),
+                qos: options.qos.min(message.qos),
                 retain: true,
                 ids: Some(id).filter(|id| *id > 0).into_iter().collect(),
                 shared: None,
@@ -251,18 +251,18 @@ impl BrokerState {
     pub(super) fn send_owed(&mut self, at: u32, now: Instant) {
         let Some(session) = self.session(at) else { return };
         let owed = std::mem::take(&mut session.owed);
-        let owed: Vec<(String, (Wish, u32))> = owed
+        let owed: Vec<(String, (SubscriptionOptions, u32))> = owed
             .into_iter()
             .filter_map(|filter| {
-                let wish = *session.filters.get(&filter)?;
-                Some((filter, wish))
+                let options = *session.filters.get(&filter)?;
+                Some((filter, options))
             })
             .collect();
         if owed.is_empty() {
             return;
         }
-        for (filter, (wish, id)) in owed {
-            self.send_retained(at, &filter, wish, id, now);
+        for (filter, (options, id)) in owed {
+            self.send_retained(at, &filter, options, id, now);
         }
         // Messages that are already queued or in flight are not sent twice.
         let Some(session) = self.session(at) else { return };

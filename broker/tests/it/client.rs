@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use gossamer_broker::codec::packet::{
-    Ack, Connect, Packet, Publish, Qos, Step, Subscribe, Version, Wish, reason,
+    Ack, Connect, Packet, Publish, Qos, Step, Subscribe, SubscriptionOptions, Version, reason,
 };
 use gossamer_broker::codec::properties::{Key, Properties};
 use gossamer_broker::codec::{decode, encode};
@@ -48,7 +48,8 @@ impl Client {
     }
 
     pub(crate) async fn subscribe(&mut self, filter: &str, qos: Qos) {
-        let filters = vec![(filter.to_owned(), Wish { qos, ..Wish::default() })];
+        let filters =
+            vec![(filter.to_owned(), SubscriptionOptions { qos, ..SubscriptionOptions::default() })];
         let subscribe = Subscribe { id: self.next_id(), filters, ..Subscribe::default() };
         self.say(&Packet::Subscribe(subscribe)).await;
         self.answer(|packet| matches!(packet, Packet::SubAck(_, reasons) if reasons[..] == [qos as u8]))

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use gossamer_broker::codec::packet::{
-    Ack, ConnAck, Connect, Packet, Publish, Qos, Subscribe, Version, Wish, reason,
+    Ack, ConnAck, Connect, Packet, Publish, Qos, Subscribe, SubscriptionOptions, Version, reason,
 };
 use gossamer_broker::codec::properties::{Key, Properties, Value};
 use gossamer_broker::codec::{decode, encode};
@@ -52,7 +52,7 @@ async fn mistakes_are_named() {
         let properties = Properties::default().with_number(Key::Alias, alias);
         publish_packet(Publish { properties, ..publish(topic, "", Qos::Most) })
     };
-    let own = Wish { no_local: true, ..Wish::default() };
+    let own = SubscriptionOptions { no_local: true, ..SubscriptionOptions::default() };
     let shares = Subscribe { id: 1, filters: vec![("$share/g/a".to_owned(), own)], ..Subscribe::default() };
     let answers = Properties::default().with(Key::ResponseTopic, Value::Text("a/#".to_owned()));
     // The session ends with the connection, and cannot be made to last any more.

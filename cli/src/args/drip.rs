@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use gossamer_drip::call::Place;
+use gossamer_drip::call::NodeUrl;
 use gossamer_proto::address::Listen;
 
 use super::number;
@@ -122,7 +122,7 @@ pub(crate) struct DripAt {
     pub(crate) access: DripAccess,
     /// The node to ask; of several, the first that answers
     #[arg(long, value_name = "ADDR", value_delimiter = ',', default_value = "127.0.0.1:4072")]
-    pub(crate) at: Vec<Place>,
+    pub(crate) at: Vec<NodeUrl>,
 }
 
 #[derive(Args, Debug)]
@@ -140,5 +140,5 @@ pub(crate) struct DripServe {
     pub(crate) listen: Option<Listen>,
     /// Another node that this one is linked to (may be given several times)
     #[arg(long, value_name = "ADDR", value_delimiter = ',')]
-    pub(crate) peer: Vec<Place>,
+    pub(crate) peer: Vec<NodeUrl>,
 }

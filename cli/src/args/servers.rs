@@ -48,7 +48,7 @@ pub(crate) struct Up {
     #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = ":4070")]
     pub(crate) s3: Option<Listen>,
     #[command(flatten)]
-    pub(crate) abroad: Abroad,
+    pub(crate) registry_args: RegistryArgs,
     #[command(flatten)]
     pub(crate) member: Member,
     #[command(flatten)]
@@ -121,7 +121,7 @@ pub(crate) struct Begin {
 
 /// How a cluster finds others. Kept as settings of the whole cluster.
 #[derive(Args, Debug, Clone, Default)]
-pub(crate) struct Abroad {
+pub(crate) struct RegistryArgs {
     /// Registry in which clusters find each other, redis://HOST or drip://HOST,HOST,HOST; sets `registry` if the cluster has none yet
     #[arg(long, value_name = "URL")]
     pub(crate) registry: Option<String>,
@@ -147,7 +147,7 @@ pub(crate) struct Queue {
     #[arg(long, value_name = "ADDR")]
     pub(crate) http: Option<Listen>,
     #[command(flatten)]
-    pub(crate) abroad: Abroad,
+    pub(crate) registry_args: RegistryArgs,
 }
 
 #[derive(Subcommand, Debug)]

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use gossamer_client::Kind;
-use gossamer_drip::call::{CallError, PORT, Place};
+use gossamer_drip::call::{CallError, NodeUrl, PORT};
 use gossamer_drip::client::{Client, ClientError, Method};
 use gossamer_drip::entry::{If, Key, Value};
 use gossamer_drip::node::{Config, Node};
@@ -81,12 +81,12 @@ impl Secrets {
     }
 
     /// Refuses other machines if there is no key to authenticate calls, unless the user allows them.
-    fn check(&self, is_insecure: bool, places: &[Place]) -> Result<(), Failure> {
-        let is_refused = |place: &&Place| !is_loopback(place.host());
+    fn check(&self, is_insecure: bool, urls: &[NodeUrl]) -> Result<(), Failure> {
+        let is_refused = |url: &&NodeUrl| !is_loopback(url.host());
         match self.trust(is_insecure) {
-            Trust::Loopback => match places.iter().find(is_refused) {
-                Some(place) => {
-                    let text = format!("{place} is another machine: give --key, or --insecure");
+            Trust::Loopback => match urls.iter().find(is_refused) {
+                Some(url) => {
+                    let text = format!("{url} is another machine: give --key, or --insecure");
                     Err(Failure::new(REFUSED, text))
                 }
                 None => Ok(()),
@@ -224,7 +224,7 @@ fn client(common: &Common, DripAt { access, at }: &DripAt) -> Result<Client, Fai
     Ok(client_of(&secrets, at))
 }
 
-fn client_of(secrets: &Secrets, at: &[Place]) -> Client {
+fn client_of(secrets: &Secrets, at: &[NodeUrl]) -> Client {
     Client::new(&World::real(), secrets.key(), &secrets.tls, at.iter().cloned())
 }
 
@@ -289,7 +289,7 @@ mod tests {
     #[test]
     fn other_machines() {
         let secrets = |key| Secrets { key, tls: Tls::default() };
-        let [here, other] = ["127.0.0.1:1", "10.1.0.1"].map(|place| place.parse::<Place>().unwrap());
+        let [here, other] = ["127.0.0.1:1", "10.1.0.1"].map(|url| url.parse::<NodeUrl>().unwrap());
         let both = [here.clone(), other];
         assert!(secrets(None).check(false, &[here]).is_ok());
         assert!(secrets(None).check(false, &both).is_err_and(|failure| failure.code == REFUSED));

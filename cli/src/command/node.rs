@@ -43,7 +43,7 @@ pub(super) async fn run(common: &Common, args: Node) -> Result<(), Failure> {
     drop(super::client_of(common, fixed.clone(), trust.clone())?);
     folders::look(&dir, Server::Node, credentials::is_given(common), args.begin.new)?;
     if args.begin.new {
-        folders::begin_anew(&world, &dir)?;
+        folders::replace_diverged(&world, &dir)?;
     }
     whereabouts::check(common, &trust).await?;
     owner_only::close(&dir);

@@ -22,7 +22,7 @@ use crate::{lan, notify, owner_only, place};
 
 pub(super) async fn run(common: &Common, queue: Queue) -> Result<(), Failure> {
     let world = World::real();
-    let registry = RegistrySettings::of(&queue.abroad)?;
+    let registry = RegistrySettings::of(&queue.registry_args)?;
     let dir = match queue.dir {
         Some(dir) => absolute(dir)?,
         None => place::base()?.join("queue-server"),

@@ -10,7 +10,7 @@ use gossamer_proto::typed;
 use gossamer_registry::{RegistryKey, address, check, without_password};
 use tokio_util::sync::CancellationToken;
 
-use crate::args::Abroad;
+use crate::args::RegistryArgs;
 use crate::failure::{Failure, USAGE};
 use crate::text_file;
 
@@ -23,12 +23,12 @@ pub(super) struct RegistrySettings(Vec<(TextSetting, String)>);
 
 impl RegistrySettings {
     /// Checks what was typed, before anything is started.
-    pub(super) fn of(abroad: &Abroad) -> Result<RegistrySettings, Failure> {
+    pub(super) fn of(registry_args: &RegistryArgs) -> Result<RegistrySettings, Failure> {
         let mut told = Vec::new();
-        if let Some(url) = &abroad.registry {
+        if let Some(url) = &registry_args.registry {
             told.push((TextSetting::Registry, text(TextSetting::Registry, url)?));
         }
-        if let Some(file) = &abroad.registry_key {
+        if let Some(file) = &registry_args.registry_key {
             told.push((TextSetting::RegistryKey, key(file)?));
         }
         Ok(RegistrySettings(told))
@@ -77,7 +77,7 @@ pub(super) fn text(setting: TextSetting, typed: &str) -> Result<String, Failure>
             networks.map_err(|error| Failure::new(USAGE, format!("{}: {error}", setting.key())))?.to_string()
         }
         TextSetting::Registry => {
-            let url = address::understood(typed).map_err(|error| Failure::new(USAGE, error))?;
+            let url = address::normalize(typed).map_err(|error| Failure::new(USAGE, error))?;
             check(&url).map_err(|error| Failure::new(USAGE, error))?;
             url
         }

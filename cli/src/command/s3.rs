@@ -10,7 +10,7 @@ use gossamer_proto::address::Listen;
 use gossamer_proto::certificate::Certificate;
 use gossamer_proto::listener::Bound;
 use gossamer_proto::trust::Trust;
-use gossamer_s3::{DAY, LOCAL_LOGIN, PATIENCE, PORT};
+use gossamer_s3::{CLUSTER_TIMEOUT, DAY, LOCAL_LOGIN, PORT};
 use gossamer_world::World;
 use tokio_util::sync::CancellationToken;
 
@@ -68,7 +68,7 @@ impl Gateway {
         near: Arc<AtomicU64>,
         shutdown: CancellationToken,
     ) -> Result<(), Failure> {
-        let config = Config { trust, near, patience: PATIENCE, ..Config::new(world, vec![queue]) };
+        let config = Config { trust, near, patience: CLUSTER_TIMEOUT, ..Config::new(world, vec![queue]) };
         let config = Config { own_threads: true, ..config };
         let served = gossamer_s3::serve(config, self.bound, self.certificate, day(), shutdown).await;
         served.map_err(|error| Failure::new(FAILED, error))

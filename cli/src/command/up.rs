@@ -40,7 +40,7 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         return Box::pin(service::run(common, up)).await;
     }
     let world = World::real();
-    let registry = RegistrySettings::of(&up.abroad)?;
+    let registry = RegistrySettings::of(&up.registry_args)?;
     let certificate = certificate(&world, &up.certified)?;
     let dir = up.dir.clone().map_or_else(place::base, absolute)?;
     let kept = membership(common, &up, &dir).await?;
@@ -160,7 +160,7 @@ fn certificate(world: &World, given: &Certified) -> Result<Option<Arc<Certificat
 /// mounted.
 pub(super) async fn membership(common: &Common, up: &Up, dir: &Path) -> Result<FolderToken, Failure> {
     let mut found = folders::look(dir, Server::Up, credentials::is_given(common), up.begin.new)?;
-    if up.begin.new && folders::begin_anew(&World::real(), dir)? {
+    if up.begin.new && folders::replace_diverged(&World::real(), dir)? {
         found.is_member = false;
     }
     if let Some(kept) = credentials::of_server(common, dir, found.is_member)? {

@@ -12,14 +12,14 @@ use crate::failure::{FAILED, Failure};
 use crate::show::{size, tell};
 
 /// Moves the data of a diverged node out of the way, and returns whether it did. The folder of any other node stays as it is.
-pub(crate) fn begin_anew(world: &World, dir: &Path) -> Result<bool, Failure> {
+pub(crate) fn replace_diverged(world: &World, dir: &Path) -> Result<bool, Failure> {
     let failed = |error: &dyn std::fmt::Display| Failure::new(FAILED, format!("{}: {error}", dir.display()));
     let barred = barred::find(world, dir).map_err(|error| failed(&error))?;
     if barred.is_none_or(|barred| barred.state != State::Diverged) {
         return Ok(false);
     }
     let mut folder = Folder::open(world, dir).map_err(|error| failed(&error))?;
-    let moved = folder.begin_anew().map_err(|error| failed(&error))?;
+    let moved = folder.replace_diverged().map_err(|error| failed(&error))?;
     tell!(
         "This machine joins as a new node. Its old files, {}, are in {}: `gossamer rescue` recovers them from there; \
          delete that folder when it is no longer needed.",

@@ -33,7 +33,7 @@ use gossamer_queue_server as queue_server;
 use gossamer_world::{World, mounts};
 
 use crate::failure::{Failure, REFUSED};
-pub(crate) use diverged::begin_anew;
+pub(crate) use diverged::replace_diverged;
 pub(crate) use fingerprint::resolved;
 use fingerprint::{Fingerprint, FolderChange};
 use note::{Note, Role};

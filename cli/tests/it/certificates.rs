@@ -11,7 +11,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::cluster::wait;
-use crate::program::{PROGRAM, Ran, finish};
+use crate::program::{CommandResult, PROGRAM, finish};
 use crate::s3;
 
 /// The machine that runs `gossamer up`.
@@ -43,8 +43,8 @@ impl Setup {
     fn start(is_certified: bool) -> Option<Setup> {
         let has_tools = || ["openssl", "mosquitto_sub"].into_iter().all(is_installed);
         let no_tools = || (!has_tools()).then_some("needs tools: apt-get install openssl mosquitto-clients");
-        if let Some(wanting) = Lab::wanting().or_else(no_tools) {
-            skip(wanting);
+        if let Some(missing) = Lab::missing_requirement().or_else(no_tools) {
+            skip(missing);
             return None;
         }
         let python = s3::clients()?.join("python");
@@ -113,12 +113,12 @@ impl Setup {
     }
 
     /// Runs a command on the device, with the token.
-    fn gossamer(&self, args: &[&str]) -> Ran {
+    fn gossamer(&self, args: &[&str]) -> CommandResult {
         self.lab.run(DEVICE, &[&["env", &self.token, "gossamer"], args].concat()).unwrap()
     }
 
     /// Runs a part of `clients.py` on a host as anna, who trusts the authority `trusted`.
-    fn python(&self, host: Host, what: &str, url: &str, trusted: &str) -> Ran {
+    fn python(&self, host: Host, what: &str, url: &str, trusted: &str) -> CommandResult {
         let secret = |form: &str| self.anna[form].as_str().unwrap();
         let variables = [
             format!("KEY={}", secret("key")),

@@ -2,10 +2,10 @@
 
 use std::ops::{Deref, DerefMut};
 
-pub(crate) use gossamer_testbed::{PATIENCE, Who, address, wait};
+pub(crate) use gossamer_testbed::{WAIT_TIMEOUT, Who, address, wait};
 use serde_json::Value;
 
-use crate::program::{PROGRAM, Ran};
+use crate::program::{CommandResult, PROGRAM};
 
 /// A [`gossamer_testbed::Cluster`], to which test modules add their own helper methods.
 pub(crate) struct Cluster(gossamer_testbed::Cluster);
@@ -38,7 +38,7 @@ impl Cluster {
     /// Runs a command that the cluster cannot carry out, and expects the queue server to say so. If a busy machine delays that answer, the
     /// command runs again.
     #[track_caller]
-    pub(crate) fn unavailable(&self, args: &[&str]) -> Ran {
+    pub(crate) fn unavailable(&self, args: &[&str]) -> CommandResult {
         self.wait("the queue server to say why", || {
             Some(self.run(args).exit(5)).filter(|ran| !ran.stderr.contains("no answer so far"))
         })

@@ -12,7 +12,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::cluster::{address, wait};
-use crate::program::{Ran, finish, gossamer};
+use crate::program::{CommandResult, finish, gossamer};
 
 /// Three nodes, each linked to both others.
 struct Mesh {
@@ -64,7 +64,7 @@ impl Mesh {
     }
 
     /// Runs a command with the key, as a client of one node.
-    fn run(&self, at: usize, command: &str, args: &[&str]) -> Ran {
+    fn run(&self, at: usize, command: &str, args: &[&str]) -> CommandResult {
         let mut client = gossamer();
         client.args(["drip", command, "--key", "k", "--at", &self.url(at)]).args(&self.options[1]).args(args);
         let client = client.current_dir(&self.dir).stdin(Stdio::null());

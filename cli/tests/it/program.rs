@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-pub(crate) use gossamer_testbed::{Ran, finish};
+pub(crate) use gossamer_testbed::{CommandResult, finish};
 
 /// The path of the program under test.
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_gossamer");
@@ -14,6 +14,6 @@ pub(crate) fn gossamer() -> Command {
 
 /// The lines on standard error. Lines that say what a command is waiting for are left out, because a busy machine may cause them at any
 /// time.
-pub(crate) fn stderr_lines(ran: &Ran) -> Vec<&str> {
+pub(crate) fn stderr_lines(ran: &CommandResult) -> Vec<&str> {
     ran.stderr.lines().filter(|line| !line.starts_with("gossamer: waiting:")).collect()
 }

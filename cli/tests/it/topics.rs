@@ -9,7 +9,7 @@ use std::thread;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use crate::cluster::{Cluster, PATIENCE, Who, wait};
+use crate::cluster::{Cluster, WAIT_TIMEOUT, Who, wait};
 use crate::usage::User;
 
 /// Number of messages that are published before each kill.
@@ -123,7 +123,7 @@ fn all_brokers_die() {
     writeln!(numbers, "end").unwrap();
     drop(numbers);
     assert!(publisher.wait().unwrap().success());
-    let next = || messages.recv_timeout(PATIENCE).unwrap();
+    let next = || messages.recv_timeout(WAIT_TIMEOUT).unwrap();
     let mut got: Vec<String> = std::iter::repeat_with(next).take_while(|message| message != "end").collect();
     got.retain(|message| message != "begin");
     got.dedup();

@@ -19,7 +19,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use gossamer_broker::OWN;
 use gossamer_broker::codec::packet::{
-    Ack, Connect, Packet, Publish, Qos, Step, Subscribe, Unsubscribe, Wish, reason,
+    Ack, Connect, Packet, Publish, Qos, Step, Subscribe, SubscriptionOptions, Unsubscribe, reason,
 };
 use gossamer_broker::codec::properties::{Key, Properties};
 use gossamer_proto::hex;
@@ -94,7 +94,7 @@ impl Topics {
             (self.subscribes, self.link) = (true, None);
         }
         let id = self.next_id();
-        let filters = vec![(filter.to_owned(), wish())];
+        let filters = vec![(filter.to_owned(), subscription_options())];
         let reasons =
             self.ask(id, Packet::Subscribe(Subscribe { id, filters, ..Subscribe::default() })).await?;
         check("subscribe to", filter, &reasons)?;
@@ -287,15 +287,15 @@ impl Topics {
 
     /// The SUBSCRIBE for all filters.
     fn repeat(&mut self) -> Subscribe {
-        let filters = self.filters.iter().map(|filter| (filter.clone(), wish())).collect();
+        let filters = self.filters.iter().map(|filter| (filter.clone(), subscription_options())).collect();
         self.repeated = Subscribe { id: self.next_id(), filters, ..Subscribe::default() };
         self.repeated.clone()
     }
 }
 
-fn wish() -> Wish {
+fn subscription_options() -> SubscriptionOptions {
     // The broker flags only retained messages, and sends them only to new subscriptions.
-    Wish { qos: Qos::Least, keeps_retain: false, retained: 1, no_local: false }
+    SubscriptionOptions { qos: Qos::Least, keeps_retain: false, retained: 1, no_local: false }
 }
 
 /// The error for a packet that is given up. If it is a message that was already sent, the outcome is unknown: subscribers may get it.

@@ -70,7 +70,8 @@ impl Agreement {
         while self.program().is_on_trial()
             && shutdown.run_until_cancelled(tokio::time::sleep(pause)).await.is_some()
         {
-            if let Err(error) = self.change(|program| program.and_ran(SAVE_INTERVAL_MINUTES)).await {
+            if let Err(error) = self.change(|program| program.with_added_minutes(SAVE_INTERVAL_MINUTES)).await
+            {
                 tracing::warn!(%error, "the running time of the program could not be saved; the node agrees to the next level later");
             }
         }

@@ -101,7 +101,7 @@ impl Slots {
     }
 }
 
-/// Places, each with the connection that gets it.
+/// Slots, each with the connection that gets it.
 type Grants = Vec<(oneshot::Sender<Slot>, Slot)>;
 
 /// Must not be called while the state is locked: if a connection has gone, its slot is dropped here, and goes to the next one.

@@ -6,7 +6,8 @@ use bytes::Bytes;
 use gossamer_proto::hex;
 use gossamer_proto::setting::TextSetting;
 use gossamer_registry::{
-    Known, NAME_HELD, Neighbour, PublishError, REFRESH, Registry, RegistryKey, Surroundings, open,
+    KnownNeighbours, NAME_RESERVATION, Neighbour, PublishError, REFRESH_INTERVAL, Registry, RegistryContext,
+    RegistryKey, open,
 };
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -85,7 +86,7 @@ async fn follow(neighbours: &Neighbours, settings: &Settings) {
             Ok(()) = view.changed() => {}
             Ok(()) = queues.changed() => {}
             Ok(()) = host.changed() => {}
-            () = sleep(REFRESH - MIN_READ_INTERVAL) => {}
+            () = sleep(REFRESH_INTERVAL - MIN_READ_INTERVAL) => {}
         }
     }
 }
@@ -95,7 +96,7 @@ async fn begin(neighbours: &Neighbours, [url, _]: &Settings) -> Result<Follower,
     let key = neighbours.key();
     *lock(&neighbours.0.known) = match &key {
         Some(key) if !url.is_empty() => neighbours.kept(key).await,
-        _ => Known::default(),
+        _ => KnownNeighbours::default(),
     };
     if url.is_empty() {
         return Err(String::new());
@@ -105,13 +106,13 @@ async fn begin(neighbours: &Neighbours, [url, _]: &Settings) -> Result<Follower,
          `gossamer config set registry-key FILE`, with the same file in each cluster",
     )?;
     let config = &neighbours.0.config;
-    let surroundings = Surroundings {
+    let context = RegistryContext {
         world: config.world.clone(),
         key: key.clone(),
         dir: config.dir.join(MEMBER_DIR),
         port: config.drip.clone(),
     };
-    let registry = open(url, surroundings).map_err(|error| error.to_string())?;
+    let registry = open(url, context).map_err(|error| error.to_string())?;
     Ok(Follower {
         registry,
         key,
@@ -154,7 +155,7 @@ struct Follower {
 impl Follower {
     /// Does what is due, and returns what is wrong, or an empty text.
     async fn turn(&mut self, neighbours: &Neighbours) -> String {
-        if self.read.is_none_or(|read| read.elapsed() >= REFRESH) {
+        if self.read.is_none_or(|read| read.elapsed() >= REFRESH_INTERVAL) {
             self.read(neighbours).await;
         }
         // A name stays taken while the registry lacks its record: otherwise any cluster could take any name once the registry has been
@@ -183,7 +184,8 @@ impl Follower {
         let record = neighbours.own(self.beat + 1);
         let is_new = |written: &LastWrite| written.term != record.epoch || written.queues != record.queues;
         let announce = self.written.as_ref().is_none_or(is_new);
-        if !announce && self.written.as_ref().is_some_and(|written| written.when.elapsed() < REFRESH) {
+        if !announce && self.written.as_ref().is_some_and(|written| written.when.elapsed() < REFRESH_INTERVAL)
+        {
             return;
         }
         // The record's `beat` counter follows the clock. Otherwise a leader that restarted in the same term would begin with beats that
@@ -242,7 +244,8 @@ impl Neighbours {
     fn taken(&self) -> String {
         let own = self.own(0);
         let known = lock(&self.0.known);
-        let is_other = |other: &&Neighbour| other.record.cluster != own.cluster && other.age() < NAME_HELD;
+        let is_other =
+            |other: &&Neighbour| other.record.cluster != own.cluster && other.age() < NAME_RESERVATION;
         let other = known.get(&own.name).filter(is_other);
         other.map_or_else(String::new, |other| {
             let other = hex(&other.record.cluster);
@@ -261,11 +264,11 @@ impl Neighbours {
         }
     }
 
-    async fn kept(&self, key: &RegistryKey) -> Known {
+    async fn kept(&self, key: &RegistryKey) -> KnownNeighbours {
         let (world, path) = (self.0.config.world.clone(), self.0.config.dir.join(FILE));
         let read =
             self.0.config.world.blocking.run(move || folder::read_bytes(&world, &path, MAX_FILE_BYTES)).await;
         let file = read.ok().flatten().unwrap_or_default();
-        Known::decode(Bytes::from(file), self.now_ms(), key)
+        KnownNeighbours::decode(Bytes::from(file), self.now_ms(), key)
     }
 }

@@ -27,7 +27,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use gossamer_proto::trust::{Guests, Trust};
 use gossamer_proto::{epoch, v1};
-use gossamer_registry::{Known, MemberPort, Neighbour, Record, RegistryKey, record};
+use gossamer_registry::{KnownNeighbours, MemberPort, Neighbour, Record, RegistryKey, record};
 use gossamer_world::World;
 use tokio::sync::{Semaphore, watch};
 
@@ -79,7 +79,7 @@ pub struct Neighbours(Arc<NeighboursInner>);
 
 struct NeighboursInner {
     config: Config,
-    known: Mutex<Known>,
+    known: Mutex<KnownNeighbours>,
     /// Why the registry cannot be used. Empty if it can, or if none is set.
     problem: Mutex<String>,
     /// Ids of pings that arrived here, newest last.

@@ -23,7 +23,7 @@ use prost::Message;
 use tokio::sync::watch;
 
 use super::{RunError, close};
-use crate::barred::{BEFORE, Barred, State};
+use crate::barred::{Barred, OLD_LOG_PREFIX, State};
 use crate::config::Config;
 use crate::enter::{AdmissionClient, EnterError, LeaderSearch};
 use crate::folder::Folder;
@@ -90,7 +90,7 @@ pub(super) async fn recover<'a>(
     }
     let node = folder.identity().member.as_ref().map_or(0, |member| member.node_id);
     let (files, dir) = (config.world.files.clone(), folder.dir().to_owned());
-    let before = format!("{BEFORE}{}", count(epoch));
+    let before = format!("{OLD_LOG_PREFIX}{}", count(epoch));
     let is_in_epoch = folder.identity().member.as_ref().is_some_and(|member| member.epoch == epoch);
     if !is_changed && !is_in_epoch {
         make_room(&*files, &dir, &before).map_err(failed)?;
@@ -99,7 +99,7 @@ pub(super) async fn recover<'a>(
     let before = dir.join(before);
     if !files.exists(&before).map_err(failed)? {
         tracing::warn!(node, epoch, "this node goes on alone, as the only voter, with all that it has");
-        let storage = open::as_it_is(config, folder).await?;
+        let storage = open::without_reset(config, folder).await?;
         let storage_id = folder.identity().storage_id;
         let why = format!("{epoch} {CHANGED_MARKER}");
         let decide = || folder.bar(Barred { state: State::Recovering, why }).map_err(io::Error::other);

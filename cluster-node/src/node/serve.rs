@@ -160,7 +160,7 @@ impl Node {
             why = self.storage.snapshots.failed() => format!("a snapshot: {why}"),
             why = self.raft.stopped() => why,
             why = self.scrub.progress.failed() => why,
-            why = watchdog::hung(|| self.storage.gate.under_way()) => why,
+            why = watchdog::hung(|| self.storage.gate.write_activity()) => why,
         }
     }
 }

@@ -13,7 +13,7 @@ use gossamer_world::read_only::ReadOnly;
 use super::RescueError;
 use super::journal::Journal;
 use super::store::open_store;
-use crate::barred::RAISED;
+use crate::barred::FORMAT_OFFSET;
 use crate::folder::{FORMAT, Folder, FolderError, read, replace};
 use crate::identity::Member;
 use crate::storage::extents::{self, Chunks};
@@ -153,7 +153,7 @@ fn check_format(world: &World, dir: &Path) -> Result<(), RescueError> {
     };
     let number = text.trim().strip_prefix("gossamer node ").and_then(|number| number.parse::<u32>().ok());
     let format = match number {
-        Some(number) if number > RAISED => number - RAISED,
+        Some(number) if number > FORMAT_OFFSET => number - FORMAT_OFFSET,
         Some(_) => return Ok(()),
         None => FORMAT,
     };

@@ -38,9 +38,9 @@ pub(super) fn copy_store(
 ) -> Result<Arc<dyn Backend>, BackendError> {
     // An older program has its rows directly in `kept`. The node may have died while it was copying them to the subfolder for the new
     // format.
-    let former = files.list(&kept.join(on_disk::FORMER));
+    let former = files.list(&kept.join(on_disk::OLD_SLED_FILE));
     let is_older = former.is_err_and(|error| error.kind() == io::ErrorKind::NotADirectory);
-    let within = if is_older { Path::new("") } else { Path::new(on_disk::ROWS) };
+    let within = if is_older { Path::new("") } else { Path::new(on_disk::ROWS_DIR) };
     copy_files(files, &kept.join(within), &dir.join(within))
         .map_err(|error| BackendError::Store(format!("{}: {error}", kept.display())))?;
     open_sled(dir)
@@ -134,7 +134,7 @@ mod tests {
         let (kept, scratch) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let row = vec![(Bytes::from("row"), Some(Bytes::new()))];
         SledBackend::open(kept.path()).unwrap().write(row).unwrap();
-        fs::create_dir(kept.path().join(on_disk::ROWS)).unwrap();
+        fs::create_dir(kept.path().join(on_disk::ROWS_DIR)).unwrap();
         let files = Overlay::new(Arc::new(ReadOnly), kept.path(), World::real().files, scratch.path());
         let copied = copy_store(&files, kept.path(), &scratch.path().join("copied")).unwrap();
         assert!(copied.get(b"row").unwrap().is_some());

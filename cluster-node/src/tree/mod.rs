@@ -45,7 +45,7 @@ use crate::raft;
 use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::nodes::Nodes;
 use crate::storage::position::Position;
-use position::{Call, Place};
+use position::{Call, TreePosition};
 
 /// What the tree needs from its node.
 #[derive(Clone)]
@@ -68,7 +68,7 @@ pub struct Tree(Arc<TreeInner>);
 
 struct TreeInner {
     config: Config,
-    place: Mutex<Place>,
+    position: Mutex<TreePosition>,
     /// Signals that calls have to be made.
     calls: Notify,
     began: Instant,
@@ -92,8 +92,8 @@ type Feeds = BTreeMap<u64, Feed>;
 impl Tree {
     /// Creates the tree for a node that has no place yet.
     pub fn new(config: Config) -> Self {
-        let place = Mutex::new(Place::new(config.raft.id(), config.capacity, TREE_BEAT));
-        Tree(Arc::new(TreeInner { config, place, calls: Notify::new(), began: Instant::now() }))
+        let position = Mutex::new(TreePosition::new(config.raft.id(), config.capacity, TREE_BEAT));
+        Tree(Arc::new(TreeInner { config, position, calls: Notify::new(), began: Instant::now() }))
     }
 
     /// Maintains the node's place until shutdown.
@@ -104,7 +104,7 @@ impl Tree {
         loop {
             self.do_due_work().await;
             self.end_feeds(&mut feeds);
-            for (to, call) in self.place().calls() {
+            for (to, call) in self.position().calls() {
                 calls.push(self.send(to, call));
             }
             tokio::select! {
@@ -114,10 +114,10 @@ impl Tree {
                 Ok(()) = view.changed() => {}
                 () = self.0.calls.notified() => {}
                 Some(done) = calls.next() => match done {
-                    CallOutcome::Referred(to) => self.place().referred(to),
+                    CallOutcome::Referred(to) => self.position().referred(to),
                     CallOutcome::Pulsed(child, answer) => {
                         let now = self.now();
-                        self.place().answered(child, answer.as_ref(), now);
+                        self.position().answered(child, answer.as_ref(), now);
                         self.end_feeds(&mut feeds);
                         self.feed(&mut feeds, child, answer);
                     }
@@ -129,13 +129,13 @@ impl Tree {
     /// Returns the parent if this node gets everything from it. None if the leader serves this node.
     pub fn upstream(&self) -> Option<u64> {
         let is_served = self.serves(self.0.config.raft.id());
-        self.place().parent().filter(|_| !is_served)
+        self.position().parent().filter(|_| !is_served)
     }
 
     /// Returns the parent (0 for none) and the number of hops to the leader.
     pub fn standing(&self) -> (u64, u32) {
-        let place = self.place();
-        (place.parent().unwrap_or_default(), place.depth())
+        let position = self.position();
+        (position.parent().unwrap_or_default(), position.depth())
     }
 
     /// Returns how many children this node takes.
@@ -145,11 +145,11 @@ impl Tree {
 
     /// On the leader, returns all nodes that have a place. Empty until every node has been tried.
     pub fn present(&self) -> Vec<u64> {
-        self.place().present()
+        self.position().present()
     }
 
-    fn place(&self) -> MutexGuard<'_, Place> {
-        self.0.place.lock().expect("nothing panics while holding it")
+    fn position(&self) -> MutexGuard<'_, TreePosition> {
+        self.0.position.lock().expect("nothing panics while holding it")
     }
 
     fn now(&self) -> Duration {
@@ -166,8 +166,8 @@ impl Tree {
     /// Returns when to check again if nothing happens until then.
     fn next_wakeup(&self) -> Instant {
         let (term, now) = (self.leading_term(), self.now());
-        let place = self.place();
-        let next = term.map_or_else(|| place.search_at(), |term| place.pulse_at(term));
+        let position = self.position();
+        let next = term.map_or_else(|| position.search_at(), |term| position.pulse_at(term));
         // A step that is overdue has failed, or lacks something that may be there soon.
         self.0.began + if next > now { next } else { now + TREE_BEAT / 8 }
     }
@@ -177,13 +177,13 @@ impl Tree {
         let Config { world, raft, catalogue, peers, .. } = &self.0.config;
         let Some(term) = self.leading_term() else {
             let others = || peers.all().into_iter().map(|(node, _)| node).collect();
-            self.place().follow(others, self.now());
+            self.position().follow(others, self.now());
             raft.read_through(self.upstream());
             return;
         };
-        if self.place().is_due(term, self.now()) {
+        if self.position().is_due(term, self.now()) {
             match Nodes::of(catalogue, world.blocking).await {
-                Ok(nodes) => self.place().lead(term, nodes.members.clone(), self.now()),
+                Ok(nodes) => self.position().lead(term, nodes.members.clone(), self.now()),
                 Err(error) => tracing::warn!(%error, "the members of the tree cannot be read"),
             }
         }
@@ -213,7 +213,7 @@ impl Tree {
     }
 
     fn pulsed(&self, pulse: TreePulse) -> Whereabouts {
-        let whereabouts = self.place().pulsed(pulse, self.now());
+        let whereabouts = self.position().pulsed(pulse, self.now());
         self.0.calls.notify_one();
         let applied = self.0.config.raft.view().borrow().applied;
         Whereabouts { applied: applied.map(Into::into), ..whereabouts }
@@ -228,7 +228,7 @@ impl Tree {
 
     /// Returns whether this node sends the log to `node`.
     fn feeds(&self, node: u64) -> bool {
-        self.place().children().any(|child| child == node) && !self.serves(node)
+        self.position().children().any(|child| child == node) && !self.serves(node)
     }
 
     fn end_feeds(&self, feeds: &mut Feeds) {

@@ -1,4 +1,4 @@
-//! The place of one node in the tree, as a state machine without clock and network.
+//! The position of one node in the tree, as a state machine without clock and network.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -15,15 +15,15 @@ const RETRY_AFTER_PULSES: u64 = 8;
 /// A message to another node.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Call {
-    /// To a child. Its answer, or the lack of one, goes to [`Place::answered`].
+    /// To a child. Its answer, or the lack of one, goes to [`TreePosition::answered`].
     Pulse(TreePulse),
-    /// To a node that may know the leader. The node that it names goes to [`Place::referred`].
+    /// To a node that may know the leader. The node that it names goes to [`TreePosition::referred`].
     JoinParent,
 }
 
 /// The position of a node: its parent and the nodes below it. Time is counted from any fixed moment.
 #[derive(Debug)]
-pub struct Place {
+pub struct TreePosition {
     id: u64,
     interval: Duration,
     /// The newest pulse that arrived, as the parent sent it. On the leader, the newest pulse that it started.
@@ -40,11 +40,11 @@ pub struct Place {
     calls: Vec<(u64, Call)>,
 }
 
-impl Place {
+impl TreePosition {
     /// Creates the state of a node that knows no other node yet. It takes `capacity` children, at least one. `interval` is the interval
     /// between the leader's pulses.
     pub fn new(id: u64, capacity: u32, interval: Duration) -> Self {
-        Place {
+        TreePosition {
             id,
             interval,
             newest: TreePulse::default(),
@@ -123,8 +123,8 @@ impl Place {
         (self.heard + self.interval * SILENT_INTERVALS).max(self.ask_at)
     }
 
-    /// Asks for a place if no pulse has arrived for too long. Must be called at [`Place::search_at`] while this node does not lead; earlier
-    /// calls are harmless. `others` returns all known nodes in any order.
+    /// Asks for a place if no pulse has arrived for too long. Must be called at [`TreePosition::search_at`] while this node does not lead;
+    /// earlier calls are harmless. `others` returns all known nodes in any order.
     pub fn follow(&mut self, others: impl FnOnce() -> Vec<u64>, now: Duration) {
         if now < self.heard + self.interval * SILENT_INTERVALS {
             return;

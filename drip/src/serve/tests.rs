@@ -7,7 +7,7 @@ use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use crate::call::{Caller, Place};
+use crate::call::{Caller, NodeUrl};
 use crate::entry::{Entry, Value, Version};
 use crate::member::{FloodId, State, Transaction};
 use crate::node::Config;
@@ -19,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 struct TestNode {
     node: Node,
-    place: Place,
+    url: NodeUrl,
     shutdown: CancellationToken,
     dir: tempfile::TempDir,
 }
@@ -32,11 +32,11 @@ async fn start() -> TestNode {
     let dir = tempfile::tempdir().unwrap();
     let (world, path) = (World::real(), dir.path().to_owned());
     let bound = Bound::bind(&world, ([127, 0, 0, 1], 0).into(), &Trust::Loopback).await.unwrap();
-    let place = bound.addr().to_string().parse().unwrap();
+    let url = bound.addr().to_string().parse().unwrap();
     let node = Node::open(Config { world, dir: path, key: secret(), tls: Tls::default() }).await.unwrap();
     let shutdown = CancellationToken::new();
     tokio::spawn(node.clone().run(Arc::new(bound), shutdown.clone()));
-    TestNode { node, place, shutdown, dir }
+    TestNode { node, url, shutdown, dir }
 }
 
 async fn wait(what: &str, is_so: impl Fn() -> bool) {
@@ -49,8 +49,8 @@ async fn wait(what: &str, is_so: impl Fn() -> bool) {
 }
 
 /// Sends a request with exactly this head. Returns the status of the answer.
-async fn raw(place: &Place, head: &str, body: &[u8]) -> u16 {
-    let addr = place.to_string().replace("http://", "");
+async fn raw(url: &NodeUrl, head: &str, body: &[u8]) -> u16 {
+    let addr = url.to_string().replace("http://", "");
     let mut stream = TcpStream::connect(&addr).await.unwrap();
     let head =
         format!("{head}\r\nHost: {addr}\r\nConnection: close\r\nContent-Length: {}\r\n\r\n", body.len());
@@ -66,8 +66,8 @@ async fn raw(place: &Place, head: &str, body: &[u8]) -> u16 {
 #[tokio::test(flavor = "multi_thread")]
 async fn refusals() {
     let (here, behind, peer) = (start().await, start().await, start().await);
-    here.node.link([behind.place.clone(), peer.place.clone()]);
-    behind.node.link([here.place.clone()]);
+    here.node.link([behind.url.clone(), peer.url.clone()]);
+    behind.node.link([here.url.clone()]);
     let is_active = |served: &TestNode| served.node.here().status.state == State::Active;
     wait("both to be active", || is_active(&here) && is_active(&behind)).await;
     let id = peer.node.here().status.node;
@@ -77,7 +77,7 @@ async fn refusals() {
     // The third node makes no calls itself, so its call numbers are unused.
     let caller = |key, id| {
         let signer = Arc::new(Signer::new(key, id, 1));
-        Caller::new(World::real(), here.place.clone(), Tls::default(), signer)
+        Caller::new(World::real(), here.url.clone(), Tls::default(), signer)
     };
     let (as_peer, as_client) = (caller(secret(), id), caller(secret(), NodeId(1)));
     let as_stranger = caller(sign::Key::new(&[8; 32]), id);
@@ -91,7 +91,7 @@ async fn refusals() {
     };
     let (flood, transaction) = (FloodId { node: id, counter: 1 }, Transaction::Update);
     let commit = Message::Commit { flood, hops: 0, transaction, entries: [entry].into() };
-    let commit = Said::Message(commit).encode(id);
+    let commit = PeerCall::Message(commit).encode(id);
     let with = |body: &[u8]| HttpCall { body: body.to_vec(), ..commit.clone() };
     let nameless = HttpCall { headers: HeaderMap::new(), ..commit.clone() };
     let other_path = HttpCall { path: format!("/sync/node/{}", NodeId(1)), ..with(b"") };
@@ -113,9 +113,9 @@ async fn refusals() {
         assert!(answer.body.starts_with(b"{\"error\":"), "{:?}", answer.body);
     }
     let json = "Content-Type: application/json";
-    assert_eq!(raw(&here.place, &format!("POST /commit HTTP/1.1\r\n{json}"), b"[]").await, 401);
-    assert_eq!(raw(&here.place, "POST /commit HTTP/1.1", b"[]").await, 415);
-    assert_eq!(raw(&here.place, "POST /voting HTTP/1.1", &[0; 70_000]).await, 413);
+    assert_eq!(raw(&here.url, &format!("POST /commit HTTP/1.1\r\n{json}"), b"[]").await, 401);
+    assert_eq!(raw(&here.url, "POST /commit HTTP/1.1", b"[]").await, 415);
+    assert_eq!(raw(&here.url, "POST /voting HTTP/1.1", &[0; 70_000]).await, 413);
     let token = as_peer.token(&commit).unwrap();
     let headers: String = commit
         .headers
@@ -123,7 +123,7 @@ async fn refusals() {
         .map(|(name, value)| format!("{name}: {}\r\n", value.to_str().unwrap()))
         .collect();
     let forged = format!("POST /commit HTTP/1.1\r\n{headers}{json}\r\nAuthorization: {token}");
-    assert_eq!(raw(&here.place, &forged, b"[ ]").await, 401, "another body");
+    assert_eq!(raw(&here.url, &forged, b"[ ]").await, 401, "another body");
     assert_eq!(here.node.here().status.digest, before);
     assert_eq!(behind.node.here().status.digest, before);
 
@@ -136,7 +136,7 @@ async fn refusals() {
 #[tokio::test]
 async fn second_copy_of_a_commit() {
     let (here, peer) = (start().await, start().await);
-    here.node.link([peer.place.clone()]);
+    here.node.link([peer.url.clone()]);
     let id = peer.node.here().status.node;
     wait("the id of the peer", || here.node.peers().find(id).is_some()).await;
     let (key, value) = (Key::new("copied").unwrap(), Some(Value::new("7").unwrap()));
@@ -150,8 +150,8 @@ async fn second_copy_of_a_commit() {
     assert!(!log().contains("copied"));
 
     let signer = Arc::new(Signer::new(secret(), id, 1));
-    let as_peer = Caller::new(World::real(), here.place.clone(), Tls::default(), signer);
-    let commit = Said::Message(message).encode(id);
+    let as_peer = Caller::new(World::real(), here.url.clone(), Tls::default(), signer);
+    let commit = PeerCall::Message(message).encode(id);
     for _ in 0..2 {
         assert_eq!(as_peer.call(&commit, TIMEOUT).await.unwrap().status, 200);
         assert_eq!(log().matches("copied").count(), 1);
@@ -162,11 +162,11 @@ async fn second_copy_of_a_commit() {
 #[tokio::test(flavor = "multi_thread")]
 async fn two_nodes() {
     let (one, other) = (start().await, start().await);
-    one.node.link([other.place.clone()]);
-    other.node.link([one.place.clone()]);
+    one.node.link([other.url.clone()]);
+    other.node.link([one.url.clone()]);
     let is_active = |served: &TestNode| served.node.here().status.state == State::Active;
     wait("both to be active", || is_active(&one) && is_active(&other)).await;
-    let client = crate::client::Client::new(&World::real(), secret(), &Tls::default(), [one.place.clone()]);
+    let client = crate::client::Client::new(&World::real(), secret(), &Tls::default(), [one.url.clone()]);
     let (key, value) = (Key::new("a b/ü").unwrap(), Value::new("{\"x\":1.0}").unwrap());
     let version = client.put(&key, value.clone(), None, If::Absent).await.unwrap();
     wait("the other node to have it", || other.node.get(&key).is_some_and(|entry| entry.version == version))
@@ -190,16 +190,16 @@ async fn two_nodes() {
 #[tokio::test(flavor = "multi_thread")]
 async fn active_first() {
     let (alone, one, other) = (start().await, start().await, start().await);
-    one.node.link([other.place.clone()]);
-    other.node.link([one.place.clone()]);
+    one.node.link([other.url.clone()]);
+    other.node.link([one.url.clone()]);
     let is_active = |served: &TestNode| served.node.here().status.state == State::Active;
     wait("both to be active", || is_active(&one) && is_active(&other)).await;
     let (key, value) = (Key::new("a").unwrap(), Value::new("1").unwrap());
     let written = one.node.write(key.clone(), Some(value), None, If::Any).await;
     assert!(matches!(written, Outcome::Written(_)), "{written:?}");
-    let client = |places: &[&TestNode]| {
-        let places = places.iter().map(|served| served.place.clone());
-        crate::client::Client::new(&World::real(), secret(), &Tls::default(), places)
+    let client = |urls: &[&TestNode]| {
+        let urls = urls.iter().map(|served| served.url.clone());
+        crate::client::Client::new(&World::real(), secret(), &Tls::default(), urls)
     };
     let both = client(&[&alone, &one]);
     assert_eq!(both.active_state().await.unwrap().status.node, one.node.here().status.node);

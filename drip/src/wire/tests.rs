@@ -14,9 +14,9 @@ fn entry(value: Option<&str>) -> Entry {
 }
 
 /// The sender's call, as the receiver understands it.
-fn received(sent: &HttpCall) -> Result<Said, Refusal> {
+fn received(sent: &HttpCall) -> Result<PeerCall, Refusal> {
     let Some(Route::Peer(route)) = Route::of(&sent.method, &sent.path) else { panic!("{}", sent.path) };
-    Said::decode(route, &sent.headers, &sent.body, FROM)
+    PeerCall::decode(route, &sent.headers, &sent.body, FROM)
 }
 
 /// Every call of a peer is decoded as it was encoded.
@@ -30,7 +30,7 @@ fn there_and_back() {
         entries: entries.into(),
     };
     let status = Status { state: State::Sync, node: FROM, run: Run(1), digest: Digest(2) };
-    let mut all = vec![Said::Heartbeat(status), Said::Active, Said::Inactive];
+    let mut all = vec![PeerCall::Heartbeat(status), PeerCall::Active, PeerCall::Inactive];
     all.extend(
         [
             Message::Voting { flood, hops: 1000, entry: entry(Some("[1.0,\"x y\"]")) },
@@ -42,20 +42,20 @@ fn there_and_back() {
             Message::Sync { buckets: None },
             Message::Sync { buckets: Some(Arc::new([Digest(u64::MAX); BUCKETS])) },
         ]
-        .map(Said::Message),
+        .map(PeerCall::Message),
     );
-    for said in all {
-        let sent = said.encode(FROM);
+    for peer_call in all {
+        let sent = peer_call.encode(FROM);
         assert!(sent.body.len() <= MAX_BODY_BYTES);
-        assert_eq!(received(&sent), Ok(said));
+        assert_eq!(received(&sent), Ok(peer_call));
     }
 }
 
 /// Invalid calls are refused with the reason, and no missing value is guessed.
 #[test]
 fn wrong() {
-    let vote =
-        Said::Message(Message::Answer { flood: FloodId { node: FROM, counter: 1 }, yes: true }).encode(FROM);
+    let vote = PeerCall::Message(Message::Answer { flood: FloodId { node: FROM, counter: 1 }, yes: true })
+        .encode(FROM);
     let changed = |change: &dyn Fn(&mut HttpCall)| {
         let mut sent = vote.clone();
         change(&mut sent);

@@ -11,7 +11,7 @@ use gossamer_history::{Value, content};
 use rand::Rng;
 use rand::rngs::SmallRng;
 
-use crate::cluster::{Cluster, PATIENCE};
+use crate::cluster::{Cluster, WAIT_TIMEOUT};
 use crate::lab::HostRuntime;
 
 /// Number of names. Each round writes some of them, so that most files are from different rounds.
@@ -91,7 +91,7 @@ impl KnownFiles {
     }
 
     fn client(&self, cluster: &Cluster) -> anyhow::Result<Client> {
-        Ok(cluster.connect(&self.runtime, 1, PATIENCE)?.remove(0))
+        Ok(cluster.connect(&self.runtime, 1, WAIT_TIMEOUT)?.remove(0))
     }
 
     /// A value that was never written and whose content has a single chunk.

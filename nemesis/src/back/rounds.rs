@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 use super::known::KnownFiles;
 use super::{Kind, Summary};
-use crate::cluster::{Cluster, PATIENCE, Watch};
+use crate::cluster::{Cluster, WAIT_TIMEOUT, Watch};
 use crate::judge;
 use crate::lab::Host;
 use crate::load::Workload;
@@ -81,7 +81,7 @@ impl<'a> Rounds<'a> {
     /// The ids of the nodes, once all of them vote.
     fn ids(&self) -> anyhow::Result<BTreeMap<Host, u64>> {
         let machines = self.cluster.first_nodes().len();
-        self.watch.until("all machines to vote", PATIENCE, |seen| {
+        self.watch.until("all machines to vote", WAIT_TIMEOUT, |seen| {
             let ids = || seen.reports().map(|(host, report)| (host, report.id)).collect();
             seen.is_settled(machines).then(ids)
         })
@@ -168,7 +168,7 @@ impl<'a> Rounds<'a> {
             match looked.code {
                 // The command prints this line only if the cluster can be recovered.
                 0 if looked.output().contains("gossamer recover --lost") => break,
-                0 | EXIT_UNAVAILABLE | EXIT_REFUSED if begun.elapsed() < PATIENCE => sleep(POLL_INTERVAL),
+                0 | EXIT_UNAVAILABLE | EXIT_REFUSED if begun.elapsed() < WAIT_TIMEOUT => sleep(POLL_INTERVAL),
                 _ => bail!("`gossamer recover` on {host}: {looked:?}"),
             }
         }

@@ -11,7 +11,7 @@ use anyhow::{Context, ensure};
 use tokio::time::Instant;
 
 use super::rounds::Rounds;
-use crate::cluster::PATIENCE;
+use crate::cluster::WAIT_TIMEOUT;
 use crate::judge;
 use crate::lab::Host;
 
@@ -79,7 +79,10 @@ impl Rounds<'_> {
             let said = self.cluster.command(self.cluster.clients(), &["status"])?.output();
             let is_named = |id: &&u64| said.contains(&format!("node {id} has files that this cluster lacks"));
             let Some(id) = diverged.values().find(|id| !is_named(id)) else { break };
-            ensure!(begun.elapsed() < PATIENCE, "status does not say that node {id} has diverged: {said}");
+            ensure!(
+                begun.elapsed() < WAIT_TIMEOUT,
+                "status does not say that node {id} has diverged: {said}"
+            );
             sleep(POLL_INTERVAL);
         }
         Ok(())

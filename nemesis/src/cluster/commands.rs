@@ -1,13 +1,13 @@
 //! Commands of the program under test, as a person would type them on a machine.
 
-use gossamer_testbed::Ran;
+use gossamer_testbed::CommandResult;
 
 use super::{Cluster, Layout, RESERVE_MIB};
 use crate::lab::Host;
 
 impl Cluster {
     /// Runs a client command of this cluster on a host, and waits until it exits.
-    pub fn command(&self, host: Host, words: &[&str]) -> anyhow::Result<Ran> {
+    pub fn command(&self, host: Host, words: &[&str]) -> anyhow::Result<CommandResult> {
         let token = self.token();
         let proof = match &token {
             Some(token) => vec!["--token", token],
@@ -24,7 +24,7 @@ impl Cluster {
     }
 
     /// Runs the command that starts the node of a host, and waits for its end: the node must refuse to start.
-    pub fn refused_node(&self, host: Host) -> anyhow::Result<Ran> {
+    pub fn refused_node(&self, host: Host) -> anyhow::Result<CommandResult> {
         let words = self.node_command(host);
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         self.lab.run(host, &words)

@@ -67,7 +67,7 @@ impl Cluster {
 
     /// Whether the program of a machine (its node or its queue server) is running.
     pub fn runs(&self, host: Host) -> bool {
-        self.program_of(host).is_ok_and(|program| program.lives())
+        self.program_of(host).is_ok_and(|program| program.is_alive())
     }
 
     /// Cuts the power of these machines, a few milliseconds apart; some processes run on for a moment without a disk. Data

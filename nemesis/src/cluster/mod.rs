@@ -22,7 +22,7 @@ use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 
 pub use disks::may_carry_on;
-pub use gossamer_testbed::PATIENCE;
+pub use gossamer_testbed::WAIT_TIMEOUT;
 pub use watch::{Observation, Watch};
 
 use crate::disk::Disk;
@@ -92,7 +92,7 @@ impl Cluster {
         let first = usize::from(cluster.plan.layout == Layout::Machines);
         cluster.first_nodes().into_iter().skip(first).try_for_each(|host| cluster.start_node(host))?;
         let watch = cluster.watch()?;
-        watch.settled(cluster.plan.nodes.into(), PATIENCE)?;
+        watch.settled(cluster.plan.nodes.into(), WAIT_TIMEOUT)?;
         Ok(cluster)
     }
 
@@ -182,7 +182,7 @@ impl Cluster {
 
     /// Whether a node is running on a host.
     pub fn has_node(&self, host: Host) -> bool {
-        self.node(host).is_ok_and(|process| process.lives())
+        self.node(host).is_ok_and(|process| process.is_alive())
     }
 
     /// The log of a host's node so far.

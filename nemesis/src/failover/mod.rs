@@ -15,7 +15,7 @@ use rand::{Rng, SeedableRng};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use crate::cluster::{Cluster, PATIENCE, Watch};
+use crate::cluster::{Cluster, WAIT_TIMEOUT, Watch};
 use crate::lab::{Firewall, Host};
 use traffic::Traffic;
 
@@ -93,7 +93,7 @@ pub fn measure(cluster: &Cluster, plan: &[(Fault, usize)], seed: u64) -> anyhow:
     let mut measured = Measurements::default();
     let mut number = 0;
     while let Some(fault) = faults.get(number) {
-        watch.settled(cluster.first_nodes().len(), PATIENCE)?;
+        watch.settled(cluster.first_nodes().len(), WAIT_TIMEOUT)?;
         // A random wait, so that faults hit heartbeats, ticks and batches at any phase.
         sleep(Duration::from_millis(random.random_range(500..900)));
         let cost = measure_one(cluster, &watch, &traffic, *fault, &mut random)
@@ -128,7 +128,7 @@ fn measure_one(
     fault: Fault,
     random: &mut SmallRng,
 ) -> anyhow::Result<Cost> {
-    let leader = watch.leader(PATIENCE)?;
+    let leader = watch.leader(WAIT_TIMEOUT)?;
     let (begun, undo) = inject(cluster, leader, fault, random)?;
     // A request that began earlier may have been answered by the process just before it died.
     let sure = Instant::now();
@@ -136,7 +136,7 @@ fn measure_one(
     let (write, read) =
         gaps.with_context(|| format!("nothing flows {RECOVERY_TIMEOUT:?} after {fault:?} of {leader}"))?;
     undo(cluster)?;
-    watch.settled(cluster.first_nodes().len(), PATIENCE)?;
+    watch.settled(cluster.first_nodes().len(), WAIT_TIMEOUT)?;
     let recovered = Instant::now();
     let window = traffic.window(begun, recovered)?;
     let ms = |duration: Duration| duration.as_secs_f64() * 1000.0;

@@ -39,7 +39,7 @@ impl Injector<'_> {
             (other, _) => bail!("node {id} was not removed: {other:?}"),
         }
         let process = self.cluster.node(host)?;
-        if process.lives() {
+        if process.is_alive() {
             process.kill()?;
         }
         self.cluster.empty(host)?;

@@ -1,4 +1,4 @@
-//! Limits long-lived connections. Each takes one slot, a [`Seat`], and one address cannot have all slots.
+//! Limits long-lived connections. Each takes one slot, a [`ConnectionSlot`], and one address cannot have all slots.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// A limited number of slots. Clones share them.
 #[derive(Clone)]
-pub struct Seats {
+pub struct ConnectionSlots {
     all: usize,
     per_address: usize,
     /// How many connections each address has.
@@ -14,19 +14,19 @@ pub struct Seats {
 }
 
 /// The slot of one connection. It is free again when this is dropped.
-pub struct Seat {
-    seats: Seats,
+pub struct ConnectionSlot {
+    slots: ConnectionSlots,
     from: IpAddr,
 }
 
-impl Seats {
+impl ConnectionSlots {
     /// Makes `all` slots, of which one address may have `per_address`.
     pub fn new(all: usize, per_address: usize) -> Self {
-        Seats { all, per_address, taken: Arc::default() }
+        ConnectionSlots { all, per_address, taken: Arc::default() }
     }
 
     /// Takes a slot for a connection from this address, if one is free.
-    pub fn take(&self, from: IpAddr) -> Option<Seat> {
+    pub fn take(&self, from: IpAddr) -> Option<ConnectionSlot> {
         let mut taken = self.taken();
         let count = taken.get(&from).copied().unwrap_or_default();
         if count >= self.per_address || taken.values().sum::<usize>() >= self.all {
@@ -34,7 +34,7 @@ impl Seats {
         }
         taken.insert(from, count + 1);
         drop(taken);
-        Some(Seat { seats: self.clone(), from })
+        Some(ConnectionSlot { slots: self.clone(), from })
     }
 
     fn taken(&self) -> MutexGuard<'_, BTreeMap<IpAddr, usize>> {
@@ -43,9 +43,9 @@ impl Seats {
     }
 }
 
-impl Drop for Seat {
+impl Drop for ConnectionSlot {
     fn drop(&mut self) {
-        let mut taken = self.seats.taken();
+        let mut taken = self.slots.taken();
         match taken.get_mut(&self.from) {
             Some(count) if *count > 1 => *count -= 1,
             _ => drop(taken.remove(&self.from)),
@@ -60,13 +60,14 @@ mod tests {
     /// However many connections one address wants, another one gets in. A slot that was freed can be taken again.
     #[test]
     fn shared_out() {
-        let (seats, [busy, other]) = (Seats::new(8, 6), [1, 2].map(|host| IpAddr::from([10, 0, 0, host])));
-        let mut taken: Vec<Seat> = std::iter::from_fn(|| seats.take(busy)).collect();
+        let (slots, [busy, other]) =
+            (ConnectionSlots::new(8, 6), [1, 2].map(|host| IpAddr::from([10, 0, 0, host])));
+        let mut taken: Vec<ConnectionSlot> = std::iter::from_fn(|| slots.take(busy)).collect();
         assert_eq!(taken.len(), 6);
-        assert!(seats.take(other).is_some());
+        assert!(slots.take(other).is_some());
         taken.pop();
-        assert!(seats.take(busy).is_some());
+        assert!(slots.take(busy).is_some());
         drop(taken);
-        assert!(seats.taken().is_empty());
+        assert!(slots.taken().is_empty());
     }
 }

@@ -1,16 +1,16 @@
 //! Limits the connections that have proven nothing yet, so that silent ones cannot keep others out. Each connection takes one slot, a
-//! [`Place`].
+//! [`PendingSlot`].
 //!
-//! When all places are taken, a new connection replaces one that has been silent for longer than [`PROOF_QUICK`]: the oldest one in the
-//! network that has the most connections. If there is none, all connections have just arrived, as after a restart of this process. A place
+//! When all slots are taken, a new connection replaces one that has been silent for longer than [`PROOF_QUICK`]: the oldest one in the
+//! network that has the most connections. If there is none, all connections have just arrived, as after a restart of this process. A slot
 //! will then soon be free, and new connections wait for it in the kernel.
 //!
 //! # Invariants
-//! - A connection keeps its place for at least [`PROOF_QUICK`].
-//! - One address never has all places. If it has as many as it may, its new connections replace its own silent ones, or are closed.
+//! - A connection keeps its slot for at least [`PROOF_QUICK`].
+//! - One address never has all slots. If it has as many as it may, its new connections replace its own silent ones, or are closed.
 //!
 //! # What it does not guarantee
-//! - That others get in without delay while several addresses take more than all places within [`PROOF_QUICK`], again and again.
+//! - That others get in without delay while several addresses take more than all slots within [`PROOF_QUICK`], again and again.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, Ipv6Addr};
@@ -21,14 +21,14 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::limits::PROOF_QUICK;
 
-/// A limited number of places for connections.
-pub struct Places(Arc<Pool>);
+/// A limited number of slots for connections.
+pub struct PendingSlots(Arc<Pool>);
 
 struct Pool {
     all: usize,
     per_address: usize,
     taken: Mutex<Occupancy>,
-    /// Signals that a place is free again.
+    /// Signals that a slot is free again.
     freed: Notify,
 }
 
@@ -43,18 +43,18 @@ struct Connection {
     number: u64,
     from: IpAddr,
     since: Instant,
-    /// Tells the connection, when dropped, that its place is lost.
+    /// Tells the connection, when dropped, that its slot is lost.
     _keep: oneshot::Sender<()>,
 }
 
-impl Places {
-    /// Makes `all` places, of which one address may have `per_address`.
+impl PendingSlots {
+    /// Makes `all` slots, of which one address may have `per_address`.
     pub fn new(all: usize, per_address: usize) -> Self {
         let (taken, freed) = (Mutex::default(), Notify::new());
-        Places(Arc::new(Pool { all, per_address, taken, freed }))
+        PendingSlots(Arc::new(Pool { all, per_address, taken, freed }))
     }
 
-    /// Waits until there is a place for a new connection.
+    /// Waits until there is a slot for a new connection.
     pub async fn room(&self) {
         while let Some(due) = self.due(Instant::now()) {
             tokio::select! {
@@ -64,7 +64,7 @@ impl Places {
         }
     }
 
-    /// When there will be a place for a new connection; `None` if there is one now.
+    /// When there will be a slot for a new connection; `None` if there is one now.
     fn due(&self, now: Instant) -> Option<Instant> {
         let taken = self.0.taken();
         if taken.count() < self.0.all {
@@ -74,8 +74,8 @@ impl Places {
         Some(oldest + PROOF_QUICK).filter(|due| *due > now)
     }
 
-    /// Takes a place for a connection from this address. `None` if the connection has to be closed.
-    pub fn take(&self, from: IpAddr, now: Instant) -> Option<Place> {
+    /// Takes a slot for a connection from this address. `None` if the connection has to be closed.
+    pub fn take(&self, from: IpAddr, now: Instant) -> Option<PendingSlot> {
         let (network, mut taken) = (network(from), self.0.taken());
         let neighbours = taken.networks.get(&network).into_iter().flatten();
         if neighbours.filter(|other| other.from == from).count() >= self.0.per_address {
@@ -88,7 +88,7 @@ impl Places {
         let connection = Connection { number, from, since: now, _keep: keep };
         taken.networks.entry(network).or_default().push_back(connection);
         drop(taken);
-        Some(Place { places: self.0.clone(), network, number, lost })
+        Some(PendingSlot { slots: self.0.clone(), network, number, lost })
     }
 }
 
@@ -123,16 +123,16 @@ fn network(of: IpAddr) -> IpAddr {
     }
 }
 
-/// The place of one connection. It is free again when this is dropped.
-pub struct Place {
-    places: Arc<Pool>,
+/// The slot of one connection. It is free again when this is dropped.
+pub struct PendingSlot {
+    slots: Arc<Pool>,
     network: IpAddr,
     number: u64,
     lost: oneshot::Receiver<()>,
 }
 
-impl Place {
-    /// Waits for work on the connection. `None` if the place is lost before it is done.
+impl PendingSlot {
+    /// Waits for work on the connection. `None` if the slot is lost before it is done.
     pub async fn hold<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
         tokio::select! {
             biased;
@@ -142,9 +142,9 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for PendingSlot {
     fn drop(&mut self) {
-        let mut taken = self.places.taken();
+        let mut taken = self.slots.taken();
         if let Some(all) = taken.networks.get_mut(&self.network) {
             all.retain(|connection| connection.number != self.number);
             if all.is_empty() {
@@ -152,7 +152,7 @@ impl Drop for Place {
             }
         }
         drop(taken);
-        self.places.freed.notify_one();
+        self.slots.freed.notify_one();
     }
 }
 
@@ -166,11 +166,11 @@ mod tests {
 
     const FRIEND: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 1, 0, 1));
 
-    fn is_lost(place: &mut Place) -> bool {
-        place.lost.try_recv() == Err(TryRecvError::Closed)
+    fn is_lost(slot: &mut PendingSlot) -> bool {
+        slot.lost.try_recv() == Err(TryRecvError::Closed)
     }
 
-    /// Strangers connect all the time, from one address, from some, or from a whole network. Meanwhile a friend gets every place that it
+    /// Strangers connect all the time, from one address, from some, or from a whole network. Meanwhile a friend gets every slot that it
     /// asks for, and keeps it for as long as a proof takes. The limits hold.
     #[test]
     fn friends_get_in() {
@@ -179,26 +179,26 @@ mod tests {
         for seed in 0..30u8 {
             let mut steps = [0; 3 * 4000];
             blake3::Hasher::new().update(&[seed]).finalize_xof().fill(&mut steps);
-            let (places, mut now) = (Places::new(ALL, PER_ADDRESS), Instant::now());
+            let (slots, mut now) = (PendingSlots::new(ALL, PER_ADDRESS), Instant::now());
             let (mut strangers, mut friends, mut let_in) = (Vec::new(), Vec::new(), 0);
             for [wait, who, address] in steps.as_chunks::<3>().0 {
                 now += Duration::from_millis(u64::from(wait % (2 + seed % 3)));
                 // Its proofs take as long as they may.
-                friends.retain(|(since, _): &(Instant, Place)| *since + PROOF_QUICK > now);
+                friends.retain(|(since, _): &(Instant, PendingSlot)| *since + PROOF_QUICK > now);
                 let from = match seed % 5 {
                     0 => IpAddr::from([10, 1, 0, 2]),
                     1 | 2 => IpAddr::from([10, 1, 1, address % 4]),
                     _ => IpAddr::from([0xfd00, 0, 0, 0, 0, 0, 0, u16::from(*address)]),
                 };
-                if who % 16 == 0 && places.due(now).is_none() {
-                    friends.push((now, places.take(FRIEND, now).expect("there is a place")));
+                if who % 16 == 0 && slots.due(now).is_none() {
+                    friends.push((now, slots.take(FRIEND, now).expect("there is a place")));
                     let_in += 1;
                 }
-                if places.due(now).is_none() {
-                    strangers.extend(places.take(from, now).map(|place| (from, place)));
+                if slots.due(now).is_none() {
+                    strangers.extend(slots.take(from, now).map(|slot| (from, slot)));
                 }
-                strangers.retain_mut(|(_, place)| !is_lost(place));
-                assert!(!friends.iter_mut().any(|(_, place)| is_lost(place)), "seed {seed}");
+                strangers.retain_mut(|(_, slot)| !is_lost(slot));
+                assert!(!friends.iter_mut().any(|(_, slot)| is_lost(slot)), "seed {seed}");
                 assert!(strangers.len() + friends.len() <= ALL, "seed {seed}");
                 assert!(
                     strangers.iter().filter(|(other, _)| *other == from).count() <= PER_ADDRESS,
@@ -210,26 +210,26 @@ mod tests {
     }
 
     /// The network with the most connections loses one first, even if each of its machines has only one. An address at its limit replaces
-    /// its own connections, although other places are free.
+    /// its own connections, although other slots are free.
     #[test]
     fn who_gives_way() {
         let began = Instant::now();
         let later = began + PROOF_QUICK;
-        let places = Places::new(4, 2);
-        let mut slow = places.take(FRIEND, began).unwrap();
+        let slots = PendingSlots::new(4, 2);
+        let mut slow = slots.take(FRIEND, began).unwrap();
         let mut strangers =
-            [1u16, 2, 3].map(|host| places.take([0xfd00, 0, 0, 0, 0, 0, 0, host].into(), began).unwrap());
-        assert_eq!(places.due(began), Some(later));
-        assert!(places.take([10, 1, 0, 2].into(), began).is_none(), "all have just come");
-        let _new = places.take([10, 1, 0, 2].into(), later).unwrap();
+            [1u16, 2, 3].map(|host| slots.take([0xfd00, 0, 0, 0, 0, 0, 0, host].into(), began).unwrap());
+        assert_eq!(slots.due(began), Some(later));
+        assert!(slots.take([10, 1, 0, 2].into(), began).is_none(), "all have just come");
+        let _new = slots.take([10, 1, 0, 2].into(), later).unwrap();
         assert_eq!(strangers.each_mut().map(is_lost), [true, false, false]);
         assert!(!is_lost(&mut slow));
 
         drop(strangers);
-        let mut second = places.take(FRIEND, later).unwrap();
-        assert_eq!(places.due(later), None);
-        let _third = places.take(FRIEND, later).unwrap();
+        let mut second = slots.take(FRIEND, later).unwrap();
+        assert_eq!(slots.due(later), None);
+        let _third = slots.take(FRIEND, later).unwrap();
         assert!(is_lost(&mut slow) && !is_lost(&mut second));
-        assert!(places.take(FRIEND, later).is_none(), "a place is free, but not for this address");
+        assert!(slots.take(FRIEND, later).is_none(), "a place is free, but not for this address");
     }
 }

@@ -4,7 +4,7 @@
 //! already reported.
 //!
 //! Everything else is answered by the [`Pages`] of this machine, if it has any. Their connections carry files, so they may stay open, and
-//! have [separate limits](Seats).
+//! have [separate limits](ConnectionSlots).
 //!
 //! With a certificate, the port also speaks TLS. The first byte of a connection shows whether the client uses it.
 
@@ -16,7 +16,7 @@ use std::sync::{Arc, OnceLock};
 
 use gossamer_proto::channel::{Body, full};
 use gossamer_proto::limits::{PAGE_CONNECTIONS, PAGE_CONNECTIONS_OF_ONE, STALL};
-use gossamer_proto::listener::{Accepted, Bound, Place, Places, Seat, Seats};
+use gossamer_proto::listener::{Accepted, Bound, ConnectionSlot, ConnectionSlots, PendingSlot, PendingSlots};
 use gossamer_proto::outside::Outside;
 use hyper::body::Incoming;
 use hyper::header::{CONNECTION, CONTENT_TYPE, HeaderValue};
@@ -47,58 +47,63 @@ const MAX_HEAD_BYTES: usize = 64 << 10;
 struct ConnectionContext<'a> {
     server: &'a Server,
     peer: Peer,
-    seats: &'a Seats,
-    /// Set by the first request for a page; `None` if there was no seat.
-    seat: OnceLock<Option<Seat>>,
-    /// Signals that the connection got a seat, and so may stay open.
-    got_seat: &'a Notify,
+    page_slots: &'a ConnectionSlots,
+    /// Set by the first request for a page; `None` if there was no free slot.
+    page_slot: OnceLock<Option<ConnectionSlot>>,
+    /// Signals that the connection got a slot for pages, and so may stay open.
+    got_page_slot: &'a Notify,
 }
 
 /// Serves requests until shutdown.
 pub(crate) async fn serve(server: Arc<Server>, bound: Bound) {
-    let (places, shutdown) =
-        (Places::new(MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS), server.shutdown.clone());
-    let seats = Seats::new(PAGE_CONNECTIONS, PAGE_CONNECTIONS_OF_ONE);
+    let (pending_slots, shutdown) =
+        (PendingSlots::new(MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS), server.shutdown.clone());
+    let page_slots = ConnectionSlots::new(PAGE_CONNECTIONS, PAGE_CONNECTIONS_OF_ONE);
     loop {
         let next = async {
-            places.room().await;
+            pending_slots.room().await;
             bound.accept_plain().await
         };
         let Some(accepted) = shutdown.run_until_cancelled(next).await else { return };
-        let Some(place) = places.take(accepted.from().ip(), Instant::now()) else { continue };
-        let served = connection(server.clone(), accepted, place, seats.clone());
+        let Some(pending_slot) = pending_slots.take(accepted.from().ip(), Instant::now()) else { continue };
+        let served = connection(server.clone(), accepted, pending_slot, page_slots.clone());
         tokio::spawn(shutdown.clone().run_until_cancelled_owned(served));
     }
 }
 
 /// Serves a connection within the limits for monitors, until it asks for a page.
-async fn connection(server: Arc<Server>, accepted: Accepted, mut place: Place, seats: Seats) {
-    let got_seat = Notify::new();
-    let mut serving = Box::pin(requests(&server, accepted, &seats, &got_seat));
+async fn connection(
+    server: Arc<Server>,
+    accepted: Accepted,
+    mut pending_slot: PendingSlot,
+    page_slots: ConnectionSlots,
+) {
+    let got_page_slot = Notify::new();
+    let mut serving = Box::pin(requests(&server, accepted, &page_slots, &got_page_slot));
     let beginning = async {
         tokio::select! {
             biased;
             () = &mut serving => false,
-            () = got_seat.notified() => true,
+            () = got_page_slot.notified() => true,
         }
     };
-    let goes_on = place.hold(timeout(STALL, beginning)).await;
-    drop(place);
+    let goes_on = pending_slot.hold(timeout(STALL, beginning)).await;
+    drop(pending_slot);
     if matches!(goes_on, Some(Ok(true))) {
         serving.await;
     }
 }
 
-async fn requests(server: &Server, accepted: Accepted, seats: &Seats, got_seat: &Notify) {
+async fn requests(server: &Server, accepted: Accepted, page_slots: &ConnectionSlots, got_page_slot: &Notify) {
     let addr = accepted.from();
     let mut stream = Outside::new(accepted.into_stream());
     let Ok(is_encrypted) = stream.begins_with_tls().await else { return };
     let context = ConnectionContext {
         server,
         peer: Peer { addr, is_encrypted },
-        seats,
-        seat: OnceLock::new(),
-        got_seat,
+        page_slots,
+        page_slot: OnceLock::new(),
+        got_page_slot,
     };
     if !is_encrypted {
         return serve_on(&context, stream).await;
@@ -137,9 +142,10 @@ async fn answer(context: &ConnectionContext<'_>, request: Request<Incoming>) -> 
         "/parked" => (StatusCode::OK, "text/plain", parked(server)),
         path => match &server.pages {
             Some(pages) if !supervisor::knows(path) => {
-                let seat = context.seat.get_or_init(|| context.seats.take(context.peer.addr.ip()));
-                if seat.is_some() {
-                    context.got_seat.notify_one();
+                let page_slot =
+                    context.page_slot.get_or_init(|| context.page_slots.take(context.peer.addr.ip()));
+                if page_slot.is_some() {
+                    context.got_page_slot.notify_one();
                     return pages.answer(request, context.peer).await;
                 }
                 let json = r#"{"error": "this machine has too many connections; try again", "kind": "busy"}"#;

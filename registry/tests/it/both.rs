@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use gossamer_proto::certificate::Certificate;
 use gossamer_proto::listener::Bound;
 use gossamer_proto::trust::Trust;
-use gossamer_registry::{MemberPort, PublishError, Record, Registry, RegistryKey, Surroundings};
+use gossamer_registry::{MemberPort, PublishError, Record, Registry, RegistryContext, RegistryKey};
 use gossamer_world::World;
 
 use crate::open;
@@ -112,13 +112,13 @@ async fn drip() {
     let certificate = Arc::new(certificate.unwrap());
     let member = |(at, bound): (usize, &Arc<Bound>)| {
         let certificate = (at == 2).then(|| certificate.clone());
-        let surroundings = Surroundings {
+        let context = RegistryContext {
             world: world.clone(),
             key: RegistryKey::open(),
             dir: dir.path().join(at.to_string()),
             port: Some(MemberPort { bound: bound.clone(), certificate }),
         };
-        gossamer_registry::open(&url, surroundings).unwrap()
+        gossamer_registry::open(&url, context).unwrap()
     };
     let members: Vec<Box<dyn Registry>> = listeners.iter().enumerate().map(member).collect();
     behaves(&*members[0], &*open(&format!("drip://{}", addrs[2]))).await;

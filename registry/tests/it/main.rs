@@ -8,12 +8,12 @@ mod server;
 
 use std::path::PathBuf;
 
-use gossamer_registry::{Registry, RegistryKey, Surroundings};
+use gossamer_registry::{Registry, RegistryContext, RegistryKey};
 use gossamer_world::World;
 
 /// Opens a registry as a client.
 fn open(url: &str) -> Box<dyn Registry> {
     let (world, key) = (World::real(), RegistryKey::open());
-    let surroundings = Surroundings { world, key, dir: PathBuf::new(), port: None };
-    gossamer_registry::open(url, surroundings).unwrap()
+    let context = RegistryContext { world, key, dir: PathBuf::new(), port: None };
+    gossamer_registry::open(url, context).unwrap()
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use bytes::BytesMut;
 use gossamer_broker::codec::packet::{
-    Ack, Connect, Packet, Publish, Qos, Step, Subscribe, Version, Wish, reason,
+    Ack, Connect, Packet, Publish, Qos, Step, Subscribe, SubscriptionOptions, Version, reason,
 };
 use gossamer_broker::codec::properties::{Key, Properties};
 use gossamer_broker::codec::{decode, encode};
@@ -143,7 +143,10 @@ impl Link {
     }
 
     async fn subscribe(&mut self) {
-        let filters = vec![(TOPIC.to_owned(), Wish { qos: Qos::Least, ..Wish::default() })];
+        let filters = vec![(
+            TOPIC.to_owned(),
+            SubscriptionOptions { qos: Qos::Least, ..SubscriptionOptions::default() },
+        )];
         self.send(&Packet::Subscribe(Subscribe { id: 1, filters, ..Subscribe::default() })).await;
     }
 

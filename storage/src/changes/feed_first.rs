@@ -38,7 +38,7 @@ impl Backend for FeedFirst {
         self.below.flush()
     }
 
-    fn under_way(&self) -> Option<u64> {
-        self.below.under_way()
+    fn write_activity(&self) -> Option<u64> {
+        self.below.write_activity()
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! # Invariants
 //! - A state is on disk before it is reported, and lasts over restarts until it is ended.
-//! - While it lasts, the file `format` holds [`RAISED`] more than before: a program that knows no such state refuses the folder. The
+//! - While it lasts, the file `format` holds [`FORMAT_OFFSET`] more than before: a program that knows no such state refuses the folder. The
 //!   state's file is written first and removed last, so a raised format without a state's file comes from a newer program.
 
 use std::fmt;
@@ -15,7 +15,7 @@ use gossamer_world::World;
 use crate::folder::{read, replace};
 
 /// Offset that is added to the number in `format` while a folder is barred.
-pub const RAISED: u32 = 1_000_000;
+pub const FORMAT_OFFSET: u32 = 1_000_000;
 
 /// Why a node takes no part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,7 +40,7 @@ pub struct Barred {
 }
 
 /// Prefix of the name under which a node keeps its log from before a recovery. The number of the recovery follows.
-pub const BEFORE: &str = "log-before-";
+pub const OLD_LOG_PREFIX: &str = "log-before-";
 
 /// Longest reason that is kept, in characters. At most 4096 bytes of a small file are read.
 const MAX_REASON_CHARS: usize = 1000;
@@ -127,7 +127,9 @@ pub(crate) fn move_away(world: &World, dir: &Path) -> io::Result<PathBuf> {
     // The state's own file comes last.
     let is_whole = last > 0 && files.exists(&folder(last).join(State::Diverged.file()))?;
     let is_moved = |name: &&String| {
-        MOVED_NAMES.contains(&name.as_str()) || name.starts_with("damaged-") || name.starts_with(BEFORE)
+        MOVED_NAMES.contains(&name.as_str())
+            || name.starts_with("damaged-")
+            || name.starts_with(OLD_LOG_PREFIX)
     };
     let moved: Vec<&String> = names.iter().filter(is_moved).collect();
     if is_whole && moved.is_empty() {

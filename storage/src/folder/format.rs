@@ -46,18 +46,19 @@ impl Format {
         }
     }
 
-    /// Writes the number with `barred::RAISED` added if the folder `is_barred`, and without it otherwise. `before` says whether the present
-    /// number may include it.
+    /// Writes the number with `barred::FORMAT_OFFSET` added if the folder `is_barred`, and without it otherwise. `before` says whether the
+    /// present number may include it.
     pub(super) fn set_barred(&self, before: bool, is_barred: bool) -> Result<(), FolderError> {
-        self.write(self.level(before)?.unwrap_or(FORMAT) + if is_barred { barred::RAISED } else { 0 })
+        self.write(self.level(before)?.unwrap_or(FORMAT) + if is_barred { barred::FORMAT_OFFSET } else { 0 })
     }
 
-    /// Returns the level in the file, or `None` without a file. With `is_barred`, subtracts `barred::RAISED` if the number includes it.
+    /// Returns the level in the file, or `None` without a file. With `is_barred`, subtracts `barred::FORMAT_OFFSET` if the number includes
+    /// it.
     fn level(&self, is_barred: bool) -> Result<Option<u32>, FolderError> {
         let Some(text) = self.text()? else { return Ok(None) };
         let number = text.trim().strip_prefix("gossamer node ").and_then(|number| number.parse::<u32>().ok());
         let found = number.ok_or_else(|| FolderError::Damaged(self.path(), "is not of a gossamer node"))?;
-        let plain = if is_barred { found.checked_sub(barred::RAISED).unwrap_or(found) } else { found };
+        let plain = if is_barred { found.checked_sub(barred::FORMAT_OFFSET).unwrap_or(found) } else { found };
         if plain > self.highest {
             return Err(FolderError::Newer { dir: self.dir.clone(), found, known: self.highest });
         }

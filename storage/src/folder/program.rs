@@ -93,7 +93,7 @@ impl Program {
     }
 
     /// Returns the state after the program has run for some more minutes.
-    pub fn and_ran(self, minutes: u64) -> Program {
+    pub fn with_added_minutes(self, minutes: u64) -> Program {
         Program { minutes: self.minutes + minutes, ..self }
     }
 
@@ -133,9 +133,9 @@ mod tests {
         assert_eq!((begun.agrees(1), begun.agrees(3), begun.is_on_trial()), (1, 3, true));
         assert!(!Program::after(Some(begun), 2, 9).is_first());
         assert!(!Program::after(None, 1, 8).is_on_trial(), "there is no level to agree to");
-        let almost = begun.and_ran(24 * 60 - 1);
+        let almost = begun.with_added_minutes(24 * 60 - 1);
         assert_eq!(Program::after(Some(almost), 2, 9), Program { run: 9, ..almost });
-        let ready = almost.and_ran(1);
+        let ready = almost.with_added_minutes(1);
         assert_eq!((ready.agrees(1), ready.is_on_trial()), (2, false));
         assert_eq!(Program::after(Some(ready), 2, 9).agrees(1), 2);
         assert_eq!(Program::after(Some(ready), 2, 10).agrees(1), 1, "an older program ran it in between");

@@ -228,7 +228,7 @@ fn no_longer_suspended() {
     drop(folder);
     let mut folder = open();
     assert_eq!(folder.barred().unwrap().state, State::Diverged);
-    let moved = folder.begin_anew().unwrap();
+    let moved = folder.replace_diverged().unwrap();
     drop(folder);
     assert_eq!((open().barred(), moved.join("suspended").exists()), (None, true));
 }
@@ -255,7 +255,7 @@ fn begins_anew() {
     std::fs::rename(dir.path().join("log"), dir.path().join("diverged-1/log")).unwrap();
     // An earlier attempt crashed before the folder was made that of a new node.
     barred::move_away(&world, dir.path()).unwrap();
-    let moved = folder.begin_anew().unwrap();
+    let moved = folder.replace_diverged().unwrap();
     assert_eq!(moved, dir.path().join("diverged-1"));
     for name in all {
         assert_eq!(std::fs::read_to_string(moved.join(name).join("file")).unwrap(), name);
@@ -272,7 +272,7 @@ fn begins_anew() {
     // A second time, the files go to another folder.
     make("log");
     folder.bar(Barred { state: State::Diverged, why: "again".to_owned() }).unwrap();
-    assert_eq!(folder.begin_anew().unwrap(), dir.path().join("diverged-2"));
+    assert_eq!(folder.replace_diverged().unwrap(), dir.path().join("diverged-2"));
 }
 
 /// The node refuses a newer format and a flipped bit instead of guessing.

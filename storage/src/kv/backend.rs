@@ -49,7 +49,7 @@ pub trait Backend: Send + Sync {
     }
     /// Returns a number that changes while writes make progress, or `None` if there are none or this is not known. A number that does not
     /// change shows that a write hangs.
-    fn under_way(&self) -> Option<u64> {
+    fn write_activity(&self) -> Option<u64> {
         None
     }
 }
@@ -118,7 +118,7 @@ mod tests {
             backend.write(vec![(PROGRESS_KEY, Some(key("far")))]).unwrap();
             backend.flush().unwrap();
             assert_eq!(backend.settled().unwrap(), Some(key("far")));
-            assert_eq!(backend.under_way(), None);
+            assert_eq!(backend.write_activity(), None);
         });
     }
 

@@ -52,8 +52,8 @@ impl Backend for Gate {
         self.inner.settled()
     }
 
-    fn under_way(&self) -> Option<u64> {
-        self.inner.under_way()
+    fn write_activity(&self) -> Option<u64> {
+        self.inner.write_activity()
     }
 }
 

@@ -15,8 +15,8 @@ use anyhow::{Context, ensure};
 pub use process::Process;
 
 use crate::output::{print_tail, say};
-use crate::program::{Ran, command, finish};
-use crate::wait::PATIENCE;
+use crate::program::{CommandResult, command, finish};
+use crate::wait::WAIT_TIMEOUT;
 
 /// The path of the script.
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/lan-lab/lab");
@@ -48,7 +48,7 @@ pub struct Lab {
 
 impl Lab {
     /// Returns what this machine lacks for a lab, or None if a lab can run here.
-    pub fn wanting() -> Option<&'static str> {
+    pub fn missing_requirement() -> Option<&'static str> {
         if !rustix::process::geteuid().is_root() {
             return Some("needs root for network namespaces");
         }
@@ -83,12 +83,17 @@ impl Lab {
     }
 
     /// Runs a command on a host and waits for its end, whatever its exit code is. The word `gossamer` stands for the program under test.
-    pub fn run(&self, host: impl Display, words: &[&str]) -> anyhow::Result<Ran> {
+    pub fn run(&self, host: impl Display, words: &[&str]) -> anyhow::Result<CommandResult> {
         self.run_within(RUN_TIMEOUT, host, words)
     }
 
     /// Runs a command like [`Lab::run`], but with this timeout, in whole seconds.
-    pub fn run_within(&self, limit: Duration, host: impl Display, words: &[&str]) -> anyhow::Result<Ran> {
+    pub fn run_within(
+        &self,
+        limit: Duration,
+        host: impl Display,
+        words: &[&str],
+    ) -> anyhow::Result<CommandResult> {
         let (host, seconds) = (host.to_string(), limit.as_secs().to_string());
         let mut timeout = self.command("timeout");
         timeout.args(["-s", "KILL", &seconds, SCRIPT, "--lab", &self.name, "run", &host]).args(words);
@@ -126,15 +131,15 @@ impl Lab {
     pub fn token(&self, host: impl Display) -> anyhow::Result<String> {
         let (process, began) = (self.process(&host, "up")?, Instant::now());
         loop {
-            let lives = process.lives();
+            let is_alive = process.is_alive();
             let log = self.log(&host, "up");
             let line = log.lines().find_map(|line| line.strip_prefix("gossamer up --token "));
             // The line is complete only if it ends with a newline.
             if let Some(token) = line.filter(|token| log.contains(&format!("{token}\n"))) {
                 return Ok(token.to_owned());
             }
-            ensure!(lives, "`gossamer up` on {host} ended: {log}");
-            ensure!(began.elapsed() < PATIENCE, "no token from {host}: {log}");
+            ensure!(is_alive, "`gossamer up` on {host} ended: {log}");
+            ensure!(began.elapsed() < WAIT_TIMEOUT, "no token from {host}: {log}");
             sleep(Duration::from_millis(20));
         }
     }
@@ -197,7 +202,7 @@ impl Drop for Lab {
     }
 }
 
-fn run(command: &mut Command) -> anyhow::Result<Ran> {
+fn run(command: &mut Command) -> anyhow::Result<CommandResult> {
     let piped = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     Ok(finish(piped.spawn().with_context(|| format!("{SCRIPT} cannot be run"))?))
 }

@@ -39,7 +39,7 @@ impl Process {
     }
 
     /// Whether the process exists, running or paused.
-    pub fn lives(&self) -> bool {
+    pub fn is_alive(&self) -> bool {
         self.state().is_some()
     }
 
@@ -106,7 +106,7 @@ impl Process {
     }
 
     fn signal(&self, signal: Signal) -> anyhow::Result<()> {
-        ensure!(self.lives(), "process {} ended before anybody told it to", self.pid);
+        ensure!(self.is_alive(), "process {} ended before anybody told it to", self.pid);
         Ok(kill_process(self.id()?, signal)?)
     }
 

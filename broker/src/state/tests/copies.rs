@@ -9,7 +9,7 @@ use prost::Message;
 use tokio::time::Instant;
 
 use super::{Mesh, open_request, texts};
-use crate::codec::packet::{Publish, Qos, Subscribe, Unsubscribe, Wish};
+use crate::codec::packet::{Publish, Qos, Subscribe, SubscriptionOptions, Unsubscribe};
 use crate::state::route::CROWDED_DIVISOR;
 use crate::state::session::CopyLacks;
 
@@ -178,8 +178,9 @@ fn saved_copy() {
 #[test]
 fn copied_in_parts() {
     let mut mesh = Mesh::new(2);
-    let filters = (0..1000).map(|number| (format!("{number}/{}", "x".repeat(1000)), Wish::default()));
-    let (filters, now): (Vec<(String, Wish)>, Instant) = (filters.collect(), mesh.now);
+    let filters =
+        (0..1000).map(|number| (format!("{number}/{}", "x".repeat(1000)), SubscriptionOptions::default()));
+    let (filters, now): (Vec<(String, SubscriptionOptions)>, Instant) = (filters.collect(), mesh.now);
     for number in 0..12 {
         let by = mesh.at(1).open(open_request(&format!("c{number}"), 60, 20), now).unwrap().by;
         let subscribe = Subscribe { id: 1, filters: filters.clone(), ..Subscribe::default() };
@@ -265,7 +266,10 @@ fn confirmed_with_the_copy() {
     let (mut client, _) = mesh.connect(1, "x", 60);
     let (by, now) = (client.by, mesh.now);
     let subscribe = |id, filter: &str| {
-        let filters = vec![(filter.to_owned(), Wish { qos: Qos::Least, ..Wish::default() })];
+        let filters = vec![(
+            filter.to_owned(),
+            SubscriptionOptions { qos: Qos::Least, ..SubscriptionOptions::default() },
+        )];
         Subscribe { id, filters, ..Subscribe::default() }
     };
     mesh.at(1).subscribe(by, subscribe(1, "a"), now);

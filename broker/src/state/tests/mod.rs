@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use super::{BrokerState, ConnectionHandle, OpenRequest, Outgoing, rank};
 use crate::account::Account;
-use crate::codec::packet::{Ack, Packet, Publish, Qos, Step, Subscribe, Wish};
+use crate::codec::packet::{Ack, Packet, Publish, Qos, Step, Subscribe, SubscriptionOptions};
 use crate::signal::Signal;
 
 /// Brokers, and the connections between them.
@@ -225,7 +225,8 @@ struct Client {
 
 impl Client {
     fn subscribe(&self, mesh: &mut Mesh, filter: &str, qos: Qos) {
-        let filters = vec![(filter.to_owned(), Wish { qos, ..Wish::default() })];
+        let filters =
+            vec![(filter.to_owned(), SubscriptionOptions { qos, ..SubscriptionOptions::default() })];
         let now = mesh.now;
         mesh.at(self.node).subscribe(self.by, Subscribe { id: 7, filters, ..Subscribe::default() }, now);
         mesh.settle();

@@ -6,7 +6,7 @@ use gossamer_proto::v1;
 use tokio::time::Instant;
 
 use super::{Client, Mesh, open_request, texts};
-use crate::codec::packet::{Ack, Qos, Step, Subscribe, Unsubscribe, Wish};
+use crate::codec::packet::{Ack, Qos, Step, Subscribe, SubscriptionOptions, Unsubscribe};
 use crate::state::Outgoing;
 use crate::state::session::CopyLacks;
 
@@ -77,8 +77,9 @@ fn own_messages() {
         let mut mesh = Mesh::new(3);
         let (publisher, _) = mesh.connect(3, "publisher", 0);
         let (client, _) = mesh.connect(1, "x", 60);
-        let wish = Wish { qos: Qos::Least, no_local: true, ..Wish::default() };
-        let subscribe = Subscribe { id: 1, filters: vec![("t".to_owned(), wish)], ..Subscribe::default() };
+        let options =
+            SubscriptionOptions { qos: Qos::Least, no_local: true, ..SubscriptionOptions::default() };
+        let subscribe = Subscribe { id: 1, filters: vec![("t".to_owned(), options)], ..Subscribe::default() };
         client.publish(&mut mesh, "t", "own, retained", true);
         let now = mesh.now;
         mesh.at(1).subscribe(client.by, subscribe, now);

@@ -8,7 +8,7 @@ use prost::Message;
 
 use super::{Mesh, open_request};
 use crate::account::Account;
-use crate::codec::packet::{Ack, Packet, Qos, Step, Subscribe, Wish, reason};
+use crate::codec::packet::{Ack, Packet, Qos, Step, Subscribe, SubscriptionOptions, reason};
 use crate::state::OpenRequest;
 
 /// However many long filters a client has, other brokers can still be told of them. They count only as long as somebody has them.
@@ -32,7 +32,7 @@ fn repeated_filters() {
     let mut mesh = Mesh::new(1);
     let (mut client, _) = mesh.connect(1, "x", 0);
     let mut refused = |names: &[&str]| {
-        let filters = names.iter().map(|name| ((*name).to_owned(), Wish::default())).collect();
+        let filters = names.iter().map(|name| ((*name).to_owned(), SubscriptionOptions::default())).collect();
         let now = mesh.now;
         mesh.at(1).subscribe(client.by, Subscribe { id: 7, filters, ..Subscribe::default() }, now);
         let answers = client.answers(&mut mesh);

@@ -15,7 +15,7 @@ fn prepare() -> Cluster {
         content::write(&path, seed, length);
         cluster.run(&["put", path.to_str().unwrap(), name]).ok();
     }
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster
 }
 

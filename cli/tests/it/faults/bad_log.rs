@@ -36,7 +36,7 @@ fn never_a_silent_loss() {
     }
     let acked = load.stop();
     cluster.wait_voters(3);
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
     acked.check(&cluster);
     large::check(&cluster, "log/large", 7, 8 * MIB);
@@ -55,7 +55,7 @@ fn founder_without_log() {
     cluster.wait_voters(3);
     assert_ne!(cluster.id(founder), 1);
     let acked = load.stop();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let status = cluster.status();
     assert!(!status["voter_ids"].as_array().unwrap().contains(&1.into()), "node 1 is replaced: {status}");
     cluster.verify();

@@ -19,7 +19,7 @@ fn of_the_leader() {
         cluster.wait_voters(3);
     }
     let acked = load.stop();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     acked.check(&cluster);
     cluster.verify();
 }
@@ -40,7 +40,7 @@ fn of_all() {
     }
     all.into_iter().for_each(|who| cluster.start_again(who));
     cluster.wait_voters(3);
-    cluster.wait_even();
+    cluster.wait_caught_up();
     acked.check(&cluster);
     large::check(&cluster, "stop/large", 12, 40 * MIB);
     cluster.verify();

@@ -8,7 +8,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use super::large;
 use crate::cluster::Cluster;
 use crate::content::{self, MIB};
-use crate::program::{Ran, finish};
+use crate::program::{CommandResult, finish};
 
 const FILE_MIB: usize = 96;
 
@@ -30,7 +30,7 @@ fn goes_on_where_it_stopped() {
     assert_eq!(sent + resumed, content.len() as u64, "every byte was sent or was there");
     assert!(sent <= 32 * MIB as u64 + tenth, "{sent} bytes were sent, though only a third was missing");
     large::check(&cluster, "cut/large", 3, content.len());
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
 }
 
@@ -41,7 +41,7 @@ fn begin(cluster: &Cluster) -> Child {
 
 /// Puts the file until the cluster has `mib` MiB of it, then sends the signal. The client reads one MiB ahead of
 /// what it sends.
-fn cut(cluster: &Cluster, content: &[u8], mib: usize, signal: Signal) -> Ran {
+fn cut(cluster: &Cluster, content: &[u8], mib: usize, signal: Signal) -> CommandResult {
     let mut put = begin(cluster);
     let stdin = put.stdin.as_mut().unwrap();
     stdin.write_all(&content[..(mib + 1) * MIB]).unwrap();

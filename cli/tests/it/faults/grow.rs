@@ -22,7 +22,7 @@ fn by_snapshot() {
     cluster.wait_voters(5);
     load.wait_for_progress();
     let acked = load.stop();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     for node in newcomers {
         let said = cluster.log(Who::Node(node));
         assert!(said.contains("snapshot installed"), "node {node} began with a snapshot: {said}");
@@ -53,7 +53,7 @@ fn one_three_five() {
         }
     }
     let acked = load.stop();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let status = cluster.status();
     assert_eq!((&status["voters"], &status["tolerates"]), (&5.into(), &2.into()), "{status}");
     cluster.verify();

@@ -39,7 +39,7 @@ fn each_process_in_turn() {
     // Each kill may lose data in flight: a leader holds up to 8 MiB that it has not forwarded yet.
     assert!(again <= KILLS * stored.size / 10, "{again} bytes of {} were sent again", stored.size);
     let acked = load.stop();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     acked.check(&cluster);
     large::check(&cluster, "large/one", 1, LARGE_MIB * MIB);
     cluster.verify();
@@ -59,7 +59,7 @@ fn all_nodes_at_once() {
     load.wait_for_progress();
     let acked = load.stop();
     cluster.wait_voters(3);
-    cluster.wait_even();
+    cluster.wait_caught_up();
     acked.check(&cluster);
     large::check(&cluster, "large/two", 2, 40 * MIB);
     cluster.verify();

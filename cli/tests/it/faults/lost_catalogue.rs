@@ -28,7 +28,7 @@ fn comes_back_equal() {
     cluster.start_again(killed);
     cluster.wait_voters(3);
     let acked = load.stop();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
     acked.check(&cluster);
     large::check(&cluster, "lost/large", 4, 40 * MIB);

@@ -28,7 +28,7 @@ fn wiped_and_started_again() {
         cluster.wait_voters(3);
     }
     let acked = load.stop();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
     acked.check(&cluster);
     large::check(&cluster, "wiped/large", 14, 40 * MIB);

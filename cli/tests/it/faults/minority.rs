@@ -14,7 +14,7 @@ fn refuses_and_comes_back() {
     let file = path.to_str().unwrap().to_owned();
     cluster.run(&["put", &file, "minority/before"]).ok();
     for leader_stays in [true, false] {
-        cluster.wait_even();
+        cluster.wait_caught_up();
         let leader = cluster.leader();
         let stays = if leader_stays { leader } else { cluster.follower() };
         let gone: Vec<Who> = (0..3).filter(|node| *node != stays).map(Who::Node).collect();
@@ -45,7 +45,7 @@ fn refuses_and_comes_back() {
         cluster.start_again(gone[1]);
         cluster.wait_voters(3);
     }
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.run(&["stat", "minority/during"]).exit(3);
     cluster.verify();
 }

@@ -37,7 +37,7 @@ fn follower() {
         content::write(&path, seed, length);
         cluster.run(&["put", path.to_str().unwrap(), name]).ok();
     }
-    cluster.wait_even();
+    cluster.wait_caught_up();
     // A busy machine may elect another leader meanwhile. Then the reads are counted again.
     let (leader, before, after) = cluster.wait("reads under one leader", || {
         let (leader, before) = (cluster.leader(), reads(&cluster));
@@ -57,7 +57,7 @@ fn follower() {
 
     let paused = cluster.follower();
     // After this wait, the follower has reported its last read.
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let before = reads(&cluster)[&paused];
     cluster.pause(Who::Node(paused));
     cluster.wait("the pause to be noticed", || {
@@ -69,7 +69,7 @@ fn follower() {
     load.wait_for_progress();
     cluster.resume(Who::Node(paused));
     let acked = load.stop();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     assert_eq!(reads(&cluster)[&paused], before, "it got no work while it was silent");
     cluster.wait("it to work again", || {
         read_small(&cluster, 20);
@@ -93,7 +93,7 @@ fn leader() {
     }
     let acked = load.stop();
     cluster.wait_voters(3);
-    cluster.wait_even();
+    cluster.wait_caught_up();
     acked.check(&cluster);
     cluster.verify();
 }

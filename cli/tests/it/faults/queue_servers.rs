@@ -39,7 +39,7 @@ fn two_at_once() {
     }
     let acked = load.stop();
     cluster.wait_voters(3);
-    cluster.wait_even();
+    cluster.wait_caught_up();
     acked.check(&cluster);
     cluster.verify();
 }

@@ -31,7 +31,7 @@ fn list(mut ids: [u64; 2]) -> String {
 fn goes_on_with_all_files() {
     let mut cluster = start();
     put(&cluster, "files/before");
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let ids = [0, 1].map(|node| cluster.id(node));
     cluster.run(&["recover"]).exit(6);
     cluster.run(&["recover", "--lost", &list(ids), "--yes"]).exit(6);
@@ -62,7 +62,7 @@ fn goes_on_with_all_files() {
         let id = cluster.id(node);
         assert!(!ids.contains(&id), "node {id} is another one now");
     }
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
 }
 
@@ -71,13 +71,13 @@ fn goes_on_with_all_files() {
 #[test]
 fn what_only_the_lost_ones_had() {
     let mut cluster = start();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let ids = [0, 1].map(|node| cluster.id(node));
     cluster.kill(Who::Node(2));
     cluster.leader();
     put(&cluster, "files/missed");
     // After this wait, both running nodes have reported the entry as committed.
-    cluster.wait_even();
+    cluster.wait_caught_up();
     [0, 1].into_iter().for_each(|node| cluster.kill(Who::Node(node)));
     cluster.start_again(Who::Node(2));
     cluster.wait("the third node", || cluster.node(2));
@@ -100,7 +100,7 @@ fn the_other_one_joins() {
     let mut cluster = Cluster::start(5);
     std::fs::copy("Cargo.toml", cluster.dir().join("Cargo.toml")).unwrap();
     put(&cluster, "files/before");
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let ids: Vec<u64> = (0..5).map(|node| cluster.id(node)).collect();
     (0..3).for_each(|node| cluster.kill(Who::Node(node)));
     wait_lost(&cluster);
@@ -112,6 +112,6 @@ fn the_other_one_joins() {
         (cluster.node(joins)?["id"].as_u64()? != ids[joins]).then_some(())
     });
     put(&cluster, "files/after");
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
 }

@@ -37,7 +37,7 @@ fn leader_gathers_them() {
         assert!(matches!(commit(2).await, outcome::Kind::Written(_)));
     });
     large::check(&cluster, "scattered/file", 8, content.len());
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
 }
 

@@ -27,7 +27,7 @@ fn heals_by_itself() {
     let path = cluster.dir().join("file");
     content::write(&path, 41, LARGE_BYTES);
     cluster.run(&["put", path.to_str().unwrap(), "bad/large"]).ok();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.run(&["config", "set", "scrub-every", "1s"]).ok();
     let node = cluster.follower();
     let id = cluster.id(node);
@@ -43,7 +43,7 @@ fn heals_by_itself() {
     cluster.wait("the chunk to heal", || (status_field(&cluster, id, "bad_healed") == 1).then_some(()));
     assert_eq!(status_field(&cluster, id, "bad_found"), 1);
     assert_eq!(status_field(&cluster, id, "fetched_bytes"), fetched + MIB as u64);
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let shown = cluster.run(&["status"]).text();
     assert!(shown.contains("1 bad, 1 healed"), "{shown}");
     assert!(shown.contains(&format!("node {id}'s disk returned damaged data in 1 place")), "{shown}");
@@ -58,13 +58,13 @@ fn a_broken_catalogue_is_built_anew() {
     let path = cluster.dir().join("file");
     content::write(&path, 42, 5000);
     cluster.run(&["put", path.to_str().unwrap(), "row/small"]).ok();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let node = Who::Node(cluster.follower());
     assert_eq!(cluster.terminate(node).code(), Some(0));
     break_row(&cluster, node);
     cluster.start_again(node);
     cluster.wait_voters(3);
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let built = cluster.log(node).matches("is built anew").count();
     assert!(built > 0, "after a clean stop: {}", cluster.log(node));
     // A clean stop writes the row to the files, so that it is there even if the process is killed later.
@@ -75,7 +75,7 @@ fn a_broken_catalogue_is_built_anew() {
     break_row(&cluster, node);
     cluster.start_again(node);
     cluster.wait_voters(3);
-    cluster.wait_even();
+    cluster.wait_caught_up();
     assert!(cluster.log(node).matches("is built anew").count() > built, "killed: {}", cluster.log(node));
     cluster.verify();
 }

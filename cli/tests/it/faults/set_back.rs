@@ -64,7 +64,7 @@ fn acknowledged_files_are_kept() {
     let put = |cluster: &Cluster, name: &str| drop(cluster.run(&["put", "Cargo.toml", name]).ok());
     std::fs::copy("Cargo.toml", cluster.dir().join("Cargo.toml")).unwrap();
     put(&cluster, "files/before");
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let id = cluster.id(0);
     cluster.terminate(was_away);
     // The node and the queue server are off while their folders are copied and rolled back. Otherwise the queue server could hear what the
@@ -123,14 +123,14 @@ fn acknowledged_files_are_kept() {
             assert!(storage.catalogue.file(name).unwrap().is_some(), "{name} was acknowledged");
         }
         assert!(storage.catalogue.file("files/after").unwrap().is_none());
-        folder.begin_anew().unwrap();
+        folder.replace_diverged().unwrap();
     });
     drop(runtime);
     // As a new node, the machine gets the data of the other nodes, and replaces its old identity as a voter.
     cluster.start_again(knows);
     cluster.wait_voters(3);
     assert_ne!(cluster.id(0), id);
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
     assert!(!cluster.status()["concerns"].to_string().contains("lacks"));
     assert!(cluster.folder(knows).join("diverged-1/log").exists());
@@ -144,7 +144,7 @@ fn older_copy_does_not_vote() {
     let mut cluster = Cluster::start(3);
     let (knows, was_away, set_back, queue) = (Who::Node(0), Who::Node(1), Who::Node(2), Who::Queue(0));
     std::fs::copy("Cargo.toml", cluster.dir().join("Cargo.toml")).unwrap();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let id = cluster.id(2);
     cluster.terminate(was_away);
     cluster.terminate(set_back);
@@ -189,7 +189,7 @@ fn whole_cluster_is_restored() {
     let nodes = [Who::Node(0), Who::Node(1), Who::Node(2)];
     std::fs::copy("Cargo.toml", cluster.dir().join("Cargo.toml")).unwrap();
     cluster.run(&["put", "Cargo.toml", "files/before"]).ok();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let ids = |cluster: &Cluster| [0, 1, 2].map(|position| cluster.id(position));
     let before = ids(&cluster);
     let backup = |cluster: &Cluster, who| cluster.folder(who).with_extension("backup");
@@ -244,7 +244,7 @@ fn older_copy_with_more_is_kept() {
     let id = cluster.id(2);
     let backup = |cluster: &Cluster, who| cluster.folder(who).with_extension("backup");
     for copied in [&majority[..], &[third]] {
-        cluster.wait_even();
+        cluster.wait_caught_up();
         for who in nodes {
             cluster.terminate(who);
         }

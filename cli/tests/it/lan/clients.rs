@@ -3,9 +3,9 @@
 use serde_json::Value;
 
 use super::lab::Lab;
-use crate::cluster::{PATIENCE, wait};
+use crate::cluster::{WAIT_TIMEOUT, wait};
 use crate::content;
-use crate::program::Ran;
+use crate::program::CommandResult;
 
 /// The users of one cluster.
 pub(super) struct Clients<'lab> {
@@ -36,7 +36,7 @@ impl<'lab> Clients<'lab> {
 
     /// Runs a client command in a host to its end.
     #[track_caller]
-    pub(super) fn run(&self, host: &str, args: &[&str]) -> Ran {
+    pub(super) fn run(&self, host: &str, args: &[&str]) -> CommandResult {
         self.lab.run(host, &[&["gossamer", "--token", &self.token], args].concat())
     }
 
@@ -112,5 +112,5 @@ impl<'lab> Clients<'lab> {
 }
 
 fn patience() -> String {
-    format!("{}s", PATIENCE.as_secs())
+    format!("{}s", WAIT_TIMEOUT.as_secs())
 }

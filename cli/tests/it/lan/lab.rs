@@ -7,7 +7,7 @@ use tempfile::TempDir;
 
 use super::clients::Clients;
 use crate::cluster::wait;
-use crate::program::{PROGRAM, Ran};
+use crate::program::{CommandResult, PROGRAM};
 
 /// Disk space that nodes here keep free, MiB: less than on a real machine, because test clusters are small.
 pub(super) const RESERVE_MIB: &str = "16";
@@ -34,8 +34,8 @@ impl Lab {
     pub(super) fn start_in(hosts: u32, net: &str) -> Option<Lab> {
         let has_tools = || ["socat", "redis-server"].into_iter().all(lab::is_installed);
         let no_tools = || (!has_tools()).then_some("needs tools: apt-get install socat redis-server");
-        if let Some(wanting) = lab::Lab::wanting().or_else(no_tools) {
-            skip(wanting);
+        if let Some(missing) = lab::Lab::missing_requirement().or_else(no_tools) {
+            skip(missing);
             return None;
         }
         let turn = turn();
@@ -102,7 +102,7 @@ impl Lab {
     pub(super) fn end(&self, host: &str) {
         let process = self.lab.process(host, "up").unwrap();
         process.begin_stop().unwrap();
-        wait("the program to end", || (!process.lives()).then_some(()));
+        wait("the program to end", || (!process.is_alive()).then_some(()));
     }
 
     /// The process id of the `gossamer up` that was last started on a host.
@@ -127,7 +127,7 @@ impl Lab {
 
     /// Runs a command on a host to its end; the word `gossamer` stands for the program under test.
     #[track_caller]
-    pub(super) fn run(&self, host: &str, args: &[&str]) -> Ran {
+    pub(super) fn run(&self, host: &str, args: &[&str]) -> CommandResult {
         self.lab.run(host, args).unwrap()
     }
 

@@ -9,7 +9,7 @@ use super::clients::Clients;
 use super::lab::Lab;
 use crate::cluster::wait;
 use crate::content;
-use crate::program::Ran;
+use crate::program::CommandResult;
 
 /// The machines of the cluster.
 const MACHINES: [&str; 3] = ["h1", "h2", "h3"];
@@ -60,7 +60,7 @@ impl<'lab> Mqtt<'lab> {
     }
 
     /// Runs `mosquitto_pub` at a machine to its end.
-    fn publish(&self, at: &str, args: &[&str]) -> Ran {
+    fn publish(&self, at: &str, args: &[&str]) -> CommandResult {
         self.lab.run("h4", &self.words("mosquitto_pub", at, args))
     }
 
@@ -72,7 +72,7 @@ impl<'lab> Mqtt<'lab> {
     }
 
     /// Runs `mosquitto_sub` at a machine to its end.
-    fn take(&self, at: &str, args: &[&str]) -> Ran {
+    fn take(&self, at: &str, args: &[&str]) -> CommandResult {
         self.lab.run("h4", &self.words("mosquitto_sub", at, args))
     }
 

@@ -14,7 +14,7 @@ use super::releases::Release;
 use super::{say, sniffed};
 use crate::cluster::wait;
 use crate::content::{self, MIB};
-use crate::program::Ran;
+use crate::program::CommandResult;
 
 /// The machines with nodes.
 const NODES: [&str; 3] = ["h1", "h2", "h3"];
@@ -137,7 +137,7 @@ fn assert_no_downgrade(clients: &Clients<'_>, lab: &Lab, released: &str) {
 }
 
 /// Runs `up` with a program that ends by itself.
-fn up(lab: &Lab, program: &str, node: &str) -> Ran {
+fn up(lab: &Lab, program: &str, node: &str) -> CommandResult {
     let data = lab.path(node).join("data");
     lab.run(node, &[program, "up", "--dir", data.to_str().unwrap(), "--reserve", RESERVE_MIB])
 }

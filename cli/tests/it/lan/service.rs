@@ -3,7 +3,7 @@
 use std::os::unix::net::UnixDatagram;
 
 use super::lab::{Lab, RESERVE_MIB};
-use crate::cluster::PATIENCE;
+use crate::cluster::WAIT_TIMEOUT;
 use crate::usage::service::receive_until;
 
 /// `up` is ready once the cluster works, whether it founds it or comes back as a member, and says when it stops.
@@ -13,7 +13,7 @@ fn ready_and_stopping() {
     let path = lab.path("h1");
     let (data, socket) = (path.join("data"), path.join("notify"));
     let supervisor = UnixDatagram::bind(&socket).unwrap();
-    supervisor.set_read_timeout(Some(PATIENCE)).unwrap();
+    supervisor.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
     let up = ["gossamer", "up", "--dir", data.to_str().unwrap(), "--reserve", RESERVE_MIB];
     for _ in 0..2 {
         lab.spawn("h1", "up", &up, &[("NOTIFY_SOCKET", socket.to_str().unwrap())]);

@@ -30,7 +30,7 @@ fn replaced_after() {
     // The killed nodes come back as replicas that hold all data.
     cluster.start_again(Who::Node(waiting[0]));
     cluster.start_again(Who::Node(voting[0]));
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.wait_voters_count(3);
     cluster.verify();
 }
@@ -61,7 +61,7 @@ fn none_of_the_first_is_left() {
         load.wait_for_progress();
     }
     let acked = load.stop();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let ids: Vec<u64> = (3..6).map(|position| cluster.id(position)).collect();
     assert_eq!(cluster.members().iter().filter(|id| !ids.contains(id)).count(), 0);
     cluster.verify();

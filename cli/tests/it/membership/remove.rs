@@ -2,7 +2,7 @@
 
 use crate::cluster::{Cluster, Who};
 
-fn remove(cluster: &Cluster, id: u64, more: &[&str]) -> crate::program::Ran {
+fn remove(cluster: &Cluster, id: u64, more: &[&str]) -> crate::program::CommandResult {
     let id = id.to_string();
     cluster.run(&[&["node", "remove", &id, "--timeout", "60s"], more].concat())
 }
@@ -42,7 +42,7 @@ fn with_somebody_in_its_place() {
             cluster.nodes().iter().all(|node| node["id"] != id).then_some(())
         });
     }
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
 }
 
@@ -67,7 +67,7 @@ fn with_nobody_in_its_place() {
     cluster.kill_removed(Who::Node(leader));
     // The only voter, which is the leader, is replaced by the replica.
     let second = voters[0];
-    cluster.wait_even();
+    cluster.wait_caught_up();
     remove(&cluster, second, &[]).ok();
     let position = ids.iter().position(|id| *id == second).unwrap();
     let last = (0..3).find(|other| ![leader, position].contains(other)).unwrap();
@@ -94,6 +94,6 @@ fn five_become_three() {
     cluster.wait("four members", || (cluster.members().len() == 4).then_some(()));
     cluster.add_node();
     cluster.wait_voters(5);
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
 }

@@ -57,7 +57,7 @@ fn survive_everything() {
     let set: Vec<bool> = json.iter().map(|row| row["is_default"] == false).collect();
     assert_eq!(set, [true, true, false, false, false, false, false, false, false]);
     assert!(json.iter().all(|row| row["explanation"].is_string()), "{json:?}");
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
 }
 
@@ -81,7 +81,7 @@ fn fewer_voters_and_more() {
         assert_eq!(cluster.members().len(), 5, "who votes no more stays a replica");
         before = voters;
     }
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
     large::check(&cluster, "kept/large", 31, 5 * MIB);
 }

@@ -54,7 +54,7 @@ fn beyond_the_leaders_replicas() {
         let (_, fed) = cluster.wait_tree(8);
         (fed.len() == 3).then_some(fed)
     });
-    cluster.wait_even();
+    cluster.wait_caught_up();
     // Each of these nodes serves reads, and the reads see everything that was written before.
     let mut idle: BTreeSet<u64> = fed.iter().copied().collect();
     cluster.wait("all of them to have served reads", || {
@@ -70,7 +70,7 @@ fn beyond_the_leaders_replicas() {
         cluster.run(&["put", "small", &format!("tree/many/{number}")]).ok();
     }
     cluster.start_again(Who::Node(away));
-    cluster.wait_even();
+    cluster.wait_caught_up();
 
     // First the parent of another such node dies, and then the leader.
     let (tree, fed) = cluster.wait_tree(8);
@@ -83,14 +83,14 @@ fn beyond_the_leaders_replicas() {
     let parent = cluster.position(parent.expect("eight nodes with two children each are three levels"), 8);
     cluster.kill(Who::Node(parent));
     put(&cluster, "second");
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.start_again(Who::Node(parent));
     let leader = cluster.leader();
     cluster.kill(Who::Node(leader));
     put(&cluster, "third");
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.start_again(Who::Node(leader));
     cluster.wait_tree(8);
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
 }

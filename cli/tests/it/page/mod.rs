@@ -55,8 +55,8 @@ fn certificate(dir: &Path) -> [String; 2] {
 /// and an upload goes on. The scripts print how long the page takes to open a large folder, and to show a dead machine.
 #[test]
 fn people() {
-    if let Some(wanting) = Lab::wanting() {
-        return skip(wanting);
+    if let Some(missing) = Lab::missing_requirement() {
+        return skip(missing);
     }
     let Some(programs) = install() else { return };
     let _turn = turn();

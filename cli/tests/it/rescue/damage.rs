@@ -16,7 +16,7 @@ fn two_complete_each_other() {
         content::write(&cluster.dir().join(name), seed, 3 * MIB);
         cluster.run(&["put", name, &format!("some/{name}")]).ok();
     }
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let folders = [0, 1].map(|node| cluster.folder(Who::Node(node)).to_owned());
     (0..3).for_each(|node| cluster.kill(Who::Node(node)));
     for (folder, seed) in folders.iter().zip([1, 2]) {

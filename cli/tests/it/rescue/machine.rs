@@ -27,7 +27,7 @@ fn everything_comes_back() {
     cluster.run(&["sync", "--delete", "--yes", "./mine", "trip/x"]).ok();
     // This entry records that the entries before it, the last changes to the folder, are committed.
     cluster.run(&["put", "mine/zeros", "trip/last"]).ok();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let dead = Who::Node(cluster.leader());
     cluster.kill(dead);
     let (folder, out) = (cluster.folder(dead).to_owned(), cluster.dir().join("out"));

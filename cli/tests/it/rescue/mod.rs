@@ -12,7 +12,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use crate::program::{Ran, finish, gossamer};
+use crate::program::{CommandResult, finish, gossamer};
 
 /// A `gossamer rescue` command, not started yet. It needs no cluster.
 fn command(folders: &[&Path], out: &Path) -> Command {
@@ -22,7 +22,7 @@ fn command(folders: &[&Path], out: &Path) -> Command {
     command
 }
 
-fn rescue(folders: &[&Path], out: &Path) -> Ran {
+fn rescue(folders: &[&Path], out: &Path) -> CommandResult {
     finish(command(folders, out).spawn().unwrap())
 }
 

@@ -26,7 +26,7 @@ fn rescue_after(change: impl AsyncFn(&Client, &str)) -> [Option<String>; 2] {
         runtime.block_on(put(&client, &name, "first"));
         // This put records in the log that the previous put is committed.
         runtime.block_on(put(&client, "b", "first"));
-        cluster.wait_even();
+        cluster.wait_caught_up();
         followers.iter().for_each(|who| cluster.pause(*who));
         let changed =
             runtime.block_on(async { timeout(Duration::from_secs(2), change(&client, &name)).await });

@@ -38,7 +38,7 @@ fn files() {
     // The transcript of `stat` needs a file that the node has already reported to hold. A slow node may not yet have reported a file that
     // the transcript itself stores.
     cluster.run(&["put", &format!("{TEST_DIR}/files.in/list.txt"), "settled/list.txt"]).ok();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let cases = transcripts();
     cases.register_bin("gossamer", Path::new(TEST_DIR).join("patient")).env("PROGRAM", PROGRAM);
     cases.env("GOSSAMER_QUEUE", cluster.queue_addrs());

@@ -3,14 +3,14 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 
-use crate::program::{Ran, stderr_lines};
+use crate::program::{CommandResult, stderr_lines};
 use crate::usage::User;
 
 /// Number of files that fail for the same reason.
 const FILES: usize = 40;
 
 /// The error lines without the last one, which is the summary.
-fn causes(ran: &Ran) -> Vec<&str> {
+fn causes(ran: &CommandResult) -> Vec<&str> {
     let mut lines = stderr_lines(ran);
     lines.retain(|line| !line.contains("nothing was deleted"));
     assert!(lines.pop().is_some_and(|last| last.contains(" failures; ")), "{}", ran.stderr);

@@ -38,9 +38,9 @@ impl Stick {
         let drivers: [&[&str]; 2] = [&["mount", "-t", "exfat"], &["mount.exfat-fuse"]];
         let stick = Stick::insert(mount_point, "mkfs.exfat", &drivers);
         if stick.is_none() {
-            let wanting = "needs root, loop devices, exfatprogs, and exfat in the kernel or exfat-fuse";
-            assert!(std::env::var_os("CI").is_none(), "{wanting}");
-            eprintln!("SKIPPED: a stick with exFAT {wanting}");
+            let missing = "needs root, loop devices, exfatprogs, and exfat in the kernel or exfat-fuse";
+            assert!(std::env::var_os("CI").is_none(), "{missing}");
+            eprintln!("SKIPPED: a stick with exFAT {missing}");
         }
         stick
     }

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::{User, usual_ports};
 use crate::cluster::wait;
-use crate::program::Ran;
+use crate::program::CommandResult;
 
 fn verdicts_of<'a>(checks: &'a [Value], check: &str) -> Vec<&'a str> {
     checks
@@ -18,7 +18,7 @@ fn verdicts_of<'a>(checks: &'a [Value], check: &str) -> Vec<&'a str> {
         .collect()
 }
 
-fn doctor(user: &User, args: &[&str]) -> Ran {
+fn doctor(user: &User, args: &[&str]) -> CommandResult {
     let dir = user.path("folder");
     let options = ["doctor", "--dir", dir.to_str().unwrap()];
     user.run(&[&options[..], args].concat())
@@ -26,7 +26,7 @@ fn doctor(user: &User, args: &[&str]) -> Ran {
 
 /// Repeats `doctor` until the result is as expected. On a busy machine there may be no leader for a moment, or a heartbeat comes late, so
 /// that a clock seems to be off.
-fn doctor_until(user: &User, args: &[&str], is_expected: impl Fn(&Ran) -> bool) -> Ran {
+fn doctor_until(user: &User, args: &[&str], is_expected: impl Fn(&CommandResult) -> bool) -> CommandResult {
     wait("nothing else to be wrong", || Some(doctor(user, args)).filter(&is_expected))
 }
 

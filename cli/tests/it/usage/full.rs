@@ -104,6 +104,6 @@ fn of_the_nodes() {
     for (name, hash) in &stored {
         assert_eq!(blake3::hash(&cluster.run(&["cat", name]).ok().stdout).to_string(), *hash, "{name}");
     }
-    cluster.wait_even();
+    cluster.wait_caught_up();
     cluster.verify();
 }

@@ -8,13 +8,13 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::User;
 use crate::content::{self, MIB};
-use crate::program::{Ran, finish};
+use crate::program::{CommandResult, finish};
 
 fn signal(child: &Child, signal: Signal) {
     kill_process(Pid::from_child(child), signal).unwrap();
 }
 
-fn interrupted(child: Child) -> Ran {
+fn interrupted(child: Child) -> CommandResult {
     signal(&child, Signal::INT);
     finish(child).fails(130, "interrupted")
 }

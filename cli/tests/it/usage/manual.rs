@@ -45,7 +45,7 @@ fn no_color() {
         finish(command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())
             .ok()
     };
-    let escape = |ran: crate::program::Ran| ran.stdout.contains(&0x1b);
+    let escape = |ran: crate::program::CommandResult| ran.stdout.contains(&0x1b);
     assert!(escape(help(&[("CLICOLOR_FORCE", "1")])));
     assert!(!escape(help(&[("CLICOLOR_FORCE", "1"), ("NO_COLOR", "1")])));
     assert!(!escape(help(&[])), "a pipe is no terminal");

@@ -37,7 +37,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 use crate::cluster::{Cluster, wait};
-use crate::program::{Ran, finish, gossamer};
+use crate::program::{CommandResult, finish, gossamer};
 
 /// Three nodes that tests share as long as one of these tests is running. A plain static would not do: it is never dropped, and the
 /// processes would outlive the tests.
@@ -91,12 +91,12 @@ impl User {
     }
 
     /// Runs a command to its end.
-    pub(crate) fn run<S: AsRef<OsStr>>(&self, args: &[S]) -> Ran {
+    pub(crate) fn run<S: AsRef<OsStr>>(&self, args: &[S]) -> CommandResult {
         finish(self.command(args).spawn().unwrap())
     }
 
     /// Runs a command to its end with `input` on its standard input.
-    pub(crate) fn feed<S: AsRef<OsStr>>(&self, args: &[S], input: &[u8]) -> Ran {
+    pub(crate) fn feed<S: AsRef<OsStr>>(&self, args: &[S], input: &[u8]) -> CommandResult {
         let mut child = self.command(args).stdin(Stdio::piped()).spawn().unwrap();
         let mut pipe = child.stdin.take().unwrap();
         std::thread::scope(|scope| {
@@ -114,7 +114,7 @@ impl User {
         get: &[&str],
         old: &str,
         begun: impl Fn() -> Option<T>,
-    ) -> (T, Ran) {
+    ) -> (T, CommandResult) {
         wait("a get to be interrupted", || {
             std::fs::write(self.path(old), "old").unwrap();
             let mut child = self.command(get).spawn().unwrap();
@@ -133,7 +133,7 @@ impl User {
 }
 
 /// Runs a command without the address of the shared cluster.
-fn run(args: &[&str]) -> Ran {
+fn run(args: &[&str]) -> CommandResult {
     let mut command = gossamer();
     command.args(args).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     finish(command.spawn().unwrap())

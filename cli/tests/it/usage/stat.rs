@@ -36,7 +36,7 @@ fn while_a_node_is_gone() {
     let mut cluster = Cluster::start(3);
     std::fs::write(cluster.dir().join("file"), "content").unwrap();
     cluster.run(&["put", "file"]).ok();
-    cluster.wait_even();
+    cluster.wait_caught_up();
     let looked = |cluster: &Cluster| cluster.run(&["stat", "file", "--json"]).ok().json().remove(0);
     assert_eq!(looked(&cluster)["nodes"].as_array().unwrap().len(), 3);
     let gone = cluster.follower();

@@ -44,7 +44,7 @@ impl Cluster {
     /// reading every chunk again from disk.
     #[track_caller]
     pub(super) fn verify(&self) {
-        self.wait_even();
+        self.wait_caught_up();
         let report = self.cluster.verify();
         assert_eq!(report.len(), self.nodes.len(), "every node is verified: {report:?}");
     }
@@ -73,7 +73,7 @@ impl Machine {
 
     /// Whether the process is running now.
     pub(super) fn is_alive(&self) -> bool {
-        self.server.pid().is_some_and(|pid| Process::new(pid as i32).lives())
+        self.server.pid().is_some_and(|pid| Process::new(pid as i32).is_alive())
     }
 
     /// Starts the process in the background.

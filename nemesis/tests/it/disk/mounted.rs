@@ -20,8 +20,8 @@ impl MountedDisk {
     /// Mounts a disk. Where that is impossible, says so and returns None, or fails if `CI` is set.
     #[track_caller]
     pub(super) fn new() -> Option<MountedDisk> {
-        if let Err(wanting) = Disk::possible() {
-            skip(wanting);
+        if let Err(missing) = Disk::possible() {
+            skip(missing);
             return None;
         }
         let folder = tempfile::Builder::new().prefix("gossamer-disk-").tempdir().unwrap();

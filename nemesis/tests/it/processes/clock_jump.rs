@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use gossamer_nemesis::cluster::{Layout, Observation, PATIENCE};
+use gossamer_nemesis::cluster::{Layout, Observation, WAIT_TIMEOUT};
 use gossamer_nemesis::faults::clocks::{JUMP_SECONDS, is_off};
 use tokio::time::Instant;
 
@@ -20,11 +20,11 @@ fn by_an_hour() {
     let extras = Extras { clocks: true, disks: false };
     let Some(scenario) = Scenario::start_with(Layout::Machines, 3, 0, Vec::new(), extras) else { return };
     let watch = scenario.watch().unwrap();
-    let leader = watch.leader(PATIENCE).unwrap();
+    let leader = watch.leader(WAIT_TIMEOUT).unwrap();
     let other = scenario.first_nodes().into_iter().find(|host| *host != leader).unwrap();
     let term = |seen: &Observation| Some((seen.leader()?, seen.report(seen.leader()?)?.term));
-    let before = watch.until("a leader", PATIENCE, term).unwrap();
-    let client = scenario.client(&scenario.queues(), PATIENCE);
+    let before = watch.until("a leader", WAIT_TIMEOUT, term).unwrap();
+    let client = scenario.client(&scenario.queues(), WAIT_TIMEOUT);
     for (host, ahead) in [
         (leader, JUMP_SECONDS),
         (leader, -JUMP_SECONDS),
@@ -49,7 +49,7 @@ fn by_an_hour() {
             assert!((modified - now - off).abs() < 60, "{host}, {ahead} s: modified {modified}, now {now}");
         }
         assert_eq!(
-            watch.until("a leader", PATIENCE, term).unwrap(),
+            watch.until("a leader", WAIT_TIMEOUT, term).unwrap(),
             before,
             "an election: {host}, {ahead} s"
         );

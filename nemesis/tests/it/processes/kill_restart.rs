@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gossamer_nemesis::cluster::{Layout, PATIENCE};
+use gossamer_nemesis::cluster::{Layout, WAIT_TIMEOUT};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
@@ -51,9 +51,9 @@ fn a_hundred_times() {
         assert!(begun.elapsed() < RECOVERY_TIMEOUT, "cycle {cycle}, {killed:?}: {:?}", begun.elapsed());
         // Only half of the cycles wait for this; the others begin while the cluster is still recovering.
         if random.random() {
-            watch.settled(nodes.len(), PATIENCE).unwrap();
+            watch.settled(nodes.len(), WAIT_TIMEOUT).unwrap();
         }
     }
-    watch.settled(3, PATIENCE).unwrap();
+    watch.settled(3, WAIT_TIMEOUT).unwrap();
     super::say(&format!("{CYCLES} times killed and started again: a read and a write within {longest:?}"));
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gossamer_client::{Condition, PutError, PutOptions};
-use gossamer_nemesis::cluster::{Layout, PATIENCE, Watch};
+use gossamer_nemesis::cluster::{Layout, WAIT_TIMEOUT, Watch};
 use gossamer_nemesis::lab::{Firewall, Host};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -31,7 +31,7 @@ const READERS: usize = 8;
 fn refused() {
     let Some(scenario) = Scenario::start(Layout::Apart, 3, 0, Vec::new()) else { return };
     let watch = scenario.watch().unwrap();
-    let client = scenario.client(&scenario.queues(), PATIENCE);
+    let client = scenario.client(&scenario.queues(), WAIT_TIMEOUT);
     scenario.put(&client, "late/counter", "0");
     let (stop, stopped) = tokio::sync::watch::channel(false);
     let counting = {
@@ -50,7 +50,7 @@ fn refused() {
     };
     let mut reading = Vec::new();
     for _ in 0..READERS {
-        let (client, stopped) = (scenario.client(&scenario.queues(), PATIENCE), stopped.clone());
+        let (client, stopped) = (scenario.client(&scenario.queues(), WAIT_TIMEOUT), stopped.clone());
         reading.push(scenario.runtime.spawn(async move {
             let (mut last, mut reads) = (0, 0u64);
             while !*stopped.borrow() {
@@ -76,7 +76,7 @@ fn refused() {
 fn cut_until_late(scenario: &Scenario, watch: &Watch) -> usize {
     let mut firewall = Firewall::new(scenario.nodes());
     for cut in 0..MAX_CUTS {
-        let leader = watch.leader(PATIENCE).unwrap();
+        let leader = watch.leader(WAIT_TIMEOUT).unwrap();
         // The nodes take turns: a node that was slow lately gets no reads while another is available.
         let others: Vec<Host> = scenario.first_nodes().into_iter().filter(|host| *host != leader).collect();
         let mute = others[cut % others.len()];
@@ -84,7 +84,7 @@ fn cut_until_late(scenario: &Scenario, watch: &Watch) -> usize {
         firewall.cut(&scenario.lab, &pairs).unwrap();
         std::thread::sleep(MUTE_DURATION);
         firewall.repair(&scenario.lab, &pairs).unwrap();
-        watch.settled(3, PATIENCE).unwrap();
+        watch.settled(3, WAIT_TIMEOUT).unwrap();
         if late(scenario) > 0 {
             return cut + 1;
         }
@@ -95,13 +95,13 @@ fn cut_until_late(scenario: &Scenario, watch: &Watch) -> usize {
 /// Pauses the leader and another node in turn.
 fn pause_in_turn(scenario: &Scenario, watch: &Watch) {
     for pause in 0..PAUSES {
-        let leader = watch.leader(PATIENCE).unwrap();
+        let leader = watch.leader(WAIT_TIMEOUT).unwrap();
         let other = scenario.first_nodes().into_iter().find(|host| *host != leader).unwrap();
         let process = scenario.node(if pause % 2 == 0 { leader } else { other }).unwrap();
         process.pause().unwrap();
         std::thread::sleep(PAUSE_DURATION);
         process.resume().unwrap();
-        watch.settled(3, PATIENCE).unwrap();
+        watch.settled(3, WAIT_TIMEOUT).unwrap();
     }
 }
 

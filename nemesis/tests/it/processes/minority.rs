@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gossamer_client::{Client, Kind};
-use gossamer_nemesis::cluster::{Layout, PATIENCE};
+use gossamer_nemesis::cluster::{Layout, WAIT_TIMEOUT};
 use gossamer_nemesis::lab::{Firewall, Host, HostRuntime};
 use tokio::time::Instant;
 
@@ -23,13 +23,13 @@ const STABLE_LEADER_TIMEOUT: Duration = Duration::from_secs(10);
 #[test]
 fn errors_and_no_old_data() {
     let Some(scenario) = Scenario::start(Layout::Machines, 3, 0, Vec::new()) else { return };
-    let leader = scenario.watch().unwrap().leader(PATIENCE).unwrap();
+    let leader = scenario.watch().unwrap().leader(WAIT_TIMEOUT).unwrap();
     let others: Vec<Host> = scenario.first_nodes().into_iter().filter(|host| *host != leader).collect();
     // The client must run on the leader's machine: it learns of all queue servers and would use any that it can reach.
     let beside_leader = HostRuntime::enter(&scenario.lab, leader).unwrap();
     let config = scenario.config(&[leader], DEADLINE);
     let inside = beside_leader.run(async { Client::new(config) }).unwrap();
-    let outside = scenario.client(&others, PATIENCE);
+    let outside = scenario.client(&others, WAIT_TIMEOUT);
     scenario.put(&outside, "minority/x", "old");
     let client = inside.clone();
     let read = beside_leader.run(async move { client.get_bytes("minority/x", 10).await }).unwrap();
@@ -53,8 +53,8 @@ fn errors_and_no_old_data() {
         assert!(begun.elapsed() < MAX_READ_AND_WRITE_TIME, "they took {:?}", begun.elapsed());
     }
     firewall.repair(&scenario.lab, &pairs).unwrap();
-    scenario.watch().unwrap().settled(3, PATIENCE).unwrap();
-    let client = scenario.client(&[leader], PATIENCE);
+    scenario.watch().unwrap().settled(3, WAIT_TIMEOUT).unwrap();
+    let client = scenario.client(&[leader], WAIT_TIMEOUT);
     let reader = client.clone();
     let read = scenario.runtime.run(async move { reader.get_bytes("minority/x", 10).await }).unwrap();
     assert_eq!(read.1, "new");
@@ -72,7 +72,7 @@ fn errors_and_no_old_data() {
 fn a_partial_cut_leaves_one_leader() {
     let Some(scenario) = Scenario::start(Layout::Apart, 3, 0, Vec::new()) else { return };
     let watch = scenario.watch().unwrap();
-    let leader = watch.leader(PATIENCE).unwrap();
+    let leader = watch.leader(WAIT_TIMEOUT).unwrap();
     let other = scenario.first_nodes().into_iter().find(|host| *host != leader).unwrap();
     let pairs = Firewall::between(&[leader], &[other]);
     let mut firewall = Firewall::new(scenario.nodes());
@@ -83,7 +83,7 @@ fn a_partial_cut_leaves_one_leader() {
         Some((leader, seen.report(leader)?.term))
     };
     let before = watch.until("a leader", Duration::from_secs(1), term).unwrap();
-    let client = scenario.client(&scenario.queues(), PATIENCE);
+    let client = scenario.client(&scenario.queues(), WAIT_TIMEOUT);
     let begun = Instant::now();
     while begun.elapsed() < Duration::from_secs(5) {
         scenario.put(&client, "partial/x", "x");
@@ -94,5 +94,5 @@ fn a_partial_cut_leaves_one_leader() {
         "leader and term changed"
     );
     firewall.repair(&scenario.lab, &pairs).unwrap();
-    watch.settled(3, PATIENCE).unwrap();
+    watch.settled(3, WAIT_TIMEOUT).unwrap();
 }

@@ -59,8 +59,8 @@ impl Scenario {
     ) -> Option<Scenario> {
         let no_disks = || Disk::possible().err().filter(|_| disks);
         let no_clocks = || Cluster::missing_for_clocks().filter(|_| clocks);
-        if let Some(wanting) = Lab::wanting().or_else(no_disks).or_else(no_clocks) {
-            skip(wanting);
+        if let Some(missing) = Lab::missing_requirement().or_else(no_disks).or_else(no_clocks) {
+            skip(missing);
             return None;
         }
         let turn = turn();

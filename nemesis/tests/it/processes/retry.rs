@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gossamer_client::{Condition, PutError, PutOptions};
-use gossamer_nemesis::cluster::{Layout, PATIENCE};
+use gossamer_nemesis::cluster::{Layout, WAIT_TIMEOUT};
 
 use super::Scenario;
 
@@ -18,7 +18,7 @@ const MIN_FAULTS: usize = 3;
 #[test]
 fn a_counter_through_kills_and_pauses() {
     let Some(scenario) = Scenario::start(Layout::Apart, 3, 0, Vec::new()) else { return };
-    let client = scenario.client(&scenario.queues(), PATIENCE);
+    let client = scenario.client(&scenario.queues(), WAIT_TIMEOUT);
     let (tell, is_enough) = tokio::sync::watch::channel(false);
     let counting = scenario.runtime.spawn(async move {
         let (mut version, mut step) = (None, 0);
@@ -36,7 +36,7 @@ fn a_counter_through_kills_and_pauses() {
     let watch = scenario.watch().unwrap();
     let mut faults = 0;
     while !counting.is_finished() {
-        let leader = watch.leader(PATIENCE).unwrap();
+        let leader = watch.leader(WAIT_TIMEOUT).unwrap();
         let process = scenario.node(leader).unwrap();
         if faults % 2 == 0 {
             process.kill().unwrap();
@@ -48,7 +48,7 @@ fn a_counter_through_kills_and_pauses() {
         }
         faults += 1;
         tell.send_replace(faults >= MIN_FAULTS);
-        watch.settled(3, PATIENCE).unwrap();
+        watch.settled(3, WAIT_TIMEOUT).unwrap();
     }
     let (last, read) = scenario.runtime.run(counting).unwrap().unwrap();
     assert_eq!(read, last);

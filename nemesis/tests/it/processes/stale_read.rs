@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gossamer_nemesis::cluster::{Layout, PATIENCE};
+use gossamer_nemesis::cluster::{Layout, WAIT_TIMEOUT};
 
 use super::Scenario;
 
@@ -15,9 +15,10 @@ const READS: usize = 200;
 fn never_from_a_paused_leader() {
     let Some(scenario) = Scenario::start(Layout::Machines, 3, 0, Vec::new()) else { return };
     let watch = scenario.watch().unwrap();
-    let leader = watch.leader(PATIENCE).unwrap();
+    let leader = watch.leader(WAIT_TIMEOUT).unwrap();
     let others: Vec<_> = scenario.queues().into_iter().filter(|host| *host != leader).collect();
-    let (there, elsewhere) = (scenario.client(&[leader], PATIENCE), scenario.client(&others, PATIENCE));
+    let (there, elsewhere) =
+        (scenario.client(&[leader], WAIT_TIMEOUT), scenario.client(&others, WAIT_TIMEOUT));
     scenario.put(&there, "stale/x", "1");
     let asked = |client: &gossamer_client::Client| {
         let client = client.clone();
@@ -29,7 +30,7 @@ fn never_from_a_paused_leader() {
     process.pause().unwrap();
     std::thread::sleep(Duration::from_secs(3));
     scenario.put(&elsewhere, "stale/x", "2");
-    let next = watch.leader(PATIENCE).unwrap();
+    let next = watch.leader(WAIT_TIMEOUT).unwrap();
     assert_ne!(next, leader, "nobody else leads, although {leader} has stood still for three seconds");
     process.resume().unwrap();
     for number in 0..READS {

@@ -323,7 +323,7 @@ impl Backend for Runs {
         self.below.flush()
     }
 
-    fn under_way(&self) -> Option<u64> {
+    fn write_activity(&self) -> Option<u64> {
         self.work.try_lock().is_err().then(|| self.progress.load(Ordering::Relaxed))
     }
 }

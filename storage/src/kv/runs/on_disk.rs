@@ -16,13 +16,13 @@ use crate::kv::backend::{Backend, BackendError, after};
 use crate::kv::sled_backend::SledBackend;
 
 /// Name of sled's file in older releases. This release keeps an empty folder under that name.
-pub const FORMER: &str = "db";
+pub const OLD_SLED_FILE: &str = "db";
 /// Name of sled's old file while it is being removed, which takes long if it is large.
 const REPLACED_FILE: &str = "db.replaced";
 /// Prefixes of the names of the other files that an older release leaves in the folder.
 const OLD_FILE_PREFIXES: [&str; 4] = [REPLACED_FILE, "conf", "blobs", "snap."];
 /// The folder in which sled keeps the runs.
-pub const ROWS: &str = "rows";
+pub const ROWS_DIR: &str = "rows";
 /// Rows that are read from an old store at once. Few of them are large.
 const PAGE_ROWS: usize = 1000;
 /// Bytes of converted rows that are written as one run.
@@ -38,7 +38,7 @@ pub fn open(world: &World, dir: &Path) -> Result<Runs, BackendError> {
 
 fn open_or_convert(dir: &Path) -> Result<Runs, BackendError> {
     let failed = |error: io::Error| BackendError::Store(format!("{}: {error}", dir.display()));
-    let (former, rows) = (dir.join(FORMER), dir.join(ROWS));
+    let (former, rows) = (dir.join(OLD_SLED_FILE), dir.join(ROWS_DIR));
     let has_former = match fs::metadata(&former) {
         Err(error) if error.kind() == ErrorKind::NotFound => false,
         found => found.map_err(failed)?.is_file(),
@@ -115,13 +115,13 @@ mod tests {
         former.write(rows.iter().cloned().map(|(key, value)| (key, Some(value))).collect()).unwrap();
         drop(former);
         let half = vec![(Bytes::from("half"), Some(Bytes::new()))];
-        open_runs(&dir.path().join(ROWS)).unwrap().write(half).unwrap();
+        open_runs(&dir.path().join(ROWS_DIR)).unwrap().write(half).unwrap();
         for _ in 0..3 {
             let runs = open(&World::real(), dir.path()).unwrap();
             assert!(runs.scan(b"", b"\xff", usize::MAX).unwrap() == rows);
             drop(runs);
             let mut names = fs::read_dir(dir.path()).unwrap().map(|entry| entry.unwrap().file_name());
-            assert!(names.all(|name| name == FORMER || name == ROWS));
+            assert!(names.all(|name| name == OLD_SLED_FILE || name == ROWS_DIR));
             assert!(SledBackend::open(dir.path()).is_err());
             // As after a kill before it was removed.
             fs::write(dir.path().join(REPLACED_FILE), "").unwrap();

@@ -157,7 +157,7 @@ fn a_long_write() {
         let runs = runs.clone();
         let before = move |batch: &Batch| {
             let bytes: usize = batch.iter().map(packed::length).sum();
-            noted.try_send((bytes, runs.upgrade().unwrap().under_way())).unwrap();
+            noted.try_send((bytes, runs.upgrade().unwrap().write_activity())).unwrap();
             Ok(())
         };
         Runs::open(Arc::new(SpyBackend { rows: Arc::default(), before })).unwrap()
@@ -168,7 +168,7 @@ fn a_long_write() {
     assert!(writes.len() > 1);
     assert!(writes.iter().all(|(bytes, progress)| *bytes < 300 << 10 && progress.is_some()), "{writes:?}");
     assert!(writes.is_sorted_by(|one, next| one.1 < next.1), "{writes:?}");
-    assert_eq!(runs.under_way(), None);
+    assert_eq!(runs.write_activity(), None);
 }
 
 /// A store that has lost blocks, or whose blocks are damaged, is not opened.

@@ -267,10 +267,10 @@ impl Backend for WriteBehind {
         Ok(self.shared.state().settled.clone())
     }
 
-    fn under_way(&self) -> Option<u64> {
+    fn write_activity(&self) -> Option<u64> {
         let state = self.shared.state();
         state
             .is_writing_back
-            .then(|| state.recent.below() + self.shared.below.under_way().unwrap_or_default())
+            .then(|| state.recent.below() + self.shared.below.write_activity().unwrap_or_default())
     }
 }

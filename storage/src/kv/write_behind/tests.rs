@@ -154,7 +154,7 @@ fn passed_on_after_a_burst() {
     let busy = below.writes.lock().unwrap();
     // A batch this large is written without waiting for the end of a burst.
     front.write(vec![(key(0), Some(Bytes::from(vec![0; WRITE_BACK_THRESHOLD_BYTES])))]).unwrap();
-    wait_for(|| front.under_way().is_some());
+    wait_for(|| front.write_activity().is_some());
     (1..20).for_each(|number| front.write(vec![(key(number), None)]).unwrap());
     drop(busy);
     wait_for(|| front.shared.state().recent.below() == 20);
@@ -199,13 +199,13 @@ fn a_store_that_hangs() {
         front.write(vec![(key(number), None)]).unwrap();
         front.flush().unwrap();
     }
-    assert_eq!(gate.under_way(), None);
+    assert_eq!(gate.write_activity(), None);
     let hangs = below.writes.lock().unwrap();
     (0..WRITE_BEHIND_BYTES >> 20).for_each(|_| front.write(large()).unwrap());
     assert!(front.shared.state().recent.bytes() > WRITE_BEHIND_BYTES);
-    wait_for(|| gate.under_way().is_some());
+    wait_for(|| gate.write_activity().is_some());
     std::thread::sleep(Duration::from_millis(50));
-    assert_eq!(gate.under_way(), Some(2), "still the third write");
+    assert_eq!(gate.write_activity(), Some(2), "still the third write");
     drop((front, gate));
     drop(hangs);
 }

@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::clients::Clients;
 use super::lab::Lab;
 use crate::cluster::wait;
-use crate::program::Ran;
+use crate::program::CommandResult;
 
 /// The options with which every machine can be a member of a registry without a server.
 const MEMBER_OPTIONS: [&str; 2] = ["--drip-listen", "0.0.0.0:4072"];
@@ -81,7 +81,7 @@ impl<'lab> World<'lab> {
 
     /// Runs a client command of one cluster.
     #[track_caller]
-    fn run(&self, at: usize, args: &[&str]) -> Ran {
+    fn run(&self, at: usize, args: &[&str]) -> CommandResult {
         self.clusters[at].run(&self.client, args)
     }
 
