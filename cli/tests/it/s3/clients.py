@@ -127,7 +127,7 @@ with concurrent.futures.ThreadPoolExecutor(32) as pool:
     assert sum(pool.map(create, range(32))) == 1
 refused("PreconditionFailed", s3.put_object, Bucket="photos", Key="once", Body=b"x", IfMatch='"other"')
 
-# Parts: of whole MiB, as all clients send them, and of odd lengths, which are cut anew.
+# Parts: of whole MiB, as all clients send them, and of odd lengths, which are split into chunks again.
 parts = made("in-parts", 21 * MIB + 3)
 s3.upload_file(path("in-parts"), "photos", "in-parts", Config=TransferConfig(multipart_chunksize=8 * MIB))
 assert get("in-parts") == parts and s3.head_object(Bucket="photos", Key="in-parts")["ETag"].endswith('-3"')
