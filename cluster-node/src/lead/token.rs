@@ -3,6 +3,7 @@
 //! # Invariants
 //! - The secret is replaced only when no removed node is a member any more. Until then that node still gets the log, which would tell it
 //!   the new secret.
+//! - A removed node never replaces the secret. The only voter still leads for a moment after it has left, and would know the new one.
 //! - Each replacement names the secret before it. So it is done once, however many leaders try.
 
 use bytes::Bytes;
@@ -72,10 +73,11 @@ fn token(lead: &Lead) -> Option<Token> {
     }
 }
 
-/// Whether a node that was removed is still a member.
+/// Whether a node that was removed is still a member, or is this leader.
 fn is_leaving(lead: &Lead) -> bool {
     let view = lead.view.borrow();
-    lead.catalogue.access().is_none_or(|access| access.removed.iter().any(|node| is_member(&view, *node)))
+    let gets_log = |node: &u64| *node == view.id || is_member(&view, *node);
+    lead.catalogue.access().is_none_or(|access| access.removed.iter().any(gets_log))
 }
 
 /// Returns the command that replaces the token's secret. `current` is used only if the log has never replaced the token.

@@ -82,6 +82,28 @@ fn removed() {
     assert!(again.stderr.contains("was removed"), "{}", again.stderr);
 }
 
+/// Of two machines one votes, and leads until it has left. If that one is removed, the other one replaces the token.
+#[test]
+fn only_voter_removed() {
+    let Some(lab) = Lab::start(2) else { return };
+    let former = lab.found("h1", "lab");
+    former.up(&["h2"]);
+    wait("the keys of both machines", || {
+        let access = Access::of_file(&fs::read(lab.path("h2").join("data/access")).ok()?)?;
+        (access.machines().len() == 2).then_some(())
+    });
+    former.verify("h2", 2);
+    let id = former.id("h2", "h1").to_string();
+    let token = lab.path("h2").join("data/token");
+    lab.run("h2", &["gossamer", "--token-file", token.to_str().unwrap(), "node", "remove", &id, "--yes"])
+        .ok();
+
+    let clients = former.renewed("h2");
+    wait("the removed machine to stop", || lab.log("h1", "up").contains("was removed").then_some(()));
+    assert_eq!(lab.token_now("h1"), former.token, "the removed machine knows a later token");
+    clients.put("h2", "removed/after", 1, 100_000);
+}
+
 /// A person replaces the token while files are written and one machine is off. No write of a member fails. The machine comes back untold,
 /// also when it is started with the former token again. Others that have only that one are refused.
 #[test]
