@@ -188,6 +188,10 @@ impl FromStr for Token {
         let bytes = base32().decode(digits.as_bytes()).map_err(|_| TokenError::Checksum)?;
         let (cluster, rest) = bytes.split_first_chunk().ok_or(TokenError::Checksum)?;
         let (secret, checksum) = rest.split_first_chunk().ok_or(TokenError::Checksum)?;
+        // Such a label may contain a whole token, which the error about a wrong name would show.
+        if label.contains('.') {
+            return Err(TokenError::Form);
+        }
         let (client, name) =
             label.split_once('@').map_or((None, label), |(client, name)| (Some(client), name));
         client.into_iter().chain([name]).try_for_each(check_name)?;
@@ -219,6 +223,7 @@ mod tests {
         assert_eq!(text.parse(), Ok(token.clone()));
         assert_eq!(format!(" {text}\n").parse::<Token>().as_ref(), Ok(&token));
         assert!(!format!("{token:?}").contains(&text[8..]));
+        assert_eq!(text.repeat(2).parse::<Token>(), Err(TokenError::Form), "no error shows the secret");
         for at in 0..text.len() {
             let mut wrong = text.clone().into_bytes();
             wrong[at] = if wrong[at] == b'a' { b'b' } else { b'a' };
