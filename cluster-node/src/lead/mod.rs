@@ -83,7 +83,8 @@ pub struct Lead {
     pub agreement: Agreement,
     /// The levels to which the other nodes agree.
     pub others: Others,
-    /// Locked for reading while a node is admitted, and for writing while the level rises. So no node is admitted meanwhile.
+    /// Locked for reading while a node is admitted or marked as removed, and for writing while the level rises or the token is replaced. So
+    /// no node is admitted or marked meanwhile.
     pub admitting: Arc<RwLock<()>>,
     /// Other clusters.
     pub neighbours: Neighbours,

@@ -4,6 +4,7 @@
 //! - The secret is replaced only when no removed node is a member any more. Until then that node still gets the log, which would tell it
 //!   the new secret.
 //! - A removed node never replaces the secret. The only voter still leads for a moment after it has left, and would know the new one.
+//! - No node is marked as removed between the check for such nodes and the replacement, which forgets who knows the secret.
 //! - Each replacement names the secret before it. So it is done once, however many leaders try.
 
 use bytes::Bytes;
@@ -51,7 +52,8 @@ pub(super) async fn after_removal(lead: &Lead, term: u64) {
     let Some(current) = token(lead).filter(|_| is_exposed(lead) && exposure(lead) == Exposure::Ends) else {
         return;
     };
-    if is_leaving(lead) {
+    let _nobody_is_marked = lead.admitting.write().await;
+    if is_leaving(lead) || !is_exposed(lead) {
         return;
     }
     let command = change(lead, &current, lead.config.world.random.id());
@@ -109,6 +111,7 @@ pub(super) async fn renew(lead: &Lead, task: v1::RenewToken, term: u64) -> Answe
                    waits for";
         return definite(Code::Refused, why);
     }
+    let _nobody_is_marked = lead.admitting.write().await;
     if is_leaving(lead) {
         return unavailable("a removed node has yet to leave the cluster");
     }

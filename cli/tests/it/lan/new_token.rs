@@ -104,6 +104,18 @@ fn only_voter_removed() {
     clients.put("h2", "removed/after", 1, 100_000);
 }
 
+/// A machine is removed at the moment when a person replaces the token. Whichever comes first, the machine does not know the last token.
+#[test]
+fn removed_meanwhile() {
+    let Some(lab) = Lab::start(4) else { return };
+    let id = founded(&lab).id("h1", "h4");
+    let own = format!("gossamer --token-file {}", lab.path("h1").join("data/token").display());
+    let both = format!("{own} node remove {id} --yes & {own} token new && wait $!");
+    lab.run("h1", &["bash", "-c", &both]).ok();
+    wait("the removed machine to stop", || lab.log("h4", "up").contains("was removed").then_some(()));
+    wait("a token that it does not know", || (lab.token_now("h1") != lab.token_now("h4")).then_some(()));
+}
+
 /// A person replaces the token while files are written and one machine is off. No write of a member fails. The machine comes back untold,
 /// also when it is started with the former token again. Others that have only that one are refused.
 #[test]

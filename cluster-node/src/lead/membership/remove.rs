@@ -168,6 +168,7 @@ async fn mark(lead: &Lead, task: &v1::RemoveNode, operation: v1::Operation, term
     let expelled = lead.catalogue.level() >= level::MACHINE_KEYS && lead.config.trust.token().is_some();
     let retire = v1::Retire { node: task.node, fewer_voters: task.fewer_voters, expelled };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Retire(retire)) };
+    let _token_stays = lead.admitting.read().await;
     match lead.proposer.propose(command, term).await {
         Ok(Applied::Retired { .. }) => None,
         Ok(Applied::NotFound) => Some(definite(Code::NotFound, format!("there is no node {}", task.node))),
