@@ -18,7 +18,7 @@ use crate::gateway::Gateway;
 use crate::object::conditions::of_write;
 use crate::object::delete::remove;
 use crate::object::properties::{
-    attributes, checksum, checksum_type, etag_of, fit, note_part_checksums, note_parts,
+    attributes, checksum, checksum_type, etag_of, fit, note_part_checksums, note_parts, own_acl, set_acl,
 };
 use crate::text::header;
 use crate::xml::{self, Xml};
@@ -229,6 +229,10 @@ fn given(begun: v1::Object, parts: &[Object], etag: &str) -> Result<v1::Object, 
         named.and_then(|header| Algorithm::from_name(&header.value)).unwrap_or(Algorithm::Crc64Nvme);
     headers.retain(|header| !CHECKSUM_HEADERS.contains(&header.name.as_str()));
     let mut object = v1::Object { headers, tags: begun.tags, etag: etag.to_owned(), ..Default::default() };
+    // Programs copy large objects in parts. In a public bucket, the copy of a private object would otherwise be public.
+    if own_acl(&object).is_none() && parts.iter().any(|part| own_acl(&part.given) == Some(false)) {
+        set_acl(&mut object, false);
+    }
     let checksum_of = |part: &Object| {
         let checksum = part.given.headers.iter().find(|header| header.name == algorithm.header())?;
         Some((checksum.value.clone(), part.info.size))

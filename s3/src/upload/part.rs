@@ -16,7 +16,7 @@ use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::object::copy::{result, source};
 use crate::object::delete::remove;
-use crate::object::properties::etag;
+use crate::object::properties::{etag, own_acl, set_acl};
 use crate::object::put::show_sums;
 
 /// Highest number of a part.
@@ -63,7 +63,11 @@ pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<String, S3Err
     let range =
         call.parts.headers.get("x-amz-copy-source-range").map(|range| range.to_str().unwrap_or_default());
     let range = range.map_or(Ok(0..size), |range| parse_copy_range(range, size))?;
-    let given = v1::Object::default();
+    let mut given = v1::Object::default();
+    // The part passes this on to the object when the upload is completed.
+    if own_acl(&object.given) == Some(false) {
+        set_acl(&mut given, false);
+    }
     let (reader, room) = (gateway.reader(call, &object).await?, gateway.room().await?);
     let source = StoredSource::new(reader, vec![object], &given, room).within(range);
     let name = internal::part(&call.name(), &id, number);

@@ -370,6 +370,14 @@ source = {"Bucket": "photos", "Key": "whole"}
 s3.copy_object(Bucket="photos", Key="closed", CopySource=source)
 s3.copy_object(Bucket="photos", Key="open", CopySource=source, ACL="public-read")
 assert (anybody("closed"), anybody("open")) == (403, whole)
+# In a public bucket, a private object stays private when it is copied in parts, unless the request sets another list.
+s3.put_bucket_acl(Bucket="photos", ACL="public-read")
+s3.put_object_acl(Bucket="photos", Key="in-parts", ACL="private")
+source = {"Bucket": "photos", "Key": "in-parts"}
+s3.copy(source, "photos", "closed")
+s3.copy(source, "photos", "open", ExtraArgs={"ACL": "public-read"})
+assert anybody("closed") == 403 and anybody("open") == parts
+s3.put_bucket_acl(Bucket="photos", ACL="private")
 
 # aws and s5cmd, in both directions.
 def run(*command):
