@@ -1,5 +1,6 @@
 //! One lifecycle rule.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gossamer_proto::v1::{Listed, Property};
@@ -17,6 +18,18 @@ const MAX_ID_CHARS: usize = 255;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// Actions that need storage classes, which the gateway does not have.
 const UNSUPPORTED_ACTIONS: [&str; 2] = ["Transition", "NoncurrentVersionTransition"];
+/// The elements of a rule.
+const RULE_ELEMENTS: [&str; 7] = [
+    "AbortIncompleteMultipartUpload",
+    "Expiration",
+    "Filter",
+    "ID",
+    "NoncurrentVersionExpiration",
+    "Prefix",
+    "Status",
+];
+/// The elements of `And` in a filter.
+const CONDITIONS: [&str; 4] = ["ObjectSizeGreaterThan", "ObjectSizeLessThan", "Prefix", "Tag"];
 
 /// What is removed, and when. Stored as JSON, to which fields are only ever added.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -55,6 +68,7 @@ impl Rule {
         if UNSUPPORTED_ACTIONS.into_iter().any(|tag| xml::all(node, tag).next().is_some()) {
             return Err(S3Error::unsupported("storage classes"));
         }
+        check_elements(node, |name| RULE_ELEMENTS.contains(&name))?;
         let mut rule = Rule {
             id: xml::text(node, "ID").unwrap_or_default(),
             is_enabled: match xml::text(node, "Status").as_deref() {
@@ -70,8 +84,10 @@ impl Rule {
             return Err(S3Error::invalid("the ID of a rule has at most 255 characters"));
         }
         if let Some(filter) = xml::all(node, "Filter").next() {
+            check_elements(filter, |name| name == "And" || CONDITIONS.contains(&name))?;
             rule.read_filter(filter)?;
             if let Some(all) = xml::all(filter, "And").next() {
+                check_elements(all, |name| CONDITIONS.contains(&name))?;
                 rule.read_filter(all)?;
             }
         }
@@ -103,6 +119,9 @@ impl Rule {
         let number = |tag| xml::text(filter, tag).map(|number| number.trim().parse::<u64>()).transpose();
         let number = |tag| number(tag).map_err(|_| S3Error::xml());
         if let Some(prefix) = xml::text(filter, "Prefix") {
+            if !self.prefix.is_empty() && self.prefix != prefix {
+                return Err(S3Error::xml());
+            }
             (self.prefix, self.names_prefix) = (prefix, true);
         }
         for tag in xml::all(filter, "Tag") {
@@ -221,6 +240,19 @@ impl Rule {
     }
 }
 
+/// Refuses what would not be read: unknown elements, repeated ones except tags, and text between them. A rule that has lost a condition
+/// would remove more objects than its author wants.
+fn check_elements(node: Node<'_, '_>, is_known: impl Fn(&str) -> bool) -> Result<(), S3Error> {
+    let mut seen = BTreeSet::new();
+    for element in node.children().filter(Node::is_element) {
+        let name = element.tag_name().name();
+        if !is_known(name) || (name != "Tag" && !seen.insert(name)) {
+            return Err(S3Error::xml());
+        }
+    }
+    if xml::text_in(node).trim().is_empty() { Ok(()) } else { Err(S3Error::xml()) }
+}
+
 fn write_number(xml: &mut Xml, tag: &str, number: Option<u32>) {
     if let Some(number) = number {
         xml.text(tag, number);
@@ -298,6 +330,26 @@ mod tests {
             let rule = format!("<Status>Enabled</Status>{filter}<Expiration><Days>1</Days></Expiration>");
             let written = Xml::document("Rule", false, |xml| read(&rule).unwrap().write(xml));
             assert!(written.contains(&filter), "{written}");
+        }
+    }
+
+    /// A rule with a condition that cannot be read is refused. Without the condition, it would apply to the whole bucket.
+    #[test]
+    fn misspelled_filters() {
+        let prefix_of = |filter: &str| {
+            let rule = format!("<Status>Enabled</Status>{filter}<Expiration><Days>1</Days></Expiration>");
+            read(&rule).map(|rule| rule.prefix)
+        };
+        assert_eq!(prefix_of(" <Filter> <Prefix>log/</Prefix> </Filter> ").as_deref(), Ok("log/"));
+        for filter in [
+            "<Filter><prefix>log/</prefix></Filter>",
+            "<Filter>log/</Filter>",
+            "<Filters><Prefix>log/</Prefix></Filters>",
+            "<Filter><And><Tags><Key>a</Key><Value>b</Value></Tags></And></Filter>",
+            "<Filter/><Filter><Prefix>log/</Prefix></Filter>",
+            "<Prefix>log/</Prefix><Filter><Prefix/></Filter>",
+        ] {
+            assert_eq!(prefix_of(filter), Err("MalformedXML"), "{filter}");
         }
     }
 
