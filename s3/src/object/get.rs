@@ -13,8 +13,16 @@ use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::lifecycle;
 
-/// Prefix of the parameters that replace headers of the answer.
-const OVERRIDE_PREFIX: &str = "response-";
+/// Headers of the answer that parameters like `response-expires` replace. Signature 2 covers only these parameters, and only the first of
+/// each name.
+const REPLACEABLE_HEADERS: [&str; 6] = [
+    "cache-control",
+    "content-disposition",
+    "content-encoding",
+    "content-language",
+    "content-type",
+    "expires",
+];
 
 pub(crate) async fn get(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
     let headers = &call.parts.headers;
@@ -114,14 +122,14 @@ pub(crate) async fn look_up_at(
 }
 
 fn replace(call: &Call, headers: &mut hyper::HeaderMap) {
-    for (name, value) in &call.query.0 {
-        let header =
-            name.strip_prefix(OVERRIDE_PREFIX).and_then(|name| HeaderName::from_bytes(name.as_bytes()).ok());
-        // Only signed requests may override headers: the signature proves that the URL's author wants this.
-        if let (Some(header), Ok(value), Some(_)) =
-            (header, HeaderValue::from_bytes(value.as_bytes()), &call.requester.account)
-        {
-            headers.insert(header, value);
+    // Only signed requests may override headers: the signature proves that the URL's author wants this.
+    if call.requester.account.is_none() {
+        return;
+    }
+    for name in REPLACEABLE_HEADERS {
+        let value = call.query.get(&format!("response-{name}"));
+        if let Some(value) = value.and_then(|value| HeaderValue::from_bytes(value.as_bytes()).ok()) {
+            headers.insert(HeaderName::from_static(name), value);
         }
     }
 }

@@ -271,6 +271,13 @@ url = s3.generate_presigned_url(
     "get_object", Params={"Bucket": "photos", "Key": "whole", "ResponseContentDisposition": disposition}
 )
 assert urllib.request.urlopen(url).headers["Content-Disposition"].encode("latin-1").decode() == disposition
+# Parameters that Signature 2 does not cover change no header.
+signer = boto3.client("s3", config=Config(signature_version="s3", s3={"addressing_style": "path"}))
+params = {"Bucket": "photos", "Key": "once", "ResponseContentType": "text/plain"}
+url = signer.generate_presigned_url("get_object", Params=params)
+for added in ("content-type=text/html", "Content-Type=text/html", "refresh=1"):
+    answer = urllib.request.urlopen(f"{url}&response-{added}")
+    assert (answer.headers["Content-Type"], answer.headers["Refresh"]) == ("text/plain", None), added
 
 
 def put_signed(key, body, method="PUT", **headers):
