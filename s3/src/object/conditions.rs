@@ -7,11 +7,16 @@ use hyper::{HeaderMap, StatusCode};
 
 use super::properties::etag_of;
 use crate::error::S3Error;
-use crate::text::{header, http_date, time};
+use crate::text::{http_date, time};
+
+/// The value of a header with a condition. One that is not ASCII counts as empty, so it matches no object and the condition stays in force.
+fn condition<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name).map(|value| value.to_str().unwrap_or_default())
+}
 
 /// Checks the conditions of a read, or those on the source of a copy. `prefix` comes before the usual header names.
 pub(crate) fn check_read(headers: &HeaderMap, prefix: &str, object: &Object) -> Result<(), S3Error> {
-    let text = |name: &str| headers.get(format!("{prefix}{name}")).and_then(|value| value.to_str().ok());
+    let text = |name: &str| condition(headers, &format!("{prefix}{name}"));
     let date = |name: &str| text(name).and_then(http_date);
     // Dates in headers have no fractions.
     let modified = time(object.info.modified_ms / 1000 * 1000);
@@ -34,7 +39,7 @@ pub(crate) fn check_read(headers: &HeaderMap, prefix: &str, object: &Object) -> 
 
 /// Whether the requested range applies. With `If-Range`, the client has part of one version, and cannot use a part of another.
 pub(crate) fn is_range_usable(headers: &HeaderMap, object: &Object) -> bool {
-    let known = header(headers, "if-range");
+    let known = condition(headers, "if-range");
     known.is_none_or(|known| is_version(known, &etag_of(object), object.info.modified_ms))
 }
 
@@ -60,7 +65,7 @@ pub(crate) async fn of_write(
     headers: &HeaderMap,
     is_first: bool,
 ) -> Result<Option<Condition>, S3Error> {
-    let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
+    let text = |name: &str| condition(headers, name);
     match (text("if-match"), text("if-none-match")) {
         (None, None) => Ok(None),
         (None, Some("*")) => {
@@ -103,7 +108,7 @@ pub(crate) struct DeleteConditions {
 impl DeleteConditions {
     /// The conditions that a request to delete one object has.
     pub(crate) fn of(headers: &HeaderMap) -> DeleteConditions {
-        let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok()).map(str::to_owned);
+        let text = |name: &str| condition(headers, name).map(str::to_owned);
         let modified = text("x-amz-if-match-last-modified-time");
         DeleteConditions { etag: text("if-match"), size: text("x-amz-if-match-size"), modified }
     }

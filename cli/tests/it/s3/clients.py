@@ -126,6 +126,9 @@ def create(number):
 with concurrent.futures.ThreadPoolExecutor(32) as pool:
     assert sum(pool.map(create, range(32))) == 1
 refused("PreconditionFailed", s3.put_object, Bucket="photos", Key="once", Body=b"x", IfMatch='"other"')
+# So is a request whose ETag is not ASCII, such as one in typographic quotes.
+for call in (s3.put_object, s3.delete_object, s3.get_object):
+    refused("PreconditionFailed", call, Bucket="photos", Key="once", IfMatch="“other”")
 
 # Parts: of whole MiB, as all clients send them, and of odd lengths, which are split into chunks again.
 parts = made("in-parts", 21 * MIB + 3)
