@@ -65,6 +65,9 @@ pub(crate) async fn of_write(
     headers: &HeaderMap,
     is_first: bool,
 ) -> Result<Option<Condition>, S3Error> {
+    if headers.contains_key("if-unmodified-since") {
+        return Err(S3Error::unsupported("If-Unmodified-Since on writes: use If-Match"));
+    }
     let text = |name: &str| condition(headers, name);
     match (text("if-match"), text("if-none-match")) {
         (None, None) => Ok(None),

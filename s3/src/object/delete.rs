@@ -22,6 +22,10 @@ pub(crate) async fn one(gateway: &Gateway, call: &Call) -> Result<Response<Body>
     if call.query.get("versionId").is_some_and(|version| version != "null") {
         return Err(S3Error::unsupported("versions of objects"));
     }
+    if ["if-none-match", "if-unmodified-since"].into_iter().any(|name| call.parts.headers.contains_key(name))
+    {
+        return Err(S3Error::unsupported("If-None-Match or If-Unmodified-Since on deletes: use If-Match"));
+    }
     let name = call.name();
     let condition = match gateway.buckets.settings(&call.bucket).await {
         Ok(_) => DeleteConditions::of(&call.parts.headers).version(call.client(), &name).await,

@@ -304,6 +304,17 @@ for parameter in ("annotation", "append", "encryption", "renameObject"):
 # So do requests for a part of it with a method that the part does not have.
 for method, parameter in (("DELETE", "acl"), ("DELETE", "policy"), ("PUT", "attributes"), ("PUT", "partNumber=1")):
     assert put_signed(f"hashed?{parameter}", b"wrong", method) == 405, parameter
+# And so do conditions that writes and deletes do not have.
+url = f"{os.environ['AWS_ENDPOINT_URL']}/photos/hashed"
+unmodified = {"If-Unmodified-Since": "Wed, 07 Jul 2010 21:53:04 GMT"}
+for method, condition in (("PUT", unmodified), ("DELETE", unmodified), ("DELETE", {"If-None-Match": "*"})):
+    signed = AWSRequest(method, url, condition)
+    SigV4Auth(boto3.Session().get_credentials(), "s3", os.environ["AWS_REGION"]).add_auth(signed)
+    try:
+        urllib.request.urlopen(urllib.request.Request(url, headers=dict(signed.headers), method=method))
+        raise AssertionError(f"{method} has ignored {condition}")
+    except urllib.error.HTTPError as error:
+        assert error.code == 501, error
 assert get("hashed") == b"right"
 # curl signs an empty body without saying so.
 signed = AWSRequest("GET", f"{os.environ['AWS_ENDPOINT_URL']}/photos/hashed")
