@@ -58,6 +58,8 @@ async function relocate(send, from, to, dialog) {
   if (from === to) return;
   try {
     await send('/api/move', { from, to, replace: dialog.dataset.replace === to });
+    // The user has agreed to one replacement. Among the results of a search, the next file may have the same name.
+    delete dialog.dataset.replace;
   } catch (problem) {
     if (problem.kind !== 'exists') throw problem;
     dialog.dataset.replace = to;
