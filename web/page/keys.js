@@ -98,9 +98,10 @@ function change(key, done) {
     content: [el('fieldset', {}, el('legend', {}, 'Clear what it should no longer do'), boxes.map(({ box, label }) => el('label.check', {}, box, label))), more],
     act: async () => {
       const gone = new Set(boxes.filter(({ box }) => !box.checked).map((one) => one.place));
-      // Revoking a folder removes all rights to it, so the rights that stay are granted again in the same change.
+      // Revoking a folder removes all rights to it and to everything in it, so the rights that stay are granted again in the same change.
+      const isRevoked = (at) => [...gone].some((outer) => outer === '/' || outer === at || (outer.endsWith('/') && at.startsWith(outer)));
       const kept = {};
-      places.forEach(({ right, place: at }, index) => { if (gone.has(at) && boxes[index].box.checked) (kept[right] ??= []).push(at); });
+      places.forEach(({ right, place: at }, index) => { if (isRevoked(at) && boxes[index].box.checked) (kept[right] ??= []).push(at); });
       if (more.open) for (const [right, some] of Object.entries(value())) kept[right] = [...kept[right] ?? [], ...some];
       await request('PATCH', `/api/keys/${encodeURIComponent(key.name)}`, { grant: kept, revoke: [...gone] });
       done();
