@@ -78,7 +78,7 @@ fn event(message: &Message, at_ms: u64) -> Bytes {
 }
 
 impl Page {
-    /// `GET /api/topics`: messages as server-sent events, for as long as the browser listens.
+    /// `GET /api/topics`: messages as server-sent events, for as long as the browser listens and the cluster keeps its token.
     pub(crate) async fn follow_topics(
         &self,
         session: &Session,
@@ -88,12 +88,13 @@ impl Page {
             return Err(Refusal::invalid("write a topic such as home/1, home/+ or home/#"));
         }
         let permit = self.follower()?;
+        let (trust, token) = (self.clients.config().trust.clone(), self.clients.token());
         let mut topics = Topics::new(Brokers::new(session.client.clone()), BROKER_TIMEOUT);
         timeout(BROKER_TIMEOUT, topics.subscribe(filter)).await.map_err(|_| late())??;
         let clock = self.world.clock.clone();
         let begun = Bytes::from_static(b": following\n\n");
         let events = unfold((topics, permit, Some(begun)), move |(mut topics, permit, begun)| {
-            let clock = clock.clone();
+            let (clock, trust, token) = (clock.clone(), trust.clone(), token.clone());
             async move {
                 let event = match begun {
                     Some(begun) => begun,
@@ -103,6 +104,10 @@ impl Page {
                         Err(_) => Bytes::from_static(b": still here\n\n"),
                     },
                 };
+                // A new token ends all sessions. The broker does not notice that: it knows the user by a key, or as this machine.
+                if trust.token() != token {
+                    return None;
+                }
                 Some((Ok::<_, Infallible>(Frame::data(event)), (topics, permit, None)))
             }
         });

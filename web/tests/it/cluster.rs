@@ -4,6 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use gossamer_broker::Broker;
 use gossamer_client::{Client, Config as ClientConfig, SettingInfo};
 use gossamer_cluster_node::config::Config;
 use gossamer_cluster_node::{folder::Folder, node};
@@ -80,6 +81,9 @@ impl Cluster {
         let data = Bound::bind(&world, any_port(), &trust).await.unwrap();
         let mut config = Config::new(world.clone(), queues.clone(), Ipv4Addr::LOCALHOST.to_string());
         (config.reserve_bytes, config.trust) = (RESERVE_BYTES, trust.clone());
+        let (broker, stop) = (Broker::new(&world, dir.path().to_owned()), shutdown.clone());
+        config.broker = Some(broker.clone());
+        tokio::spawn(async move { Box::pin(broker.run(stop)).await });
         let mut said = config.access.subscribe();
         tokio::spawn(async move {
             while said.changed().await.is_ok() {

@@ -1,7 +1,12 @@
 //! What users may do, and from which page.
 
+use std::time::Duration;
+
 use gossamer_proto::rights::Rights;
 use serde_json::json;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::{sleep, timeout};
 
 use crate::browser::Browser;
 use crate::cluster::Cluster;
@@ -48,6 +53,37 @@ async fn rights_of_the_key() {
     }
     cluster.client.end_key("anna").await.unwrap();
     assert_eq!(anna.get("/files/photos/rome.txt").await.status, 401);
+}
+
+/// A browser that follows topics gets no message that is published after a new token has ended its session.
+#[tokio::test(flavor = "multi_thread")]
+async fn topics_end_with_the_token() {
+    let cluster = Cluster::start().await;
+    let at = cluster.pages[0];
+    let former = Browser::signed_in(at, &cluster.token.to_string()).await;
+    let cookie = former.cookie.as_deref().unwrap();
+    let head = format!(
+        "GET /api/topics?filter=news HTTP/1.1\r\nHost: {at}\r\nCookie: {cookie}\r\nConnection: close\r\n\r\n"
+    );
+    let mut stream = TcpStream::connect(at).await.unwrap();
+    stream.write_all(head.as_bytes()).await.unwrap();
+    let mut status = [0; 12];
+    stream.read_exact(&mut status).await.unwrap();
+    assert_eq!(&status, b"HTTP/1.1 200");
+
+    cluster.client.renew_token([7; 16]).await.unwrap();
+    while former.get("/api/session").await.json()["signed_in"] == true {
+        sleep(Duration::from_millis(20)).await;
+    }
+    let owner = Browser::signed_in(at, &cluster.token.with_secret([7; 16]).to_string()).await;
+    let message = json!({ "topic": "news", "text": "confidential" }).to_string();
+    assert_eq!(owner.send("POST", "/api/topics", message).await.status, 204);
+    let mut rest = String::new();
+    timeout(Duration::from_secs(30), stream.read_to_string(&mut rest))
+        .await
+        .expect("the answer ends")
+        .unwrap();
+    assert!(!rest.contains("confidential"), "{rest}");
 }
 
 async fn put(browser: &Browser, headers: &[(&str, &str)]) -> u16 {
