@@ -2,7 +2,8 @@
 //! a move then needs `replace`.
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use gossamer_client::{Client, Condition, CopyError, DeleteError};
+use gossamer_client::folders::Beside;
+use gossamer_client::{Client, Condition, CopyError, DeleteError, Listing};
 use gossamer_proto::channel::Body;
 use gossamer_proto::limits::LIST_PAGE;
 use gossamer_proto::name::{self, is_folder};
@@ -50,8 +51,11 @@ pub(crate) async fn rename(client: &Client, request: Move) -> Result<Response<Bo
             "a folder can only be moved to the name of another folder, and neither into itself nor to one that it is in",
         ));
     }
-    if !replace && client.has_folder(&to).await? {
-        return Err(Refusal::new(RefusalKind::Exists, format!("there is a folder {to} already")));
+    if client.has_folder(&to).await? {
+        if !replace {
+            return Err(Refusal::new(RefusalKind::Exists, format!("there is a folder {to} already")));
+        }
+        Box::pin(check_merge(client, &from, &to)).await?;
     }
     client.check_free(&to).await?;
     let mut is_there = false;
@@ -73,6 +77,34 @@ pub(crate) async fn rename(client: &Client, request: Move) -> Result<Response<Bo
     } else {
         Err(Refusal::missing(format!("there is no folder {from}")))
     }
+}
+
+/// Refuses to merge two folders if a file and a folder would then have the same name.
+async fn check_merge(client: &Client, from: &str, to: &str) -> Result<(), Refusal> {
+    let (mut coming, mut there) = (Listing::new(client, from), Listing::new(client, to));
+    let mut beside = Beside::default();
+    let mut ahead = there.next().await?;
+    while let Some(info) = coming.next().await? {
+        let name = format!("{to}{}", &info.name[from.len()..]);
+        while let Some(before) = ahead.take_if(|ahead| ahead.name <= name) {
+            check_next(&mut beside, &before.name)?;
+            ahead = there.next().await?;
+        }
+        check_next(&mut beside, &name)?;
+    }
+    while let Some(after) = ahead.take_if(|ahead| beside.may_matter(&ahead.name)) {
+        check_next(&mut beside, &after.name)?;
+        ahead = there.next().await?;
+    }
+    Ok(())
+}
+
+/// Refuses a name in a folder that has the name of an earlier file.
+fn check_next(beside: &mut Beside, name: &str) -> Result<(), Refusal> {
+    let Some(file) = beside.next(name) else { return Ok(()) };
+    let why = format!("{file} would be a file and, because of {name}, also a folder; rename one of them");
+    // Not `RefusalKind::Exists`, because the page would offer to replace what is there.
+    Err(Refusal::invalid(why).with_status(StatusCode::CONFLICT))
 }
 
 /// Moves one name of a folder. It may be gone by now.

@@ -55,6 +55,22 @@ async fn odd_names() {
     assert_eq!(owner.get("/api/files").await.json()["folders"], json!([]));
 }
 
+/// Folders are merged only if no file then has the name of a folder. Otherwise nothing is moved.
+#[tokio::test(flavor = "multi_thread")]
+async fn merged_folders() {
+    let cluster = Cluster::start().await;
+    let owner = Browser::signed_in(cluster.pages[0], &cluster.token.to_string()).await;
+    for name in ["one/a", "one/notes", "two/notes.txt", "two/notes/may", "three/a"] {
+        assert_eq!(owner.send("PUT", &format!("/files/{name}"), name).await.status, 200, "{name}");
+    }
+    for (from, to, status) in [("one/", "two/", 409), ("two/", "one/", 409), ("three/", "one/", 204)] {
+        let merge = json!({ "from": from, "to": to, "replace": true }).to_string();
+        assert_eq!(owner.send("POST", "/api/move", merge).await.status, status, "{from} to {to}");
+    }
+    assert_eq!(owner.get("/files/one/a").await.body, "three/a");
+    assert_eq!(names(&owner.get("/api/files?prefix=two/").await.json()["files"]), ["two/notes.txt"]);
+}
+
 /// A browser gets the ranges that it asks for, and no content that it already has. Files that could run scripts are saved, not shown.
 #[tokio::test(flavor = "multi_thread")]
 async fn ranges_and_types() {
