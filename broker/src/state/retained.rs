@@ -29,7 +29,8 @@ pub(super) struct RetainedMessages {
 }
 
 impl RetainedMessages {
-    /// Replaces the message of a topic. Returns false if the present one is later, or if there is no room.
+    /// Replaces the message of a topic. Returns false if the present one is later, or if there is no room. Without room, the topic is
+    /// left without a message, because later subscribers would take the earlier one for the present state.
     pub(super) fn keep(&mut self, message: &Arc<Message>, now: Instant) -> bool {
         self.stamp = self.stamp.max(message.stamp);
         let order = |message: &Message| (message.stamp, message.source);
@@ -41,6 +42,8 @@ impl RetainedMessages {
         // A removal is accepted even if there is no room.
         let removes = known.is_some() && message.payload.is_empty();
         if self.bytes - freed + message.bytes() > TOPIC_KEPT_BYTES && !removes {
+            self.bytes -= freed;
+            self.is_changed |= self.messages.remove(&message.topic).is_some();
             return false;
         }
         self.bytes = self.bytes - freed + message.bytes();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use gossamer_proto::limits::{TOPIC_MESSAGE_BYTES, TOPIC_QUEUE_BYTES, TOPIC_QUEUES_BYTES};
+use gossamer_proto::limits::{TOPIC_KEPT_BYTES, TOPIC_MESSAGE_BYTES, TOPIC_QUEUE_BYTES, TOPIC_QUEUES_BYTES};
 
 use super::{Client, Mesh, open_request, texts};
 use crate::account::Account;
@@ -98,6 +98,21 @@ fn kept_for_each() {
     let filters = ["k", "+", "#", "k/#", "+/#"];
     filters.iter().for_each(|filter| client.subscribe(&mut mesh, filter, Qos::Least));
     assert_eq!(client.messages(&mut mesh, true), ["kept"; 5]);
+}
+
+/// If there is no room to retain a message, later subscribers do not get the one that it has replaced.
+#[test]
+fn kept_without_room() {
+    let mut mesh = Mesh::new(1);
+    let (mut client, _) = mesh.connect(1, "x", 0);
+    client.publish(&mut mesh, "k", "outdated", true);
+    let large = "x".repeat(TOPIC_MESSAGE_BYTES);
+    for number in 1..TOPIC_KEPT_BYTES / TOPIC_MESSAGE_BYTES {
+        client.publish(&mut mesh, &format!("large/{number}"), &large, true);
+    }
+    client.publish(&mut mesh, "k", &large, true);
+    client.subscribe(&mut mesh, "k", Qos::Least);
+    assert!(client.messages(&mut mesh, true).is_empty());
 }
 
 /// When a member of a group leaves for good, its unacknowledged messages go to another member, even at another broker.
