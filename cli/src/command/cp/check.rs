@@ -29,7 +29,8 @@ pub(super) async fn check(client: &Client, there: Option<&Client>, items: &[Item
             Item::File { to, size, .. } => file(client, to, *size).await?,
             Item::Folder { from: name, to } => {
                 let (coming, going) = (Listing::new(from, name), Listing::new(client, to));
-                folder(coming, going, name, to, there.is_some()).await?
+                let sources = if there.is_some() { Vec::new() } else { sources_within(items, to) };
+                folder(coming, going, name, to, &sources).await?
             }
         };
         sum = sum + one;
@@ -60,6 +61,15 @@ fn apart(items: &[Item], is_abroad: bool) -> Result<(), Failure> {
     Ok(())
 }
 
+/// The folders that are to be copied and lie within the target `to`.
+fn sources_within<'a>(items: &'a [Item], to: &str) -> Vec<&'a str> {
+    items
+        .iter()
+        .map(|item| item.from())
+        .filter(|from| name::is_folder(from) && from.starts_with(to))
+        .collect()
+}
+
 /// Refuses to give a file the name of a folder.
 async fn file(client: &Client, to: &str, size: u64) -> Result<Sum, Failure> {
     let inside = as_folder(to);
@@ -77,13 +87,13 @@ async fn folder(
     mut there: Listing,
     from: &str,
     to: &str,
-    is_abroad: bool,
+    sources: &[&str],
 ) -> Result<Sum, Failure> {
     let (mut beside, mut sum) = (Beside::default(), Sum::default());
     let mut ahead = there.next().await?;
     while let Some(info) = coming.next().await? {
         let name = format!("{to}{}", &info.name[from.len()..]);
-        target(from, &name, is_abroad)?;
+        target(from, &name, sources)?;
         while let Some(before) = ahead.take_if(|ahead| ahead.name <= name) {
             feed(&mut beside, &before.name)?;
             if let Some(folder) = left(&before.name, &name) {
@@ -101,11 +111,12 @@ async fn folder(
     Ok(sum)
 }
 
-/// Checks a target name. One inside the folder being copied is refused: it would be copied again, or overwrite a file
-/// that is still to be copied.
-fn target(from: &str, name: &str, is_abroad: bool) -> Result<(), Failure> {
-    if name.starts_with(from) && !is_abroad {
-        let why = format!("{from} would be copied over itself, to {name}; copy it to another folder first");
+/// Checks a target name. One inside `sources`, the folders being copied, is refused: it would be copied again, or
+/// overwrite a file that is still to be copied.
+fn target(from: &str, name: &str, sources: &[&str]) -> Result<(), Failure> {
+    if let Some(&source) = sources.iter().find(|source| name.starts_with(**source)) {
+        let over = if source == from { "itself" } else { source };
+        let why = format!("{from} would be copied over {over}, to {name}; copy it to another folder first");
         return Err(Failure::new(USAGE, why));
     }
     match name::check_entry(name) {

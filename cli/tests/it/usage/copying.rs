@@ -122,4 +122,9 @@ fn refusals() {
     assert_eq!(user.all("way/b"), ["way/b/c", "way/b/d.x", "way/b/e"]);
     user.fill(["way/b/f/f/g".to_owned()]);
     user.run(&["mv", "-r", "way/b/f/", "way/b/"]).fails(2, "over itself");
+    // Nor may it collide with another of the folders that are to be moved.
+    let nested = ["way/x/x/y/z", "way/x/y/z"];
+    user.fill(nested.map(str::to_owned));
+    user.run(&["mv", "-r", "way/x/x", "way/x/y", "way/"]).fails(2, "over way/x/y/");
+    assert_eq!(user.all("way/x/"), nested);
 }
