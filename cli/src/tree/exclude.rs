@@ -89,7 +89,14 @@ fn inside(text: &str, pair: &Pair) -> Option<String> {
     let text = text.trim_end_matches('/');
     let current = std::env::current_dir().unwrap_or_default();
     let path = plain(&current.join(text));
-    let here = path.strip_prefix(plain(&current.join(&pair.here))).ok().and_then(Path::to_str);
+    // Either path may lead through a symbolic link, as `$PWD` often does.
+    let through_link = || {
+        let folder = pair.here.canonicalize().ok()?;
+        let same = path.ancestors().filter(|above| above.canonicalize().is_ok_and(|real| real == folder));
+        path.strip_prefix(same.last()?).ok()
+    };
+    let here = path.strip_prefix(plain(&current.join(&pair.here))).ok();
+    let here = here.or_else(through_link).and_then(Path::to_str);
     let named = || text.trim_start_matches(':').strip_prefix(&pair.there);
     here.or_else(named).filter(|path| !path.is_empty()).map(str::to_owned)
 }

@@ -25,7 +25,11 @@ fn excluded() {
     assert!(user.path("mine/target/deep/x").exists() && user.path("mine/src/a.tmp").exists());
     user.run(&["put", "-r", "mine", "--exclude", "a[", "excluded/y/"]).fails(2, "a[");
     // Paths to exclude may be written in any form.
-    for typed in ["mine/target", "./target", "./mine/target/", user.path("mine/target").to_str().unwrap()] {
+    symlink("mine", user.path("alias")).unwrap();
+    let (full, linked) = (user.path("mine/target"), user.path("alias/target"));
+    for typed in
+        ["mine/target", "./target", "./mine/target/", full.to_str().unwrap(), linked.to_str().unwrap()]
+    {
         user.run(&["sync", "--delete", "--exclude", "*.tmp", "--exclude", typed, ":excluded/x/", "./mine"])
             .ok();
         assert!(user.path("mine/target/deep/x").exists(), "{typed}");
