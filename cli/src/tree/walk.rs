@@ -149,7 +149,11 @@ impl Walk<'_> {
     fn leads_out(&self, link: &Path) -> bool {
         let target = fs::read_link(link).unwrap_or_default();
         let above = link.parent().and_then(|above| above.canonicalize().ok()).unwrap_or_default();
-        !plain(&above.join(target)).starts_with(&self.root)
+        let target: PathBuf = above.join(target).components().collect();
+        // The way to the target may lead through further links, which may be broken, too.
+        let reached = target.ancestors().find(|path| path.symlink_metadata().is_ok());
+        let reached = reached.and_then(|path| path.canonicalize().ok());
+        !(plain(&target).starts_with(&self.root) && reached.is_some_and(|path| path.starts_with(&self.root)))
     }
 
     fn problem(&mut self, here: &Path, why: impl std::fmt::Display) {
@@ -233,5 +237,18 @@ mod tests {
             assert!(told.iter().any(|line| line.contains(word)), "{word}: {told:#?}");
         }
         assert!(walk(&at("a.txt"), &exclude).is_err() && walk(&at("nothing"), &exclude).is_err());
+    }
+
+    /// A broken link may lead out of the folder by way of another link.
+    #[test]
+    fn out_through_another_link() {
+        let (dir, unmounted) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let at = |path: &str| dir.path().join(path);
+        symlink(unmounted.path(), at("disk")).unwrap();
+        symlink(unmounted.path().join("nothing"), at("stick")).unwrap();
+        for (target, link) in [("disk/films", "films"), ("gone/notes", "notes"), ("stick/", "photos")] {
+            symlink(target, at(link)).unwrap();
+        }
+        assert_eq!(walk(dir.path(), &Exclude::default()).unwrap().unknown, ["films", "photos", "stick"]);
     }
 }
