@@ -72,16 +72,7 @@ impl FileCounts {
     /// Looks for disks that are not mounted within a local source. Emptying a folder makes it newer, so an empty one
     /// that is older than its copy is not the folder that was copied.
     pub(crate) fn with_disks(mut self, source: &[Entry], target: &[Entry]) -> Self {
-        let seen = source.iter().filter(|entry| !entry.is_folder() && is_visible(&entry.path));
-        let full: BTreeSet<&str> = seen.flat_map(|entry| above(&entry.path)).collect();
-        let bare = source.iter().filter(|entry| entry.is_folder() && !full.contains(entry.path.as_str()));
-        let times: BTreeMap<&str, Option<Modified>> =
-            bare.map(|entry| (entry.path.as_str(), entry.modified)).collect();
-        let is_older = |copy: &&Entry| match (times.get(copy.path.as_str()), copy.modified) {
-            (Some(Some(now)), Some(then)) => *now < then && !now.is_same(then),
-            _ => false,
-        };
-        self.bare = target.iter().filter(is_older).map(|copy| copy.path.clone()).collect();
+        self.bare = bare_folders(source, target);
         self
     }
 
@@ -135,6 +126,32 @@ impl FileCounts {
         }
         doubt
     }
+}
+
+/// The folders of the source that have no visible files, and are older than their copies.
+fn bare_folders(source: &[Entry], target: &[Entry]) -> BTreeSet<String> {
+    let seen = source.iter().filter(|entry| !entry.is_folder() && is_visible(&entry.path));
+    let full: BTreeSet<&str> = seen.flat_map(|entry| above(&entry.path)).collect();
+    let bare = source.iter().filter(|entry| entry.is_folder() && !full.contains(entry.path.as_str()));
+    let times: BTreeMap<&str, Option<Modified>> =
+        bare.map(|entry| (entry.path.as_str(), entry.modified)).collect();
+    let is_older = |copy: &&Entry| match (times.get(copy.path.as_str()), copy.modified) {
+        (Some(Some(now)), Some(then)) => *now < then && !now.is_same(then),
+        _ => false,
+    };
+    target.iter().filter(is_older).map(|copy| copy.path.clone()).collect()
+}
+
+/// The folders of a local source that lack files of their copies, perhaps because a disk is not mounted. While the copies keep these files,
+/// they must keep their times, too: only the times tell a later `--delete` that nobody has emptied the folders.
+pub(super) fn perhaps_unmounted(source: &[Entry], target: &[Entry]) -> BTreeSet<String> {
+    let is_gone =
+        |copy: &&Entry| is_file(copy) && source.binary_search_by(|entry| entry.path.cmp(&copy.path)).is_err();
+    let lacking: BTreeSet<&str> = target.iter().filter(is_gone).flat_map(|copy| above(&copy.path)).collect();
+    if lacking.is_empty() {
+        return BTreeSet::new();
+    }
+    bare_folders(source, target).into_iter().filter(|folder| lacking.contains(folder.as_str())).collect()
 }
 
 fn is_file(entry: &Entry) -> bool {

@@ -10,7 +10,7 @@ use gossamer_world::World;
 
 use super::checksum;
 use super::compare::Plan;
-use super::doubt::FileCounts;
+use super::doubt::{FileCounts, perhaps_unmounted};
 use super::exclude::Exclude;
 use super::fit;
 use super::parts;
@@ -63,8 +63,13 @@ pub(crate) async fn to_store(
     walked.problems.into_iter().for_each(|problem| failures.add(problem));
     let before =
         options.delete.then(|| FileCounts::of(&walked.entries, &there).with_disks(&walked.entries, &there));
-    let plan = Plan::new(walked.entries, there, options.delete, &walked.unknown)
+    let unmounted =
+        (!options.delete || walked.incomplete).then(|| perhaps_unmounted(&walked.entries, &there));
+    let mut plan = Plan::new(walked.entries, there, options.delete, &walked.unknown)
         .map_err(|names| conflict(pair, &names))?;
+    if let Some(unmounted) = unmounted {
+        plan.folders.retain(|folder| !unmounted.contains(&folder.path));
+    }
     let doubt = before.filter(|_| !walked.incomplete).and_then(|before| before.doubt(&plan));
     Ok(Plan { keeps_all: walked.incomplete, doubt, ..plan })
 }

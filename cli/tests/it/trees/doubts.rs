@@ -121,7 +121,10 @@ fn a_disk_within() {
     inner.set_modified(SystemTime::now() - Duration::from_secs(3600)).unwrap();
     let ran = user.run(&command).fails(2, "disk/inner/ looks empty");
     assert!(ran.stderr.contains("delete 3 files (3 B) in within/x/inner/"), "{}", ran.stderr);
-    assert_eq!(user.count("within/x/"), 3);
+    // A copy that deletes nothing does not make the mount point look as if it had been emptied.
+    user.run(&["sync", "disk", "within/x/"]).ok();
+    user.run(&command).fails(2, "disk/inner/ looks empty");
+    assert_eq!(user.count("within/x/"), 4);
     inner.set_modified(SystemTime::now()).unwrap();
     user.run(&command).ok();
     assert_eq!(user.count("within/x/"), 1);
