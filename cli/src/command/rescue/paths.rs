@@ -1,6 +1,7 @@
 //! Checks the folders that were typed, and makes scratch space in the last one.
 
 use std::fs::{self, File, TryLockError};
+use std::io::Read;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -10,6 +11,9 @@ use crate::command::node::absolute;
 use crate::failure::{FAILED, Failure, REFUSED, USAGE};
 use crate::folders::resolved;
 use crate::here;
+
+/// What the file `format` in the data folder of a node begins with.
+const FORMAT_PREFIX: &str = "gossamer node ";
 
 /// The data folders and the output folder, as absolute paths. Fails if one contains the other, as data folders must not
 /// change.
@@ -34,7 +38,19 @@ pub(super) fn check(folders: &[PathBuf], out: &Path) -> Result<(Vec<PathBuf>, Pa
             real.push(path);
         }
     }
+    if is_data_folder(&target) {
+        let why = "is a data folder, too; add the folder to write to as the last argument";
+        return Err(Failure::new(USAGE, format!("{} {why}", out.display())));
+    }
     Ok((real, target))
+}
+
+/// Whether a node keeps its data in this folder.
+fn is_data_folder(folder: &Path) -> bool {
+    let (format, mut begin) = (folder.join("format"), [0u8; FORMAT_PREFIX.len()]);
+    format.is_file()
+        && File::open(&format).and_then(|mut file| file.read_exact(&mut begin)).is_ok()
+        && begin.starts_with(FORMAT_PREFIX.as_bytes())
 }
 
 /// Whether a path is a folder or inside it, even by way of another mount point of the same disk.

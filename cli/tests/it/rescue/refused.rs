@@ -38,6 +38,8 @@ fn quickly_and_clearly() {
     let mut another = Cluster::start(1);
     another.kill(Who::Node(0));
     rescue(&[&folder, another.folder(Who::Node(0))], &out).fails(6, "another one");
+    // OUT was forgotten.
+    rescue(&[&folder], another.folder(Who::Node(0))).fails(2, "is a data folder, too");
     assert!(!cluster.dir().join("deep").exists(), "nothing is left of it");
 
     // The folder of a newer program is refused. A folder that only nodes may not use, such as a diverged one, is accepted.
