@@ -319,7 +319,8 @@ fn above(entry: &Entry) -> &str {
 
 /// Removes a file, a link, or an empty folder.
 fn remove(path: &Path, entry: &Entry) -> io::Result<()> {
-    if entry.is_link {
+    // The file that a link leads to may have been deleted or replaced a moment ago, by this very command.
+    if entry.is_link || !entry.is_folder() && path.is_symlink() {
         return fs::remove_file(path);
     }
     if entry.is_folder() {

@@ -96,6 +96,12 @@ fn deletes_with_care() {
     symlink("../elsewhere", user.path("mine/link")).unwrap();
     user.run(&["sync", "--delete", ":care/x/", "./mine"]).ok();
     assert!(user.path("elsewhere/a").exists() && user.path("mine/link").symlink_metadata().is_err());
+
+    // So is a link to a file that is deleted before it.
+    fs::write(user.path("mine/target"), "target").unwrap();
+    symlink("target", user.path("mine/link")).unwrap();
+    user.run(&["sync", "--delete", ":care/x/", "./mine"]).ok();
+    assert!(!user.path("mine/target").exists() && !user.path("mine/link").is_symlink());
 }
 
 /// Nothing is deleted after a failed copy: the file that could not be copied may be the renamed version of one that would be
