@@ -75,7 +75,15 @@ impl Store<'_> {
     }
 
     async fn entry(&self, pair: &Pair, entry: &Entry) -> Result<(), Failure> {
-        if entry.is_folder() { self.folder(pair, entry).await } else { self.file(pair, entry).await }
+        if entry.is_folder() {
+            return self.folder(pair, entry).await;
+        }
+        // The folder that was in the way stays if it has files that may not be deleted, such as excluded ones.
+        let name = format!("{}{}", pair.there, entry.path);
+        if self.client.has_folder(&name).await? {
+            return Err(Failure::because(name, "not stored, because a folder of that name still has files"));
+        }
+        self.file(pair, entry).await
     }
 
     async fn file(&self, pair: &Pair, entry: &Entry) -> Result<(), Failure> {

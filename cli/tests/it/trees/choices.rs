@@ -104,6 +104,9 @@ fn a_beside_a_b() {
     user.run(&["get", "-r", "beside/y/", "other"]).fails(1, "beside/y/a");
     let read = |path: &str| fs::read_to_string(user.path(path)).unwrap();
     assert_eq!((read("other/a"), read("other/first")), ("a".to_owned(), "first".to_owned()));
+    // A folder with excluded files is not deleted, so no file can take its place.
+    user.run(&["sync", "--delete", "--exclude", "b", "other", ":beside/y/"]).fails(1, "still has files");
+    assert_eq!(user.run(&["cat", "beside/y/a/b"]).ok().text(), "b");
     // Two sources would get the same name.
     user.run(&["put", "-r", "mine/a/", "mine/a/b", "--to", "beside/z/"]).fails(1, "one by one");
 }
