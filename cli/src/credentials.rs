@@ -191,7 +191,9 @@ pub(crate) fn of_server(
             let is_kept = kept.token == given;
             Ok(Some(FolderToken { token: given, is_kept, ..kept }))
         }
-        (Some(token), kept) => {
+        (Some(given), kept) => {
+            // The file of the token may be lost, while the list of all tokens is still there.
+            let token = members::latest(dir, given);
             let is_kept = kept.as_ref().is_some_and(|kept| kept.token == token);
             let founder = kept.is_some_and(|kept| kept.founder);
             Ok(Some(FolderToken { token, founder, is_new: false, is_kept }))
@@ -239,12 +241,13 @@ mod tests {
             of_server(&typed.common, dir.path(), true).map(|kept| kept.map(|kept| (kept.token, kept.is_kept)))
         };
         assert_eq!(started(&first).unwrap(), Some((second.clone(), true)));
-        assert_eq!(started(&second).unwrap(), Some((second, true)));
+        assert_eq!(started(&second).unwrap(), Some((second.clone(), true)));
         assert_eq!(started(&third).unwrap(), Some((third.clone(), false)));
         assert_eq!(started(&Token::draw("lab", &Kernel).unwrap()).unwrap_err().code, REFUSED);
         assert_eq!(started(&first.for_client("anna", &Kernel).unwrap()).unwrap_err().code, REFUSED);
         fs::write(file(dir.path()), "damaged").unwrap();
         assert_eq!(started(&third).unwrap(), Some((third, false)), "it replaces the damaged one");
+        assert_eq!(started(&first).unwrap(), Some((second, false)), "a former one does not");
     }
 
     /// `--token-file` takes precedence over a token, which may be set permanently in the environment. An empty token counts as none.
