@@ -55,6 +55,8 @@ use self::links::{Inlet, Outlet};
 use self::retained::RetainedMessages;
 use self::session::{Connection, CopyLacks, Session};
 use self::shared::{Group, Subscriber};
+use self::wills::Will;
+use crate::account::Account;
 use crate::codec::packet::{Packet, Step, reason};
 use crate::message::Message;
 use crate::topic::tree::Tree;
@@ -191,15 +193,29 @@ impl BrokerState {
         self.sessions.iter().flatten().filter(|session| session.connection().is_some()).count()
     }
 
-    /// Disconnects clients whose rights have changed. `grants` returns the present rights of a key by its number.
-    pub(crate) fn recheck_rights(&self, grants: impl Fn(u64) -> Option<Vec<(String, Rights)>>) {
-        let connections = self.sessions.iter().flatten().filter_map(Session::connection);
-        let mut known = BTreeMap::new();
-        for connection in connections.filter(|connection| connection.account.by != MEMBER) {
-            let by = connection.account.by;
-            if known.entry(by).or_insert_with(|| grants(by)).as_ref() != Some(&connection.account.grants) {
+    /// Disconnects clients whose rights have changed, and drops wills that their keys may no longer publish. `grants` returns the present
+    /// rights of a key by its number.
+    pub(crate) fn recheck_rights(&mut self, grants: impl Fn(u64) -> Option<Vec<(String, Rights)>>) {
+        let mut known: BTreeMap<u64, Option<Account>> = BTreeMap::new();
+        for session in self.sessions.iter_mut().flatten() {
+            let by = match session.connection() {
+                Some(connection) => Some(connection.account.by),
+                // The will of a copy is checked only once it is scheduled, because this machine may not know a new key yet.
+                None if session.will.as_ref().is_some_and(|will| will.due.is_some()) => session.key_number(),
+                None => None,
+            };
+            let Some(by) = by.filter(|by| *by != MEMBER) else { continue };
+            let look_up = || grants(by).map(|grants| Account { by, key: None, grants });
+            let account = known.entry(by).or_insert_with(look_up).as_ref();
+            if let Some(connection) = session.connection() {
+                if account.is_some_and(|account| account.grants == connection.account.grants) {
+                    continue;
+                }
                 connection.signal.end(reason::ADMINISTRATIVE);
             }
+            let is_allowed =
+                |will: &Will| account.is_some_and(|account| account.may_publish(&will.publish.topic));
+            session.will = session.will.take().filter(is_allowed);
         }
     }
 

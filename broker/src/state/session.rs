@@ -161,6 +161,11 @@ impl Session {
         Session { client: client.into(), ..Session::default() }
     }
 
+    /// The number of the client's key. The name of a session is `NUMBER/CLIENT-ID`.
+    pub(super) fn key_number(&self) -> Option<u64> {
+        self.client.split_once('/')?.0.parse().ok()
+    }
+
     /// Whether the session outlasts its connection.
     pub(super) fn lasts(&self) -> bool {
         self.expiry_s > 0

@@ -4,8 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use gossamer_proto::rights::Rights;
 
 use super::{Client, Mesh, open_request};
+use crate::account::Account;
 use crate::codec::packet::{Publish, Qos};
 use crate::signal::Signal;
 use crate::state::OpenRequest;
@@ -105,5 +107,35 @@ fn started_again() {
         assert!(mesh.copy());
         (0..60).for_each(|_| mesh.pass_time(Duration::from_secs(1)));
         assert!(watcher.messages(&mut mesh, true).is_empty(), "after {seconds} s");
+    }
+}
+
+/// A will is published only if its key still has the right to the topic, whether the client is connected or its broker is gone.
+#[test]
+fn of_a_changed_key() {
+    for (scope, wills) in [(None, 0), (Some("$topics/other"), 0), (Some("$topics/wills"), 1)] {
+        for dies in [false, true] {
+            let mut mesh = Mesh::new(2);
+            let (mut watcher, _) = mesh.connect(2, "watcher", 0);
+            watcher.subscribe(&mut mesh, "wills", Qos::Least);
+            let publish = Publish { qos: Qos::Least, topic: "wills".to_owned(), ..Publish::default() };
+            let account = Arc::new(Account { by: 7, ..Account::of_everybody() });
+            let request = OpenRequest { account, will: Some((publish, 0)), ..open_request("7/x", 0, 20) };
+            let (client, _) = mesh.enter(1, request);
+            mesh.settle();
+            let grants = |_: u64| scope.map(|scope| vec![(scope.to_owned(), Rights::WRITE)]);
+            if dies {
+                mesh.kill(1);
+            } else {
+                let now = mesh.now;
+                mesh.at(1).recheck_rights(grants);
+                mesh.at(1).leave(client.by, false, None, now);
+            }
+            for _ in 0..60 {
+                mesh.pass_time(Duration::from_secs(1));
+                mesh.at(2).recheck_rights(grants);
+            }
+            assert_eq!(watcher.messages(&mut mesh, true).len(), wills, "{scope:?}, dies: {dies}");
+        }
     }
 }
