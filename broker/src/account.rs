@@ -71,3 +71,17 @@ impl Account {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The scope of everything includes the topics, for each right by itself.
+    #[test]
+    fn everything() {
+        for (rights, expected) in [(Rights::READ, (true, false)), (Rights::WRITE, (false, true))] {
+            let account = Account { grants: vec![(EVERYTHING.to_owned(), rights)], ..Account::default() };
+            assert_eq!((account.may_subscribe("#"), account.may_publish("home/1")), expected);
+        }
+    }
+}
