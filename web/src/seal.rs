@@ -83,12 +83,22 @@ impl Seals {
         purpose: Purpose,
         sealed: &str,
     ) -> Option<T> {
+        self.open_with_expiry(token, purpose, sealed).map(|(value, _)| value)
+    }
+
+    /// Like [`Seals::open`], and also returns when the value expires, in milliseconds since 1970.
+    pub(crate) fn open_with_expiry<T: DeserializeOwned>(
+        &self,
+        token: Option<&Token>,
+        purpose: Purpose,
+        sealed: &str,
+    ) -> Option<(T, u64)> {
         let bytes = BASE64URL_NOPAD.decode(sealed.as_bytes()).ok()?;
         let (nonce, sealed) = bytes.split_first_chunk::<NONCE_LEN>()?;
         let (nonce, mut sealed) = (Nonce::assume_unique_for_key(*nonce), sealed.to_vec());
         let opened = self.key(token, purpose)?.open_in_place(nonce, Aad::empty(), &mut sealed).ok()?;
         let expiring: Expiring<T> = serde_json::from_slice(opened).ok()?;
-        (expiring.until_ms > self.world.clock.unix_ms()).then_some(expiring.value)
+        (expiring.until_ms > self.world.clock.unix_ms()).then_some((expiring.value, expiring.until_ms))
     }
 }
 

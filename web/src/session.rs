@@ -34,6 +34,8 @@ pub(crate) struct Session {
     pub(crate) client: Client,
     /// The key; `None` for the token of the cluster, and in a cluster without a token.
     pub(crate) key: Option<Token>,
+    /// When its cookie expires, in milliseconds since 1970; `None` without a cookie.
+    pub(crate) until_ms: Option<u64>,
 }
 
 /// The body of a request to sign in.
@@ -141,9 +143,11 @@ impl Page {
         let mut pairs =
             cookies.flat_map(|cookies| cookies.split(';')).filter_map(|pair| pair.trim().split_once('='));
         let sealed = pairs.find(|(known, _)| *known == name).map(|(_, value)| value);
-        let key = sealed.and_then(|sealed| self.seals.open::<String>(Some(&token), Purpose::Session, sealed));
-        let key = key.and_then(|key| key.parse::<Token>().ok());
-        self.of_key(&token, key.ok_or_else(|| signed_out("sign in first"))?)
+        let opened = sealed
+            .and_then(|sealed| self.seals.open_with_expiry::<String>(Some(&token), Purpose::Session, sealed));
+        let opened = opened.and_then(|(key, until_ms)| Some((key.parse::<Token>().ok()?, until_ms)));
+        let (key, until_ms) = opened.ok_or_else(|| signed_out("sign in first"))?;
+        Ok(Session { until_ms: Some(until_ms), ..self.of_key(&token, key)? })
     }
 
     /// The session of a key, or of the token itself.
@@ -152,7 +156,7 @@ impl Page {
         let proof = |token: &Token| blake3::Hash::from(token.key("gossamer 2026-12 comparison of tokens"));
         match key.client() {
             Some(_) if key.cluster() == token.cluster() => {
-                Ok(Session { client: self.clients.of_key(&key)?, key: Some(key) })
+                Ok(Session { client: self.clients.of_key(&key)?, key: Some(key), until_ms: None })
             }
             None if proof(&key) == proof(token) => Ok(self.of_member()),
             _ => Err(signed_out("this is not a key of this cluster; `gossamer key add` makes one")),
@@ -160,7 +164,7 @@ impl Page {
     }
 
     pub(crate) fn of_member(&self) -> Session {
-        Session { client: self.clients.member().clone(), key: None }
+        Session { client: self.clients.member().clone(), key: None, until_ms: None }
     }
 
     /// `GET /api/session`.

@@ -78,7 +78,7 @@ fn event(message: &Message, at_ms: u64) -> Bytes {
 }
 
 impl Page {
-    /// `GET /api/topics`: messages as server-sent events, for as long as the browser listens and the cluster keeps its token.
+    /// `GET /api/topics`: messages as server-sent events, for as long as the browser listens and its session lasts.
     pub(crate) async fn follow_topics(
         &self,
         session: &Session,
@@ -91,7 +91,7 @@ impl Page {
         let (trust, token) = (self.clients.config().trust.clone(), self.clients.token());
         let mut topics = Topics::new(Brokers::new(session.client.clone()), BROKER_TIMEOUT);
         timeout(BROKER_TIMEOUT, topics.subscribe(filter)).await.map_err(|_| late())??;
-        let clock = self.world.clock.clone();
+        let (clock, until_ms) = (self.world.clock.clone(), session.until_ms);
         let begun = Bytes::from_static(b": following\n\n");
         let events = unfold((topics, permit, Some(begun)), move |(mut topics, permit, begun)| {
             let (clock, trust, token) = (clock.clone(), trust.clone(), token.clone());
@@ -106,6 +106,9 @@ impl Page {
                 };
                 // A new token ends all sessions. The broker does not notice that: it knows the user by a key, or as this machine.
                 if trust.token() != token {
+                    return None;
+                }
+                if until_ms.is_some_and(|until_ms| until_ms <= clock.unix_ms()) {
                     return None;
                 }
                 Some((Ok::<_, Infallible>(Frame::data(event)), (topics, permit, None)))

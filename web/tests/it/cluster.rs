@@ -2,6 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use gossamer_broker::Broker;
@@ -19,6 +20,7 @@ use gossamer_proto::v1::Description;
 use gossamer_queue_server as queue_server;
 use gossamer_web::{Change, Health, Page, Setting, TypedRights, Words};
 use gossamer_world::World;
+use gossamer_world::clock::{Clock, System};
 use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
 
@@ -27,6 +29,15 @@ const FORMATION_TIMEOUT: Duration = Duration::from_secs(30);
 /// Disk space to keep free, less than on a real machine.
 const RESERVE_BYTES: u64 = 16 << 20;
 
+/// The machine's clock, ahead by this many milliseconds.
+struct Ahead(AtomicU64);
+
+impl Clock for Ahead {
+    fn unix_ms(&self) -> u64 {
+        System.unix_ms() + self.0.load(Ordering::Relaxed)
+    }
+}
+
 /// A running cluster.
 pub(crate) struct Cluster {
     pub(crate) token: Token,
@@ -34,6 +45,8 @@ pub(crate) struct Cluster {
     pub(crate) client: Client,
     /// The HTTP ports of the two machines.
     pub(crate) pages: [SocketAddr; 2],
+    /// The clock of the pages.
+    clock: Arc<Ahead>,
     shutdown: CancellationToken,
     _dir: TempDir,
 }
@@ -54,6 +67,8 @@ impl Cluster {
         let (name, id) = ("lab".to_owned(), *token.cluster());
         let founds = queue_server::Cluster::Found { name: name.clone(), id: Some(id) };
         let (mut queues, mut pages) = (Vec::new(), Vec::new());
+        let (clock, mut page_world) = (Arc::new(Ahead(AtomicU64::new(0))), world.clone());
+        page_world.clock = clock.clone();
         for cluster in [founds, queue_server::Cluster::Join { name, id }] {
             let grpc = Bound::bind(&world, any_port(), &trust).await.unwrap();
             let http = Bound::bind(&world, any_port(), &trust).await.unwrap();
@@ -64,7 +79,7 @@ impl Cluster {
             let page = Page::new(gossamer_web::Config {
                 client: ClientConfig {
                     trust: trust.clone(),
-                    ..ClientConfig::new(world.clone(), vec![queue.clone()])
+                    ..ClientConfig::new(page_world.clone(), vec![queue.clone()])
                 },
                 words: Arc::new(StubWords),
                 names: Vec::new(),
@@ -95,7 +110,12 @@ impl Cluster {
         tokio::spawn(node::run(config, folder, control, data, shutdown.clone()));
         let client = Client::new(ClientConfig { trust, ..ClientConfig::new(world, queues) }).unwrap();
         tokio::time::timeout(FORMATION_TIMEOUT, formed(&client)).await.expect("the cluster has formed");
-        Cluster { token, client, pages: [pages[0], pages[1]], shutdown, _dir: dir }
+        Cluster { token, client, pages: [pages[0], pages[1]], clock, shutdown, _dir: dir }
+    }
+
+    /// Sets the clock of the pages ahead.
+    pub(crate) fn pass_hours(&self, hours: u64) {
+        self.clock.0.fetch_add(hours * 3_600_000, Ordering::Relaxed);
     }
 
     /// A new key with these rights.

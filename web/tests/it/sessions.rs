@@ -58,6 +58,16 @@ async fn rights_of_the_key() {
 /// A browser that follows topics gets no message that is published after a new token has ended its session.
 #[tokio::test(flavor = "multi_thread")]
 async fn topics_end_with_the_token() {
+    topics_end(true).await;
+}
+
+/// Nor does it get one after its session has expired.
+#[tokio::test(flavor = "multi_thread")]
+async fn topics_end_with_the_session() {
+    topics_end(false).await;
+}
+
+async fn topics_end(renews_token: bool) {
     let cluster = Cluster::start().await;
     let at = cluster.pages[0];
     let former = Browser::signed_in(at, &cluster.token.to_string()).await;
@@ -71,11 +81,17 @@ async fn topics_end_with_the_token() {
     stream.read_exact(&mut status).await.unwrap();
     assert_eq!(&status, b"HTTP/1.1 200");
 
-    cluster.client.renew_token([7; 16]).await.unwrap();
+    let token = if renews_token {
+        cluster.client.renew_token([7; 16]).await.unwrap();
+        cluster.token.with_secret([7; 16]).to_string()
+    } else {
+        cluster.pass_hours(12);
+        cluster.token.to_string()
+    };
     while former.get("/api/session").await.json()["signed_in"] == true {
         sleep(Duration::from_millis(20)).await;
     }
-    let owner = Browser::signed_in(at, &cluster.token.with_secret([7; 16]).to_string()).await;
+    let owner = Browser::signed_in(at, &token).await;
     let message = json!({ "topic": "news", "text": "confidential" }).to_string();
     assert_eq!(owner.send("POST", "/api/topics", message).await.status, 204);
     let mut rest = String::new();
