@@ -16,7 +16,7 @@ pub(crate) enum Algorithm {
     Sha256,
 }
 
-const ALL: [Algorithm; 5] =
+pub(super) const ALL: [Algorithm; 5] =
     [Algorithm::Crc32, Algorithm::Crc32c, Algorithm::Crc64Nvme, Algorithm::Sha1, Algorithm::Sha256];
 
 /// A checksum that is being computed.

@@ -164,7 +164,7 @@ pub(crate) fn to_xml(rules: &[Rule]) -> String {
 }
 
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
-    let rules = read(&document(content).await?)?;
+    let rules = read(&document(&call.parts.headers, content).await?)?;
     let change = |settings: &mut Settings| settings.cors.clone_from(&rules);
     gateway.buckets.change(call.client(), &call.bucket, change).await
 }

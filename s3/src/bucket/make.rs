@@ -31,7 +31,7 @@ pub(crate) async fn create(gateway: &Gateway, call: &Call, content: Content) -> 
     let owner = call.requester.account.as_ref().map(|account| account.name.clone()).unwrap_or_default();
     let is_public = acl::is_public(&call.parts.headers)?.unwrap_or_default();
     let made_ms = gateway.world.clock.unix_ms();
-    let asked = requested_settings(&document(content).await?)?;
+    let asked = requested_settings(&document(&call.parts.headers, content).await?)?;
     let settings = Settings { made_ms, owner, is_public, ..asked };
     loop {
         // This comes first, so that a key without rights in the bucket learns that its name is taken.

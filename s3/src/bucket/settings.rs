@@ -18,7 +18,7 @@ pub(crate) async fn requested_acl(gateway: &Gateway, call: &Call, content: Conte
         return Ok(is_public);
     }
     let settings = gateway.buckets.settings(&call.bucket).await?;
-    acl::read(&document(content).await?, display_name(&settings.owner))
+    acl::read(&document(&call.parts.headers, content).await?, display_name(&settings.owner))
 }
 
 pub(crate) async fn put_acl(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
@@ -67,7 +67,7 @@ pub(crate) fn display_name(owner: &str) -> &str {
 }
 
 pub(crate) async fn put_tags(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
-    let tags = tags::read(&document(content).await?, MAX_BUCKET_TAGS)?;
+    let tags = tags::read(&document(&call.parts.headers, content).await?, MAX_BUCKET_TAGS)?;
     let tags: Vec<_> = tags.into_iter().map(|tag| (tag.name, tag.value)).collect();
     let change = |settings: &mut Settings| settings.tags.clone_from(&tags);
     gateway.buckets.change(call.client(), &call.bucket, change).await

@@ -62,7 +62,7 @@ pub(crate) fn to_xml(rules: &[Rule]) -> String {
 }
 
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
-    let mut rules = read(&document(content).await?)?;
+    let mut rules = read(&document(&call.parts.headers, content).await?)?;
     if rules.is_empty() || rules.len() > MAX_RULES {
         return Err(S3Error::xml());
     }

@@ -66,7 +66,8 @@ fn removed(deleted: Result<u64, DeleteError>) -> Result<(), S3Error> {
 
 pub(crate) async fn many(gateway: &Gateway, call: &Call, content: Content) -> Result<String, S3Error> {
     let bucket = gateway.buckets.settings(&call.bucket).await;
-    let (keys, is_quiet) = xml::read(&long_document(gateway, content).await?, "Delete", |root| {
+    let document = long_document(gateway, Some(&call.parts.headers), content).await?;
+    let (keys, is_quiet) = xml::read(&document, "Delete", |root| {
         let one = |object| {
             let text = |tag| xml::text(object, tag);
             let wanted = DeleteConditions {
@@ -80,6 +81,7 @@ pub(crate) async fn many(gateway: &Gateway, call: &Call, content: Content) -> Re
         let keys = xml::all(root, "Object").map(one).collect::<Option<Vec<_>>>().ok_or_else(S3Error::xml)?;
         Ok((keys, xml::text(root, "Quiet").as_deref() == Some("true")))
     })?;
+    drop(document);
     if keys.is_empty() || keys.len() > MAX_KEYS {
         return Err(S3Error::xml());
     }

@@ -22,7 +22,7 @@ pub(crate) async fn show(gateway: &Gateway, call: &Call) -> Result<String, S3Err
 
 /// Replaces the tags of an object. Its content, headers and metadata stay.
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
-    let document = document(content).await?;
+    let document = document(&call.parts.headers, content).await?;
     set(gateway, call, if document.is_empty() { Vec::new() } else { read(&document, MAX_OBJECT_TAGS)? }).await
 }
 

@@ -33,7 +33,8 @@ pub(crate) struct RequestedPart {
 }
 
 pub(crate) async fn complete(gateway: &Gateway, call: &Call, content: Content) -> Result<String, S3Error> {
-    let wanted = read(&long_document(gateway, content).await?)?;
+    // The checksums of this request describe the object. A damaged ETag in the list matches no part.
+    let wanted = read(&long_document(gateway, None, content).await?)?;
     let etag = whole_etag(&wanted);
     let operation = operation_of(call, &etag);
     let error = match assemble(gateway, call, &wanted, &etag, operation).await {

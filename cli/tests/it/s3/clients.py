@@ -342,6 +342,43 @@ for end in (b"\r\n\r\n", b"\n\r\n\r\n"):
 assert put_signed("in-chunks", b"5\r\nwrong\r\n0\r\n\r\n", decoded_content_length="5", **framing) == 400
 
 
+def send_document(method, target, body, headers):
+    """Sends a document that the signature does not cover. Returns the code of the error, if there is one."""
+    signed = AWSRequest(method, f"{os.environ['AWS_ENDPOINT_URL']}/photos{target}", headers)
+    S3SigV4QueryAuth(boto3.Session().get_credentials(), "s3", os.environ["AWS_REGION"]).add_auth(signed)
+    try:
+        urllib.request.urlopen(urllib.request.Request(signed.url, body, headers, method=method)).read()
+    except urllib.error.HTTPError as error:
+        return error.read().decode().split("<Code>")[1].split("<")[0]
+
+
+# A damaged document is not carried out. One with right checksums is, and so is one with none or with an unknown kind.
+deletes = b"<Delete><Object><Key>listed-1</Key></Object></Delete>"
+damaged = deletes.replace(b"listed-1", b"listed-2")
+md5 = {"Content-MD5": base64.b64encode(hashlib.md5(deletes).digest()).decode()}
+crc = base64.b64encode(zlib.crc32(deletes).to_bytes(4, "big")).decode()
+sha512 = {"x-amz-checksum-sha512": base64.b64encode(hashlib.sha512(deletes).digest()).decode()}
+s3.put_object(Bucket="photos", Key="listed-2", Body=b"stays")
+for sums in (md5, {"x-amz-checksum-crc32": crc}):
+    assert send_document("POST", "?delete", damaged, sums) == "BadDigest", sums
+    for target in ("?cors", "?lifecycle", "?tagging", "/listed-2?tagging"):
+        assert send_document("PUT", target, damaged, sums) == "BadDigest", (target, sums)
+for sums in (md5, {"x-amz-checksum-crc32": crc}, sha512, {}):
+    s3.put_object(Bucket="photos", Key="listed-1", Body=b"goes")
+    assert send_document("POST", "?delete", deletes, sums) is None, sums
+    refused("404", s3.head_object, Bucket="photos", Key="listed-1")
+chunked = {"x-amz-content-sha256": "STREAMING-UNSIGNED-PAYLOAD-TRAILER", "x-amz-trailer": "x-amz-checksum-crc32"}
+for content, code in ((damaged, "BadDigest"), (deletes, None)):
+    body = b"%x\r\n%s\r\n0\r\nx-amz-checksum-crc32:%s\r\n\r\n" % (len(content), content, crc.encode())
+    assert send_document("POST", "?delete", body, chunked) == code
+assert get("listed-2") == b"stays"
+# The checksum that completes an upload is that of the object.
+upload = dict(Bucket="photos", Key="summed")
+upload["UploadId"] = s3.create_multipart_upload(ChecksumAlgorithm="CRC32", ChecksumType="FULL_OBJECT", **upload)["UploadId"]
+part = s3.upload_part(PartNumber=1, Body=deletes, **upload)
+s3.complete_multipart_upload(MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": part["ETag"]}]}, ChecksumCRC32=crc, **upload)
+
+
 # The form of a web page: as its policy allows it, with another key, and too long. The page is from elsewhere, and may read all answers.
 page = "https://page.example"
 rule = {"AllowedOrigins": [page], "AllowedMethods": ["POST"]}
