@@ -1,6 +1,6 @@
 //! `CopyObject`. The new object consists of the chunks of the old one.
 
-use gossamer_client::{Object, ObjectOptions, Stored};
+use gossamer_client::{Attributes, Object, ObjectOptions, Stored};
 use gossamer_proto::v1::{self, Property, Written};
 use hyper::HeaderMap;
 
@@ -62,7 +62,9 @@ async fn store(gateway: &Gateway, call: &Call, object: Object) -> Result<Stored,
     if own_acl(&new).is_none() && own_acl(&object.given) == Some(false) {
         set_acl(&mut new, false);
     }
-    let attributes = attributes(&new).or(object.info.attributes);
+    // Metadata can set the time, but has no executable bit.
+    let executable = object.info.attributes.is_some_and(|old| old.executable);
+    let attributes = attributes(&new).map(|set| Attributes { executable, ..set }).or(object.info.attributes);
     let condition = conditions::of_write(call.client(), &name, headers, call.is_first()).await?;
     let options = ObjectOptions { condition, attributes, operation: call.operation(&name) };
     stored::store_again(gateway, call, object, &new, options).await

@@ -221,6 +221,9 @@ s3.copy_object(Bucket="photos", Key="copy", CopySource=source, MetadataDirective
 refused("AccessDenied", s3.copy_object, Bucket="photos", Key="copy", CopySource=source, ExpectedSourceBucketOwner="other")
 assert get("copy") == parts and s3.head_object(Bucket="photos", Key="copy")["Metadata"] == {"e": "f"}
 refused("InvalidArgument", s3.copy_object, Bucket="photos", Key="copy", CopySource="in-parts")
+# rclone sets the time of a file in this way.
+source = {"Bucket": "photos", "Key": "from-here"}
+s3.copy_object(CopySource=source, MetadataDirective="REPLACE", Metadata={"mtime": "1700000000"}, **source)
 # Nothing but the name of a storage class is kept, and a copy has its own.
 source = {"Bucket": "photos", "Key": "once"}
 for key, named in (("once", {"StorageClass": "STANDARD_IA"}), ("moved", {})):

@@ -1,6 +1,7 @@
 //! The S3 gateway, used by the programs that people use.
 
-use std::fs::{self, File};
+use std::fs::{self, File, Permissions};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
@@ -99,6 +100,7 @@ fn real_clients() {
     let Some(clients) = clients() else { return };
     let dev = Dev::start();
     fs::write(dev.dir.path().join("from-here"), b"stored by gossamer").unwrap();
+    fs::set_permissions(dev.dir.path().join("from-here"), Permissions::from_mode(0o755)).unwrap();
     dev.gossamer(&["put", "from-here", "photos/from-here"]);
     dev.run(dev.script(&clients, "clients.py"));
     for name in ["whole", "in-parts", "odd-parts"] {
@@ -107,6 +109,10 @@ fn real_clients() {
         assert!(stored == got, "{name} is not what was stored");
         fs::remove_file(dev.dir.path().join("got")).unwrap();
     }
+    // The script has set the time of this file, which stays executable.
+    dev.gossamer(&["get", "photos/from-here", "touched"]);
+    let touched = fs::metadata(dev.dir.path().join("touched")).unwrap();
+    assert_eq!((touched.mtime(), touched.mode() & 0o100), (1_700_000_000, 0o100));
     // S3 has both beside/a and beside/a/b. A disk cannot.
     let got = dev.command(&["get", "-r", "photos/beside/", "beside"]).output().unwrap();
     let error = String::from_utf8_lossy(&got.stderr);
