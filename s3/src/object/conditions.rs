@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime};
 
-use gossamer_client::{Client, Condition, Object};
+use gossamer_client::{Client, Condition, Kind, Object};
 use hyper::{HeaderMap, StatusCode};
 
 use super::properties::etag_of;
@@ -72,8 +72,13 @@ pub(crate) async fn of_write(
     match (text("if-match"), text("if-none-match")) {
         (None, None) => Ok(None),
         (None, Some("*")) => {
-            if is_first && client.find_object(name).await?.is_some() {
-                return Err(S3Error::condition());
+            if is_first {
+                match client.find_object(name).await {
+                    Ok(Some(_)) => return Err(S3Error::condition()),
+                    Err(error) if error.kind() != Kind::Refused => return Err(error.into()),
+                    // The key may be one that only writes. The cluster checks its rights and the condition with the write.
+                    Ok(None) | Err(_) => {}
+                }
             }
             Ok(Some(Condition::IfAbsent))
         }

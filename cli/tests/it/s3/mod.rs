@@ -5,11 +5,12 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
+use gossamer_testbed::lab::{Host, Lab, free_name};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 use crate::cluster::wait;
-use crate::program::gossamer;
+use crate::program::{PROGRAM, gossamer};
 
 const TEST_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/s3");
 
@@ -118,6 +119,35 @@ fn real_clients() {
     let error = String::from_utf8_lossy(&got.stderr);
     assert!(got.status.code() == Some(1) && error.contains("get photos/beside/a to "), "{error}");
     assert_eq!(fs::read(dev.dir.path().join("beside/a/b")).unwrap(), b"beside/a/b");
+}
+
+/// A key that may only write can store an object on the condition that there is none yet.
+#[test]
+fn write_only() {
+    if let Some(missing) = Lab::missing_requirement() {
+        gossamer_testbed::skip(missing);
+        return;
+    }
+    let Some(clients) = clients() else { return };
+    let _turn = gossamer_testbed::turn();
+    let dir = tempfile::tempdir().unwrap();
+    let lab = Lab::start(&free_name(), "10.1.0.0/24", 2, dir.path(), Path::new(PROGRAM)).unwrap();
+    let machine = Host(1).to_string();
+    lab.call(&["up", machine.as_str(), "--reserve", "16", "--s3"]).unwrap();
+    let token = format!("GOSSAMER_TOKEN={}", lab.token(Host(1)).unwrap());
+    let run =
+        |args: &[&str]| lab.run(Host(2), &[&["env", token.as_str(), "gossamer"], args].concat()).unwrap();
+    run(&["status", "--wait", "1"]).ok();
+    wait("the level that has keys", || {
+        let status = run(&["status", "--json"]).json();
+        (status.first()?["level"].as_u64() >= Some(2)).then_some(())
+    });
+    let (python, script) = (clients.join("python"), format!("{TEST_DIR}/write_only.py"));
+    run(&["put", script.as_str(), "photos/first"]).ok();
+    let added = run(&["key", "add", "app", "--id", "app", "--write", "photos/"]).ok();
+    let secret = format!("AWS_SECRET_ACCESS_KEY={}", added.text().trim());
+    let key = ["env", "AWS_ACCESS_KEY_ID=app", secret.as_str(), "AWS_ENDPOINT_URL=http://127.0.0.1:4070"];
+    lab.run(Host(1), &[&key[..], &[python.to_str().unwrap(), script.as_str()]].concat()).unwrap().ok();
 }
 
 /// rclone, restic, s3fs, a Docker registry, DuckDB and deltalake get back what they have stored, and no commit of two writers is lost. Runs
