@@ -48,6 +48,7 @@ pub(crate) async fn to_store(
         let again = look().await?;
         walked = WalkResult { entries: merge_scans(walked.entries, again.entries, &there), ..again };
     }
+    let failed = failures.count();
     let unfit = fit::to_store(pair, &mut walked.entries, &mut there, options, failures).await;
     walked.unknown.extend(unfit);
     walked.unknown.extend(options.exclude.doubtful(pair));
@@ -60,6 +61,8 @@ pub(crate) async fn to_store(
     if options.checksum {
         checksum::hash(&pair.here, &mut walked.entries, &there, failures).await;
     }
+    // A file that could not be read for its hash may pass as equal, and then no copy fails for it.
+    walked.incomplete |= failures.count() > failed;
     walked.problems.into_iter().for_each(|problem| failures.add(problem));
     let before =
         options.delete.then(|| FileCounts::of(&walked.entries, &there).with_disks(&walked.entries, &there));
@@ -149,10 +152,12 @@ pub(crate) async fn listed_to_here(
         let again = super::there::there(client, &pair.there, &options.exclude.of(pair)).await?;
         there = merge_scans(there, again, &walked.entries);
     }
+    let failed = failures.count();
     let is_unfit = fit::to_here(pair, &mut there, &mut walked.entries, options, failures).await;
     if options.checksum {
         checksum::hash(&pair.here, &mut walked.entries, &there, failures).await;
     }
+    let has_failed = failures.count() > failed;
     // Local files that could not be stored do not hinder a fetch. With --delete they are reported: the source does not have them, and yet
     // they stay.
     if options.delete {
@@ -171,7 +176,7 @@ pub(crate) async fn listed_to_here(
     let plan =
         Plan::new(there, walked.entries, options.delete, &unknown).map_err(|names| conflict(pair, &names))?;
     // A local file may be one whose name in the store this disk cannot hold.
-    let keeps_all = plan.keeps_all || is_unfit;
+    let keeps_all = plan.keeps_all || is_unfit || has_failed;
     let doubt = before.filter(|_| !keeps_all).and_then(|before| before.doubt(&plan));
     Ok(Plan { parts: if options.delete { walked.parts } else { Vec::new() }, keeps_all, doubt, ..plan })
 }

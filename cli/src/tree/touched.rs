@@ -204,11 +204,13 @@ async fn plan(
 ) -> Result<Option<Plan>, Failure> {
     let (mut source, mut target) =
         (source.into_values().collect::<Vec<_>>(), target.into_values().collect::<Vec<_>>());
+    let failed = failures.count();
     if options.checksum {
         let (here, there) = if is_to_here { (&mut target, &source) } else { (&mut source, &target) };
         checksum::hash(&pair.here, here, there, failures).await;
     }
-    Ok(Plan::new(source, target, options.delete, &options.exclude.doubtful(pair)).ok())
+    let plan = Plan::new(source, target, options.delete, &options.exclude.doubtful(pair)).ok();
+    Ok(plan.map(|plan| Plan { keeps_all: plan.keeps_all || failures.count() > failed, ..plan }))
 }
 
 /// What the store has where a local file or folder belongs.

@@ -57,6 +57,29 @@ fn by_content() {
     assert_eq!((sent(&["--checksum"]), sent(&[])), (0.into(), 1.into()));
 }
 
+/// Nothing is deleted, on either side, if a file cannot be read for its hash, even if its size and time are equal.
+#[test]
+fn unreadable_content() {
+    let user = User::new();
+    // A file of size 0 that not even root can read from its beginning.
+    let unreadable = format!("/proc/{}/mem", std::process::id());
+    // The kernel keeps the time of such a file only while it is open.
+    let open = fs::File::open(&unreadable).unwrap();
+    let time = open.metadata().unwrap().modified().unwrap();
+    fs::create_dir(user.path("mine")).unwrap();
+    fs::File::create(user.path("mine/a")).unwrap().set_modified(time).unwrap();
+    fs::write(user.path("mine/there"), "there").unwrap();
+    user.run(&["sync", "./mine", ":unreadable/x/"]).ok();
+    fs::remove_file(user.path("mine/there")).unwrap();
+    fs::remove_file(user.path("mine/a")).unwrap();
+    symlink(&unreadable, user.path("mine/a")).unwrap();
+    user.run(&["sync", "--delete", "--checksum", "./mine", ":unreadable/x/"]).fails(1, "nothing was deleted");
+    user.run(&["stat", "unreadable/x/there"]).ok();
+    fs::write(user.path("mine/here"), "here").unwrap();
+    user.run(&["sync", "--delete", "--checksum", ":unreadable/x/", "./mine"]).fails(1, "nothing was deleted");
+    assert!(user.path("mine/here").exists());
+}
+
 /// Files that cannot be stored are listed with their paths and reasons, all others are stored, and the exit
 /// code is 1.
 #[test]
