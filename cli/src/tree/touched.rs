@@ -1,7 +1,7 @@
 //! Plans a copy by checking only the paths that may have changed. The time depends on the number of changes, not on the size of the folder.
 //!
-//! Some things cannot be judged without the rest of the folder: a file that takes the place of a folder, links, names that the store or the
-//! disk does not accept, and deletions that may not be intended. Then there is no plan, and everything has to be compared.
+//! Some things cannot be judged without the rest of the folder: a file or folder that takes the place of a folder, links, names that the
+//! store or the disk does not accept, and deletions that may not be intended. Then there is no plan, and everything has to be compared.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Metadata};
@@ -125,6 +125,12 @@ pub(crate) async fn to_store(
     }
     // Some patterns leave out only folders.
     here.retain(|path, _| !exclude.fits(path));
+    // If a folder was moved away and another is in its place, nothing has reported the files that went with it.
+    if options.delete
+        && changed.iter().any(|(path, is_gone)| *is_gone && here.contains_key(&format!("{path}/")))
+    {
+        return Ok(None);
+    }
     let mut stored = Side::new();
     for path in gone {
         if let Some(entry) = stat(client, pair, path).await? {

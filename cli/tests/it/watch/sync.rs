@@ -73,6 +73,24 @@ fn into_the_store() {
     wait_equal(&cluster, "./work", ":copy/work/");
 }
 
+/// If a folder is moved away and another takes its place at once, the files of the first are deleted from the store.
+#[test]
+fn a_replaced_folder() {
+    let cluster = Cluster::start(1);
+    let at = |path: &str| cluster.dir().join(path);
+    for folder in ["work/site", "next"] {
+        fs::create_dir_all(at(folder)).unwrap();
+    }
+    for path in ["work/top", "work/site/old", "next/new"] {
+        fs::write(at(path), path).unwrap();
+    }
+    let _sync_watch = SyncWatch::start(&cluster, "./work", ":copy/work/");
+    wait_equal(&cluster, "./work", ":copy/work/");
+    fs::rename(at("work/site"), at("former")).unwrap();
+    fs::rename(at("next"), at("work/site")).unwrap();
+    wait_equal(&cluster, "./work", ":copy/work/");
+}
+
 /// Changes in the store soon reach the local folder. If no node still knows what changed while `sync` was paused, `sync` compares
 /// everything.
 #[test]

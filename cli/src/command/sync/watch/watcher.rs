@@ -35,7 +35,8 @@ const BUFFER_BYTES: usize = 8 << 10;
 /// What has changed.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct LocalChanges {
-    /// Paths relative to the folder, without a trailing slash, each with whether its last event was a removal.
+    /// Paths relative to the folder, without a trailing slash, each with whether it was removed. A folder that was moved away counts as
+    /// removed even if another has taken its place.
     pub(super) paths: BTreeMap<String, bool>,
     /// More may have changed than these.
     pub(super) is_incomplete: bool,
@@ -56,7 +57,8 @@ pub(super) struct FolderWatcher {
     open: BTreeMap<String, bool>,
     /// When to check the files in `open` next.
     look: Option<Instant>,
-    /// Removed paths that are held back, because they may be the former names of files in `open`.
+    /// Removed paths that are held back, because they may be the former names of files in `open`. Folders that were moved away
+    /// are added at once, so that no later event for the same path hides this.
     gone: BTreeSet<String>,
 }
 
@@ -139,7 +141,7 @@ impl FolderWatcher {
             heard.paths.retain(|_, is_gone| !*is_gone);
         } else {
             for path in std::mem::take(&mut self.gone) {
-                heard.paths.entry(path).or_insert(true);
+                heard.paths.insert(path, true);
             }
         }
         heard
@@ -192,6 +194,8 @@ impl FolderWatcher {
             if what.contains(ReadFlags::ISDIR) {
                 if what.intersects(ReadFlags::CREATE | ReadFlags::MOVED_TO) {
                     new.push(format!("{path}/"));
+                } else if what.contains(ReadFlags::MOVED_FROM) {
+                    self.gone.insert(path.clone());
                 }
             } else if what.contains(ReadFlags::CREATE) {
                 // A new file does not count as changed until it is complete, even if it replaces an earlier one.
