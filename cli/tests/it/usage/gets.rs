@@ -50,3 +50,22 @@ fn links() {
     assert!(user.path("link").is_symlink());
     assert_eq!(std::fs::read(user.path("file")).unwrap(), b"new");
 }
+
+/// With several names or `-r`, a link to a file is replaced, and its target is left alone: it may be anywhere.
+#[test]
+fn links_among_several() {
+    let user = User::new();
+    for name in ["gets/several/a", "gets/several/b"] {
+        user.feed(&["put", "-", name], b"newer").ok();
+    }
+    std::fs::write(user.path("file"), "old").unwrap();
+    std::fs::create_dir(user.path("into")).unwrap();
+    for get in [["get", "gets/several/a", "gets/several/b", "into/"], ["get", "-r", "gets/several/", "into/"]]
+    {
+        std::os::unix::fs::symlink("../file", user.path("into/a")).unwrap();
+        user.run(&get).ok();
+        assert_eq!(std::fs::read(user.path("into/a")).unwrap(), b"newer");
+        assert_eq!(std::fs::read(user.path("file")).unwrap(), b"old");
+        std::fs::remove_file(user.path("into/a")).unwrap();
+    }
+}
