@@ -31,6 +31,7 @@ use crate::show::{self, size, tell};
 use crate::tree;
 use crate::tree::carry_out::Direction;
 use crate::tree::compare::Plan;
+use crate::tree::exclude::{Exclude, report_named};
 use crate::tree::outcome::say;
 use crate::tree::{Entry, Options, Pair, fit, survey};
 
@@ -86,8 +87,34 @@ pub(super) async fn run(common: &Common, put: Put) -> Result<(), Failure> {
         [path] if !(put.tree.recursive && path.is_dir()) => {
             one(common, path, &name(path, to.as_deref())?, &put).await
         }
-        paths => many(common, paths, to.as_deref(), &put).await,
+        paths => many(common, &not_excluded(common, paths, to.as_deref(), &put)?, to.as_deref(), &put).await,
     }
+}
+
+/// The paths that `--exclude` does not leave out. Fails if there are none.
+fn not_excluded(
+    common: &Common,
+    paths: &[PathBuf],
+    to: Option<&str>,
+    put: &Put,
+) -> Result<Vec<PathBuf>, Failure> {
+    let exclude = Exclude::new(&put.tree.choice.exclude)?;
+    let Some(exclude) = exclude.of_named(paths.len()) else { return Ok(paths.to_vec()) };
+    let there = to.filter(|to| to.ends_with('/')).unwrap_or_default();
+    let (mut wanted, mut left_out) = (Vec::new(), Vec::new());
+    for path in paths {
+        let above =
+            Pair { here: path.parent().map(Path::to_owned).unwrap_or_default(), there: there.to_owned() };
+        let end = if path.is_dir() { "/" } else { "" };
+        let last = path.file_name().filter(|_| !is_content(path) && !is_standard_input(path));
+        if last.is_some_and(|last| exclude.fits_named(&above, &format!("{}{end}", last.to_string_lossy()))) {
+            left_out.push(path.display().to_string());
+        } else {
+            wanted.push(path.clone());
+        }
+    }
+    report_named(&left_out, paths.len(), common.quiet)?;
+    Ok(wanted)
 }
 
 /// The paths to store, and the name to store them under.
