@@ -1,0 +1,85 @@
+//! A broker with a cluster that the test controls.
+
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use gossamer_proto::rights::Rights;
+use gossamer_world::network::BoxFuture;
+
+use super::*;
+use crate::account::Refusal;
+use crate::cluster::Caller;
+use crate::signal::Signal;
+use crate::state::OpenRequest;
+
+/// A cluster of one node whose keys have all ended. The channel signals that.
+struct EndedKeys(watch::Sender<()>);
+
+impl Cluster for EndedKeys {
+    fn node(&self) -> u64 {
+        1
+    }
+
+    fn others(&self) -> BTreeSet<u64> {
+        BTreeSet::new()
+    }
+
+    fn caller(&self, _: u64) -> Option<Caller> {
+        None
+    }
+
+    fn sign_in(&self, _: Option<&str>, _: Option<&[u8]>) -> Result<Account, Refusal> {
+        Err(Refusal::Credentials)
+    }
+
+    fn grants(&self, _: u64) -> Option<Vec<(String, Rights)>> {
+        None
+    }
+
+    fn rights_changed(&self) -> watch::Receiver<()> {
+        self.0.subscribe()
+    }
+
+    fn changed(&self) -> watch::Receiver<u64> {
+        watch::channel(0).1
+    }
+
+    fn changes(&self, _: u64) -> Option<(Vec<(String, Bytes)>, u64)> {
+        None
+    }
+
+    fn store(&self, _: &Account, _: String, _: Bytes) -> BoxFuture<'static, Result<(), String>> {
+        Box::pin(std::future::ready(Err("there is no store".to_owned())))
+    }
+}
+
+/// A client is disconnected when its key ends, without waiting for a timer.
+#[tokio::test(start_paused = true)]
+async fn ended_key() {
+    let broker = Broker::new(&World::real(), PathBuf::new());
+    let rights = watch::channel(()).0;
+    broker.join(Some(Arc::new(EndedKeys(rights.clone()))));
+    broker.0.state().set_nodes(1, &BTreeSet::new(), Instant::now());
+    let signal = Arc::<Signal>::default();
+    let request = OpenRequest {
+        client: "7/x".to_owned(),
+        epoch: 0,
+        is_clean: true,
+        expiry_s: 0,
+        account: Arc::new(Account { by: 7, ..Account::of_everybody() }),
+        window: 20,
+        will: None,
+        signal: signal.clone(),
+    };
+    broker.0.state().open(request, Instant::now()).unwrap();
+    let end_key = async {
+        sleep(TICK_INTERVAL / 10).await;
+        rights.send_replace(());
+        sleep(TICK_INTERVAL / 10).await;
+    };
+    tokio::select! {
+        () = Box::pin(broker.follow()) => {}
+        () = end_key => {}
+    }
+    assert!(signal.has_ended());
+}
