@@ -1,9 +1,11 @@
 //! `gossamer put PATH… [NAME]` and `gossamer put NAME -- COMMAND…`
 //!
+//! - [`several`]: several paths, and folders
 //! - [`stream`]: content from a pipe, and when its end counts
 //! - [`running`]: the command that writes it
 
 mod running;
+mod several;
 mod stream;
 
 use std::ffi::OsString;
@@ -12,10 +14,8 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
 
-use futures_util::stream::{StreamExt, TryStreamExt, iter};
 use gossamer_client::{Client, Condition, FileSource, PutOptions};
 use gossamer_proto::limits::INLINE_BYTES;
-use gossamer_proto::name::DEFAULT_BUCKET;
 use gossamer_proto::typed::for_shell;
 use gossamer_world::{Blocking, World};
 use serde::Serialize;
@@ -25,15 +25,10 @@ use self::stream::Stream;
 use super::{client, dry_run, full_name};
 use crate::args::{Common, Put};
 use crate::failure::{FAILED, Failure, USAGE};
-use crate::many::{Failures, LOOKUP_CONCURRENCY};
 use crate::show::progress::Bar;
 use crate::show::{self, size, tell};
-use crate::tree;
-use crate::tree::carry_out::Direction;
-use crate::tree::compare::Plan;
-use crate::tree::exclude::{Exclude, report_named};
+use crate::tree::fit;
 use crate::tree::outcome::say;
-use crate::tree::{Entry, Options, Pair, fit, survey};
 
 #[derive(Serialize)]
 struct Stored {
@@ -87,34 +82,8 @@ pub(super) async fn run(common: &Common, put: Put) -> Result<(), Failure> {
         [path] if !(put.tree.recursive && path.is_dir()) => {
             one(common, path, &name(path, to.as_deref())?, &put).await
         }
-        paths => many(common, &not_excluded(common, paths, to.as_deref(), &put)?, to.as_deref(), &put).await,
+        paths => several::run(common, paths, to.as_deref(), &put).await,
     }
-}
-
-/// The paths that `--exclude` does not leave out. Fails if there are none.
-fn not_excluded(
-    common: &Common,
-    paths: &[PathBuf],
-    to: Option<&str>,
-    put: &Put,
-) -> Result<Vec<PathBuf>, Failure> {
-    let exclude = Exclude::new(&put.tree.choice.exclude)?;
-    let Some(exclude) = exclude.of_named(paths.len()) else { return Ok(paths.to_vec()) };
-    let there = to.filter(|to| to.ends_with('/')).unwrap_or_default();
-    let (mut wanted, mut left_out) = (Vec::new(), Vec::new());
-    for path in paths {
-        let above =
-            Pair { here: path.parent().map(Path::to_owned).unwrap_or_default(), there: there.to_owned() };
-        let end = if path.is_dir() { "/" } else { "" };
-        let last = path.file_name().filter(|_| !is_content(path) && !is_standard_input(path));
-        if last.is_some_and(|last| exclude.fits_named(&above, &format!("{}{end}", last.to_string_lossy()))) {
-            left_out.push(path.display().to_string());
-        } else {
-            wanted.push(path.clone());
-        }
-    }
-    report_named(&left_out, paths.len(), common.quiet)?;
-    Ok(wanted)
 }
 
 /// The paths to store, and the name to store them under.
@@ -296,121 +265,6 @@ fn show_stored(common: &Common, stored: gossamer_client::Stored) -> Result<(), F
         );
     }
     show::line(&stored.name)
-}
-
-async fn many(common: &Common, paths: &[PathBuf], to: Option<&str>, put: &Put) -> Result<(), Failure> {
-    if put.if_absent || put.if_version.is_some() {
-        return Err(usage("--if-absent and --if-version are for one file".to_owned()));
-    }
-    let options = Options::of(common, &put.tree.choice, false)?;
-    let mut places = Vec::new();
-    for path in paths {
-        places.push(place(path, to, put.tree.recursive)?);
-    }
-    let client = client(common).await?;
-    let _looking = Bar::looking(common.quiet);
-    let (client, options) = (&client, &options);
-    let recursive = put.tree.recursive;
-    let planned = places.into_iter().map(|place| planned(client, place, options, recursive));
-    let planned: Vec<_> = iter(planned).buffered(LOOKUP_CONCURRENCY).try_collect().await?;
-    let (mut failures, mut plans, mut targets) = (Failures::default(), Vec::new(), Vec::new());
-    for PlannedCopy { plan, target, problems } in planned {
-        failures.append(problems);
-        targets.extend(target);
-        plans.extend(plan);
-    }
-    tree::refuse_twice(targets.into_iter())?;
-    drop(_looking);
-    Direction::ToStore.carry_out(common, client, options, &plans, failures).await
-}
-
-/// The plan for one of several paths.
-#[derive(Default)]
-struct PlannedCopy {
-    plan: Option<(Pair, Plan)>,
-    target: Option<PathBuf>,
-    problems: Failures,
-}
-
-async fn planned(
-    client: &Client,
-    place: PathKind,
-    options: &Options,
-    recursive: bool,
-) -> Result<PlannedCopy, Failure> {
-    let mut problems = Failures::default();
-    let (pair, plan, target) = match place {
-        PathKind::Nothing(failure) => {
-            problems.add(failure);
-            return Ok(PlannedCopy { problems, ..PlannedCopy::default() });
-        }
-        PathKind::Folder(pair) => {
-            let plan = survey::to_store(client, &pair, options, &mut problems).await?;
-            let target = pair.there.clone();
-            (pair, plan, target)
-        }
-        PathKind::File(pair, mut entry) => {
-            let name = format!("{}{}", pair.there, entry.path);
-            client.check_free(&name).await?;
-            // Without -r files are stored without comparing them first, as `cp` does.
-            let plan = match recursive {
-                true => survey::file_to_store(client, &pair, entry, options, &mut problems).await?,
-                false => {
-                    let here = pair.here.join(&entry.path);
-                    entry.executable = fit::is_executable(client, &name, &here, entry.executable).await;
-                    Plan { files: vec![entry], ..Plan::default() }
-                }
-            };
-            (pair, plan, name)
-        }
-    };
-    Ok(PlannedCopy { plan: Some((pair, plan)), target: Some(target.into()), problems })
-}
-
-/// What one of several paths is.
-enum PathKind {
-    Folder(Pair),
-    File(Pair, Entry),
-    Nothing(Failure),
-}
-
-fn place(path: &Path, to: Option<&str>, recursive: bool) -> Result<PathKind, Failure> {
-    let shown = path.display();
-    let folder = match to {
-        None => format!("{DEFAULT_BUCKET}/"),
-        Some(to) => to.to_owned(),
-    };
-    let metadata = match std::fs::metadata(path) {
-        Ok(metadata) => metadata,
-        Err(_) if is_standard_input(path) => return Err(nameless()),
-        Err(error) => {
-            let failure = Failure::new(FAILED, format!("put {shown}: {error}"));
-            return Ok(PathKind::Nothing(failure.named(None, Some(path))));
-        }
-    };
-    if metadata.is_dir() && !recursive {
-        return Err(Failure::new(
-            FAILED,
-            format!("{shown} is a folder; -r stores folders with everything in them"),
-        ));
-    }
-    if metadata.is_dir() {
-        let there = match (is_content(path), folder.strip_suffix('/')) {
-            // `put -r DIR/ x/` and `put -r DIR x` store the content of the folder directly in `x`.
-            (true, Some(_)) => folder,
-            (_, None) => full_name(&folder)? + "/",
-            (false, Some(_)) => format!("{folder}{}/", file_name(path)?),
-        };
-        return Ok(PathKind::Folder(Pair { here: path.to_owned(), there }));
-    }
-    let name = name(path, to)?;
-    let (there, last) = name.rsplit_once('/').unwrap_or_default();
-    if file_name(path)? != last {
-        return Err(usage(format!("{shown}: several files need a folder, whose name ends with a slash")));
-    }
-    let here = path.parent().map(Path::to_owned).unwrap_or_default();
-    let entry = Entry::here(last.to_owned(), &metadata, false);
-    Ok(PathKind::File(Pair { here, there: format!("{there}/") }, entry))
 }
 
 /// Whether the path means the content of a folder rather than the folder itself: `DIR/`, `.`, `..`.
