@@ -20,7 +20,6 @@ use crate::show::progress::Bar;
 use crate::show::{self, size, tell};
 use crate::tree::carry_out::Direction;
 use crate::tree::compare::Plan;
-use crate::tree::exclude::{Exclude, report_named};
 use crate::tree::outcome::say;
 use crate::tree::{self, Entry, Options, Pair, fit, names, survey};
 
@@ -115,13 +114,6 @@ async fn one(common: &Common, name: &str, to: Option<PathBuf>, get: &Get) -> Res
     }
 }
 
-/// Whether a full name that was typed is left out. `into` is the local folder for it; `end` is a slash for a folder, else empty.
-fn is_excluded(exclude: Option<&Exclude>, into: &Path, name: &str, end: &str) -> bool {
-    let Some(exclude) = exclude else { return false };
-    let (above, last) = name.rsplit_once('/').unwrap_or_default();
-    exclude.fits_named(&Pair { here: into.to_owned(), there: format!("{above}/") }, &format!("{last}{end}"))
-}
-
 /// `get ONE OTHER` overwrites the local file OTHER. If the store has an OTHER too, the user may have meant to fetch
 /// both.
 async fn check_meant(common: &Common, client: &Client, one: &str, other: &str) -> Result<(), Failure> {
@@ -175,15 +167,12 @@ async fn many(common: &Common, names: &[String], to: Option<PathBuf>, get: &Get)
     let client = client(common).await?;
     let _looking = Bar::looking(common.quiet);
     let (client, options, to) = (&client, &options, to.as_deref());
-    let of_named = options.exclude.of_named(names.len());
-    let planned = names.iter().map(|given| planned(client, given, to, options, of_named, get.tree.recursive));
+    let planned = names.iter().map(|given| planned(client, given, to, options, get.tree.recursive));
     let planned: Vec<_> = stream::iter(planned).buffered(LOOKUP_CONCURRENCY).collect().await;
     let (mut failures, mut plans, mut targets) = (Failures::default(), Vec::new(), Vec::new());
-    let mut left_out = Vec::new();
     for (name, planned) in names.iter().zip(planned) {
         match planned {
-            Ok(None) => left_out.push(name.clone()),
-            Ok(Some(PlannedCopy { plan, target, problems })) => {
+            Ok(PlannedCopy { plan, target, problems }) => {
                 failures.append(problems);
                 targets.push(target);
                 plans.push(plan);
@@ -206,7 +195,6 @@ async fn many(common: &Common, names: &[String], to: Option<PathBuf>, get: &Get)
     }
     tree::refuse_twice(targets.into_iter())?;
     drop(_looking);
-    report_named(&left_out, names.len(), common.quiet)?;
     Direction::ToHere.carry_out(common, client, options, &plans, failures).await
 }
 
@@ -217,28 +205,25 @@ struct PlannedCopy {
     problems: Failures,
 }
 
-/// Plans one of several names. Returns `None` if the patterns `of_named` leave it out.
 async fn planned(
     client: &Client,
     given: &str,
     to: Option<&Path>,
     options: &Options,
-    of_named: Option<&Exclude>,
     recursive: bool,
-) -> Result<Option<PlannedCopy>, Failure> {
+) -> Result<PlannedCopy, Failure> {
     let into = to.unwrap_or_else(|| Path::new("."));
     if name::is_folder(given) {
         if !recursive {
             let what = format!("{given} is a folder; -r fetches folders with everything in them");
             return Err(Failure::new(FAILED, what));
         }
-        return folder(client, into.to_owned(), given.to_owned(), options).await.map(Some);
+        return folder(client, into.to_owned(), given.to_owned(), options).await;
     }
     let name = full_name(given)?;
     let (above, last) = name.rsplit_once('/').unwrap_or_default();
     match client.stat(&name).await {
-        Ok(_) if is_excluded(of_named, into, &name, "") => Ok(None),
-        Ok(info) => file(&info, above, last, into, options, recursive).await.map(Some),
+        Ok(info) => file(&info, above, last, into, options, recursive).await,
         Err(error) if error.kind() == Kind::NotFound && recursive => {
             // It makes no difference whether the local folder exists: repeating the command must lead to the same
             // place.
@@ -246,10 +231,7 @@ async fn planned(
                 Some(to) if !put::is_content(to) => to.to_owned(),
                 _ => into.join(last),
             };
-            if is_excluded(of_named, here.parent().unwrap_or(into), &name, "/") {
-                return Ok(None);
-            }
-            folder(client, here, format!("{name}/"), options).await.map(Some)
+            folder(client, here, format!("{name}/"), options).await
         }
         Err(error) => Err(Failure::client(error.kind(), &error)),
     }

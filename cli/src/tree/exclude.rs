@@ -6,7 +6,6 @@ use super::Pair;
 use crate::failure::{Failure, USAGE};
 use crate::here::plain;
 use crate::pattern::Pattern;
-use crate::show::tell;
 
 /// A list of patterns. What matches one of them is treated as if it were on neither side.
 #[derive(Clone, Debug, Default)]
@@ -78,36 +77,6 @@ impl Exclude {
             .chain(itself)
             .any(|(path, is_folder)| self.rules.iter().any(|rule| rule.fits(path, is_folder)))
     }
-
-    /// The patterns that apply to the sources themselves, if a command names this many. Several often come from a `*` of the shell, while
-    /// a single one is always meant, as in `put -r .config --exclude '.*'`.
-    pub(crate) fn of_named(&self, sources: usize) -> Option<&Self> {
-        (sources > 1 && !self.rules.is_empty()).then_some(self)
-    }
-
-    /// Whether a source that was named on the command line is left out. `last` is the last part of its path, with a slash at the end for
-    /// a folder. `above` is the folder that contains it; patterns do not apply to that folder's own name.
-    pub(crate) fn fits_named(&self, above: &Pair, last: &str) -> bool {
-        self.of(above).fits(last) || Exclude::new(&self.doubtful(above)).is_ok_and(|typed| typed.fits(last))
-    }
-}
-
-/// Reports the sources that were named on the command line, but are left out. Fails if these are all `typed` sources, because a backup
-/// that copies nothing must not look like a success.
-pub(crate) fn report_named(left_out: &[String], typed: usize, quiet: bool) -> Result<(), Failure> {
-    let what = match left_out {
-        [] => return Ok(()),
-        [only] => format!("--exclude leaves out {only}"),
-        [first, more @ ..] => format!("--exclude leaves out {first} and {} more", more.len()),
-    };
-    if left_out.len() == typed {
-        let hint = "For the content of a folder, end its name with a slash";
-        return Err(Failure::new(USAGE, format!("{what}, so there is nothing to copy. {hint}")));
-    }
-    if !quiet {
-        tell!("gossamer: {what}");
-    }
-    Ok(())
 }
 
 /// Whether a pattern is written like a path that leads into the folder from outside.

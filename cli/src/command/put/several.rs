@@ -14,7 +14,6 @@ use crate::many::{Failures, LOOKUP_CONCURRENCY};
 use crate::show::progress::Bar;
 use crate::tree::carry_out::Direction;
 use crate::tree::compare::Plan;
-use crate::tree::exclude::{Exclude, report_named};
 use crate::tree::{self, Entry, Options, Pair, fit, survey};
 
 /// Stores these paths in the folder `to`.
@@ -24,7 +23,6 @@ pub(super) async fn run(
     to: Option<&str>,
     put: &Put,
 ) -> Result<(), Failure> {
-    let paths = &not_excluded(common, paths, to, put)?;
     if put.if_absent || put.if_version.is_some() {
         return Err(usage("--if-absent and --if-version are for one file".to_owned()));
     }
@@ -48,32 +46,6 @@ pub(super) async fn run(
     tree::refuse_twice(targets.into_iter())?;
     drop(_looking);
     Direction::ToStore.carry_out(common, client, options, &plans, failures).await
-}
-
-/// The paths that `--exclude` does not leave out. Fails if there are none.
-fn not_excluded(
-    common: &Common,
-    paths: &[PathBuf],
-    to: Option<&str>,
-    put: &Put,
-) -> Result<Vec<PathBuf>, Failure> {
-    let exclude = Exclude::new(&put.tree.choice.exclude)?;
-    let Some(exclude) = exclude.of_named(paths.len()) else { return Ok(paths.to_vec()) };
-    let there = to.filter(|to| to.ends_with('/')).unwrap_or_default();
-    let (mut wanted, mut left_out) = (Vec::new(), Vec::new());
-    for path in paths {
-        let above =
-            Pair { here: path.parent().map(Path::to_owned).unwrap_or_default(), there: there.to_owned() };
-        let end = if path.is_dir() { "/" } else { "" };
-        let last = path.file_name().filter(|_| !is_content(path) && !is_standard_input(path));
-        if last.is_some_and(|last| exclude.fits_named(&above, &format!("{}{end}", last.to_string_lossy()))) {
-            left_out.push(path.display().to_string());
-        } else {
-            wanted.push(path.clone());
-        }
-    }
-    report_named(&left_out, paths.len(), common.quiet)?;
-    Ok(wanted)
 }
 
 /// The plan for one of several paths.

@@ -36,31 +36,6 @@ fn excluded() {
     }
 }
 
-/// Patterns also apply to several files and folders that are named, but neither to the folders above them nor to a single source. It is an
-/// error if no source remains.
-#[test]
-fn named_and_excluded() {
-    let user = User::new();
-    fs::create_dir_all(user.path("mine/cache")).unwrap();
-    for file in ["mine/a", "mine/x.env", "mine/cache/c"] {
-        fs::write(user.path(file), file).unwrap();
-    }
-    let run = |args: &[&str]| {
-        user.run(&[args, &["--exclude", "*.env", "--exclude", "cache/", "--exclude", "mine"][..]].concat())
-    };
-    let ran = run(&["put", "-r", "mine/a", "mine/x.env", "mine/cache", "--to", "left-named/some/"]).ok();
-    assert!(ran.stderr.contains("leaves out mine/x.env and 1 more"), "{}", ran.stderr);
-    user.run(&["get", "-r", "left-named/some/", "some"]).ok();
-    assert_eq!(scan(&user.path("some")).into_keys().collect::<Vec<_>>(), ["/", "a"]);
-    user.run(&["put", "-r", "mine", "left-named/"]).ok();
-    run(&["get", "-r", "left-named/mine/a", "left-named/mine/x.env", "left-named/mine/cache", "back/"]).ok();
-    assert_eq!(scan(&user.path("back")).into_keys().collect::<Vec<_>>(), ["/", "a"]);
-
-    run(&["put", "-r", "mine/x.env", "mine/cache", "--to", "left-named/none/"]).fails(2, "nothing to copy");
-    run(&["put", "-r", "mine", "left-named/other/"]).ok();
-    user.run(&["stat", "left-named/other/mine/a"]).ok();
-}
-
 /// With `--checksum` the content decides: a change that keeps size and time is noticed, and a file with only
 /// a new time is not copied.
 #[test]
