@@ -10,6 +10,8 @@ pub(super) async fn check(client: &Client, name: &str, condition: Option<Conditi
     let version = match client.stat(name).await {
         Ok(info) => Some(info.version),
         Err(StatError::NotFound(_)) => None,
+        // A key that may only write cannot look, but its change may well succeed.
+        Err(error) if error.kind() == Kind::Refused => return Ok(()),
         Err(error) => return Err(Failure::client(error.kind(), &error)),
     };
     let found = match (condition, version) {
