@@ -1,7 +1,8 @@
 //! Reports a server's state to systemd: `READY=1`, `STATUS=` and `STOPPING=1`, over the socket that `NOTIFY_SOCKET` names (sd_notify(3)).
 //! Without that variable nothing is sent.
 //!
-//! When a server is ready, the next machine may be restarted. So it is ready only when its cluster can do without another machine.
+//! When a server is ready, the next machine may be restarted. So a server reports that it is ready only once the cluster would survive that
+//! restart.
 
 use std::ffi::OsStr;
 use std::io;

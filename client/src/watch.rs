@@ -18,8 +18,8 @@ use crate::queue_servers::QueueServers;
 use crate::retry::AskError;
 use crate::{Client, Info, ListError, Listing};
 
-/// Number of nodes that may lack the wanted changes before the client gives up. A node keeps only as many changes as fit into its files,
-/// and a new node has none from before it joined. New nodes may be asked first, because the leader is asked last.
+/// How many nodes may answer that they lack the changes before the client gives up. A node keeps only as many changes as fit into its
+/// files, and a new node has none from before it joined. New nodes may be asked first, because the leader is asked last.
 const MAX_LACKING_NODES: usize = 16;
 /// If a node lacks the changes and no other node answers for this long, the changes count as gone. A shorter silence may only mean that a
 /// queue server was away for a moment.
@@ -134,7 +134,7 @@ pub struct Watch {
     failed: Vec<u64>,
     has_begun: bool,
     listing: Option<Listing>,
-    /// Names that changed after the listing had begun, with the versions in it.
+    /// For each name that changed after the listing began, the version that the listing showed.
     listed: BTreeMap<String, u64>,
 }
 

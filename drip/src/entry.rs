@@ -201,7 +201,7 @@ impl Entry {
     }
 
     /// The sort key that decides which of two entries of a key remains: the greater one. The version nearly always decides alone. But a
-    /// node whose clock was set back while it was off may reuse a version that it has forgotten for another value.
+    /// node whose clock was set back while it was off may give a new value a version that it has used before and forgotten.
     pub fn rank(&self) -> (Version, &Option<Value>, Option<u64>) {
         (self.version, &self.value, self.ttl_ms)
     }

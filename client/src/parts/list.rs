@@ -5,7 +5,7 @@ use gossamer_proto::v1::{List, Listed};
 
 use crate::{Client, ListError};
 
-/// A page of the parts of an upload after the one with this number, and whether there are more.
+/// Lists one page of an upload's parts, beginning after this part number. Also returns whether more follow.
 pub async fn list(
     client: &Client,
     name: &str,

@@ -3,9 +3,9 @@
 //!
 //! # Invariants
 //! - No node leads the same term twice, even if its folder was set back to before it led that term. Otherwise two logs would have different
-//!   entries under equal ids, and no node could tell them apart. If a leader has a majority without this node, no later term has had a
-//!   leader, and the node keeps its term. Otherwise it begins with a new term beyond its last one. The upper bits of that term are the
-//!   time, and the lower ones are random.
+//!   entries under equal ids, and no node could tell them apart. The node keeps its term if it finds a leader that has a majority without
+//!   it: no term after that leader's can have had a leader. Otherwise it begins with a new term beyond its last one. The upper bits of that
+//!   term are the time, and the lower ones are random.
 //! - A wrong clock does not cause a term to be used twice. The time only ensures that a node that starts later begins with a later term.
 //!   That matters if a majority goes on with older copies: the one node that still has more is then outvoted and keeps its files, instead
 //!   of outvoting all the others.
@@ -27,7 +27,8 @@ use crate::storage::open::Storage;
 /// Number of terms for each second of the clock. If a node's folder and clock were both set back, its chance to draw a former term again is
 /// one in this number.
 const TERMS_PER_SECOND: u64 = 65_536;
-/// How long queue servers have to report what they remember if the cluster has a leader. Such a cluster does not urgently need this node.
+/// If the cluster has a leader, the node waits only this long for the queue servers to report what they remember. Such a cluster does not
+/// urgently need this node.
 const RECALL_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// Returns what the folder lacks if it was set back. The node must then not take part.

@@ -159,8 +159,8 @@ async fn nobody_can_keep_two_sides_from_encrypting() {
     assert_eq!(dial.hindrance("lab:1"), None);
 }
 
-/// On a slow link the deadline ends each call before its last attempt, and some calls before their first. The client finds the cause all
-/// the same. It forgets the cause when the address has been silent for long.
+/// On a slow link every call times out before its last TLS attempt, and some time out before they have connected at all. The client finds
+/// the cause all the same. It forgets the cause when the address has been silent for long.
 #[tokio::test(start_paused = true)]
 async fn a_slow_relay_is_found() {
     let (servers, dial) = Servers::new(Server::Relayed);

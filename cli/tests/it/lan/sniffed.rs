@@ -77,8 +77,8 @@ pub(super) fn reveals_nothing(lab: &Lab, clients: &Clients<'_>, nodes: usize) {
     });
 }
 
-/// Calls `transfer` with the path and the name of a small file, and then of a large one. Checks that the files pass through [`MACHINE`], and
-/// that its packets reveal neither name nor content.
+/// Calls `transfer` with the path and the name of a small file, and then of a large one. Checks that the files pass through [`MACHINE`],
+/// and that its packets reveal neither name nor content.
 pub(super) fn transfer_reveals_nothing(lab: &Lab, transfer: impl Fn(&str, &str)) {
     let mut packets = Packets::record(lab);
     let path = lab.path(CLIENT).join("letter");

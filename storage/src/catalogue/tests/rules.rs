@@ -25,7 +25,7 @@ fn fresh() -> (Arc<dyn Backend>, crate::catalogue::Catalogue, Arc<fake::FakeChun
     (backend, catalogue, chunks)
 }
 
-/// A full disk does not change which records are applied, only which chunks are held: the record names a missing chunk.
+/// On a full disk a record is still applied. Its chunk is not stored, and counts as missing.
 #[test]
 fn full_disk_applies() {
     let (backend, catalogue, chunks) = fresh();
@@ -253,8 +253,8 @@ fn groups_and_internal_names() {
     assert_eq!(page(9, "\u{1}aaa/", "", 9), (String::new(), false));
 }
 
-/// An object that everybody may read stays public if it is renamed within its bucket. Copies are private, and so is an object that moves to
-/// another bucket.
+/// An object keeps its own access control list if it is renamed within its bucket. A copy loses the list, and so does an object that moves
+/// to another bucket.
 #[test]
 fn copies_are_closed() {
     let mut store = Store::new();

@@ -81,8 +81,8 @@ fn three_clusters(scheme: &str) {
     world.run(alpha, &["cp", "-r", "beta:photos/", "gamma:more/"]).ok();
     world.clusters[2].check(&world.client, "more/trips/a", 2, 10);
 
-    // Both former leaders are still off: the ping reports their nodes as missing, but reaches all clusters. One that a busy machine delays
-    // for two seconds counts as silent.
+    // Both former leaders are still off: the ping reports their nodes as missing, but reaches all clusters. The ping is repeated, because
+    // on a busy machine a cluster may miss its deadline of two seconds.
     wait("all clusters to answer", || {
         let ping = world.run(alpha, &["ping", "--global", "--json"]).exit(1).json().remove(0);
         (ping["clusters"].as_array().unwrap().len() == 3).then_some(())
