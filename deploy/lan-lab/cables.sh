@@ -42,7 +42,7 @@ deafen() {
     grep -qx "$2" "$state/$1/deaf" 2>/dev/null || printf '%s\n' "$2" >>"$state/$1/deaf"
 }
 
-# Removes host $2 from that list of $1.
+# Removes host $2 from the list of hosts that $1 does not hear.
 undeafen() {
     [ -e "$state/$1/deaf" ] || return 0
     sed -i "/^$2\$/d" "$state/$1/deaf"
@@ -177,8 +177,8 @@ lab_tunnels() {
     printf '%s\n' "$net" >"$state/net"
 }
 
-# Moves the end of the tunnel from $1 to $2 into host $1 and configures it. It is up once socat has done everything with it. If it were moved
-# before, socat would not find it any more, and end.
+# Moves the end of the tunnel from $1 to $2 into host $1 and configures it. First waits until the interface is up, which shows that socat
+# has finished setting it up. If it were moved earlier, socat would no longer find it and would exit.
 tunnel_end() {
     local end=$1-$2 tries=100
     until [ -n "$(ip -n "$(space lan)" link show "$end" up 2>/dev/null)" ]; do

@@ -21,7 +21,7 @@ half_ended() {
     for pid; do
         { read -r stat <"/proc/$pid/stat"; } 2>/dev/null || continue
         threads=("/proc/$pid/task/"*)
-        # A process that is no zombie is a new one with the same id.
+        # A process that is not a zombie is a new process that has reused the id.
         [[ $stat != *') Z '* ]] || [ ${#threads[@]} -le 1 ] || echo "$pid"
     done
 }
