@@ -68,6 +68,13 @@ pub(super) async fn run(common: &Common, action: KeyAction) -> Result<(), Failur
             client.grant_key(&name, &grants, &revoked).await.map_err(failed)?;
             let mut keys = client.keys().await.map_err(failed)?;
             keys.retain(|key| key.name == name);
+            for (scope, rights) in keys.iter().flat_map(|key| &key.grants) {
+                let is_wanted = grants.iter().any(|(granted, _)| granted == scope);
+                if !is_wanted && revoked.iter().any(|revoked| overlaps(scope, revoked)) {
+                    let scope = shown(scope);
+                    tell!("{name} may still {rights} {scope}: to take that back, name it with --revoke");
+                }
+            }
             print(common, keys)
         }
         KeyAction::End { name } if name == GUESTS_NAME => {
@@ -223,6 +230,15 @@ pub(super) fn scope(given: &str) -> Result<String, Failure> {
     Ok(given.to_owned())
 }
 
+/// Whether a right in `scope` still holds in a place that somebody meant with `revoked`, which may be a folder without its last slash.
+fn overlaps(scope: &str, revoked: &str) -> bool {
+    if let (Some(kept), Some(gone)) = (rights::topics_of(scope), rights::topics_of(revoked)) {
+        return topic::covers(kept, gone) || topic::covers(gone, kept);
+    }
+    rights::scopes_of(revoked).any(|outer| outer == scope)
+        || scope.strip_prefix(revoked).is_some_and(|rest| rest.starts_with('/'))
+}
+
 /// A scope as it is typed.
 pub(super) fn shown(scope: &str) -> &str {
     if scope == EVERYTHING { "/" } else { scope }
@@ -257,6 +273,25 @@ fn usage(why: impl std::fmt::Display) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The rights that stay after `--revoke` and still reach the revoked place are noticed, and no others.
+    #[test]
+    fn rights_that_stay() {
+        for (scope, revoked, expected) in [
+            ("photos/", "photos/private/", true),
+            ("", "photos/a", true),
+            ("photos/2026/", "photos/2026", true),
+            ("$topics/home/#", "$topics/home/1", true),
+            ("$topics/home/1", "$topics/home/#", true),
+            ("", "$topics/home/1", true),
+            ("photos/a", "photos/ab", false),
+            ("photos/2026/", "photos/20", false),
+            ("trips/", "photos/", false),
+            ("$topics/home/1", "$topics/home/2", false),
+        ] {
+            assert_eq!(overlaps(scope, revoked), expected, "{scope} {revoked}");
+        }
+    }
 
     /// A folder may be given several times, and a word without a slash is not guessed at. A day lasts until its end.
     #[test]

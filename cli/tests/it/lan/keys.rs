@@ -125,6 +125,9 @@ fn one_folder() {
     let said = anna.run("h3", &["rm", "trips/note"]).stderr;
     assert!(said.contains("gossamer key grant anna --write trips/"), "{said}");
 
+    let said = clients.run("h1", &["key", "grant", "anna", "--revoke", "trips/2026/"]).ok().stderr;
+    assert!(said.contains("anna may still read trips/"), "{said}");
+
     let program = std::env::current_exe().unwrap();
     let secret = Hash::of(&content::bytes(3, MIB)).to_string();
     let ben = add(&lab, &clients, &["ben", "--own", "trips/"]);
