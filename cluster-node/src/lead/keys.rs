@@ -87,6 +87,8 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         Kind::EndKey(end) => end.name.clone(),
         _ => String::new(),
     };
+    let id = if let Kind::AddKey(add) = &kind { add.id.clone() } else { String::new() };
+    let is_id_taken = || lead.catalogue.access().is_some_and(|access| access.clients.with_id(&id).is_some());
     match lead.proposer.propose(v1::Command { operation: Some(operation), kind: Some(kind) }, term).await {
         Ok(Applied::Configured) => Answer::Done(outcome::Kind::KeyChanged(v1::KeyChanged {})),
         Ok(Applied::Condition { .. }) => definite(
@@ -95,6 +97,10 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         ),
         Ok(Applied::NotFound) => definite(Code::NotFound, format!("there is no key {name}")),
         Ok(Applied::Denied) => definite(Code::Refused, "the right to do this was taken back a moment ago"),
+        Ok(Applied::Invalid) if is_id_taken() => definite(
+            Code::Invalid,
+            format!("there is a key with the id {id} already; take another id, or end that key first"),
+        ),
         Ok(Applied::Invalid) => {
             let most = format!("there can be {KEYS} keys, with rights in {GRANTS} places together");
             definite(

@@ -273,7 +273,7 @@ fn ended() {
     assert_eq!(told.collect::<Vec<_>>(), ["key ended anna -", "key added ben anna", "key added anna -"]);
 }
 
-/// A key expires at its end date, and a new key can then take its name.
+/// A key expires at its end date, and a new key can then take its name. No two keys have the same id.
 #[test]
 fn until() {
     let Some(lab) = Lab::start(2) else { return };
@@ -288,4 +288,8 @@ fn until() {
     next.run("h2", &["cat", "trips/note"]).exit(6);
     next.run("h2", &["put", "/etc/services", "trips/services"]).ok();
     anna.run("h2", &["ls"]).exit(6);
+
+    let with_id = |name: &str| clients.run("h2", &["key", "add", name, "--id", "app", "--read", "trips/"]);
+    with_id("ben").ok();
+    with_id("cora").fails(2, "a key with the id app already");
 }
