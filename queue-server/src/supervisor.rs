@@ -174,8 +174,9 @@ impl Nodes {
     /// Whether the broker or node with this address is connected; `None` if it is not known.
     fn lives(&self, id: &str) -> Option<bool> {
         let is_it = |report: &NodeReport| report.mqtt_addr == id || report.control_addr == id;
-        let known = self.0.iter().find(|node| node.report.as_ref().is_some_and(is_it))?;
-        Some(known.connected)
+        // A node that was replaced may have had the same address.
+        let known = self.0.iter().filter(|node| node.report.as_ref().is_some_and(is_it));
+        known.map(|node| node.connected).max()
     }
 
     /// Names the father of a new broker.

@@ -50,4 +50,9 @@ async fn of_two_brokers() {
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
     assert!(server.http_get("/broker").await.ends_with("10.0.0.1:1883"));
+
+    // A new node takes the address of the one that is gone.
+    let successor = NodeReport { id: 3, storage_id: vec![3; 16].into(), ..broker(2, 0) };
+    let _successor = server.node_reporting(successor, CLUSTER).await.unwrap();
+    assert!(server.http_post("/node/down", down).await.starts_with("HTTP/1.1 409"));
 }
