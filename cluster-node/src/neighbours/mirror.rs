@@ -126,6 +126,14 @@ impl Mirror {
             if [&name, &to].into_iter().any(|name| check_entry(name) == Err(NameError::Empty)) {
                 return Ok(());
             }
+            // A longer prefix can make the name too long. Then the other cluster has no such file, and nothing is left to do once the file
+            // is gone here.
+            if let Err(error) = check_entry(&to) {
+                return match self.record(&name).await? {
+                    Some(_) => Err(format!("{name} cannot be copied to {}: {error}", self.to.cluster)),
+                    None => Ok(()),
+                };
+            }
             let found = match there.stat(&to).await {
                 Err(StatError::NotFound(_)) => None,
                 found => Some(self.of_other(found)?),

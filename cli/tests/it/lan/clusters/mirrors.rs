@@ -68,3 +68,35 @@ fn kept_equal() {
     assert!(world.run(alpha, &["mirror", "ls"]).ok().text().is_empty());
     world.clusters[beta].check(&world.client, "copy/a/film", 1, 5 * MIB);
 }
+
+/// Starts alpha and beta with one machine each, at the level that has mirrors.
+#[track_caller]
+fn start_small(lab: &Lab) -> World<'_> {
+    let world = World::start(lab, "redis", &["alpha", "beta"], 1);
+    for cluster in &world.clusters {
+        wait("the level that has mirrors", || {
+            cluster.status(&world.client).filter(|status| status["level"] == 2).map(drop)
+        });
+    }
+    world
+}
+
+/// The only mirror of alpha, as `mirror ls` shows it.
+#[track_caller]
+fn shown(world: &World<'_>) -> Value {
+    world.run(0, &["mirror", "ls", "--json"]).ok().json().remove(0)
+}
+
+/// A file whose name would be too long in the other cluster holds the mirror up, and is named. The mirror goes on when the file is renamed.
+#[test]
+fn a_name_that_gets_too_long() {
+    let Some(lab) = Lab::start(3) else { return };
+    let world = start_small(&lab);
+    world.run(0, &["mirror", "pix/", "beta:copy/", "--follow"]).ok();
+    wait("the first comparison", || (shown(&world)["lag_ms"] == 0).then_some(()));
+    let long = format!("pix/{}", "x".repeat(1020));
+    world.run(0, &["put", "/etc/hostname", &long]).ok();
+    wait("the file to be named", || shown(&world)["problem"].as_str()?.contains(&long).then_some(()));
+    world.run(0, &["mv", &long, "pix/short"]).ok();
+    wait("the mirror to go on", || (files(&world, 0, "pix/") == files(&world, 1, "copy/")).then_some(()));
+}
