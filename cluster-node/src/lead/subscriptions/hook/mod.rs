@@ -45,7 +45,7 @@ pub(super) struct Hook {
 
 /// Checks a URL before it becomes a hook.
 pub(super) async fn check(lead: &Lead, url: &str) -> Result<(), String> {
-    reach::allowed(lead, &Url::of(url)?.addr).await.map(drop)
+    reach::allowed(lead, &reach::Members::default(), &Url::of(url)?.addr).await.map(drop)
 }
 
 impl Destination for Hook {

@@ -37,6 +37,7 @@ const CONNECT_TIMEOUT: Duration = CONNECT.saturating_mul(10);
 /// Posts to hooks. Shared by all of them.
 pub(in super::super) struct Poster {
     pub(super) lead: Lead,
+    members: reach::Members,
     /// The TLS connector, with the certificates that this machine trusts. They are read when the first URL needs them.
     tls: OnceCell<TlsConnector>,
 }
@@ -48,7 +49,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 
 impl Poster {
     pub(in super::super) fn new(lead: &Lead) -> Self {
-        Poster { lead: lead.clone(), tls: OnceCell::new() }
+        Poster { lead: lead.clone(), members: reach::Members::default(), tls: OnceCell::new() }
     }
 
     /// Sends the request. An error says why it was not answered with a status of 200 to 299.
@@ -70,7 +71,7 @@ impl Poster {
 
     /// Connects to the first allowed address that answers.
     async fn connect(&self, url: &Url) -> Result<Box<dyn Duplex>, String> {
-        let allowed = reach::allowed(&self.lead, &url.addr).await?;
+        let allowed = reach::allowed(&self.lead, &self.members, &url.addr).await?;
         let connected = connect_any(&allowed, |at| self.connect_to(at, url)).await;
         connected.map_err(|error| format!("{}: {error}", url.addr))
     }

@@ -6,19 +6,27 @@
 //!
 //! # What it does not guarantee
 //! - A member may not be recognized at each of its addresses. The leader knows all of its own addresses, but of another member only the one
-//!   at which it reaches that member.
+//!   at which it reaches that member. If that is a name, the member is recognized only while the name can be looked up.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use gossamer_proto::networks::Networks;
 use gossamer_proto::setting::TextSetting;
-use tokio::time::timeout;
+use gossamer_world::World;
+use tokio::sync::Mutex;
+use tokio::time::{Instant, timeout};
 
 use crate::lead::Lead;
 
 /// How long the lookup of a name may take. A client may be waiting for it.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the lookup of the names of members may take. Posts wait for it.
+const MEMBER_RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long the addresses of these names are used before they are looked up again.
+const MEMBER_RESOLVE_INTERVAL: Duration = Duration::from_secs(10);
 /// Metadata services of clouds that are not at link-local addresses: those of Alibaba, Azure, Oracle, AWS and Google.
 const METADATA_ADDRESSES: [IpAddr; 6] = [
     IpAddr::V4(Ipv4Addr::new(100, 100, 100, 200)),
@@ -29,9 +37,54 @@ const METADATA_ADDRESSES: [IpAddr; 6] = [
     IpAddr::V6(Ipv6Addr::new(0xfd20, 0xce, 0, 0, 0, 0, 0, 0x254)),
 ];
 
+/// Finds the addresses of the cluster's machines, which may be known by name. It keeps the last lookup, so that not every post asks for all
+/// names.
+#[derive(Default)]
+pub(super) struct Members(Mutex<Option<Lookup>>);
+
+/// The addresses that some names had.
+struct Lookup {
+    when: Instant,
+    names: BTreeSet<String>,
+    ips: BTreeSet<IpAddr>,
+}
+
+impl Members {
+    /// Returns the addresses of machines that are given as `host:port`. Leaves out names that cannot be looked up.
+    async fn ips(&self, world: &World, addrs: Vec<String>) -> BTreeSet<IpAddr> {
+        let (mut ips, mut names) = (BTreeSet::new(), BTreeSet::new());
+        for addr in addrs {
+            match addr.parse::<SocketAddr>() {
+                Ok(at) => ips.insert(real_destination(at.ip())),
+                Err(_) => names.insert(addr),
+            };
+        }
+        let mut last = self.0.lock().await;
+        let is_current = last
+            .as_ref()
+            .is_some_and(|last| last.names == names && last.when.elapsed() < MEMBER_RESOLVE_INTERVAL);
+        if !is_current {
+            let found = join_all(names.iter().map(|name| look_up(world, name))).await;
+            let found = found.into_iter().flatten().map(|at| real_destination(at.ip())).collect();
+            *last = Some(Lookup { when: Instant::now(), names, ips: found });
+        }
+        if let Some(last) = last.as_ref() {
+            ips.extend(&last.ips);
+        }
+        ips
+    }
+}
+
+async fn look_up(world: &World, addr: &str) -> Vec<SocketAddr> {
+    match timeout(MEMBER_RESOLVE_TIMEOUT, world.network.resolve(addr)).await {
+        Ok(Ok(found)) => found,
+        _ => Vec::new(),
+    }
+}
+
 /// Returns the addresses of `host:port` that a hook may reach. There is at least one. An error says why there is none, and who can change
 /// that.
-pub(super) async fn allowed(lead: &Lead, addr: &str) -> Result<Vec<SocketAddr>, String> {
+pub(super) async fn allowed(lead: &Lead, members: &Members, addr: &str) -> Result<Vec<SocketAddr>, String> {
     let network = &lead.config.world.network;
     let found = timeout(RESOLVE_TIMEOUT, network.resolve(addr)).await;
     let found = found.map_err(|_| format!("{addr}: the name server does not answer"))?;
@@ -42,7 +95,7 @@ pub(super) async fn allowed(lead: &Lead, addr: &str) -> Result<Vec<SocketAddr>, 
     for at in found {
         let ip = real_destination(at.ip());
         let why = match why_not(ip) {
-            None => of_cluster(lead, ip).await,
+            None => of_cluster(lead, members, ip).await,
             why => why,
         };
         match why {
@@ -99,14 +152,13 @@ fn why_not(ip: IpAddr) -> Option<&'static str> {
 }
 
 /// Why an address is closed if it belongs to a machine of the cluster.
-async fn of_cluster(lead: &Lead, ip: IpAddr) -> Option<&'static str> {
-    let is_it =
-        |addr: &String| addr.parse::<SocketAddr>().is_ok_and(|member| real_destination(member.ip()) == ip);
+async fn of_cluster(lead: &Lead, members: &Members, ip: IpAddr) -> Option<&'static str> {
     let mut nodes = lead.peers.all();
     // The addresses of removed nodes stay known. Other machines may have them by now.
     nodes.retain(|(node, _)| !lead.catalogue.has_removed(*node));
-    let is_known = nodes.iter().any(|(_, address)| is_it(&address.control))
-        || lead.config.queues.borrow().iter().any(is_it);
+    let mut addrs: Vec<String> = lead.config.queues.borrow().clone();
+    addrs.extend(nodes.into_iter().map(|(_, address)| address.control));
+    let is_known = members.ips(&lead.config.world, addrs).await.contains(&ip);
     // For one of its own addresses, the system uses that address as the source, too. This call only looks up the route.
     let to = SocketAddr::new(ip, 1).to_string();
     let from = lead.config.world.network.local_address_towards(&to).await;
@@ -117,6 +169,20 @@ async fn of_cluster(lead: &Lead, ip: IpAddr) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// A member is recognized by its address also if it advertises a name, and as soon as it has joined.
+    #[tokio::test]
+    async fn members_with_names() {
+        let (members, world) = (Members::default(), World::real());
+        let (numeric, named) = (IpAddr::from([127, 0, 0, 7]), IpAddr::from(Ipv4Addr::LOCALHOST));
+        let mut addrs = vec!["127.0.0.7:4168".to_owned()];
+        assert_eq!(members.ips(&world, addrs.clone()).await, BTreeSet::from([numeric]));
+        addrs.push("localhost:4168".to_owned());
+        for _ in 0..2 {
+            let ips = members.ips(&world, addrs.clone()).await;
+            assert!(ips.contains(&numeric) && ips.contains(&named), "{ips:?}");
+        }
+    }
 
     /// The machine itself, link-local addresses and the metadata of clouds are closed, however they are written. Addresses of LANs and of
     /// the internet are open.
