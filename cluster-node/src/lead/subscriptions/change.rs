@@ -126,6 +126,11 @@ pub(in crate::lead) async fn list(lead: &Lead, by: u64) -> Answer {
             Some(progress_tracker) => progress_tracker.status(table.routed(), now_ms),
             None => (progress, Duration::ZERO, String::new()),
         };
+        // The work notices missing rights only when it has changes to pass on.
+        let problem = match access.clients.check_subscription(subscription.by, &subscription) {
+            Ok(()) => problem,
+            Err(missing) => rights::text(&access.clients, subscription.by, &missing),
+        };
         // The text may name files.
         let reads_all = access.clients.check(by, Rights::READ, scope(&subscription.prefix)).is_ok();
         let problem = if reads_all { problem } else { String::new() };

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::super::clients::Clients;
 use super::super::lab::Lab;
 use super::World;
 use crate::cluster::wait;
@@ -99,4 +100,20 @@ fn a_name_that_gets_too_long() {
     wait("the file to be named", || shown(&world)["problem"].as_str()?.contains(&long).then_some(()));
     world.run(0, &["mv", &long, "pix/short"]).ok();
     wait("the mirror to go on", || (files(&world, 0, "pix/") == files(&world, 1, "copy/")).then_some(()));
+}
+
+/// `mirror ls` says that the key of a mirror has lost its rights, also while no change is waiting.
+#[test]
+fn paused_without_changes() {
+    let Some(lab) = Lab::start(3) else { return };
+    let world = start_small(&lab);
+    let key = world.run(0, &["key", "add", "anna", "--own", "/"]).ok().text();
+    let anna = Clients::new(&lab, key.trim().to_owned());
+    anna.run(&world.client, &["mirror", "pix/", "beta:copy/", "--follow"]).ok();
+    wait("the first comparison", || (shown(&world)["lag_ms"] == 0).then_some(()));
+    world.run(0, &["key", "grant", "anna", "--revoke", "/"]).ok();
+    let paused = shown(&world);
+    assert!(paused["problem"].as_str().is_some_and(|problem| problem.contains("anna")), "{paused}");
+    world.run(0, &["key", "grant", "anna", "--own", "/"]).ok();
+    wait("the mirror to go on", || shown(&world)["problem"].is_null().then_some(()));
 }
