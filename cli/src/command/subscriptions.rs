@@ -1,5 +1,6 @@
 //! Lists and ends hooks and mirrors.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gossamer_client::{AskError, Subscription, Target};
@@ -64,6 +65,8 @@ pub(super) async fn end(common: &Common, hooks: bool, numbers: &[u64]) -> Result
             Failure::new(NOT_FOUND, format!("there is no {what} {number} that you own; nothing was changed"))
         })
     };
+    // A number that is given twice is ended once.
+    let numbers: BTreeSet<u64> = numbers.iter().copied().collect();
     for one in numbers.iter().map(named).collect::<Result<Vec<_>, _>>()? {
         client.unsubscribe(one).await.map_err(failed)?;
     }

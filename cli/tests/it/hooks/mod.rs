@@ -162,7 +162,7 @@ fn lists_and_ends() {
     wait("the list", || (listed("one")? == ["hooked/a", "hooked/c"]).then_some(()));
 
     cluster.run(&["hook", "rm", &one, "999999999"]).fails(3, "nothing was changed");
-    cluster.run(&["hook", "rm", &one]).ok();
+    cluster.run(&["hook", "rm", &one, &one]).ok();
     cluster.run(&["hook", "rm", &one]).exit(3);
     add(&cluster, "two", &["--list"]);
     put(&cluster, "hooked/d");
