@@ -173,6 +173,29 @@ fn lists_and_ends() {
     assert!(!listed("one").unwrap().contains(&"hooked/d".to_owned()));
 }
 
+/// If the next leader begins a list again, its posts have new ids. Otherwise a receiver that skips known ids could forget everything, and
+/// then skip a part of the list.
+#[test]
+fn a_list_that_begins_again() {
+    let mut cluster = start(1);
+    let (receiver, node) = (Receiver::new(&[]), Who::Node(0));
+    receiver.begin();
+    let url = format!("http://{}/", receiver.addr);
+    cluster.run(&["put", "/etc/hostname", "hooked/a"]).ok();
+    cluster.run(&["hook", "add", "hooked/", &url, "--list"]).ok();
+    wait("the list", || has(&receiver, "hooked/a"));
+    // Usually the progress is not in the log yet.
+    cluster.kill(node);
+    cluster.start_again(node);
+    cluster.wait_voters(1);
+    wait("the list to end", || {
+        let listed = cluster.run(&["hook", "ls", "--json"]).ok().json().remove(0);
+        (listed["lag_ms"] == 0).then_some(())
+    });
+    let ids: Vec<String> = receiver.posts().iter().map(|post| post.headers["webhook-id"].clone()).collect();
+    assert!(ids.windows(2).all(|pair| pair[0] != pair[1]), "{ids:?}");
+}
+
 /// Services on the machines of the cluster are closed to hooks until somebody with the token opens them. An invalid URL is refused, too.
 #[test]
 fn what_is_refused() {

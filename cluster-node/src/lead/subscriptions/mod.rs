@@ -209,7 +209,7 @@ impl<'a> Workers<'a> {
         let (target, slots): (Box<dyn work::Destination>, _) = match subscription.target.clone() {
             Some(Target::Hook(hook)) => {
                 let (prefix, poster) = (prefix.clone(), self.poster.clone());
-                (Box::new(Hook { number, prefix, hook, poster }), Some(self.slots.clone()))
+                (Box::new(Hook { number, term: self.term, prefix, hook, poster }), Some(self.slots.clone()))
             }
             Some(Target::Mirror(to)) => (Box::new(Mirror::new(lead, prefix.clone(), to)), None),
             // This kind of subscription is from a later version.

@@ -6,7 +6,7 @@
 //!
 //! # Invariants
 //! - A post has all changes of each of its log entries. So a receiver that remembers the highest index can tell which changes are new.
-//! - Each attempt to post the same changes has the same id.
+//! - Each attempt to post the same changes has the same id. For a list of all files, this holds until the leader changes.
 
 mod post;
 mod reach;
@@ -38,6 +38,8 @@ const LIST_PAGE_FILES: usize = 256;
 /// A hook.
 pub(super) struct Hook {
     pub(super) number: u64,
+    /// The term in which this node leads.
+    pub(super) term: u64,
     pub(super) prefix: String,
     pub(super) hook: v1::Hook,
     pub(super) poster: Arc<Poster>,
@@ -87,9 +89,10 @@ impl Destination for Hook {
                 last = Some(info.name);
             }
             // The id is a hash of the content, because files may have changed since a failed attempt, and receivers skip a post whose id
-            // they know.
+            // they know. It has the term, because the next leader may begin the list again: a receiver that then forgets everything must
+            // not skip the pages that have stayed the same.
             let id = Hash::of(&body.0).to_string();
-            self.post(&format!("{}-{}-{}", self.number, at.index, &id[..16]), body).await?;
+            self.post(&format!("{}-{}-{}-{}", self.number, at.index, self.term, &id[..16]), body).await?;
             Ok(last.filter(|_| more))
         })
     }
