@@ -35,6 +35,9 @@ pub(super) async fn run(common: &Common, dev: Dev) -> Result<(), Failure> {
     let dir = node::absolute(dir)?;
     if !temporary {
         folders::look(&dir, Server::Dev, false, false)?;
+        for number in 1..=dev.nodes {
+            folders::check_names(&dir.join(format!("node-{number}")))?;
+        }
     }
     owner_only::close(&dir);
     let shutdown = CancellationToken::new();

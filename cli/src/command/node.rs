@@ -42,6 +42,7 @@ pub(super) async fn run(common: &Common, args: Node) -> Result<(), Failure> {
     // This comes before the folder is created, so that a refused address leaves nothing behind.
     drop(super::client_of(common, fixed.clone(), trust.clone())?);
     folders::look(&dir, Server::Node, credentials::is_given(common), args.begin.new)?;
+    folders::check_names(&dir)?;
     if args.begin.new {
         folders::replace_diverged(&world, &dir)?;
     }

@@ -160,6 +160,7 @@ fn certificate(world: &World, given: &Certified) -> Result<Option<Arc<Certificat
 /// mounted.
 pub(super) async fn membership(common: &Common, up: &Up, dir: &Path) -> Result<FolderToken, Failure> {
     let mut found = folders::look(dir, Server::Up, credentials::is_given(common), up.begin.new)?;
+    folders::check_names(dir)?;
     if up.begin.new && folders::replace_diverged(&World::real(), dir)? {
         found.is_member = false;
     }

@@ -32,7 +32,7 @@ use gossamer_proto::token::Token;
 use gossamer_queue_server as queue_server;
 use gossamer_world::{World, mounts};
 
-use crate::failure::{Failure, REFUSED};
+use crate::failure::{Failure, REFUSED, USAGE};
 pub(crate) use diverged::replace_diverged;
 pub(crate) use fingerprint::resolved;
 use fingerprint::{Fingerprint, FolderChange};
@@ -44,6 +44,22 @@ const ADVICE_IF_GONE: &str = "If it is gone: --new";
 const ADVICE_IF_COVERED: &str = "Another disk is mounted there. To start over on it: --new";
 /// How long the search for unmounted disks may take: a file server that hangs would block it for ever.
 const MOUNT_CHECK_TIMEOUT: Duration = Duration::from_secs(3);
+/// Entries that a node deletes, moves or replaces when it starts. It creates none of them before its `format` and `identity`.
+const NAMES_TAKEN_OVER: [&str; 13] = [
+    "catalogue",
+    "entering",
+    "extents",
+    "log",
+    "neighbours",
+    "ports",
+    "program",
+    "running",
+    "scrub",
+    "snapshots",
+    "terms",
+    "topics",
+    "voters",
+];
 
 /// The server that is about to start in a folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -133,6 +149,28 @@ pub(crate) fn look(
             Ok(FolderState { emptied, ..found })
         }
     }
+}
+
+/// Fails if no node has used the folder yet, and a node would take some of the user's files there for its own.
+pub(crate) fn check_names(dir: &Path) -> Result<(), Failure> {
+    if ["format", "identity"].iter().any(|name| dir.join(name).exists()) {
+        return Ok(());
+    }
+    let is_taken = |name: &str| {
+        let number = name.strip_prefix("damaged-");
+        NAMES_TAKEN_OVER.contains(&name) || number.is_some_and(|number| number.parse::<u32>().is_ok())
+    };
+    // If the folder cannot be read, the server itself says so when it opens it.
+    let mut entries = fs::read_dir(dir).into_iter().flatten().flatten();
+    let Some(taken) = entries.find(|entry| entry.file_name().to_str().is_some_and(is_taken)) else {
+        return Ok(());
+    };
+    let text = format!(
+        "{} has no node in it, and a new one would delete or replace {}; move that away, or use another --dir",
+        dir.display(),
+        taken.path().display()
+    );
+    Err(Failure::new(USAGE, text))
 }
 
 /// Describes a folder without a node, for messages.

@@ -35,6 +35,27 @@ fn newer() {
     }
 }
 
+/// A first start is refused in a folder where the user has files under names that a node uses, and changes nothing there.
+#[test]
+fn files_of_the_user() {
+    for name in ["snapshots", "catalogue", "log", "damaged-1"] {
+        let top = tempfile::tempdir().unwrap();
+        let dir = top.path().join("node-1");
+        fs::create_dir_all(dir.join(name)).unwrap();
+        fs::write(dir.join(name).join("mine"), "mine").unwrap();
+        let path = dir.to_str().unwrap();
+        for args in [
+            &["node", "--queue", "127.0.0.1:1", "--dir", path][..],
+            &["up", "--new", "--dir", path],
+            &["dev", "--dir", top.path().to_str().unwrap()],
+        ] {
+            run(args).fails(2, &format!("would delete or replace {path}/{name}"));
+        }
+        assert!(dir.join(name).join("mine").exists());
+        assert_eq!(fs::read_dir(&dir).unwrap().count(), 1);
+    }
+}
+
 /// Starts a node that chooses its own ports; returns it and its first port, as soon as it has printed it.
 fn node(dir: &Path, log: &Path) -> (Child, u16) {
     let mut command = gossamer();
