@@ -52,6 +52,7 @@ pub(super) async fn run(common: &Common, args: Node) -> Result<(), Failure> {
     if let Some(kept) = kept.filter(|kept| !kept.is_kept) {
         if folder.identity().member.is_some() {
             credentials::check(&dir, &kept.token)?;
+            folders::check_cluster(&dir, &kept.token)?;
         }
         credentials::keep(&dir, &kept)?;
     }

@@ -165,6 +165,9 @@ pub(super) async fn membership(common: &Common, up: &Up, dir: &Path) -> Result<F
         found.is_member = false;
     }
     if let Some(kept) = credentials::of_server(common, dir, found.is_member)? {
+        if !kept.is_kept {
+            folders::check_cluster(dir, &kept.token)?;
+        }
         return Ok(kept);
     }
     let used = found.is_member || dir.join("queue-server").join("cluster").exists();

@@ -173,6 +173,21 @@ pub(crate) fn check_names(dir: &Path) -> Result<(), Failure> {
     Err(Failure::new(USAGE, text))
 }
 
+/// Fails if the folder's node is a member of another cluster than that of `token`. This is known even if the folder has lost its token.
+pub(crate) fn check_cluster(dir: &Path, token: &Token) -> Result<(), Failure> {
+    // If the folder cannot be read, the server itself says so when it opens it.
+    let Ok(Some(member)) = folder::member(&World::real(), dir) else { return Ok(()) };
+    if member.cluster_id[..] == token.cluster()[..] {
+        return Ok(());
+    }
+    let text = format!(
+        "{} belongs to cluster {}, but the token is of a different one; give the right token or another --dir",
+        dir.display(),
+        member.cluster_name
+    );
+    Err(Failure::new(REFUSED, text))
+}
+
 /// Describes a folder without a node, for messages.
 fn emptiness(dir: &Path) -> &'static str {
     let mut entries = match fs::read_dir(dir) {

@@ -40,6 +40,8 @@ fn who_founds() {
     assert!(up(&["--token", &other.to_string()]).exit(6).stderr.contains("belongs to cluster lab"));
     fs::remove_file(folder.join("token")).unwrap();
     assert!(up(&[]).exit(2).stderr.contains("gossamer token"));
+    assert!(up(&["--token", &other.to_string()]).exit(6).stderr.contains("belongs to cluster lab"));
+    assert!(!folder.join("token").exists(), "a wrong token does not take the place of the lost one");
     // A token that is given again is stored again.
     clients.up(&["h2"]);
     clients.id("h1", "h2");
