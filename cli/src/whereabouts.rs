@@ -4,6 +4,7 @@
 
 mod wrong_cluster;
 
+use std::path::Path;
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -48,13 +49,14 @@ pub(crate) struct ClusterAccess {
 
 /// The cluster that the options name, or that is on the LAN.
 pub(crate) async fn cluster(common: &Common) -> Result<ClusterAccess, Failure> {
+    cluster_of_folder(common, None).await
+}
+
+/// As [`cluster`], but the token in the data folder `dir` takes precedence over that in the default folder.
+pub(crate) async fn cluster_of_folder(common: &Common, dir: Option<&Path>) -> Result<ClusterAccess, Failure> {
     let given = credentials::given(common)?;
     // A user who can read the folder of this machine's `gossamer up` belongs to its cluster.
-    let kept = || {
-        let dir = place::base().ok()?;
-        let kept = credentials::kept(&dir).ok().flatten()?;
-        Some(machine::credentials(&dir, kept.token))
-    };
+    let kept = || dir.and_then(kept_in).or_else(|| kept_in(&place::base().ok()?));
     match (common.queue.is_empty(), given) {
         (false, Some(token)) => {
             let trust = Trust::Cluster(machine::of_client(common, token));
@@ -67,6 +69,12 @@ pub(crate) async fn cluster(common: &Common) -> Result<ClusterAccess, Failure> {
             None => on_this_machine(common).await,
         },
     }
+}
+
+/// The token and the key in a data folder, if it has a token that this user can read.
+fn kept_in(dir: &Path) -> Option<Credentials> {
+    let kept = credentials::kept(dir).ok().flatten()?;
+    Some(machine::credentials(dir, kept.token))
 }
 
 /// The cluster at an address that was given without a token. If the cluster requires a token, this machine's token and key are used, if

@@ -102,7 +102,7 @@ pub(super) async fn run(common: &Common, args: Doctor) -> Result<(), Failure> {
     findings.tell(here.checks)?;
     findings.tell(unit.map(|unit| service::check(&unit, &dir)))?;
     findings.tell([heard.check(token.as_ref())])?;
-    let view = view::look(common, token, heard.queue_servers()).await;
+    let view = view::look(common, &dir, token, heard.queue_servers()).await;
     findings.tell(here.room.map(|room| room.check(view.as_ref().ok().map(|view| &view.description))))?;
     findings.tell(health::checks(&view))?;
     if let Ok(view) = &view {

@@ -49,11 +49,12 @@ pub(super) fn token(common: &Common, dir: &Path) -> Result<Option<Token>, Failur
 /// Asks the cluster, through the queue servers that broadcasts have found if there are any.
 pub(super) async fn look(
     common: &Common,
+    dir: &Path,
     token: Option<Token>,
     found: Vec<String>,
 ) -> Result<ClusterView, NoClusterView> {
     let expected = token.is_some() || !common.queue.is_empty();
-    let looked = tokio::time::timeout(TOTAL_TIMEOUT, ask(common, token, found)).await;
+    let looked = tokio::time::timeout(TOTAL_TIMEOUT, ask(common, dir, token, found)).await;
     let why = match looked {
         Ok(Ok(view)) => return Ok(view),
         Ok(Err(failure)) => failure.message,
@@ -62,7 +63,12 @@ pub(super) async fn look(
     Err(NoClusterView { why, expected })
 }
 
-async fn ask(common: &Common, token: Option<Token>, found: Vec<String>) -> Result<ClusterView, Failure> {
+async fn ask(
+    common: &Common,
+    dir: &Path,
+    token: Option<Token>,
+    found: Vec<String>,
+) -> Result<ClusterView, Failure> {
     let timeout = common.timeout.min(REQUEST_TIMEOUT);
     let ClusterAccess { queues, trust } = match token {
         Some(token) if common.queue.is_empty() && !found.is_empty() => {
@@ -71,7 +77,7 @@ async fn ask(common: &Common, token: Option<Token>, found: Vec<String>) -> Resul
         token => {
             let token = token.map(|token| token.to_string());
             let common = Common { token, token_file: None, timeout, quiet: true, ..common.clone() };
-            whereabouts::cluster(&common).await?
+            whereabouts::cluster_of_folder(&common, Some(dir)).await?
         }
     };
     // Quiet, because a failure to reach the cluster is reported as a finding.

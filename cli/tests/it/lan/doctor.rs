@@ -30,6 +30,8 @@ fn what_it_finds() {
     let own = lab.run("h1", &["gossamer", "doctor", "--json", "--dir", data.to_str().unwrap()]).ok();
     assert_eq!(verdict(&own.json(), "token"), "ok");
     assert_eq!(verdict(&own.json(), "ports"), "ok", "its own ports are not in anybody's way");
+    // The folder's token is also used for a cluster that is given by its address.
+    lab.run("h1", &["gossamer", "doctor", "--dir", data.to_str().unwrap(), "--queue", "10.1.0.1:4068"]).ok();
 
     lab.call(&["cut", "h2", "h3"]);
     let cut = clients.run("h3", &["doctor", "--json"]).exit(1);
