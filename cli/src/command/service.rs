@@ -27,6 +27,8 @@ use crate::{folders, owner_only, place, show, whereabouts};
 const DROP_IN_FILE: &str = "/etc/systemd/system/gossamer.service.d/up.conf";
 /// Folders that the unit hides from the service, unless it needs something there.
 const HIDDEN_FOLDERS: [&str; 5] = ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"];
+/// Folders in which the unit does not let the service write, with all disks that are mounted below them.
+const READ_ONLY_FOLDERS: [&str; 4] = ["/usr", "/etc", "/boot", "/efi"];
 /// Properties of the unit that give the service other rights than its user has.
 const EXTRA_RIGHTS_PROPERTIES: [&str; 3] = ["AmbientCapabilities", "Group", "SupplementaryGroups"];
 
@@ -37,6 +39,7 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         None => before.clone(),
     };
     check("--dir", &dir)?;
+    check_writable(&unit, &dir)?;
     for file in [&up.certified.cert, &up.certified.key].into_iter().flatten() {
         check("--cert and --key", file)?;
         check_right("--cert and --key", &unit, ("read", "-r"), file).await?;
@@ -170,6 +173,19 @@ fn check(option: &str, path: &Path) -> Result<(), Failure> {
     Err(Failure::new(USAGE, text))
 }
 
+/// Refuses a data folder that the unit makes read-only. The service would fail at every start, and blame the disk.
+fn check_writable(unit: &Unit, dir: &Path) -> Result<(), Failure> {
+    // An administrator may have lifted the protection.
+    if unit.get("ProtectSystem") != "full" || !unit.get("ReadWritePaths").is_empty() {
+        return Ok(());
+    }
+    let real = folders::resolved(dir);
+    let Some(above) = READ_ONLY_FOLDERS.iter().find(|above| real.starts_with(above)) else { return Ok(()) };
+    let text =
+        format!("--dir: the service may not write below {above}; use another folder, such as /srv/gossamer");
+    Err(Failure::new(USAGE, text))
+}
+
 /// Refuses a path if the service's user lacks a right there. `what` names the right, and `letter` is the option of test(1) for it. The
 /// service itself would only say so in its log.
 async fn check_right(
@@ -262,6 +278,16 @@ mod tests {
         for dir in ["/srv/my data", "/srv/%h", "/srv/\"", "/srv/$x"] {
             assert_eq!(check("--dir", Path::new(dir)).unwrap_err().code, USAGE, "{dir}");
         }
+    }
+
+    /// A folder that the unit makes read-only is refused, unless an administrator has changed the unit.
+    #[test]
+    fn read_only_folders() {
+        let is_refused = |shown: &str, dir: &str| check_writable(&Unit::of(shown), Path::new(dir)).is_err();
+        assert!(is_refused("ProtectSystem=full", "/usr/not-there/gossamer"));
+        assert!(!is_refused("ProtectSystem=full", "/usr-data/gossamer"));
+        assert!(!is_refused("ProtectSystem=no", "/usr/not-there/gossamer"));
+        assert!(!is_refused("ProtectSystem=full\nReadWritePaths=/usr/not-there", "/usr/not-there/gossamer"));
     }
 
     /// Everybody can read what `systemctl cat` shows, and the same settings once more change nothing.
