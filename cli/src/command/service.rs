@@ -89,7 +89,9 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         // Otherwise the service would ask for the disk that is gone.
         folders::note_token(&dir, &kept.token);
     }
-    let is_changed = (up.dir.is_some() || !up.lasting.is_empty() || !queues.is_empty())
+    // The default folder may be a link into a hidden one. Settings that are there already are not replaced for that.
+    let needs_settings = is_hidden(&dir) && !Path::new(DROP_IN_FILE).exists();
+    let is_changed = (needs_settings || up.dir.is_some() || !up.lasting.is_empty() || !queues.is_empty())
         && write(Path::new(DROP_IN_FILE), &settings(&dir, &up.lasting, &queues))
             .map_err(|error| Failure::new(FAILED, format!("{DROP_IN_FILE}: {error}")))?;
     systemctl(&["daemon-reload"]).await?;
@@ -221,13 +223,20 @@ fn is_in_use(dir: &Path) -> bool {
         && World::real().files.lock(&lock).is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
 }
 
+/// Whether this is an absolute path that the unit hides from the service, or that leads to one by symbolic links.
+fn is_hidden(path: &Path) -> bool {
+    let is_below = |path: &Path| HIDDEN_FOLDERS.iter().any(|hidden| path.starts_with(hidden));
+    path.is_absolute() && (is_below(path) || is_below(&folders::resolved(path)))
+}
+
 /// The drop-in file that makes the unit run with this folder and these options.
 fn settings(dir: &Path, options: &[String], queues: &str) -> String {
     let shown = dir.display();
-    let is_hidden =
-        |option: &String| HIDDEN_FOLDERS.iter().any(|hidden| option.contains(&format!("={hidden}")));
+    let names_hidden =
+        |option: &String| option.split_once('=').is_some_and(|(_, value)| is_hidden(Path::new(value)));
     // A data folder other than the default may be in a hidden folder, too.
-    let sees_all = dir != Path::new(place::ROOT_DATA_DIR) || options.iter().any(is_hidden);
+    let sees_all =
+        dir != Path::new(place::ROOT_DATA_DIR) || is_hidden(dir) || options.iter().any(names_hidden);
     let hidden = if sees_all { "ProtectHome=no\nPrivateTmp=no\n" } else { "" };
     // A percent sign, as in fe80::1%eth0, has a meaning in units.
     let (options, queues) = (options.join(" ").replace('%', "%%"), queues.replace('%', "%%"));
@@ -274,6 +283,7 @@ mod tests {
             !settings(Path::new(place::ROOT_DATA_DIR), &[cert.to_owned()], "").contains("Protect")
         };
         assert!(protects("--cert=/etc/ssl/home/a.pem") && !protects("--cert=/home/anna/a.pem"));
+        assert!(!protects("--cert=/proc/self/root/home/anna/a.pem"), "a symbolic link leads there");
         assert!(check("--dir", Path::new("/srv/data-1")).is_ok());
         for dir in ["/srv/my data", "/srv/%h", "/srv/\"", "/srv/$x"] {
             assert_eq!(check("--dir", Path::new(dir)).unwrap_err().code, USAGE, "{dir}");
