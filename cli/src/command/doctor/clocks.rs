@@ -48,7 +48,8 @@ mod tests {
             let nodes = vec![NodeState { report, age_ms: 100, connected: true }];
             let description = Description { nodes, ..Description::default() };
             let (waited, queues) = (Duration::from_millis(waited_ms), Vec::new());
-            check(&ClusterView { description, unix_ms: 1_000_100, waited, queues, trust: Trust::Loopback })
+            let (trust, leaders_beside) = (Trust::Loopback, Vec::new());
+            check(&ClusterView { description, unix_ms: 1_000_100, waited, queues, trust, leaders_beside })
                 .verdict
         };
         let verdicts = [0, 1_000_000, 999_000, 998_999, 1_060_000].map(|unix_ms| of(unix_ms, 0));

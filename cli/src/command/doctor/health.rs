@@ -9,7 +9,7 @@ pub(super) fn checks(view: &Result<ClusterView, NoClusterView>) -> Vec<Check> {
         Ok(view) => view,
         Err(no_view) => return vec![no_cluster(no_view)],
     };
-    let status = Status::of(&view.description, false);
+    let status = Status::of(&view.description, false).beside(&view.leaders_beside);
     let (text, _) = summary(&status);
     let verdict = match (status.leader, status.healthy) {
         (None, _) => Verdict::Fail,

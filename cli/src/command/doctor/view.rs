@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use gossamer_client::Kind;
+use gossamer_client::{Client, Kind};
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
-use gossamer_proto::v1::Description;
+use gossamer_proto::v1::{Description, NodeReport};
 use gossamer_world::World;
 use tokio::time::Instant;
 
@@ -29,6 +29,8 @@ pub(super) struct ClusterView {
     pub(super) waited: Duration,
     pub(super) queues: Vec<String>,
     pub(super) trust: Trust,
+    /// The leaders of other clusters that answer to the same token.
+    pub(super) leaders_beside: Vec<NodeReport>,
 }
 
 /// Why the cluster's description could not be fetched.
@@ -54,9 +56,15 @@ pub(super) async fn look(
     found: Vec<String>,
 ) -> Result<ClusterView, NoClusterView> {
     let expected = token.is_some() || !common.queue.is_empty();
-    let looked = tokio::time::timeout(TOTAL_TIMEOUT, ask(common, dir, token, found)).await;
+    let looked = tokio::time::timeout(TOTAL_TIMEOUT, Box::pin(ask(common, dir, token, found))).await;
     let why = match looked {
-        Ok(Ok(view)) => return Ok(view),
+        Ok(Ok((mut view, client))) => {
+            // This has a time limit of its own.
+            let survey = client.survey(&view.description).await;
+            view.leaders_beside = survey.leaders_beside;
+            view.description.unencrypted_clients = survey.unencrypted_clients;
+            return Ok(view);
+        }
         Ok(Err(failure)) => failure.message,
         Err(_) => format!("the cluster does not answer within {TOTAL_TIMEOUT:?}"),
     };
@@ -68,7 +76,7 @@ async fn ask(
     dir: &Path,
     token: Option<Token>,
     found: Vec<String>,
-) -> Result<ClusterView, Failure> {
+) -> Result<(ClusterView, Client), Failure> {
     let timeout = common.timeout.min(REQUEST_TIMEOUT);
     let ClusterAccess { queues, trust } = match token {
         Some(token) if common.queue.is_empty() && !found.is_empty() => {
@@ -92,5 +100,6 @@ async fn ask(
         kind => Failure::client(kind, &error),
     })?;
     let unix_ms = World::real().clock.unix_ms();
-    Ok(ClusterView { description, unix_ms, waited: asked.elapsed(), queues, trust })
+    let waited = asked.elapsed();
+    Ok((ClusterView { description, unix_ms, waited, queues, trust, leaders_beside: Vec::new() }, client))
 }

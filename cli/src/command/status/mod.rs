@@ -187,6 +187,14 @@ impl Status {
             changing: best.is_some_and(|report| report.joint),
         }
     }
+
+    /// Adds a concern for each leader of another cluster that answers to the same token.
+    pub(super) fn beside(mut self, leaders: &[NodeReport]) -> Status {
+        for leader in leaders {
+            self.concerns.insert(0, concern::second_cluster(leader));
+        }
+        self
+    }
 }
 
 pub(super) async fn run(common: &Common, args: args::Status) -> Result<(), Failure> {
@@ -213,11 +221,8 @@ pub(super) async fn run(common: &Common, args: args::Status) -> Result<(), Failu
 async fn look(common: &Common, client: &Client) -> Result<Status, Failure> {
     let description = client.describe().await.map_err(|error| Failure::client(error.kind(), &error))?;
     let Survey { leaders_beside, unencrypted_clients } = client.survey(&description).await;
-    let mut status = Status::of(&Description { unencrypted_clients, ..description }, is_insecure(common));
-    for leader in leaders_beside {
-        status.concerns.insert(0, concern::second_cluster(&leader));
-    }
-    Ok(status)
+    let status = Status::of(&Description { unencrypted_clients, ..description }, is_insecure(common));
+    Ok(status.beside(&leaders_beside))
 }
 
 /// Whether this client neither authenticates itself nor requires the cluster to.

@@ -32,6 +32,11 @@ fn majority_goes_on() {
             status.contains("two clusters answer to this token").then_some(())
         });
         if round == 0 {
+            wait("doctor to report both clusters", || {
+                let doctor = clients.run("h4", &["doctor", "--json"]);
+                (doctor.code == 1 && doctor.text().contains("two clusters answer to this token"))
+                    .then_some(())
+            });
             lab.power_cycle(&["h1", "h2"]);
             clients.up(&["h1", "h2"]);
         }
