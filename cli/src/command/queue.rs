@@ -31,6 +31,8 @@ pub(super) async fn run(common: &Common, queue: Queue) -> Result<(), Failure> {
     owner_only::close(&dir);
     let kept = credentials::of_server(common, &dir, dir.join("cluster").exists())?;
     if let Some(kept) = kept.as_ref().filter(|kept| !kept.is_kept) {
+        // The folder may be that of a node, whose token this would replace.
+        folders::check_cluster(&dir, &kept.token)?;
         credentials::keep(&dir, kept)?;
     }
     let trust = machine::trust(&dir, kept.map(|kept| kept.token), common);

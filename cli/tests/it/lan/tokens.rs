@@ -38,6 +38,10 @@ fn who_founds() {
     up(&["--insecure"]).exit(2);
     let other = gossamer_proto::token::Token::draw("lab", &gossamer_world::random::Kernel).unwrap();
     assert!(up(&["--token", &other.to_string()]).exit(6).stderr.contains("belongs to cluster lab"));
+    let saved = fs::read(folder.join("token")).unwrap();
+    lab.run("h2", &["gossamer", "queue", "--dir", folder.to_str().unwrap(), "--token", &other.to_string()])
+        .exit(6);
+    assert_eq!(fs::read(folder.join("token")).unwrap(), saved);
     fs::remove_file(folder.join("token")).unwrap();
     assert!(up(&[]).exit(2).stderr.contains("gossamer token"));
     assert!(up(&["--token", &other.to_string()]).exit(6).stderr.contains("belongs to cluster lab"));
