@@ -162,7 +162,13 @@ pub(crate) fn check_names(dir: &Path) -> Result<(), Failure> {
     };
     // If the folder cannot be read, the server itself says so when it opens it.
     let mut entries = fs::read_dir(dir).into_iter().flatten().flatten();
-    let Some(taken) = entries.find(|entry| entry.file_name().to_str().is_some_and(is_taken)) else {
+    // An empty folder has nothing to lose. It may be a disk that was mounted there for the node.
+    let is_empty = |path: &Path| {
+        fs::read_dir(path).is_ok_and(|inside| inside.flatten().all(|entry| entry.file_name() == "lost+found"))
+    };
+    let is_in_the_way =
+        |entry: &fs::DirEntry| entry.file_name().to_str().is_some_and(is_taken) && !is_empty(&entry.path());
+    let Some(taken) = entries.find(is_in_the_way) else {
         return Ok(());
     };
     let text = format!(
