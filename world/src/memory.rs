@@ -90,6 +90,11 @@ impl Memory {
         (faults.fail, faults.failed) = (Some(n), None);
     }
 
+    /// Cancels the failure of [`Self::fail_sync`], if it has not happened yet.
+    pub fn cancel_sync_failure(&self) {
+        locked(&self.0.faults).fail = None;
+    }
+
     /// Makes the `n`-th write from now (1 is the next one) to a file in the directory `below` fail, so that nothing changes.
     pub fn fail_write(&self, n: u64, below: &Path) {
         locked(&self.0.faults).fail_write = Some((n, below.to_owned()));

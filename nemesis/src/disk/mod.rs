@@ -87,6 +87,11 @@ impl Disk {
         self.memory.fail_sync(n);
     }
 
+    /// Cancels the failure of [`Disk::fail_sync`], if it has not happened yet.
+    pub fn cancel_sync_failure(&self) {
+        self.memory.cancel_sync_failure();
+    }
+
     /// The file or directory whose sync was the first to fail since [`Disk::fail_sync`], by its path at the time of opening.
     pub fn failed_sync(&self) -> Option<PathBuf> {
         self.adapter.faults.failed_sync()

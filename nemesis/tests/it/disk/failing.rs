@@ -65,6 +65,8 @@ fn fail(node: &mut Machine, n: u64) -> Duration {
         let failed = Instant::now();
         if file.is_none_or(|file| !may_carry_on(&file)) {
             assert_eq!(node.ended(), Some(1), "{}", node.stderr());
+            // If an earlier failure has ended the node, this one would hit its next start.
+            node.disk.cancel_sync_failure();
             return failed.elapsed();
         }
     }
