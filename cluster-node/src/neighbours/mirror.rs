@@ -11,6 +11,7 @@
 //! - A file that gets another name is deleted under the old one only after the other cluster has it under the new name.
 //!
 //! # What it does not guarantee
+//! - If a file was renamed twice before the mirror saw the first name go, the other cluster may lack it until the second rename arrives.
 //! - A deleted file may come back if a former leader was storing it at that moment.
 //! - Other clients may write to the mirror's destination. Their files are overwritten or deleted when this cluster has a change for them.
 
