@@ -82,7 +82,7 @@ impl Client {
     /// or if the file has another version by now.
     async fn parts(&self, info: &Info) -> Option<Vec<Bytes>> {
         let mut budget = self.budget(&*self.0.progress, format!("stat {}", info.name));
-        let (found, _) = self.find(&info.name, true, &mut budget).await.ok()?;
+        let found = self.find(&info.name, true, &mut budget).await.ok()?;
         let FileRecord { version, chunks, depth: 0, .. } = found.record? else { return None };
         let hashes = Hash::list(&chunks).ok().filter(|_| version == info.version)?;
         Some(hashes.chunks(PART_CHUNKS).map(Hash::join).collect())

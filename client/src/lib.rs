@@ -113,6 +113,7 @@ struct Inner {
     progress: Arc<dyn Progress>,
     duplicates: bool,
     pace: get::Pace,
+    combiner: get::Combiner,
     threads: get::Threads,
     last_cause: describe::LastCause,
 }
@@ -152,6 +153,7 @@ impl Client {
             progress,
             duplicates,
             pace,
+            combiner: get::Combiner::default(),
             threads,
             last_cause: describe::LastCause::default(),
         })))

@@ -49,8 +49,11 @@ impl Client {
         name::check_record(name)?;
         let mut budget = self.budget(&Silent, format!("read {:?}", name::internal::owner(name)));
         for _ in 0..MAX_ATTEMPTS {
-            let found = self.find(name, !to_read, &mut budget).await;
-            let (found, _) = found.map_err(|error| match error.code() {
+            let found = match to_read {
+                true => self.find_content(name, &mut budget).await,
+                false => self.find(name, true, &mut budget).await,
+            };
+            let found = found.map_err(|error| match error.code() {
                 Some(Code::NotFound) => StatError::NotFound(name.to_owned()),
                 _ => StatError::Ask(error),
             })?;

@@ -44,7 +44,7 @@ impl Client {
     pub async fn stat_with_key(&self, name: &str) -> Result<(Info, Option<String>), StatError> {
         let name = name::complete_entry(name)?;
         let mut budget = self.budget(&*self.0.progress, format!("stat {name}"));
-        let (found, _) = self.find(&name, true, &mut budget).await.map_err(|error| match error.code() {
+        let found = self.find(&name, true, &mut budget).await.map_err(|error| match error.code() {
             Some(Code::NotFound) => StatError::NotFound(name.clone()),
             _ => StatError::Ask(error),
         })?;
@@ -54,18 +54,16 @@ impl Client {
         Ok((info, Some(record.by).filter(|key| !key.is_empty())))
     }
 
-    /// The record of a file, and the node that answered. Unless `record_only` is set, the file's bytes or
-    /// a ticket for them come with it.
+    /// Asks for the record of one file. Unless `record_only` is set, the file's bytes or a ticket for them come with it.
     pub(crate) async fn find(
         &self,
         name: &str,
         record_only: bool,
         budget: &mut RetryBudget<'_>,
-    ) -> Result<(Found, u64), AskError> {
+    ) -> Result<Found, AskError> {
         let read = task::Kind::Read(Read { name: name.to_owned(), record_only });
-        let answered = self.ask(Queue::ReadQueue, read, budget).await?;
-        match answered.kind {
-            outcome::Kind::Found(found) if found.record.is_some() => Ok((*found, answered.node)),
+        match self.ask(Queue::ReadQueue, read, budget).await?.kind {
+            outcome::Kind::Found(found) if found.record.is_some() => Ok(*found),
             _ => Err(budget.nonsense("no record in the answer to a read")),
         }
     }

@@ -204,7 +204,7 @@ impl<'a> Part<'a> {
     /// Checks that the file still has this version. If not, its chunks may be gone, and there is nothing to wait for.
     async fn check_version(&mut self) -> Result<(), Interruption> {
         match self.client.find(&self.info.name, true, &mut self.budget).await {
-            Ok((found, _)) => {
+            Ok(found) => {
                 let same = found.record.is_some_and(|record| record.version == self.info.version);
                 if same { Ok(()) } else { Err(Interruption::Replaced { written: false }) }
             }

@@ -54,8 +54,8 @@ impl Client {
             let mut ended = GetError::Replaced(name.to_owned());
             for _ in 0..MAX_STARTS {
                 let mut budget = self.budget(progress, format!("get {name}"));
-                let (found, _) =
-                    self.find(name, false, &mut budget).await.map_err(|error| match error.code() {
+                let found =
+                    self.find_content(name, &mut budget).await.map_err(|error| match error.code() {
                         Some(Code::NotFound) => GetError::NotFound(name.to_owned()),
                         _ => GetError::Ask(error),
                     })?;

@@ -2,9 +2,11 @@
 
 use std::time::Instant;
 
+use futures_util::future::join_all;
 use gossamer_client::{GetError, PutOptions, Silent, StreamSink};
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::PART_CHUNKS;
+use gossamer_proto::v1::Queue;
 
 use crate::fake::Fake;
 use crate::writes::content;
@@ -47,6 +49,41 @@ async fn together() {
     assert_eq!(sizes, [Some(60_000), None, Some(1), None, None, Some(0)]);
     assert!(found.into_iter().flatten().all(|(info, bytes)| bytes == content(info.size as usize)));
     assert!(client.get_together(&["".to_owned()], &Silent).await.is_err());
+}
+
+/// Concurrent reads share requests once the client has found only small files, and each gets its own file. A read that the shared request
+/// cannot answer gets the same result as alone. After a missing or large file, each read has a request of its own again.
+#[tokio::test]
+async fn combined() {
+    let fake = Fake::start().await;
+    let client = fake.client();
+    let size = |name: &str| name.parse().unwrap_or(100_000);
+    let small: Vec<String> = (0..32).map(|size| size.to_string()).collect();
+    let small: Vec<&str> = small.iter().map(String::as_str).collect();
+    for name in small.iter().chain(&["large", "99"]) {
+        client.put_bytes(name, content(size(name)), PutOptions::default()).await.unwrap();
+    }
+    fake.state().inline.insert("files/99".to_owned(), content(100).slice(1..));
+    let requests_for = async |names: &[&str]| {
+        let before = fake.requests_for(Queue::ReadQueue);
+        let results = join_all(names.iter().map(|name| client.get_bytes(name, 1 << 20))).await;
+        for (name, result) in names.iter().zip(results) {
+            match *name {
+                "missing" => assert!(matches!(result, Err(GetError::NotFound(_))), "{result:?}"),
+                "99" => assert!(result.unwrap_err().to_string().contains("do not match their hash")),
+                _ => assert!(result.unwrap().1 == content(size(name)), "{name}"),
+            }
+        }
+        fake.requests_for(Queue::ReadQueue) - before
+    };
+    assert_eq!(requests_for(&small).await, 32, "nothing is known of the sizes");
+    assert_eq!(requests_for(&small).await, 3, "the first read leaves at once");
+    assert_eq!(requests_for(&["1"]).await, 1);
+    requests_for(&["1", "2", "99", "3"]).await;
+    assert_eq!(requests_for(&["1", "2", "missing", "3"]).await, 3, "the missing file is asked for again");
+    assert_eq!(requests_for(&small).await, 32);
+    requests_for(&["1", "2", "large", "3"]).await;
+    assert_eq!(requests_for(&small).await, 32);
 }
 
 /// If a node breaks off every answer, the rest of each part comes from the other node.

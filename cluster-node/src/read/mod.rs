@@ -26,7 +26,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use gossamer_proto::limits::READ_CREDITS;
+use gossamer_proto::limits::{READ_CREDITS, READ_TOGETHER};
 use gossamer_proto::rights::MEMBER;
 use gossamer_proto::v1::{self, Code, task};
 use tokio::sync::{Semaphore, mpsc};
@@ -48,9 +48,9 @@ use crate::storage::catalogue::Catalogue;
 use crate::storage::changes::Changes;
 use crate::storage::extents::Chunks;
 
-/// Number of tasks that one thread serves in a row: waking a thread takes longer than reading a small file that is in memory. On a
-/// slow disk the last task waits for the others.
-const TASKS_PER_GROUP: usize = 8;
+/// Number of reads that one thread serves in a row: waking a thread takes longer than reading a small file that is in memory. On a
+/// slow disk the last read waits for the others. A task with more reads has a thread of its own.
+const READS_PER_GROUP: usize = 8;
 /// Number of groups served at once: enough to keep a disk busy, too few to use up the blocking threads.
 const PARALLEL_GROUPS: usize = 16;
 /// How long the answers of a group are collected before they are sent together. They then travel in one packet, which wakes each process on
@@ -77,7 +77,7 @@ pub struct Config {
     pub own_address: crate::net::own_address::OwnAddress,
     /// This node's id.
     pub node: u64,
-    /// Counts the tasks answered, for `reads` in the node's report.
+    /// Counts the reads that were answered, for `reads` in the node's report.
     pub served: Arc<AtomicU64>,
     /// Other clusters.
     pub neighbours: Neighbours,
@@ -132,6 +132,31 @@ fn looks_up(claim: &Claim) -> bool {
     }
 }
 
+/// Returns the number of reads that a task stands for.
+fn reads(claim: &Claim) -> usize {
+    match &claim.task {
+        task::Kind::ReadMany(many) => many.names.len().clamp(1, READ_TOGETHER),
+        _ => 1,
+    }
+}
+
+/// Divides claims into groups, each for one thread.
+fn groups(claims: Vec<Claim>) -> Vec<Vec<Claim>> {
+    let (mut groups, mut room) = (Vec::<Vec<Claim>>::new(), 0);
+    for claim in claims {
+        let reads = reads(&claim);
+        match groups.last_mut() {
+            Some(group) if reads <= room => group.push(claim),
+            _ => {
+                room = READS_PER_GROUP;
+                groups.push(vec![claim]);
+            }
+        }
+        room = room.saturating_sub(reads);
+    }
+    groups
+}
+
 /// Serves claims concurrently. Their number is bounded by the credits that the sessions offer.
 struct Dispatcher {
     server: Arc<Server>,
@@ -141,9 +166,7 @@ struct Dispatcher {
 
 impl Dispatcher {
     fn serve(&self, claims: Vec<Claim>) {
-        let mut claims = claims.into_iter();
-        while claims.len() > 0 {
-            let group: Vec<Claim> = claims.by_ref().take(TASKS_PER_GROUP).collect();
+        for group in groups(claims) {
             let (server, permits) = (self.server.clone(), self.permits.clone());
             self.tasks.spawn(async move {
                 // The semaphore is never closed. If it were, the claims would be given back.
@@ -187,7 +210,7 @@ impl Server {
                 self.judge(claim.by, &claim.task)
             };
             if matches!(answer, Answer::Done(_)) {
-                self.served.fetch_add(1, Ordering::Relaxed);
+                self.served.fetch_add(reads(&claim) as u64, Ordering::Relaxed);
             }
             answered.0.push((claim, answer));
         }
@@ -212,5 +235,26 @@ impl Server {
             ),
             _ => definite(Code::Invalid, "this task does not belong in the read queue"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Single reads share a thread. Tasks with many names do not wait for each other, because on a slow disk that would take long.
+    #[test]
+    fn groups_count_names() {
+        let (answers, _answered) = mpsc::channel(64);
+        let claim = |names: usize| {
+            let task = match names {
+                1 => task::Kind::Read(v1::Read::default()),
+                _ => task::Kind::ReadMany(v1::ReadMany { names: vec![String::new(); names] }),
+            };
+            Claim::new(0, task, Instant::now(), 0, answers.clone())
+        };
+        let groups = groups([1, 1, 6, 1, 16, 16, 1, 7, 2].map(claim).into());
+        let reads: Vec<Vec<usize>> = groups.iter().map(|group| group.iter().map(reads).collect()).collect();
+        assert_eq!(reads, [vec![1, 1, 6], vec![1], vec![16], vec![16], vec![1, 7], vec![2]]);
     }
 }
