@@ -30,6 +30,7 @@ pub mod barred;
 pub mod checksum;
 mod format;
 pub mod identity;
+pub mod names;
 mod program;
 
 use std::io;
@@ -41,8 +42,9 @@ use gossamer_world::files::Lock;
 pub use gossamer_world::small_file::{read, read_bytes, replace, replace_unsynced};
 
 use self::barred::Barred;
-pub use self::format::{FORMAT, Format};
+pub use self::format::{FORMAT, FORMAT_PREFIX, Format};
 use self::identity::{Identity, Member, decode, encode};
+use self::names::damaged_number;
 pub use self::program::Program;
 
 /// Name of the file that exists while the node has not joined a cluster, so that its log has never been used.
@@ -301,8 +303,7 @@ impl Folder {
             // The node was stopped while it waited for its cluster. Its log is empty, but hundreds of megabytes are preallocated.
             self.world.files.remove_dir_all(&self.dir.join("log")).map_err(failed)?;
         } else if has("log") {
-            let before = names.iter().filter_map(|name| name.strip_prefix("damaged-")?.parse::<u32>().ok());
-            let before: Vec<u32> = before.collect();
+            let before: Vec<u32> = names.iter().map(String::as_str).filter_map(damaged_number).collect();
             let aside = |number: u32| self.dir.join(format!("damaged-{number}"));
             let newest = aside(before.iter().max().map_or(1, |last| last + 1));
             self.world.files.rename(&self.dir.join("log"), &newest).map_err(failed)?;

@@ -25,7 +25,7 @@ use std::thread;
 use std::time::{Duration, UNIX_EPOCH};
 
 use gossamer_cluster_node::config::Config;
-use gossamer_cluster_node::folder;
+use gossamer_cluster_node::folder::{self, names};
 use gossamer_cluster_node::identity::Member;
 use gossamer_proto::hex;
 use gossamer_proto::token::Token;
@@ -44,22 +44,6 @@ const ADVICE_IF_GONE: &str = "If it is gone: --new";
 const ADVICE_IF_COVERED: &str = "Another disk is mounted there. To start over on it: --new";
 /// How long the search for unmounted disks may take: a file server that hangs would block it for ever.
 const MOUNT_CHECK_TIMEOUT: Duration = Duration::from_secs(3);
-/// Entries that a node deletes, moves or replaces when it starts. It creates none of them before its `format` and `identity`.
-const NAMES_TAKEN_OVER: [&str; 13] = [
-    "catalogue",
-    "entering",
-    "extents",
-    "log",
-    "neighbours",
-    "ports",
-    "program",
-    "running",
-    "scrub",
-    "snapshots",
-    "terms",
-    "topics",
-    "voters",
-];
 
 /// The server that is about to start in a folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -151,23 +135,25 @@ pub(crate) fn look(
     }
 }
 
+/// Whether a node has used the folder.
+pub(crate) fn has_node(dir: &Path) -> bool {
+    names::FIRST_FILES.iter().any(|name| dir.join(name).exists())
+}
+
 /// Fails if no node has used the folder yet, and a node would take some of the user's files there for its own.
 pub(crate) fn check_names(dir: &Path) -> Result<(), Failure> {
-    if ["format", "identity"].iter().any(|name| dir.join(name).exists()) {
+    if has_node(dir) {
         return Ok(());
     }
-    let is_taken = |name: &str| {
-        let number = name.strip_prefix("damaged-");
-        NAMES_TAKEN_OVER.contains(&name) || number.is_some_and(|number| number.parse::<u32>().is_ok())
-    };
     // If the folder cannot be read, the server itself says so when it opens it.
     let mut entries = fs::read_dir(dir).into_iter().flatten().flatten();
     // An empty folder has nothing to lose. It may be a disk that was mounted there for the node.
     let is_empty = |path: &Path| {
         fs::read_dir(path).is_ok_and(|inside| inside.flatten().all(|entry| entry.file_name() == "lost+found"))
     };
-    let is_in_the_way =
-        |entry: &fs::DirEntry| entry.file_name().to_str().is_some_and(is_taken) && !is_empty(&entry.path());
+    let is_in_the_way = |entry: &fs::DirEntry| {
+        entry.file_name().to_str().is_some_and(names::is_taken_over) && !is_empty(&entry.path())
+    };
     let Some(taken) = entries.find(is_in_the_way) else {
         return Ok(());
     };

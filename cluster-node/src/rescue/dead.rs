@@ -14,7 +14,7 @@ use super::RescueError;
 use super::journal::Journal;
 use super::store::open_store;
 use crate::barred::FORMAT_OFFSET;
-use crate::folder::{FORMAT, Folder, FolderError, read, replace};
+use crate::folder::{FORMAT, FORMAT_PREFIX, Folder, FolderError, read, replace};
 use crate::identity::Member;
 use crate::storage::extents::{self, Chunks};
 use crate::storage::position::Position;
@@ -151,12 +151,12 @@ fn check_format(world: &World, dir: &Path) -> Result<(), RescueError> {
     let Some(text) = read(world, &dir.join("format")).unwrap_or_else(|_| Some(String::new())) else {
         return Ok(());
     };
-    let number = text.trim().strip_prefix("gossamer node ").and_then(|number| number.parse::<u32>().ok());
+    let number = text.trim().strip_prefix(FORMAT_PREFIX).and_then(|number| number.parse::<u32>().ok());
     let format = match number {
         Some(number) if number > FORMAT_OFFSET => number - FORMAT_OFFSET,
         Some(_) => return Ok(()),
         None => FORMAT,
     };
-    let written = replace(world, dir, "format", format!("gossamer node {format}\n"));
+    let written = replace(world, dir, "format", format!("{FORMAT_PREFIX}{format}\n"));
     written.map_err(|error| RescueError::io(dir, error))
 }

@@ -13,6 +13,9 @@ use super::{FolderError, barred, read, replace};
 /// The format of a new folder, and of every folder at the first level.
 pub const FORMAT: u32 = gossamer_records::level::FIRST;
 
+/// What the file `format` begins with. The number follows.
+pub const FORMAT_PREFIX: &str = "gossamer node ";
+
 /// The file `format` of one folder.
 #[derive(Clone)]
 pub struct Format {
@@ -56,7 +59,7 @@ impl Format {
     /// it.
     fn level(&self, is_barred: bool) -> Result<Option<u32>, FolderError> {
         let Some(text) = self.text()? else { return Ok(None) };
-        let number = text.trim().strip_prefix("gossamer node ").and_then(|number| number.parse::<u32>().ok());
+        let number = text.trim().strip_prefix(FORMAT_PREFIX).and_then(|number| number.parse::<u32>().ok());
         let found = number.ok_or_else(|| FolderError::Damaged(self.path(), "is not of a gossamer node"))?;
         let plain = if is_barred { found.checked_sub(barred::FORMAT_OFFSET).unwrap_or(found) } else { found };
         if plain > self.highest {
@@ -66,7 +69,7 @@ impl Format {
     }
 
     fn write(&self, number: u32) -> Result<(), FolderError> {
-        let text = format!("gossamer node {number}\n");
+        let text = format!("{FORMAT_PREFIX}{number}\n");
         if self.text()?.as_ref() == Some(&text) {
             return Ok(());
         }

@@ -164,6 +164,21 @@ fn waiting_leaves_nothing() {
     assert!(dir.path().join("damaged-1").exists() && !dir.path().join("log").exists());
 }
 
+/// What a first start writes or removes has a name that a program can check beforehand.
+#[test]
+fn names_of_a_first_start() {
+    let dir = tempfile::tempdir().unwrap();
+    let world = World::real();
+    let folder = Folder::open(&world, dir.path()).unwrap();
+    folder.keep_ports(1, 2).unwrap();
+    folder.clear_non_member().unwrap();
+    let mut others = world.files.list(dir.path()).unwrap();
+    others.retain(|name| name != "lock" && !names::is_taken_over(name));
+    assert_eq!(others, names::FIRST_FILES);
+    assert!(["log", "snapshots", "catalogue", "damaged-1"].into_iter().all(names::is_taken_over));
+    assert!(!names::is_taken_over("damaged-photos"));
+}
+
 /// A barred folder stays barred across restarts, whichever steps of barring reached the disk, and older programs refuse its format.
 /// After the bar is lifted, everything is as before.
 #[test]

@@ -6,14 +6,12 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use gossamer_client::FileSink;
+use gossamer_cluster_node::folder::FORMAT_PREFIX;
 
 use crate::command::node::absolute;
 use crate::failure::{FAILED, Failure, REFUSED, USAGE};
 use crate::folders::resolved;
 use crate::here;
-
-/// What the file `format` in the data folder of a node begins with.
-const FORMAT_PREFIX: &str = "gossamer node ";
 
 /// The data folders and the output folder, as absolute paths. Fails if one contains the other, as data folders must not
 /// change.
