@@ -80,7 +80,30 @@ pub(super) async fn run(common: &Common, action: KeyAction) -> Result<(), Failur
         KeyAction::End { name } if name == GUESTS_NAME => {
             Err(usage("to keep guests out: gossamer key grant @guests --revoke /"))
         }
-        KeyAction::End { name } => own_client(common).await?.end_key(&name).await.map_err(failed),
+        KeyAction::End { name } => end(common, &name).await,
+    }
+}
+
+async fn end(common: &Common, name: &str) -> Result<(), Failure> {
+    let ClusterAccess { queues, trust } = whereabouts::cluster(common).await?;
+    let is_own = trust.token().is_some_and(|token| token.client() == Some(name));
+    let client = client_of(common, queues, trust.clone())?;
+    whereabouts::remember(common, &client, &trust).await;
+    client.end_key(name).await.map_err(|error| end_failed(error, is_own))
+}
+
+/// The failure of `key end`. `is_own`: the command has used the key that it was to end. A refusal of that key afterwards does not count as
+/// success, because a server that does not know the key cannot prove that it belongs to the cluster.
+fn end_failed(error: AskError, is_own: bool) -> Failure {
+    match &error {
+        AskError::Unknown { doing, last } if is_own => {
+            let why =
+                "this command uses that key, and its end closes the connection before the answer arrives";
+            let next = "The outcome is UNKNOWN here; `gossamer key ls` with the token shows it";
+            let text = format!("{doing}: most likely it has ended: {why}. {next} (last attempt: {last})");
+            Failure::client(error.kind(), text)
+        }
+        _ => failed(error),
     }
 }
 
@@ -332,5 +355,15 @@ mod tests {
                 && date("2027-13-01").is_err()
                 && date("2027-01-01T00:00:00+99:00").is_err()
         );
+    }
+
+    /// A lost answer is explained if the command has ended its own key, and only then.
+    #[test]
+    fn end_of_the_own_key() {
+        let lost = || AskError::Unknown { doing: "end the key anna".into(), last: "refused".into() };
+        let (own, other) = (end_failed(lost(), true), end_failed(lost(), false));
+        assert!(own.message.contains("most likely it has ended"), "{own:?}");
+        assert!(!other.message.contains("most likely"), "{other:?}");
+        assert_eq!(own.code, other.code);
     }
 }
