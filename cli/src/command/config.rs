@@ -79,6 +79,12 @@ async fn list(common: &Common) -> Result<(), Failure> {
 }
 
 async fn get(common: &Common, key: &str) -> Result<(), Failure> {
+    if key == level::KEY {
+        return Err(usage(
+            "level can be set but not read, because each machine keeps its own value. `gossamer status` names machines that hold \
+             back a rise, and `gossamer status --json` has the level of the cluster",
+        ));
+    }
     if TextSetting::of_key(key).is_none() {
         Setting::of_key(key).map_err(usage)?;
     }

@@ -35,6 +35,7 @@ fn survive_everything() {
         assert!(ran.stderr.contains(word) && ran.text().is_empty(), "{args:?}: {}", ran.stderr);
     }
     assert!(cluster.run(&["config", "get", "colour"]).exit(2).stderr.contains("no setting"));
+    cluster.run(&["config", "get", "level"]).fails(2, "each machine keeps its own value");
     let all = [Who::Queue(0), Who::Node(0), Who::Node(1), Who::Node(2)];
     all.into_iter().for_each(|who| cluster.kill(who));
     all.into_iter().for_each(|who| cluster.start_again(who));
