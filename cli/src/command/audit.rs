@@ -1,14 +1,17 @@
 //! `gossamer audit`: who changed keys, machines, settings and the token.
 
 use gossamer_proto::rights::Rights;
+use gossamer_proto::setting::Setting;
 use gossamer_proto::v1::{Grant, NotedChange, command::Kind, subscription::Target};
 use serde::Serialize;
 
 use super::key::shown;
-use super::own_client;
+use super::{config, own_client};
 use crate::args::Common;
 use crate::failure::Failure;
 use crate::show::{self, size, table};
+
+const SETTING_CHANGED: &str = "setting changed";
 
 /// A change in JSON. Fields are only ever added.
 #[derive(Serialize)]
@@ -35,8 +38,7 @@ pub(super) async fn run(common: &Common) -> Result<(), Failure> {
     }
     let line = |row: &Row| {
         let by = row.by.clone().unwrap_or_else(|| "-".to_owned());
-        let what = [row.change, &row.object, &row.details].into_iter().filter(|part| !part.is_empty());
-        vec![size::minute(row.unix_ms), by, what.collect::<Vec<_>>().join(" ")]
+        vec![size::minute(row.unix_ms), by, row.text()]
     };
     let lines: Vec<Vec<String>> = rows.iter().map(line).collect();
     table::lines(&lines, &[]).iter().try_for_each(|line| show::line(line))
@@ -55,10 +57,8 @@ impl Row {
             Some(Kind::EndKey(end)) => ("key ended", end.name, String::new()),
             Some(Kind::Admit(_)) => ("node joined", change.node.to_string(), String::new()),
             Some(Kind::Retire(retire)) => ("node removed", retire.node.to_string(), String::new()),
-            Some(Kind::SetSetting(set)) if set.value > 0 => {
-                ("setting changed", set.key, set.value.to_string())
-            }
-            Some(Kind::SetSetting(set)) => ("setting changed", set.key, set.text),
+            Some(Kind::SetSetting(set)) if set.value > 0 => (SETTING_CHANGED, set.key, set.value.to_string()),
+            Some(Kind::SetSetting(set)) => (SETTING_CHANGED, set.key, set.text),
             Some(Kind::ChangeToken(_)) => ("token replaced", String::new(), String::new()),
             Some(Kind::Subscribe(subscribe)) => {
                 let added = subscribe.subscription.unwrap_or_default();
@@ -85,6 +85,16 @@ impl Row {
             details,
         }
     }
+
+    /// The change as people read it. Only here a setting gets its unit: programs expect the plain number in JSON.
+    fn text(&self) -> String {
+        let details = match (Setting::of_key(&self.object), self.details.parse::<u64>()) {
+            (Ok(setting), Ok(value)) if self.change == SETTING_CHANGED => config::shown(setting, value),
+            _ => self.details.clone(),
+        };
+        let parts = [self.change, self.object.as_str(), details.as_str()];
+        parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
+    }
 }
 
 /// What may be done where, such as `read photos/, own trips/`.
@@ -94,4 +104,28 @@ fn granted(grants: &[Grant]) -> String {
         format!("{rights} {}", shown(&grant.scope))
     };
     grants.iter().map(one).collect::<Vec<_>>().join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use gossamer_proto::v1::{Command, SetSetting};
+
+    use super::*;
+
+    /// People see a setting as `config` shows it, and programs get its number.
+    #[test]
+    fn units_of_settings() {
+        for (key, value, expected) in [
+            ("replace-after", 300_000, "5m"),
+            ("scrub-rate", 20 << 20, "20MiB"),
+            ("voters", 3, "3"),
+            ("of-a-later-version", 7, "7"),
+        ] {
+            let set = SetSetting { key: key.to_owned(), value, text: String::new() };
+            let command = Some(Command { operation: None, kind: Some(Kind::SetSetting(set)) });
+            let row = Row::of(NotedChange { command, ..NotedChange::default() });
+            assert_eq!(row.text(), format!("setting changed {key} {expected}"));
+            assert_eq!(row.details, value.to_string());
+        }
+    }
 }

@@ -225,7 +225,8 @@ fn parsed(setting: Setting, value: &str) -> Result<u64, String> {
     }
 }
 
-fn shown(setting: Setting, value: u64) -> String {
+/// A value with its unit, as `config set` takes it.
+pub(super) fn shown(setting: Setting, value: u64) -> String {
     match setting {
         Setting::Voters => value.to_string(),
         // Without a space, so that it can be typed as it is shown.
