@@ -36,7 +36,7 @@ pub(super) async fn run(common: &Common, dev: Dev) -> Result<(), Failure> {
     if !temporary {
         folders::look(&dir, Server::Dev, false, false)?;
         for number in 1..=dev.nodes {
-            folders::check_names(&dir.join(format!("node-{number}")))?;
+            folders::check_names(&node_folder(&dir, number))?;
         }
     }
     owner_only::close(&dir);
@@ -77,8 +77,8 @@ async fn serve(
     page::add(&mut config, addr.clone(), Trust::Loopback, PageOptions::default(), &shutdown)?;
     servers.spawn(queue::serve(config, grpc, http, shutdown.clone()));
     for number in 1..=nodes {
-        let folder: PathBuf = dir.join(format!("node-{number}"));
-        let folder = Folder::open(&world, &folder).map_err(|error| Failure::new(FAILED, error))?;
+        let folder =
+            Folder::open(&world, &node_folder(dir, number)).map_err(|error| Failure::new(FAILED, error))?;
         let (control, data) = (
             place::bind(&world, ANY_PORT, &Trust::Loopback).await?,
             place::bind(&world, ANY_PORT, &Trust::Loopback).await?,
@@ -94,11 +94,20 @@ async fn serve(
         servers.spawn(broker::serve(mqtt, shutdown.clone()));
         servers.spawn(node::serve(config, folder, control, data, shutdown.clone()));
     }
-    let mine = Common { queue: vec![addr.clone()], ..common.clone() };
+    // Fewer nodes may still be a majority, so they are tried. The usual advice while waiting is about machines, and would mislead here.
+    let too_few = too_few(dir, nodes);
+    if let Some(hint) = too_few.as_ref().filter(|_| !common.quiet) {
+        tell!("gossamer: {hint}");
+    }
+    let mine =
+        Common { queue: vec![addr.clone()], quiet: common.quiet || too_few.is_some(), ..common.clone() };
     let client = client_of(&mine, mine.queue.clone(), Trust::Loopback)?;
     tokio::select! {
         ready = status::wait_for(&mine, &client, voters(nodes)) => {
-            ready?;
+            ready.map_err(|failure| match &too_few {
+                Some(hint) => Failure::new(failure.code, format!("the cluster is not ready: {hint}")),
+                None => failure,
+            })?;
             if !temporary {
                 folders::note_dev(dir);
             }
@@ -120,6 +129,20 @@ async fn serve(
         }
     }
     Ok(())
+}
+
+fn node_folder(dir: &Path, number: u16) -> PathBuf {
+    dir.join(format!("node-{number}"))
+}
+
+/// What to tell the user if the folder has more nodes than are started.
+fn too_few(dir: &Path, nodes: u16) -> Option<String> {
+    let has_node = |number: &u16| folders::has_node(&node_folder(dir, *number));
+    let all = (nodes + 1..u16::MAX).take_while(has_node).last()?;
+    Some(format!(
+        "{} has {all} nodes, and --nodes {nodes} may start too few of them; use --nodes {all}, or another --dir",
+        dir.display()
+    ))
 }
 
 /// The number of voters is odd and at most the target.
@@ -145,5 +168,22 @@ fn say_ready(common: &Common, addr: &str, nodes: u16, dir: &Path, temporary: boo
     }
     for command in ["put README.md", "ls", "get README.md copy.md", "status"] {
         tell!("    gossamer {command}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The hint names the number of nodes that the folder has, and is given only if fewer are started.
+    #[test]
+    fn fewer_nodes_than_before() {
+        let dir = tempfile::tempdir().unwrap();
+        for number in 1..=3 {
+            Folder::open(&World::real(), &node_folder(dir.path(), number)).unwrap();
+        }
+        let hint = too_few(dir.path(), 1).unwrap();
+        assert!(hint.contains("use --nodes 3"), "{hint}");
+        assert_eq!((too_few(dir.path(), 3), too_few(dir.path(), 5)), (None, None));
     }
 }
