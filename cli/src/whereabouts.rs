@@ -1,7 +1,9 @@
 //! Finds the cluster: by what the user says, by what was found before, and on the LAN.
 //!
+//! - [`search_again`]: finds other queue servers for a command whose own have gone
 //! - [`wrong_cluster`]: checks that keep this machine from joining or founding the wrong cluster
 
+mod search_again;
 mod wrong_cluster;
 
 use std::path::Path;
@@ -17,6 +19,7 @@ use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 
+pub(crate) use self::search_again::keep_searching;
 use self::wrong_cluster::refusals;
 pub(crate) use self::wrong_cluster::{check, may_found, of_cluster, refused, warn_of_late_cluster};
 use crate::args::Common;
@@ -249,11 +252,13 @@ pub(crate) fn clusters(heard: &[discovery::Heard]) -> Vec<&discovery::Heard> {
 /// How many hints a command uses.
 const MAX_HINTS: usize = 16;
 
-/// Lets a client go on with remembered queue servers if those that it was given fail, and remembers the current ones.
+/// Lets a client go on with remembered queue servers, or with others on the LAN, if those that it was given fail. Remembers the current
+/// ones.
 pub(crate) async fn remember(common: &Common, client: &Client, trust: &Trust) {
     let Some(remembered) = trust.token().map(|token| HintFile::of_user(&token)) else { return };
     let known = remembered.read(MAX_HINTS);
     client.learn(&hints(&known));
+    keep_searching(common, client, trust);
     if common.queue.is_empty() {
         keep_epoch(client, &remembered);
     }

@@ -260,7 +260,10 @@ pub(crate) fn describe_once(
                 Err(failure) => refusals.push(queue_servers.why_unanswered(&addr, &failure.message)),
             }
         }
-        without_nodes.ok_or_else(|| queue_servers.no_server_failure(&refusals))
+        match without_nodes {
+            Some(description) => Ok(description),
+            None => Err(queue_servers.no_server_failure(&refusals).await),
+        }
     })
 }
 

@@ -141,7 +141,8 @@ async fn add(
         None => token.for_client(name, &*World::real().random),
     };
     let key = key.map_err(|_| bad())?;
-    let client = client_of(common, queues.clone(), trust)?;
+    let client = client_of(common, queues.clone(), trust.clone())?;
+    whereabouts::keep_searching(common, &client, &trust);
     let known = login.as_ref().map_or(("", ""), |(id, secret)| (*id, secret.as_str()));
     client.add_login(&key, known, &grants, until_ms).await.map_err(failed)?;
     // The key is shown before anything else is waited for, because only this process has it.

@@ -269,7 +269,9 @@ fn client_of(common: &Common, queues: Vec<String>, trust: Trust) -> Result<Clien
 /// A client for the topics of the cluster.
 async fn topics(common: &Common) -> Result<Topics, Failure> {
     let whereabouts::ClusterAccess { queues, trust } = whereabouts::cluster(common).await?;
-    Ok(Topics::new(Brokers::new(client_of(common, queues, trust)?), common.timeout))
+    let client = client_of(common, queues, trust.clone())?;
+    whereabouts::keep_searching(common, &client, &trust);
+    Ok(Topics::new(Brokers::new(client), common.timeout))
 }
 
 /// The full name of what the user typed.

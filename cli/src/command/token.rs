@@ -55,7 +55,9 @@ async fn renew(common: &Common) -> Result<Token, Failure> {
         return Err(Failure::new(REFUSED, "this cluster has no token"));
     };
     let next = current.with_secret(World::real().random.id());
-    let renewed = client_of(common, queues.clone(), trust)?.renew_token(*next.secret()).await;
+    let client = client_of(common, queues.clone(), trust.clone())?;
+    whereabouts::keep_searching(common, &client, &trust);
+    let renewed = client.renew_token(*next.secret()).await;
     let without_key = renewed.map_err(|error| match error.kind() {
         Kind::Unknown => {
             let how = "`gossamer token` on a machine of the cluster prints the token that is valid then";

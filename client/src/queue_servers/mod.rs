@@ -1,8 +1,9 @@
 //! The queue servers. Requests go to the first one that works and stay with it until it fails, or until another is much quicker.
-//! Queue servers that the cluster reports are used when the configured ones fail.
+//! Queue servers that the cluster reports are used when the configured ones fail. If those fail too, the client may search for others.
 
 mod coalesce;
 mod quicker;
+mod search;
 mod server;
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -16,11 +17,13 @@ use gossamer_proto::channel::{Channels, ConnectError, Target};
 use gossamer_proto::limits::{MESSAGE_BYTES, PROPOSE, RPC};
 use gossamer_proto::v1::door_client::DoorClient;
 use gossamer_proto::v1::{Answer, Code, DescribeRequest, Description, Failure, Queue, Request};
+use gossamer_world::network::BoxFuture;
 use tokio::sync::watch;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 
 use quicker::Comparisons;
+use search::Search;
 use server::{Server, Stream};
 
 /// Maximum number of queue servers that a client learns in addition to the configured ones. It is unlikely that so many fail at the same
@@ -50,6 +53,7 @@ pub(crate) struct QueueServers {
     /// The node on this machine: [`Config::near`](crate::Config::near).
     near: Arc<AtomicU64>,
     comparisons: Comparisons,
+    search: Search,
     /// The epoch of the cluster that this user's commands used last, if known: after a recovery there may be two clusters.
     epoch: watch::Sender<Option<u64>>,
 }
@@ -79,6 +83,7 @@ impl QueueServers {
             current: AtomicUsize::new(0),
             near,
             comparisons: Comparisons::new(),
+            search: Search::default(),
             epoch: watch::Sender::default(),
         };
         let servers =
@@ -295,15 +300,20 @@ impl QueueServers {
             self.switch(first, at);
             return Ok((at, stream));
         }
-        Err(self.no_server_failure(&refusals))
+        Err(self.no_server_failure(&refusals).await)
     }
 
-    /// The failure to report when no queue server answers, with the reason for each.
-    pub(crate) fn no_server_failure(&self, refusals: &[String]) -> Failure {
+    /// The failure to report when no queue server answers, with the reason for each. Searches for others first, if that may help.
+    pub(crate) fn no_server_failure(&self, refusals: &[String]) -> BoxFuture<'_, Failure> {
         // If every configured queue server refused the connection, waiting does not help.
-        let is_strange = |server: &Arc<Server>| self.refusal(&server.addr).is_some();
-        let code = if self.configured().iter().all(is_strange) { Code::Refused } else { Code::Unavailable };
-        Failure::new(code, refusals.join("; "))
+        let is_refused = self.configured().iter().all(|server| self.refusal(&server.addr).is_some());
+        let why = refusals.join("; ");
+        Box::pin(async move {
+            if is_refused {
+                return Failure::new(Code::Refused, why);
+            }
+            self.search_for_others().await.unwrap_or_else(|| Failure::new(Code::Unavailable, why))
+        })
     }
 
     /// Why a queue server did not answer: it refused the connection, or else the call failed with the error `met`.

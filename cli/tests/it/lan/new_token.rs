@@ -48,10 +48,14 @@ fn removed() {
 
     former.run("h1", &["node", "remove", &id.to_string(), "--yes"]).ok();
     let removed = Instant::now();
+    // Without hints, this command knows only the queue server of its own machine, which is about to stop.
+    let no_hints = format!("XDG_CACHE_HOME={}", lab.path("h2").join("no-hints").display());
+    let ls = format!("for _ in $(seq 100); do {no_hints} {} ls --timeout 10s || exit; done", own.join(" "));
+    lab.run("h2", &["bash", "-c", &ls]).exit(6);
     wait("the removed machine to stop", || lab.log("h2", "up").contains("was removed").then_some(()));
     let clients = former.renewed("h1");
     say(&format!(
-        "removed: {:.0?} after the command, the machine has stopped and the token is new",
+        "removed: {:.0?} after the command, the machine is refused and has stopped, and the token is new",
         removed.elapsed()
     ));
     fs::write(&go_on, "").unwrap();
