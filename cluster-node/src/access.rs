@@ -2,6 +2,7 @@
 //!
 //! # Invariants
 //! - This node passes none of them on before it has caught up with a leader. Until then its folder may have a later token than its log.
+//! - If the queue server of this process has a later token than the log, that token stays until the node has caught up again.
 //! - The connections to an expelled machine have ended before any queue server is told the next token.
 
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use gossamer_proto::credentials::Credentials;
 use gossamer_proto::level;
 use gossamer_proto::limits::RPC;
 use gossamer_proto::rights::GUESTS;
+use gossamer_proto::token::Token;
 use gossamer_proto::v1;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -77,11 +79,21 @@ impl Config {
             () = self.accept_machines_in_own_log(credentials) => {}
         }
         let mut changes = self.catalogue.access_changes();
+        // The token that was ahead of the log before the node last caught up. If it still is, a recovery has lost it.
+        let mut ahead: Option<Token> = None;
         loop {
             changes.mark_unchanged();
             if let Some(access) = self.catalogue.access() {
                 let access = to_wire(&access, credentials.token().cluster());
-                access.take(credentials);
+                let is_taken = match ahead.take() {
+                    Some(lost) => access.take_instead_of(&lost, credentials),
+                    None => access.take(credentials),
+                };
+                if !is_taken {
+                    ahead = Some(credentials.token());
+                    self.catch_up().await;
+                    continue;
+                }
                 self.access.send_if_modified(|told| {
                     let is_news = told.as_ref() != Some(&access);
                     *told = Some(access);
@@ -109,7 +121,7 @@ impl Config {
             loop {
                 changes.mark_unchanged();
                 if let Some(access) = self.catalogue.access() {
-                    credentials.know(to_wire(&access, &[]).machines());
+                    to_wire(&access, &[]).take_machines(credentials);
                 }
                 if changes.changed().await.is_err() {
                     break;

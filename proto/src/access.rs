@@ -1,9 +1,13 @@
 //! How the members of a cluster recognize each other and their clients, as the log says: nodes send [`Access`] to queue servers, and
 //! both keep it on disk.
+//!
+//! # Invariants
+//! - A process never returns to a token that it knows was replaced, nor to the keys of that time, unless a recovery has lost the
+//!   replacement. Its node and its queue server share their credentials, and either of them may hear of a replacement first.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::credentials::{Client, Credentials};
+use crate::credentials::{Client, Credentials, FormerSecrets};
 use crate::hashed;
 use crate::machine_key::PublicKey;
 use crate::token::Token;
@@ -41,14 +45,54 @@ impl Access {
         known.collect()
     }
 
-    /// Updates a member's credentials with this token and these keys. The token is replaced first, so that a removed machine cannot
-    /// reconnect with the former token.
-    pub fn take(&self, credentials: &Credentials) {
-        let _guard = credentials.update_lock();
-        let before = credentials.token();
-        if let Some(current) = self.tokens(&before).into_iter().next().filter(|current| *current != before) {
+    /// Updates a member's credentials with this token and these keys, unless they are from before a replacement of the token that the
+    /// credentials have been through. Returns whether they were updated.
+    pub fn take(&self, credentials: &Credentials) -> bool {
+        let mut former = credentials.update_lock();
+        let is_current = !self.is_outdated(&former);
+        if is_current {
+            self.update(credentials, &mut former);
+        }
+        is_current
+    }
+
+    /// As [`Access::take`], but also goes back to an earlier token if the credentials still have `lost`, which the cluster has lost in a
+    /// recovery.
+    pub fn take_instead_of(&self, lost: &Token, credentials: &Credentials) -> bool {
+        let mut former = credentials.update_lock();
+        if self.is_outdated(&former) {
+            if credentials.token() != *lost {
+                return false;
+            }
+            former.clear();
+        }
+        self.update(credentials, &mut former);
+        true
+    }
+
+    /// As [`Access::take`], but updates only the machines.
+    pub fn take_machines(&self, credentials: &Credentials) {
+        let former = credentials.update_lock();
+        if !self.is_outdated(&former) {
+            credentials.know(self.machines());
+        }
+    }
+
+    /// Whether the token of this update is known to have been replaced. An update without secrets is from before any replacement.
+    fn is_outdated(&self, former: &FormerSecrets) -> bool {
+        match self.secrets.first() {
+            Some(current) => former.iter().any(|secret| secret[..] == current[..]),
+            None => !former.is_empty(),
+        }
+    }
+
+    /// The token is replaced first, so that a removed machine cannot reconnect with the former token.
+    fn update(&self, credentials: &Credentials, former: &mut FormerSecrets) {
+        let mut tokens = self.tokens(&credentials.token()).into_iter();
+        if let Some(current) = tokens.next() {
             credentials.replace_token(current);
         }
+        former.extend(tokens.map(|token| *token.secret()));
         credentials.know(self.machines());
         credentials.know_clients(self.clients());
     }
@@ -77,5 +121,38 @@ mod tests {
         let now = credentials.token();
         assert_eq!((now.secret(), now.cluster(), now.name()), (machine.secret(), token.cluster(), "lab"));
         assert_eq!(access.tokens(&now), [now, token]);
+    }
+
+    /// What a log says after these tokens, the current one first, if it has these machines.
+    fn of_log(tokens: &[&Token], machines: &[PublicKey]) -> Access {
+        let secrets = tokens.iter().map(|token| token.secret().to_vec().into()).collect();
+        let machines = machines.iter().map(|key| key.as_bytes().to_vec().into()).collect();
+        Access { secrets, machines, ..Access::default() }
+    }
+
+    /// A log that lags brings back neither a former token nor a removed machine. Only a recovery does.
+    #[test]
+    fn never_backwards() {
+        let first = Token::draw("lab", &Kernel).unwrap();
+        let [second, third] = [2, 3].map(|byte| first.with_secret([byte; 16]));
+        let [stays, removed] = [MachineKey::draw().public(), MachineKey::draw().public()];
+        let credentials = Credentials::from(first.clone());
+        let latest = of_log(&[&third, &second, &first], &[stays]);
+        let earlier = of_log(&[&second, &first], &[stays, removed]);
+        assert!(latest.take(&credentials));
+        for lagging in [&of_log(&[], &[stays, removed]), &earlier] {
+            assert!(!lagging.take(&credentials));
+            assert!(!lagging.take_instead_of(&second, &credentials), "a later token has arrived meanwhile");
+            lagging.take_machines(&credentials);
+            assert_eq!((credentials.token(), credentials.machines()), (third.clone(), [stays].into()));
+        }
+
+        assert!(earlier.take_instead_of(&third, &credentials));
+        assert!(earlier.take(&credentials), "the recovered log counts from now on");
+        assert_eq!(credentials.token(), second);
+        assert!(latest.take(&credentials));
+        credentials.forget_former_tokens();
+        assert!(earlier.take(&credentials));
+        assert_eq!(credentials.token(), second);
     }
 }

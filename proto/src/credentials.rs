@@ -29,13 +29,16 @@ struct CredentialsInner {
     tls: Tls,
     current: Mutex<AcceptedProofs>,
     /// See [`Credentials::update_lock`].
-    update_lock: Mutex<()>,
+    update_lock: Mutex<FormerSecrets>,
     admissions: Admissions,
     ahead: EarlyConnection,
     /// See [`Credentials::insist_on_encryption`].
     insists: AtomicBool,
     on_insisting: OnceLock<Box<dyn Fn() + Send + Sync>>,
 }
+
+/// The secrets that the cluster has replaced, as far as this process was told.
+pub(crate) type FormerSecrets = BTreeSet<[u8; SECRET_BYTES]>;
 
 struct AcceptedProofs {
     token: Token,
@@ -97,6 +100,11 @@ impl Credentials {
         }
     }
 
+    /// Forgets which tokens were replaced, so that the next update counts whatever token it has. A recovery may lose a replacement.
+    pub fn forget_former_tokens(&self) {
+        self.update_lock().clear();
+    }
+
     /// Makes no further connection without encryption. At the level of machine keys, every server of a cluster can encrypt. A server that
     /// says otherwise is a stray older program. An attacker could redirect the connection there in order to read it.
     pub fn insist_on_encryption(&self) {
@@ -152,8 +160,9 @@ impl Credentials {
     }
 
     /// Held while token, machines and clients are replaced together. If two tasks did that at once, the former token could stay for a
-    /// moment beside the present machines, and an expelled machine that connects with it would keep its connection.
-    pub(crate) fn update_lock(&self) -> MutexGuard<'_, ()> {
+    /// moment beside the present machines, and an expelled machine that connects with it would keep its connection. It guards the
+    /// former secrets, by which an outdated update is recognized.
+    pub(crate) fn update_lock(&self) -> MutexGuard<'_, FormerSecrets> {
         self.0.update_lock.lock().expect("nothing panics while holding it")
     }
 

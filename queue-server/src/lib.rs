@@ -130,6 +130,7 @@ async fn open_and_serve(
             guests.clone(),
             config.access,
         ),
+        trust: trust.clone(),
         founding: Founding::new(
             config.world,
             folder,

@@ -24,6 +24,7 @@ use crate::guest;
 use crate::outbox::OutboxStream;
 use crate::queue::{ClientId, Queue, Submission};
 use crate::server::Server;
+use crate::token;
 
 /// Milliseconds after which a node that found no leader should retry: about as long as an election takes.
 const NO_LEADER_RETRY_MS: u64 = 300;
@@ -61,6 +62,7 @@ impl NodeService {
         }
         if founding.heard_member(&hello.cluster_id, &hello.cluster_name, hello.epoch).await? {
             self.0.dispatcher.begin_epoch();
+            token::begin_epoch(&self.0.trust);
         }
         Ok(())
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use gossamer_proto::certificate::Certificate;
 use gossamer_proto::channel::{CLUSTER_HEADER, TARGET_HEADER};
 use gossamer_proto::hex;
+use gossamer_proto::trust::Trust;
 use gossamer_proto::v1::{Code, Description, Failure, QueueState};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -28,6 +29,8 @@ pub(crate) struct Server {
     pub(crate) voters: Voters,
     pub(crate) recoveries: Recoveries,
     pub(crate) refused_members: RefusedMembers,
+    /// By what this server recognizes members and clients.
+    pub(crate) trust: Trust,
     /// Clients that have a token, but do not encrypt.
     pub(crate) unencrypted: RecentAddresses,
     /// Whether the cluster admits any client on the network.

@@ -27,6 +27,14 @@ pub(crate) async fn follow(trust: &Trust, mut told: watch::Receiver<Option<Acces
     pending().await
 }
 
+/// Lets the leader of a recovered cluster report any token, because its log may lack the last replacements. A queue server without a node
+/// has no other way to tell that from a leader that lags.
+pub(crate) fn begin_epoch(trust: &Trust) {
+    if let Trust::Cluster(credentials) = trust {
+        credentials.forget_former_tokens();
+    }
+}
+
 /// Adopts token and keys if `access` lists the current token as a former one.
 fn adopt_if_newer(credentials: &Credentials, access: &Access) {
     let own = credentials.token();

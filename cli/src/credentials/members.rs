@@ -50,16 +50,20 @@ pub(crate) fn follow(
     let (credentials, own) = (credentials.clone(), credentials.token());
     let (tokens, known) = watch::channel(tokens(dir, &own));
     let mut updates = access.subscribe();
+    let (taken, mut to_keep) = watch::channel(None);
     tokio::spawn(async move {
         while let Some(access) = next(&mut updates).await {
-            access.take(&credentials);
-            tokens.send_replace(access.tokens(&credentials.token()));
+            // An outdated update must not reach discovery or the folder either.
+            if access.take(&credentials) {
+                tokens.send_replace(access.tokens(&credentials.token()));
+                taken.send_replace(Some(access));
+            }
         }
     });
     // The folder is written by a separate task, because the disk may hang.
-    let (mut updates, dir) = (access.subscribe(), dir.to_owned());
+    let dir = dir.to_owned();
     tokio::spawn(async move {
-        while let Some(access) = next(&mut updates).await {
+        while let Some(access) = next(&mut to_keep).await {
             let (dir, own) = (dir.clone(), own.clone());
             let kept = tokio::task::spawn_blocking(move || keep(&dir, &own, &access)).await;
             if let Ok(Err(error)) = kept {
@@ -127,5 +131,24 @@ mod tests {
         }
         assert_eq!(super::tokens(dir.path(), &second), [second.clone(), first.clone()]);
         assert_eq!(latest(dir.path(), first), second, "a crash between the two files loses nothing");
+    }
+
+    /// A node that lags reports a token which the queue server of its process already knows as a former one. That changes nothing.
+    #[tokio::test]
+    async fn outdated() {
+        let dir = tempfile::tempdir().unwrap();
+        let first = Token::draw("lab", &Kernel).unwrap();
+        let [second, third] = [2, 3].map(|byte| first.with_secret([byte; 16]));
+        let of_log = |tokens: &[&Token]| {
+            let secrets = tokens.iter().map(|token| token.secret().to_vec().into()).collect();
+            Access { secrets, ..Access::default() }
+        };
+        let (credentials, updates) = (Credentials::from(first.clone()), watch::Sender::default());
+        let mut tokens = follow(dir.path(), &Trust::Cluster(credentials.clone()), &updates);
+        assert!(of_log(&[&third, &second, &first]).take(&credentials));
+        updates.send_replace(Some(of_log(&[&second, &first])));
+        drop(updates);
+        assert!(tokens.changed().await.is_err(), "discovery has heard of it");
+        assert_eq!(credentials.token(), third);
     }
 }
