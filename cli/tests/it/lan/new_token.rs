@@ -129,11 +129,13 @@ fn replaced() {
     lab.end("h4");
     let stop = lab.path("h2").join("stop");
     let token = |host: &str| lab.path(host).join("data/token").display().to_string();
+    // Every second file is too large for a request, and takes a connection to a data port.
     let writes = format!(
-        "n=0; until [ -e {} ]; do gossamer --token-file {} put --quiet /etc/services replaced/$n || echo LOST; n=$((n+1)); done; \
-         echo written $n",
-        stop.display(),
-        token("h2")
+        "n=0; until [ -e {stop} ]; do head -c $((n % 2 ? 100000 : 100)) /dev/urandom >{file}; \
+         gossamer --token-file {token} put --quiet {file} replaced/$n || echo LOST; n=$((n+1)); done; echo written $n",
+        stop = stop.display(),
+        file = lab.path("h2").join("to-write").display(),
+        token = token("h2")
     );
     lab.spawn("h2", "writer", &["bash", "-c", &writes], &[]);
     wait("the first file", || (former.run("h5", &["stat", "replaced/0"]).code == 0).then_some(()));

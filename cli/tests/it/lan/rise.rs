@@ -69,6 +69,7 @@ fn after_the_last_machine() {
             let content = fs::read(got.join(&name["rise/".len()..])).unwrap();
             assert!(content == content::bytes(seed, length), "{name} differs");
         }
+        assert_token_stays_until_replaced(&clients, &lab, &released);
     }
 }
 
@@ -134,6 +135,21 @@ fn assert_no_downgrade(clients: &Clients<'_>, lab: &Lab, released: &str) {
     let refused = clients.run(CLIENT, &["stat", "rise/new/0", "--queue", stray]).exit(6);
     assert!(refused.stderr.contains("an older gossamer at that address"), "{}", refused.stderr);
     lab.call(&["kill", CLIENT]);
+}
+
+/// The released program has founded the cluster, so a removal leaves the token as it is, and `status` says what to do. After `token new`,
+/// clients of the released program need the new token, too.
+fn assert_token_stays_until_replaced(clients: &Clients<'_>, lab: &Lab, released: &str) {
+    let id = clients.id(CLIENT, NODES[2]).to_string();
+    clients.run(CLIENT, &["node", "remove", &id, "--yes"]).ok();
+    wait("the reminder", || {
+        clients.run(CLIENT, &["status"]).text().contains("a removed machine knows the token").then_some(())
+    });
+    let list = |token: &str| lab.run(CLIENT, &[released, "--token", token, "ls", "--timeout", "5s"]).code;
+    wait("the token to work as before", || (list(&clients.token) == 0).then_some(()));
+    let printed = clients.run(CLIENT, &["token", "new"]).ok().text();
+    wait("the former token to be refused", || (list(&clients.token) == 6).then_some(()));
+    wait("the new token to work", || (list(printed.trim()) == 0).then_some(()));
 }
 
 /// Runs `up` with a program that ends by itself.

@@ -23,7 +23,8 @@ const LARGE: usize = 2 * MIB;
 const SMALL: usize = 2000;
 
 /// The packets reveal no names, no contents and no token. While chunks are plain, only the chunks that clients get can be read. Turning the
-/// setting on or off takes effect at once, for clients and for a node that fetches all files.
+/// setting on or off takes effect at once, for clients and for a node that fetches all files. Nor can new files be read while they are
+/// replicated.
 #[test]
 fn what_can_be_read() {
     let Some(lab) = Lab::start(2) else { return };
@@ -66,6 +67,14 @@ fn what_can_be_read() {
     clients.up(&[CLIENT]);
     clients.verify(CLIENT, 2);
     assert_eq!(seen(), ([false; 4], false), "encrypted again");
+
+    // The cluster has no such content yet, so it has to travel to both nodes.
+    for (name, length) in [("replicated-small", SMALL), ("replicated-large", LARGE)] {
+        put(name, FOLDER, length);
+        get(name, FOLDER, length);
+    }
+    clients.verify(CLIENT, 2);
+    assert_eq!(seen(), ([false; 4], false), "from one node to the other");
 }
 
 /// Checks that the packets of a cluster of so many `nodes`, which another test has built, reveal neither name nor content of a file.
