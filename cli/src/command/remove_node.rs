@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use gossamer_client::{Client, Exposure, Removal};
+use gossamer_proto::setting::TextSetting;
 use gossamer_proto::token::Token;
 use serde::Serialize;
 
@@ -17,6 +18,9 @@ const NEW_TOKEN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often to check whether this machine has the new token.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// How long the settings may take. They only decide on a warning, which must not delay the removal.
+const SETTINGS_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// The result in JSON. Fields are only ever added.
 #[derive(Serialize)]
 struct Removed {
@@ -29,6 +33,8 @@ struct Removed {
 pub(super) async fn run(common: &Common, args: RemoveNode) -> Result<(), Failure> {
     let client = client(common).await?;
     let former = kept();
+    // Read first, because the removal may end this command's connections.
+    let has_registry_key = has_registry_key(&client).await;
     let (removal, exposure) = match remove(&client, args.id, args.yes).await? {
         (Removal::FewerVoters { now, then }, _) => {
             confirm(args.id, now, then).await?;
@@ -56,6 +62,12 @@ pub(super) async fn run(common: &Common, args: RemoveNode) -> Result<(), Failure
         }
         _ => {}
     }
+    if has_registry_key && !before {
+        tell!(
+            "That machine still knows the registry key, with which it can use this and linked clusters as a guest. To end that, run \
+             `gossamer config set registry-key FILE` with a new key in each cluster"
+        );
+    }
     if common.json {
         return show::json(&Removed { id: args.id, removed: true, already: before });
     }
@@ -63,6 +75,13 @@ pub(super) async fn run(common: &Common, args: RemoveNode) -> Result<(), Failure
         true => format!("node {} was already removed", args.id),
         false => format!("node {} is removed; its data folder cannot join again", args.id),
     })
+}
+
+async fn has_registry_key(client: &Client) -> bool {
+    let Ok(Ok(settings)) = tokio::time::timeout(SETTINGS_TIMEOUT, client.settings()).await else {
+        return false;
+    };
+    settings.iter().any(|setting| setting.key == TextSetting::RegistryKey.key() && setting.is_set)
 }
 
 /// The token in the folder of this machine's `gossamer up`, if there is one.

@@ -46,7 +46,11 @@ fn removed() {
     lab.spawn("h2", "reader", &["bash", "-c", &reads], &[]);
     wait("the first bytes", || lab.log("h2", "reader").contains("begun\n").then_some(()));
 
-    former.run("h1", &["node", "remove", &id.to_string(), "--yes"]).ok();
+    let key = lab.path("h1").join("registry.key");
+    fs::write(&key, "a secret that clusters share\n").unwrap();
+    former.run("h1", &["config", "set", "registry-key", key.to_str().unwrap()]).ok();
+    let told = former.run("h1", &["node", "remove", &id.to_string(), "--yes"]).ok().stderr;
+    assert!(told.contains("has a new token") && told.contains("knows the registry key"), "{told}");
     let removed = Instant::now();
     // Without hints, this command knows only the queue server of its own machine, which is about to stop.
     let no_hints = format!("XDG_CACHE_HOME={}", lab.path("h2").join("no-hints").display());
