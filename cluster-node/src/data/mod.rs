@@ -4,7 +4,7 @@
 //! - `server`: connections, routes; `http`: requests; `slots`: shares the connection limit among sources; `refusal`: errors as answers
 //! - `have`, `receive`, `suspect`: what each route does; `frames`: chunks in the body of an upload
 //! - `forward`: sends the chunks of an upload on to the other nodes
-//! - `read`: sends chunks to readers; [`watch`]: sends changes to watchers
+//! - `read`: sends chunks to readers, on the threads of `senders`; [`watch`]: sends changes to watchers
 //! - [`ticket`]: permission to send or read chunks; `sent_chunks`: which client has sent which chunks
 //!
 //! # Invariants
@@ -29,6 +29,7 @@ mod http;
 mod read;
 mod receive;
 mod refusal;
+mod senders;
 mod sent_chunks;
 mod server;
 mod slots;
@@ -48,6 +49,7 @@ pub(crate) use frames::Header;
 pub(crate) use have::held;
 
 use self::forward::Forwards;
+use self::senders::Senders;
 use self::watch::{FreshnessCheck, Watchers};
 use crate::storage::catalogue::Catalogue;
 use crate::storage::changes::Changes;
@@ -84,7 +86,8 @@ pub async fn run(bound: Bound, config: Config, shutdown: CancellationToken) {
     let forwards = Forwards::new(&config);
     let room = Arc::new(Semaphore::new(RECEIVE_BYTES / 2));
     let (watchers, changes) = (Watchers::new(WATCHERS), config.changes.clone());
-    let port = Arc::new(Port { config, forwards, room, watchers });
+    let senders = Senders::new(config.world.blocking);
+    let port = Arc::new(Port { config, forwards, room, senders, watchers });
     tokio::select! {
         () = server::serve(bound, port, shutdown) => {}
         () = changes.signal() => {}
@@ -97,6 +100,7 @@ struct Port {
     forwards: Forwards,
     /// Permits for the bytes of chunks that are arriving or being stored.
     room: Arc<Semaphore>,
+    senders: Senders,
     watchers: Watchers,
 }
 

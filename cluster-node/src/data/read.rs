@@ -2,11 +2,12 @@
 //! memory and sent together.
 
 use std::io;
+use std::sync::Arc;
 
 use gossamer_proto::channel::within_stall;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::read::{self, Question};
-use gossamer_world::Stream;
+use gossamer_world::{Blocking, Stream};
 use tokio::io::AsyncWriteExt;
 
 use super::Port;
@@ -21,7 +22,7 @@ const PIECE_BYTES: usize = 64 << 10;
 
 /// Answers one request after the other until the client closes the connection or is silent for [`STALL`](gossamer_proto::limits::STALL).
 /// Closes the connection after the current request if its slot is needed: the client connects again and takes its turn.
-pub(super) async fn serve(port: &Port, mut stream: Stream, slot: &Slot) -> io::Result<()> {
+pub(super) async fn serve(port: &Arc<Port>, mut stream: Stream, slot: &Slot) -> io::Result<()> {
     loop {
         let question = tokio::select! {
             question = within_stall(Question::receive(&mut stream)) => question?,
@@ -29,22 +30,34 @@ pub(super) async fn serve(port: &Port, mut stream: Stream, slot: &Slot) -> io::R
         };
         let Some(question) = question else { return Ok(()) };
         slot.begin();
-        match find(port, question).await {
-            Ok(found) => answer(port, &mut stream, found).await?,
-            Err(refusal) => {
-                tracing::debug!(%refusal, "refused");
-                within_stall(stream.write_all(&refusal.into_answer())).await?;
-            }
-        }
-        within_stall(stream.flush()).await?;
+        stream =
+            port.senders.run(|blocking| Box::pin(reply(port.clone(), stream, question, blocking))).await?;
         if !slot.end() {
             return Ok(());
         }
     }
 }
 
+/// Sends the chunks or a refusal, and returns the connection for the next request.
+async fn reply(
+    port: Arc<Port>,
+    mut stream: Stream,
+    question: Question,
+    blocking: Blocking,
+) -> io::Result<Stream> {
+    match find(&port, question, blocking).await {
+        Ok(found) => answer(&port, &mut stream, found, blocking).await?,
+        Err(refusal) => {
+            tracing::debug!(%refusal, "refused");
+            within_stall(stream.write_all(&refusal.into_answer())).await?;
+        }
+    }
+    within_stall(stream.flush()).await?;
+    Ok(stream)
+}
+
 /// Finds all chunks that were asked for.
-async fn find(port: &Port, question: Question) -> Result<Vec<(Hash, Payload)>, Refusal> {
+async fn find(port: &Port, question: Question, blocking: Blocking) -> Result<Vec<(Hash, Payload)>, Refusal> {
     if port.config.tickets.check(&question.ticket)? != (Grant::Read { list: Hash::of(&question.list) }) {
         return Err(TicketError::Other.into());
     }
@@ -55,7 +68,8 @@ async fn find(port: &Port, question: Question) -> Result<Vec<(Hash, Payload)>, R
     }
     hashes.truncate(wanted.end);
     hashes.drain(..wanted.start);
-    port.chunks(move |chunks| hashes.into_iter().map(|hash| find_one(chunks, hash)).collect()).await
+    let chunks = port.config.chunks.clone();
+    blocking.run(move || hashes.into_iter().map(|hash| find_one(&chunks, hash)).collect()).await
 }
 
 fn find_one(chunks: &Chunks, hash: Hash) -> Result<(Hash, Payload), Refusal> {
@@ -70,7 +84,12 @@ fn find_one(chunks: &Chunks, hash: Hash) -> Result<(Hash, Payload), Refusal> {
     }
 }
 
-async fn answer(port: &Port, stream: &mut Stream, found: Vec<(Hash, Payload)>) -> io::Result<()> {
+async fn answer(
+    port: &Port,
+    stream: &mut Stream,
+    found: Vec<(Hash, Payload)>,
+    blocking: Blocking,
+) -> io::Result<()> {
     let lengths: Vec<u32> = found.iter().map(|(_, payload)| payload.length).collect();
     within_stall(stream.write_all(&read::heading(&lengths))).await?;
     let mut found = found.into_iter().peekable();
@@ -81,8 +100,8 @@ async fn answer(port: &Port, stream: &mut Stream, found: Vec<(Hash, Payload)>) -
             piece.push(next);
         }
         let sent = match &piece[..] {
-            [(hash, payload)] => send(port, stream, payload).await.map_err(|error| (*hash, error)),
-            _ => send_together(port, stream, piece, bytes).await,
+            [(hash, payload)] => send(port, stream, payload, blocking).await.map_err(|error| (*hash, error)),
+            _ => send_together(port, stream, piece, bytes, blocking).await,
         };
         if let Err((hash, error)) = sent {
             if is_damage(&error) {
@@ -101,6 +120,7 @@ async fn send_together(
     stream: &mut Stream,
     piece: Vec<(Hash, Payload)>,
     bytes: usize,
+    blocking: Blocking,
 ) -> Result<(), (Hash, io::Error)> {
     let any = piece[0].0;
     let read = move || {
@@ -112,16 +132,16 @@ async fn send_together(
         }
         Ok(read)
     };
-    let read = port.config.world.blocking.run(read).await?;
+    let read = blocking.run(read).await?;
     within_stall(stream.write_all(&read)).await.map_err(|error| (any, error))?;
     port.config.peers.count_sent(bytes);
     Ok(())
 }
 
-async fn send(port: &Port, stream: &mut Stream, payload: &Payload) -> io::Result<()> {
+async fn send(port: &Port, stream: &mut Stream, payload: &Payload, blocking: Blocking) -> io::Result<()> {
     let (mut at, end) = (payload.offset, payload.offset + u64::from(payload.length));
     while at < end {
-        let some = stream.send_file(&payload.file, at, (end - at) as usize, port.config.world.blocking);
+        let some = stream.send_file(&payload.file, at, (end - at) as usize, blocking);
         let sent = within_stall(some).await?;
         port.config.peers.count_sent(sent);
         at += sent as u64;
