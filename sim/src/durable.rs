@@ -1,6 +1,5 @@
 //! Checks that acknowledged data is on a majority of disks, by reading the disks themselves in the state that a power loss would leave now.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,15 +29,16 @@ pub struct DurabilityChecker {
 }
 
 /// The input of a check.
-pub struct CheckInput {
+pub struct CheckInput<'a> {
     /// Simulated time.
     pub now: Duration,
     /// Hosts whose logs are not read. They count as holding the entry, because they may have acknowledged it a moment ago.
     pub damaged: Vec<String>,
     /// Whether a disk was lost for good a moment ago. If so, voters that no longer exist may have acknowledged the entry as well.
     pub lost: bool,
-    /// Every disk, by host.
-    pub disks: BTreeMap<String, Memory>,
+    /// Every disk with its host. A host that was just set back also has its former disk here, because the acknowledgement may have been on
+    /// its way to the client at that moment.
+    pub disks: Vec<(&'a str, &'a Memory)>,
 }
 
 impl DurabilityChecker {
@@ -49,7 +49,13 @@ impl DurabilityChecker {
 
     /// Checks that a majority of each set of voters holds the log up to `index`, which was just acknowledged, and all chunks written
     /// there. This cannot be checked later: by then a disk may be lost for good, or the file replaced and its chunks collected.
-    pub fn check(&mut self, input: CheckInput, index: u64, ledger: &Ledger, counter: &Counter) -> Result<()> {
+    pub fn check(
+        &mut self,
+        input: CheckInput<'_>,
+        index: u64,
+        ledger: &Ledger,
+        counter: &Counter,
+    ) -> Result<()> {
         let CheckInput { now, damaged, lost, disks } = input;
         self.last_check = now;
         // Chunks are not checked once bits have flipped: a damaged chunk would count as missing although it was written.
@@ -59,7 +65,7 @@ impl DurabilityChecker {
             let gone = if lost { voters.iter().filter(|host| host.is_none()).count() } else { 0 };
             let mut holders = Vec::new();
             for host in voters.iter().flatten() {
-                if damaged.contains(host) || reaches(&disks[host], index)? {
+                if damaged.contains(host) || any_disk(&disks, host, |disk| reaches(disk, index))? {
                     holders.push(host);
                 }
             }
@@ -72,7 +78,7 @@ impl DurabilityChecker {
             }
             let mut holders = Vec::new();
             for host in voters.iter().flatten() {
-                if holds(&disks[host], &chunks)? {
+                if any_disk(&disks, host, |disk| holds(disk, &chunks))? {
                     holders.push(host);
                 }
             }
@@ -85,6 +91,16 @@ impl DurabilityChecker {
         counter.happened("entry checked on a majority of disks");
         Ok(())
     }
+}
+
+/// Whether one of the disks of this host passes the test.
+fn any_disk(disks: &[(&str, &Memory)], host: &str, test: impl Fn(&Memory) -> Result<bool>) -> Result<bool> {
+    for (_, disk) in disks.iter().filter(|(owner, _)| *owner == host) {
+        if test(disk)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Whether the log on a disk holds this entry.

@@ -217,7 +217,7 @@ impl Run<'_> {
         }
         let now = sim.elapsed();
         let Some(index) = acknowledged.filter(|_| self.durable.is_due(now)) else { return Ok(()) };
-        let disks = nemesis.disks().map(|(host, disk)| (host.to_owned(), disk.clone())).collect();
+        let disks = nemesis.disks().chain(nemesis.replaced_disks()).collect();
         let input = CheckInput { now, damaged: nemesis.damaged(), lost: nemesis.lost_lately(now), disks };
         self.durable.check(input, index, &self.ledger, &self.counter)
     }

@@ -53,6 +53,7 @@ impl Nemesis {
         self.end(sim, host, End::Killed)?;
         let server = self.server(host);
         if let Some(copy) = &active.copy {
+            active.replaced = Some(server.disk.durable_copy());
             server.disk.set_back(copy);
         }
         server.start(sim);

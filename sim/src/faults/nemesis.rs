@@ -58,6 +58,8 @@ pub(super) struct ActiveFault {
     pub(super) refused: u64,
     /// The copy to which the disk is set back.
     pub(super) copy: Option<Memory>,
+    /// The disk as it was just before the copy replaced it.
+    pub(super) replaced: Option<Memory>,
 }
 
 /// What the nemesis works on.
@@ -96,11 +98,10 @@ impl Nemesis {
         self.lanes.iter().flat_map(|lane| &lane.active).any(|active| matches!(active.fault, Fault::Full(_)))
     }
 
-    /// The hosts whose disks are damaged or set back now. Their disks may lack entries that these hosts have acknowledged before.
+    /// The hosts whose disks are damaged now. Their disks may lack entries that these hosts have acknowledged before.
     pub fn damaged(&self) -> Vec<String> {
         let damaged = |active: &ActiveFault| match &active.fault {
             Fault::Crash { hosts, damage: Some(_), .. } => hosts.first().cloned(),
-            Fault::SetBack(host) if active.started.is_some() => Some(host.clone()),
             _ => None,
         };
         self.lanes.iter().flat_map(|lane| &lane.active).filter_map(damaged).collect()
@@ -119,6 +120,14 @@ impl Nemesis {
     /// The disks of all machines, by host.
     pub fn disks(&self) -> impl Iterator<Item = (&str, &Memory)> {
         self.servers.iter().map(|server| (server.host.as_str(), &server.disk))
+    }
+
+    /// The disks that an older copy has just replaced, by host. A write that is acknowledged now may have counted on one of them.
+    pub fn replaced_disks(&self) -> impl Iterator<Item = (&str, &Memory)> {
+        self.active_faults().filter_map(|active| match (&active.fault, &active.replaced) {
+            (Fault::SetBack(host), Some(disk)) => Some((host.as_str(), disk)),
+            _ => None,
+        })
     }
 
     /// The violations so far: those that the servers report, and each node that was suspended without a reason.
@@ -168,6 +177,7 @@ impl Nemesis {
                             started: None,
                             refused,
                             copy,
+                            replaced: None,
                         });
                         self.lanes[lane].next = self.lanes[lane].plan.next();
                     }
