@@ -126,7 +126,7 @@ impl AppendStreamWatch {
 
 impl Drop for AppendStreamWatch {
     fn drop(&mut self) {
-        // openraft opens a stream for each heartbeat, and ends it after that single request.
+        // Leaders of earlier releases open a stream for each heartbeat, and end it after that single request.
         let is_heartbeat = self.is_over && self.requests <= 1;
         if !is_heartbeat {
             self.signals.0.broken.notify_one();

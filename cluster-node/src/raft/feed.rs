@@ -6,10 +6,9 @@
 //! - A node gets none of the entries after its removal, such as the one with the next token.
 
 use futures_util::{Stream, StreamExt, stream};
-use gossamer_proto::limits::{INSTALL_MS, RPC};
+use gossamer_proto::limits::INSTALL_MS;
 use openraft::RaftLogReader;
 use openraft::async_runtime::WatchReceiver;
-use openraft::network::RPCOption;
 use openraft::raft::AppendEntriesRequest;
 use tokio::time::Duration;
 use tokio_util::sync::CancellationToken;
@@ -18,7 +17,7 @@ use super::Handle;
 use super::convert::from_position;
 use super::handle::HandleInner;
 use super::types::{LogId, Types, Vote};
-use super::wire::send_append::{self, AnswerTimeout};
+use super::wire::send_append;
 use super::wire::send_snapshot::{self, Parts};
 use crate::net::peers::Lane;
 use crate::storage::position::Position;
@@ -74,10 +73,10 @@ impl Handle {
 
     async fn feed_entries(&self, node: u64, from: Option<LogId>) -> Result<(), String> {
         let link = self.shared.network.link(node, Lane::Log);
-        let answer_timeout = AnswerTimeout::of(node, Lane::Log, &RPCOption::new(RPC), &self.shared.peers);
         let requests = Box::pin(self.applied_after(from, node));
         let reads = self.shared.network.reads.clone();
-        let answers = send_append::pipeline(|| link.client(Lane::Log), requests, answer_timeout, reads).await;
+        let answers =
+            send_append::pipeline(|| link.client(Lane::Log), requests, link.follower(), reads).await;
         let mut answers = answers.map_err(|error| error.to_string())?;
         while let Some(answer) = answers.next().await {
             answer.map_err(|error| error.to_string())?.map_err(|refused| refused.to_string())?;

@@ -9,7 +9,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::{Stream, StreamExt};
+use futures_util::{Stream, StreamExt, stream};
 use gossamer_proto::channel::Target;
 use gossamer_proto::level;
 use gossamer_proto::limits::{MESSAGE_BYTES, RPC};
@@ -24,12 +24,13 @@ use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
-use tokio::sync::Notify;
+use tokio::sync::{Mutex, Notify};
 use tonic::Status;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 
-use super::send_append::{self, AnswerTimeout};
+use super::send_append::{self, Follower};
+use super::send_heartbeat::{self, HeartbeatStream};
 use super::send_snapshot;
 use crate::net::peers::{Lane, Peers};
 use crate::raft::convert;
@@ -56,7 +57,7 @@ pub(in crate::raft) struct Network {
 
 impl Network {
     pub(in crate::raft) fn link(&self, target: u64, lane: Lane) -> Link {
-        Link { network: self.clone(), target, lane }
+        Link { network: self.clone(), target, lane, heartbeats: Mutex::default() }
     }
 }
 
@@ -83,6 +84,8 @@ pub(in crate::raft) struct Link {
     network: Network,
     target: u64,
     lane: Lane,
+    /// Never locked: the mutex only makes a link `Sync`, which a stream is not.
+    heartbeats: Mutex<Option<HeartbeatStream>>,
 }
 
 impl Link {
@@ -110,6 +113,26 @@ impl Link {
             return Ok(());
         }
         Err(unreachable(format_args!("the program of node {} knows no level after {known}", self.target)))
+    }
+
+    /// Returns the node, for a stream of entries to it.
+    pub(in crate::raft) fn follower(&self) -> Follower {
+        Follower { id: self.target, peers: self.network.peers.clone() }
+    }
+
+    /// Sends a heartbeat. A late answer does not replace the connection: it usually means that a machine is busy, and a new connection
+    /// would add to the load. HTTP/2 keep-alive detects dead connections.
+    async fn heartbeat(
+        &mut self,
+        request: AppendEntriesRequest<Types>,
+        limit: Duration,
+    ) -> Result<StreamAppendResult<Types>, RpcError> {
+        let kept = self.heartbeats.get_mut().take();
+        let sent = send_heartbeat::send(kept, || self.client(Lane::Heartbeats), request);
+        let (answer, kept) =
+            tokio::time::timeout(limit, sent).await.map_err(|_| late(self.target, limit))??;
+        *self.heartbeats.get_mut() = kept;
+        Ok(answer)
     }
 
     async fn within<T>(
@@ -146,13 +169,13 @@ pub(in crate::raft) fn undecodable(error: convert::ConvertError) -> RpcError {
 impl RaftNetworkV2<Types> for Link {
     type SnapshotData = Snapshot;
 
-    /// Sends one request over a stream of its own. openraft itself calls only [`Link::stream_append`].
+    /// Sends one request. openraft itself calls only [`Link::stream_append`].
     async fn append_entries(
         &mut self,
         request: AppendEntriesRequest<Types>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<Types>, RpcError> {
-        let mut answers = self.stream_append(futures_util::stream::iter([request]), option).await?;
+        let mut answers = self.stream_append(stream::iter([request]), option).await?;
         match answers.next().await {
             Some(answer) => Ok(answer?.into()),
             None => Err(unreachable("the stream ended without an answer")),
@@ -161,20 +184,21 @@ impl RaftNetworkV2<Types> for Link {
 
     fn stream_append<'s, S>(
         &'s mut self,
-        input: S,
+        mut input: S,
         option: RPCOption,
     ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<Types>, RpcError>>, RpcError>>
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
     {
         Box::pin(async move {
-            let answer_timeout = AnswerTimeout::of(self.target, self.lane, &option, &self.network.peers);
             if self.lane == Lane::Heartbeats {
-                return send_append::heartbeat(|| self.client(self.lane), input, answer_timeout).await;
+                let Some(request) = input.next().await else { return Ok(stream::empty().boxed()) };
+                let answer = self.heartbeat(request, option.hard_ttl()).await?;
+                return Ok(stream::iter([Ok(answer)]).boxed());
             }
             let reads = self.network.reads.clone();
             let answers =
-                send_append::pipeline(|| self.client(self.lane), input, answer_timeout, reads).await?;
+                send_append::pipeline(|| self.client(self.lane), input, self.follower(), reads).await?;
             let floor = self.network.floor.clone();
             let checked = answers.map(move |answer| {
                 if let Ok(Ok(matching)) = &answer {

@@ -1,4 +1,4 @@
-//! The pipelined append stream, which sends requests without waiting for the answers to earlier ones, and heartbeats.
+//! The pipelined append stream, which sends requests without waiting for the answers to earlier ones.
 
 use std::collections::VecDeque;
 use std::pin::{Pin, pin};
@@ -10,13 +10,12 @@ use futures_util::{Stream, StreamExt};
 use gossamer_proto::limits::{PIPELINE_BYTES, RPC, carried};
 use gossamer_proto::v1;
 use openraft::base::BoxStream;
-use openraft::network::RPCOption;
 use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
-use tonic::{Status, Streaming};
+use tonic::Streaming;
 
 use super::network::{Client, late, refused, undecodable};
 use crate::net::peers::{Lane, Peers};
@@ -27,29 +26,22 @@ use crate::raft::types::{LogId, RpcError, Types};
 /// Without this delay, every second message would carry nothing else while one client writes one file after the other.
 const MAX_COMMIT_DELAY: Duration = Duration::from_millis(3);
 
-/// How long an answer may take, not counting the transfer of the request's bytes, and what happens when it takes longer.
-pub(in crate::raft) struct AnswerTimeout {
-    target: u64,
-    lane: Lane,
-    limit: Duration,
-    peers: Peers,
+/// How long an answer may take, not counting the transfer of the request's bytes. openraft's own limit is too short: entries wait for an
+/// fdatasync, which sometimes takes a hundred milliseconds beside bulk writes. Ending the stream for that would only cause the entries to
+/// be sent again.
+const ANSWER_TIMEOUT: Duration = RPC;
+
+/// The node to which a stream leads.
+pub(in crate::raft) struct Follower {
+    pub(in crate::raft) id: u64,
+    pub(in crate::raft) peers: Peers,
 }
 
-impl AnswerTimeout {
-    /// A heartbeat is useless after openraft's own limit. Entries wait for an fdatasync, which sometimes takes a hundred
-    /// milliseconds beside bulk writes. Ending the stream for that would only cause the entries to be sent again.
-    pub(in crate::raft) fn of(target: u64, lane: Lane, option: &RPCOption, peers: &Peers) -> Self {
-        let limit = if lane == Lane::Heartbeats { option.hard_ttl() } else { RPC };
-        AnswerTimeout { target, lane, limit, peers: peers.clone() }
-    }
-
-    /// Replaces the connection of a log stream on which nothing moves. A late heartbeat does not cause that: it usually means that
-    /// the machine is busy, and a new connection would add to the load. HTTP/2 keep-alive detects dead connections.
+impl Follower {
+    /// Replaces the connection, on which nothing moves, and returns the error for that.
     fn overrun(&self) -> RpcError {
-        if self.lane != Lane::Heartbeats {
-            self.peers.evict(self.target, self.lane);
-        }
-        late(self.target, self.limit)
+        self.peers.evict(self.id, Lane::Log);
+        late(self.id, ANSWER_TIMEOUT)
     }
 }
 
@@ -71,7 +63,7 @@ type Unanswered = Arc<Mutex<VecDeque<SentRequest>>>;
 pub(in crate::raft) async fn pipeline<S>(
     client: impl FnOnce() -> Result<Client, RpcError> + Send,
     mut input: S,
-    answer_timeout: AnswerTimeout,
+    follower: Follower,
     reads: Arc<Notify>,
 ) -> Result<BoxStream<'static, Result<StreamAppendResult<Types>, RpcError>>, RpcError>
 where
@@ -85,17 +77,13 @@ where
     let stop = CancellationToken::new();
     let guard = stop.clone().drop_guard();
     tokio::spawn(stop.run_until_cancelled_owned(pump(input, sender, unanswered.clone(), reads)));
-    let answers = match tokio::time::timeout(
-        answer_timeout.limit,
-        client.append(ReceiverStream::new(receiver)),
-    )
-    .await
-    {
-        Ok(Ok(answers)) => answers.into_inner(),
-        Ok(Err(status)) => return Err(refused(&status)),
-        Err(_) => return Err(answer_timeout.overrun()),
-    };
-    let answers = Answers { answers, unanswered, answer_timeout, _stop: guard };
+    let answers =
+        match tokio::time::timeout(ANSWER_TIMEOUT, client.append(ReceiverStream::new(receiver))).await {
+            Ok(Ok(answers)) => answers.into_inner(),
+            Ok(Err(status)) => return Err(refused(&status)),
+            Err(_) => return Err(follower.overrun()),
+        };
+    let answers = Answers { answers, unanswered, follower, _stop: guard };
     Ok(Box::pin(stream::unfold(Some(answers), |answers| async move {
         let mut answers = answers?;
         let answer = answers.next().await?;
@@ -103,37 +91,6 @@ where
         let next = matches!(answer, Ok(Ok(_))).then_some(answers);
         Some((answer, next))
     })))
-}
-
-/// Sends a heartbeat, for which openraft opens a stream of its own, and returns the answer. The request is there before the stream begins,
-/// so head and body are sent in one write, and no further task is woken.
-pub(in crate::raft) async fn heartbeat<S>(
-    client: impl FnOnce() -> Result<Client, RpcError> + Send,
-    mut input: S,
-    answer_timeout: AnswerTimeout,
-) -> Result<BoxStream<'static, Result<StreamAppendResult<Types>, RpcError>>, RpcError>
-where
-    S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
-{
-    let Some(request) = input.next().await else { return Ok(Box::pin(stream::empty())) };
-    let mut client = client()?;
-    let previous = request.prev_log_id;
-    let last = request.entries.last().map(|entry| entry.log_id).or(previous);
-    let message = convert::from_append(request);
-    let asked = async {
-        let mut answers = client.append(stream::iter([message])).await?.into_inner();
-        let answer = answers.message().await?;
-        // A stream that is dropped before its end is reset, and the follower would take that for a broken connection.
-        let _ = answers.message().await;
-        Ok::<_, Status>(answer)
-    };
-    let answer = match tokio::time::timeout(answer_timeout.limit, asked).await {
-        Ok(Ok(answer)) => answer,
-        Ok(Err(status)) => return Err(refused(&status)),
-        Err(_) => return Err(answer_timeout.overrun()),
-    };
-    let appended = answer.map(|answer| convert::to_appended(answer, previous, last).map_err(undecodable));
-    Ok(Box::pin(stream::iter(appended)))
 }
 
 /// Moves requests from openraft to the transport in a separate task. openraft's stream holds a lock while it is polled for the
@@ -186,20 +143,20 @@ async fn is_followed(
 struct Answers {
     answers: Streaming<v1::AppendAnswer>,
     unanswered: Unanswered,
-    answer_timeout: AnswerTimeout,
+    follower: Follower,
     _stop: DropGuard,
 }
 
 impl Answers {
     async fn next(&mut self) -> Option<Result<StreamAppendResult<Types>, RpcError>> {
         let answer = loop {
-            match tokio::time::timeout(self.answer_timeout.limit, self.answers.message()).await {
+            match tokio::time::timeout(ANSWER_TIMEOUT, self.answers.message()).await {
                 Ok(Ok(Some(answer))) => break answer,
                 Ok(Ok(None)) => return None,
                 Ok(Err(status)) => return Some(Err(refused(&status))),
                 // An idle leader sends nothing on this stream, so silence alone is not an error.
                 Err(_) if !self.is_late() => {}
-                Err(_) => return Some(Err(self.answer_timeout.overrun())),
+                Err(_) => return Some(Err(self.follower.overrun())),
             }
         };
         let Some(asked) = self.answered() else {
@@ -221,9 +178,9 @@ impl Answers {
     /// Returns whether an answer is overdue, allowing for the time that a slow link needs for the request.
     fn is_late(&self) -> bool {
         let unanswered = self.unanswered.lock().expect("nothing panics while holding it");
-        unanswered.front().is_some_and(|asked| {
-            asked.since.elapsed() >= self.answer_timeout.limit + carried(asked.bytes.num_permits())
-        })
+        unanswered
+            .front()
+            .is_some_and(|asked| asked.since.elapsed() >= ANSWER_TIMEOUT + carried(asked.bytes.num_permits()))
     }
 }
 
@@ -246,13 +203,13 @@ mod tests {
     #[tokio::test]
     async fn pauses_before_it_fails() {
         let peers = Peers::new(Channels::new(&World::real(), Trust::Loopback), Cluster::default());
-        let answer_timeout = |lane| AnswerTimeout { target: 2, lane, limit: RPC, peers: peers.clone() };
+        let follower = || Follower { id: 2, peers: peers.clone() };
         let unknown = || Err(unreachable("its address is not known"));
         let reads = Arc::new(Notify::new());
-        let pausing = pipeline(unknown, stream::pending(), answer_timeout(Lane::Log), reads.clone());
+        let pausing = pipeline(unknown, stream::pending(), follower(), reads.clone());
         assert!(pausing.now_or_never().is_none());
         let first = request(None, false, None);
-        assert!(pipeline(unknown, stream::iter([first]), answer_timeout(Lane::Log), reads).await.is_err());
+        assert!(pipeline(unknown, stream::iter([first]), follower(), reads).await.is_err());
     }
 
     fn at(index: u64) -> LogId {
