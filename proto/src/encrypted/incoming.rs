@@ -1,7 +1,8 @@
 //! Reads records and decrypts them.
 //!
 //! If the reader has a large buffer, the records are read straight into it, and the cipher closes the gaps between their contents as it
-//! decrypts them. Otherwise all available bytes go into an internal buffer, so that short reads do not need a system call each.
+//! decrypts them. Otherwise the bytes go into an internal buffer: all that are available, so that short reads do not need a system call
+//! each, or one record at a time between large reads.
 //!
 //! # Invariants
 //! - Only content whose tag was right is passed on. After a bad record nothing more is read.
@@ -141,6 +142,8 @@ pub(super) struct Incoming {
     /// Bytes that have arrived.
     arrived: u64,
     is_admitted: bool,
+    /// Whether the reader has ever had room for a whole read. Its short reads are then the ends of chunks, or what lies between them.
+    reads_chunks: bool,
 }
 
 impl Incoming {
@@ -148,8 +151,9 @@ impl Incoming {
     pub(super) fn new(keys: Keys, HandshakeBuffer { buffer, left }: HandshakeBuffer) -> Self {
         let decryptor = Decryptor { keys, end: None, is_update_requested: false, empty: 0 };
         let arrived = left.end as u64;
+        let (is_admitted, reads_chunks) = (false, false);
         let mut incoming =
-            Incoming { decryptor, buffer, data: 0..0, partial: left, arrived, is_admitted: false };
+            Incoming { decryptor, buffer, data: 0..0, partial: left, arrived, is_admitted, reads_chunks };
         incoming.open_buffer();
         incoming
     }
@@ -209,9 +213,12 @@ impl Incoming {
             } else if let Some(end) = self.decryptor.end {
                 return Poll::Ready(Ok(end?));
             } else if self.is_admitted && into.remaining() >= MIN_DIRECT_READ_BYTES {
+                self.reads_chunks |= into.remaining() >= MAX_READ_BYTES;
                 ready!(self.poll_direct(stream, cx, into))?;
             } else {
-                ready!(self.poll_buffer(stream, cx))?;
+                // Whatever is read ahead of the next chunk would have to be copied into it.
+                let wanted = if self.reads_chunks { RECORD_BYTES } else { MAX_READ_BYTES };
+                ready!(self.poll_buffer(stream, cx, wanted))?;
             }
         }
         Poll::Ready(Ok(()))
@@ -239,8 +246,13 @@ impl Incoming {
         read.map_ok(drop)
     }
 
-    /// Reads into the buffer, in which no data is left.
-    fn poll_buffer(&mut self, stream: &mut Stream, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+    /// Reads up to `wanted` bytes into the buffer, in which no data is left.
+    fn poll_buffer(
+        &mut self,
+        stream: &mut Stream,
+        cx: &mut Context<'_>,
+        wanted: usize,
+    ) -> Poll<io::Result<()>> {
         let length = self.partial.len();
         let room = if self.is_admitted { MAX_READ_BYTES } else { MAX_UNPROVEN_BYTES };
         if self.buffer.len() < room {
@@ -251,7 +263,7 @@ impl Incoming {
             self.buffer.copy_within(self.partial.clone(), 0);
         }
         self.partial = 0..length;
-        let mut free = ReadBuf::new(&mut self.buffer[length..room]);
+        let mut free = ReadBuf::new(&mut self.buffer[length..room.min(length + wanted)]);
         ready!(Pin::new(stream).poll_read(cx, &mut free))?;
         let count = free.filled().len();
         self.partial.end += count;

@@ -160,6 +160,24 @@ async fn what_waits_is_counted() {
     }
 }
 
+/// A reader of chunks takes hardly anything ahead of the next chunk, because those bytes have to be copied.
+#[tokio::test]
+async fn chunks_are_not_read_ahead() {
+    let (mut here, mut there) = connection(4 << 20).await;
+    let (content, before) = (content(), there.arrived());
+    here.write_all(&content).await.unwrap();
+    here.flush().await.unwrap();
+    let mut taken = 0;
+    for chunk in content.chunks(1_000_000) {
+        let mut arrived = vec![0; chunk.len()];
+        there.read_exact(&mut arrived).await.unwrap();
+        assert!(arrived == chunk);
+        taken += chunk.len() as u64;
+        let ahead = there.arrived() - before - taken;
+        assert!(ahead < 40_000, "{ahead} bytes are more than two records and all headers");
+    }
+}
+
 /// Relays bytes in both directions until both sides are gone. Returns what each side has sent.
 async fn relay(near: DuplexStream, far: DuplexStream) -> (Vec<u8>, Vec<u8>) {
     let ((from_near, to_near), (from_far, to_far)) = (split(near), split(far));
