@@ -2,7 +2,7 @@
 //!
 //! All calls block; [`crate::Blocking`] decides where they run. Paths are absolute.
 
-use std::io::{self, IoSliceMut};
+use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::BorrowedFd;
 use std::path::Path;
 use std::sync::Arc;
@@ -138,6 +138,11 @@ pub trait File: Send + Sync {
             offset += part.len() as u64;
         }
         Ok(())
+    }
+
+    /// Writes all of `parts`, one after the other, from `offset`. It is one write, as if they had been joined.
+    fn write_parts_at(&self, parts: &mut [IoSlice<'_>], offset: u64) -> io::Result<()> {
+        self.write_all_at(&parts.iter().map(|part| &**part).collect::<Vec<_>>().concat(), offset)
     }
 
     /// Fills `into` from `offset`, or fails with `UnexpectedEof`.

@@ -1,24 +1,36 @@
 //! Stores many small chunks with one write: those from log entries, and those fetched from other nodes.
 
 use std::collections::BTreeSet;
+use std::io::IoSlice;
 
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::INLINE_BYTES;
 
 use super::append::{AppendedRecord, ReservedRecord};
-use super::record::{self, Location};
+use super::record::{self, Location, RECORD_HEADER_BYTES};
 use super::{ChunkError, Chunks, Purpose, locked, rows};
 use crate::kv::transaction::Transaction;
 
 /// Records that are adjacent in one extent.
 #[derive(Default)]
-struct Run {
+struct Run<'a> {
     reservations: Vec<ReservedRecord>,
-    bytes: Vec<u8>,
+    /// The header and the payload of each.
+    records: Vec<([u8; RECORD_HEADER_BYTES], &'a [u8])>,
 }
 
-impl Run {
+impl Run<'_> {
+    /// Returns the bytes of the records in their order.
+    fn parts(&self) -> Vec<IoSlice<'_>> {
+        let mut parts = Vec::with_capacity(3 * self.records.len());
+        for (header, payload) in &self.records {
+            let padding = Location::span_of(payload.len()) as usize - header.len() - payload.len();
+            parts.extend([&header[..], payload, &[0; 8][..padding]].map(IoSlice::new));
+        }
+        parts
+    }
+
     /// Returns extent and offset at which the next record would have to begin.
     fn end(&self) -> Option<(u64, u64)> {
         self.reservations
@@ -108,9 +120,8 @@ impl Chunks {
         chunks: &[(Hash, &Bytes)],
         appended: &mut Vec<AppendedRecord>,
     ) -> Result<(), ChunkError> {
-        let length = chunks.iter().map(|(_, data)| Location::span_of(data.len()) as usize).sum();
         let mut run =
-            Run { reservations: Vec::with_capacity(chunks.len()), bytes: Vec::with_capacity(length) };
+            Run { reservations: Vec::with_capacity(chunks.len()), records: Vec::with_capacity(chunks.len()) };
         for (hash, data) in chunks {
             let reservation = self.reserve(data.len())?;
             let at = reservation.location;
@@ -120,20 +131,16 @@ impl Chunks {
             if run.end().is_some_and(|end| end != (at.extent, at.offset)) {
                 self.write_run(&std::mem::take(&mut run))?;
             }
-            let end = run.bytes.len() + at.span() as usize;
-            run.bytes.extend_from_slice(&record::encode_record(reservation.nonce, hash, at.length));
-            // Copied, because one write costs less than many.
-            run.bytes.extend_from_slice(data);
-            run.bytes.resize(end, 0);
+            run.records.push((record::encode_record(reservation.nonce, hash, at.length), data));
             run.reservations.push(reservation);
         }
         self.write_run(&run)
     }
 
-    fn write_run(&self, run: &Run) -> Result<(), ChunkError> {
+    fn write_run(&self, run: &Run<'_>) -> Result<(), ChunkError> {
         let Some(first) = run.reservations.first() else { return Ok(()) };
         let write_lock = locked(&first.write_lock);
-        let written = first.file.write_all_at(&run.bytes, first.location.offset);
+        let written = first.file.write_parts_at(&mut run.parts(), first.location.offset);
         drop(write_lock);
         if let Err(error) = written {
             let error = self.failed_write(error);
@@ -149,7 +156,7 @@ impl Chunks {
     /// Voids the records of a write for which there was no room, because the disk may have taken a part of them. That part stays in the
     /// extent if other threads have written records after it. Once the extent counts as durable, a rebuild of the index would trust a
     /// header without its payload.
-    fn void_run(&self, run: &Run) -> Result<(), ChunkError> {
+    fn void_run(&self, run: &Run<'_>) -> Result<(), ChunkError> {
         for reservation in &run.reservations {
             let voided = reservation.file.write_all_at(&record::VOID_MAGIC, reservation.location.offset);
             self.syncing.wrote(reservation.location.extent, &reservation.file);

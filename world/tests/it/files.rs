@@ -1,6 +1,6 @@
 //! The disk in memory behaves like a real one, and loses what was not synced.
 
-use std::io::ErrorKind;
+use std::io::{ErrorKind, IoSlice};
 use std::path::Path;
 
 use gossamer_world::Files;
@@ -23,7 +23,10 @@ pub(crate) fn suite(files: &dyn Files, root: &Path) {
 
     // Holes read as zeros, reads stop at the end, and lengths are right.
     let pattern: Vec<u8> = (0..2000u32).map(|i| i as u8).collect();
-    file.write_all_at(&pattern, 700).unwrap();
+    file.write_all_at(&pattern[..300], 700).unwrap();
+    // These are more parts than the kernel takes at once, and every other one is empty.
+    let mut parts: Vec<_> = pattern[300..].chunks(1).flat_map(|byte| [&[], byte].map(IoSlice::new)).collect();
+    file.write_parts_at(&mut parts, 1000).unwrap();
     assert_eq!(file.len().unwrap(), 2700);
     let mut read = vec![9; 4000];
     assert_eq!(file.read_at(&mut read, 500).unwrap(), 2200);
