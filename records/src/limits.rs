@@ -162,6 +162,11 @@ pub const INSTALL_MS: u64 = 30_000;
 pub const SEGMENT_BYTES: u64 = 64 << 20;
 /// Bytes of log entries that are kept in memory for replication and apply.
 pub const LOG_CACHE_BYTES: usize = 16 << 20;
+/// The log's cache stops growing once it has both this many entries and [`LOG_CACHE_ENOUGH_BYTES`]. A follower that keeps up is only a few
+/// entries behind, and memory that is used again soon costs no page faults.
+pub const LOG_CACHE_ENOUGH_ENTRIES: u64 = 32;
+/// See [`LOG_CACHE_ENOUGH_ENTRIES`].
+pub const LOG_CACHE_ENOUGH_BYTES: usize = 2 << 20;
 /// Requests that may wait for the log's writer: more than one fdatasync can keep up with.
 pub const LOG_QUEUE_ITEMS: usize = 4096;
 /// Bytes that may wait for the log's writer, and so the largest group commit: eight full append messages.

@@ -5,7 +5,9 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use gossamer_records::limits::{LOG_QUEUE_BYTES, LOG_QUEUE_ITEMS};
+use gossamer_records::limits::{
+    LOG_CACHE_ENOUGH_BYTES, LOG_CACHE_ENOUGH_ENTRIES, LOG_QUEUE_BYTES, LOG_QUEUE_ITEMS,
+};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 
 use super::Durable;
@@ -107,10 +109,17 @@ impl LogState {
         }
     }
 
-    /// Drops payloads from memory, lowest index first, until at most `cache_bytes` are left. Keeps payloads that are not written yet.
+    /// Whether more payloads are in memory than `cache_bytes`, or than are worth keeping.
+    fn caches_too_much(&self, cache_bytes: usize) -> bool {
+        let is_enough = self.next() - self.cached_from > LOG_CACHE_ENOUGH_ENTRIES
+            && self.cached_bytes > LOG_CACHE_ENOUGH_BYTES;
+        is_enough || self.cached_bytes > cache_bytes
+    }
+
+    /// Drops payloads from memory, lowest index first, while there are too many. Keeps payloads that are not written yet.
     fn evict(&mut self, cache_bytes: usize) {
         self.cached_from = self.cached_from.clamp(self.first, self.next());
-        while self.cached_bytes > cache_bytes {
+        while self.caches_too_much(cache_bytes) {
             let Some(slot) = self.slots.get_mut((self.cached_from - self.first) as usize) else { return };
             if slot.location.is_none() {
                 return;
@@ -240,6 +249,27 @@ mod tests {
                 assert_eq!(state.cached_bytes, 1000);
             }
             log.close().await.unwrap();
+        }
+    }
+
+    /// A cache that has both enough entries and enough bytes stops growing before it is full.
+    #[tokio::test]
+    async fn enough_stays_in_memory() {
+        for (length, kept) in [(16 << 10, 128), (128 << 10, 32)] {
+            let world = World {
+                files: std::sync::Arc::new(Memory::new()),
+                blocking: Blocking::Inline,
+                ..World::real()
+            };
+            let config = Config { segment_bytes: 1 << 20, cache_bytes: 16 << 20 };
+            let log = Log::open(&world, Path::new("/log"), config).await.unwrap();
+            for index in 0..kept + 5 {
+                let (done, durable) = oneshot::channel();
+                let entry = (index as u64, bytes::Bytes::from(vec![1; length]));
+                log.append(vec![entry], Box::new(|written| done.send(written).unwrap())).await.unwrap();
+                durable.await.unwrap().unwrap();
+            }
+            assert_eq!(log.0.shared.state().cached_bytes, kept * length);
         }
     }
 
