@@ -2,6 +2,7 @@
 //!
 //! # Layout
 //! - [`content`]: the stored content
+//! - [`link`]: moves pieces over a connection, with a cipher or without
 //! - [`load`]: how many files there are, and how they get into a store and out again
 //! - [`figures`]: the measured speeds
 //! - [`command`]: runs a load program, and takes samples meanwhile
@@ -12,5 +13,6 @@
 pub mod command;
 pub mod content;
 pub mod figures;
+pub mod link;
 pub mod load;
 pub mod processors;

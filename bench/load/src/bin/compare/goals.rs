@@ -13,6 +13,7 @@ struct Goal {
 }
 
 const LIMIT: &[System] = &[System::Limit];
+const ENCRYPTED_LIMIT: &[System] = &[System::EncryptedLimit];
 const S3: &[System] = &[System::Garage, System::Seaweedfs];
 const ETCD: &[System] = &[System::Etcd];
 const ITSELF: [&[System]; 2] = [&[System::Other], &[System::Plain]];
@@ -26,9 +27,11 @@ const IN_MEMORY: [Goal; 5] = [
     Goal { work: Work::Small, figure: Figure::Put, baseline: ETCD, speedup: Some(3.0) },
 ];
 
-const GOALS: [Goal; 22] = [
+const GOALS: [Goal; 24] = [
     Goal { work: Work::Large, figure: Figure::Put, baseline: LIMIT, speedup: Some(0.55) },
     Goal { work: Work::Large, figure: Figure::Get, baseline: LIMIT, speedup: Some(0.35) },
+    Goal { work: Work::Large, figure: Figure::Put, baseline: ENCRYPTED_LIMIT, speedup: None },
+    Goal { work: Work::Large, figure: Figure::Get, baseline: ENCRYPTED_LIMIT, speedup: None },
     Goal { work: Work::Large, figure: Figure::Put, baseline: S3, speedup: Some(4.0) },
     Goal { work: Work::Large, figure: Figure::Get, baseline: S3, speedup: Some(1.3) },
     Goal { work: Work::Medium, figure: Figure::Put, baseline: S3, speedup: Some(4.0) },

@@ -97,6 +97,9 @@ impl Arguments {
             System::Gossamer => true,
             System::Other => self.other.is_some(),
             System::Plain => self.encrypted,
+            System::EncryptedLimit => {
+                self.encrypted && self.chunks != "plain" && self.measures(System::Limit)
+            }
             _ if self.peers.is_empty() => !self.is_self_comparison(),
             System::Limit => true,
             peer => self.peers.contains(&peer),

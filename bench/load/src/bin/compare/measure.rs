@@ -30,10 +30,14 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
     output(&mut Command::new("sync"))?;
     let (load, scratch) = (work.load(arguments.quick), &arguments.scratch);
     let prepare = || if arguments.memory { touch(scratch, load) } else { Ok(()) };
-    if system == System::Limit {
+    if matches!(system, System::Limit | System::EncryptedLimit) {
         prepare()?;
         let count = (load.size * load.count / PIECE_BYTES).to_string();
-        return figures(work, Command::new("limit").args(["--count", &count]).current_dir(scratch));
+        let encrypt = (system == System::EncryptedLimit).then_some("--encrypt");
+        return figures(
+            work,
+            Command::new("limit").args(["--count", &count]).args(encrypt).current_dir(scratch),
+        );
     }
     let build = arguments.build(system);
     let program = build.map(|build| ("GOSSAMER", build));

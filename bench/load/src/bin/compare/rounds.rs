@@ -70,7 +70,10 @@ mod tests {
         let arguments = arguments("--encrypted --other=that --peers=etcd");
         let order = |work| in_turn(&arguments, work, 0);
         assert_eq!(order(Work::Small), [System::Gossamer, System::Other, System::Plain, System::Etcd]);
-        assert_eq!(order(Work::Large), [System::Limit, System::Gossamer, System::Other, System::Plain]);
+        assert_eq!(
+            order(Work::Large),
+            [System::Limit, System::EncryptedLimit, System::Gossamer, System::Other, System::Plain]
+        );
     }
 
     /// Gossamer is compared with itself in every kind of work, and no other store is installed or started.

@@ -12,6 +12,9 @@ use gossamer_load::command::output;
 pub(crate) enum System {
     #[value(skip)]
     Limit,
+    /// The limit with a cipher on each hop
+    #[value(skip)]
+    EncryptedLimit,
     #[value(skip)]
     Gossamer,
     /// Another build of Gossamer
@@ -26,8 +29,9 @@ pub(crate) enum System {
 }
 
 impl System {
-    pub(crate) const ALL: [System; 7] = [
+    pub(crate) const ALL: [System; 8] = [
         System::Limit,
+        System::EncryptedLimit,
         System::Gossamer,
         System::Other,
         System::Plain,
@@ -40,7 +44,7 @@ impl System {
     /// The system's name for `bench/peers`.
     pub(crate) fn id(self) -> &'static str {
         match self {
-            System::Limit => "limit",
+            System::Limit | System::EncryptedLimit => "limit",
             System::Gossamer | System::Other | System::Plain => "gossamer",
             System::Garage => "garage",
             System::Seaweedfs => "seaweedfs",
@@ -52,6 +56,7 @@ impl System {
     pub(crate) fn name(self) -> &'static str {
         match self {
             System::Limit => "the limit",
+            System::EncryptedLimit => "the limit with AES",
             System::Gossamer => "Gossamer",
             System::Other => "the other build",
             System::Plain => "without a token",
