@@ -287,7 +287,8 @@ impl Log {
         await_outcome(outcome).await
     }
 
-    /// Queues one record and waits until it is durable, unless `change` reports that nothing has to be done.
+    /// Queues one record and waits until it is durable. If `change` reports that nothing has to be done, waits only for the queue: another
+    /// caller may have made the same change, whose record is not durable yet.
     async fn write(
         &self,
         record: Record,
@@ -298,10 +299,7 @@ impl Log {
         let permits = self.0.shared.room(record.size() as usize).await?;
         {
             let mut state = self.0.shared.alive()?;
-            if !change(&mut state)? {
-                return Ok(());
-            }
-            let records = vec![record];
+            let records = if change(&mut state)? { vec![record] } else { Vec::new() };
             state.queue.push_back(Request { records, number: 0, done: reply_to(done), _permits: permits });
         }
         self.0.shared.wake.notify_one();

@@ -207,6 +207,20 @@ fn the_reserve_comes_back() {
     });
 }
 
+/// A second caller asks for a purge whose record is still in the queue. No segment is removed before that record is durable.
+#[test]
+fn a_repeated_purge_waits_for_the_first() {
+    let memory = Memory::new();
+    process(async {
+        let log = open(&memory).await.unwrap();
+        append(&log, (0..30).map(|index| entry(index, 50)).collect()).await.unwrap();
+        assert!(log.purge(19, Bytes::new()).now_or_never().is_none(), "the writer has not run yet");
+        log.purge(19, Bytes::new()).await.unwrap();
+    });
+    memory.crash();
+    assert_eq!(process(async { open(&memory).await.unwrap().indexes() }), 20..30);
+}
+
 /// The committed mark survives a power loss even if nothing was written after it.
 #[test]
 fn the_last_committed_mark_is_durable() {
