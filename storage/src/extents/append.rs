@@ -161,7 +161,8 @@ impl Chunks {
         let offset = extent.end;
         extent.end += span;
         pending.insert((active.number, offset));
-        let behind = offset - active.written_back;
+        // The end of the extent moves back when ranges are released.
+        let behind = offset.saturating_sub(active.written_back);
         let write_back = (behind >= WRITE_BACK_BYTES).then_some((active.written_back, behind));
         if write_back.is_some() {
             active.written_back = offset;

@@ -99,6 +99,21 @@ fn refused_chunks_take_no_place() {
     assert_eq!(chunks.extents_from(0), [(1, 128 + 2 * 352)]);
 }
 
+/// A full disk refuses a group in the middle of which a write-back was due. The next chunk is written before that point.
+#[test]
+fn a_refused_group_spans_a_write_back() {
+    let fixture = Fixture::new();
+    let chunks = fixture.open_with(Config::new(0, false));
+    // With the headers of extent and record, this ends eight bytes before a write-back is due.
+    put(&chunks, 1, gossamer_records::limits::WRITE_BACK_BYTES as usize - 128 - 48 - 8);
+    fixture.faults.full.store(true, Ordering::Relaxed);
+    assert!(chunks.put_fetched(&[chunk(2, 300), chunk(3, 300)]).is_err());
+    fixture.faults.full.store(false, Ordering::Relaxed);
+    let hash = put(&chunks, 4, 300);
+    assert!(chunks.get_checked(&hash).unwrap().is_some());
+    assert_eq!(fixture.faults.written_back.load(Ordering::Relaxed), 0);
+}
+
 /// Below the reserve, uploads and repair are refused, bytes from the log are accepted, and chunks can still be freed.
 #[test]
 fn the_reserve_is_for_the_log() {
