@@ -5,6 +5,7 @@
 //! - [`lab`]: hosts on a LAN of network namespaces, and their processes
 //! - `program`: the program under test as a command, and how it ended
 //! - `wait`: waits for what a test expects; `output`: what tests print
+//! - `written`: where the data of a file ends, for tests that damage it
 //!
 //! # Invariants
 //! - Each test chooses the program to run. Tests of `cli` get its path from cargo; other tests use [`built_program`].
@@ -22,6 +23,7 @@ mod output;
 mod program;
 mod server;
 mod wait;
+mod written;
 
 pub use address::address;
 pub use cluster::{Cluster, Machine, RESERVE_MIB, Who};
@@ -29,3 +31,4 @@ pub use output::{say, skip};
 pub use program::{CommandResult, built_program, command, finish};
 pub use server::Server;
 pub use wait::{Turn, WAIT_TIMEOUT, turn, wait};
+pub use written::written_length;

@@ -21,6 +21,13 @@ fn never_a_silent_loss() {
         let node = cluster.follower();
         let before = cluster.id(node);
         cluster.kill(Who::Node(node));
+        // The node misses entries, and its last report no longer counts when it starts again.
+        load.wait_for_progress();
+        cluster.wait("the node to be missed", || {
+            let is_connected =
+                cluster.nodes().iter().any(|one| one["id"] == before && one["connected"] == true);
+            (!is_connected).then_some(())
+        });
         let (file, written) = flip::newest_segment(&cluster.folder(Who::Node(node)).join("log"));
         let offset = ((written - 1) as f64 * fraction) as u64;
         BytePosition { file, offset }.flip();

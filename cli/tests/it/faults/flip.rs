@@ -4,6 +4,8 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
+use gossamer_testbed::written_length;
+
 /// The position of a byte in a file.
 pub(crate) struct BytePosition {
     pub(crate) file: PathBuf,
@@ -45,7 +47,7 @@ pub(crate) fn files(folder: &Path) -> Vec<PathBuf> {
 pub(crate) fn newest_segment(log: &Path) -> (PathBuf, u64) {
     let is_segment = |file: &PathBuf| file.extension().is_some_and(|extension| extension == "log");
     let file = files(log).into_iter().rfind(is_segment).unwrap();
-    let bytes = fs::read(&file).unwrap();
-    let written = bytes.iter().rposition(|byte| *byte != 0).unwrap() as u64 + 1;
+    let written = written_length(&file).unwrap();
+    assert!(written > 0, "nothing is written in {}", file.display());
     (file, written)
 }

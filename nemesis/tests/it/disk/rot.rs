@@ -2,7 +2,9 @@
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
+use gossamer_testbed::written_length;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
@@ -13,6 +15,10 @@ use super::mounted::say;
 use super::rounds;
 
 const PARTS: [&str; 4] = ["log", "snapshots", "extents", "catalogue"];
+/// Puts that a damaged node misses: more than the others keep behind a snapshot.
+const MISSED_PUTS: u64 = 100;
+/// After this time the node starts anyway: the others may need it, if one of them has only now found its own damage.
+const LONGEST_ABSENCE: Duration = Duration::from_secs(3);
 
 /// Wherever the damage is, on one of three nodes at a time: no client reads wrong data, nothing acknowledged is
 /// lost, and the node comes back, as itself or as a new one, until three voters hold the same, complete data.
@@ -36,6 +42,12 @@ fn anywhere() {
         node.reap();
         // Parts alternate between flipped bits and truncation, and swap in the next pass.
         let damage = damage(node, &written(node, PARTS[part]), (pass + part) % 2 == 1, &mut random);
+        // In every second round the node also misses entries.
+        if part.is_multiple_of(2) {
+            let (enough, began) = (load.acknowledged() + MISSED_PUTS, Instant::now());
+            let is_over = || load.acknowledged() >= enough || began.elapsed() > LONGEST_ABSENCE;
+            wait("the node to miss puts", || is_over().then_some(()));
+        }
         node.start();
         cluster.wait_voters(3);
         load.wait_for_puts(20);
@@ -68,8 +80,8 @@ fn written(node: &Machine, part: &str) -> Vec<(PathBuf, u64)> {
     let files = node.disk.files().unwrap();
     let end = |(file, _): &(PathBuf, u64)| {
         // The file may have been removed since it was listed.
-        let bytes = std::fs::read(real(node, file)).ok()?;
-        Some((file.clone(), bytes.iter().rposition(|byte| *byte != 0)? as u64 + 1))
+        let length = written_length(&real(node, file)).ok()?;
+        (length > 0).then(|| (file.clone(), length))
     };
     files.iter().filter(|(file, _)| file.starts_with(&below)).filter_map(end).collect()
 }
