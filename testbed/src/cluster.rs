@@ -222,10 +222,12 @@ impl<M: Machine> Cluster<M> {
     #[track_caller]
     pub fn wait_caught_up(&self) {
         let pids: Vec<u32> = self.nodes.iter().filter_map(|node| node.server().pid()).collect();
-        let called = Instant::now();
+        let (called, too_early) = (Instant::now(), 3 * BEAT);
+        // Until then no report counts, so asking would only start processes.
+        std::thread::sleep(too_early);
         self.wait("all nodes to be even", || {
             let nodes = self.nodes();
-            let latest = called.elapsed().saturating_sub(3 * BEAT).as_millis() as u64;
+            let latest = called.elapsed().saturating_sub(too_early).as_millis() as u64;
             let even = |pid: &u32| {
                 nodes.iter().any(|node| {
                     node["pid"] == *pid
