@@ -49,9 +49,10 @@ pub(super) fn format(folder: &Path) -> u32 {
 /// How many of the three current node processes report that they are suspended. Queue servers also remember reports of earlier processes,
 /// which do not count.
 fn suspended(cluster: &Cluster) -> usize {
+    let reports = cluster.nodes();
     let is_suspended =
-        |position| cluster.last_report(position).is_some_and(|node| node["role"] == "suspended");
-    (0..3).filter(|position| is_suspended(*position)).count()
+        |pid: &u32| reports.iter().any(|node| node["pid"] == *pid && node["role"] == "suspended");
+    cluster.nodes.iter().filter_map(|node| node.pid()).filter(is_suspended).count()
 }
 
 /// One node and the queue server come back with yesterday's folders, and another node was off since yesterday. These two nodes are a
