@@ -30,5 +30,5 @@ pub use cluster::{Cluster, Machine, RESERVE_MIB, Who};
 pub use output::{say, skip};
 pub use program::{CommandResult, built_program, command, finish};
 pub use server::Server;
-pub use wait::{Turn, WAIT_TIMEOUT, turn, wait};
+pub use wait::{Turn, WAIT_TIMEOUT, turn, wait, wait_lasting};
 pub use written::written_length;

@@ -10,7 +10,7 @@ use gossamer_testbed::{Turn, skip, turn};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::program::{CommandResult, PROGRAM, finish};
 use crate::s3;
 
@@ -100,7 +100,7 @@ impl Setup {
         self.lab.call(&[&usual, options].concat()).unwrap();
         self.token = format!("GOSSAMER_TOKEN={}", self.lab.token(MACHINE).unwrap());
         self.gossamer(&["status", "--wait", "1"]).ok();
-        wait("the level that has keys", || {
+        wait_lasting("the level that has keys", || {
             let status = self.gossamer(&["status", "--json"]).json();
             (status.first()?["level"].as_u64() >= Some(2)).then_some(())
         });

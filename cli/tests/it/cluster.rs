@@ -2,7 +2,7 @@
 
 use std::ops::{Deref, DerefMut};
 
-pub(crate) use gossamer_testbed::{WAIT_TIMEOUT, Who, address, wait};
+pub(crate) use gossamer_testbed::{WAIT_TIMEOUT, Who, address, wait, wait_lasting};
 use serde_json::Value;
 
 use crate::program::{CommandResult, PROGRAM};

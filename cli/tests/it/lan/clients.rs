@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::lab::Lab;
-use crate::cluster::{WAIT_TIMEOUT, wait};
+use crate::cluster::{WAIT_TIMEOUT, wait, wait_lasting};
 use crate::content;
 use crate::program::CommandResult;
 
@@ -64,7 +64,7 @@ impl<'lab> Clients<'lab> {
     /// Waits until a host sees at least this many voters that hold all data; returns the status.
     #[track_caller]
     pub(super) fn wait_voters(&self, host: &str, voters: u64) -> Value {
-        wait(&format!("{voters} voters, seen from {host}"), || {
+        wait_lasting(&format!("{voters} voters, seen from {host}"), || {
             self.status(host).filter(|status| {
                 status["leader"].is_u64() && status["voters"].as_u64().is_some_and(|count| count >= voters)
             })
@@ -82,7 +82,7 @@ impl<'lab> Clients<'lab> {
     #[track_caller]
     pub(super) fn id(&self, host: &str, of: &str) -> u64 {
         let pid = self.lab.pid(of);
-        wait(&format!("the node's id on {of}"), || {
+        wait_lasting(&format!("the node's id on {of}"), || {
             self.nodes(host).into_iter().find(|node| node["pid"] == pid)?["id"].as_u64()
         })
     }
@@ -101,7 +101,7 @@ impl<'lab> Clients<'lab> {
     /// data, reading every chunk again.
     #[track_caller]
     pub(super) fn verify(&self, host: &str, nodes: usize) {
-        wait("all nodes to be even", || {
+        wait_lasting("all nodes to be even", || {
             let all = self.nodes(host);
             let even = all.iter().filter(|node| node["lag"] == 0 && node["missing_chunks"] == 0);
             (all.len() == nodes && even.count() == nodes).then_some(())

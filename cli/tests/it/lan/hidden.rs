@@ -2,7 +2,7 @@
 
 use super::clients::Clients;
 use super::lab::Lab;
-use crate::cluster::wait;
+use crate::cluster::wait_lasting;
 
 /// A listing leaves out what a key may not read. `sync --delete` keeps the local copies of such files, but still deletes the copies of
 /// removed files that the key was allowed to read.
@@ -10,7 +10,9 @@ use crate::cluster::wait;
 fn are_kept() {
     let Some(lab) = Lab::start(1) else { return };
     let clients = lab.found("h1", "lab");
-    wait("the level that has keys", || clients.status("h1").filter(|status| status["level"] == 2).map(drop));
+    wait_lasting("the level that has keys", || {
+        clients.status("h1").filter(|status| status["level"] == 2).map(drop)
+    });
     for name in ["trips/2025/a", "trips/2026/b", "trips/2026/c"] {
         clients.put("h1", name, 1, 100);
     }

@@ -16,7 +16,7 @@ use prost::Message;
 
 use super::clients::Clients;
 use super::lab::Lab;
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::content::{self, MIB};
 
 /// The name of [`by_hash`], to pass with `--exact`.
@@ -30,7 +30,9 @@ fn start_cluster<'lab>(lab: &'lab Lab, others: &[&str]) -> Clients<'lab> {
     let clients = lab.found("h1", "lab");
     clients.up(others);
     wait("all machines", || (clients.nodes("h1").len() == others.len() + 1).then_some(()));
-    wait("the level that has keys", || clients.status("h1").filter(|status| status["level"] == 2).map(drop));
+    wait_lasting("the level that has keys", || {
+        clients.status("h1").filter(|status| status["level"] == 2).map(drop)
+    });
     clients
 }
 

@@ -7,7 +7,7 @@ use gossamer_testbed::{lab as tools, skip};
 
 use super::clients::Clients;
 use super::lab::Lab;
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::content;
 use crate::program::CommandResult;
 
@@ -22,7 +22,7 @@ fn start_cluster(lab: &Lab) -> Clients<'_> {
     let clients = lab.found_with("h1", &["--cluster", "lab", "--plain"]);
     MACHINES[1..].iter().for_each(|host| lab.up(host, &["--token", &clients.token, "--plain"]));
     clients.wait_voters("h1", 3);
-    wait("the level that has keys", || {
+    wait_lasting("the level that has keys", || {
         clients.status("h1").filter(|status| status["level"].as_u64() >= Some(2)).map(drop)
     });
     clients

@@ -1,7 +1,7 @@
 //! boto3 uses one machine of a cluster while another machine, the leader, is killed.
 
 use super::lab::Lab;
-use crate::cluster::wait;
+use crate::cluster::wait_lasting;
 
 /// The machines of the cluster.
 const MACHINES: [&str; 3] = ["h1", "h2", "h3"];
@@ -18,7 +18,7 @@ fn leaders_die() {
     let clients = lab.found_with("h1", &["--cluster", "lab", "--s3", "--plain"]);
     MACHINES[1..].iter().for_each(|host| lab.up(host, &["--token", &clients.token, "--s3", "--plain"]));
     clients.wait_voters("h4", 3);
-    wait("the level that has keys", || {
+    wait_lasting("the level that has keys", || {
         clients.status("h4").filter(|status| status["level"].as_u64() >= Some(2)).map(drop)
     });
     let added = clients.run("h4", &["key", "add", "app", "--id", "app", "--own", "photos/"]).ok();

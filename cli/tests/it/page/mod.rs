@@ -7,7 +7,7 @@ use std::time::Duration;
 use gossamer_testbed::lab::{self, Host, Lab};
 use gossamer_testbed::{skip, turn};
 
-use crate::cluster::wait;
+use crate::cluster::wait_lasting;
 use crate::program::PROGRAM;
 
 /// The machines of the cluster, which accept browsers without encryption. The last one has a certificate, too.
@@ -72,7 +72,7 @@ fn people() {
     up(MACHINES[2], &["--token", &token, "--cert", &cert, "--key", &key]);
     let token = format!("GOSSAMER_TOKEN={token}");
     lab.run(DEVICE, &["env", &token, "gossamer", "status", "--wait", "3"]).unwrap().ok();
-    wait("the level that has keys", || {
+    wait_lasting("the level that has keys", || {
         let status = lab.run(DEVICE, &["env", &token, "gossamer", "status", "--json"]).unwrap();
         (status.json().first()?["level"].as_u64() >= Some(2)).then_some(())
     });

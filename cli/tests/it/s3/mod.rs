@@ -9,7 +9,7 @@ use gossamer_testbed::lab::{Host, Lab, free_name};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::program::{PROGRAM, gossamer};
 
 const TEST_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/s3");
@@ -138,7 +138,7 @@ fn write_only() {
     let run =
         |args: &[&str]| lab.run(Host(2), &[&["env", token.as_str(), "gossamer"], args].concat()).unwrap();
     run(&["status", "--wait", "1"]).ok();
-    wait("the level that has keys", || {
+    wait_lasting("the level that has keys", || {
         let status = run(&["status", "--json"]).json();
         (status.first()?["level"].as_u64() >= Some(2)).then_some(())
     });

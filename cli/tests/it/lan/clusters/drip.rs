@@ -2,7 +2,7 @@
 
 use super::super::lab::Lab;
 use super::{MEMBER_OPTIONS, World, drip_url};
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 
 /// Three clusters switch from Redis to a registry that runs on their own machines, and no command fails meanwhile, although Redis is gone
 /// at the end. A cluster whose machine loses power counts as silent, while the other two still see each other. The silent cluster comes
@@ -38,9 +38,9 @@ fn changing_over() {
     };
     lab.power_cycle(&["h1"]);
     for at in [1, 2] {
-        wait("alpha alone to be silent", || (silent(at) == ["alpha"]).then_some(()));
+        wait_lasting("alpha alone to be silent", || (silent(at) == ["alpha"]).then_some(()));
     }
     lab.up("h1", &MEMBER_OPTIONS);
     (0..3).for_each(|at| world.wait_known(at, 3));
-    wait("no complaint", || world.run(0, &["clusters"]).ok().stderr.is_empty().then_some(()));
+    wait_lasting("no complaint", || world.run(0, &["clusters"]).ok().stderr.is_empty().then_some(()));
 }

@@ -8,7 +8,7 @@ use gossamer_testbed::skip;
 use super::super::lab::Lab;
 use super::super::sniffed::transfer_reveals_nothing;
 use super::World;
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::content::{self, MIB};
 
 /// Bytes that a host has sent since it was created.
@@ -135,7 +135,7 @@ fn guests_with_rights() {
     let own = &world.clusters[beta];
     own.put(&world.client, "photos/rome.jpg", 1, 10 * MIB);
     own.put(&world.client, "notes/today", 2, 10);
-    wait("the level that has keys", || {
+    wait_lasting("the level that has keys", || {
         own.status(&world.client).filter(|status| status["level"] == 2).map(drop)
     });
     world.run(alpha, &["cat", "beta:notes/today"]).ok();

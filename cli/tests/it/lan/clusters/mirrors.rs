@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::super::clients::Clients;
 use super::super::lab::Lab;
 use super::World;
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::content::MIB;
 
 /// Names within a folder, with the hashes of the files.
@@ -29,7 +29,7 @@ fn kept_equal() {
     let world = World::start(&lab, "redis", &["alpha", "beta"], 3);
     let (alpha, beta) = (0, 1);
     for at in [alpha, beta] {
-        wait("the level that has mirrors", || {
+        wait_lasting("the level that has mirrors", || {
             world.clusters[at].status(&world.client).filter(|status| status["level"] == 2).map(drop)
         });
     }
@@ -58,7 +58,7 @@ fn kept_equal() {
         put(&format!("photos/last/{at}"), 7, 100);
         wait_equal(&world);
     }
-    wait("ls to say so", || {
+    wait_lasting("ls to say so", || {
         let listed = world.run(alpha, &["mirror", "ls", "--json"]).ok().json().remove(0);
         assert_eq!((&listed["id"], &listed["target"]), (&made["id"], &"beta:copy/".into()));
         (listed["lag_ms"] == 0 && listed["problem"].is_null()).then_some(())
@@ -75,7 +75,7 @@ fn kept_equal() {
 fn start_small(lab: &Lab) -> World<'_> {
     let world = World::start(lab, "redis", &["alpha", "beta"], 1);
     for cluster in &world.clusters {
-        wait("the level that has mirrors", || {
+        wait_lasting("the level that has mirrors", || {
             cluster.status(&world.client).filter(|status| status["level"] == 2).map(drop)
         });
     }
@@ -94,12 +94,14 @@ fn a_name_that_gets_too_long() {
     let Some(lab) = Lab::start(3) else { return };
     let world = start_small(&lab);
     world.run(0, &["mirror", "pix/", "beta:copy/", "--follow"]).ok();
-    wait("the first comparison", || (shown(&world)["lag_ms"] == 0).then_some(()));
+    wait_lasting("the first comparison", || (shown(&world)["lag_ms"] == 0).then_some(()));
     let long = format!("pix/{}", "x".repeat(1020));
     world.run(0, &["put", "/etc/hostname", &long]).ok();
     wait("the file to be named", || shown(&world)["problem"].as_str()?.contains(&long).then_some(()));
     world.run(0, &["mv", &long, "pix/short"]).ok();
-    wait("the mirror to go on", || (files(&world, 0, "pix/") == files(&world, 1, "copy/")).then_some(()));
+    wait_lasting("the mirror to go on", || {
+        (files(&world, 0, "pix/") == files(&world, 1, "copy/")).then_some(())
+    });
 }
 
 /// `mirror ls` says that the key of a mirror has lost its rights, also while no change is waiting.
@@ -110,10 +112,10 @@ fn paused_without_changes() {
     let key = world.run(0, &["key", "add", "anna", "--own", "/"]).ok().text();
     let anna = Clients::new(&lab, key.trim().to_owned());
     anna.run(&world.client, &["mirror", "pix/", "beta:copy/", "--follow"]).ok();
-    wait("the first comparison", || (shown(&world)["lag_ms"] == 0).then_some(()));
+    wait_lasting("the first comparison", || (shown(&world)["lag_ms"] == 0).then_some(()));
     world.run(0, &["key", "grant", "anna", "--revoke", "/"]).ok();
     let paused = shown(&world);
     assert!(paused["problem"].as_str().is_some_and(|problem| problem.contains("anna")), "{paused}");
     world.run(0, &["key", "grant", "anna", "--own", "/"]).ok();
-    wait("the mirror to go on", || shown(&world)["problem"].is_null().then_some(()));
+    wait_lasting("the mirror to go on", || shown(&world)["problem"].is_null().then_some(()));
 }

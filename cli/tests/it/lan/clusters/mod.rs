@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::clients::Clients;
 use super::lab::Lab;
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::program::CommandResult;
 
 /// The options with which every machine can be a member of a registry without a server.
@@ -113,7 +113,7 @@ impl<'lab> World<'lab> {
     /// Waits until a cluster knows this many clusters that answer and have reported recently.
     #[track_caller]
     fn wait_known(&self, at: usize, count: usize) {
-        wait(&format!("{} to know {count} clusters", self.names[at]), || {
+        wait_lasting(&format!("{} to know {count} clusters", self.names[at]), || {
             let known = self.known(at);
             let fresh =
                 known.iter().filter(|cluster| cluster["stale"] == false && cluster["reachable"] == true);

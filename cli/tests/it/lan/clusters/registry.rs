@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::super::lab::Lab;
 use super::World;
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 
 /// Asserts that a cluster's own files work, and that it still reaches the clusters that it knew.
 #[track_caller]
@@ -26,10 +26,10 @@ fn troubles() {
     let world = World::start(&lab, "redis", &["alpha", "beta", "gamma"], 1);
     world.clusters[1].put(&world.client, "own/file", 7, 100);
     let problem = |part: &str| {
-        wait(part, || world.run(0, &["clusters"]).ok().stderr.contains(part).then_some(()));
+        wait_lasting(part, || world.run(0, &["clusters"]).ok().stderr.contains(part).then_some(()));
     };
     let healed = || {
-        wait("the registry to be used again", || {
+        wait_lasting("the registry to be used again", || {
             world.run(0, &["clusters"]).ok().stderr.is_empty().then_some(())
         });
         (0..3).for_each(|at| world.wait_known(at, 3));
@@ -99,7 +99,7 @@ fn strange_things() {
     lab.call(&["unmute", "h4"]);
     second.run(&world.client, &["config", "set", "registry-key", &world.key()]).ok();
     second.run(&world.client, &["config", "set", "registry", &world.url]).ok();
-    wait("the second alpha to be refused", || {
+    wait_lasting("the second alpha to be refused", || {
         let ran = second.run(&world.client, &["clusters"]).ok();
         ran.stderr.contains("the name \"alpha\" belongs to another cluster").then_some(())
     });
@@ -136,7 +136,7 @@ fn strange_things() {
     // With another registry key, beta no longer knows the others.
     std::fs::write(world.key(), "a secret that nobody else has\n").unwrap();
     world.run(1, &["config", "set", "registry-key", &world.key()]).ok();
-    wait("beta to be alone", || (world.known(1).len() == 1).then_some(()));
+    wait_lasting("beta to be alone", || (world.known(1).len() == 1).then_some(()));
     // Beta's queue server learns the new key with the leader's next heartbeat.
     let refused = wait("guests with the old key to be refused", || {
         Some(world.run(0, &["ls", "beta:"])).filter(|ran| ran.code != 0)
