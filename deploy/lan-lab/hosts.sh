@@ -1,11 +1,11 @@
-# shellcheck shell=bash disable=SC2154 # lab, state and here are lab's
+# shellcheck shell=bash disable=SC2154 # lab, space_prefix, state and here are lab's
 # Creates, lists, renumbers and removes hosts. Sourced by `lab`.
 # The folder $state/hN of host hN contains: mac, address (with the prefix length), boot_id, data/, home/, log/, run/ (a pid file
 # and a command line for each background program), deaf (the hosts that it does not hear), mute (exists if its broadcasts are
 # blocked) and slow (its rate).
 
-# Prints the network namespace of a host.
-space() { printf 'gsm-%s-%s' "$lab" "$1"; }
+# Prints the network namespace of a host. What runs for each command uses $space_prefix itself, which needs no subshell.
+space() { printf '%s%s' "$space_prefix" "$1"; }
 
 # Lists all hosts in order.
 hosts() {
@@ -16,7 +16,7 @@ hosts() {
 }
 
 # Whether the host exists, with its folder and its namespace.
-is_host() { [ -e "$state/$1/mac" ] && [ -e "/run/netns/$(space "$1")" ]; }
+is_host() { [ -e "$state/$1/mac" ] && [ -e "/run/netns/$space_prefix$1" ]; }
 
 # Exits with an error unless all arguments are existing hosts.
 check_hosts() {

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # lab, state and here are lab's
+# shellcheck shell=bash disable=SC2154 # lab, space_prefix, state and here are lab's
 # Starts, pauses and kills programs on hosts, and simulates power failures. Sourced by `lab`.
 
 # Prints the ids of all processes in these namespaces.
@@ -45,18 +45,24 @@ kill_all() {
 # Kills everything that runs on these hosts.
 kill_hosts() {
     local host spaces=()
-    for host; do spaces+=("$(space "$host")"); done
+    for host; do spaces+=("$space_prefix$host"); done
     kill_all "${spaces[@]}"
+}
+
+# Whether the background program $2 of host $1 is still running.
+is_running() {
+    local pid
+    { read -r pid <"$state/$1/run/$2.pid"; } 2>/dev/null || return 1
+    # `kill -0` would not do, because the process id may have been reused.
+    [ "/proc/$pid/ns/net" -ef "/run/netns/$space_prefix$1" ]
 }
 
 # Prints the names of a host's background programs that are still running.
 running() {
-    local file pids
-    pids=$(pids_in "$(space "$1")")
+    local file name
     for file in "$state/$1"/run/*.pid; do
-        [ -e "$file" ] || continue
-        # `kill -0` would not do, because the process id may have been reused.
-        if grep -qx "$(<"$file")" <<<"$pids"; then basename "$file" .pid; fi
+        name=${file##*/}
+        if is_running "$1" "${name%.pid}"; then printf '%s\n' "${name%.pid}"; fi
     done
 }
 
@@ -88,7 +94,7 @@ enter() {
     export HOME=$state/$host/home PATH=$state/bin:$PATH GOSSAMER_KNOWN=$state/$host/known
     unset XDG_CONFIG_HOME XDG_DATA_HOME XDG_STATE_HOME XDG_CACHE_HOME
     # shellcheck disable=SC2016 # for the inner shell
-    exec ip netns exec "$(space "$host")" unshare --mount --uts --propagation private sh -ec '
+    exec ip netns exec "$space_prefix$host" unshare --mount --uts --propagation private sh -ec '
         mount --bind "$1" /proc/sys/kernel/random/boot_id
         echo "$2" >/proc/sys/kernel/hostname
         shift 2
@@ -109,7 +115,7 @@ lab_spawn() {
     check_hosts "$host"
     [[ $name =~ ^[A-Za-z0-9_-]+$ ]] || misused "a program's name is letters, digits, - and _, not '$name'"
     link_program || true
-    if running "$host" | grep -qx "$name"; then die "$name already runs on $host"; fi
+    if is_running "$host" "$name"; then die "$name already runs on $host"; fi
     shift 2
     printf '%s\0' "$@" >"$run/$name.command"
     start_again "$host" "$name"
