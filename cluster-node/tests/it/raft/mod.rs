@@ -5,6 +5,7 @@ mod log;
 mod node;
 mod set_back;
 mod slow;
+mod token;
 
 use std::cell::Cell;
 use std::sync::atomic::Ordering;
