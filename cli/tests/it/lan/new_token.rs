@@ -3,6 +3,7 @@
 use std::fs;
 use std::time::Instant;
 
+use gossamer_proto::machine_key::MachineKey;
 use gossamer_proto::v1::Access;
 
 use super::clients::Clients;
@@ -165,4 +166,31 @@ fn replaced() {
         wait("the writer to end", || Some(lab.log("h2", "writer")).filter(|log| log.contains("written ")));
     assert!(!log.contains("LOST"), "{log}");
     clients.verify("h5", 4);
+}
+
+/// The log gets the key of a member that it does not know by that key, as after an upgrade or if the file of the key is lost. From then on,
+/// that member can miss a replacement of the token, too.
+#[test]
+fn key_noted_later() {
+    let Some(lab) = Lab::start(4) else { return };
+    let former = founded(&lab);
+    let id = former.id("h1", "h4");
+    lab.end("h4");
+    let file = lab.path("h4").join("data/machine-key");
+    fs::remove_file(&file).unwrap();
+    lab.up("h4", &[]);
+    let key = wait("another key", || MachineKey::from_pkcs8(&fs::read(&file).ok()?).ok()).public();
+    for host in ["h1", "h2", "h3", "h4"] {
+        wait("all machines to know that key, and not the lost one", || {
+            let known = Access::of_file(&fs::read(lab.path(host).join("data/access")).ok()?)?.machines();
+            (known.len() == 4 && known.contains(&key)).then_some(())
+        });
+    }
+
+    lab.end("h4");
+    former.run("h1", &["token", "new"]).ok();
+    let clients = former.renewed("h1");
+    former.up(&["h4"]);
+    assert_eq!(clients.id("h1", "h4"), id);
+    wait("its token", || (lab.token_now("h4") == clients.token).then_some(()));
 }
