@@ -13,6 +13,11 @@ use tokio::sync::watch;
 use super::{TOKEN_FILE, replace};
 
 const FILE: &str = "access";
+/// Maximum number of secrets in the file. It keeps more than the log, because a script may still give the token with which the machine
+/// joined, and a token that the folder does not know counts as the latest.
+const MAX_KEPT_SECRETS: usize = 4096;
+/// Maximum number of tokens from the file that discovery answers, as many as the log has: it may try each of them on a datagram.
+const MAX_DISCOVERY_TOKENS: usize = 32;
 
 /// The keys and tokens that the folder has saved for the cluster of this token; empty if there are none.
 pub(super) fn kept(dir: &Path, token: &Token) -> Access {
@@ -48,7 +53,9 @@ pub(crate) fn follow(
 ) -> watch::Receiver<Vec<Token>> {
     let Trust::Cluster(credentials) = trust else { return watch::Sender::default().subscribe() };
     let (credentials, own) = (credentials.clone(), credentials.token());
-    let (tokens, known) = watch::channel(tokens(dir, &own));
+    let mut saved = tokens(dir, &own);
+    saved.truncate(MAX_DISCOVERY_TOKENS);
+    let (tokens, known) = watch::channel(saved);
     let mut updates = access.subscribe();
     let (taken, mut to_keep) = watch::channel(None);
     tokio::spawn(async move {
@@ -88,13 +95,21 @@ async fn next(updates: &mut watch::Receiver<Option<Access>>) -> Option<Access> {
 fn keep(dir: &Path, own: &Token, access: &Access) -> io::Result<()> {
     // A cluster at the first level has neither machine keys nor secrets.
     if !access.machines.is_empty() || !access.secrets.is_empty() {
-        keep_file(dir, FILE, &access.to_file())?;
+        keep_file(dir, FILE, &with_earlier_secrets(access, &kept(dir, own)).to_file())?;
     }
     // If the cluster has never replaced its token, the folder already has the right one.
     match access.tokens(own).first().filter(|_| !access.secrets.is_empty()) {
         Some(current) => keep_file(dir, TOKEN_FILE, format!("{current}\n").as_bytes()),
         None => Ok(()),
     }
+}
+
+/// Appends the secrets of `saved` that are older than all of `access`. Later ones, which a recovery has lost, are left out.
+fn with_earlier_secrets(access: &Access, saved: &Access) -> Access {
+    let oldest = access.secrets.last();
+    let earlier = saved.secrets.iter().skip_while(|secret| Some(*secret) != oldest).skip(1);
+    let secrets = access.secrets.iter().chain(earlier).take(MAX_KEPT_SECRETS).cloned().collect();
+    Access { secrets, ..access.clone() }
 }
 
 fn keep_file(dir: &Path, name: &str, content: &[u8]) -> io::Result<()> {
@@ -131,6 +146,25 @@ mod tests {
         }
         assert_eq!(super::tokens(dir.path(), &second), [second.clone(), first.clone()]);
         assert_eq!(latest(dir.path(), first), second, "a crash between the two files loses nothing");
+    }
+
+    /// The folder still knows a token as a former one when the log has dropped it. It forgets a token that a recovery has lost.
+    #[test]
+    fn older_than_the_log() {
+        let dir = tempfile::tempdir().unwrap();
+        let first = Token::draw("lab", &Kernel).unwrap();
+        let [second, third, fourth] = [2, 3, 4].map(|byte| first.with_secret([byte; 16]));
+        let save = |of_log: [&Token; 2]| {
+            let secrets = of_log.map(|token| token.secret().to_vec().into()).to_vec();
+            let cluster_id = first.cluster().to_vec().into();
+            keep(dir.path(), &first, &Access { secrets, cluster_id, ..Access::default() }).unwrap();
+        };
+        save([&second, &first]);
+        save([&third, &second]);
+        save([&fourth, &third]);
+        assert_eq!(latest(dir.path(), first.clone()), fourth);
+        save([&third, &second]);
+        assert_eq!(kept(dir.path(), &first).tokens(&first), [third, second, first]);
     }
 
     /// A node that lags reports a token which the queue server of its process already knows as a former one. That changes nothing.
