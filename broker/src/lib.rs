@@ -310,7 +310,7 @@ async fn receive(
     match certificate {
         None => serve(context, accepted.into_stream(), from, Some(slot), None).await,
         Some(certificate) => {
-            let accepting = async { certificate.acceptor().await.accept(accepted.into_stream()).await };
+            let accepting = certificate.accept(from.ip(), accepted.into_stream());
             match slot.hold(timeout(CONNECT_TIMEOUT, Box::pin(accepting))).await {
                 Some(Ok(Ok(stream))) => serve(context, stream, from, Some(slot), None).await,
                 Some(Ok(Err(error))) => {

@@ -96,7 +96,7 @@ impl Drop for AddressSlot {
 
 async fn connection(node: Node, accepted: Accepted) {
     let from = accepted.from();
-    let stream = match timeout(RECEIVE_TIMEOUT, node.tls().accept(accepted.into_stream())).await {
+    let stream = match timeout(RECEIVE_TIMEOUT, node.tls().accept(from.ip(), accepted.into_stream())).await {
         Ok(Ok(stream)) => stream,
         Ok(Err(error)) => return tracing::debug!(%from, %error, "no TLS connection"),
         Err(_) => return,

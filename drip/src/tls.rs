@@ -3,6 +3,7 @@
 //! With or without TLS, a token proves that the caller is allowed to call. TLS keeps others from reading what is sent, and proves who
 //! answers.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use gossamer_proto::certificate::{self, Certificate};
@@ -55,13 +56,13 @@ impl Tls {
     }
 
     /// Accepts an incoming connection, with a TLS handshake if one is due.
-    pub(crate) async fn accept(&self, stream: Stream) -> std::io::Result<Io> {
+    pub(crate) async fn accept(&self, from: IpAddr, stream: Stream) -> std::io::Result<Io> {
         let Some(own) = &self.own else { return Ok(Box::new(stream)) };
         let mut stream = Outside::new(stream);
         if self.is_optional && !stream.begins_with_tls().await? {
             return Ok(Box::new(stream));
         }
-        Ok(Box::new(own.acceptor().await.accept(stream).await?))
+        Ok(Box::new(own.accept(from, stream).await?))
     }
 
     /// Begins an encrypted connection to a host, which has to prove its name or address.

@@ -6,6 +6,8 @@
 //! - If what is in the files cannot be used, the former certificate stays. This is logged once for each change of the files.
 //! - A certificate that nobody has renewed in time is logged once a day. Clients would only report that they do not trust this machine.
 
+use std::io;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -17,8 +19,12 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::Instant;
+use tokio_rustls::server::TlsStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
+
+use crate::listener::HandshakeTurns;
 
 /// Longest file that is read, in bytes. A certificate with those that have signed it takes some KiB.
 const MAX_FILE_BYTES: usize = 1 << 20;
@@ -34,7 +40,7 @@ const WARN_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 pub enum CertificateError {
     /// A file cannot be read.
     #[error("{0}: {1}")]
-    Io(PathBuf, std::io::Error),
+    Io(PathBuf, io::Error),
     /// The file has no certificate.
     #[error("{0}: no certificate in PEM was found")]
     Certificate(PathBuf),
@@ -52,6 +58,7 @@ pub struct Certificate {
     chain: PathBuf,
     key: PathBuf,
     current: Mutex<LoadedCertificate>,
+    turns: HandshakeTurns,
 }
 
 struct LoadedCertificate {
@@ -77,13 +84,24 @@ impl Certificate {
         let current =
             LoadedCertificate { found: Ok(content), is_usable: true, acceptor, ends_s, warned_at, read_at };
         let (world, chain, key) = (world.clone(), chain.to_owned(), key.to_owned());
-        let certificate = Certificate { world, chain, key, current: Mutex::new(current) };
+        let certificate =
+            Certificate { world, chain, key, current: Mutex::new(current), turns: HandshakeTurns::default() };
         certificate.warn_of_expiry();
         Ok(certificate)
     }
 
+    /// Performs the TLS handshake with a client at this address, in turns with others. The caller limits the time.
+    pub async fn accept<S>(self: &Arc<Self>, from: IpAddr, stream: S) -> io::Result<TlsStream<S>>
+    where
+        S: AsyncRead + AsyncWrite + Unpin,
+    {
+        // Boxed, because the future of a handshake is large.
+        let handshake = Box::pin(self.acceptor().await.accept(stream));
+        Box::pin(self.turns.run(from, handshake)).await
+    }
+
     /// Returns the TLS acceptor for a new connection.
-    pub async fn acceptor(self: &Arc<Self>) -> TlsAcceptor {
+    async fn acceptor(self: &Arc<Self>) -> TlsAcceptor {
         if self.is_due() {
             let certificate = self.clone();
             let renew = move || {

@@ -1,10 +1,12 @@
 //! The only place that accepts connections.
 
 mod connection_slots;
+mod handshake_turns;
 mod pending_slots;
 
 use std::io;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -24,6 +26,7 @@ use crate::source::Source;
 use crate::trust::{Guests, PlainChunks, Trust};
 
 pub use connection_slots::{ConnectionSlot, ConnectionSlots};
+pub(crate) use handshake_turns::HandshakeTurns;
 pub use pending_slots::{PendingSlot, PendingSlots};
 
 /// How often a listener logs that it can accept no connection. It tries twenty times a second.
@@ -53,6 +56,7 @@ pub struct Bound {
     plain: PlainChunks,
     /// Slots for the connections that are proving themselves.
     slots: PendingSlots,
+    turns: HandshakeTurns,
     /// The proofs in progress. They run concurrently, so that a silent connection delays no other.
     proving: tokio::sync::Mutex<JoinSet<Option<Accepted>>>,
     /// When it was last logged that a connection could not be accepted.
@@ -66,9 +70,9 @@ impl Bound {
         let listener = world.network.bind(addr).await.map_err(|error| BindError::Io(addr, error))?;
         let addr = listener.local_addr().map_err(|error| BindError::Io(addr, error))?;
         let (world, trust) = (world.clone(), trust.clone());
-        let (guests, plain, proving, warned_at) = Default::default();
+        let (guests, plain, turns, proving, warned_at) = Default::default();
         let slots = PendingSlots::new(PROOFS, PROOFS_OF_ONE);
-        Ok(Bound { world, listener, addr, trust, guests, plain, slots, proving, warned_at })
+        Ok(Bound { world, listener, addr, trust, guests, plain, slots, turns, proving, warned_at })
     }
 
     /// Also admits guests, as long as there is a token for them, and people and programs whose keys are known.
@@ -102,21 +106,22 @@ impl Bound {
                     self.accept_plain().await
                 };
                 tokio::select! {
-                    // Connections that have ended are removed first, so they cannot pile up.
-                    biased;
-                    Some(proven) = proving.join_next() => {
-                        if let Ok(Some(accepted)) = proven {
-                            return accepted;
-                        }
-                    }
-                    accepted = next => {
-                        let taken = self.slots.take(accepted.from().ip(), Instant::now());
-                        let Some(mut slot) = taken else { continue };
-                        let (random, trust) = (self.world.random.clone(), self.trust.clone());
-                        let proven = prove(random, trust, self.guests.clone(), self.plain.clone(), accepted);
-                        proving.spawn(async move { slot.hold(proven).await.flatten() });
-                    }
-                }
+                                    // Connections that have ended are removed first, so they cannot pile up.
+                                    biased;
+                                    Some(proven) = proving.join_next() => {
+                                        if let Ok(Some(accepted)) = proven {
+                                            return accepted;
+                                        }
+                                    }
+                                    accepted = next => {
+                                        let taken = self.slots.take(accepted.from().ip(), Instant::now());
+                                        let Some(mut slot) = taken else { continue };
+                                        let (random, trust) = (self.world.random.clone(), self.trust.clone());
+                                        let (guests, plain) = (self.guests.clone(), self.plain.clone());
+                let proven = prove(random, trust, guests, plain, self.turns.clone(), accepted);
+                                        proving.spawn(async move { slot.hold(proven).await.flatten() });
+                                    }
+                                }
             }
         })
     }
@@ -179,10 +184,15 @@ async fn prove(
     trust: Trust,
     guests: Option<Guests>,
     plain: PlainChunks,
+    turns: HandshakeTurns,
     accepted: Accepted,
 ) -> Option<Accepted> {
     let addr = accepted.from.addr;
-    let proven = proof::accept(accepted.stream, &trust, guests.as_ref(), &plain, &*random);
+    let proof = pin!(proof::accept(accepted.stream, &trust, guests.as_ref(), &plain, &*random));
+    // Without a token there is no handshake.
+    let proven = async {
+        if matches!(trust, Trust::Cluster(_)) { turns.run(addr.ip(), proof).await } else { proof.await }
+    };
     match tokio::time::timeout(CONNECT, proven).await {
         Ok(Ok(Proven { stream, by, protocol, key, lacks_encryption })) => {
             let from = Origin { addr, by, key, lacks_encryption };

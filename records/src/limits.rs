@@ -100,6 +100,10 @@ pub const PROOFS: usize = 1024;
 /// Maximum number of authenticating connections from one address; further ones are closed. Dozens of busy clients behind that address can
 /// connect at once, and a quarter of [`PROOFS`] is always left for other addresses.
 pub const PROOFS_OF_ONE: usize = PROOFS / 4 * 3;
+/// Steps of TLS handshakes that a server computes before its other tasks run again. Each takes about 0.2 ms.
+pub const HANDSHAKES: usize = 16;
+/// The part of [`HANDSHAKES`] that one address gets. With less, a burst of real clients would wait long for a busy server.
+pub const HANDSHAKES_OF_ONE: usize = 4;
 /// When all slots are taken, a connection that has not authenticated within this time loses its slot to a new one. On a LAN, authentication
 /// takes a millisecond, and a few more on a busy machine.
 pub const PROOF_QUICK: Duration = Duration::from_millis(50);

@@ -33,6 +33,7 @@ mod upload;
 mod xml;
 
 use std::convert::Infallible;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -102,9 +103,10 @@ pub async fn serve(
             (permit, bound.accept_plain().await)
         };
         let Some((permit, accepted)) = shutdown.run_until_cancelled(next).await else { return Ok(()) };
-        let Some(slot) = slots.take(accepted.from().ip()) else { continue };
+        let from = accepted.from().ip();
+        let Some(slot) = slots.take(from) else { continue };
         let stream = Outside::new(accepted.into_stream());
-        let served = connection(gateway.clone(), stream, certificate.clone());
+        let served = connection(gateway.clone(), from, stream, certificate.clone());
         let served = shutdown.clone().run_until_cancelled_owned(served);
         tokio::spawn(async move {
             served.await;
@@ -114,9 +116,14 @@ pub async fn serve(
     }
 }
 
-async fn connection(gateway: Arc<Gateway>, stream: Outside, certificate: Option<Arc<Certificate>>) {
+async fn connection(
+    gateway: Arc<Gateway>,
+    from: IpAddr,
+    stream: Outside,
+    certificate: Option<Arc<Certificate>>,
+) {
     let Some(certificate) = certificate else { return requests(gateway, stream).await };
-    let accepting = async { certificate.acceptor().await.accept(stream).await };
+    let accepting = certificate.accept(from, stream);
     if let Ok(Ok(stream)) = timeout(HEAD_TIMEOUT, Box::pin(accepting)).await {
         requests(gateway, stream).await;
     }

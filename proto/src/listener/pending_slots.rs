@@ -116,7 +116,7 @@ impl Occupancy {
 }
 
 /// The network of an address. With IPv6, a single machine often has a whole /64.
-fn network(of: IpAddr) -> IpAddr {
+pub(super) fn network(of: IpAddr) -> IpAddr {
     match of {
         IpAddr::V4(_) => of,
         IpAddr::V6(of) => Ipv6Addr::from_bits(of.to_bits() & (u128::MAX << 64)).into(),

@@ -109,8 +109,7 @@ async fn requests(server: &Server, accepted: Accepted, page_slots: &ConnectionSl
         return serve_on(&context, stream).await;
     }
     let Some(certificate) = &server.certificate else { return };
-    let acceptor = certificate.acceptor().await;
-    match Box::pin(acceptor.accept(stream)).await {
+    match Box::pin(certificate.accept(addr.ip(), stream)).await {
         Ok(stream) => Box::pin(serve_on(&context, stream)).await,
         Err(error) => tracing::debug!(%addr, %error, "a browser or monitor did not get through TLS"),
     }
