@@ -25,9 +25,9 @@ fn symptom(bug: KnownBug) -> &'static str {
 fn last_found_by(bug: KnownBug) -> u64 {
     match bug {
         KnownBug::AcknowledgedBeforeSync => 0,
-        KnownBug::BarrierBeforeClaim => 0,
-        KnownBug::SealedUnderAnotherMembership => 11,
-        KnownBug::CollectedUnderUncommitted => 17,
+        KnownBug::BarrierBeforeClaim => 11,
+        KnownBug::SealedUnderAnotherMembership => 4,
+        KnownBug::CollectedUnderUncommitted => 11,
         KnownBug::IdUsedTwice => 0,
         KnownBug::LateResultAccepted => 15,
         KnownBug::NewBeforeLevel => 1,
