@@ -24,6 +24,9 @@ const COPIES: u64 = 3;
 /// Approximate memory that the processes of a store need in addition to the files.
 const PROCESS_BYTES: u64 = 512 << 20;
 
+/// If a measurement reads more than this from the disk, the user is told. The programs themselves take less.
+const MAX_UNMENTIONED_READ_BYTES: u64 = 64 << 20;
+
 /// Starts an empty system, measures it at the work, and stops it. Nothing else runs meanwhile.
 pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Result<Vec<(Figure, f64)>> {
     // Writes that other systems have left to the disk must not count for this one.
@@ -101,9 +104,25 @@ fn processes(build: &Path, access: &str, scratch: &Path, load: Load) -> Result<V
     Ok(vec![(Figure::Put, Work::Process.speed(&figures))])
 }
 
+/// The bytes that this machine has read from its disks since it started; 0 if that is not known.
+fn read_from_disks() -> u64 {
+    let counters = fs::read_to_string("/proc/vmstat").unwrap_or_default();
+    let kib = counters.lines().find_map(|line| line.strip_prefix("pgpgin ")?.parse::<u64>().ok());
+    kib.unwrap_or(0) << 10
+}
+
 fn figures(work: Work, command: &mut Command) -> Result<Vec<(Figure, f64)>> {
+    let read_before = read_from_disks();
     let (said, samples) = sampled(command, SAMPLE_INTERVAL, |_| processors::of_group())?;
     let report: Report = serde_json::from_str(&said).with_context(|| format!("{command:?}: {said}"))?;
+    let read = read_from_disks().saturating_sub(read_before);
+    if read > MAX_UNMENTIONED_READ_BYTES {
+        // Some virtual machines drop pages from the cache within seconds. The limit's file is too fresh for that.
+        eprintln!(
+            "{} MiB were read from the disk, so the next figure for gets is not that of the page cache",
+            read >> 20
+        );
+    }
     let (_, before) = samples.first().context("it was over too soon")?;
     // All files are stored before the first one is fetched.
     let stored = Duration::from_secs_f64(report.count as f64 / report.put.ops_per_s);
