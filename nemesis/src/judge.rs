@@ -87,7 +87,7 @@ pub fn check_nodes(cluster: &Cluster, watch: &Watch, rotten: bool) -> anyhow::Re
     for host in &nodes {
         ensure!(cluster.has_node(*host), "the node of {host} ended: {}", log_tail(cluster, *host));
     }
-    watch.settled(nodes.len(), WAIT_TIMEOUT)?;
+    watch.complete(nodes.len(), WAIT_TIMEOUT)?;
     let runtime = HostRuntime::enter(&cluster.lab, cluster.clients())?;
     let client = cluster.connect(&runtime, 1, WAIT_TIMEOUT)?.remove(0);
     let begun = Instant::now();

@@ -138,6 +138,20 @@ impl Watch {
             seen.is_settled(voters).then_some(())
         })
     }
+
+    /// Waits like [`Watch::settled`], and until every node holds the chunks of all writes before the call. A node that is only settled may
+    /// be a few entries behind, and not know yet which chunks it lacks.
+    pub fn complete(&self, voters: usize, patience: Duration) -> anyhow::Result<()> {
+        // After this, no report from before the call counts any more.
+        sleep(MAX_REPORT_AGE);
+        let mut written = None;
+        self.until(&format!("{voters} voters that hold all that was written"), patience, |seen| {
+            let leader = seen.report(seen.leader()?)?;
+            let written = *written.get_or_insert(leader.last_log_index);
+            let is_applied = seen.reports().all(|(_, report)| report.applied_index >= written);
+            (is_applied && seen.is_settled(voters)).then_some(())
+        })
+    }
 }
 
 impl Observation {
