@@ -106,22 +106,22 @@ impl Bound {
                     self.accept_plain().await
                 };
                 tokio::select! {
-                                    // Connections that have ended are removed first, so they cannot pile up.
-                                    biased;
-                                    Some(proven) = proving.join_next() => {
-                                        if let Ok(Some(accepted)) = proven {
-                                            return accepted;
-                                        }
-                                    }
-                                    accepted = next => {
-                                        let taken = self.slots.take(accepted.from().ip(), Instant::now());
-                                        let Some(mut slot) = taken else { continue };
-                                        let (random, trust) = (self.world.random.clone(), self.trust.clone());
-                                        let (guests, plain) = (self.guests.clone(), self.plain.clone());
-                let proven = prove(random, trust, guests, plain, self.turns.clone(), accepted);
-                                        proving.spawn(async move { slot.hold(proven).await.flatten() });
-                                    }
-                                }
+                    // Connections that have ended are removed first, so they cannot pile up.
+                    biased;
+                    Some(proven) = proving.join_next() => {
+                        if let Ok(Some(accepted)) = proven {
+                            return accepted;
+                        }
+                    }
+                    accepted = next => {
+                        let taken = self.slots.take(accepted.from().ip(), Instant::now());
+                        let Some(mut slot) = taken else { continue };
+                        let (random, trust) = (self.world.random.clone(), self.trust.clone());
+                        let (guests, plain) = (self.guests.clone(), self.plain.clone());
+                        let proven = prove(random, trust, guests, plain, self.turns.clone(), accepted);
+                        proving.spawn(async move { slot.hold(proven).await.flatten() });
+                    }
+                }
             }
         })
     }
