@@ -141,7 +141,7 @@ impl File for Handle {
     }
 
     fn write_parts_at(&self, mut parts: &mut [IoSlice<'_>], mut offset: u64) -> io::Result<()> {
-        // Drops empty parts at the beginning, so that a write of nothing is an error.
+        // Drops empty parts at the beginning. After that, a call that writes nothing has failed.
         IoSlice::advance_slices(&mut parts, 0);
         while !parts.is_empty() {
             match rustix::io::pwritev(&self.0, parts, offset) {

@@ -140,7 +140,7 @@ pub trait File: Send + Sync {
         Ok(())
     }
 
-    /// Writes all of `parts`, one after the other, from `offset`. It is one write, as if they had been joined.
+    /// Writes all of `parts`, one after the other, from `offset`, with as few writes as the system allows.
     fn write_parts_at(&self, parts: &mut [IoSlice<'_>], offset: u64) -> io::Result<()> {
         self.write_all_at(&parts.iter().map(|part| &**part).collect::<Vec<_>>().concat(), offset)
     }
