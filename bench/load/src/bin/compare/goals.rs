@@ -16,6 +16,7 @@ const LIMIT: &[System] = &[System::Limit];
 const ENCRYPTED_LIMIT: &[System] = &[System::EncryptedLimit];
 const S3: &[System] = &[System::Garage, System::Seaweedfs];
 const ETCD: &[System] = &[System::Etcd];
+const ENCRYPTED_ETCD: &[System] = &[System::EncryptedEtcd];
 const ITSELF: [&[System]; 2] = [&[System::Other], &[System::Plain]];
 
 /// With files in memory, these goals replace the matching ones in [`GOALS`]: no disk hides how much work a store does.
@@ -27,7 +28,7 @@ const IN_MEMORY: [Goal; 5] = [
     Goal { work: Work::Small, figure: Figure::Put, baseline: ETCD, speedup: Some(3.0) },
 ];
 
-const GOALS: [Goal; 24] = [
+const GOALS: [Goal; 26] = [
     Goal { work: Work::Large, figure: Figure::Put, baseline: LIMIT, speedup: Some(0.55) },
     Goal { work: Work::Large, figure: Figure::Get, baseline: LIMIT, speedup: Some(0.35) },
     Goal { work: Work::Large, figure: Figure::Put, baseline: ENCRYPTED_LIMIT, speedup: None },
@@ -38,6 +39,8 @@ const GOALS: [Goal; 24] = [
     Goal { work: Work::Medium, figure: Figure::Get, baseline: S3, speedup: Some(1.3) },
     Goal { work: Work::Small, figure: Figure::Put, baseline: ETCD, speedup: Some(2.0) },
     Goal { work: Work::Small, figure: Figure::Get, baseline: ETCD, speedup: Some(1.5) },
+    Goal { work: Work::Small, figure: Figure::Put, baseline: ENCRYPTED_ETCD, speedup: None },
+    Goal { work: Work::Small, figure: Figure::Get, baseline: ENCRYPTED_ETCD, speedup: None },
     Goal { work: Work::Alone, figure: Figure::Put, baseline: ETCD, speedup: Some(1.0) },
     Goal { work: Work::Alone, figure: Figure::Get, baseline: ETCD, speedup: Some(1.0) },
     Goal { work: Work::Folder, figure: Figure::Put, baseline: S3, speedup: Some(5.0) },

@@ -4,11 +4,13 @@
 //! # Layout
 //! - [`system`]: the systems that are compared
 //! - [`work`]: the kinds of work that they do, and what is measured of each
-//! - [`measure`]: measures one system at one kind of work; [`folder`]: measures the copying of a folder
+//! - [`measure`]: measures one system at one kind of work; [`folder`]: measures the copying of a folder; [`cached`]: keeps
+//!   the stored files in the page cache
 //! - [`rounds`]: measures all systems at everything, in turn
 //! - [`goals`]: Gossamer's speedup over other systems, as a goal and as measured
 //! - [`page`], [`chart`], [`machine`]: what docs/benchmarks.md shows of the results
 
+mod cached;
 mod chart;
 mod folder;
 mod goals;
@@ -62,12 +64,18 @@ struct Arguments {
     /// The files are in memory, and so the results go to another part of the page
     #[arg(long)]
     memory: bool,
+    /// Lock large files in the page cache until they have been fetched
+    #[arg(long, conflicts_with = "memory")]
+    keep_cached: bool,
     /// The program that is measured
     #[arg(long, value_name = "PROGRAM")]
     program: PathBuf,
     /// Folder for files, on the disk that is measured
     #[arg(long, value_name = "DIR")]
     scratch: PathBuf,
+    /// Folder in which `bench/peers` keeps the data of all stores
+    #[arg(long, value_name = "DIR")]
+    stored: PathBuf,
 }
 
 impl Arguments {
@@ -100,6 +108,7 @@ impl Arguments {
             System::EncryptedLimit => {
                 self.encrypted && self.chunks != "plain" && self.measures(System::Limit)
             }
+            System::EncryptedEtcd => self.encrypted && self.measures(System::Etcd),
             _ if self.peers.is_empty() => !self.is_self_comparison(),
             System::Limit => true,
             peer => self.peers.contains(&peer),

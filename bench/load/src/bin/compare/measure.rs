@@ -15,7 +15,7 @@ use gossamer_load::processors;
 
 use crate::system::{System, gossamer, peers};
 use crate::work::{Figure, Work};
-use crate::{Arguments, folder};
+use crate::{Arguments, cached, folder};
 
 /// Time between two samples of the processor time of all processes. Each sample takes about a millisecond.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
@@ -45,14 +45,24 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
     let build = arguments.build(system);
     let program = build.map(|build| ("GOSSAMER", build));
     let mut up = Command::new("bench/peers");
-    let kind = if work.is_by_s3() { build.map(|_| "s3") } else { arguments.chunks_of(system) };
+    let kind = match system {
+        System::EncryptedEtcd => Some("encrypted"),
+        _ if work.is_by_s3() => build.map(|_| "s3"),
+        _ => arguments.chunks_of(system),
+    };
     let access = output(up.args(["up", system.id()]).args(kind).envs(program))?;
     prepare()?;
     let measured = match (work, build) {
         (Work::Folder, _) => folder::measure(build, &access, scratch, load.count)?,
         (Work::Process, Some(build)) => processes(build, &access, scratch, load)?,
-        _ if work.is_by_s3() => figures(work, &mut client(system, None, &access, load))?,
-        _ => figures(work, &mut client(system, build, &access, load))?,
+        _ => {
+            let mut client = client(system, build.filter(|_| !work.is_by_s3()), &access, load);
+            if arguments.keep_cached && load.size >= PIECE_BYTES {
+                cached::while_locked(&arguments.stored, || figures(work, &mut client))?
+            } else {
+                figures(work, &mut client)?
+            }
+        }
     };
     peers(&["down"])?;
     Ok(measured)
@@ -74,7 +84,7 @@ fn touch(scratch: &Path, load: Load) -> Result<()> {
 fn client(system: System, build: Option<&Path>, access: &str, load: Load) -> Command {
     let mut client = match build {
         Some(build) => gossamer(build, access),
-        None if system == System::Etcd => Command::new("etcdload"),
+        None if matches!(system, System::Etcd | System::EncryptedEtcd) => Command::new("etcdload"),
         None => Command::new("s3load"),
     };
     if build.is_some() {
@@ -119,7 +129,7 @@ fn figures(work: Work, command: &mut Command) -> Result<Vec<(Figure, f64)>> {
     if read > MAX_UNMENTIONED_READ_BYTES {
         // Some virtual machines drop pages from the cache within seconds. The limit's file is too fresh for that.
         eprintln!(
-            "{} MiB were read from the disk, so the next figure for gets is not that of the page cache",
+            "{} MiB were read from the disk, so the next figure for gets is not that of the page cache; see --keep-cached",
             read >> 20
         );
     }

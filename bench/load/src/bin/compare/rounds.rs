@@ -52,7 +52,9 @@ mod tests {
     use super::*;
 
     fn arguments(more: &str) -> Arguments {
-        Arguments::parse_from(["compare", "--program=this", "--scratch=."].into_iter().chain(more.split(' ')))
+        Arguments::parse_from(
+            ["compare", "--program=this", "--scratch=.", "--stored=."].into_iter().chain(more.split(' ')),
+        )
     }
 
     #[test]
@@ -69,7 +71,10 @@ mod tests {
     fn with_a_token_beside_all() {
         let arguments = arguments("--encrypted --other=that --peers=etcd");
         let order = |work| in_turn(&arguments, work, 0);
-        assert_eq!(order(Work::Small), [System::Gossamer, System::Other, System::Plain, System::Etcd]);
+        assert_eq!(
+            order(Work::Small),
+            [System::Gossamer, System::Other, System::Plain, System::Etcd, System::EncryptedEtcd]
+        );
         assert_eq!(
             order(Work::Large),
             [System::Limit, System::EncryptedLimit, System::Gossamer, System::Other, System::Plain]

@@ -26,10 +26,13 @@ pub(crate) enum System {
     Garage,
     Seaweedfs,
     Etcd,
+    /// etcd with TLS between its members and to its clients
+    #[value(skip)]
+    EncryptedEtcd,
 }
 
 impl System {
-    pub(crate) const ALL: [System; 8] = [
+    pub(crate) const ALL: [System; 9] = [
         System::Limit,
         System::EncryptedLimit,
         System::Gossamer,
@@ -38,6 +41,7 @@ impl System {
         System::Garage,
         System::Seaweedfs,
         System::Etcd,
+        System::EncryptedEtcd,
     ];
     pub(crate) const PEERS: [System; 3] = [System::Garage, System::Seaweedfs, System::Etcd];
 
@@ -48,7 +52,7 @@ impl System {
             System::Gossamer | System::Other | System::Plain => "gossamer",
             System::Garage => "garage",
             System::Seaweedfs => "seaweedfs",
-            System::Etcd => "etcd",
+            System::Etcd | System::EncryptedEtcd => "etcd",
         }
     }
 
@@ -63,6 +67,7 @@ impl System {
             System::Garage => "Garage",
             System::Seaweedfs => "SeaweedFS",
             System::Etcd => "etcd",
+            System::EncryptedEtcd => "etcd with TLS",
         }
     }
 }
