@@ -2,13 +2,14 @@
 //! its own, which it removes again. It never waits longer than a few seconds for anything, and it needs no cluster.
 //!
 //! # Layout
-//! - [`folder`], [`disk`]: this machine's folder; [`service`]: the systemd service that uses it
+//! - [`folder`], [`disk`], [`encryption`]: this machine's folder; [`service`]: the systemd service that uses it
 //! - [`broadcast`]: who answers on the LAN; [`view`]: the cluster, as far as it answers
 //! - [`ports`], [`clocks`], [`versions`], [`health`]: checks of what the cluster reported
 
 mod broadcast;
 mod clocks;
 mod disk;
+mod encryption;
 mod folder;
 mod health;
 mod ports;
@@ -126,6 +127,7 @@ async fn of_folder(dir: &Path, is_served: bool) -> FolderChecks {
         let mut checks = folder::checks(&folder, is_served);
         let room = disk::DiskSpace::look(&folder).map_err(|failed| checks.push(failed)).ok();
         checks.extend(disk::writes(&folder));
+        checks.extend(encryption::check(&folder));
         FolderChecks { checks, room }
     });
     tokio::time::timeout(DISK_TIMEOUT, look).await.unwrap_or_else(|_| {
