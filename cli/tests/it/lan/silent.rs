@@ -5,6 +5,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use gossamer_proto::limits::PROOFS_OF_ONE;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::hostile::{GROWTH_KIB, resident};
@@ -16,17 +17,19 @@ use crate::content;
 const NAME: &str = "lan::silent::sender";
 /// The environment variable with the addresses to connect to, separated by commas. Without it, nothing is connected.
 const TARGETS: &str = "GOSSAMER_TEST_SILENT";
-/// Connections that each machine makes to each address, and the time between two of them.
-const CONNECTIONS: usize = 7000;
-const EVERY: Duration = Duration::from_micros(1600);
-/// Connections to one address that a machine keeps open: two machines have more than a port has places for silent ones.
-const KEPT: usize = 600;
+/// The environment variable with the connections a second to each of these addresses.
+const RATE: &str = "GOSSAMER_TEST_SILENT_RATE";
+/// The machines that connect, and their rates. The first one exceeds its share of a port's slots, and both together exceed all slots.
+const SENDERS: [(&str, u32); 2] = [("h2", 1000), ("h3", 300)];
+const FLOOD_SECONDS: u32 = 11;
+/// Connections to one address that a machine keeps open: more than its share.
+const KEPT: usize = PROOFS_OF_ONE + 32;
 /// Length of each file: so much does not travel through the queue, but takes a connection to the data port.
 const LENGTH: usize = 100_000;
 /// Number of puts before the flood, whose times are printed for comparison.
-const QUIET_PUTS: u64 = 20;
+const QUIET_PUTS: u64 = 50;
 
-/// Two machines make 2,500 connections a second to a third one, at the two ports that a put needs, and keep them open in silence. Meanwhile
+/// Two machines make 2,600 connections a second to a third one, at the two ports that a put needs, and keep them open in silence. Meanwhile
 /// every put from a fourth one succeeds, and the memory of the third one does not grow.
 #[test]
 fn connections() {
@@ -47,11 +50,12 @@ fn connections() {
     let program = std::env::current_exe().unwrap();
     let words = [program.to_str().unwrap(), "--ignored", "--exact", "--nocapture", NAME];
     let targets = [4068, 4169].map(|port| format!("10.1.0.1:{port}")).join(",");
-    let machines = ["h2", "h3"];
-    machines.iter().for_each(|host| lab.spawn(host, "silent", &words, &[(TARGETS, &targets)]));
+    for (host, rate) in SENDERS {
+        lab.spawn(host, "silent", &words, &[(TARGETS, &targets), (RATE, &rate.to_string())]);
+    }
     let mut puts = QUIET_PUTS;
     let made = loop {
-        if let [Some(one), Some(other)] = machines.map(|host| made(&lab, host)) {
+        if let [Some(one), Some(other)] = SENDERS.map(|(host, _)| made(&lab, host)) {
             break one + other;
         }
         flooded.push(put(puts));
@@ -59,7 +63,8 @@ fn connections() {
     };
     let after = resident(&lab, "h1");
     say(&format!("silent: {made} connections, {puts} puts, {before} KiB before and {after} KiB after"));
-    assert!(made > 3 * CONNECTIONS, "most of them were refused: {made}");
+    let tried: u32 = SENDERS.iter().map(|(_, rate)| 2 * rate * FLOOD_SECONDS).sum();
+    assert!(made > tried as usize * 3 / 4, "most of them were refused: {made}");
     assert!(puts > QUIET_PUTS, "it was over before anything could be put");
     say(&format!("silent: puts took {} before, and {} meanwhile", spread(quiet), spread(flooded)));
     assert!(after < before + GROWTH_KIB, "h1 grew from {before} to {after} KiB");
@@ -84,21 +89,22 @@ fn made(lab: &Lab, host: &str) -> Option<usize> {
 #[ignore = "lan::silent::connections runs it, inside hosts of the lab"]
 fn sender() {
     let Ok(targets) = std::env::var(TARGETS) else { return };
+    let rate = std::env::var(RATE).unwrap().parse().unwrap();
     // Usually a process may open only 1024 files.
     let limit = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).unwrap();
     let targets = targets.split(',').map(|address| address.parse().unwrap());
-    let threads: Vec<_> = targets.map(|target| thread::spawn(move || connect(target))).collect();
+    let threads: Vec<_> = targets.map(|target| thread::spawn(move || connect(target, rate))).collect();
     let made: usize = threads.into_iter().map(|thread| thread.join().unwrap()).sum();
     // Begins on a new line, because the test harness may have printed part of one.
     println!("\nmade {made}");
 }
 
 /// Returns how many of the connections were made.
-fn connect(target: SocketAddr) -> usize {
+fn connect(target: SocketAddr, rate: u32) -> usize {
     let (mut kept, mut made, began) = (VecDeque::new(), 0, Instant::now());
-    for number in 0..CONNECTIONS {
-        thread::sleep((EVERY * number as u32).saturating_sub(began.elapsed()));
+    for number in 0..rate * FLOOD_SECONDS {
+        thread::sleep((Duration::from_secs(number.into()) / rate).saturating_sub(began.elapsed()));
         if kept.len() == KEPT {
             kept.pop_front();
         }

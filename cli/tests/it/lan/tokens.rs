@@ -74,6 +74,12 @@ fn hidden_from_other_users() {
     for secret in [format!("{process}/environ"), data.join("token").display().to_string()] {
         assert!(as_nobody(&["env", "LC_ALL=C", "cat", &secret]).exit(1).stderr.contains("Permission denied"));
     }
+    assert!(
+        as_nobody(&["env", "LC_ALL=C", "ls", data.to_str().unwrap()])
+            .exit(2)
+            .stderr
+            .contains("Permission denied")
+    );
 }
 
 /// `discover --explain` shows what was sent on which interface, which servers answered, and why an answer was ignored.
