@@ -8,7 +8,9 @@ use crate::Client;
 use crate::retry::AskError;
 
 impl Client {
-    /// Replaces the secret of the cluster's token. Open connections stay; new ones need the new token, or the machine key of a member.
+    /// Replaces the secret of the cluster's token. New connections need the new token, or the machine key of a member. Open ones can use
+    /// files for ten more minutes.
+    ///
     /// Returns the members whose keys the cluster does not know yet: if such a member is off now, it has to be given the new token.
     ///
     /// The change is applied once, however often it is sent.

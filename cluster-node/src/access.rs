@@ -5,6 +5,7 @@
 //! - If the queue server of this process has a later token than the log, that token stays until the node has caught up again.
 //! - The connections to an expelled machine have ended before any queue server is told the next token.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,6 +19,7 @@ use gossamer_proto::v1;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use crate::agreement::others::Others;
 use crate::raft;
 use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::access::Access;
@@ -45,6 +47,8 @@ pub struct Config {
     pub catalogue: Arc<Catalogue>,
     /// The credentials by which this process recognizes others. None in a cluster without a token.
     pub credentials: Option<Credentials>,
+    /// The keys that heartbeats have proven.
+    pub others: Others,
     /// Receives this node's membership according to the log.
     pub member_status: watch::Sender<MemberStatus>,
     /// Receives the keys and secrets by which the members recognize each other.
@@ -83,8 +87,13 @@ impl Config {
         let mut ahead: Option<Token> = None;
         loop {
             changes.mark_unchanged();
+            let has_heard = self.others.changed();
             if let Some(access) = self.catalogue.access() {
-                let access = to_wire(&access, credentials.token().cluster());
+                let heard = unrecorded_keys(&self.others, &access);
+                let access = v1::Access {
+                    heard: heard.into_values().collect(),
+                    ..to_wire(&access, credentials.token().cluster())
+                };
                 let is_taken = match ahead.take() {
                     Some(lost) => access.take_instead_of(&lost, credentials),
                     None => access.take(credentials),
@@ -100,8 +109,9 @@ impl Config {
                     is_news
                 });
             }
-            if changes.changed().await.is_err() {
-                return;
+            tokio::select! {
+                changed = changes.changed() => if changed.is_err() { return },
+                () = has_heard => {}
             }
         }
     }
@@ -155,6 +165,20 @@ pub(crate) fn renews_token(catalogue: &Catalogue) -> bool {
     catalogue.founded_at() >= level::MACHINE_KEYS
 }
 
+/// The keys that heartbeats have proven, and that the log lacks. Leaves out removed machines, which may have had further ids. There are
+/// none once the token was replaced: the log has then forgotten which keys were expelled.
+pub(crate) fn unrecorded_keys(others: &Others, log: &Access) -> BTreeMap<u64, Bytes> {
+    if !log.secrets().is_empty() {
+        return BTreeMap::new();
+    }
+    let (recorded, removed) = (log.machines(), others.keys(|node| log.removed.contains(&node)));
+    let mut keys = others.keys(|node| !log.keys.contains_key(&node));
+    keys.retain(|_, key| {
+        !recorded.iter().any(|other| other[..] == key[..]) && !removed.values().any(|other| other == key)
+    });
+    keys
+}
+
 fn to_wire(access: &Access, cluster: &[u8]) -> v1::Access {
     let machines = access.machines().into_iter().map(|key| Bytes::copy_from_slice(&key));
     // A record for guests has no key.
@@ -169,5 +193,6 @@ fn to_wire(access: &Access, cluster: &[u8]) -> v1::Access {
         machines: machines.collect(),
         cluster_id: Bytes::copy_from_slice(cluster),
         clients: clients.collect(),
+        heard: Vec::new(),
     }
 }

@@ -36,6 +36,11 @@ impl Access {
         self.machines.iter().filter_map(|key| key[..].try_into().ok()).collect()
     }
 
+    /// The keys of members that are known from heartbeats, and not yet from the log.
+    pub fn heard_machines(&self) -> BTreeSet<PublicKey> {
+        self.heard.iter().filter_map(|key| key[..].try_into().ok()).collect()
+    }
+
     /// The keys of people and programs.
     pub fn clients(&self) -> BTreeMap<PublicKey, Client> {
         let known = self.clients.iter().filter_map(|client| {
@@ -86,20 +91,29 @@ impl Access {
         }
     }
 
-    /// The token is replaced first, so that a removed machine cannot reconnect with the former token.
+    /// New machines are added before the token is replaced, so that they keep their connections. Removed ones are dropped after that, so
+    /// that they cannot reconnect with the former token.
     fn update(&self, credentials: &Credentials, former: &mut FormerSecrets) {
+        credentials.know(&credentials.machines() | &self.machines());
         let mut tokens = self.tokens(&credentials.token()).into_iter();
         if let Some(current) = tokens.next() {
             credentials.replace_token(current);
         }
         former.extend(tokens.map(|token| *token.secret()));
         credentials.know(self.machines());
+        if self.secrets.is_empty() {
+            credentials.hear_of(self.heard_machines());
+        } else {
+            credentials.forget_heard();
+        }
         credentials.know_clients(self.clients());
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::task::{Context, Waker};
+
     use gossamer_world::random::Kernel;
 
     use super::*;
@@ -128,6 +142,22 @@ mod tests {
         let secrets = tokens.iter().map(|token| token.secret().to_vec().into()).collect();
         let machines = machines.iter().map(|key| key.as_bytes().to_vec().into()).collect();
         Access { secrets, machines, ..Access::default() }
+    }
+
+    /// A key that is known from heartbeats lets its machine in without the token, until the log has replaced the token without taking that
+    /// key. Its connections then end, also at a member that was started with the new token.
+    #[test]
+    fn heard_until_replaced() {
+        let first = Token::draw("lab", &Kernel).unwrap();
+        let second = first.with_secret([2; 16]);
+        let keys @ [stays, _] = [(); 2].map(|()| MachineKey::draw().public());
+        let credentials = Credentials::from(second.clone());
+        credentials.hear_of(keys.into());
+        let open = keys.map(|key| credentials.admit(Some(key), None).unwrap());
+        assert!(of_log(&[&second, &first], &[stays]).take(&credentials));
+        let context = Context::from_waker(Waker::noop());
+        assert_eq!(open.map(|admission| admission.check_reader(&context).is_ok()), [true, false]);
+        assert_eq!(keys.map(|key| credentials.admit(Some(key), None).is_some()), [true, false]);
     }
 
     /// A log that lags brings back neither a former token nor a removed machine. Only a recovery does.

@@ -21,7 +21,7 @@ use tokio::time::{Instant, Sleep, sleep};
 use tonic::transport::server::Connected;
 
 use crate::limits::{KEEP_ALIVE, KEEP_ALIVE_ANSWER, STALL};
-use crate::listener::Origin;
+use crate::listener::{ConnectionSlot, Origin};
 
 /// How long hyper waits for an answer to its PING. This is so long that hyper never closes a connection for it.
 pub(crate) const HYPER_PING_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
@@ -43,6 +43,8 @@ pub struct Alive<Peer = ()> {
     /// Something arrived since the last check.
     has_heard: bool,
     watch: Option<Watch>,
+    /// Freed when the connection ends.
+    _slot: Option<ConnectionSlot>,
 }
 
 /// The questions that the other side has to answer.
@@ -99,16 +101,16 @@ impl Alive {
 
 impl Alive<Origin> {
     /// A gRPC connection, on the side that accepted it.
-    pub(crate) fn grpc_server(stream: Stream, from: Origin) -> Self {
+    pub(crate) fn grpc_server(stream: Stream, from: Origin, slot: Option<ConnectionSlot>) -> Self {
         let pings = Questions::Pings(Frames::after(0), Frames::after(PREFACE_BYTES));
-        Alive::new(stream, from, pings, GRPC_SCHEDULE)
+        Alive { _slot: slot, ..Alive::new(stream, from, pings, GRPC_SCHEDULE) }
     }
 }
 
 impl Connected for Alive<Origin> {
     type ConnectInfo = Origin;
     fn connect_info(&self) -> Origin {
-        self.peer
+        self.peer.clone()
     }
 }
 
@@ -125,6 +127,7 @@ impl<Peer> Alive<Peer> {
             is_blocked: false,
             has_heard: false,
             watch,
+            _slot: None,
         }
     }
 

@@ -7,12 +7,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use tokio::time::Instant;
 
-use crate::admission::{Admission, Admissions, AdmittedAs};
+use crate::Protocol;
+use crate::admission::{Admission, Admissions, AdmittedAs, ProvenToken};
 use crate::ahead::EarlyConnection;
 use crate::limits::FORMER_TOKEN;
 use crate::machine_key::{MachineKey, PublicKey};
@@ -43,8 +45,16 @@ pub(crate) type FormerSecrets = BTreeSet<[u8; SECRET_BYTES]>;
 struct AcceptedProofs {
     token: Token,
     machines: BTreeSet<PublicKey>,
+    /// See [`Credentials::hear_of`].
+    heard: BTreeSet<PublicKey>,
     /// Shared, so that it can be compared without the lock, which each new connection takes.
     clients: Arc<BTreeMap<PublicKey, Client>>,
+}
+
+impl AcceptedProofs {
+    fn knows_machine(&self, key: PublicKey) -> bool {
+        self.machines.contains(&key) || self.heard.contains(&key)
+    }
 }
 
 /// The key of a person or program, as a member knows it.
@@ -70,8 +80,12 @@ impl Credentials {
         let key = of_client.unwrap_or(key);
         let (tls, admissions, ahead) =
             (Tls::new(&key, is_known), Admissions::default(), EarlyConnection::default());
-        let current =
-            Mutex::new(AcceptedProofs { token, machines: BTreeSet::new(), clients: Arc::default() });
+        let current = Mutex::new(AcceptedProofs {
+            token,
+            machines: BTreeSet::new(),
+            heard: BTreeSet::new(),
+            clients: Arc::default(),
+        });
         let (update_lock, insists, on_insisting) = Default::default();
         Credentials(Arc::new(CredentialsInner {
             key,
@@ -145,9 +159,30 @@ impl Credentials {
         }
         let mut current = self.current();
         let gone: Vec<PublicKey> = current.machines.difference(&machines).copied().collect();
-        current.machines = machines;
+        current.machines.clone_from(&machines);
+        drop(current);
+        gone.into_iter().for_each(|key| self.0.admissions.revoke_machine(key, &machines));
+    }
+
+    /// Replaces the keys of members that the log does not have yet. These machines need no token either, so that a member that is off
+    /// while the level rises and the token is replaced still recognizes the others.
+    pub fn hear_of(&self, machines: BTreeSet<PublicKey>) {
+        self.current().heard = machines;
+    }
+
+    /// Forgets the keys that are known only from heartbeats, and ends the connections of those that the log has not taken. A removed
+    /// machine may be among them.
+    pub(crate) fn forget_heard(&self) {
+        let mut current = self.current();
+        let gone: Vec<PublicKey> =
+            std::mem::take(&mut current.heard).difference(&current.machines).copied().collect();
         drop(current);
         gone.into_iter().for_each(|key| self.0.admissions.revoke(key));
+    }
+
+    /// Whether this is the key of a member's machine.
+    pub fn knows_machine(&self, key: PublicKey) -> bool {
+        self.current().knows_machine(key)
     }
 
     /// Replaces the keys of people and programs. Those that are no longer among them, or were ended and added again, lose their open
@@ -181,8 +216,19 @@ impl Credentials {
     pub(crate) fn admit(&self, key: Option<PublicKey>, proven: Option<&Token>) -> Option<Admission> {
         let current = self.current();
         let has_token = proven == Some(&current.token);
-        let is_known = key.is_some_and(|key| current.machines.contains(&key));
+        let is_known = key.is_some_and(|key| current.knows_machine(key));
         (has_token || is_known).then(|| self.0.admissions.admit(key, AdmittedAs::Member))
+    }
+
+    /// Notes where an accepted connection comes from, so that it can be ended when the machine at that address is removed.
+    pub(crate) fn note_client(
+        &self,
+        proven: &ProvenToken,
+        key: Option<PublicKey>,
+        from: IpAddr,
+        protocol: Protocol,
+    ) {
+        self.0.admissions.note_client(proven, key, from, protocol);
     }
 
     /// Admits a connection to a guest, which has proven the token for guests.

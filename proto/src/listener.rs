@@ -25,6 +25,7 @@ use crate::rights::MEMBER;
 use crate::source::Source;
 use crate::trust::{Guests, PlainChunks, Trust};
 
+pub use crate::admission::{ProvenToken, TokenState};
 pub use connection_slots::{ConnectionSlot, ConnectionSlots};
 pub(crate) use handshake_turns::HandshakeTurns;
 pub use pending_slots::{PendingSlot, PendingSlots};
@@ -131,8 +132,14 @@ impl Bound {
         loop {
             match self.listener.accept().await {
                 Ok((stream, addr)) => {
-                    let from = Origin { addr, by: MEMBER, key: None, lacks_encryption: false };
-                    return Accepted { stream, from, protocol: Protocol::Http };
+                    let from = Origin {
+                        addr,
+                        by: MEMBER,
+                        key: None,
+                        lacks_encryption: false,
+                        token: ProvenToken::default(),
+                    };
+                    return Accepted { stream, from, protocol: Protocol::Http, slot: None };
                 }
                 Err(error) => {
                     if self.is_to_warn() {
@@ -194,9 +201,12 @@ async fn prove(
         if matches!(trust, Trust::Cluster(_)) { turns.run(addr.ip(), proof).await } else { proof.await }
     };
     match tokio::time::timeout(CONNECT, proven).await {
-        Ok(Ok(Proven { stream, by, protocol, key, lacks_encryption })) => {
-            let from = Origin { addr, by, key, lacks_encryption };
-            Some(Accepted { stream, from, protocol })
+        Ok(Ok(Proven { stream, by, protocol, key, lacks_encryption, token })) => {
+            if let Trust::Cluster(credentials) = &trust {
+                credentials.note_client(&token, key, addr.ip(), protocol);
+            }
+            let from = Origin { addr, by, key, lacks_encryption, token };
+            Some(Accepted { stream, from, protocol, slot: None })
         }
         Ok(Err(error)) => {
             tracing::debug!(from = %addr, %error, "a connection was not let in");
@@ -222,10 +232,11 @@ pub struct Accepted {
     stream: Stream,
     from: Origin,
     protocol: Protocol,
+    slot: Option<ConnectionSlot>,
 }
 
 /// The other end of a connection. Handlers find it among the extensions of a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct Origin {
     /// The address that the connection comes from.
     pub addr: SocketAddr,
@@ -235,6 +246,8 @@ pub struct Origin {
     pub key: Option<PublicKey>,
     /// The other end has proven a token, but its program is too old to encrypt.
     pub lacks_encryption: bool,
+    /// Tells whether the token that the other end has proven is still valid.
+    pub token: ProvenToken,
 }
 
 impl Accepted {
@@ -250,7 +263,17 @@ impl Accepted {
 
     /// The source of the connection, by which limited slots are shared fairly.
     pub fn source(&self) -> Source {
-        self.from.into()
+        self.from.addr.ip().into()
+    }
+
+    /// Everything that is known about the other end.
+    pub fn origin(&self) -> &Origin {
+        &self.from
+    }
+
+    /// Makes a connection for a gRPC server hold one of these slots until it ends. `None` if no slot is free for its address.
+    pub fn in_slot(self, slots: &ConnectionSlots) -> Option<Self> {
+        Some(Accepted { slot: Some(slots.take(self.from.addr.ip())?), ..self })
     }
 
     /// The protocol that the client speaks.
@@ -270,7 +293,7 @@ impl Accepted {
 
     /// The connection for a gRPC server.
     pub fn into_grpc(self) -> Alive<Origin> {
-        Alive::grpc_server(self.stream, self.from)
+        Alive::grpc_server(self.stream, self.from, self.slot)
     }
 }
 

@@ -25,6 +25,7 @@ use std::io;
 use gossamer_world::{Random, Stream};
 use tokio::io::AsyncReadExt;
 
+use crate::admission::{ProvenToken, Unencrypted};
 use crate::machine_key::PublicKey;
 use crate::rights::{GUESTS, MEMBER};
 use crate::tls::TlsError;
@@ -124,6 +125,7 @@ pub(crate) struct Proven {
     pub(crate) key: Option<PublicKey>,
     /// The client has proven a token, but without encryption.
     pub(crate) lacks_encryption: bool,
+    pub(crate) token: ProvenToken,
 }
 
 /// The server's part of either greeting. Without `guests`, only members are let in. The caller limits the time.
@@ -143,9 +145,18 @@ pub(crate) async fn accept(
         return Box::pin(bound::accept(stream, &first, trust, credentials, guests, plain)).await;
     }
     let encrypts = matches!(trust, Trust::Cluster(_));
+    // Read before the proof: if the token is replaced meanwhile, the client is not admitted, and connects again.
+    let expected = trust.token();
     let (mode, protocol) = plain::accept(&mut stream, &first, trust, encrypts, guests, random).await?;
     let by = if mode == Mode::Guest { GUESTS } else { MEMBER };
-    Ok(Proven { stream, by, protocol, key: None, lacks_encryption: encrypts })
+    let mut token = ProvenToken::default();
+    if let (Trust::Cluster(credentials), Mode::Member) = (trust, mode) {
+        let admission =
+            credentials.admit(None, expected.as_ref()).ok_or_else(|| ProofError::Other(String::new()))?;
+        token = admission.token();
+        stream = Box::new(Unencrypted::new(stream, admission));
+    }
+    Ok(Proven { stream, by, protocol, key: None, lacks_encryption: encrypts, token })
 }
 
 /// The token that a client of this mode has to prove, and that is proven to it. If no guests are admitted, a guest gets a proof that

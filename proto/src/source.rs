@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use tonic::Request;
+use tonic::{Extensions, Request};
 
 use crate::listener::Origin;
 
@@ -13,14 +13,16 @@ pub struct Source(IpAddr);
 impl Source {
     /// The source of a gRPC request. Requests that came through none of our listeners have one source together.
     pub fn of<T>(request: &Request<T>) -> Self {
-        let origin = request.extensions().get::<Origin>();
-        origin.map_or_else(|| Source(Ipv4Addr::UNSPECIFIED.into()), |origin| Source::from(*origin))
+        Source::of_extensions(request.extensions())
     }
-}
 
-impl From<Origin> for Source {
-    fn from(origin: Origin) -> Self {
-        origin.addr.ip().into()
+    /// The source of a request with these extensions.
+    pub fn of_extensions(extensions: &Extensions) -> Self {
+        Source(
+            extensions
+                .get::<Origin>()
+                .map_or_else(|| Ipv4Addr::UNSPECIFIED.into(), |origin| origin.addr.ip()),
+        )
     }
 }
 

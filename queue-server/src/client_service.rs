@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use gossamer_proto::channel::EPOCH_HEADER;
-use gossamer_proto::limits::{BEAT, MESSAGE_BYTES, QUEUE_BYTES};
+use gossamer_proto::limits::{BEAT, MESSAGE_BYTES, QUEUE_BYTES, REQUEST_BYTES};
 use gossamer_proto::listener::Origin;
 use gossamer_proto::rights::GUESTS;
 use gossamer_proto::source::Source;
@@ -12,10 +12,11 @@ use gossamer_proto::v1::{self, Answer, Code, DescribeRequest, Description, Failu
 use tokio::time::{Duration, Instant, sleep};
 use tonic::{Response, Status, Streaming};
 
-use crate::guest;
 use crate::outbox::OutboxStream;
 use crate::queue::{ClientId, Queue, Submission};
+use crate::request_memory::Counted;
 use crate::server::Server;
+use crate::{former_token, guest};
 
 /// Maximum time that a task may wait, whatever its client requests.
 const MAX_WAIT: Duration = Duration::from_secs(600);
@@ -30,10 +31,11 @@ const _: () = assert!(MESSAGE_BYTES < QUEUE_BYTES);
 pub(crate) struct ClientService(pub(crate) Arc<Server>);
 
 impl ClientService {
-    pub(crate) fn service(server: Arc<Server>) -> DoorServer<Self> {
-        DoorServer::new(ClientService(server))
+    pub(crate) fn service(server: Arc<Server>) -> Counted<DoorServer<Self>> {
+        let service = DoorServer::new(ClientService(server))
             .max_decoding_message_size(MESSAGE_BYTES)
-            .max_encoding_message_size(MESSAGE_BYTES)
+            .max_encoding_message_size(MESSAGE_BYTES);
+        Counted::new(service, REQUEST_BYTES)
     }
 }
 
@@ -59,7 +61,9 @@ impl Door for ClientService {
         self.0.check_target(request.metadata())?;
         let (ended, by) = (self.0.shutdown.child_token(), guest::requester(&request));
         let source = Source::of(&request);
-        let unencrypted = request.extensions().get::<Origin>().filter(|origin| origin.lacks_encryption);
+        let origin = request.extensions().get::<Origin>();
+        let token = origin.map(|origin| origin.token.clone()).unwrap_or_default();
+        let unencrypted = origin.filter(|origin| origin.lacks_encryption);
         let unencrypted = unencrypted.map(|origin| origin.addr.ip().to_canonical());
         let (client, answers) = self.0.dispatcher.register_client(ended.clone());
         let (server, mut requests) = (self.0.clone(), request.into_inner());
@@ -67,6 +71,11 @@ impl Door for ClientService {
             while let Some(Ok(Some(request))) = ended.run_until_cancelled(requests.message()).await {
                 if let Some(addr) = unencrypted {
                     server.unencrypted.saw(addr.to_string(), Instant::now());
+                }
+                if !request.cancel && !former_token::allows(token.state(), &request.task) {
+                    // Not answered with a refusal, because the client may have the new token by now. It then connects again.
+                    token.end_when_replaced();
+                    break;
                 }
                 if by == GUESTS
                     && !request.cancel

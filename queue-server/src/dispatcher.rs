@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use bytes::Bytes;
 use gossamer_proto::level;
 use gossamer_proto::limits::{LEADER_CREDITS, LEASE, QUEUE_BYTES, QUEUE_ITEMS, READ_CREDITS, UNREAD_BYTES};
+use gossamer_proto::machine_key::PublicKey;
 use gossamer_proto::trust::Guests;
 use gossamer_proto::v1::{self, Answer, Directory, Failure, FromNode, Hello, ToNode, from_node, to_node};
 use tokio::sync::{Notify, watch};
@@ -157,6 +158,7 @@ impl Dispatcher {
     pub(crate) fn register_node(
         &self,
         hello: Hello,
+        key: Option<PublicKey>,
         ended: CancellationToken,
     ) -> Result<(SessionId, OutboxStream<ToNode>), Failure> {
         // The bytes of tasks are counted in their queue and only shared here.
@@ -165,7 +167,7 @@ impl Dispatcher {
         let (node, leading) = (report.id, report.leading);
         let id = self.update(|state, now| -> Result<SessionId, Failure> {
             let id = state.id();
-            let older = state.nodes.hello(id, report, state.queues.heartbeat_interval(), now)?;
+            let older = state.nodes.hello(id, report, key, state.queues.heartbeat_interval(), now)?;
             if let Some(older) = older {
                 state.end_session(older, now);
             }

@@ -11,7 +11,7 @@ pub(crate) fn requester<T>(request: &tonic::Request<T>) -> u64 {
     request.extensions().get::<Origin>().map_or(MEMBER, |origin| origin.by)
 }
 
-/// Refuses tasks that guests may not submit. A queue server decodes only the tasks of guests.
+/// Refuses tasks that guests may not submit. A queue server does not decode the tasks of clients that may do everything.
 pub(crate) fn check(task: &[u8]) -> Result<(), Failure> {
     use task::Kind::{
         ChangeKey, ChangeSubscription, CommitWrite, Configure, Copy, Delete, Join, List, Mark, OpenWrite,

@@ -3,12 +3,13 @@
 //! # Layout
 //! - [`queue`]: both queues as a pure state machine; `dispatcher`: one lock around it, and the outboxes of all streams
 //! - `client_service`: the gRPC service for clients; `node_service`: the gRPC service for nodes
-//! - `outbox`: messages that wait to be sent on a stream
+//! - `outbox`: messages that wait to be sent on a stream; `request_memory`: the limit for those that arrive
 //! - `nodes`: what nodes have reported; `clock`: what their clocks show; `voters`: what is remembered of voters
 //! - `founding`: which cluster this is, and who may found it; `recoveries`: whether the queue server follows a recovery
 //! - `refused_members`: the queue servers of members that were refused because of a recovery
 //! - `recent`: addresses that are listed in descriptions for some time
-//! - `guest`: what clients of other clusters may do; `token`: adopts the new token when the old one was replaced
+//! - `guest`: what clients of other clusters may do
+//! - `token`: adopts the new token when the old one was replaced; `former_token`: what clients with the old one may still do
 //! - `folder`: what is kept on disk; `server`: the state that all services share
 //! - `http`: the port for monitors and for this machine's web page (from another crate); `ready`: whether reads and writes work;
 //!   `metrics`: figures; `supervisor`: which brokers there are
@@ -29,6 +30,7 @@ mod clock;
 mod config;
 mod dispatcher;
 mod folder;
+mod former_token;
 mod founding;
 mod guest;
 mod http;
@@ -41,6 +43,7 @@ mod ready;
 mod recent;
 mod recoveries;
 mod refused_members;
+mod request_memory;
 mod server;
 mod supervisor;
 mod token;
@@ -51,9 +54,9 @@ use std::time::Duration;
 
 pub use config::{Cluster, Config, Metrics, Witness};
 pub use folder::FolderError;
-use gossamer_proto::limits::STANDING_KEEP_ALIVE;
-use gossamer_proto::listener::{Bound, server as grpc_server};
-use gossamer_proto::trust::Guests;
+use gossamer_proto::limits::{QUEUE_CONNECTIONS, QUEUE_CONNECTIONS_OF_ONE, STANDING_KEEP_ALIVE};
+use gossamer_proto::listener::{Bound, ConnectionSlots, server as grpc_server};
+use gossamer_proto::trust::{Guests, Trust};
 use gossamer_world::network::BoxFuture;
 pub use http::{Pages, Peer, SAMPLE_EVERY, Sample};
 use tokio::time::{Instant, MissedTickBehavior, interval};
@@ -157,8 +160,17 @@ async fn open_and_serve(
             .add_service(NodeService::service(server.clone()));
         let grpc = async {
             let stop = shutdown.cancelled();
-            let served =
-                services.serve_with_incoming_shutdown(grpc.with_guests(guests).incoming(), stop).await;
+            let slots = ConnectionSlots::new(QUEUE_CONNECTIONS, QUEUE_CONNECTIONS_OF_ONE);
+            let known = trust.clone();
+            let incoming = grpc.with_guests(guests).incoming_after(move |accepted| {
+                // Clients must not keep machines out.
+                let is_machine = match (&known, accepted.origin().key) {
+                    (Trust::Cluster(credentials), Some(key)) => credentials.knows_machine(key),
+                    _ => false,
+                };
+                if is_machine { Some(accepted) } else { accepted.in_slot(&slots) }
+            });
+            let served = services.serve_with_incoming_shutdown(incoming, stop).await;
             shutdown.cancel();
             served.map_err(RunError::Grpc)
         };

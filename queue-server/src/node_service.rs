@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use gossamer_proto::epoch::count;
 use gossamer_proto::limits::{MESSAGE_BYTES, RPC};
-use gossamer_proto::listener::Origin;
+use gossamer_proto::listener::{Origin, TokenState};
 use gossamer_proto::machine_key::PublicKey;
 use gossamer_proto::outage::{self, Outage};
 use gossamer_proto::rights::MEMBER;
@@ -17,6 +17,8 @@ use gossamer_proto::v1::{
 };
 use prost::Message;
 use tokio::time::{Instant, timeout};
+use tonic::service::Interceptor;
+use tonic::service::interceptor::InterceptedService;
 use tonic::{Response, Status, Streaming};
 
 use crate::founding::{EnterDecision, retry_later};
@@ -33,10 +35,11 @@ const NO_LEADER_RETRY_MS: u64 = 300;
 pub(crate) struct NodeService(pub(crate) Arc<Server>);
 
 impl NodeService {
-    pub(crate) fn service(server: Arc<Server>) -> WorkServer<Self> {
-        WorkServer::new(NodeService(server))
+    pub(crate) fn service(server: Arc<Server>) -> InterceptedService<WorkServer<Self>, MembersOnly> {
+        let service = WorkServer::new(NodeService(server))
             .max_decoding_message_size(MESSAGE_BYTES)
-            .max_encoding_message_size(MESSAGE_BYTES)
+            .max_encoding_message_size(MESSAGE_BYTES);
+        InterceptedService::new(service, MembersOnly)
     }
 
     /// Refuses a member of another cluster or of another epoch.
@@ -73,7 +76,6 @@ impl Work for NodeService {
     type StealStream = OutboxStream<ToNode>;
 
     async fn enter(&self, request: tonic::Request<EnterRequest>) -> Result<Response<EnterAnswer>, Status> {
-        members_only(&request)?;
         self.0.check_target(request.metadata())?;
         let key = request.extensions().get::<Origin>().and_then(|origin| origin.key);
         let (source, request) = (Source::of(&request), request.into_inner());
@@ -96,7 +98,6 @@ impl Work for NodeService {
     }
 
     async fn recall(&self, request: tonic::Request<KnownVoters>) -> Result<Response<KnownVoters>, Status> {
-        members_only(&request)?;
         self.0.check_target(request.metadata())?;
         Ok(Response::new(self.0.voters.exchange(request.into_inner())))
     }
@@ -105,15 +106,15 @@ impl Work for NodeService {
         &self,
         request: tonic::Request<Streaming<FromNode>>,
     ) -> Result<Response<Self::StealStream>, Status> {
-        members_only(&request)?;
         self.0.check_target(request.metadata())?;
+        let key = request.extensions().get::<Origin>().and_then(|origin| origin.key);
         let mut messages = request.into_inner();
         let hello = hello(&mut messages).await?;
         self.check_member(&hello).await?;
         let ended = self.0.shutdown.child_token();
         let (epoch, takes_part) = (hello.epoch, takes_part(&hello));
         let voter = hello.report.as_ref().and_then(|report| KnownVoter::of(report, epoch));
-        let (session, out) = self.0.dispatcher.register_node(hello, ended.clone())?;
+        let (session, out) = self.0.dispatcher.register_node(hello, key, ended.clone())?;
         if takes_part && self.0.founding.cluster().is_some_and(|ours| ours.epoch != epoch) {
             // The queue server has followed a recovery since the hello was checked. That ended the sessions of the former epoch, but may
             // have missed this one.
@@ -145,10 +146,29 @@ fn takes_part(hello: &Hello) -> bool {
     hello.report.as_ref().is_some_and(|report| report.barred() == Barred::NotBarred)
 }
 
-fn members_only<T>(request: &tonic::Request<T>) -> Result<(), Failure> {
-    match guest::requester(request) {
-        MEMBER => Ok(()),
-        _ => Err(Failure::new(Code::Refused, "only machines with the cluster's own token can be nodes")),
+/// Refuses all but members before a byte of their messages is read. A node can report anything, even a new token, so its connection does
+/// not outlast the token that it has proven.
+#[derive(Clone, Copy)]
+pub(crate) struct MembersOnly;
+
+impl Interceptor for MembersOnly {
+    fn call(&mut self, request: tonic::Request<()>) -> Result<tonic::Request<()>, Status> {
+        if guest::requester(&request) != MEMBER {
+            return Err(Failure::new(
+                Code::Refused,
+                "only machines with the cluster's own token can be nodes",
+            )
+            .into());
+        }
+        if let Some(origin) = request.extensions().get::<Origin>() {
+            origin.token.end_when_replaced();
+            if origin.token.state() != TokenState::Valid {
+                return Err(
+                    Failure::new(Code::Unavailable, "the token of this connection was replaced").into()
+                );
+            }
+        }
+        Ok(request)
     }
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gossamer_proto::limits::SILENCE;
+use gossamer_proto::machine_key::PublicKey;
 use gossamer_proto::v1::{Code, Directory, Failure, NodeReport, NodeState, PeerAddress};
 use tokio::time::Instant;
 
@@ -16,6 +17,8 @@ const MAX_NODES: usize = 256;
 
 struct Node {
     report: NodeReport,
+    /// The key that the connection of its latest session has proven.
+    key: Option<PublicKey>,
     heard: Instant,
     session: Option<SessionId>,
     clock: Clock,
@@ -52,6 +55,7 @@ impl Nodes {
         &mut self,
         session: SessionId,
         report: NodeReport,
+        key: Option<PublicKey>,
         interval: HeartbeatInterval,
         now: Instant,
     ) -> Result<Option<SessionId>, Failure> {
@@ -67,7 +71,7 @@ impl Nodes {
         // The hello may have waited for its connection, so the time in it does not count.
         let clock = known.map(|node| node.clock).unwrap_or_default();
         self.note(&report, now);
-        self.nodes.insert(report.id, Node { report, heard: now, session: Some(session), clock });
+        self.nodes.insert(report.id, Node { report, key, heard: now, session: Some(session), clock });
         self.forget();
         Ok(older)
     }
@@ -126,7 +130,7 @@ impl Nodes {
 
     /// Returns the address of one node.
     pub(crate) fn address(&self, id: u64) -> Option<PeerAddress> {
-        let report = &self.nodes.get(&id)?.report;
+        let Node { report, key, .. } = self.nodes.get(&id)?;
         Some(PeerAddress {
             id,
             control_addr: report.control_addr.clone(),
@@ -135,6 +139,7 @@ impl Nodes {
             moves: report.moves,
             queue_servers: report.queue_servers.clone(),
             agrees: report.agrees,
+            machine_key: key.map(|key| Bytes::copy_from_slice(key.as_bytes())).unwrap_or_default(),
         })
     }
 
@@ -191,7 +196,7 @@ mod tests {
         let interval = Queues::new(1, Bounds::default(), start).heartbeat_interval();
         let report = |unix_ms| NodeReport { id: 1, unix_ms, ..NodeReport::default() };
         let mut nodes = Nodes::new(start);
-        nodes.hello(1, report(start_ms - 5000), interval, start).unwrap();
+        nodes.hello(1, report(start_ms - 5000), None, interval, start).unwrap();
         assert_eq!(nodes.states(start)[0].report.as_ref().unwrap().unix_ms, 0, "it is not known yet");
         let mut behind = |second: u64, late_ms| {
             let (now, now_ms) = (start + Duration::from_secs(second), start_ms + 1000 * second);

@@ -55,6 +55,13 @@ pub const QUEUE_BYTES: usize = 64 << 20;
 /// Bytes of answers that the clients of a queue server have not read yet, all together. Above this limit, the client with the most unread
 /// bytes is disconnected.
 pub const UNREAD_BYTES: usize = 96 << 20;
+/// Bytes for the requests that are arriving at a queue server from all of its clients. A client counts with its largest request, so a
+/// thousand clients that store files of [`INLINE_BYTES`] fit.
+pub const REQUEST_BYTES: usize = 96 << 20;
+/// Connections of clients to a queue server. Each takes a file descriptor and some dozen KiB.
+pub const QUEUE_CONNECTIONS: usize = 8192;
+/// The part of [`QUEUE_CONNECTIONS`] that one address can have.
+pub const QUEUE_CONNECTIONS_OF_ONE: usize = QUEUE_CONNECTIONS / 4;
 /// Number of deliveries of a task before it is parked.
 pub const DELIVERIES: u32 = 5;
 /// A lease ends if its node is silent for this long, or does not list it in heartbeats any more. If the heartbeat interval is longer than
@@ -91,8 +98,8 @@ pub const SAMPLE_QUICK: Duration = Duration::from_millis(10);
 pub const SAMPLE: Duration = Duration::from_millis(400);
 /// Deadline for making a connection.
 pub const CONNECT: Duration = Duration::from_secs(1);
-/// How long a connection that has proven only the token lasts after the token was replaced. Most running commands can finish, and somebody
-/// with a leaked token cannot stay for ever.
+/// How long a connection that has proven only the token lasts after the token was replaced. It can use only files until then. Most
+/// running commands can finish, and somebody with a leaked token cannot stay for ever.
 pub const FORMER_TOKEN: Duration = Duration::from_secs(600);
 /// Connections of one listener that are authenticating at the same time. More connections wait in the kernel's backlog. Each takes at
 /// most [`CONNECT`] and some KiB.

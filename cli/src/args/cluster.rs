@@ -91,7 +91,7 @@ pub(crate) enum TokenAction {
     /// Replace the token and print the new one
     #[command(after_help = "Example:\n  gossamer token new > lab.token\n\n\
         The machines of the cluster take it over by themselves, those that are off as soon as they are back. Open connections \
-        stay. New ones with the former token are refused, with exit code 6.")]
+        can use files for ten more minutes. New ones with the former token are refused, with exit code 6.")]
     New,
 }
 

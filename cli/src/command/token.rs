@@ -2,8 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use futures_util::future::join_all;
 use gossamer_client::Kind;
+use gossamer_proto::channel::Channels;
 use gossamer_proto::token::Token;
+use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 
 use super::client_of;
@@ -57,7 +60,11 @@ async fn renew(common: &Common) -> Result<Token, Failure> {
     let next = current.with_secret(World::real().random.id());
     let client = client_of(common, queues.clone(), trust.clone())?;
     whereabouts::keep_searching(common, &client, &trust);
-    let renewed = client.renew_token(*next.secret()).await;
+    let renewed = match client.renew_token(*next.secret()).await {
+        // If the answer is lost, the former token cannot be used to ask again.
+        Err(_) if is_accepted(&queues, &next).await => Ok(Vec::new()),
+        renewed => renewed,
+    };
     let without_key = renewed.map_err(|error| match error.kind() {
         Kind::Unknown => {
             let how = "`gossamer token` on a machine of the cluster prints the token that is valid then";
@@ -73,6 +80,12 @@ async fn renew(common: &Common) -> Result<Token, Failure> {
         );
     }
     Ok(next)
+}
+
+/// Whether any queue server lets this token in.
+async fn is_accepted(queues: &[String], token: &Token) -> bool {
+    let channels = Channels::new(&World::real(), Trust::Cluster(token.clone().into()));
+    join_all(queues.iter().map(|queue| channels.probe(queue))).await.iter().any(Result::is_ok)
 }
 
 #[cfg(test)]

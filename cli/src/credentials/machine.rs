@@ -24,6 +24,7 @@ pub(crate) fn credentials(dir: &Path, token: Token) -> Credentials {
     let known = members::kept(dir, &token);
     let credentials = Credentials::new(token, key(dir).unwrap_or_else(MachineKey::draw));
     credentials.know(known.machines());
+    credentials.hear_of(known.heard_machines());
     credentials.know_clients(known.clients());
     credentials
 }

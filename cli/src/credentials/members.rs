@@ -93,8 +93,8 @@ async fn next(updates: &mut watch::Receiver<Option<Access>>) -> Option<Access> {
 
 /// Saves the keys and the current token, if they have changed. `own`: any token of the cluster.
 fn keep(dir: &Path, own: &Token, access: &Access) -> io::Result<()> {
-    // A cluster at the first level has neither machine keys nor secrets.
-    if !access.machines.is_empty() || !access.secrets.is_empty() {
+    // There is nothing to keep while all other machines run a program without keys.
+    if !access.machines.is_empty() || !access.heard.is_empty() || !access.secrets.is_empty() {
         keep_file(dir, FILE, &with_earlier_secrets(access, &kept(dir, own)).to_file())?;
     }
     // If the cluster has never replaced its token, the folder already has the right one.

@@ -1,11 +1,13 @@
-//! Tracks the level to which each other node agrees, and the level that each queue server knows. All of it comes from the queue servers,
-//! and is never written to disk.
+//! Tracks the level to which each other node agrees, and the level that each queue server knows. It also has the keys of the nodes'
+//! machines, which the log takes only from level 2 on. All of it comes from the queue servers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use gossamer_proto::level;
+use gossamer_proto::machine_key::PublicKey;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -22,6 +24,7 @@ pub struct Others(Arc<watch::Sender<ReportedLevels>>);
 #[derive(Default)]
 struct ReportedLevels {
     nodes: BTreeMap<u64, (ReportVersion, u32)>,
+    keys: BTreeMap<u64, (ReportVersion, Bytes)>,
     /// By address.
     queue_servers: BTreeMap<String, QueueServer>,
 }
@@ -57,9 +60,39 @@ impl Others {
         self.0.send_if_modified(|known| {
             let latest = known.nodes.entry(node).or_default();
             *latest = (*latest).max((version, agrees));
-            // Tasks wait only for queue servers here, not for nodes.
+            // No task waits for the levels of nodes.
             false
         });
+    }
+
+    /// Notes the key that a node's heartbeats have proven, unless a later one is known. Older queue servers pass no key on.
+    pub(crate) fn learn_key(&self, node: u64, key: &[u8], version: ReportVersion) {
+        self.0.send_if_modified(|known| {
+            let is_later = known.keys.get(&node).is_none_or(|(latest, _)| *latest < version);
+            let is_news = is_later && PublicKey::try_from(key).is_ok();
+            if is_news {
+                known.keys.insert(node, (version, Bytes::copy_from_slice(key)));
+            }
+            is_news
+        });
+    }
+
+    /// Returns the keys that were heard of nodes for which `wanted` is true.
+    pub(crate) fn keys(&self, wanted: impl Fn(u64) -> bool) -> BTreeMap<u64, Bytes> {
+        let known = self.0.borrow();
+        known
+            .keys
+            .iter()
+            .filter(|(node, _)| wanted(**node))
+            .map(|(node, (_, key))| (*node, key.clone()))
+            .collect()
+    }
+
+    /// Resolves when a key or a queue server has changed since this call.
+    pub(crate) fn changed(&self) -> impl Future<Output = ()> {
+        let mut known = self.0.subscribe();
+        // The sender lives as long as `self`, so this cannot fail.
+        async move { drop(known.changed().await) }
     }
 
     /// Notes the level that a queue server knows, when a session begins.

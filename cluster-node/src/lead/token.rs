@@ -5,6 +5,7 @@
 //!   the new secret.
 //! - A removed node never replaces the secret. The only voter still leads for a moment after it has left, and would know the new one.
 //! - No node is marked as removed between the check for such nodes and the replacement, which forgets who knows the secret.
+//! - The log gets the keys that are known only from heartbeats before the secret is replaced, because their machines may be off.
 //! - Each replacement names the secret before it. So it is done once, however many leaders try.
 
 use bytes::Bytes;
@@ -17,7 +18,7 @@ use gossamer_proto::v1::{self, Code, command, outcome};
 use super::Lead;
 use super::membership::remove::is_member;
 use super::tasks::failed;
-use crate::access::renews_token;
+use crate::access::{renews_token, unrecorded_keys};
 use crate::raft::ProposeError;
 use crate::steal::answer::{Answer, TOO_OLD, definite, unavailable};
 use crate::storage::catalogue::Applied;
@@ -56,6 +57,9 @@ pub(super) async fn after_removal(lead: &Lead, term: u64) {
     if is_leaving(lead) || !is_exposed(lead) {
         return;
     }
+    if let Err(error) = record_heard_keys(lead, term).await {
+        return tracing::info!(%error, "the token is yet to be replaced, because the log lacks keys of machines");
+    }
     let command = change(lead, &current, lead.config.world.random.id());
     match lead.proposer.propose(v1::Command { operation: None, kind: Some(command) }, term).await {
         Ok(Applied::Configured) => {
@@ -65,6 +69,20 @@ pub(super) async fn after_removal(lead: &Lead, term: u64) {
             tracing::info!(?other, "the token is yet to be replaced, because a removed machine knows it");
         }
     }
+}
+
+/// Records the keys of members that have not shown them to a leader since the level has risen.
+async fn record_heard_keys(lead: &Lead, term: u64) -> Result<(), ProposeError> {
+    let mut keys = lead.catalogue.access().map(|log| unrecorded_keys(&lead.others, &log)).unwrap_or_default();
+    let catalogue = lead.catalogue.clone();
+    let members = lead.config.world.blocking.run(move || catalogue.members()).await;
+    for (node, storage_id) in members.map_err(|error| ProposeError::Refused(error.to_string()))? {
+        if let Some(machine_key) = keys.remove(&node) {
+            let admit = command::Kind::Admit(v1::Admit { storage_id, machine_key, ..Default::default() });
+            lead.proposer.propose(v1::Command { operation: None, kind: Some(admit) }, term).await?;
+        }
+    }
+    Ok(())
 }
 
 /// The token of this process. None in a cluster without one.
@@ -114,6 +132,9 @@ pub(super) async fn renew(lead: &Lead, task: v1::RenewToken, term: u64) -> Answe
     let _nobody_is_marked = lead.admitting.write().await;
     if is_leaving(lead) {
         return unavailable("a removed node has yet to leave the cluster");
+    }
+    if let Err(error) = record_heard_keys(lead, term).await {
+        return unavailable(error.to_string());
     }
     let command = change(lead, &current, secret);
     match lead.proposer.propose(v1::Command { operation: Some(operation), kind: Some(command) }, term).await {

@@ -46,6 +46,7 @@ impl Node {
             raft: self.raft.clone(),
             catalogue: self.storage.catalogue.clone(),
             credentials,
+            others: self.others.clone(),
             member_status: self.member_status.clone(),
             access: self.config.access.clone(),
         }

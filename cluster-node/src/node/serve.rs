@@ -116,13 +116,17 @@ impl Node {
             .max_decoding_message_size(limits::MESSAGE_BYTES)
             .max_encoding_message_size(limits::MESSAGE_BYTES);
         let (broker, expected) = (self.config.broker.clone(), expect.clone());
-        let incoming = control.incoming_after(move |accepted| match &broker {
-            // Messages stay on the broker's thread, so that nothing here waits behind them.
-            Some(broker) if accepted.protocol() == Protocol::Links => {
-                broker.link(accepted, expected.clone());
-                None
+        let incoming = control.incoming_after(move |accepted| {
+            // A caller at this port can write into the log.
+            accepted.origin().token.end_when_replaced();
+            match &broker {
+                // Messages stay on the broker's thread, so that nothing here waits behind them.
+                Some(broker) if accepted.protocol() == Protocol::Links => {
+                    broker.link(accepted, expected.clone());
+                    None
+                }
+                _ => Some(accepted),
             }
-            _ => Some(accepted),
         });
         let stopped = stop.clone();
         // The callers themselves send PINGs more often, and a caller that is gone holds up nobody.

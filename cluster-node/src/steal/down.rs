@@ -103,8 +103,9 @@ fn deliver(claim: Claim, queue: Queue, config: &Config) {
 fn learn(directory: v1::Directory, config: &Config) {
     let own = config.view.borrow().id;
     for peer in directory.peers {
+        let version = ReportVersion { run: peer.run, moves: peer.moves };
+        config.others.learn_key(peer.id, &peer.machine_key, version);
         if peer.id != own && peer.id != 0 {
-            let version = ReportVersion { run: peer.run, moves: peer.moves };
             config.peers.learn(
                 peer.id,
                 Address { control: peer.control_addr, data: peer.data_addr },

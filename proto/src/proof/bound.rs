@@ -124,11 +124,12 @@ pub(super) async fn accept(
     stream.write_all(&transcript[answer..]).await?;
     stream.flush().await?;
     let admission = admission.ok_or_else(|| ProofError::Other(String::new()))?;
+    let token = admission.token();
     let encrypted = Encrypted::new(stream, admission);
     let stream: Stream = match admits {
         Admits::Plain => Box::new(DirectWriter::plain(encrypted, plain.clone())),
         Admits::Encrypted if protocol == Protocol::Read => DirectWriter::if_kernel_encrypts(encrypted),
         Admits::Encrypted | Admits::Not => Box::new(encrypted),
     };
-    Ok(Proven { stream, by, protocol, key: peer, lacks_encryption: false })
+    Ok(Proven { stream, by, protocol, key: peer, lacks_encryption: false, token })
 }

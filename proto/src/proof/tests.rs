@@ -232,7 +232,7 @@ async fn a_replaced_token_counts_at_once() {
 }
 
 /// After the token was replaced, a connection that has proven only the former one works for a limited time, which further replacements do
-/// not extend. That of a known machine stays.
+/// not extend. That of a known machine stays. A server can have a connection end with its token.
 #[tokio::test(start_paused = true)]
 async fn connections_of_a_former_token() {
     let lab = Token::draw("lab", &Kernel).unwrap();
@@ -240,19 +240,26 @@ async fn connections_of_a_former_token() {
     there.know([machine.public()].into());
     let server = Trust::Cluster(there.clone());
     let mut open = Vec::new();
-    for client in [
-        lab.clone().into(),
-        Credentials::new(lab.clone(), MachineKey::draw()),
-        Credentials::new(lab.clone(), machine),
+    for (client, greeting, ends_with_token) in [
+        (lab.clone().into(), Greeting::Bound, false),
+        (lab.clone().into(), Greeting::Plain, false),
+        (Credentials::new(lab.clone(), MachineKey::draw()), Greeting::Bound, false),
+        (lab.clone().into(), Greeting::Bound, true),
+        (lab.clone().into(), Greeting::Plain, true),
+        (Credentials::new(lab.clone(), machine), Greeting::Bound, true),
     ] {
         let ((near, far), client) = (duplex(1024), Trust::Cluster(client));
-        let (connected, accepted) = tokio::join!(
-            connect(Box::new(near), &client, Greeting::Bound),
-            accept(Box::new(far), &server, None),
-        );
-        open.push((connected.unwrap(), accepted.unwrap().stream));
+        let (connected, accepted) =
+            tokio::join!(connect(Box::new(near), &client, greeting), accept(Box::new(far), &server, None));
+        let accepted = accepted.unwrap();
+        if ends_with_token {
+            accepted.token.end_when_replaced();
+        }
+        open.push((connected.unwrap(), accepted.stream));
     }
-    for (secret, expected) in [(7, [true; 3]), (8, [false, false, true])] {
+    for (secret, expected) in
+        [(7, [true, true, true, false, false, true]), (8, [false, false, false, false, false, true])]
+    {
         there.replace_token(lab.with_secret([secret; 16]));
         tokio::time::advance(crate::limits::FORMER_TOKEN / 2).await;
         for ((near, far), works) in open.iter_mut().zip(expected) {

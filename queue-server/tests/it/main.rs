@@ -3,6 +3,7 @@
 // clippy.toml allows `unwrap` in tests, but that covers only the test functions, not their helpers.
 #![allow(clippy::unwrap_used)]
 
+mod clients;
 mod founding;
 mod heartbeat;
 mod monitors;

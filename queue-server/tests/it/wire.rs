@@ -31,6 +31,8 @@ pub(crate) async fn with_timeout<T>(what: impl Future<Output = T>) -> T {
 pub(crate) struct TestServer {
     pub(crate) grpc: String,
     pub(crate) http: String,
+    /// What nodes and clients prove.
+    trust: Trust,
     shutdown: CancellationToken,
     task: JoinHandle<Result<(), RunError>>,
 }
@@ -41,16 +43,25 @@ impl TestServer {
     }
 
     pub(crate) async fn start_with(dir: &Path, set: impl FnOnce(&mut Config)) -> Self {
+        Self::start_trusting(dir, (Trust::Loopback, Trust::Loopback), set).await
+    }
+
+    /// `own` is the trust of the server, and `trust` that of its nodes and clients.
+    pub(crate) async fn start_trusting(
+        dir: &Path,
+        (own, trust): (Trust, Trust),
+        set: impl FnOnce(&mut Config),
+    ) -> Self {
         let world = World::real();
         let any = "127.0.0.1:0".parse().unwrap();
-        let grpc = Bound::bind(&world, any, &Trust::Loopback).await.unwrap();
+        let grpc = Bound::bind(&world, any, &own).await.unwrap();
         let http = Bound::bind(&world, any, &Trust::Loopback).await.unwrap();
         let shutdown = CancellationToken::new();
         let mut config = Config::new(world, dir, "test");
         set(&mut config);
         let (grpc_addr, http_addr) = (grpc.addr().to_string(), http.addr().to_string());
         let task = tokio::spawn(run(config, grpc, Some(http), shutdown.clone()));
-        TestServer { grpc: grpc_addr, http: http_addr, shutdown, task }
+        TestServer { grpc: grpc_addr, http: http_addr, trust, shutdown, task }
     }
 
     pub(crate) async fn stop(self) {
@@ -59,7 +70,7 @@ impl TestServer {
     }
 
     fn channel(&self) -> Channel {
-        Channels::new(&World::real(), Trust::Loopback).grpc(&self.grpc).unwrap()
+        Channels::new(&World::real(), self.trust.clone()).grpc(&self.grpc).unwrap()
     }
 
     pub(crate) fn grpc_client(&self) -> DoorClient<Channel> {
@@ -224,6 +235,12 @@ impl Client {
             ..Request::default()
         };
         self.send.send(request).await.unwrap();
+    }
+
+    /// Sends a task for no queue, which is refused at once. Returns whether that answer arrives, and not the end of the stream.
+    pub(crate) async fn is_answered(&mut self, task: Vec<u8>) -> bool {
+        self.send.send(Request { task: task.into(), ..Request::default() }).await.unwrap();
+        matches!(with_timeout(self.stream.message()).await, Ok(Some(_)))
     }
 
     pub(crate) async fn answer(&mut self) -> Answer {

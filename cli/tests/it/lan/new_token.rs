@@ -26,6 +26,38 @@ fn founded(lab: &Lab) -> Clients<'_> {
     clients
 }
 
+/// Commands on a member that put one file after the other.
+struct Writer<'lab> {
+    lab: &'lab Lab,
+    host: &'static str,
+}
+
+impl<'lab> Writer<'lab> {
+    /// Returns once the first file is in `bucket`.
+    fn start(lab: &'lab Lab, host: &'static str, bucket: &str) -> Self {
+        let path = |name: &str| lab.path(host).join(name).display().to_string();
+        let (stop, file, token) = (path("stop"), path("to-write"), path("data/token"));
+        // Every second file is too large for a request, and takes a connection to a data port.
+        let writes = format!(
+            "n=0; until [ -e {stop} ]; do head -c $((n % 2 ? 100000 : 100)) /dev/urandom >{file}; \
+             gossamer --token-file {token} put --quiet {file} {bucket}/$n || echo LOST; [ $n != 0 ] || echo begun; n=$((n+1)); done; \
+             echo written $n"
+        );
+        lab.spawn(host, "writer", &["bash", "-c", &writes], &[]);
+        wait("the first file", || lab.log(host, "writer").contains("begun\n").then_some(()));
+        Writer { lab, host }
+    }
+
+    #[track_caller]
+    fn assert_lost_nothing(self) {
+        fs::write(self.lab.path(self.host).join("stop"), "").unwrap();
+        let log = wait("the writer to end", || {
+            Some(self.lab.log(self.host, "writer")).filter(|log| log.contains("written "))
+        });
+        assert!(!log.contains("LOST"), "{log}");
+    }
+}
+
 /// A removed machine is out at once: its server ends, its commands are refused, and one that reads a file breaks off. The others go on. It
 /// can join as a new node, but only with the new token. One that is off when it is removed is told so at its next start.
 #[test]
@@ -38,14 +70,18 @@ fn removed() {
     let (folder, token) = (folder.to_str().unwrap(), folder.join("token"));
     let own = ["gossamer", "--token-file", token.to_str().unwrap()];
     // Until it may go on, only the beginning is fetched: nobody takes the rest.
-    let reads = format!(
-        "{} cat removed/large | (head -c 1 >/dev/null; echo begun; until [ -e {} ]; do sleep 0.1; done; cat >/dev/null); \
-         echo ended ${{PIPESTATUS[0]}}",
-        own.join(" "),
-        go_on.display()
-    );
-    lab.spawn("h2", "reader", &["bash", "-c", &reads], &[]);
-    wait("the first bytes", || lab.log("h2", "reader").contains("begun\n").then_some(()));
+    // One reader shows the key of its machine, the other only the token. Both use a queue server that stays.
+    let readers = [("with-key", own.join(" ")), ("with-token", format!("gossamer --token {}", former.token))];
+    for (reader, command) in &readers {
+        let reads = format!(
+            "{command} --queue 10.1.0.1:4068 cat removed/large | (head -c 1 >/dev/null; echo begun; until [ -e {} ]; do sleep 0.1; done; \
+             cat >/dev/null); echo ended ${{PIPESTATUS[0]}}",
+            go_on.display()
+        );
+        lab.spawn("h2", reader, &["bash", "-c", &reads], &[]);
+        wait("the first bytes", || lab.log("h2", reader).contains("begun\n").then_some(()));
+    }
+    let writer = Writer::start(&lab, "h3", "removed");
 
     let key = lab.path("h1").join("registry.key");
     fs::write(&key, "a secret that clusters share\n").unwrap();
@@ -64,9 +100,12 @@ fn removed() {
         removed.elapsed()
     ));
     fs::write(&go_on, "").unwrap();
-    let log =
-        wait("the reader to end", || Some(lab.log("h2", "reader")).filter(|log| log.contains("ended ")));
-    assert!(!log.contains("ended 0"), "a removed machine has read all of a file");
+    for (reader, _) in readers {
+        let log =
+            wait("the reader to end", || Some(lab.log("h2", reader)).filter(|log| log.contains("ended ")));
+        assert!(log.contains("ended 6"), "{reader}: {log}");
+    }
+    writer.assert_lost_nothing();
     let up = |token: &[&str]| lab.run("h2", &[&["gossamer", "up", "--dir", folder], token].concat()).exit(6);
     assert!(up(&[]).stderr.contains("was removed"));
     for command in [&["ls"][..], &["cat", "removed/large"]] {
@@ -132,20 +171,10 @@ fn replaced() {
     let Some(lab) = Lab::start(5) else { return };
     let former = founded(&lab);
     lab.end("h4");
-    let stop = lab.path("h2").join("stop");
-    let token = |host: &str| lab.path(host).join("data/token").display().to_string();
-    // Every second file is too large for a request, and takes a connection to a data port.
-    let writes = format!(
-        "n=0; until [ -e {stop} ]; do head -c $((n % 2 ? 100000 : 100)) /dev/urandom >{file}; \
-         gossamer --token-file {token} put --quiet {file} replaced/$n || echo LOST; n=$((n+1)); done; echo written $n",
-        stop = stop.display(),
-        file = lab.path("h2").join("to-write").display(),
-        token = token("h2")
-    );
-    lab.spawn("h2", "writer", &["bash", "-c", &writes], &[]);
-    wait("the first file", || (former.run("h5", &["stat", "replaced/0"]).code == 0).then_some(()));
+    let writer = Writer::start(&lab, "h2", "replaced");
 
-    let printed = lab.run("h1", &["gossamer", "--token-file", &token("h1"), "token", "new"]).ok();
+    let token = lab.path("h1").join("data/token");
+    let printed = lab.run("h1", &["gossamer", "--token-file", token.to_str().unwrap(), "token", "new"]).ok();
     let clients = Clients::new(&lab, printed.text().trim().to_owned());
     clients.put("h5", "replaced/by-client", 1, MIB);
     wait("the former token to be refused", || (former.run("h5", &["ls"]).code == 6).then_some(()));
@@ -161,10 +190,7 @@ fn replaced() {
     );
     lab.up("h4", &[]);
 
-    fs::write(stop, "").unwrap();
-    let log =
-        wait("the writer to end", || Some(lab.log("h2", "writer")).filter(|log| log.contains("written ")));
-    assert!(!log.contains("LOST"), "{log}");
+    writer.assert_lost_nothing();
     clients.verify("h5", 4);
 }
 

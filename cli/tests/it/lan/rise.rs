@@ -7,6 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use gossamer_proto::level::{self, HIGHEST};
+use gossamer_proto::v1::Access;
 
 use super::clients::Clients;
 use super::lab::{Lab, RESERVE_MIB};
@@ -70,6 +71,38 @@ fn after_the_last_machine() {
             assert!(content == content::bytes(seed, length), "{name} differs");
         }
         assert_token_stays_until_replaced(&clients, &lab, &released);
+    }
+}
+
+/// A machine is off while the level rises and the token is replaced, so it has never seen a key in the log. It comes back untold, because
+/// the machines have learnt each other's keys from heartbeats.
+#[test]
+fn off_until_after_a_new_token() {
+    for release in Release::all() {
+        let Some(lab) = Lab::start(4) else { return };
+        let programs = tempfile::tempdir().unwrap();
+        let released = release.program(programs.path());
+        lab.up_with(&released, NODES[0], &["--cluster", "rise"]);
+        let former = Clients::new(&lab, lab.token(NODES[0]));
+        NODES[1..].iter().for_each(|node| lab.up_with(&released, node, &["--token", &former.token]));
+        former.wait_voters(CLIENT, 3);
+        NODES.iter().for_each(|node| replace(&former, &lab, CURRENT_PROGRAM, node));
+        for node in NODES {
+            wait("the keys of all machines", || {
+                let access = Access::of_file(&fs::read(lab.path(node).join("data/access")).ok()?)?;
+                (access.heard_machines().len() == NODES.len() && access.machines().is_empty()).then_some(())
+            });
+        }
+
+        lab.end(NODES[0]);
+        former.run(CLIENT, &["config", "set", "level", "now"]).ok();
+        wait("the level to rise", || (level(&former) == u64::from(HIGHEST)).then_some(()));
+        let printed = former.run(CLIENT, &["token", "new"]).ok();
+        assert!(!printed.stderr.contains("needs the new token"), "{}", printed.stderr);
+        let clients = Clients::new(&lab, printed.text().trim().to_owned());
+        lab.up(NODES[0], &[]);
+        wait("its token", || (lab.token_now(NODES[0]) == clients.token).then_some(()));
+        wait_equal(&clients);
     }
 }
 

@@ -54,6 +54,7 @@ async fn goes_back_only_after_a_barrier() {
         raft: replica.raft.clone(),
         catalogue: replica.catalogue.clone(),
         credentials: Some(credentials.clone()),
+        others: Default::default(),
         member_status: watch::Sender::default(),
         access: sender,
     };
