@@ -22,6 +22,7 @@ mod tests;
 
 use std::io;
 
+use gossamer_world::random::Kernel;
 use gossamer_world::{Random, Stream};
 use tokio::io::AsyncReadExt;
 
@@ -165,7 +166,10 @@ pub(crate) async fn accept(
 fn expected_token(mode: Mode, trust: &Trust, guests: Option<&Guests>) -> Result<Option<Token>, ProofError> {
     match (mode, guests) {
         (Mode::Open | Mode::Member, _) | (Mode::Client, Some(_)) => Ok(trust.token()),
-        (Mode::Guest, Some(guests)) if guests.is_known() => Ok(guests.token().or_else(|| trust.token())),
+        (Mode::Guest, Some(guests)) if guests.is_known() => {
+            // With the cluster's own token, a guest would have a connection that outlasts that token.
+            Ok(guests.token().or_else(|| Some(trust.token()?.with_secret(Kernel.id()))))
+        }
         (Mode::Guest | Mode::Client, _) => Err(ProofError::Stranger),
     }
 }

@@ -103,8 +103,10 @@ async fn guests() {
         let (client, server) = meet_as(greeting, &guest, &lab, Some(&guests), GUESTS).await;
         assert!(matches!(client, Err(ProofError::Io(_))) && server.is_err(), "not known yet");
         guests.let_in(None);
-        let (client, server) = meet_as(greeting, &guest, &lab, Some(&guests), GUESTS).await;
-        assert!(matches!(client, Err(ProofError::Other(_))) && server.is_err());
+        for guest in [&guest, &Trust::Guest(lab.token().unwrap())] {
+            let (client, server) = meet_as(greeting, guest, &lab, Some(&guests), GUESTS).await;
+            assert!(matches!(client, Err(ProofError::Other(_))) && server.is_err());
+        }
         guests.let_in(Some(of_guests.clone()));
         let met = meet_as(greeting, &guest, &lab, Some(&guests), GUESTS).await;
         assert!(matches!(met, (Ok(8), Ok(7))));
