@@ -141,6 +141,17 @@ impl Page {
         }
     }
 
+    /// Waits for the body of a request. Its sender could hold it back until the token was replaced, so the session is checked again.
+    async fn if_still_signed_in<T>(
+        &self,
+        call: &Call,
+        body: impl Future<Output = Result<T, Refusal>>,
+    ) -> Result<T, Refusal> {
+        let body = body.await?;
+        self.session(&call.parts, call.peer)?;
+        Ok(body)
+    }
+
     /// Requests of somebody who is signed in.
     async fn signed_in(&self, call: &Call, session: &Session, body: Sent) -> Result<Response<Body>, Refusal> {
         let (method, path) = (call.parts.method.as_str(), call.parts.uri.path());
@@ -155,17 +166,29 @@ impl Page {
         match (method, path) {
             ("GET", "/api/files") => list::list(client, call).await,
             ("GET", "/api/archive") => archive::archive(self, client, call.query("prefix")).await,
-            ("POST", "/api/move") => change::rename(client, read_json(body).await?).await,
-            ("POST", "/api/delete") => change::delete(client, self.read_long_json(body).await?).await,
+            ("POST", "/api/move") => {
+                change::rename(client, self.if_still_signed_in(call, read_json(body)).await?).await
+            }
+            ("POST", "/api/delete") => {
+                change::delete(client, self.if_still_signed_in(call, self.read_long_json(body)).await?).await
+            }
             ("GET", "/api/count") => list::count(client, call.query("name")).await,
-            ("POST", "/api/tickets") => self.tickets(session, &self.read_long_json(body).await?),
+            ("POST", "/api/tickets") => {
+                self.tickets(session, &self.if_still_signed_in(call, self.read_long_json(body)).await?)
+            }
             ("GET", "/api/links") => self.links(session).await,
-            ("POST", "/api/links") => self.make_link(session, read_json(body).await?).await,
+            ("POST", "/api/links") => {
+                self.make_link(session, self.if_still_signed_in(call, read_json(body)).await?).await
+            }
             ("GET", "/api/topics") => self.follow_topics(session, call.query("filter")).await,
-            ("POST", "/api/topics") => self.publish(session, self.read_long_json(body).await?).await,
+            ("POST", "/api/topics") => {
+                self.publish(session, self.if_still_signed_in(call, self.read_long_json(body)).await?).await
+            }
             ("GET", "/api/settings") => self.settings(session).await,
             ("GET", "/api/keys") => self.keys(session).await,
-            ("POST", "/api/keys") => self.make_key(session, read_json(body).await?).await,
+            ("POST", "/api/keys") => {
+                self.make_key(session, self.if_still_signed_in(call, read_json(body)).await?).await
+            }
             ("POST", "/api/join") => self.show_join(session),
             _ => {
                 let (what, name) = path
@@ -175,8 +198,18 @@ impl Page {
                 let name = decoded(name)?;
                 match (method, what) {
                     ("DELETE", "links") => self.end_link(session, &name).await,
-                    ("PUT", "settings") => self.change_setting(session, &name, read_json(body).await?).await,
-                    ("PATCH", "keys") => self.change_key(session, &name, read_json(body).await?).await,
+                    ("PUT", "settings") => {
+                        self.change_setting(
+                            session,
+                            &name,
+                            self.if_still_signed_in(call, read_json(body)).await?,
+                        )
+                        .await
+                    }
+                    ("PATCH", "keys") => {
+                        self.change_key(session, &name, self.if_still_signed_in(call, read_json(body)).await?)
+                            .await
+                    }
                     ("DELETE", "keys") => self.end_key(session, &name).await,
                     _ => Err(nothing_here()),
                 }

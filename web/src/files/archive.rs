@@ -9,6 +9,8 @@ use gossamer_client::memory::Room;
 use gossamer_client::{Client, Info, Object, StatError};
 use gossamer_proto::channel::Body;
 use gossamer_proto::name;
+use gossamer_proto::token::Token;
+use gossamer_proto::trust::Trust;
 use http_body_util::{BodyExt, StreamBody};
 use hyper::body::Frame;
 use hyper::header::{CONTENT_DISPOSITION, CONTENT_TYPE, HeaderValue};
@@ -35,7 +37,8 @@ pub(crate) async fn archive(page: &Page, client: &Client, folder: &str) -> Resul
         return Err(Refusal::missing(format!("there is no folder {folder}")));
     }
     let (out, pieces) = mpsc::channel(MAX_QUEUED_PIECES);
-    let writer = ArchiveWriter { client: client.clone(), room: page.room().await?, out };
+    let (trust, token) = (page.clients.config().trust.clone(), page.clients.token());
+    let writer = ArchiveWriter { client: client.clone(), trust, token, room: page.room().await?, out };
     tokio::spawn(writer.run(folder.to_owned()));
     let frames = unfold(pieces, |mut pieces| async move {
         let piece: io::Result<Bytes> = pieces.recv().await?;
@@ -54,6 +57,9 @@ pub(crate) async fn archive(page: &Page, client: &Client, folder: &str) -> Resul
 /// Writes one archive into the body of an answer.
 struct ArchiveWriter {
     client: Client,
+    trust: Trust,
+    /// The token of the cluster when the archive was requested. A new one ends all sessions.
+    token: Option<Token>,
     room: Room,
     out: mpsc::Sender<io::Result<Bytes>>,
 }
@@ -72,6 +78,9 @@ impl ArchiveWriter {
         // Names in the archive begin with the folder itself.
         let above = folder.len() - last_part(folder).len() - 1;
         while let Some(info) = leaves.next().await.map_err(io::Error::other)? {
+            if self.trust.token() != self.token {
+                return Err(io::Error::other("the token was replaced"));
+            }
             if zip.directory_bytes() > MAX_DIRECTORY_BYTES {
                 return Err(io::Error::other("the folder has too many files for one archive"));
             }

@@ -102,6 +102,34 @@ async fn topics_end(renews_token: bool) {
     assert!(!rest.contains("confidential"), "{rest}");
 }
 
+/// A request whose body arrives after a new token has ended its session is refused.
+#[tokio::test(flavor = "multi_thread")]
+async fn body_after_a_new_token() {
+    let cluster = Cluster::start().await;
+    let at = cluster.pages[0];
+    let former = Browser::signed_in(at, &cluster.token.to_string()).await;
+    let (cookie, body) = (former.cookie.as_deref().unwrap(), json!({ "names": ["photos/a"] }).to_string());
+    let head = format!(
+        "POST /api/tickets HTTP/1.1\r\nHost: {at}\r\nOrigin: http://{at}\r\nX-Gossamer: 1\r\nCookie: {cookie}\r\n\
+         Expect: 100-continue\r\nContent-Length: {}\r\n\r\n",
+        body.len()
+    );
+    let mut stream = TcpStream::connect(at).await.unwrap();
+    stream.write_all(head.as_bytes()).await.unwrap();
+    let mut go_on = [0; 25];
+    stream.read_exact(&mut go_on).await.unwrap();
+    assert_eq!(&go_on, b"HTTP/1.1 100 Continue\r\n\r\n");
+
+    cluster.client.renew_token([7; 16]).await.unwrap();
+    while former.get("/api/session").await.json()["signed_in"] == true {
+        sleep(Duration::from_millis(20)).await;
+    }
+    stream.write_all(body.as_bytes()).await.unwrap();
+    let mut status = [0; 12];
+    stream.read_exact(&mut status).await.unwrap();
+    assert_eq!(&status, b"HTTP/1.1 401");
+}
+
 async fn put(browser: &Browser, headers: &[(&str, &str)]) -> u16 {
     browser.send_with("PUT", "/files/photos/a", headers, "a").await.status
 }
