@@ -39,8 +39,8 @@ use bytes::BytesMut;
 use gossamer_proto::address::is_loopback;
 use gossamer_proto::certificate::Certificate;
 use gossamer_proto::channel::Expect;
-use gossamer_proto::limits::{CONNECT, TOPIC_ARRIVING};
-use gossamer_proto::listener::{Accepted, Bound, PendingSlot, PendingSlots};
+use gossamer_proto::limits::{CONNECT, TOPIC_ARRIVING, TOPIC_CLIENTS_OF_ONE};
+use gossamer_proto::listener::{Accepted, Bound, ConnectionSlots, PendingSlot, PendingSlots};
 use gossamer_proto::rights::MEMBER;
 use gossamer_world::World;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -93,6 +93,8 @@ pub(crate) struct BrokerContext {
     ready: CancellationToken,
     /// Limits how many large packets may be arriving at the same time.
     pub(crate) large_packet_slots: Semaphore,
+    /// Limits the clients of each address. `state` limits all of them together.
+    address_slots: ConnectionSlots,
     /// Cancelled when the broker stops, once its clients have left.
     pub(crate) stopping: CancellationToken,
     /// Where its tasks run.
@@ -129,6 +131,7 @@ impl Broker {
             dir,
             ready,
             large_packet_slots,
+            address_slots: ConnectionSlots::new(usize::MAX, TOPIC_CLIENTS_OF_ONE),
             stopping,
             runtime,
             counts_snapshot,
@@ -332,6 +335,10 @@ async fn serve<S>(
 ) where
     S: AsyncRead + AsyncWrite + Send + Unpin,
 {
+    let Some(_address_slot) = context.address_slots.take(from.ip()) else {
+        let _ = timeout(CONNECT_TIMEOUT, client::refuse_for_quota(&mut stream)).await;
+        return;
+    };
     let mut arrived = BytesMut::new();
     let connecting = timeout(CONNECT_TIMEOUT, client::connect(&context, known, &mut stream, &mut arrived));
     let connected = match slot {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use gossamer_proto::rights::Rights;
 use gossamer_world::network::BoxFuture;
+use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 
 use super::*;
 use crate::account::Refusal;
@@ -82,4 +83,22 @@ async fn ended_key() {
         () = end_key => {}
     }
     assert!(signal.has_ended());
+}
+
+/// An address that has its share of the clients is told so. A client at another address gets as far as signing in.
+#[tokio::test(start_paused = true)]
+async fn share_of_an_address() {
+    let broker = Broker::new(&World::real(), PathBuf::new());
+    broker.join(Some(Arc::new(EndedKeys(watch::channel(()).0))));
+    let taken: Vec<_> = std::iter::from_fn(|| broker.0.address_slots.take([10, 0, 0, 1].into())).collect();
+    assert_eq!(taken.len(), TOPIC_CLIENTS_OF_ONE);
+    for (host, expected) in [(1, reason::QUOTA), (2, reason::CREDENTIALS)] {
+        let (here, mut there) = duplex(1024);
+        // CONNECT of version 5, without a name or properties.
+        there.write_all(b"\x10\x0d\0\x04MQTT\x05\x02\0\0\0\0\0").await.unwrap();
+        serve(broker.0.clone(), here, ([10, 0, 0, host], 1).into(), None, None).await;
+        let mut answer = Vec::new();
+        there.read_to_end(&mut answer).await.unwrap();
+        assert_eq!(answer[3], expected);
+    }
 }

@@ -211,8 +211,10 @@ pub const CATALOGUE_SEGMENT_BYTES: usize = 8 << 20;
 pub const WRITE_BEHIND_BYTES: usize = 32 << 20;
 /// Size in bytes of the files in which a node keeps the latest changes of files for watchers: hundreds of thousands of changes.
 pub const CHANGES_BYTES: u64 = 64 << 20;
-/// Clients that may follow the changes at one node: a quarter of its data connections.
-pub const WATCHERS: usize = DATA_CONNECTIONS / 4;
+/// Clients that may follow the changes at one node: most of its data connections stay free for files.
+pub const WATCHERS: usize = DATA_CONNECTIONS / 8 * 3;
+/// The part of [`WATCHERS`] that one address can have.
+pub const WATCHERS_OF_ONE: usize = DATA_CONNECTIONS / 4;
 /// How often a node tells an idle watcher that it has missed nothing. Three intervals fit into [`STALL`], after which the client turns to
 /// another node.
 pub const WATCH_BEAT: Duration = Duration::from_secs(3);
@@ -319,6 +321,8 @@ pub const TOPIC_PACKET_BYTES: usize = TOPIC_MESSAGE_BYTES + (128 << 10);
 pub const TOPIC_ARRIVING: usize = 16;
 /// MQTT clients that may be connected to one machine. The same number of sessions may wait for their clients.
 pub const TOPIC_CLIENTS: usize = 4096;
+/// The part of [`TOPIC_CLIENTS`] that one address can have.
+pub const TOPIC_CLIENTS_OF_ONE: usize = TOPIC_CLIENTS / 4 * 3;
 /// Filters of one MQTT client.
 pub const TOPIC_FILTERS: usize = 1024;
 /// Messages that wait for one MQTT client, and those that it has not acknowledged. The oldest make room for new ones.

@@ -91,6 +91,14 @@ pub(crate) async fn connect(
     }
 }
 
+/// Reads the first packet, and answers that there are too many clients.
+pub(crate) async fn refuse_for_quota(stream: &mut (impl AsyncRead + AsyncWrite + Unpin)) {
+    if let Ok(Packet::Connect(connect)) = next(stream, &mut BytesMut::new(), Version::V5).await {
+        let refused = Packet::ConnAck(ConnAck { reason: reason::QUOTA, ..ConnAck::default() });
+        let _ = send_packet(stream, &refused, connect.version).await;
+    }
+}
+
 /// The protocol version in a CONNECT packet that cannot be decoded; 0 if none is found. The packet's length field, which precedes the
 /// version, takes one to four bytes.
 fn protocol_level(arrived: &[u8]) -> u8 {

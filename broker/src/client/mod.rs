@@ -18,7 +18,7 @@ use self::send_buffer::SendBuffer;
 use crate::codec::packet::{Ack, Packet, Version, reason};
 use crate::codec::{CodecError, decode, encode};
 
-pub(crate) use connect::{Client, connect};
+pub(crate) use connect::{Client, connect, refuse_for_quota};
 pub(crate) use incoming::wait_for_subscribers;
 
 /// How long a client may take to receive its last packet.

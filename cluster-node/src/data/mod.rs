@@ -39,7 +39,7 @@ pub mod watch;
 
 use std::sync::Arc;
 
-use gossamer_proto::limits::{RECEIVE_BYTES, WATCHERS};
+use gossamer_proto::limits::{RECEIVE_BYTES, WATCHERS, WATCHERS_OF_ONE};
 use gossamer_proto::listener::Bound;
 use gossamer_world::World;
 use tokio::sync::Semaphore;
@@ -85,7 +85,7 @@ pub struct Config {
 pub async fn run(bound: Bound, config: Config, shutdown: CancellationToken) {
     let forwards = Forwards::new(&config);
     let room = Arc::new(Semaphore::new(RECEIVE_BYTES / 2));
-    let (watchers, changes) = (Watchers::new(WATCHERS), config.changes.clone());
+    let (watchers, changes) = (Watchers::new(WATCHERS, WATCHERS_OF_ONE), config.changes.clone());
     let senders = Senders::new(config.world.blocking);
     let port = Arc::new(Port { config, forwards, room, senders, watchers });
     tokio::select! {

@@ -52,7 +52,7 @@ async fn connection(accepted: Accepted, port: Arc<Port>, slot: Arc<Slot>) {
             http(&port, from.ip(), Http::new(accepted.into_stream()), &slot).await
         }
         Protocol::Read => read::serve(&port, accepted.into_stream(), &slot).await,
-        Protocol::Changes => watch::serve(&port, by, accepted.into_stream(), &slot).await,
+        Protocol::Changes => watch::serve(&port, (from.ip(), by), accepted.into_stream(), &slot).await,
         Protocol::Topics => return,
     };
     if let Err(error) = served {

@@ -6,17 +6,19 @@
 //! key ends, so does the connection.
 
 use std::io;
+use std::net::IpAddr;
 
 use gossamer_proto::changes::{self, Question};
 use gossamer_proto::channel::within_stall;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{RPC, WATCH_BEAT, WATCH_GATHER};
+use gossamer_proto::listener::{ConnectionSlot, ConnectionSlots};
 use gossamer_proto::rights::{MEMBER, Rights};
 use gossamer_world::Stream;
 use gossamer_world::network::BoxFuture;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::Mutex;
 use tokio::sync::watch::Receiver;
-use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep_until};
 
 use super::Port;
@@ -44,14 +46,14 @@ impl FreshnessCheck for raft::Handle {
 
 /// The watchers of a node.
 pub(super) struct Watchers {
-    permits: Semaphore,
+    slots: ConnectionSlots,
     /// When the node was last known to be current. One check serves all watchers.
     current: Mutex<Option<Instant>>,
 }
 
 impl Watchers {
-    pub(super) fn new(most: usize) -> Self {
-        Watchers { permits: Semaphore::new(most), current: Mutex::default() }
+    pub(super) fn new(all: usize, per_address: usize) -> Self {
+        Watchers { slots: ConnectionSlots::new(all, per_address), current: Mutex::default() }
     }
 
     /// Whether the node has all recently acknowledged changes. A node that is cut off from its cluster must not tell watchers that nothing
@@ -68,9 +70,14 @@ impl Watchers {
 
 /// Sends changes until the client closes the connection, the feed no longer reaches back to where the client is, or the slot is needed. The
 /// client then goes on elsewhere.
-pub(super) async fn serve(port: &Port, by: u64, mut stream: Stream, slot: &Slot) -> io::Result<()> {
+pub(super) async fn serve(
+    port: &Port,
+    (from, by): (IpAddr, u64),
+    mut stream: Stream,
+    slot: &Slot,
+) -> io::Result<()> {
     let question = within_stall(Question::receive(&mut stream)).await?;
-    match admit(port, &question) {
+    match admit(port, from, &question) {
         Ok(_admitted) => tokio::select! {
             ended = follow(port, by, &mut stream, question) => ended,
             () = slot.told_to_leave() => Ok(()),
@@ -82,12 +89,12 @@ pub(super) async fn serve(port: &Port, by: u64, mut stream: Stream, slot: &Slot)
     }
 }
 
-fn admit<'a>(port: &'a Port, question: &Question) -> Result<SemaphorePermit<'a>, Refusal> {
+fn admit(port: &Port, from: IpAddr, question: &Question) -> Result<ConnectionSlot, Refusal> {
     let prefix = Hash::of(question.prefix.as_bytes());
     if port.config.tickets.check(&question.ticket)? != (Grant::Watch { prefix }) {
         return Err(TicketError::Other.into());
     }
-    port.watchers.permits.try_acquire().map_err(|_| Refusal::Watchers)
+    port.watchers.slots.take(from).ok_or(Refusal::Watchers)
 }
 
 async fn follow(port: &Port, by: u64, stream: &mut Stream, question: Question) -> io::Result<()> {

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use futures_util::future::join_all;
 use gossamer_client::{Change, PutOptions, Watch};
-use gossamer_proto::limits::WATCHERS;
+use gossamer_proto::limits::WATCHERS_OF_ONE;
 
 use crate::cluster::Cluster;
 
@@ -25,7 +25,7 @@ fn as_many_as_a_node_takes() {
     tokio::runtime::Runtime::new().unwrap().block_on(async {
         let client = cluster.client();
         let mut watches = Vec::new();
-        for _ in 0..WATCHERS {
+        for _ in 0..WATCHERS_OF_ONE {
             let mut watch = Watch::new(&client, "many/", None).unwrap();
             assert!(watch.next().await.unwrap().changes.is_empty());
             watches.push(watch);
