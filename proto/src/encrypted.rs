@@ -87,6 +87,10 @@ impl Connection for Encrypted {
     fn change_runtime(&mut self) {
         self.records.below().change_runtime();
     }
+
+    fn cork(&mut self, is_corked: bool) {
+        self.records.below().cork(is_corked);
+    }
 }
 
 impl AsyncRead for Encrypted {

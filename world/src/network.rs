@@ -49,6 +49,12 @@ pub trait Connection: AsyncRead + AsyncWrite + Send + Unpin + 'static {
     /// wake the caller's runtime each time.
     fn change_runtime(&mut self) {}
 
+    /// While a connection is corked, it sends only full packets. The rest follows when it is uncorked, or after 0.2 s. A short write then
+    /// travels with the next one, and does not wake the receiver by itself.
+    fn cork(&mut self, is_corked: bool) {
+        let _ = is_corked;
+    }
+
     /// Asks the kernel to encrypt everything that is written from now on, as records of TLS 1.3. Returns whether it will.
     fn encrypt_in_kernel(&mut self, key: &SendingKey) -> bool {
         let _ = key;
@@ -103,6 +109,12 @@ impl Connection for TcpStream {
             return Box::pin(copy_file(self, file, offset, length, blocking));
         }
         Box::pin(crate::send_file::send_file(self, file, offset, length, blocking))
+    }
+
+    #[cfg(target_os = "linux")]
+    fn cork(&mut self, is_corked: bool) {
+        // This fails only for a broken connection, which the next read or write reports.
+        let _ = socket2::SockRef::from(&*self).set_tcp_cork(is_corked);
     }
 
     #[cfg(target_os = "linux")]

@@ -45,6 +45,8 @@ async fn reply(
     question: Question,
     blocking: Blocking,
 ) -> io::Result<Stream> {
+    // Otherwise the lengths would be a packet of their own, for which the reader wakes in vain.
+    stream.cork(true);
     match find(&port, question, blocking).await {
         Ok(found) => answer(&port, &mut stream, found, blocking).await?,
         Err(refusal) => {
@@ -53,6 +55,7 @@ async fn reply(
         }
     }
     within_stall(stream.flush()).await?;
+    stream.cork(false);
     Ok(stream)
 }
 

@@ -48,6 +48,10 @@ impl Connection for Unencrypted {
     fn change_runtime(&mut self) {
         self.stream.change_runtime();
     }
+
+    fn cork(&mut self, is_corked: bool) {
+        self.stream.cork(is_corked);
+    }
 }
 
 impl AsyncRead for Unencrypted {

@@ -84,6 +84,10 @@ impl Connection for DirectWriter {
             sending.as_mut().poll(cx).map_ok(|bytes| answers.count(bytes))
         }))
     }
+
+    fn cork(&mut self, is_corked: bool) {
+        self.connection.cork(is_corked);
+    }
 }
 
 impl AsyncRead for DirectWriter {
