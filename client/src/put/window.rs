@@ -116,12 +116,17 @@ impl<'a> Reader<'a> {
         // If the file has only one chunk, both have the same hash.
         let is_single = is_last && self.chunks == 0;
         let (content, mut whole) = (bytes.clone(), mem::take(&mut self.whole));
-        let add = self.blocking.run(move || {
-            if !is_single {
-                whole.update(&content);
+        let blocking = self.blocking;
+        let add = async move {
+            if is_single {
+                return whole;
             }
-            whole
-        });
+            let update = move || {
+                whole.update(&content);
+                whole
+            };
+            blocking.run(update).await
+        };
         let has_room = is_last || self.source.has_room();
         let next = async {
             match (is_last, has_room) {

@@ -164,7 +164,8 @@ async fn stream(
 ) -> Result<(), String> {
     let granted = request_ticket(to, node, upload_id).await?;
     to.link(node).is_broken.store(false, Ordering::Relaxed);
-    let (pieces, body) = mpsc::channel(1);
+    // There is room for a header and its chunk, so that both are sent with one write.
+    let (pieces, body) = mpsc::channel(2);
     let request = Request::post("/upload")
         .header(TICKET_HEADER, hex(&granted.ticket))
         .body(StreamBody::new(ReceiverStream::new(body)).boxed_unsync())
