@@ -115,6 +115,7 @@ struct Inner {
     pace: get::Pace,
     combiner: get::Combiner,
     threads: get::Threads,
+    sending_uploads: put::SendingUploads,
     last_cause: describe::LastCause,
 }
 
@@ -155,6 +156,7 @@ impl Client {
             pace,
             combiner: get::Combiner::default(),
             threads,
+            sending_uploads: put::SendingUploads::default(),
             last_cause: describe::LastCause::default(),
         })))
     }

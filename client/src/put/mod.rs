@@ -20,6 +20,7 @@ use gossamer_world::network::BoxFuture;
 
 pub use error::PutError;
 pub use joined::Joined;
+pub(crate) use window::SendingUploads;
 
 use crate::progress::{Progress, Silent};
 use crate::retry::{AskError, RetryBudget};

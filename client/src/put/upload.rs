@@ -164,6 +164,7 @@ impl<'a> Upload<'a> {
         // The source may have been slow, which is not the cluster's fault. Opening the upload does not count as progress, or an
         // unreachable data port would be tried for ever.
         self.budget.note_progress();
+        let _sending = self.put.client.0.sending_uploads.begin();
         loop {
             let why = match self.ticket.clone() {
                 None => {

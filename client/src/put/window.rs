@@ -1,6 +1,7 @@
 //! Reads the source in windows of chunks. Each chunk is hashed on other threads while the next one is read.
 
 use std::mem;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
@@ -17,6 +18,34 @@ pub(super) const WINDOW_CHUNKS: usize = 32;
 /// Chunks of the first window, which is small so that sending begins soon. The second has twice as many, the third the rest
 /// of a full window.
 const FIRST_WINDOW_CHUNKS: usize = 4;
+
+/// Chunks of a full window while many uploads of a client are sending.
+const MIN_WINDOW_CHUNKS: usize = 8;
+
+/// Counts the uploads of a client that are sending.
+///
+/// An upload pauses for a round trip after each window, so a single upload needs large windows. Several uploads use each other's pauses, and
+/// large windows would only cost them memory and page faults.
+#[derive(Default)]
+pub(crate) struct SendingUploads(Arc<()>);
+
+impl SendingUploads {
+    /// Counts one more upload until the result is dropped.
+    pub(super) fn begin(&self) -> Arc<()> {
+        self.0.clone()
+    }
+
+    /// Returns the most chunks for the next window of an upload that has read `before` chunks.
+    fn next_window_chunks(&self, before: usize) -> usize {
+        let sending = Arc::strong_count(&self.0) - 1;
+        let full = (WINDOW_CHUNKS / sending.next_power_of_two()).max(MIN_WINDOW_CHUNKS);
+        match before {
+            0 => FIRST_WINDOW_CHUNKS,
+            FIRST_WINDOW_CHUNKS => 2 * FIRST_WINDOW_CHUNKS,
+            _ => full - before % full,
+        }
+    }
+}
 
 /// One chunk in memory.
 #[derive(Clone)]
@@ -81,11 +110,7 @@ impl<'a> Reader<'a> {
     /// The next window; at the end of the source it has no chunks.
     pub(super) async fn fill(&mut self) -> Result<Window, PutError> {
         let mut window = Window::default();
-        let most = match self.chunks {
-            0 => FIRST_WINDOW_CHUNKS,
-            FIRST_WINDOW_CHUNKS => 2 * FIRST_WINDOW_CHUNKS,
-            before => WINDOW_CHUNKS - before % WINDOW_CHUNKS,
-        };
+        let most = self.put.client.0.sending_uploads.next_window_chunks(self.chunks);
         while window.chunks.len() < most {
             let bytes = match self.ahead.take() {
                 Some(bytes) => bytes,
@@ -149,5 +174,28 @@ impl<'a> Reader<'a> {
             _ => Hash::from(*self.whole.finalize().as_bytes()),
         };
         Ok((Content { size: self.size, blake3, hashes }, self.source))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Windows shrink while other uploads are sending, and grow again when those have ended.
+    #[test]
+    fn uploads_share_the_window() {
+        let uploads = SendingUploads::default();
+        let first_five = |sending: usize| {
+            let _sending: Vec<_> = (0..sending).map(|_| uploads.begin()).collect();
+            let mut read = 0;
+            [(); 5].map(|()| {
+                let chunks = uploads.next_window_chunks(read);
+                read += chunks;
+                chunks
+            })
+        };
+        assert_eq!(first_five(2), [4, 8, 4, 16, 16]);
+        assert_eq!(first_five(100), [4, 8, 4, 8, 8]);
+        assert_eq!([first_five(1), first_five(0)], [[4, 8, 20, 32, 32]; 2]);
     }
 }
