@@ -7,6 +7,7 @@
 //! - [`figures`]: the measured speeds
 //! - [`command`]: runs a load program, and takes samples meanwhile
 //! - [`processors`]: the processor time that processes have used
+//! - [`warm`]: prepares the memory that a measurement will use
 //! - `bin/`: a program for each kind of store, one for the limit of the machine, and `compare`, which runs them all; `topicload` is for
 //!   brokers
 
@@ -16,3 +17,4 @@ pub mod figures;
 pub mod link;
 pub mod load;
 pub mod processors;
+pub mod warm;

@@ -13,19 +13,22 @@ struct Goal {
 }
 
 const LIMIT: &[System] = &[System::Limit];
+const HASHING_LIMIT: &[System] = &[System::HashingLimit];
 const ENCRYPTED_LIMIT: &[System] = &[System::EncryptedLimit];
 const S3: &[System] = &[System::Garage, System::Seaweedfs];
 const ETCD: &[System] = &[System::Etcd];
 const ENCRYPTED_ETCD: &[System] = &[System::EncryptedEtcd];
 const ITSELF: [&[System]; 2] = [&[System::Other], &[System::Plain]];
 
-/// With files in memory, these goals replace the matching ones in [`GOALS`]: no disk hides how much work a store does.
-const IN_MEMORY: [Goal; 5] = [
+/// With files in memory, these goals come first, and replace the matching ones in [`GOALS`]: no disk hides how much work a store does.
+const IN_MEMORY: [Goal; 7] = [
     Goal { work: Work::Large, figure: Figure::Put, baseline: LIMIT, speedup: Some(0.7) },
     Goal { work: Work::Large, figure: Figure::Get, baseline: LIMIT, speedup: Some(0.9) },
     Goal { work: Work::Medium, figure: Figure::Put, baseline: LIMIT, speedup: Some(0.6) },
     Goal { work: Work::Medium, figure: Figure::Get, baseline: LIMIT, speedup: Some(0.9) },
     Goal { work: Work::Small, figure: Figure::Put, baseline: ETCD, speedup: Some(3.0) },
+    Goal { work: Work::Large, figure: Figure::Put, baseline: HASHING_LIMIT, speedup: None },
+    Goal { work: Work::Medium, figure: Figure::Put, baseline: HASHING_LIMIT, speedup: None },
 ];
 
 const GOALS: [Goal; 26] = [

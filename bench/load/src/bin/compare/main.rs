@@ -105,6 +105,7 @@ impl Arguments {
             System::Gossamer => true,
             System::Other => self.other.is_some(),
             System::Plain => self.encrypted,
+            System::HashingLimit => self.memory && self.measures(System::Limit),
             System::EncryptedLimit => {
                 self.encrypted && self.chunks != "plain" && self.measures(System::Limit)
             }

@@ -1,7 +1,6 @@
 //! Measures one system at one kind of work.
 
 use std::fs;
-use std::io::Write;
 use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -12,6 +11,7 @@ use gossamer_load::content::{Noise, PIECE_BYTES};
 use gossamer_load::figures::{Figures, Report};
 use gossamer_load::load::Load;
 use gossamer_load::processors;
+use gossamer_load::warm::WarmMemory;
 
 use crate::system::{System, gossamer, peers};
 use crate::work::{Figure, Work};
@@ -32,15 +32,14 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
     // Writes that other systems have left to the disk must not count for this one.
     output(&mut Command::new("sync"))?;
     let (load, scratch) = (work.load(arguments.quick), &arguments.scratch);
-    let prepare = || if arguments.memory { touch(scratch, load) } else { Ok(()) };
-    if matches!(system, System::Limit | System::EncryptedLimit) {
-        prepare()?;
-        let count = (load.size * load.count / PIECE_BYTES).to_string();
-        let encrypt = (system == System::EncryptedLimit).then_some("--encrypt");
-        return figures(
-            work,
-            Command::new("limit").args(["--count", &count]).args(encrypt).current_dir(scratch),
-        );
+    let needed = COPIES * load.size * load.count + PROCESS_BYTES;
+    let warm = || arguments.memory.then(|| WarmMemory::new(scratch, needed)).transpose();
+    if matches!(system, System::Limit | System::HashingLimit | System::EncryptedLimit) {
+        let _warm = warm()?;
+        let mut measured = figures(work, limit(system, load).current_dir(scratch))?;
+        // The limit hashes only what it writes.
+        measured.retain(|(figure, _)| (system, *figure) != (System::HashingLimit, Figure::Get));
+        return Ok(measured);
     }
     let build = arguments.build(system);
     let program = build.map(|build| ("GOSSAMER", build));
@@ -51,7 +50,7 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
         _ => arguments.chunks_of(system),
     };
     let access = output(up.args(["up", system.id()]).args(kind).envs(program))?;
-    prepare()?;
+    let _warm = warm()?;
     let measured = match (work, build) {
         (Work::Folder, _) => folder::measure(build, &access, scratch, load.count)?,
         (Work::Process, Some(build)) => processes(build, &access, scratch, load)?,
@@ -68,15 +67,18 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
     Ok(measured)
 }
 
-/// Uses and frees as much memory as the load will need. A virtual machine gives free memory back to its host, and the next use of it then
-/// costs several times as much. Without this, a store's speed would depend on how much memory the previous store happened to leave behind.
-fn touch(scratch: &Path, load: Load) -> Result<()> {
-    let (path, piece) = (scratch.join("touched"), vec![1; PIECE_BYTES as usize]);
-    let mut file = fs::File::create(&path)?;
-    for _ in 0..(COPIES * load.size * load.count + PROCESS_BYTES) / PIECE_BYTES {
-        file.write_all(&piece)?;
-    }
-    Ok(fs::remove_file(path)?)
+/// The program that measures one of the limits.
+fn limit(system: System, load: Load) -> Command {
+    let mut limit = Command::new("limit");
+    limit.arg(format!("--count={}", load.size * load.count / PIECE_BYTES));
+    limit.args(match system {
+        System::EncryptedLimit => Some("--encrypt"),
+        // The hash of a file with one chunk is that of the chunk.
+        System::HashingLimit if load.size <= PIECE_BYTES => Some("--hash=pieces"),
+        System::HashingLimit => Some("--hash=pieces-and-whole"),
+        _ => None,
+    });
+    limit
 }
 
 /// The program that puts the load on a system: `gossamer bench` of `build`, or else a client for the system's protocol. All of them print

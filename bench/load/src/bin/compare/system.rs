@@ -12,6 +12,9 @@ use gossamer_load::command::output;
 pub(crate) enum System {
     #[value(skip)]
     Limit,
+    /// The limit for writes, with the hashes that Gossamer computes
+    #[value(skip)]
+    HashingLimit,
     /// The limit with a cipher on each hop
     #[value(skip)]
     EncryptedLimit,
@@ -32,8 +35,9 @@ pub(crate) enum System {
 }
 
 impl System {
-    pub(crate) const ALL: [System; 9] = [
+    pub(crate) const ALL: [System; 10] = [
         System::Limit,
+        System::HashingLimit,
         System::EncryptedLimit,
         System::Gossamer,
         System::Other,
@@ -48,7 +52,7 @@ impl System {
     /// The system's name for `bench/peers`.
     pub(crate) fn id(self) -> &'static str {
         match self {
-            System::Limit | System::EncryptedLimit => "limit",
+            System::Limit | System::HashingLimit | System::EncryptedLimit => "limit",
             System::Gossamer | System::Other | System::Plain => "gossamer",
             System::Garage => "garage",
             System::Seaweedfs => "seaweedfs",
@@ -60,6 +64,7 @@ impl System {
     pub(crate) fn name(self) -> &'static str {
         match self {
             System::Limit => "the limit",
+            System::HashingLimit => "the limit with hashes",
             System::EncryptedLimit => "the limit with AES",
             System::Gossamer => "Gossamer",
             System::Other => "the other build",
