@@ -63,10 +63,26 @@ impl Packed {
         let mut next = 0;
         (0..self.rows).map(move |_| {
             let at = next;
-            let (key, value) = lengths(&self.bytes, at as usize);
-            next += (HEADER_BYTES + key + value.unwrap_or_default()) as u32;
+            next = self.following(at);
             at
         })
+    }
+
+    /// Returns the offset of the first row from the offset `at` on whose key is at least `least`, and the offset that follows this row.
+    pub(super) fn find(&self, mut at: u32, least: &[u8]) -> Option<(u32, u32)> {
+        while (at as usize) < self.bytes.len() {
+            let following = self.following(at);
+            if self.key(at) >= least {
+                return Some((at, following));
+            }
+            at = following;
+        }
+        None
+    }
+
+    fn following(&self, at: u32) -> u32 {
+        let (key, value) = lengths(&self.bytes, at as usize);
+        at + (HEADER_BYTES + key + value.unwrap_or_default()) as u32
     }
 
     pub(super) fn key(&self, at: u32) -> &[u8] {

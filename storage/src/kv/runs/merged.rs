@@ -1,6 +1,6 @@
 //! Reads several runs as one, in the order of keys.
 
-use std::vec;
+use std::collections::VecDeque;
 
 use bytes::Bytes;
 
@@ -22,8 +22,10 @@ pub(super) struct MergedRuns<'a> {
 struct Cursor {
     run: u32,
     next: Option<Row>,
-    /// The rows after `next` in blocks that were read.
-    rows: vec::IntoIter<Row>,
+    /// Blocks that were read and may have rows after `next`.
+    blocks: VecDeque<Packed>,
+    /// Offset of the first of these rows in the first block.
+    at: u32,
     /// Where the next block begins.
     from: Bytes,
     ahead: usize,
@@ -37,12 +39,9 @@ impl<'a> MergedRuns<'a> {
         from: &[u8],
     ) -> Result<Self, BackendError> {
         let begin = |run| {
-            let rows = Vec::new().into_iter();
-            let mut cursor = Cursor { run, next: None, rows, from: block_key(run, from), ahead: 1 };
-            cursor.advance(below)?;
-            while cursor.next.as_ref().is_some_and(|(key, _)| key[..] < *from) {
-                cursor.advance(below)?;
-            }
+            let blocks = VecDeque::new();
+            let mut cursor = Cursor { run, next: None, blocks, at: 0, from: block_key(run, from), ahead: 1 };
+            cursor.advance(below, from)?;
             Ok(cursor)
         };
         Ok(MergedRuns { below, runs: runs.map(begin).collect::<Result<_, BackendError>>()? })
@@ -55,10 +54,10 @@ impl<'a> MergedRuns<'a> {
         let first = nexts.min_by(|(one, at), (other, than)| one.cmp(other).then(than.cmp(at)));
         let Some((_, first)) = first else { return Ok(None) };
         let Some(row) = self.runs[first].next.take() else { return Ok(None) };
-        self.runs[first].advance(self.below)?;
+        self.runs[first].advance(self.below, b"")?;
         for older in &mut self.runs[..first] {
             if older.next.as_ref().is_some_and(|(key, _)| *key == row.0) {
-                older.advance(self.below)?;
+                older.advance(self.below, b"")?;
             }
         }
         Ok(Some(row))
@@ -66,21 +65,34 @@ impl<'a> MergedRuns<'a> {
 }
 
 impl Cursor {
-    fn advance(&mut self, below: &dyn Backend) -> Result<(), BackendError> {
-        self.next = self.rows.next();
-        if self.next.is_none() && self.ahead > 0 {
-            let blocks = below.scan(&self.from, &block_key(self.run + 1, b""), self.ahead)?;
-            let is_last = blocks.len() < self.ahead;
-            let mut rows = Vec::new();
-            for (block_key, block) in blocks {
-                self.from = after(&block_key);
-                let block = read(block)?;
-                rows.extend(block.offsets().map(|at| block.row(at)));
+    /// Moves on to the next row whose key is at least `least`. Rows that are skipped cost only a comparison, because most scans want a
+    /// single row of a block.
+    fn advance(&mut self, below: &dyn Backend, least: &[u8]) -> Result<(), BackendError> {
+        self.next = None;
+        loop {
+            while let Some(block) = self.blocks.front() {
+                if let Some((at, following)) = block.find(self.at, least) {
+                    (self.next, self.at) = (Some(block.row(at)), following);
+                    return Ok(());
+                }
+                self.blocks.pop_front();
+                self.at = 0;
             }
-            self.rows = rows.into_iter();
-            self.ahead = if is_last { 0 } else { (2 * self.ahead).min(READ_AHEAD_BLOCKS) };
-            self.next = self.rows.next();
+            if self.ahead == 0 {
+                return Ok(());
+            }
+            self.read_blocks(below)?;
         }
+    }
+
+    fn read_blocks(&mut self, below: &dyn Backend) -> Result<(), BackendError> {
+        let blocks = below.scan(&self.from, &block_key(self.run + 1, b""), self.ahead)?;
+        let is_last = blocks.len() < self.ahead;
+        for (block_key, block) in blocks {
+            self.from = after(&block_key);
+            self.blocks.push_back(read(block)?);
+        }
+        self.ahead = if is_last { 0 } else { (2 * self.ahead).min(READ_AHEAD_BLOCKS) };
         Ok(())
     }
 }

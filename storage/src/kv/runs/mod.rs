@@ -163,8 +163,8 @@ impl Runs {
         let blocks = self.below.scan(&block_key(run, key), &block_key(run + 1, b""), 1)?;
         let Some((_, block)) = blocks.into_iter().next() else { return Ok(None) };
         let block = merged::read(block)?;
-        let found = block.offsets().find(|at| block.key(*at) >= key).filter(|at| block.key(*at) == key);
-        Ok(found.map(|at| block.row(at)))
+        let found = block.find(0, key).filter(|(at, _)| block.key(*at) == key);
+        Ok(found.map(|(at, _)| block.row(at)))
     }
 
     /// Adds a row to a new run, unless it removes a key that no `older` run has.
