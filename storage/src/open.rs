@@ -310,14 +310,16 @@ fn open_backend(
 async fn only_voter(config: &Config, folder: &Folder, node: u64) -> bool {
     let (world, dir, kind) = (config.world.clone(), folder.dir().to_owned(), config.backend);
     let voters = config.world.blocking.run(move || {
-        let snapshot = Snapshots::open(&world, &dir.join("snapshots")).ok();
-        let of_snapshot =
-            snapshot.and_then(|snapshots| snapshots.current()).and_then(|it| it.meta.membership);
+        let snapshots = Snapshots::open(&world, &dir.join("snapshots")).ok();
+        let snapshot = snapshots.and_then(|snapshots| snapshots.current());
+        let of_snapshot = snapshot.map(|snapshot| (snapshot.meta.at, snapshot.meta.membership));
         let of_catalogue = without_panic(|| {
             let (backend, _) = open_backend(&world, kind, &dir.join("catalogue"), true, u64::MAX)?;
-            Ok(super::catalogue::membership(backend.as_ref())?)
+            let applied = super::catalogue::applied_to(backend.as_ref())?;
+            Ok((applied.at, applied.membership))
         });
-        of_catalogue.ok().flatten().or(of_snapshot)
+        // After a crash, the rows on the disk may be older than the snapshot.
+        of_catalogue.into_iter().chain(of_snapshot).max_by_key(|(at, _)| *at)?.1
     });
     // If the voters are unknown, a founder counts as the only voter, because refusing to start loses nothing. A node that joined a
     // cluster was never alone in it.

@@ -123,6 +123,15 @@ pub struct AppliedState {
     pub membership: Option<v1::Membership>,
 }
 
+impl AppliedState {
+    /// Returns the node that votes alone, if one does.
+    pub(super) fn only_voter(&self) -> Option<u64> {
+        let mut voters = self.membership.iter().flat_map(|it| &it.configs).flat_map(|config| &config.ids);
+        let first = *voters.next()?;
+        voters.all(|voter| *voter == first).then_some(first)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -98,10 +98,10 @@ pub struct Catalogue {
     changes: Option<Arc<Changes>>,
 }
 
-/// Returns the last applied membership from a store that may otherwise be incomplete.
-pub fn membership(backend: &dyn Backend) -> Result<Option<v1::Membership>, BackendError> {
+/// Returns how far the log has been applied to a store that may otherwise be incomplete.
+pub fn applied_to(backend: &dyn Backend) -> Result<AppliedState, BackendError> {
     let (applied, _) = rows::state::decode(backend.get(&rows::state::KEY)?)?;
-    Ok(applied.membership)
+    Ok(applied)
 }
 
 impl Catalogue {

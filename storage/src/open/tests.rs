@@ -84,11 +84,15 @@ impl Machine {
     }
 }
 
-/// Applies the membership, and five files with the same content.
-fn apply(storage: &Storage, voters: &[u64]) {
+fn membership(index: u64, voters: &[u64]) -> Entry {
     let membership =
         v1::Membership { configs: vec![v1::Voters { ids: voters.to_vec() }], nodes: voters.to_vec() };
-    let first = Entry { at: at(0), payload: Payload::Membership(membership) };
+    Entry { at: at(index), payload: Payload::Membership(membership) }
+}
+
+/// Applies the membership, and five files with the same content.
+fn apply(storage: &Storage, voters: &[u64]) {
+    let first = membership(0, voters);
     let file = |index| entry(index, vec![own(Kind::Put(put(&format!("files/{index}"), b"content")))]);
     storage.catalogue.apply(std::iter::once(first).chain((1..6).map(file)).collect()).unwrap();
 }
@@ -193,6 +197,39 @@ async fn no_sound_copy_is_left() {
             assert_eq!(held(&storage.unwrap()), (Some(5), 6..6));
         }
     }
+}
+
+/// A node is killed right after the voters have changed, and loses its log. The new voters decide whether it joins as a new node or
+/// refuses to start.
+#[tokio::test]
+async fn killed_after_the_voters_changed() {
+    for (before, after) in [(&[1][..], &[1, 2, 3][..]), (&[1, 2, 3], &[1])] {
+        let (machine, folder, storage) = Machine::founded(before).await;
+        storage.catalogue.flush().unwrap();
+        storage.catalogue.apply(vec![membership(6, after)]).unwrap();
+        storage.log.close().await.unwrap();
+        drop((folder, storage));
+        fs::remove_dir_all(machine.path("log")).unwrap();
+        let (folder, opened) = machine.open().await;
+        assert_eq!(matches!(opened, Err(OpenError::OnlyCopy(_))), after == [1]);
+        assert_eq!(folder.identity().member.is_some(), after == [1]);
+    }
+}
+
+/// A crash has set the rows back to the time when the node voted alone. The snapshot is later, and names other voters.
+#[tokio::test]
+async fn rows_older_than_the_snapshot() {
+    let (machine, folder, storage) = Machine::founded(&[1]).await;
+    machine.stop(folder, storage).await;
+    let (later, folder, storage) = Machine::founded(&[1]).await;
+    storage.catalogue.apply(vec![membership(6, &[1, 2, 3])]).unwrap();
+    storage.snapshots.build(&storage.catalogue, &|| Ok(())).unwrap();
+    later.stop(folder, storage).await;
+    fs::copy(later.path("snapshots/current"), machine.path("snapshots/current")).unwrap();
+    fs::remove_dir_all(machine.path("log")).unwrap();
+    let (folder, opened) = machine.open().await;
+    assert_eq!(held(&opened.unwrap()), (None, 0..0));
+    assert_eq!(folder.identity().member, None);
 }
 
 /// If the node cannot tell whether there is a log, nothing is changed, because the next start may find it. A log that is gone counts as

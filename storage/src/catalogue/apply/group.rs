@@ -34,10 +34,17 @@ impl Catalogue {
     pub fn apply(&self, entries: Vec<Entry>) -> Result<Vec<Vec<Applied>>, BackendError> {
         let mut results = Vec::with_capacity(entries.len());
         let mut rest = &entries[..];
+        let only_voter = self.head().applied.only_voter();
         while !rest.is_empty() {
             let (group, later) = rest.split_at(group_length(rest));
             results.extend(self.apply_group(group)?);
             rest = later;
+        }
+        // A node that is killed and then finds its log damaged learns from the stored rows whether other nodes have a copy.
+        if self.head().applied.only_voter() != only_voter
+            && let Err(error) = self.flush()
+        {
+            tracing::warn!(%error, "the catalogue's store does not take the change of voters");
         }
         Ok(results)
     }
