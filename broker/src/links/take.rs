@@ -10,7 +10,7 @@ use gossamer_proto::channel::ConnectError;
 use gossamer_proto::limits::MESSAGE_BYTES;
 use tokio::sync::mpsc;
 use tokio::task::yield_now;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
@@ -33,7 +33,10 @@ pub(super) async fn run(context: Arc<BrokerContext>, cluster: Arc<dyn Cluster>, 
         let is_doubtful = !has_begun && is_cut_off(&why);
         context.state().close_inlet(node, is_doubtful, Instant::now());
         pause = if has_begun { RECONNECT_DELAYS.0 } else { (pause * 2).min(RECONNECT_DELAYS.1) };
-        sleep(pause).await;
+        sleep(RECONNECT_DELAYS.0).await;
+        // A call of the other broker ends the pause.
+        let called = context.state().inlet_wake(node);
+        let _ = timeout(pause - RECONNECT_DELAYS.0, called.notified()).await;
     }
 }
 

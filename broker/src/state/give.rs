@@ -33,8 +33,11 @@ impl BrokerState {
     /// task that serves it.
     pub(crate) fn open_outlet(&mut self, want: &v1::Want, now: Instant) -> (u64, Arc<Notify>) {
         let node = want.node;
-        if !self.inlets.contains_key(&node) {
-            self.newcomer.notify_one();
+        match self.inlets.get(&node) {
+            None => self.newcomer.notify_one(),
+            // The other broker is back, and keeps its clients waiting until this one has subscribed there.
+            Some(inlet) if !inlet.is_heard => inlet.wake.notify_one(),
+            Some(_) => {}
         }
         if self.outlets.get(&node).is_some_and(|outlet| outlet.process != want.process) {
             self.forget_outlet(node);

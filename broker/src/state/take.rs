@@ -16,6 +16,8 @@ use crate::message::Message;
 
 /// How long a broker that has just started waits for others before it lets clients in.
 const STARTUP_WAIT: Duration = Duration::from_secs(1);
+/// How long it waits for a broker with which it is linked in one direction. That broker runs, and may have subscribers.
+const HALF_LINKED_WAIT: Duration = Duration::from_secs(3);
 
 impl BrokerState {
     /// Sets the id of this machine's node, and the other nodes that have brokers. Nothing more is taken from nodes that are gone.
@@ -44,9 +46,19 @@ impl BrokerState {
     /// Whether the broker has just started and is not yet linked to all others in both directions. The others may have sessions of its
     /// clients, and subscribers for their messages.
     pub(crate) fn is_new(&self, now: Instant) -> bool {
-        let has_met = |(node, inlet): (&u64, &Inlet)| inlet.process != 0 && self.outlets.contains_key(node);
-        let has_met_all = !self.inlets.is_empty() && self.inlets.iter().all(has_met);
-        !has_met_all && self.joined.is_none_or(|joined| now < joined + STARTUP_WAIT)
+        let Some(joined) = self.joined else { return true };
+        let wait = |(node, inlet): (&u64, &Inlet)| match (inlet.process != 0, self.outlets.contains_key(node))
+        {
+            (true, true) => Duration::ZERO,
+            (false, false) => STARTUP_WAIT,
+            _ => HALF_LINKED_WAIT,
+        };
+        now < joined + self.inlets.iter().map(wait).max().unwrap_or(STARTUP_WAIT)
+    }
+
+    /// The `Notify` that wakes the task that takes messages from another broker.
+    pub(crate) fn inlet_wake(&self, node: u64) -> Arc<Notify> {
+        self.inlets.get(&node).map(|inlet| inlet.wake.clone()).unwrap_or_default()
     }
 
     /// Begins to take messages from another broker. Returns the first request, which has the filters of all clients here, and the `Notify`

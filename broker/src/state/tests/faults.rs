@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
@@ -52,7 +53,12 @@ fn met_again() {
     let mut mesh = Mesh::new(2);
     mesh.restart(1, Duration::from_secs(1));
     let now = mesh.now;
-    assert!(mesh.at(1).is_new(now));
+    assert!(mesh.at(1).is_new(now + Duration::from_secs(2)), "the other broker has answered");
+    assert!(!mesh.at(1).is_new(now + Duration::from_secs(3)), "the wait has an end");
+    assert!(
+        mesh.at(2).inlet_wake(1).notified().now_or_never().is_some(),
+        "the other broker reconnects at once"
+    );
     mesh.settle();
     assert!(!mesh.at(1).is_new(now));
 }
