@@ -5,6 +5,7 @@ use std::net::TcpStream;
 use std::process::Stdio;
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
+use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
@@ -14,6 +15,8 @@ use crate::usage::User;
 
 /// Number of messages that are published before each kill.
 const MESSAGES_PER_KILL: usize = 100;
+/// Time from the subscriber's last message to the next kill. A session survives only if its other broker lives for another second.
+const BETWEEN_KILLS: Duration = Duration::from_secs(2);
 
 /// The messages that a subscriber prints, until it is killed.
 fn messages(cluster: &Cluster, filter: &str) -> (std::process::Child, Receiver<String>) {
@@ -112,19 +115,22 @@ fn all_brokers_die() {
     });
     let mut publisher = cluster.command(&["pub", "numbers", "-"]).stdin(Stdio::piped()).spawn().unwrap();
     let mut numbers = publisher.stdin.take().unwrap();
+    let next = || messages.recv_timeout(WAIT_TIMEOUT).unwrap();
+    let until = |last: String| std::iter::repeat_with(next).take_while(move |message| *message != last);
+    let mut got = Vec::new();
     for node in 0..3 {
+        thread::sleep(BETWEEN_KILLS);
         for number in node * MESSAGES_PER_KILL..(node + 1) * MESSAGES_PER_KILL {
             writeln!(numbers, "{number}").unwrap();
         }
         cluster.kill(Who::Node(node));
         cluster.start_again(Who::Node(node));
         cluster.wait_voters(3);
+        writeln!(numbers, "end {node}").unwrap();
+        got.extend(until(format!("end {node}")));
     }
-    writeln!(numbers, "end").unwrap();
     drop(numbers);
     assert!(publisher.wait().unwrap().success());
-    let next = || messages.recv_timeout(WAIT_TIMEOUT).unwrap();
-    let mut got: Vec<String> = std::iter::repeat_with(next).take_while(|message| message != "end").collect();
     got.retain(|message| message != "begin");
     got.dedup();
     let expected: Vec<String> = (0..3 * MESSAGES_PER_KILL).map(|number| number.to_string()).collect();
