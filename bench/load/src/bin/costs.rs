@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use gossamer_load::command::{output, sampled};
+use gossamer_load::command::{Then, output, sampled};
 use gossamer_load::figures::Report;
 use gossamer_load::processors;
 use serde::Deserialize;
@@ -114,7 +114,7 @@ fn measure(load: &Workload, scratch: &str, disk: &str) -> Result<()> {
     client.args([format!("--size={size}"), format!("--count={count}")]);
     client.arg(format!("--concurrency={concurrency}"));
     let sample = |client: u32| Sample::take([&[queue], &leader, &others, &[client]], disk);
-    let (said, samples) = sampled(&mut client, SAMPLE_INTERVAL, sample)?;
+    let (said, samples) = sampled(&mut client, Then::Ends, SAMPLE_INTERVAL, sample)?;
     output(Command::new("bench/peers").arg("down"))?;
     show(load, &serde_json::from_str(&said)?, &samples)
 }

@@ -65,23 +65,26 @@ pub(super) async fn run(common: &Common, bench: Bench) -> Result<(), Failure> {
     let client = client(common).await?;
     let (noise, has_stored) = (Noise::new(seed), AtomicBool::new(false));
     let workload = Arc::new(Workload { client, bench, folder, noise, has_stored });
-    let report = measure(common, &workload).await.map_err(|mut failure| {
+    let with_advice = |mut failure: Failure| {
         if workload.has_stored.load(Ordering::Relaxed) {
             failure.message += &format!("; `gossamer rm -r {}` removes what was stored", workload.folder);
         }
         failure
-    })?;
-    if common.json {
+    };
+    let report = measure(common, &workload).await.map_err(with_advice)?;
+    // The results come first, because removing many files takes long and may fail. The files are removed even if nobody reads the results.
+    let shown = if common.json {
         show::json(&report)
     } else {
         lines(&report).iter().try_for_each(|line| show::line(line))
-    }
+    };
+    workload.clone().all(Action::Remove, common.quiet).await.map_err(with_advice)?;
+    shown
 }
 
 async fn measure(common: &Common, workload: &Arc<Workload>) -> Result<Report, Failure> {
     let put = workload.clone().all(Action::Put, common.quiet).await?;
     let get = workload.clone().all(Action::Get, common.quiet).await?;
-    workload.clone().all(Action::Remove, common.quiet).await?;
     let Bench { size, count, concurrency } = workload.bench;
     Ok(Report { size, count, concurrency, put, get })
 }

@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use gossamer_load::command::{output, sampled};
+use gossamer_load::command::{Then, output, sampled};
 use gossamer_load::content::{Noise, PIECE_BYTES};
 use gossamer_load::figures::{Figures, Report};
 use gossamer_load::load::Load;
@@ -125,7 +125,9 @@ fn read_from_disks() -> u64 {
 
 fn figures(work: Work, command: &mut Command) -> Result<Vec<(Figure, f64)>> {
     let read_before = read_from_disks();
-    let (said, samples) = sampled(command, SAMPLE_INTERVAL, |_| processors::of_group())?;
+    // `gossamer bench` goes on to remove its files, which for a million takes longer than the measurement.
+    let then = if work == Work::Million { Then::IsKilled } else { Then::Ends };
+    let (said, samples) = sampled(command, then, SAMPLE_INTERVAL, |_| processors::of_group())?;
     let report: Report = serde_json::from_str(&said).with_context(|| format!("{command:?}: {said}"))?;
     let read = read_from_disks().saturating_sub(read_before);
     if read > MAX_UNMENTIONED_READ_BYTES {
