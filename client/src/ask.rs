@@ -1,9 +1,11 @@
 //! Sends tasks to the cluster through a queue and repeats them until there is an outcome.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
 use gossamer_proto::v1::{Code, Failure, Outcome, Queue, Task, outcome, task};
+use gossamer_world::clock::Moment;
 use gossamer_world::network::BoxFuture;
 use prost::Message;
 
@@ -32,13 +34,29 @@ impl Client {
         kind: task::Kind,
         budget: &'a mut RetryBudget<'_>,
     ) -> BoxFuture<'a, Result<NodeAnswer, AskError>> {
+        // Callers create the task's operation just before this call, so its age counts from now.
+        self.ask_after(None, self.0.operations.now(), queue, kind, budget)
+    }
+
+    /// Goes on like [`Client::ask`], after a first attempt that may have `failed` as part of another request.
+    pub(crate) fn ask_after<'a>(
+        &'a self,
+        mut failed: Option<Failure>,
+        named_at: Moment,
+        queue: Queue,
+        kind: task::Kind,
+        budget: &'a mut RetryBudget<'_>,
+    ) -> BoxFuture<'a, Result<NodeAnswer, AskError>> {
         Box::pin(async move {
             let mut task: Bytes = Task { kind: Some(kind) }.encode_to_vec().into();
-            // Callers create the task's operation just before this call, so its age counts from now.
-            let (named_at, mut is_renewed) = (self.0.operations.now(), false);
+            let mut is_renewed = false;
             loop {
                 let time_left = QueueServers::attempt_timeout(budget.left());
-                let why = match self.ask_once(queue, &task, time_left, budget, &[]).await {
+                let answered = match failed.take() {
+                    Some(failure) => Err(failure),
+                    None => self.ask_once(queue, &task, time_left, budget, &[]).await,
+                };
+                let why = match answered {
                     Ok(answered) => return Ok(answered),
                     Err(failure) if failure.is_retryable() => failure,
                     // The operation was named long ago, or with the log index of a node that was behind. The cluster did not carry it out,
@@ -122,11 +140,17 @@ impl Client {
         })
     }
 
+    /// The cluster's level, as the latest answer has named it; 0 before the first one.
+    pub(crate) fn level(&self) -> u32 {
+        self.0.level.load(Ordering::Relaxed)
+    }
+
     fn outcome(&self, encoded: Bytes) -> Result<NodeAnswer, Failure> {
         let unreadable = || Failure::new(Code::Internal, "the answer cannot be read: another version?");
         let outcome = Outcome::decode(encoded).map_err(|_| unreadable())?;
         self.0.operations.heard(outcome.applied_index);
         self.0.channels.heard_level(outcome.level);
+        self.0.level.store(outcome.level, Ordering::Relaxed);
         match outcome.kind {
             Some(outcome::Kind::Failure(failure)) => Err(failure),
             Some(kind) => Ok(NodeAnswer { kind, node: outcome.node }),

@@ -9,6 +9,7 @@
 //!   changes on
 //! - [`source`], [`sink`]: where content comes from and goes to; [`progress`]: how far an operation is
 //! - `ask`, `retry`, `queue_servers`, `operation`: send a task through a queue server, repeat it if necessary, and have it done once
+//! - `next_request`: lets concurrent operations share a request
 //! - `object`: files with their S3 metadata; [`parts`]: uploads in parts; [`memory`]: limits the memory of concurrent operations
 //! - [`topics`]: a client of the MQTT brokers
 //! - `http`: the code that uploads and reports of corrupt chunks share
@@ -43,6 +44,7 @@ mod list;
 mod listing;
 pub mod memory;
 mod neighbours;
+mod next_request;
 mod object;
 mod operation;
 pub mod parts;
@@ -65,6 +67,7 @@ pub mod verify;
 mod watch;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU32;
 use std::time::Duration;
 
 use gossamer_proto::address;
@@ -113,7 +116,9 @@ struct Inner {
     progress: Arc<dyn Progress>,
     duplicates: bool,
     pace: get::Pace,
+    level: AtomicU32,
     combiner: get::Combiner,
+    put_combiner: put::Combiner,
     threads: get::Threads,
     sending_uploads: put::SendingUploads,
     last_cause: describe::LastCause,
@@ -154,7 +159,9 @@ impl Client {
             progress,
             duplicates,
             pace,
+            level: AtomicU32::new(0),
             combiner: get::Combiner::default(),
+            put_combiner: put::Combiner::default(),
             threads,
             sending_uploads: put::SendingUploads::default(),
             last_cause: describe::LastCause::default(),

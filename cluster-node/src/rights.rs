@@ -38,6 +38,8 @@ pub(crate) fn judge(clients: &ClientKeys, by: u64, task: &Kind) -> Result<(), Mi
         Kind::Read(read) => clients.check(by, Rights::READ, &read.name),
         Kind::List(list) => clients.check_prefix(by, &list.prefix),
         Kind::Watch(watch) => clients.check_prefix(by, &watch.prefix),
+        // Each of its puts is judged by itself.
+        Kind::PutMany(_) => Ok(()),
         Kind::ReadMany(_)
         | Kind::Serve(_)
         | Kind::ReadKeys(_)

@@ -15,11 +15,11 @@ pub(crate) fn requester<T>(request: &tonic::Request<T>) -> u64 {
 pub(crate) fn check(task: &[u8]) -> Result<(), Failure> {
     use task::Kind::{
         ChangeKey, ChangeSubscription, CommitWrite, Configure, Copy, Delete, Join, List, Mark, OpenWrite,
-        Ping, Put, Read, ReadKeys, ReadMany, ReadNeighbours, ReadNotes, ReadSettings, ReadSubscriptions,
-        RemoveNode, RenewToken, SendFile, Serve, Watch,
+        Ping, Put, PutMany, Read, ReadKeys, ReadMany, ReadNeighbours, ReadNotes, ReadSettings,
+        ReadSubscriptions, RemoveNode, RenewToken, SendFile, Serve, Watch,
     };
     match Task::decode(task).ok().and_then(|task| task.kind) {
-        Some(OpenWrite(_) | Put(_) | CommitWrite(_) | Delete(_) | Copy(_)) => Ok(()),
+        Some(OpenWrite(_) | Put(_) | PutMany(_) | CommitWrite(_) | Delete(_) | Copy(_)) => Ok(()),
         Some(Read(_) | ReadMany(_) | Serve(_) | List(_) | Watch(_) | Ping(_) | SendFile(_)) => Ok(()),
         Some(ReadSubscriptions(_)) => Ok(()),
         Some(Mark(_) | Join(_) | Configure(_) | RemoveNode(_) | RenewToken(_) | ChangeSubscription(_))

@@ -21,6 +21,10 @@ pub const READ_TOGETHER: usize = 32;
 /// Bytes of the small files that are read with one request. The answer is then in transit for a few milliseconds, like the answers to other
 /// reads.
 pub const READ_TOGETHER_BYTES: usize = 512 << 10;
+/// Small files that are stored with one request.
+pub const PUT_TOGETHER: usize = 32;
+/// Bytes of the puts in one request: no more than a single put can have, so that the bounds on the memory of requests hold.
+pub const PUT_TOGETHER_BYTES: usize = INLINE_BYTES + OBJECT_BYTES;
 /// Hashes in one request that asks which chunks a node holds.
 pub const HAVE_HASHES: usize = 1024;
 /// Chunks that a data port accepts in one request. Requests for more than [`PART_CHUNKS`] are for nodes that lack many small chunks, and

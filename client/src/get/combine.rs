@@ -1,47 +1,64 @@
-//! Combines concurrent reads of small files into one request (ADR 40).
+//! Combines concurrent reads into one request (ADR 40).
 //!
-//! A client cannot know the size of a file before it has asked. So it combines reads only while its recent ones have all found small files:
-//! large files should come from different nodes, and a missing file would have to be asked for twice.
+//! A client cannot know the size of a file before it has asked. So it combines reads only while its recent ones have all found files of one
+//! [`Size`]: large files should come from different nodes, and a missing file would have to be asked for twice.
 //!
 //! # Invariants
 //! - A request is sent after all of its reads have begun. So each of them sees every write that was acknowledged before it.
-//! - A read waits only for tasks that are ready to run, never for a timer or for another read.
+//! - A read of a small file waits only for tasks that are ready to run. A read of a medium file also waits for the request before its own,
+//!   but no longer than [`MAX_TURN_WAIT`].
 //! - A combined request is sent once. Each read that it does not answer continues alone, with its own retries and errors.
 //!
 //! # What it does not guarantee
 //! - A combined request is not cancelled when its reads are dropped. It ends with its answer or its deadline.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
-use gossamer_proto::limits::{INLINE_BYTES, READ_TOGETHER, READ_TOGETHER_BYTES};
+use gossamer_proto::limits::{CHUNK_BYTES, INLINE_BYTES, READ_TOGETHER, READ_TOGETHER_BYTES};
 use gossamer_proto::v1::{Found, Queue, ReadMany, Task, outcome, task};
 use prost::Message;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{Semaphore, oneshot};
+use tokio::time::timeout;
 
 use crate::Client;
 use crate::ask::NodeAnswer;
+use crate::next_request::{InFlight, NextRequest, OpenRequest, Room};
 use crate::queue_servers::QueueServers;
 use crate::retry::{AskError, RetryBudget};
 
-/// Maximum number of reads in one request. More would save little, and leave other nodes without work.
-const READS_PER_REQUEST: usize = 16;
+/// Maximum number of reads of small files in one request. More would save little, and leave other nodes without work.
+const SMALL_READS_PER_REQUEST: usize = 16;
+/// Maximum number of reads of medium files in one request. One node sends the chunks of all of them.
+const MEDIUM_READS_PER_REQUEST: usize = 8;
 /// Largest file that counts as small: a full request of such files fits into one answer.
-const SMALL_BYTES: usize = READ_TOGETHER_BYTES / READS_PER_REQUEST;
-/// Number of reads in a row that have to find a small file before reads are combined.
-const MIN_SMALL_READS: usize = 16;
+const SMALL_BYTES: usize = READ_TOGETHER_BYTES / SMALL_READS_PER_REQUEST;
+/// Largest file that counts as medium. For a larger one, the request is a small part of the work.
+const MEDIUM_BYTES: usize = 2 * CHUNK_BYTES;
+/// Number of reads in a row that have to find files of the same [`Size`] before reads are combined.
+const MIN_SIMILAR_READS: usize = 16;
+/// Longest time that reads of medium files wait for the request before theirs. That request may be stuck at a slow node.
+const MAX_TURN_WAIT: Duration = Duration::from_millis(5);
 
-const _: () = assert!(READS_PER_REQUEST <= READ_TOGETHER && SMALL_BYTES <= INLINE_BYTES);
+const _: () = assert!(SMALL_READS_PER_REQUEST <= READ_TOGETHER && SMALL_BYTES <= INLINE_BYTES);
+
+/// The files whose reads are combined.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Size {
+    /// The content comes with the answer. So the reads of one request end together, and the next ones begin together.
+    Small,
+    /// The content is fetched from the data port. So the reads end one by one, and the next ones have to wait for each other.
+    Medium,
+}
 
 /// What the reads of one client know of each other.
-#[derive(Default)]
 pub(crate) struct Combiner {
-    /// Number of reads that wait for an answer.
-    in_flight: AtomicUsize,
-    /// Number of the latest reads that have all found a small file.
-    small_reads: AtomicUsize,
-    /// The way into the next request. It is closed once that request has been put together.
-    next_request: Mutex<Option<mpsc::Sender<WaitingRead>>>,
+    in_flight: InFlight,
+    /// The size that the latest reads have all found, and their number.
+    similar: Mutex<(Option<Size>, usize)>,
+    next_request: NextRequest<WaitingRead>,
+    /// Held while a request for medium files is in flight.
+    turn: Semaphore,
 }
 
 struct WaitingRead {
@@ -50,34 +67,33 @@ struct WaitingRead {
     answer: oneshot::Sender<Found>,
 }
 
-/// Counts a read as in flight until it is dropped.
-struct InFlight<'a>(&'a Combiner);
-
-impl Drop for InFlight<'_> {
-    fn drop(&mut self) {
-        self.0.in_flight.fetch_sub(1, Ordering::Relaxed);
+impl Default for Combiner {
+    fn default() -> Self {
+        let (in_flight, similar, next_request) = Default::default();
+        Combiner { in_flight, similar, next_request, turn: Semaphore::new(1) }
     }
 }
 
 impl Combiner {
-    /// Begins a read. Also returns whether it should be combined with others.
-    fn begin(&self) -> (InFlight<'_>, bool) {
-        let others = self.in_flight.fetch_add(1, Ordering::Relaxed);
-        (InFlight(self), others > 0 && self.small_reads.load(Ordering::Relaxed) >= MIN_SMALL_READS)
+    /// The size that the next read will probably find, if reads of that size are combined.
+    fn expected(&self) -> Option<Size> {
+        let (size, reads) = *self.similar();
+        size.filter(|_| reads >= MIN_SIMILAR_READS)
     }
 
     /// Notes what a read has found.
     fn note(&self, found: Option<&Found>) {
-        let record = found.and_then(|found| found.record.as_ref());
-        if record.is_none_or(|record| record.size > SMALL_BYTES as u64) {
-            self.small_reads.store(0, Ordering::Relaxed);
-        } else if self.small_reads.load(Ordering::Relaxed) < MIN_SMALL_READS {
-            self.small_reads.fetch_add(1, Ordering::Relaxed);
-        }
+        let size = match found.and_then(|found| found.record.as_ref()).map(|record| record.size) {
+            Some(bytes) if bytes <= SMALL_BYTES as u64 => Some(Size::Small),
+            Some(bytes) if bytes > INLINE_BYTES as u64 && bytes <= MEDIUM_BYTES as u64 => Some(Size::Medium),
+            _ => None,
+        };
+        let mut similar = self.similar();
+        *similar = (size, if similar.0 == size { similar.1.saturating_add(1) } else { 1 });
     }
 
-    fn next_request(&self) -> MutexGuard<'_, Option<mpsc::Sender<WaitingRead>>> {
-        self.next_request.lock().unwrap_or_else(PoisonError::into_inner)
+    fn similar(&self) -> MutexGuard<'_, (Option<Size>, usize)> {
+        self.similar.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -88,42 +104,41 @@ impl Client {
         name: &str,
         budget: &mut RetryBudget<'_>,
     ) -> Result<Found, AskError> {
-        let (_in_flight, is_combined) = self.0.combiner.begin();
-        let combined = if is_combined { budget.explaining(self.join_request(name)).await.ok() } else { None };
+        let combiner = &self.0.combiner;
+        let flight = combiner.in_flight.begin();
+        let (combined, _turn) = match combiner.expected() {
+            Some(size) if !flight.is_alone => {
+                (budget.explaining(self.join_request(name, size)).await.ok(), None)
+            }
+            Some(Size::Medium) => (None, combiner.turn.try_acquire().ok()),
+            _ => (None, None),
+        };
         let found = match combined {
             Some(found) => Ok(found),
             None => self.find(name, false, budget).await,
         };
-        self.0.combiner.note(found.as_ref().ok());
+        combiner.note(found.as_ref().ok());
         found
     }
 
     /// Adds a read to the next request, or begins a new one if that is full or has left.
-    fn join_request(&self, name: &str) -> oneshot::Receiver<Found> {
+    fn join_request(&self, name: &str, size: Size) -> oneshot::Receiver<Found> {
         let (answer, answered) = oneshot::channel();
         let read = WaitingRead { name: name.to_owned(), answer };
-        let mut next_request = self.0.combiner.next_request();
-        let left_out = match &*next_request {
-            Some(request) => request.try_send(read).err().map(|error| error.into_inner()),
-            None => Some(read),
-        };
-        if let Some(first) = left_out {
-            let (request, others) = mpsc::channel(READS_PER_REQUEST - 1);
-            *next_request = Some(request);
-            tokio::spawn(self.clone().send_request(first, others));
+        let operations = if size == Size::Small { SMALL_READS_PER_REQUEST } else { MEDIUM_READS_PER_REQUEST };
+        if let Some(request) = self.0.combiner.next_request.join(read, 0, Room { operations, bytes: 0 }) {
+            tokio::spawn(self.clone().send_reads(request, size));
         }
         answered
     }
 
-    async fn send_request(self, first: WaitingRead, mut others: mpsc::Receiver<WaitingRead>) {
-        // Reads whose answers arrived together are ready to run now, and each may begin the next one.
-        tokio::task::yield_now().await;
-        others.close();
-        let mut reads = vec![first];
-        while let Some(read) = others.recv().await {
-            reads.push(read);
-        }
-        if reads.len() == 1 {
+    async fn send_reads(self, request: OpenRequest<WaitingRead>, size: Size) {
+        let _turn = match size {
+            Size::Small => None,
+            Size::Medium => timeout(MAX_TURN_WAIT, self.0.combiner.turn.acquire()).await.ok(),
+        };
+        let reads = request.close().await;
+        if reads.len() == 1 && size == Size::Small {
             return;
         }
         let (names, answers): (Vec<_>, Vec<_>) =

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
-use gossamer_proto::v1::{self, Queue, outcome, task};
+use gossamer_proto::v1::{self, outcome};
 
 use super::{Put, PutError, Stored};
 
@@ -21,11 +21,7 @@ impl Put<'_> {
             attributes: self.attributes.map(Into::into),
             object,
         };
-        let answered = self
-            .client
-            .ask(Queue::LeaderQueue, task::Kind::Put(put), &mut budget)
-            .await
-            .map_err(|error| self.failed(error))?;
+        let answered = self.client.ask_to_put(put, &mut budget).await.map_err(|error| self.failed(error))?;
         let outcome::Kind::Written(written) = answered.kind else {
             return Err(PutError::Ask(budget.nonsense("it was not written and did not fail")));
         };

@@ -1,7 +1,8 @@
-//! Stores files. A file of up to 64 KiB goes through the queue ([`inline`]). The chunks of a larger one go directly to the
-//! leader ([`upload`], in [`window`]s, each [`send`] over HTTP). The client makes the leader [`keep`] them until a [`commit`]
-//! turns them into the file. A file can also be [`joined`] from chunks that the cluster has already.
+//! Stores files. A file of up to 64 KiB goes through the queue ([`inline`]), where concurrent puts [`combine`] their requests. The chunks of
+//! a larger one go directly to the leader ([`upload`], in [`window`]s, each [`send`] over HTTP). The client makes the leader [`keep`] them
+//! until a [`commit`] turns them into the file. A file can also be [`joined`] from chunks that the cluster has already.
 
+mod combine;
 mod commit;
 mod error;
 mod inline;
@@ -18,6 +19,7 @@ use gossamer_proto::name;
 use gossamer_proto::v1::{Operation, Written};
 use gossamer_world::network::BoxFuture;
 
+pub(crate) use combine::Combiner;
 pub use error::PutError;
 pub use joined::Joined;
 pub(crate) use window::SendingUploads;

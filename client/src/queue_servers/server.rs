@@ -17,7 +17,7 @@ use tonic::Streaming;
 use super::coalesce::CoalescedRequests;
 use super::{TargetedChannel, Unanswered};
 
-/// Maximum number of requests that wait for the socket. Each has at most 64 KiB and a header.
+/// Maximum number of requests that wait for the socket. Each has at most 80 KiB and a header.
 const MAX_QUEUED_REQUESTS: usize = 64;
 /// How often the timeout for one answer may restart because other answers have arrived. This adds up to minutes, in which even a slow link
 /// carries everything that a queue server buffers for one client.

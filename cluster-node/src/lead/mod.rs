@@ -1,7 +1,7 @@
 //! What only the leader does: the tasks of the leader queue, the membership and the upkeep of the log.
 //!
 //! # Layout
-//! - [`tasks`]: dispatches each task; `admit`, `configure`: admit nodes, change settings
+//! - [`tasks`]: dispatches each task; `put_many`: several puts in one task; `admit`, `configure`: admit nodes, change settings
 //! - [`membership`]: decides which nodes vote, and removes nodes
 //! - [`upkeep`]: proposes the entries that let old operations be forgotten and chunks be freed
 //! - `level`: raises the level of the cluster; `token`: replaces the token; `keys`: changes and ends keys of people and programs
@@ -15,6 +15,7 @@ mod keys;
 mod level;
 mod links;
 pub mod membership;
+mod put_many;
 mod revoke;
 mod subscriptions;
 pub mod tasks;
@@ -77,7 +78,7 @@ pub struct Lead {
     pub peers: Peers,
     /// This node's own report.
     pub report: watch::Receiver<v1::NodeReport>,
-    /// Number of tasks of the leader queue that this node has answered.
+    /// Number of tasks of the leader queue that this node has answered. A `PutMany` counts once for each put.
     pub led: Arc<AtomicU64>,
     /// The level to which this node agrees.
     pub agreement: Agreement,

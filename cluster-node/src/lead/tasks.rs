@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::membership::remove;
-use super::{Lead, admit, configure, keys, subscriptions, token};
+use super::{Lead, admit, configure, keys, put_many, subscriptions, token};
 use crate::neighbours;
 use crate::raft::ProposeError;
 use crate::rights;
@@ -35,7 +35,11 @@ pub async fn run(lead: Lead, mut claims: mpsc::Receiver<Claim>, shutdown: Cancel
         let lead = lead.clone();
         working.spawn(async move {
             let answer = perform(&lead, &claim).await;
-            lead.led.fetch_add(1, Ordering::Relaxed);
+            let tasks = match &answer {
+                Answer::Done(outcome::Kind::PutOutcomes(many)) => many.outcomes.len(),
+                _ => 1,
+            };
+            lead.led.fetch_add(tasks as u64, Ordering::Relaxed);
             claim.answer(answer);
         });
     }
@@ -46,14 +50,15 @@ pub async fn run(lead: Lead, mut claims: mpsc::Receiver<Claim>, shutdown: Cancel
 async fn perform(lead: &Lead, claim: &Claim) -> Answer {
     let term = claim.term;
     if claim.by != MEMBER
-        && let Some(refused) = Box::pin(refusal(lead, claim)).await
+        && let Some(refused) = Box::pin(refusal(lead, claim.by, &claim.task)).await
     {
         return refused;
     }
     // Large futures are boxed. Otherwise the future of every small put would be as large as they are.
-    match with_requester(lead, claim) {
+    match with_requester(lead, claim.by, claim.task.clone()) {
         task::Kind::OpenWrite(open) => Box::pin(lead.write.open(open, claim.by, term)).await,
         task::Kind::Put(put) => lead.write.put(put, term).await,
+        task::Kind::PutMany(many) => put_many::put_many(many, |put| put_one(lead, put, claim.by, term)).await,
         task::Kind::CommitWrite(commit) => Box::pin(lead.write.commit(commit, term, claim.deadline)).await,
         task::Kind::Copy(copy) => lead.write.copy(copy, term).await,
         task::Kind::Delete(delete) => lead.write.delete(delete, term).await,
@@ -85,23 +90,34 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
     }
 }
 
+/// Performs one of several puts as if it were a task of its own.
+async fn put_one(lead: &Lead, put: v1::Put, by: u64, term: u64) -> Answer {
+    let task = task::Kind::Put(put);
+    if by != MEMBER
+        && let Some(refused) = Box::pin(refusal(lead, by, &task)).await
+    {
+        return refused;
+    }
+    let task::Kind::Put(put) = with_requester(lead, by, task) else { unreachable!("the kind stays") };
+    lead.write.put(put, term).await
+}
+
 /// Returns a refusal if the requester may not do this, before any byte of a file is sent or proposed.
-async fn refusal(lead: &Lead, claim: &Claim) -> Option<Answer> {
-    rights::refusal(&lead.catalogue, claim.by, &claim.task)?;
+async fn refusal(lead: &Lead, by: u64, task: &task::Kind) -> Option<Answer> {
+    rights::refusal(&lead.catalogue, by, task)?;
     // A new leader may not have applied yet what was granted under its predecessor.
     match lead.raft.barrier(RPC).await {
-        Ok(_) => rights::refusal(&lead.catalogue, claim.by, &claim.task),
+        Ok(_) => rights::refusal(&lead.catalogue, by, task),
         Err(error) => Some(unavailable(error)),
     }
 }
 
 /// Returns the task with the requester in its operation, whatever the client wrote there. At levels without keys, every requester counts as
 /// a member.
-fn with_requester(lead: &Lead, claim: &Claim) -> task::Kind {
-    let mut task = claim.task.clone();
+fn with_requester(lead: &Lead, by: u64, mut task: task::Kind) -> task::Kind {
     if let Some(operation) = operation::of(&mut task) {
         let has_keys = || lead.catalogue.level() >= level::CLIENT_KEYS;
-        operation.by = if claim.by != MEMBER && has_keys() { claim.by } else { MEMBER };
+        operation.by = if by != MEMBER && has_keys() { by } else { MEMBER };
     }
     task
 }

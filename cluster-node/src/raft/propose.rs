@@ -51,7 +51,7 @@ struct QueuedCommand {
 impl Proposer {
     /// Starts the task on the current runtime.
     pub fn new(world: World, propose: Arc<dyn Propose>) -> Self {
-        // A leader credit stands for at most one command.
+        // Most leader credits stand for one command. Further commands wait in `propose`, within the memory of their tasks.
         let (queue, waiting) = mpsc::channel(LEADER_CREDITS as usize);
         tokio::spawn(run(world, propose, waiting));
         Proposer { queue, gate: Arc::default() }

@@ -41,6 +41,9 @@ pub const SUBSCRIPTIONS: u32 = 2;
 /// The first level at which files have metadata of S3 clients, and [internal](crate::name::internal) names exist.
 pub const OBJECTS: u32 = 2;
 
+/// The first level at which every leader accepts several puts in one request.
+pub const PUT_MANY: u32 = 2;
+
 /// What is new in a level, and the rules that are valid in it.
 #[derive(Debug)]
 pub struct Level {

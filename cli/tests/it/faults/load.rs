@@ -41,13 +41,15 @@ struct AckedFile {
 
 impl WriteLoad {
     /// Starts `writers` that each overwrite names of their own as fast as they are answered, and two more that
-    /// compete for names with if-absent.
+    /// compete for names with if-absent. Every second writer uses the same client, which combines their puts.
     pub(crate) fn start(cluster: &Cluster, writers: u64) -> WriteLoad {
         let (stop, acknowledged) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
         let runtime = tokio::runtime::Runtime::new().unwrap();
         let clients: Vec<Client> = {
             let _entered = runtime.enter();
-            (0..writers + RACERS).map(|_| cluster.client()).collect()
+            let shared = cluster.client();
+            let client = |writer| if writer % 2 == 0 { shared.clone() } else { cluster.client() };
+            (0..writers + RACERS).map(client).collect()
         };
         let (stopped, counted) = (stop.clone(), acknowledged.clone());
         let writing = std::thread::spawn(move || {

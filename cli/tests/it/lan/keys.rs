@@ -5,12 +5,14 @@ use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
+use gossamer_client::Condition;
 use gossamer_proto::channel::Channels;
 use gossamer_proto::hash::Hash;
+use gossamer_proto::rights::MEMBER;
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
 use gossamer_proto::v1::door_client::DoorClient;
-use gossamer_proto::v1::{self, Code, outcome, task};
+use gossamer_proto::v1::{self, Code, outcome, put_outcome, task};
 use gossamer_world::World;
 use prost::Message;
 
@@ -179,7 +181,7 @@ fn by_hash() {
         // If the key could commit a file that refers to the chunk, it could read the chunk through that file.
         let operation = v1::Operation { session: vec![1; 16].into(), known_index, ..Default::default() };
         let commit = v1::CommitWrite {
-            operation: Some(operation),
+            operation: Some(operation.clone()),
             upload_id: vec![2; 16].into(),
             name: "trips/stolen".to_owned(),
             size: MIB as u64,
@@ -199,6 +201,26 @@ fn by_hash() {
         }
         let committed = ask(v1::Queue::LeaderQueue, task::Kind::CommitWrite(commit)).await;
         assert_eq!(committed, outcome::Kind::Missing(v1::Missing { hashes }));
+        // Each put of a combined request is judged by the key of the connection, whichever requester it names.
+        let put = |(name, sequence): (&str, u64)| v1::Put {
+            operation: Some(v1::Operation { sequence, by: MEMBER, ..operation.clone() }),
+            name: name.to_owned(),
+            blake3: Hash::join(&[Hash::of(b"")]),
+            condition: Some(Condition::IfVersion(1).into()),
+            ..Default::default()
+        };
+        let puts = [("trips/combined", 1), ("photos/combined", 2)].map(put).into();
+        let puts = v1::Puts { puts }.encode_to_vec().into();
+        let outcome::Kind::PutOutcomes(many) =
+            ask(v1::Queue::LeaderQueue, task::Kind::PutMany(v1::PutMany { puts })).await
+        else {
+            panic!("no outcome for each put")
+        };
+        let code = |outcome: v1::PutOutcome| match outcome.kind {
+            Some(put_outcome::Kind::Failure(failure)) => failure.code(),
+            other => panic!("{other:?}"),
+        };
+        assert_eq!(many.outcomes.into_iter().map(code).collect::<Vec<_>>(), [Code::Condition, Code::Refused]);
     });
     println!("nothing was given away");
 }

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::{Bytes, BytesMut};
 use gossamer_proto::hash::Hash;
-use gossamer_proto::limits::{CHUNK_BYTES, INLINE_BYTES, PART_CHUNKS};
-use gossamer_proto::name;
+use gossamer_proto::limits::{CHUNK_BYTES, INLINE_BYTES, PART_CHUNKS, PUT_TOGETHER, PUT_TOGETHER_BYTES};
 use gossamer_proto::read::{Refusal, heading};
-use gossamer_proto::v1::{self, Code, Failure, Request, Task, condition, outcome, task};
+use gossamer_proto::v1::{self, Code, Failure, Request, Task, condition, outcome, put_outcome, task};
+use gossamer_proto::{level, name};
 use prost::Message;
 
 /// What happens to the next commit.
@@ -32,6 +32,9 @@ pub(crate) struct ClusterState {
     pub(crate) chunks: BTreeMap<Hash, Bytes>,
     pub(crate) outcomes: BTreeMap<(Bytes, u64), outcome::Kind>,
     pub(crate) version: u64,
+    pub(crate) level: u32,
+    /// The puts of the next combined request are performed, but the request is answered with this failure.
+    pub(crate) combined_failure: Option<Failure>,
     /// Failures with which to answer the next tasks of the leader queue, in place of performing them.
     pub(crate) failures: VecDeque<Failure>,
     pub(crate) commit_faults: VecDeque<CommitFault>,
@@ -66,6 +69,8 @@ pub(crate) struct ClusterState {
     /// The number of requests by queue server and queue.
     pub(crate) requests: BTreeMap<(String, v1::Queue), usize>,
     pub(crate) largest_read: usize,
+    /// The number of requests that looked up one name or several.
+    pub(crate) look_ups: usize,
     /// How often each queue server was asked for the state of the cluster.
     pub(crate) described: BTreeMap<String, usize>,
     pub(super) nodes: Vec<String>,
@@ -119,6 +124,10 @@ impl ClusterState {
             return Err(Failure::new(Code::Invalid, "a task for no queue"));
         }
         let task = Task::decode(request.task.clone()).unwrap().kind.unwrap();
+        if let task::Kind::PutMany(many) = task {
+            return self.put_many(request, many);
+        }
+        self.look_ups += usize::from(matches!(task, task::Kind::Read(_) | task::Kind::ReadMany(_)));
         let operation = match &task {
             task::Kind::Put(put) => put.operation.clone(),
             task::Kind::CommitWrite(commit) => commit.operation.clone(),
@@ -191,6 +200,24 @@ impl ClusterState {
         };
         self.remember(operation, &done);
         Ok((done, 1))
+    }
+
+    fn put_many(&mut self, request: &Request, many: v1::PutMany) -> Result<(outcome::Kind, u64), Failure> {
+        assert!(self.level >= level::PUT_MANY && many.puts.len() <= PUT_TOGETHER_BYTES);
+        let many = v1::Puts::decode(many.puts).unwrap();
+        assert!(many.puts.len() <= PUT_TOGETHER);
+        let mut outcomes = Vec::new();
+        for put in many.puts {
+            let task = Task { kind: Some(task::Kind::Put(put)) }.encode_to_vec().into();
+            let kind = match self.work(&Request { task, ..request.clone() }) {
+                Ok((outcome::Kind::Written(written), _)) => put_outcome::Kind::Written(written),
+                other => put_outcome::Kind::Failure(other.unwrap_err()),
+            };
+            outcomes.push(v1::PutOutcome { kind: Some(kind) });
+        }
+        self.combined_failure
+            .take()
+            .map_or(Ok((outcome::Kind::PutOutcomes(v1::PutOutcomes { outcomes }), 1)), Err)
     }
 
     fn remember(&mut self, operation: Option<v1::Operation>, done: &outcome::Kind) {
