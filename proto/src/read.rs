@@ -43,10 +43,13 @@ pub struct Question {
 }
 
 impl Question {
+    /// Bytes of the four numbers with which every request begins.
+    pub const HEAD_BYTES: usize = 8;
+
     /// The request as it is sent.
     pub fn encode(&self) -> Bytes {
         let numbers = [self.ticket.len(), self.list.len() / Hash::BYTES, self.wanted.start, self.wanted.end];
-        let mut question = BytesMut::with_capacity(8 + self.ticket.len() + self.list.len());
+        let mut question = BytesMut::with_capacity(Self::HEAD_BYTES + self.ticket.len() + self.list.len());
         // A number that is too large for its field is more than any node accepts, and remains so when it is capped.
         numbers.iter().for_each(|number| question.put_u16_le(u16::try_from(*number).unwrap_or(u16::MAX)));
         question.put_slice(&self.ticket);
@@ -57,7 +60,7 @@ impl Question {
     /// Reads the next request; `None` if the connection ended after the last one. Fails with `InvalidData` if the request is larger
     /// than any of ours.
     pub async fn receive(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<Question>> {
-        let mut head = [0; 8];
+        let mut head = [0; Self::HEAD_BYTES];
         let first = stream.read(&mut head).await?;
         if first == 0 {
             return Ok(None);

@@ -5,6 +5,8 @@ use std::os::fd::AsFd;
 use std::sync::Arc;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::fs::sendfile;
+use rustix::io::retry_on_intr;
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 
@@ -19,20 +21,26 @@ pub(crate) async fn send_file(
     length: usize,
     blocking: Blocking,
 ) -> io::Result<usize> {
+    if blocking == Blocking::Inline {
+        return stream.async_io(Interest::WRITABLE, || send_now(stream, &**file, offset, length)).await;
+    }
+    // The blocking call may outlive the connection.
     let socket = Arc::new(stream.as_fd().try_clone_to_owned()?);
     loop {
         let (socket, file) = (socket.clone(), file.clone());
-        // This call may block on the disk, but never on the connection.
-        let send = move || -> io::Result<usize> {
-            let from = file.descriptor().ok_or(io::ErrorKind::Unsupported)?;
-            Ok(rustix::fs::sendfile(&*socket, from, Some(&mut { offset }), length)?)
-        };
-        match blocking.run(send).await {
-            Ok(0) if length > 0 => return Err(io::ErrorKind::UnexpectedEof.into()),
+        match blocking.run(move || send_now(&socket, &*file, offset, length)).await {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => wait_writable(stream).await?,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             sent => return sent,
         }
+    }
+}
+
+/// Sends what the connection has room for. May block on the disk, but never on the connection.
+fn send_now(socket: &impl AsFd, file: &dyn File, offset: u64, length: usize) -> io::Result<usize> {
+    let from = file.descriptor().ok_or(io::ErrorKind::Unsupported)?;
+    match retry_on_intr(|| sendfile(socket, from, Some(&mut { offset }), length))? {
+        0 if length > 0 => Err(io::ErrorKind::UnexpectedEof.into()),
+        sent => Ok(sent),
     }
 }
 
@@ -57,6 +65,11 @@ mod tests {
     /// More than the kernel accepts at once arrives completely, whatever the pace of the reader. The end of the file is reported.
     #[tokio::test]
     async fn all_arrives() {
+        send_all(Blocking::Threads).await;
+        send_all(Blocking::Inline).await;
+    }
+
+    async fn send_all(blocking: Blocking) {
         let (world, dir) = (World::real(), tempfile::tempdir().unwrap());
         let content: Vec<u8> = (0..20_000_000_u32).map(|number| (number * 7 / 3) as u8).collect();
         let file = world.files.open(&dir.path().join("file"), Mode::Create).unwrap();
@@ -69,9 +82,9 @@ mod tests {
         let sending = tokio::spawn(async move {
             let mut done = 5;
             while done < all {
-                done += here.send_file(&file, done as u64, all - done, Blocking::Threads).await.unwrap();
+                done += here.send_file(&file, done as u64, all - done, blocking).await.unwrap();
             }
-            let beyond = here.send_file(&file, all as u64, 1, Blocking::Threads).await;
+            let beyond = here.send_file(&file, all as u64, 1, blocking).await;
             assert_eq!(beyond.unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
         });
         let mut arrived = Vec::new();

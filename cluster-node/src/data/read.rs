@@ -3,15 +3,18 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use gossamer_proto::channel::within_stall;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::read::{self, Question};
 use gossamer_world::{Blocking, Stream};
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::time::sleep;
 
 use super::Port;
 use super::refusal::Refusal;
+use super::senders::Served;
 use super::slots::Slot;
 use super::ticket::{Grant, TicketError};
 use crate::storage::extents::{ChunkError, Chunks, Payload, is_damage};
@@ -19,36 +22,70 @@ use crate::storage::extents::{ChunkError, Chunks, Payload, is_damage};
 /// Size of a piece in which small chunks are sent together, in bytes. Having the kernel send each one would cost a thread switch and a
 /// system call per chunk.
 const PIECE_BYTES: usize = 64 << 10;
+/// How long a sender waits for the next question. A busy reader asks sooner, and an idle one should not keep a thread.
+const SENDER_IDLE_TIME: Duration = Duration::from_millis(100);
 
 /// Answers one request after the other until the client closes the connection or is silent for [`STALL`](gossamer_proto::limits::STALL).
 /// Closes the connection after the current request if its slot is needed: the client connects again and takes its turn.
-pub(super) async fn serve(port: &Arc<Port>, mut stream: Stream, slot: &Slot) -> io::Result<()> {
-    loop {
-        let question = tokio::select! {
-            question = within_stall(Question::receive(&mut stream)) => question?,
-            () = slot.told_to_leave() => return Ok(()),
+pub(super) async fn serve(port: &Arc<Port>, mut stream: Stream, slot: &Arc<Slot>) -> io::Result<()> {
+    while let Some(question) = next_question(&mut stream, slot).await? {
+        let served = match port.senders.take() {
+            Some(sender) => {
+                let (port, slot) = (port.clone(), slot.clone());
+                sender.run(stream, |stream| Box::pin(reply_while_busy(port, stream, slot, question))).await?
+            }
+            None => {
+                reply(port, &mut stream, slot, question, port.config.world.blocking).await?.then_some(stream)
+            }
         };
-        let Some(question) = question else { return Ok(()) };
-        slot.begin();
-        stream =
-            port.senders.run(|blocking| Box::pin(reply(port.clone(), stream, question, blocking))).await?;
-        if !slot.end() {
-            return Ok(());
-        }
+        let Some(open) = served else { break };
+        stream = open;
+    }
+    Ok(())
+}
+
+/// Waits for the next question. None if the connection has ended, or has to end.
+async fn next_question(stream: &mut (impl AsyncRead + Unpin), slot: &Slot) -> io::Result<Option<Question>> {
+    tokio::select! {
+        question = within_stall(Question::receive(stream)) => question,
+        () = slot.told_to_leave() => Ok(None),
     }
 }
 
-/// Sends the chunks or a refusal, and returns the connection for the next request.
-async fn reply(
+/// Replies to this question, and to all that follow without a pause. Blocks.
+async fn reply_while_busy(
     port: Arc<Port>,
     mut stream: Stream,
+    slot: Arc<Slot>,
+    mut question: Question,
+) -> Served {
+    while reply(&port, &mut stream, &slot, question, Blocking::Inline).await? {
+        // Only a single read can time out without losing bytes.
+        let mut begun = [0; Question::HEAD_BYTES];
+        let length = tokio::select! {
+            length = stream.read(&mut begun) => length?,
+            () = sleep(SENDER_IDLE_TIME) => return Ok(Some(stream)),
+            () = slot.told_to_leave() => break,
+        };
+        let Some(next) = next_question(&mut begun[..length].chain(&mut stream), &slot).await? else { break };
+        question = next;
+    }
+    Ok(None)
+}
+
+/// Sends the chunks or a refusal. Returns whether the connection may stay for another question.
+async fn reply(
+    port: &Port,
+    stream: &mut Stream,
+    slot: &Slot,
     question: Question,
     blocking: Blocking,
-) -> io::Result<Stream> {
+) -> io::Result<bool> {
+    slot.begin();
     // Otherwise the lengths would be a packet of their own, for which the reader wakes in vain.
     stream.cork(true);
-    match find(&port, question, blocking).await {
-        Ok(found) => answer(&port, &mut stream, found, blocking).await?,
+    match find(port, question, blocking).await {
+        Ok(found) => answer(port, stream, found, blocking).await?,
         Err(refusal) => {
             tracing::debug!(%refusal, "refused");
             within_stall(stream.write_all(&refusal.into_answer())).await?;
@@ -56,7 +93,7 @@ async fn reply(
     }
     within_stall(stream.flush()).await?;
     stream.cork(false);
-    Ok(stream)
+    Ok(slot.end())
 }
 
 /// Finds all chunks that were asked for.
@@ -108,7 +145,8 @@ async fn answer(
         };
         if let Err((hash, error)) = sent {
             if is_damage(&error) {
-                let suspected = port.chunks(move |chunks| chunks.suspect(&hash)).await;
+                let chunks = port.config.chunks.clone();
+                let suspected = blocking.run(move || chunks.suspect(&hash)).await;
                 tracing::warn!(%hash, %error, ?suspected, "a chunk cannot be read");
             }
             return Err(error);

@@ -85,6 +85,10 @@ impl Connection for DirectWriter {
         }))
     }
 
+    fn change_runtime(&mut self) {
+        self.connection.change_runtime();
+    }
+
     fn cork(&mut self, is_corked: bool) {
         self.connection.cork(is_corked);
     }
