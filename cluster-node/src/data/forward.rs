@@ -217,8 +217,8 @@ impl Route {
         &self.others
     }
 
-    /// Starts to forward a checked chunk. Returns once enough earlier chunks have been forwarded, so that the sender can continue. `memory`
-    /// is the chunk's memory permit.
+    /// Starts to forward a checked chunk to the nodes that `lack` it. Returns once enough earlier chunks have been forwarded, so that the sender
+    /// can continue. `memory` is the chunk's memory permit.
     pub(crate) async fn begin_pass(
         self: Arc<Self>,
         hash: Hash,
@@ -226,9 +226,6 @@ impl Route {
         lack: Vec<u64>,
         memory: Arc<OwnedSemaphorePermit>,
     ) {
-        if lack.is_empty() {
-            return;
-        }
         let slot = self.permits.clone().acquire_owned().await.expect("it is never closed");
         tokio::spawn(async move {
             self.pass(hash, &bytes, lack).await;

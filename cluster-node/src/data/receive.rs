@@ -110,8 +110,8 @@ async fn store(
         Ok(chunks.put(hash, &content, Purpose::Upload)?)
     });
     let pass = async {
-        // An error means that the bytes do not match.
-        if is_good.await.is_ok() {
+        // The last node is not woken for the check. An error means that the bytes do not match.
+        if !onward.is_empty() && is_good.await.is_ok() {
             route.begin_pass(hash, bytes, onward, room.clone()).await;
         }
     };
