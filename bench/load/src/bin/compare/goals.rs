@@ -74,6 +74,15 @@ pub(crate) struct Comparison {
     pub(crate) speedup: Spread,
 }
 
+/// A goal beside the limit, and what the hashes leave of it. All three figures say how many times as fast as the limit.
+pub(crate) struct Headroom {
+    /// The work that was done.
+    pub(crate) title: String,
+    pub(crate) goal: f64,
+    pub(crate) hashing_limit: Spread,
+    pub(crate) gossamer: Spread,
+}
+
 /// Figures of several rounds.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Spread {
@@ -95,7 +104,7 @@ pub(crate) fn comparisons(quick: bool, memory: bool, rounds: &[Round]) -> Vec<Co
             title: goal.work.title(goal.figure, quick),
             baseline: baseline.join(" or "),
             goal: goal.speedup,
-            speedup: Spread::of(rounds.iter().filter_map(|round| goal.speedup_in(round)).collect())?,
+            speedup: goal.speedup_of(System::Gossamer, rounds)?,
         })
     };
     let is_replaced =
@@ -103,6 +112,19 @@ pub(crate) fn comparisons(quick: bool, memory: bool, rounds: &[Round]) -> Vec<Co
     let goals =
         IN_MEMORY.into_iter().filter(|_| memory).chain(GOALS.into_iter().filter(|goal| !is_replaced(goal)));
     goals.chain(builds).filter_map(compare).collect()
+}
+
+/// The goals beside the limit for which the limit with hashes was measured, too.
+pub(crate) fn headrooms(quick: bool, rounds: &[Round]) -> Vec<Headroom> {
+    let headroom = |goal: Goal| {
+        Some(Headroom {
+            title: goal.work.title(goal.figure, quick),
+            goal: goal.speedup?,
+            hashing_limit: goal.speedup_of(System::HashingLimit, rounds)?,
+            gossamer: goal.speedup_of(System::Gossamer, rounds)?,
+        })
+    };
+    IN_MEMORY.into_iter().filter(|goal| goal.baseline == LIMIT).filter_map(headroom).collect()
 }
 
 impl Goal {
@@ -116,10 +138,15 @@ impl Goal {
         self.baseline.iter().copied().filter(move |&system| rounds.iter().any(|round| did(round, system)))
     }
 
-    /// How many times as fast Gossamer was in a round. The ratio to the fastest system is the lowest of all.
-    fn speedup_in(&self, round: &Round) -> Option<f64> {
+    /// How many times as fast a system was, over all rounds.
+    fn speedup_of(&self, system: System, rounds: &[Round]) -> Option<Spread> {
+        Spread::of(rounds.iter().filter_map(|round| self.speedup_in(system, round)).collect())
+    }
+
+    /// How many times as fast a system was in a round. The ratio to the fastest other system is the lowest of all.
+    fn speedup_in(&self, system: System, round: &Round) -> Option<f64> {
         let figure = |system| round.get(&(self.work, self.figure, system)).copied();
-        let ours = figure(System::Gossamer)?;
+        let ours = figure(system)?;
         let others = self.baseline.iter().filter_map(|&system| figure(system));
         others.map(|other| self.work.ratio(self.figure, ours, other)).min_by(f64::total_cmp)
     }
@@ -174,6 +201,20 @@ mod tests {
         let goals =
             |memory| comparisons(false, memory, &rounds).iter().map(|row| row.goal).collect::<Vec<_>>();
         assert_eq!([goals(false), goals(true)], [[Some(0.55)], [Some(0.7)]]);
+    }
+
+    /// Both the limit with hashes and Gossamer are compared with the limit. Without the former there is no such row.
+    #[test]
+    fn what_the_hashes_leave() {
+        let round = |figures: &[(System, f64)]| -> Round {
+            figures.iter().map(|&(system, figure)| ((Work::Large, Figure::Get, system), figure)).collect()
+        };
+        let figures = [(System::Gossamer, 1.0), (System::Limit, 4.0), (System::HashingLimit, 3.0)];
+        let rows = headrooms(false, &[round(&figures)]);
+        let rows: Vec<_> =
+            rows.iter().map(|row| [row.goal, row.hashing_limit.median, row.gossamer.median]).collect();
+        assert_eq!(rows, [[0.9, 0.75, 0.25]]);
+        assert!(headrooms(false, &[round(&figures[..2])]).is_empty());
     }
 
     /// For durations and processor time, less is better.

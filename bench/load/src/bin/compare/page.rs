@@ -5,7 +5,7 @@ use std::fs;
 
 use anyhow::{Context, Result};
 
-use crate::goals::{Comparison, Spread, comparisons};
+use crate::goals::{Comparison, Headroom, Spread, comparisons, headrooms};
 use crate::rounds::Round;
 use crate::system::System;
 use crate::{Arguments, machine};
@@ -64,8 +64,23 @@ pub(crate) fn results(arguments: &Arguments, rounds: &[Round]) -> Result<String>
         write!(page, "| {title} | {baseline} | **{median:.2}** | {lowest:.2} to {highest:.2} ")?;
         writeln!(page, "| {goal}{missed} |")?;
     }
+    page += &headroom(&headrooms(arguments.quick, rounds));
     page += "\nMedians of all rounds:\n\n";
     Ok(page + &medians(arguments, rounds))
+}
+
+/// A table that tells a goal that Gossamer misses from one that is out of reach on this machine. Empty if there are no rows.
+fn headroom(rows: &[Headroom]) -> String {
+    if rows.is_empty() {
+        return String::new();
+    }
+    let mut table = "\nTimes as fast as the limit. A goal that the limit with hashes misses leaves no time for a protocol or a catalogue:\n\n\
+        | | goal | the limit with hashes | Gossamer |\n|---|--:|--:|--:|\n"
+        .to_owned();
+    for Headroom { title, goal, hashing_limit, gossamer } in rows {
+        table += &format!("| {title} | {goal} | {:.2} | {:.2} |\n", hashing_limit.median, gossamer.median);
+    }
+    table
 }
 
 fn medians(arguments: &Arguments, rounds: &[Round]) -> String {
