@@ -19,3 +19,4 @@ pub use remove::remove;
 pub use stored::StoredSource;
 pub use sweep::sweep;
 pub use whole::Tree;
+pub(crate) use whole::WholeHash;

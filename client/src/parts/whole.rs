@@ -37,7 +37,7 @@ impl Tree {
     }
 
     /// An empty tree that begins at this offset, a whole number of MiB.
-    pub(super) fn at(offset: u64) -> Tree {
+    pub(crate) fn at(offset: u64) -> Tree {
         Tree { first: offset / CHUNK_BYTES as u64, subtrees: Vec::new() }
     }
 
@@ -93,19 +93,39 @@ impl Tree {
     }
 }
 
+/// Joins the trees of consecutive parts to the BLAKE3 of their content.
+#[derive(Default)]
+pub(crate) struct WholeHash {
+    before: Tree,
+    /// Kept apart, because joining it could give the root, which is hashed in another way.
+    last: Option<Subtree>,
+}
+
+impl WholeHash {
+    pub(crate) fn append(&mut self, part: Tree) {
+        for subtree in part.subtrees {
+            if let Some(previous) = self.last.replace(subtree) {
+                self.before.add(previous);
+            }
+        }
+    }
+
+    /// `None` unless there were at least two parts.
+    pub(crate) fn finish(self) -> Option<Hash> {
+        let (first, between) = self.before.subtrees.split_first()?;
+        let right = between
+            .iter()
+            .rev()
+            .fold(self.last?.hash, |right, left| merge_subtrees_non_root(&left.hash, &right, Mode::Hash));
+        Some(Hash::from(*merge_subtrees_root(&first.hash, &right, Mode::Hash).as_bytes()))
+    }
+}
+
 /// The BLAKE3 of a content that consists of these parts, at least two.
 pub(super) fn hash_of_parts(parts: Vec<Tree>) -> Option<Hash> {
-    let mut subtrees: Vec<Subtree> = parts.into_iter().flat_map(|part| part.subtrees).collect();
-    // The last one is kept apart, because joining it could give the root, which is hashed in another way.
-    let last = subtrees.pop()?;
-    let mut whole = Tree::default();
-    subtrees.into_iter().for_each(|subtree| whole.add(subtree));
-    let (first, between) = whole.subtrees.split_first()?;
-    let right = between
-        .iter()
-        .rev()
-        .fold(last.hash, |right, left| merge_subtrees_non_root(&left.hash, &right, Mode::Hash));
-    Some(Hash::from(*merge_subtrees_root(&first.hash, &right, Mode::Hash).as_bytes()))
+    let mut whole = WholeHash::default();
+    parts.into_iter().for_each(|part| whole.append(part));
+    whole.finish()
 }
 
 #[cfg(test)]

@@ -1,15 +1,19 @@
 //! Reads the source in windows of chunks. Each chunk is hashed on other threads while the next one is read.
 
-use std::mem;
+use std::io;
+use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesOrdered;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, FILE_BYTES};
 use gossamer_world::Blocking;
 
 use super::{Put, PutError};
-use crate::source::Source;
+use crate::parts::{Tree, WholeHash};
+use crate::source::{Source, SourceError};
 
 /// Chunks that are offered and sent together. Two windows are in memory at a time (one being sent, one being read): 64 MiB,
 /// and one or two chunks that are being read or sent.
@@ -19,8 +23,11 @@ pub(super) const WINDOW_CHUNKS: usize = 32;
 /// of a full window.
 const FIRST_WINDOW_CHUNKS: usize = 4;
 
-/// Chunks of a full window while many uploads of a client are sending.
-const MIN_WINDOW_CHUNKS: usize = 8;
+/// Chunks of a full window while several uploads of a client are sending.
+const SHARED_WINDOW_CHUNKS: usize = 8;
+
+/// Chunks of one upload that are hashed at the same time. Two cores hash more than a link of 10 Gbit/s carries.
+const HASHING_CHUNKS: usize = 2;
 
 /// Counts the uploads of a client that are sending.
 ///
@@ -38,7 +45,7 @@ impl SendingUploads {
     /// Returns the most chunks for the next window of an upload that has read `before` chunks.
     fn next_window_chunks(&self, before: usize) -> usize {
         let sending = Arc::strong_count(&self.0) - 1;
-        let full = (WINDOW_CHUNKS / sending.next_power_of_two()).max(MIN_WINDOW_CHUNKS);
+        let full = if sending > 1 { SHARED_WINDOW_CHUNKS } else { WINDOW_CHUNKS };
         match before {
             0 => FIRST_WINDOW_CHUNKS,
             FIRST_WINDOW_CHUNKS => 2 * FIRST_WINDOW_CHUNKS,
@@ -91,10 +98,9 @@ pub(super) struct Content {
 pub(super) struct Reader<'a> {
     put: &'a Put<'a>,
     source: &'a mut dyn Source,
-    blocking: Blocking,
     /// The piece read ahead; empty at the end. None if the source had no room for it.
     ahead: Option<Bytes>,
-    whole: blake3::Hasher,
+    whole: WholeHash,
     size: u64,
     /// Number of chunks so far.
     chunks: usize,
@@ -103,20 +109,17 @@ pub(super) struct Reader<'a> {
 impl<'a> Reader<'a> {
     /// Continues after `first`, the piece that was already read.
     pub(super) fn new(put: &'a Put<'a>, source: &'a mut dyn Source, first: Bytes) -> Self {
-        let blocking = put.client.0.world.blocking;
-        Reader { put, source, blocking, ahead: Some(first), whole: blake3::Hasher::new(), size: 0, chunks: 0 }
+        Reader { put, source, ahead: Some(first), whole: WholeHash::default(), size: 0, chunks: 0 }
     }
 
     /// The next window; at the end of the source it has no chunks.
     pub(super) async fn fill(&mut self) -> Result<Window, PutError> {
-        let mut window = Window::default();
         let most = self.put.client.0.sending_uploads.next_window_chunks(self.chunks);
-        while window.chunks.len() < most {
+        let (mut hashing, mut hashed) = (FuturesOrdered::new(), Vec::with_capacity(most));
+        for taken in 0..most {
             let bytes = match self.ahead.take() {
                 Some(bytes) => bytes,
-                None if window.chunks.is_empty() => {
-                    self.source.next().await.map_err(|error| self.put.unreadable(error))?
-                }
+                None if taken == 0 => self.source.next().await.map_err(|error| self.put.unreadable(error))?,
                 // There is room again once these chunks have been sent.
                 None => break,
             };
@@ -124,46 +127,38 @@ impl<'a> Reader<'a> {
                 self.ahead = Some(bytes);
                 break;
             }
-            self.size += bytes.len() as u64;
-            if self.size > FILE_BYTES {
-                return Err(self.put.too_large());
-            }
-            let chunk = self.read_on(bytes).await?;
-            self.chunks += 1;
-            window.chunks.push(chunk);
+            let offset = self.size;
+            let is_last = self.count(&bytes)?;
+            hashing.push_back(self.put.client.0.world.blocking.run(move || hash(bytes, offset, is_last)));
+            let mut next = pin!(read_ahead(self.source, is_last));
+            self.ahead = loop {
+                tokio::select! {
+                    biased;
+                    Some(chunk) = hashing.next() => hashed.push(chunk),
+                    next = &mut next, if hashing.len() < HASHING_CHUNKS => {
+                        break next.map_err(|error| self.put.unreadable(error))?;
+                    }
+                }
+            };
         }
-        Ok(window)
+        hashed.extend(hashing.collect::<Vec<_>>().await);
+        let (chunks, trees): (Vec<_>, Vec<_>) = hashed.into_iter().unzip();
+        trees.into_iter().for_each(|tree| self.whole.append(tree));
+        Ok(Window { chunks, ..Window::default() })
     }
 
-    /// Hashes `bytes`, both alone and as part of the whole content, while the next piece is read.
-    async fn read_on(&mut self, bytes: Bytes) -> Result<Chunk, PutError> {
-        let is_last = bytes.len() < CHUNK_BYTES || self.source.length() == Some(self.size);
-        // If the file has only one chunk, both have the same hash.
-        let is_single = is_last && self.chunks == 0;
-        let (content, mut whole) = (bytes.clone(), mem::take(&mut self.whole));
-        let blocking = self.blocking;
-        let add = async move {
-            if is_single {
-                return whole;
-            }
-            let update = move || {
-                whole.update(&content);
-                whole
-            };
-            blocking.run(update).await
-        };
-        let has_room = is_last || self.source.has_room();
-        let next = async {
-            match (is_last, has_room) {
-                (true, _) => Ok(Some(Bytes::new())),
-                (false, true) => self.source.next().await.map(Some),
-                (false, false) => Ok(None),
-            }
-        };
-        let (chunk, whole, next) = tokio::join!(Chunk::of(self.blocking, bytes), add, next);
-        self.whole = whole;
-        self.ahead = next.map_err(|error| self.put.unreadable(error))?;
-        Ok(chunk)
+    /// Counts the next piece of the content. Returns whether it is known to be the last one.
+    fn count(&mut self, piece: &Bytes) -> Result<bool, PutError> {
+        if piece.len() > CHUNK_BYTES {
+            let why = format!("a piece has {} bytes, and {CHUNK_BYTES} are the most", piece.len());
+            return Err(self.put.unreadable(io::Error::new(io::ErrorKind::InvalidData, why).into()));
+        }
+        self.chunks += 1;
+        self.size += piece.len() as u64;
+        if self.size > FILE_BYTES {
+            return Err(self.put.too_large());
+        }
+        Ok(piece.len() < CHUNK_BYTES || self.source.length() == Some(self.size))
     }
 
     /// Ends the read. Checks that the source has not changed, and returns it with the description of the content.
@@ -171,9 +166,28 @@ impl<'a> Reader<'a> {
         self.source.check().await.map_err(|error| self.put.unreadable(error))?;
         let blake3 = match hashes[..] {
             [single] => single,
-            _ => Hash::from(*self.whole.finalize().as_bytes()),
+            _ => self.whole.finish().expect("an upload has at least one chunk"),
         };
         Ok((Content { size: self.size, blake3, hashes }, self.source))
+    }
+}
+
+/// Hashes the chunk at `offset`, both alone and as part of the whole content. One call does both, because each call wakes two threads.
+fn hash(bytes: Bytes, offset: u64, is_last: bool) -> (Chunk, Tree) {
+    let mut tree = Tree::at(offset);
+    // If the file has only one chunk, both have the same hash.
+    if offset > 0 || !is_last {
+        tree.update(&bytes);
+    }
+    (Chunk { hash: Hash::of(&bytes), bytes, counted: false }, tree)
+}
+
+/// Reads the piece after a chunk. None if the source has no room for it.
+async fn read_ahead(source: &mut dyn Source, was_last: bool) -> Result<Option<Bytes>, SourceError> {
+    match was_last {
+        true => Ok(Some(Bytes::new())),
+        false if source.has_room() => source.next().await.map(Some),
+        false => Ok(None),
     }
 }
 
@@ -194,8 +208,7 @@ mod tests {
                 chunks
             })
         };
-        assert_eq!(first_five(2), [4, 8, 4, 16, 16]);
-        assert_eq!(first_five(100), [4, 8, 4, 8, 8]);
+        assert_eq!([first_five(2), first_five(100)], [[4, 8, 4, 8, 8]; 2]);
         assert_eq!([first_five(1), first_five(0)], [[4, 8, 20, 32, 32]; 2]);
     }
 }

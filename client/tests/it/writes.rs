@@ -30,7 +30,9 @@ pub(crate) fn content(length: usize) -> Bytes {
 async fn round_trips() {
     let fake = Fake::start().await;
     let client = fake.client();
-    for size in [0, 1, 64 << 10, (64 << 10) + 1, MIB - 1, MIB, MIB + 1, 17 * MIB + 3, 70 * MIB] {
+    for size in
+        [0, 1, 64 << 10, (64 << 10) + 1, MIB - 1, MIB, MIB + 1, 2 * MIB, 4 * MIB, 17 * MIB + 3, 70 * MIB]
+    {
         let bytes = content(size);
         let name = format!("sizes/{size}");
         let stored = client.put_bytes(&name, bytes.clone(), PutOptions::default()).await.unwrap();
@@ -38,6 +40,7 @@ async fn round_trips() {
         assert_eq!(stored.blake3, Hash::of(&bytes), "{size}");
         let streamed = StreamSource::new(&bytes[..]);
         let again = client.put(&name, streamed, PutOptions::default(), &Silent).await.unwrap();
+        assert_eq!(again.blake3, stored.blake3, "{size}");
         let inline = size <= 64 << 10;
         assert_eq!(
             again.sent_bytes,
@@ -277,6 +280,16 @@ impl Source for Repeated {
     fn check(&mut self) -> BoxFuture<'_, Result<(), SourceError>> {
         Box::pin(std::future::ready(Ok(())))
     }
+}
+
+/// A source that returns more than a chunk at a time gets an error that says so, and nothing is stored.
+#[tokio::test]
+async fn piece_too_long() {
+    let fake = Fake::start().await;
+    let source = Repeated { chunks: vec![content(MIB), content(MIB + 1)], at: 0, end: 2 };
+    let error = fake.client().put("a", source, PutOptions::default(), &Silent).await.unwrap_err();
+    assert!(error.to_string().contains("a piece has 1048577 bytes"), "{error}");
+    assert!(fake.state().files.is_empty());
 }
 
 /// With more than 1024 chunks, the list of hashes is itself stored as chunks. Lost ones are sent again, and a read follows the list.
