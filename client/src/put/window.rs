@@ -166,7 +166,7 @@ impl<'a> Reader<'a> {
         self.source.check().await.map_err(|error| self.put.unreadable(error))?;
         let blake3 = match hashes[..] {
             [single] => single,
-            _ => self.whole.finish().expect("an upload has at least one chunk"),
+            _ => self.whole.finish().expect("no upload is empty, so there are two chunks or more"),
         };
         Ok((Content { size: self.size, blake3, hashes }, self.source))
     }

@@ -74,7 +74,7 @@ pub(crate) struct Comparison {
     pub(crate) speedup: Spread,
 }
 
-/// A goal beside the limit, and what the hashes leave of it. All three figures say how many times as fast as the limit.
+/// A goal that is a part of the limit, and what the hashes leave of it. All three figures say how many times as fast as the limit.
 pub(crate) struct Headroom {
     /// The work that was done.
     pub(crate) title: String,
@@ -114,7 +114,7 @@ pub(crate) fn comparisons(quick: bool, memory: bool, rounds: &[Round]) -> Vec<Co
     goals.chain(builds).filter_map(compare).collect()
 }
 
-/// The goals beside the limit for which the limit with hashes was measured, too.
+/// The goals that are parts of the limit, if the limit with hashes was measured, too.
 pub(crate) fn headrooms(quick: bool, rounds: &[Round]) -> Vec<Headroom> {
     let headroom = |goal: Goal| {
         Some(Headroom {
