@@ -197,6 +197,11 @@ pub(crate) struct Admission {
 }
 
 impl Admission {
+    /// Drops the wakers of earlier tasks, which would keep their runtime and its file descriptors.
+    pub(crate) fn forget_tasks(&self) {
+        self.revocation.wake();
+    }
+
     pub(crate) fn token(&self) -> ProvenToken {
         ProvenToken(Some(self.revocation.clone()))
     }

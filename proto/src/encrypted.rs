@@ -85,6 +85,7 @@ impl Connection for Encrypted {
     }
 
     fn change_runtime(&mut self) {
+        self.admission.forget_tasks();
         self.records.below().change_runtime();
     }
 

@@ -96,7 +96,7 @@ async fn copy_file<S: AsyncWrite + Unpin + ?Sized>(
 }
 
 impl Connection for TcpStream {
-    /// Needs another file descriptor for a moment. If none is free, the connection stays where it is, which also works.
+    /// Needs another file descriptor for a moment. If none is free, the connection stays where it is, and works while that runtime lasts.
     fn change_runtime(&mut self) {
         let socket = self.as_fd().try_clone_to_owned();
         if let Ok(here) = socket.and_then(|socket| TcpStream::from_std(socket.into())) {

@@ -8,14 +8,14 @@
 //! - No answer waits for a sender: without a free one, the connection's task sends it. So slow readers keep nobody out.
 //!
 //! # What it does not guarantee
-//! - A sender that waits for the disk keeps its connection open until the disk answers. The reader goes elsewhere before that.
+//! - A sender that waits for the disk keeps its connection and its slot until the disk answers. The reader goes elsewhere before that.
 
 use std::io;
 use std::sync::Arc;
 
 use gossamer_world::network::BoxFuture;
 use gossamer_world::{Blocking, Stream};
-use tokio::runtime::Builder;
+use tokio::runtime::{Builder, Handle};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
 
@@ -50,15 +50,27 @@ impl Sender {
         mut stream: Stream,
         serve: impl FnOnce(Stream) -> BoxFuture<'static, Served> + Send + 'static,
     ) -> Served {
-        let dropped = CancellationToken::new();
+        let (callers_runtime, dropped) = (Handle::current(), CancellationToken::new());
         let _guard = dropped.clone().drop_guard();
         let on_thread = move || {
             let Sender(_permit) = self;
-            let serving = dropped.run_until_cancelled(async {
+            let serving = async {
                 stream.change_runtime();
                 serve(stream).await
-            });
-            Builder::new_current_thread().enable_all().build()?.block_on(serving).unwrap_or(Ok(None))
+            };
+            let serving = async {
+                tokio::select! {
+                    // Checked first, because the caller's runtime and its timers may have ended, too.
+                    biased;
+                    () = dropped.cancelled() => Ok(None),
+                    served = serving => served,
+                }
+            };
+            match Builder::new_current_thread().enable_all().build() {
+                Ok(runtime) => runtime.block_on(serving),
+                // There are too few file descriptors, so the caller's runtime waits for the connection.
+                Err(_) => callers_runtime.block_on(serving),
+            }
         };
         let mut served = Blocking::Threads.run(on_thread).await?;
         // A connection that cannot move fails when it is next used, because its runtime has ended. The reader then connects again.

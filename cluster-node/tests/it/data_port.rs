@@ -238,6 +238,27 @@ async fn there_and_back() {
     assert!(port.chunks.has(&hashes[0]).unwrap(), "a good chunk stays");
 }
 
+/// Readers that take nothing hold all sender threads, and the next reader gets its chunks all the same.
+#[tokio::test(flavor = "multi_thread")]
+async fn silent_readers() {
+    const SILENT: usize = 40;
+    const CHUNKS: usize = 64;
+    let port = Port::open().await;
+    let content = chunk(1, CHUNK_BYTES);
+    port.chunks.put(Hash::of(&content), &content, extents::Purpose::Upload).unwrap();
+    let list = Hash::join(&[Hash::of(&content); CHUNKS]);
+    let ticket = port.ticket(Grant::Read { list: Hash::of(&list) });
+    let question = Question { ticket: ticket.clone(), list: list.clone(), wanted: 0..CHUNKS };
+    let mut silent = Vec::new();
+    for _ in 0..SILENT {
+        silent.push(port.channels.read(&port.addr, &question).await.unwrap());
+    }
+    assert!(port.read(&ticket, &list, 0..2).await.unwrap() == [content.clone(), content.clone()]);
+    for _ in 0..CHUNKS {
+        assert!(silent[0].next(|_| ()).await.unwrap() == content, "no silent reader has lost its connection");
+    }
+}
+
 /// A client that may not read everything learns of a chunk only after sending it, as long as it uses the same key.
 #[tokio::test(flavor = "multi_thread")]
 async fn only_what_was_brought() {

@@ -46,6 +46,7 @@ impl Connection for Unencrypted {
     }
 
     fn change_runtime(&mut self) {
+        self.admission.forget_tasks();
         self.stream.change_runtime();
     }
 
