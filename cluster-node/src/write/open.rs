@@ -9,7 +9,6 @@ use super::answer::{self, Stop};
 use super::bring;
 use crate::data;
 use crate::data::ticket::Grant;
-use crate::storage::extents::Chunks;
 
 /// Checks the task and issues a ticket. Proposes nothing.
 pub(super) async fn open(
@@ -32,15 +31,12 @@ pub(super) async fn open(
     if let Some(condition) = task.condition.and_then(|condition| condition.kind) {
         may_hold(context, task.name, condition).await?;
     }
-    let (tickets, has_to_bring) = (context.config.tickets.clone(), bring::must_send_chunks(context, by));
+    let (tickets, has_to_bring) = (&context.config.tickets, bring::must_send_chunks(context, by));
     let may_know = move |hash: &Hash| !has_to_bring || tickets.was_sent(by, upload_id, hash);
-    let (files, dir) = (context.config.world.files.clone(), context.config.dir.clone());
-    let look = move |chunks: &Chunks| Ok((data::held(chunks, &known, may_know)?, files.space(&dir)));
-    let (held, space) = context.chunks(look).await?;
-    let space = space.map_err(|error| answer::failed(Failure::new(Code::Internal, error.to_string())))?;
+    let held = data::held(&context.config.chunks, context.config.world.blocking, &known, may_know).await?;
     let here = held.iter().map(|held| u64::from(*held)).sum::<u64>() * CHUNK_BYTES as u64;
     let to_come = task.length.unwrap_or(CHUNK_BYTES as u64).saturating_sub(here);
-    has_space(context, space.free, to_come)?;
+    has_space(context, to_come).await?;
     let grant = if has_to_bring { Grant::Bring { upload_id, key: by } } else { Grant::Upload { upload_id } };
     Ok(Kind::Opened(v1::Opened {
         ticket: context.config.tickets.issue(&grant),
@@ -75,9 +71,17 @@ async fn version(context: &WriteContext, name: &str) -> Result<Option<u64>, Stop
 }
 
 /// Refuses an upload early that would fill the disk. The final check is made when chunks are stored.
-fn has_space(context: &WriteContext, free: u64, to_come: u64) -> Result<(), Stop> {
+async fn has_space(context: &WriteContext, to_come: u64) -> Result<(), Stop> {
     let reserve = context.config.reserve_bytes;
-    if free.saturating_sub(reserve) >= to_come {
+    let is_enough = |free: u64| free.saturating_sub(reserve) >= to_come;
+    // Only the file system itself may cause a refusal, because space may have been freed a moment ago.
+    if context.config.chunks.free_now().is_some_and(is_enough) {
+        return Ok(());
+    }
+    let (files, dir) = (context.config.world.files.clone(), context.config.dir.clone());
+    let space = context.config.world.blocking.run(move || files.space(&dir)).await;
+    let free = space.map_err(|error| answer::failed(Failure::new(Code::Internal, error.to_string())))?.free;
+    if is_enough(free) {
         return Ok(());
     }
     let why = format!(

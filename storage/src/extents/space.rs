@@ -43,6 +43,11 @@ impl Chunks {
         Some(self.take(&mut account, space_left, bytes, Purpose::Upload))
     }
 
+    /// Returns the free space of a moment ago in bytes, without blocking. `None` as for [`Chunks::has_room_now`].
+    pub fn free_now(&self) -> Option<u64> {
+        Some(self.space.0.try_lock().ok()?.filter(FreeSpace::is_fresh)?.free)
+    }
+
     /// Reserves `bytes`. Fails if that would touch the reserve and the purpose may not use it.
     pub(super) fn claim(&self, bytes: u64, purpose: Purpose) -> Result<(), ChunkError> {
         let mut account = locked(&self.space.0);
