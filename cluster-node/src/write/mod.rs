@@ -3,7 +3,7 @@
 //! # Layout
 //! - `open`: issues the ticket to upload chunks
 //! - `commit`: adds a large file, using `pin`, `gather` and `seal`; `confirm`: the voter's side of a seal; `bring`: which chunks a client
-//!   has to send itself
+//!   has to send itself; `group`: commits that share a seal
 //! - `put`, `copy`, `remove`: tasks that need no chunks; `answer`: converts the results of all
 //!
 //! # Invariants
@@ -20,6 +20,7 @@ mod commit;
 mod confirm;
 mod copy;
 mod gather;
+mod group;
 mod open;
 mod pin;
 mod put;
@@ -78,6 +79,7 @@ struct WriteContext {
     config: Config,
     /// Gets chunks that this node lacks.
     fetcher: Fetcher,
+    groups: group::CommitGroups,
 }
 
 impl Handle {
@@ -85,7 +87,7 @@ impl Handle {
     pub fn new(config: Config) -> Self {
         let Config { world, channels, peers, chunks, .. } = config.clone();
         let fetcher = Fetcher::new(world, channels, peers, chunks);
-        Handle(Arc::new(WriteContext { config, fetcher }))
+        Handle(Arc::new(WriteContext { config, fetcher, groups: group::CommitGroups::default() }))
     }
 
     /// Issues a ticket to upload a file over 64 KiB.

@@ -7,6 +7,7 @@ use gossamer_proto::v1::{self, Code, Failure, condition, outcome::Kind};
 use super::WriteContext;
 use super::answer::{self, Stop};
 use super::bring;
+use super::group::SHORT_UPLOAD_BYTES;
 use crate::data;
 use crate::data::ticket::Grant;
 
@@ -37,6 +38,9 @@ pub(super) async fn open(
     let here = held.iter().map(|held| u64::from(*held)).sum::<u64>() * CHUNK_BYTES as u64;
     let to_come = task.length.unwrap_or(CHUNK_BYTES as u64).saturating_sub(here);
     has_space(context, to_come).await?;
+    if task.length.is_some_and(|length| length <= SHORT_UPLOAD_BYTES) {
+        context.groups.expect(upload_id);
+    }
     let grant = if has_to_bring { Grant::Bring { upload_id, key: by } } else { Grant::Upload { upload_id } };
     Ok(Kind::Opened(v1::Opened {
         ticket: context.config.tickets.issue(&grant),

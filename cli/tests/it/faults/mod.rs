@@ -20,3 +20,4 @@ mod recover;
 mod scattered;
 mod scrub;
 mod set_back;
+mod short_uploads;
