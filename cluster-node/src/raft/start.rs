@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use super::apply_pace::Readers;
 use super::diverged::DivergenceGuard;
 use super::failover::{self, LeaderSignals};
 use super::handle::{Handle, HandleInner};
@@ -256,6 +257,7 @@ pub async fn start(config: Config) -> Result<Handle, StartError> {
         network,
         questions: ReadIndexStreams::default(),
         relay: Relay::default(),
+        readers: Readers::default(),
         confirmed: ConfirmedTracker::default(),
         signals,
         upstream,

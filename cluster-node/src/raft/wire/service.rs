@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::net::peers::Peers;
+use crate::raft::apply_pace::{ApplyPace, Readers};
 use crate::raft::convert;
 use crate::raft::diverged::DivergenceGuard;
 use crate::raft::failover::LeaderSignals;
@@ -46,6 +47,7 @@ pub struct Service {
     pub(in crate::raft) highest: u32,
     /// Receives the events that may show that the leader is dead.
     pub(in crate::raft) signals: LeaderSignals,
+    pub(in crate::raft) readers: Readers,
     /// Held while a snapshot is being received.
     pub(in crate::raft) receiving: Arc<Semaphore>,
     pub(in crate::raft) shutdown: CancellationToken,
@@ -219,7 +221,8 @@ impl v1::raft_server::Raft for Service {
             guard.append(&request).ok()?;
             Some((request, (requests, peers, guard, appends)))
         });
-        let answers = self.raft.stream_append(requests);
+        let mut pace = ApplyPace::new(self.readers.clone());
+        let answers = self.raft.stream_append(requests.map(move |request| pace.pace(request)));
         let signals = self.signals.clone();
         let answers = answers.map(move |answer| {
             if matches!(answer, Ok(Ok(_))) {
