@@ -6,7 +6,10 @@
 //! # Invariants
 //! - A seal begins after all commits of its group have joined, and covers all of their chunks.
 //! - A group waits only while at least [`BUSY_UPLOADS`] are sending, and no longer than [`MAX_GROUP_WAIT`]. It never waits for another group.
-//! - No commit fails because of another one: if the shared seal does not succeed, each commit seals alone.
+//! - If the shared seal does not succeed, each commit seals alone, in the time that it has left.
+//!
+//! # What it does not guarantee
+//! - A chunk of another file may hold a commit up, by [`SHARED_SEAL_TIMEOUT`] at most.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
