@@ -23,6 +23,7 @@ use crate::idle::{Idle, IdleState};
 use crate::level::MACHINE_KEYS;
 use crate::limits::{CONNECT, FRAME_BYTES, KEEP_ALIVE, RPC, STALL, STANDING_KEEP_ALIVE};
 use crate::proof::{ProofError, Protocol};
+use crate::read::IdleStream;
 use crate::token::Token;
 use crate::trust::Trust;
 use crate::v1::{Code, Failure};
@@ -180,7 +181,7 @@ impl ConnectError {
 pub struct Channels {
     pub(crate) dial: Arc<Dial>,
     idle: Idle<SendRequest<Body>>,
-    idle_reads: Idle<Stream>,
+    idle_reads: Idle<IdleStream>,
 }
 
 impl Channels {
@@ -296,7 +297,7 @@ impl Channels {
     }
 
     /// The idle connections of [`crate::read`].
-    pub(crate) fn idle_reads(&self) -> &Idle<Stream> {
+    pub(crate) fn idle_reads(&self) -> &Idle<IdleStream> {
         &self.idle_reads
     }
 

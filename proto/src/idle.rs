@@ -31,7 +31,7 @@ struct IdleConnection<C> {
 pub(crate) enum IdleState {
     /// It can take a request.
     Ready,
-    /// Its last answer is still being read.
+    /// It cannot take this request, but may take a later one.
     Busy,
     /// The other side has closed it.
     Closed,

@@ -18,6 +18,7 @@ use futures_util::FutureExt;
 use gossamer_world::Stream;
 use gossamer_world::network::BoxFuture;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::runtime;
 
 use crate::announced;
 use crate::channel::{Channels, ConnectError, within_stall};
@@ -121,6 +122,35 @@ pub enum ReadError {
     Broken(String),
 }
 
+/// A connection between two requests.
+pub(crate) struct IdleStream {
+    stream: Stream,
+    /// The runtime that polls it.
+    runtime: runtime::Id,
+}
+
+impl IdleStream {
+    fn new(stream: Stream) -> Self {
+        IdleStream { stream, runtime: runtime::Handle::current().id() }
+    }
+
+    /// Takes a connection of the caller's runtime, or else moves one there. Another runtime may be too busy to notice the answer.
+    fn take(idle: &Idle<Self>, addr: &str) -> Option<Stream> {
+        let here = runtime::Handle::current().id();
+        let own = idle.take(addr, |one| if one.runtime == here { one.state() } else { IdleState::Busy });
+        let IdleStream { mut stream, runtime } = own.or_else(|| idle.take(addr, Self::state))?;
+        if runtime != here {
+            stream.change_runtime();
+        }
+        Some(stream)
+    }
+
+    fn state(&mut self) -> IdleState {
+        // No request is open, so anything that arrives can only be the end of the connection.
+        self.stream.read_u8().now_or_never().map_or(IdleState::Ready, |_| IdleState::Closed)
+    }
+}
+
 /// An answer whose chunks are arriving.
 pub struct ChunkStream {
     addr: String,
@@ -130,7 +160,7 @@ pub struct ChunkStream {
     lengths: Vec<u32>,
     /// Bytes of those chunks that were already read, together with an earlier chunk.
     ahead: BytesMut,
-    idle: Idle<Stream>,
+    idle: Idle<IdleStream>,
 }
 
 impl ChunkStream {
@@ -161,7 +191,7 @@ impl ChunkStream {
         if self.lengths.is_empty()
             && let Some(stream) = self.stream.take()
         {
-            self.idle.put(&self.addr, stream);
+            self.idle.put(&self.addr, IdleStream::new(stream));
         }
         Ok(ahead.split_to(length).freeze())
     }
@@ -187,12 +217,7 @@ impl Channels {
         Box::pin(async move {
             let said = question.encode();
             let mut answered = Err(io::ErrorKind::NotConnected.into());
-            // No request is open, so anything that arrives can only be the end of the connection.
-            let state = |stream: &mut Stream| match stream.read_u8().now_or_never() {
-                None => IdleState::Ready,
-                Some(_) => IdleState::Closed,
-            };
-            if let Some(stream) = self.idle_reads().take(addr, state) {
+            if let Some(stream) = IdleStream::take(self.idle_reads(), addr) {
                 answered = self.ask(addr, stream, &said).await;
             }
             // The other side may have closed the idle connection just now, and asking twice does no harm. A node that was silent for
@@ -232,7 +257,7 @@ impl Channels {
                 }))
             }
             Err(refusal) => {
-                idle.put(addr, stream);
+                idle.put(addr, IdleStream::new(stream));
                 Ok(Err(refusal))
             }
         }
@@ -265,4 +290,38 @@ fn broken(addr: &str, error: &io::Error) -> ReadError {
 
 fn not_connected(error: ConnectError) -> ReadError {
     ReadError::Broken(error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use gossamer_world::World;
+    use tokio::runtime::Builder;
+
+    use super::*;
+
+    /// A runtime gets its own connection, although another has waited less. It then gets the other's, which works while that runtime is busy.
+    #[test]
+    fn idle_connections_follow_their_readers() {
+        let world = World::real();
+        let idle = Idle::new(world.clock.clone());
+        let runtimes = [(); 2].map(|()| Builder::new_current_thread().enable_all().build().unwrap());
+        let bind = world.network.bind("127.0.0.1:0".parse().unwrap());
+        let listener = runtimes[0].block_on(bind).unwrap();
+        let addr = listener.local_addr().unwrap().to_string();
+        let mut nodes = Vec::new();
+        for runtime in &runtimes {
+            runtime.block_on(async {
+                idle.put(&addr, IdleStream::new(world.network.connect(&addr).await.unwrap()));
+            });
+            nodes.push(runtimes[0].block_on(listener.accept()).unwrap().0);
+        }
+        runtimes[0].block_on(async {
+            for (number, node) in (0..).zip(&mut nodes) {
+                let mut reader = IdleStream::take(&idle, &addr).unwrap();
+                node.write_u8(number).await.unwrap();
+                assert_eq!(within_stall(reader.read_u8()).await.unwrap(), number);
+            }
+            assert!(IdleStream::take(&idle, &addr).is_none());
+        });
+    }
 }
