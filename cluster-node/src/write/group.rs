@@ -112,7 +112,8 @@ impl CommitGroups {
         if others.is_empty() {
             return None;
         }
-        let sealed = timeout(SHARED_SEAL_TIMEOUT, seal(all)).await.ok()??;
+        let sealed = timeout(SHARED_SEAL_TIMEOUT, seal(all)).await;
+        let sealed = sealed.inspect_err(|_| self.note_seal(SHARED_SEAL_TIMEOUT)).ok()??;
         for other in others {
             // Its deadline may have passed meanwhile.
             let _ = other.send(sealed);
@@ -220,6 +221,8 @@ mod tests {
             let first = timeout(patience, groups.join(&[0; 16], &hashes, seal));
             let (_, other) = tokio::join!(first, commit(&groups, 1..2));
             assert_eq!(other, (vec![0], expected));
+            let has_timed_out = expected > SHARED_SEAL_TIMEOUT;
+            assert_eq!(!groups.state().seal_time.is_zero(), has_timed_out, "such a seal counts as slow");
         }
     }
 }
