@@ -9,7 +9,9 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::hex;
 use gossamer_proto::read::{ChunkStream, Question, ReadError};
 use gossamer_proto::v1::Serving;
+use gossamer_world::Blocking;
 
+use super::threads::Thread;
 use crate::{Client, http};
 
 /// Why a node did not give a chunk.
@@ -23,12 +25,18 @@ pub(super) enum FetchError {
     Corrupt { addr: String, hash: Hash },
 }
 
-/// A request for chunks to one node, and the stream of its answer.
+/// A request for chunks to one node, and the thread that receives its answer.
 pub(super) struct Fetch {
+    thread: Thread,
+    request: Request,
+}
+
+/// What is asked for, and from where.
+struct Request {
     client: Client,
     addr: String,
     question: Question,
-    /// None until the first chunk is read, so that the connection belongs to the threads that read from it.
+    /// None until the first chunk is read, so that the connection belongs to the thread that reads from it.
     answer: Option<ChunkStream>,
 }
 
@@ -37,32 +45,48 @@ impl Fetch {
     pub(super) fn new(client: &Client, serving: &Serving, list: &Bytes, from: usize) -> Self {
         let (addr, ticket) = (serving.data_addr.clone(), serving.ticket.clone());
         let question = Question { ticket, list: list.clone(), wanted: from..list.len() / Hash::BYTES };
-        Fetch { client: client.clone(), addr, question, answer: None }
+        let request = Request { client: client.clone(), addr, question, answer: None };
+        Fetch { thread: client.0.threads.choose(), request }
     }
 
     /// Reads the next chunk, which must have `length` bytes. `arrived_bytes` is set to the number of bytes that have arrived.
     pub(super) async fn chunk(
-        mut self,
+        self,
         hash: Hash,
         length: usize,
         arrived_bytes: Arc<AtomicUsize>,
     ) -> Result<(Self, Bytes), FetchError> {
-        let threads = self.client.0.threads;
-        let receive = async move {
-            let answer = match &mut self.answer {
-                Some(answer) => answer,
-                none => none.insert(self.client.0.channels.read(&self.addr, &self.question).await?),
-            };
-            let chunk = answer.next(|bytes| arrived_bytes.store(bytes, Ordering::Relaxed)).await?;
-            let content = chunk.clone();
-            let is_right = move || content.len() == length && Hash::of(&content) == hash;
-            if threads.hashing().run(is_right).await {
-                return Ok((self, chunk));
-            }
-            suspect(&self.client, &self.addr, &self.question.ticket, hash).await;
-            Err(FetchError::Corrupt { addr: self.addr, hash })
+        let Fetch { thread, mut request } = self;
+        let receive = |thread: Thread| async move {
+            // Later chunks of an answer are on their way already.
+            let asked_bytes = if request.answer.is_none() { length } else { 0 };
+            let next = request.next(hash, length, &arrived_bytes, thread.hashing());
+            let chunk = thread.in_turn(asked_bytes, next).await?;
+            Ok((Fetch { thread, request }, chunk))
         };
-        threads.run(receive).await
+        thread.run(receive).await
+    }
+}
+
+impl Request {
+    async fn next(
+        &mut self,
+        hash: Hash,
+        length: usize,
+        arrived_bytes: &AtomicUsize,
+        hashing: Blocking,
+    ) -> Result<Bytes, FetchError> {
+        let answer = match &mut self.answer {
+            Some(answer) => answer,
+            none => none.insert(self.client.0.channels.read(&self.addr, &self.question).await?),
+        };
+        let chunk = answer.next(|bytes| arrived_bytes.store(bytes, Ordering::Relaxed)).await?;
+        let content = chunk.clone();
+        if hashing.run(move || content.len() == length && Hash::of(&content) == hash).await {
+            return Ok(chunk);
+        }
+        suspect(&self.client, &self.addr, &self.question.ticket, hash).await;
+        Err(FetchError::Corrupt { addr: self.addr.clone(), hash })
     }
 }
 
