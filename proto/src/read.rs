@@ -166,13 +166,15 @@ pub struct ChunkStream {
 impl ChunkStream {
     /// Reads the next chunk; empty after the last one. The caller has to check its hash. `on_progress` is called with the number of the
     /// chunk's bytes that have arrived.
+    ///
+    /// Cancel safe: the next call continues with the bytes that have arrived.
     pub async fn next(&mut self, on_progress: impl Fn(usize)) -> Result<Bytes, ReadError> {
-        let (Some(length), Some(stream)) = (self.lengths.pop(), &mut self.stream) else {
+        let (Some((&length, later)), Some(stream)) = (self.lengths.split_last(), &mut self.stream) else {
             return Ok(Bytes::new());
         };
         let (length, ahead) = (length as usize, &mut self.ahead);
         if ahead.len() < length {
-            let together = length + read_ahead_length(length, &self.lengths);
+            let together = length + read_ahead_length(length, later);
             match ahead.len() {
                 0 => *ahead = BytesMut::with_capacity(together),
                 buffered => ahead.reserve(together - buffered),
@@ -188,6 +190,7 @@ impl ChunkStream {
         } else {
             on_progress(length);
         }
+        self.lengths.pop();
         if self.lengths.is_empty()
             && let Some(stream) = self.stream.take()
         {
@@ -298,6 +301,30 @@ mod tests {
     use tokio::runtime::Builder;
 
     use super::*;
+
+    /// Chunks arrive whole and in order although the reader gives up after every few bytes.
+    #[tokio::test]
+    async fn cancelled_reads_lose_nothing() {
+        let chunks =
+            [(1, 3), (2, 2000), (3, READ_AHEAD_BYTES + 1), (4, 1)].map(|(byte, length)| vec![byte; length]);
+        let (mut node, reader) = tokio::io::duplex(CHUNK_BYTES);
+        let mut answer = ChunkStream {
+            addr: String::new(),
+            stream: Some(Box::new(reader)),
+            lengths: chunks.iter().rev().map(|chunk| chunk.len() as u32).collect(),
+            ahead: BytesMut::new(),
+            idle: Idle::new(World::real().clock),
+        };
+        let mut arrived = Vec::new();
+        for piece in chunks.concat().chunks(700) {
+            arrived.extend(answer.next(drop).now_or_never().map(Result::unwrap));
+            node.write_all(piece).await.unwrap();
+        }
+        while arrived.len() < chunks.len() {
+            arrived.push(answer.next(drop).await.unwrap());
+        }
+        assert!(arrived == chunks);
+    }
 
     /// A runtime gets its own connection, although another has waited less. It then gets the other's, which works while that runtime is busy.
     #[test]
