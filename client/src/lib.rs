@@ -96,7 +96,7 @@ pub use remove_node::{Exposure, Removal, RemoveNodeError};
 pub use retry::AskError;
 pub use send_file::Sent;
 pub use settings::{SettingInfo, SettingsError};
-pub use sink::{BytesSink, FileSink, Held, Sink, StreamSink, sync_disk};
+pub use sink::{BytesSink, DirectWriter, FileSink, Held, Sink, StreamSink, sync_disk};
 pub use source::{BytesSource, FileSource, Source, SourceError, StreamSource};
 pub use stat::StatError;
 pub use subscriptions::{Subscription, Target};
