@@ -1,7 +1,7 @@
 //! Tests that the meaning of a level does not change once it is released.
 //!
 //! For each level there is a file with its part of the table, and the log of a small cluster of that release. The log gives the rows and
-//! digests that are in the snapshots of its nodes. Neither file may change once the level is released: `.ci/run` compares them with
+//! digests that its nodes had. Neither file may change once the level is released: `.ci/run` compares them with
 //! `released.sha256`.
 
 use std::collections::BTreeMap;
@@ -23,16 +23,27 @@ use crate::kv::backend::Backend;
 use crate::kv::memory::Memory;
 use crate::log::{Config, Log};
 
-/// Entries at which nodes of the first release built snapshots.
-const SNAPSHOTS: [u64; 2] = [79, 119];
-
+/// Nodes of the release built snapshots at these entries.
 #[tokio::test]
 async fn level_1() {
-    let mut text = described(&LEVELS[0]);
+    let text = replayed(&LEVELS[0], include_bytes!("level-1.log"), [79, 119]).await;
+    assert_eq!(text, include_str!("level-1.txt"));
+}
+
+/// `verify` of the release printed the digests at these entries. The log has keys, hooks, a mirror, objects, new tokens and a removal.
+#[tokio::test]
+async fn level_2() {
+    let text = replayed(&LEVELS[1], include_bytes!("level-2.log"), [39, 51]).await;
+    assert_eq!(text, include_str!("level-2.txt"));
+}
+
+/// Applies a segment of a log. Returns the level's part of the table, the digests at the entries `marks`, and some rows.
+async fn replayed(level: &Level, written: &[u8], marks: [u64; 2]) -> String {
+    let mut text = described(level);
     let dir = tempfile::tempdir().unwrap();
     let segment = dir.path().join("0000000000000001.log");
-    fs::write(&segment, include_bytes!("level-1.log")).unwrap();
-    // Segments are preallocated, but `level-1.log` lacks the part that was never written.
+    fs::write(&segment, written).unwrap();
+    // Segments are preallocated, but the file lacks the part that was never written.
     fs::File::options().write(true).open(&segment).unwrap().set_len(SEGMENT_BYTES).unwrap();
     let config = Config { segment_bytes: 1 << 16, cache_bytes: 0 };
     let log = Log::open(&World::real(), dir.path(), config).await.unwrap();
@@ -44,14 +55,14 @@ async fn level_1() {
         let payload = match entry.payload.unwrap() {
             v1::log_entry::Payload::Blank(_) => Payload::Blank,
             v1::log_entry::Payload::Batch(batch) => {
-                assert!(batch.commands.iter().all(|command| level::allows(1, command)));
+                assert!(batch.commands.iter().all(|command| level::allows(level.number, command)));
                 Payload::Batch(batch)
             }
             v1::log_entry::Payload::Membership(membership) => Payload::Membership(membership),
             v1::log_entry::Payload::Raise(raise) => Payload::Raise(raise),
         };
         catalogue.apply(vec![Entry { at: entry.id.unwrap().into(), payload }]).unwrap();
-        if SNAPSHOTS.contains(&index) {
+        if marks.contains(&index) {
             writeln!(text, "entry {index}: digest {}", hex(&catalogue.digest())).unwrap();
         }
     }
@@ -62,7 +73,7 @@ async fn level_1() {
     for (key, value) in kinds.into_values() {
         writeln!(text, "{} = {}", hex(key), hex(value)).unwrap();
     }
-    assert_eq!(text, include_str!("level-1.txt"));
+    text
 }
 
 /// A raise takes effect from the next entry on, however the entries are grouped. It has no effect if there is a member that was not asked.
