@@ -30,8 +30,8 @@ use crate::net::own_address::OwnAddress;
 use crate::net::peers::Peers;
 use crate::net::reported_queues::ReportedQueues;
 use crate::raft::{self, View};
-use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::nodes::Nodes;
+use crate::storage::catalogue::{Catalogue, FOUNDER};
 use crate::storage::extents::Chunks;
 use crate::storage::position::Position;
 use crate::storage::scrub;
@@ -216,6 +216,9 @@ impl Sources {
         let queue_servers = self.own_address.queue_servers();
         let level = self.catalogue.level();
         let agrees = level::in_message(self.agreement.agrees(level));
+        // Until the first rise writes it into the log, only the founder knows its program.
+        let is_founding = level == level::FIRST && view.id == FOUNDER && self.agreement.is_first_program();
+        let founded_at = if is_founding { self.fixed.knows } else { self.catalogue.founded_at() };
         // Everything that the directory says about a node.
         let moved = agrees != before.agrees
             || control_addr != before.control_addr
@@ -291,6 +294,7 @@ impl Sources {
             holds_level: self.agreement.holds(),
             token_exposed: self.has_exposed_token(),
             first_program: self.agreement.is_first_program(),
+            founded_at: level::in_message(founded_at),
             older_queue_servers,
             mqtt_addr,
             mqtt_clients: counts.clients,

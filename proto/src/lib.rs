@@ -11,7 +11,7 @@
 //! - [`task`]: decodes what a client asks for; [`operation`]: the id that makes a repeated change apply once
 //! - `access`: keys and tokens of a cluster's members, as the log has them
 //! - [`trust`]: which machines are admitted; `proof`: how a connection begins; `admission`: how it ends when its machine is removed
-//! - [`epoch`]: which members belong together after a recovery
+//! - [`epoch`]: which members belong together after a recovery; `founding`: tells a new cluster from an upgraded one
 //! - [`outage`]: whether a cluster can read and write, and what it lacks if not; [`standing`]: what a starting server still waits for
 //! - [`known_voters`]: what is remembered of voters, so that a folder that was set back is noticed; `hashed`: messages in files
 //! - [`status`]: converts failures to and from `tonic::Status`
@@ -41,6 +41,7 @@ pub mod credentials;
 mod dial;
 mod encrypted;
 pub mod epoch;
+mod founding;
 #[doc(hidden)]
 pub mod fuzz;
 mod hashed;

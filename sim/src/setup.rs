@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use gossamer_proto::level;
 use rand::Rng;
 use rand::rngs::SmallRng;
 
@@ -62,7 +63,7 @@ impl Setup {
             scrubs: random.random(),
             snapshot_entries: [40, 150, 10_000][random.random_range(0..3)],
             collect_every: Duration::from_millis([400, 3000][random.random_range(0..2)]),
-            highest: copy.random_range(1..=2),
+            highest: [level::FIRST, level::HIGHEST][copy.random_range(0..=1_u32) as usize],
             older: copy.random(),
         }
     }

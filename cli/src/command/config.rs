@@ -39,6 +39,7 @@ impl Row {
                 TextSetting::Chunks
                 | TextSetting::HookTargets
                 | TextSetting::Registry
+                | TextSetting::S3Domains
                 | TextSetting::Topics => info.text,
                 TextSetting::RegistryKey => if info.is_set { "(secret)" } else { "" }.to_owned(),
             };
@@ -200,6 +201,9 @@ fn text_explanation(setting: TextSetting) -> &'static str {
             "where clusters find each other: redis://HOST, rediss://USER:PASSWORD@HOST or drip://HOST,HOST,HOST"
         }
         TextSetting::RegistryKey => "the key shared by linked clusters; set from a file",
+        TextSetting::S3Domains => {
+            "domains under which S3 clients may put the bucket into the host name: s3.example.org"
+        }
         TextSetting::Topics => "who may use MQTT topics: clients with keys, or open to everybody",
     }
 }

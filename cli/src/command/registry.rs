@@ -14,6 +14,11 @@ use crate::args::RegistryArgs;
 use crate::failure::{Failure, USAGE};
 use crate::text_file;
 
+/// Longest DNS name.
+const MAX_DOMAIN_BYTES: usize = 253;
+/// Longest part of a DNS name between two dots.
+const MAX_LABEL_BYTES: usize = 63;
+
 /// How long a server waits before it tries again to set the registry's settings.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -82,9 +87,38 @@ pub(super) fn text(setting: TextSetting, typed: &str) -> Result<String, Failure>
             url
         }
         TextSetting::RegistryKey => key(Path::new(typed))?,
+        TextSetting::S3Domains => {
+            let domains: Result<Vec<String>, _> = gossamer_proto::address::each(typed).map(domain).collect();
+            domains.map_err(|why| Failure::new(USAGE, format!("{}: {why}", setting.key())))?.join(",")
+        }
     };
     setting.check(&text).map_err(|error| Failure::new(USAGE, format!("{}: {error}", setting.key())))?;
     Ok(text)
+}
+
+/// Returns a DNS name in lower case and without a final dot.
+fn domain(typed: &str) -> Result<String, String> {
+    let plain = typed::plain(typed).to_ascii_lowercase();
+    let name = plain.strip_suffix('.').unwrap_or(&plain);
+    let is_label = |label: &str| {
+        (1..=MAX_LABEL_BYTES).contains(&label.len())
+            && label.trim_matches('-') == label
+            && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
+    };
+    let why = if name.trim_matches(['[', ']']).parse::<std::net::IpAddr>().is_ok() {
+        "is an address, which has no names below it"
+    } else if name.contains('/') {
+        "is a URL: write only its host"
+    } else if name.contains(':') {
+        "has a port: leave it out"
+    } else if name.starts_with("*.") {
+        "begins with a wildcard: leave it out"
+    } else if name.len() > MAX_DOMAIN_BYTES || !name.split('.').all(is_label) {
+        "is no DNS name such as s3.example.org"
+    } else {
+        return Ok(name.to_owned());
+    };
+    Err(format!("{typed:?} {why}"))
 }
 
 fn key(file: &Path) -> Result<String, Failure> {

@@ -65,6 +65,11 @@ impl Others {
         });
     }
 
+    /// Whether a queue server has passed on a report of this node.
+    pub(crate) fn has_heard(&self, node: u64) -> bool {
+        self.0.borrow().nodes.contains_key(&node)
+    }
+
     /// Notes the key that a node's heartbeats have proven, unless a later one is known. Older queue servers pass no key on.
     pub(crate) fn learn_key(&self, node: u64, key: &[u8], version: ReportVersion) {
         self.0.send_if_modified(|known| {

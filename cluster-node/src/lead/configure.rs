@@ -5,6 +5,7 @@ use gossamer_proto::setting::{Rules, Setting, SettingError, TextSetting};
 use gossamer_proto::v1::{self, Code, command, outcome};
 
 use super::Lead;
+use super::level::lacks;
 use super::tasks::failed;
 use crate::raft::ProposeError;
 use crate::steal::answer::{Answer, TOO_OLD, definite};
@@ -23,19 +24,14 @@ pub(super) async fn configure(lead: &Lead, task: v1::Configure, term: u64) -> An
     let Some(operation) = task.operation.filter(|operation| operation.session.len() == 16) else {
         return definite(Code::Invalid, "a change needs an operation with a session of 16 bytes");
     };
+    if let Some(answer) = lacks(lead, needed, &format!("this value of {}", task.key)).await {
+        return answer;
+    }
     let set = v1::SetSetting { key: task.key.clone(), value: task.value, text: task.text };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::SetSetting(set)) };
     match lead.proposer.propose(command, term).await {
         Ok(Applied::Configured) => Answer::Done(outcome::Kind::Configured(v1::Configured {})),
         Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
-        Ok(Applied::Invalid) => {
-            let why = format!(
-                "this value of {} needs level {needed}, to which the cluster has yet to rise: `gossamer status` says what \
-                 it waits for",
-                task.key
-            );
-            definite(Code::Refused, why)
-        }
         Err(error @ ProposeError::Unknown(_)) => {
             definite(Code::Unknown, format!("whether {} was set is unknown: {error}", task.key))
         }

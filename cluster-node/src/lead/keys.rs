@@ -13,6 +13,7 @@ use gossamer_proto::trust::Trust;
 use gossamer_proto::v1::{self, Code, command::Kind, outcome};
 
 use super::Lead;
+use super::level::lacks;
 use super::tasks::failed;
 use crate::raft::ProposeError;
 use crate::rights;
@@ -73,13 +74,12 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
             "this cluster has no token, so everybody may do everything, and keys would say nothing",
         );
     }
-    // This node must see a level that the previous leader raised.
+    // This node must see what the previous leader has changed.
     if let Err(error) = lead.raft.barrier(RPC).await {
         return unavailable(error);
     }
-    if lead.catalogue.level() < level::CLIENT_KEYS {
-        let why = "there are keys from level 2 on, to which the cluster has yet to rise: `gossamer status` says what it waits for";
-        return definite(Code::Refused, why);
+    if let Some(answer) = lacks(lead, level::CLIENT_KEYS, "a key").await {
+        return answer;
     }
     let name = match &kind {
         Kind::AddKey(add) => add.name.clone(),

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use gossamer_proto::level::Wish;
+use gossamer_proto::level::{self, Wish};
 use gossamer_proto::limits::RPC;
 use gossamer_proto::v1::peer_client::PeerClient;
 use gossamer_proto::v1::{self, Code, outcome};
@@ -15,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use super::Lead;
 use crate::raft::ProposeError;
 use crate::steal::answer::{Answer, definite, unavailable};
+use crate::storage::catalogue::FOUNDER;
 use crate::storage::catalogue::nodes::Nodes;
 
 /// How often the leader checks whether the level can rise. This costs nothing while the leader itself does not agree to a higher one.
@@ -84,9 +85,54 @@ async fn check(lead: &Lead, term: u64) -> Result<CheckOutcome, ProposeError> {
         return Ok(CheckOutcome::Done);
     }
     tracing::info!(level = next, "all nodes agree: the level of the cluster rises");
-    let founding = lead.agreement.is_first_program() && reports.iter().all(|report| report.first_program);
+    // A cluster is not new just because all of its machines were replaced.
+    let founding = present == level::FIRST
+        && asked.contains(&FOUNDER)
+        && lead.agreement.is_first_program()
+        && reports.iter().all(|report| report.first_program);
     lead.raft.raise(v1::Raise { level: next, members: asked, founding }, term).await?;
     Ok(CheckOutcome::Done)
+}
+
+/// Returns the answer to a task for which the cluster lacks the level `needed`. `what` names the feature. While the cluster is about to
+/// rise, the answer makes the client ask again.
+pub(super) async fn lacks(lead: &Lead, needed: u32, what: &str) -> Option<Answer> {
+    if let Some(answer) = rising(lead, needed).await {
+        return Some(answer);
+    }
+    let why = format!(
+        "{what} needs level {needed}, to which the cluster has yet to rise: `gossamer status` says what it waits for"
+    );
+    (lead.catalogue.level() < needed).then(|| definite(Code::Refused, why))
+}
+
+/// Returns an answer that makes the client ask again, if the cluster is about to rise to the level `needed`.
+pub(super) async fn rising(lead: &Lead, needed: u32) -> Option<Answer> {
+    if lead.catalogue.level() >= needed {
+        return None;
+    }
+    match Box::pin(will_rise(lead, needed)).await {
+        Ok(will_rise) => will_rise.then(|| unavailable(format!("the cluster is rising to level {needed}"))),
+        Err(error) => Some(unavailable(error)),
+    }
+}
+
+/// Whether no node and no queue server is known to keep the cluster from the level `needed`.
+async fn will_rise(lead: &Lead, needed: u32) -> Result<bool, ProposeError> {
+    // This node must see a level that the previous leader raised.
+    lead.raft.barrier(RPC).await.map_err(refused)?;
+    if lead.agreement.agrees(lead.catalogue.level()) < needed {
+        return Ok(false);
+    }
+    let mut silent = members(lead).await?;
+    // The nodes are asked, because a decision that a person has just made may not have come through the queue servers yet.
+    let reports = lead.reports(&silent).await;
+    silent.retain(|node| *node != lead.raft.id() && reports.iter().all(|report| report.id != *node));
+    if lead.agreement.is_first_program() {
+        // In a new cluster, a node that has never reported is still starting.
+        silent.retain(|node| lead.others.has_heard(*node));
+    }
+    Ok(reports.iter().all(|report| report.agrees >= needed) && lead.others.agree(silent) >= needed)
 }
 
 /// All nodes that were not removed. The founder is missing until the log says which folder has its id.

@@ -16,6 +16,7 @@ use gossamer_proto::trust::Trust;
 use gossamer_proto::v1::{self, Code, command, outcome};
 
 use super::Lead;
+use super::level::lacks;
 use super::membership::remove::is_member;
 use super::tasks::failed;
 use crate::access::{renews_token, unrecorded_keys};
@@ -124,10 +125,8 @@ pub(super) async fn renew(lead: &Lead, task: v1::RenewToken, term: u64) -> Answe
     if let Err(error) = lead.raft.barrier(RPC).await {
         return unavailable(error.to_string());
     }
-    if lead.catalogue.level() < level::MACHINE_KEYS {
-        let why = "the token can be replaced at level 2, to which the cluster has yet to rise: `gossamer status` says what it \
-                   waits for";
-        return definite(Code::Refused, why);
+    if let Some(answer) = lacks(lead, level::MACHINE_KEYS, "replacing the token").await {
+        return answer;
     }
     let _nobody_is_marked = lead.admitting.write().await;
     if is_leaving(lead) {

@@ -19,7 +19,9 @@ pub(super) fn settings(catalogue: &Catalogue) -> Answer {
         let text = catalogue.text(setting);
         let set = !text.is_empty();
         let text = match setting {
-            TextSetting::Chunks | TextSetting::HookTargets | TextSetting::Topics => text,
+            TextSetting::Chunks | TextSetting::HookTargets | TextSetting::Topics | TextSetting::S3Domains => {
+                text
+            }
             TextSetting::Registry => without_password(&text),
             TextSetting::RegistryKey => String::new(),
         };

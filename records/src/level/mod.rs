@@ -44,6 +44,9 @@ pub const OBJECTS: u32 = 2;
 /// The first level at which every leader accepts several puts in one request.
 pub const PUT_MANY: u32 = 2;
 
+/// The first level at which a cluster has domains below which host names stand for buckets.
+pub const S3_DOMAINS: u32 = 3;
+
 /// What is new in a level, and the rules that are valid in it.
 #[derive(Debug)]
 pub struct Level {
@@ -111,6 +114,22 @@ const SECOND_RULES: Rules = Rules {
     ..FIRST_RULES
 };
 
+/// The rules of the third level, which has one more setting.
+const THIRD_RULES: Rules = Rules {
+    settings: setting::Rules {
+        texts: &[
+            TextSetting::Chunks,
+            TextSetting::HookTargets,
+            TextSetting::Registry,
+            TextSetting::RegistryKey,
+            TextSetting::Topics,
+            TextSetting::S3Domains,
+        ],
+        ..SECOND_RULES.settings
+    },
+    ..SECOND_RULES
+};
+
 /// All levels, in order.
 pub const LEVELS: &[Level] = &[
     Level {
@@ -171,9 +190,7 @@ pub const LEVELS: &[Level] = &[
         rows: b"ahjkpuv",
         rules: SECOND_RULES,
     },
-    // This level changes nothing. Tests use it to raise a cluster before a release needs another level.
-    #[cfg(feature = "next-level")]
-    Level { number: 3, program: "0.3.0", fields: &[], outcomes: &[], rows: b"", rules: SECOND_RULES },
+    Level { number: 3, program: "0.3.0", fields: &[], outcomes: &[], rows: b"", rules: THIRD_RULES },
 ];
 
 /// Returns the number that stands for a level in messages between machines. It is 0 for the first level. So at that level, messages have no

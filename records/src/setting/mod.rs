@@ -101,8 +101,8 @@ impl Rules {
                 "" | KEYS_FOR_TOPICS | OPEN_TOPICS => true,
                 _ => return Err(SettingError::Topics),
             },
-            // Whether these are networks depends on the standard library, which nodes need not have in the same version.
-            TextSetting::HookTargets | TextSetting::Registry => {
+            // Whether these are networks or names depends on the standard library, which nodes need not have in the same version.
+            TextSetting::HookTargets | TextSetting::Registry | TextSetting::S3Domains => {
                 text.len() <= self.text_bytes && !text.contains(char::is_control)
             }
             TextSetting::RegistryKey => {

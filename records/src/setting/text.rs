@@ -26,16 +26,19 @@ pub enum TextSetting {
     RegistryKey,
     /// Whether MQTT topics are only for clients with a key ([`KEYS_FOR_TOPICS`]), or for everybody ([`OPEN_TOPICS`]).
     Topics,
+    /// Domains below which a host name stands for a bucket: in lower case, without a final dot, and separated by commas.
+    S3Domains,
 }
 
 impl TextSetting {
     /// All settings that are texts, in the order in which they are shown.
-    pub const ALL: [TextSetting; 5] = [
+    pub const ALL: [TextSetting; 6] = [
         TextSetting::Chunks,
         TextSetting::HookTargets,
         TextSetting::Registry,
         TextSetting::RegistryKey,
         TextSetting::Topics,
+        TextSetting::S3Domains,
     ];
 
     /// The name in commands and messages.
@@ -46,6 +49,7 @@ impl TextSetting {
             TextSetting::Registry => "registry",
             TextSetting::RegistryKey => "registry-key",
             TextSetting::Topics => "topics",
+            TextSetting::S3Domains => "s3-domains",
         }
     }
 

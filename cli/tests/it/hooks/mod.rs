@@ -21,7 +21,7 @@ fn start(nodes: usize) -> Cluster {
     let cluster = Cluster::start(nodes);
     wait("the level that has hooks", || {
         let status = cluster.run(&["status", "--json"]).json();
-        (status.first()?["level"] == 2).then_some(())
+        (status.first()?["level"].as_u64() >= Some(2)).then_some(())
     });
     cluster.run(&["config", "set", "hook-targets", "127.0.0.1"]).ok();
     cluster

@@ -11,7 +11,7 @@ fn are_kept() {
     let Some(lab) = Lab::start(1) else { return };
     let clients = lab.found("h1", "lab");
     wait_lasting("the level that has keys", || {
-        clients.status("h1").filter(|status| status["level"] == 2).map(drop)
+        clients.status("h1").filter(|status| status["level"].as_u64() >= Some(2)).map(drop)
     });
     for name in ["trips/2025/a", "trips/2026/b", "trips/2026/c"] {
         clients.put("h1", name, 1, 100);

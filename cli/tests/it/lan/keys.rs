@@ -33,7 +33,7 @@ fn start_cluster<'lab>(lab: &'lab Lab, others: &[&str]) -> Clients<'lab> {
     clients.up(others);
     wait("all machines", || (clients.nodes("h1").len() == others.len() + 1).then_some(()));
     wait_lasting("the level that has keys", || {
-        clients.status("h1").filter(|status| status["level"] == 2).map(drop)
+        clients.status("h1").filter(|status| status["level"].as_u64() >= Some(2)).map(drop)
     });
     clients
 }

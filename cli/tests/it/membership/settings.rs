@@ -4,6 +4,8 @@ use std::fs;
 use std::thread;
 use std::time::Duration;
 
+use gossamer_proto::level::HIGHEST;
+
 use crate::cluster::{Cluster, Who};
 use crate::content::{self, MIB};
 use crate::faults::large;
@@ -29,6 +31,11 @@ fn survive_everything() {
         (["set", "chunks", "open"], "either encrypted or plain"),
         (["set", "hook-targets", "here"], "is no network"),
         (["set", "topics", "closed"], "either keys or open"),
+        (["set", "s3-domains", "a.org,https://b.org"], "is a URL"),
+        (["set", "s3-domains", "a.org:4070"], "has a port"),
+        (["set", "s3-domains", "*.a.org"], "wildcard"),
+        (["set", "s3-domains", "10.0.0.1"], "is an address"),
+        (["set", "s3-domains", "a..org"], "no DNS name"),
         (["set", "colour", "red"], "voters, replace-after"),
     ] {
         let ran = cluster.run(&[&["config"], &args[..]].concat()).exit(2);
@@ -53,10 +60,11 @@ fn survive_everything() {
         ("registry", None),
         ("registry-key", None),
         ("topics", None),
+        ("s3-domains", None),
     ];
     assert_eq!(short, expected.map(|(key, number)| (Some(key), number)));
     let set: Vec<bool> = json.iter().map(|row| row["is_default"] == false).collect();
-    assert_eq!(set, [true, true, false, false, false, false, false, false, false]);
+    assert_eq!(set, [true, true, false, false, false, false, false, false, false, false]);
     assert!(json.iter().all(|row| row["explanation"].is_string()), "{json:?}");
     cluster.wait_caught_up();
     cluster.verify();
@@ -88,7 +96,7 @@ fn fewer_voters_and_more() {
 }
 
 /// A node that was started with `--hold-level` keeps even a new cluster from rising to the next level, until the hold is released.
-/// Meanwhile, a setting that needs that level is refused.
+/// Meanwhile, a setting that needs that level is refused. Once the rise is under way, the command waits for it.
 #[test]
 fn a_held_level() {
     let cluster = Cluster::tuned(1, 1, &["--hold-level"]);
@@ -98,12 +106,15 @@ fn a_held_level() {
     assert!(program().contains("wish hold\n"), "{}", program());
     // Longer than the leader needs to check whether the level can rise.
     thread::sleep(Duration::from_secs(5));
-    assert!(status()["concerns"].to_string().contains("level 2 is held back by node 1"), "{}", status());
+    let held = format!("level {HIGHEST} is held back by node 1");
+    assert!(status()["concerns"].to_string().contains(&held), "{}", status());
     assert_eq!(level(), Some(1));
     let plain = ["config", "set", "chunks", "plain"];
     cluster.run(&plain).fails(6, "needs level 2");
     cluster.run(&["config", "set", "level", "auto"]).ok();
     assert!(program().contains("wish auto\n"), "{}", program());
-    cluster.wait("the level to rise", || (level() == Some(2)).then_some(()));
     assert_eq!(cluster.run(&plain).ok().text(), "chunks plain\n");
+    cluster.run(&["config", "set", "s3-domains", "S3.Example.org., minio"]).ok();
+    assert_eq!(cluster.run(&["config", "get", "s3-domains"]).ok().text(), "s3.example.org,minio\n");
+    cluster.wait("the level", || (level() == Some(HIGHEST.into())).then_some(()));
 }

@@ -11,6 +11,7 @@ use tokio::time::Instant;
 use super::survey;
 use super::voters::Situation;
 use crate::lead::Lead;
+use crate::lead::level::rising;
 use crate::lead::tasks::failed;
 use crate::lead::token::{self, Exposure};
 use crate::raft::{ProposeError, View};
@@ -164,6 +165,12 @@ fn refuse_fewer_voters(now: &Situation) -> Answer {
 
 /// Marks the node in the log. Returns an answer only if that failed.
 async fn mark(lead: &Lead, task: &v1::RemoveNode, operation: v1::Operation, term: u64) -> Option<Answer> {
+    // Before the rise, the machine would keep a valid token. But a node that has never reported may be lost, and prevent the rise.
+    if lead.others.has_heard(task.node)
+        && let Some(answer) = rising(lead, level::MACHINE_KEYS).await
+    {
+        return Some(answer);
+    }
     // A cluster without a token has no token to replace.
     let expelled = lead.catalogue.level() >= level::MACHINE_KEYS && lead.config.trust.token().is_some();
     let retire = v1::Retire { node: task.node, fewer_voters: task.fewer_voters, expelled };

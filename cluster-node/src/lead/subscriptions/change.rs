@@ -10,6 +10,7 @@ use gossamer_proto::v1::{self, Code, command::Kind, outcome, subscription::Targe
 
 use super::hook;
 use crate::lead::Lead;
+use crate::lead::level::lacks;
 use crate::lead::tasks::failed;
 use crate::neighbours::check_circle;
 use crate::raft::ProposeError;
@@ -28,10 +29,8 @@ pub(in crate::lead) async fn change(lead: &Lead, task: v1::ChangeSubscription, t
     if let Err(error) = lead.raft.barrier(RPC).await {
         return unavailable(error);
     }
-    if lead.catalogue.level() < level::SUBSCRIPTIONS {
-        let why = "there are hooks and mirrors from level 2 on, to which the cluster has yet to rise: `gossamer status` says what it \
-                   waits for";
-        return definite(Code::Refused, why);
+    if let Some(answer) = lacks(lead, level::SUBSCRIPTIONS, "a hook or mirror").await {
+        return answer;
     }
     // If a client asks again because the answer was lost, the target must not be checked again: it may be unreachable by now.
     let (catalogue, asked) = (lead.catalogue.clone(), operation.clone());

@@ -136,7 +136,7 @@ fn guests_with_rights() {
     own.put(&world.client, "photos/rome.jpg", 1, 10 * MIB);
     own.put(&world.client, "notes/today", 2, 10);
     wait_lasting("the level that has keys", || {
-        own.status(&world.client).filter(|status| status["level"] == 2).map(drop)
+        own.status(&world.client).filter(|status| status["level"].as_u64() >= Some(2)).map(drop)
     });
     world.run(alpha, &["cat", "beta:notes/today"]).ok();
     world.run(beta, &["key", "grant", "@guests", "--read", "photos/"]).ok();

@@ -30,7 +30,10 @@ fn kept_equal() {
     let (alpha, beta) = (0, 1);
     for at in [alpha, beta] {
         wait_lasting("the level that has mirrors", || {
-            world.clusters[at].status(&world.client).filter(|status| status["level"] == 2).map(drop)
+            world.clusters[at]
+                .status(&world.client)
+                .filter(|status| status["level"].as_u64() >= Some(2))
+                .map(drop)
         });
     }
     let put = |name: &str, seed, length| world.clusters[alpha].put(&world.client, name, seed, length);
@@ -76,7 +79,7 @@ fn start_small(lab: &Lab) -> World<'_> {
     let world = World::start(lab, "redis", &["alpha", "beta"], 1);
     for cluster in &world.clusters {
         wait_lasting("the level that has mirrors", || {
-            cluster.status(&world.client).filter(|status| status["level"] == 2).map(drop)
+            cluster.status(&world.client).filter(|status| status["level"].as_u64() >= Some(2)).map(drop)
         });
     }
     world
