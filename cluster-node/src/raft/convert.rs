@@ -9,9 +9,7 @@ use bytes::Bytes;
 use gossamer_proto::v1;
 use openraft::EntryPayload;
 use openraft::entry::RaftEntry;
-use openraft::raft::{
-    AppendEntriesRequest, StreamAppendError, StreamAppendResult, VoteRequest, VoteResponse,
-};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, VoteRequest, VoteResponse};
 use prost::Message;
 
 use super::types::{Entry, Leader, LogId, Membership, Proposal, SnapshotMeta, StoredMembership, Types, Vote};
@@ -196,13 +194,13 @@ pub(super) fn to_append(request: v1::AppendRequest) -> Result<AppendEntriesReque
 }
 
 /// The follower's answer says up to which entry it accepted, not just that it did, so that the leader can count what the follower has.
-pub(super) fn from_appended(result: StreamAppendResult<Types>) -> v1::AppendAnswer {
+pub(super) fn from_appended(result: AppendResult<Types>) -> v1::AppendAnswer {
     use v1::append_answer::Kind;
     let kind = match result {
         Ok(Some(upto)) => Kind::Partial(from_log_id(upto)),
         Ok(None) => Kind::PartialNone(true),
-        Err(StreamAppendError::Conflict(_)) => Kind::Conflict(true),
-        Err(StreamAppendError::HigherVote(vote)) => Kind::HigherVote(from_vote(vote)),
+        Err(AppendError::Conflict { log_id: _, hint: _ }) => Kind::Conflict(true),
+        Err(AppendError::HigherVote(vote)) => Kind::HigherVote(from_vote(vote)),
     };
     v1::AppendAnswer { kind: Some(kind) }
 }
@@ -212,17 +210,18 @@ pub(super) fn to_appended(
     answer: v1::AppendAnswer,
     previous: Option<LogId>,
     last: Option<LogId>,
-) -> Result<StreamAppendResult<Types>, ConvertError> {
+) -> Result<AppendResult<Types>, ConvertError> {
     use v1::append_answer::Kind;
     Ok(match answer.kind.ok_or(ConvertError::Lacks("answer"))? {
         Kind::Success(_) => Ok(last),
         Kind::Partial(upto) => Ok(Some(to_log_id(upto))),
         Kind::PartialNone(_) => Ok(None),
         // A request without a previous entry cannot conflict.
-        Kind::Conflict(_) => {
-            Err(StreamAppendError::Conflict(previous.ok_or(ConvertError::Lacks("previous entry"))?))
-        }
-        Kind::HigherVote(vote) => Err(StreamAppendError::HigherVote(to_vote(vote))),
+        Kind::Conflict(_) => Err(AppendError::Conflict {
+            log_id: previous.ok_or(ConvertError::Lacks("previous entry"))?,
+            hint: None,
+        }),
+        Kind::HigherVote(vote) => Err(AppendError::HigherVote(to_vote(vote))),
     })
 }
 
@@ -230,13 +229,18 @@ pub(super) fn from_vote_request(request: VoteRequest<Types>) -> v1::VoteRequest 
     v1::VoteRequest {
         vote: Some(from_vote(request.vote)),
         last_log_id: request.last_log_id.map(from_log_id),
-        handed_over: request.leadership_transfer,
+        handed_over: request.leadership_transfer_from.is_some(),
     }
 }
 
-pub(super) fn to_vote_request(request: v1::VoteRequest) -> Result<VoteRequest<Types>, ConvertError> {
-    let mut asked = VoteRequest::new(given_vote(request.vote)?, request.last_log_id.map(to_log_id));
-    asked.leadership_transfer = request.handed_over;
+/// The message does not say which leader has handed over. It was that of the term before, whom the receiver's `own` vote may name.
+pub(super) fn to_vote_request(
+    request: v1::VoteRequest,
+    own: Vote,
+) -> Result<VoteRequest<Types>, ConvertError> {
+    let mut asked = VoteRequest::<Types>::new(given_vote(request.vote)?, request.last_log_id.map(to_log_id));
+    let is_next_term = own.leader_id.term.checked_add(1) == Some(asked.vote.leader_id.term);
+    asked.leadership_transfer_from = (request.handed_over && is_next_term).then_some(own);
     Ok(asked)
 }
 

@@ -18,16 +18,15 @@
 
 use std::convert::Infallible;
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use gossamer_proto::channel::ConnectError;
-use gossamer_proto::limits::HEARTBEAT_MS;
 use gossamer_proto::v1::StateRequest;
 use openraft::raft::TransferLeaderRequest;
 use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{sleep, timeout};
 
 use super::types::{Raft, Vote};
 use super::view::{self, View};
@@ -49,8 +48,6 @@ const PROBE_ATTEMPTS: u32 = 20;
 const FIRST_IDENTIFY_PAUSE: Duration = Duration::from_millis(50);
 /// Longest pause before a voter asks a leader again which process it is. This matters for a voter that cannot connect to its leader.
 const MAX_IDENTIFY_PAUSE: Duration = Duration::from_secs(2);
-/// Shortest time between two signals that this node follows, however many entries it accepts.
-const MIN_NOTIFY_INTERVAL: Duration = Duration::from_millis(HEARTBEAT_MS / 2);
 
 /// Signals from the node's gRPC service that show whether the leader is alive. Clones share them.
 #[derive(Clone, Default)]
@@ -62,44 +59,12 @@ struct SignalsInner {
     broken: Notify,
     /// Notified when this node refuses a candidate.
     refused: Notify,
-    followed: Mutex<LastAppend>,
-    /// Notified when this node accepts heartbeats or entries.
-    follows: Notify,
-}
-
-/// When this node last accepted heartbeats or entries.
-#[derive(Clone, Copy, Default)]
-struct LastAppend {
-    at: Option<Instant>,
-    /// When `follows` was last notified.
-    notified_at: Option<Instant>,
 }
 
 impl LeaderSignals {
     /// Watches one append stream to this node, until the result is dropped together with the stream.
     pub(super) fn appends(&self) -> AppendStreamWatch {
         AppendStreamWatch { signals: self.clone(), requests: 0, is_over: false }
-    }
-
-    /// Notes that this node has accepted a heartbeat or entries.
-    pub(super) fn note_followed(&self) {
-        let now = Instant::now();
-        let mut followed = self.0.followed.lock().expect("nothing panics while holding it");
-        followed.at = Some(now);
-        if followed.notified_at.is_none_or(|notified_at| now >= notified_at + MIN_NOTIFY_INTERVAL) {
-            followed.notified_at = Some(now);
-            self.0.follows.notify_one();
-        }
-    }
-
-    /// Returns soon after this node has accepted a heartbeat or entries. For one task only.
-    pub(super) async fn follows(&self) {
-        self.0.follows.notified().await;
-    }
-
-    /// Returns when this node last accepted a heartbeat or entries. Those of a former leader, which it refuses, do not count.
-    pub(super) fn followed(&self) -> Option<Instant> {
-        self.0.followed.lock().expect("nothing panics while holding it").at
     }
 
     /// Notes that this node has refused a candidate.

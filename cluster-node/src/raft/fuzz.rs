@@ -11,7 +11,11 @@ use super::convert;
 pub fn is_kept(bytes: &Bytes) -> bool {
     entry(bytes)
         && kept(bytes, |request| Some(convert::from_append(convert::to_append(request).ok()?)))
-        && kept(bytes, |request| Some(convert::from_vote_request(convert::to_vote_request(request).ok()?)))
+        && kept(bytes, |request| {
+            Some(convert::from_vote_request(
+                convert::to_vote_request(request, super::types::Vote::new_committed(1, 1)).ok()?,
+            ))
+        })
         && kept(bytes, |answer| Some(convert::from_vote_answer(convert::to_vote_answer(answer).ok()?)))
         && kept(bytes, |answer: v1::AppendAnswer| {
             Some(convert::from_appended(convert::to_appended(answer, None, None).ok()?))

@@ -10,7 +10,8 @@
 //! - [`raise`]: raises the level of the cluster
 //! - [`feed`], [`relay`]: pass log and read index on to nodes that the leader does not serve itself
 //! - [`diverged`]: detects a leader that lacks committed entries, with the help of [`terms`]
-//! - [`failover`]: elects a new leader at once when the process of the old one has ended; [`ticks`]: pauses openraft's timer
+//! - [`failover`]: elects a new leader at once when the process of the old one has ended
+//! - [`election_pace`]: gives an election the time that slow disks need
 //! - [`alone`]: makes a node the only voter, with a new log
 //! - [`types`], [`convert`]: openraft's types, and the conversion to and from messages
 //!
@@ -28,6 +29,7 @@ pub mod alone;
 mod apply_pace;
 mod convert;
 mod diverged;
+mod election_pace;
 mod failover;
 mod feed;
 #[doc(hidden)]
@@ -44,7 +46,6 @@ mod relay;
 mod start;
 mod store;
 mod terms;
-mod ticks;
 mod types;
 mod view;
 mod wire;

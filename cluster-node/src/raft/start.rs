@@ -23,7 +23,6 @@ use super::store::compact::{self, Floor};
 use super::store::log_store::LogStore;
 use super::store::state_machine::StateMachine;
 use super::terms::Terms;
-use super::ticks;
 use super::types::Raft;
 use super::view::{self, ViewChannels};
 use super::wire::network::Network;
@@ -108,7 +107,7 @@ fn settings(cluster: &[u8], compaction: Compaction) -> Result<openraft::Config, 
         snapshot_policy: SnapshotPolicy::LogsSinceLast(compaction.entries),
         max_in_snapshot_log_to_keep: compaction.keep,
         purge_batch_size: 256,
-        // This is more than the snapshot policy allows. Otherwise a node that is too far behind would still be so after it got a snapshot.
+        // A new replica counts as added once it lags by no more than this.
         replication_lag_threshold: compaction.entries.saturating_mul(2),
         // A leader that was restarted has to be elected again. It sends entries to its followers before they are on its own disk. If it
         // went on in its former term, an entry that it lost in a crash of the machine could come back under the same id with other content.
@@ -175,15 +174,6 @@ pub async fn start(config: Config) -> Result<Handle, StartError> {
     let (in_world, in_dir) = (world.clone(), dir.clone());
     let terms = Arc::new(world.blocking.run(move || Terms::open(&in_world, &in_dir, storage_id)).await);
     let guard = DivergenceGuard::new(terms.clone(), log.clone());
-    let network = Network {
-        world: world.clone(),
-        peers: peers.clone(),
-        snapshots: snapshots.clone(),
-        terms: terms.clone(),
-        reads: Arc::default(),
-        floor: Floor::default(),
-    };
-    let floor = network.floor.clone();
     let shutdown = CancellationToken::new();
     let local = LocalState { log: &log, catalogue: &catalogue, snapshots: &snapshots, chunks: &chunks };
     local.prepare(&world).await.map_err(|error| StartError::Storage(error.to_string()))?;
@@ -197,6 +187,16 @@ pub async fn start(config: Config) -> Result<Handle, StartError> {
         format.clone(),
         witness.clone(),
     );
+    let network = Network {
+        world: world.clone(),
+        peers: peers.clone(),
+        snapshots: snapshots.clone(),
+        terms: terms.clone(),
+        reads: Arc::default(),
+        floor: Floor::default(),
+        elections: store.elections.clone(),
+    };
+    let floor = network.floor.clone();
     terms.catch_up(&mut store, catalogue.applied().at).await.map_err(unreadable)?;
     let mut machine = StateMachine {
         world: world.clone(),
@@ -230,8 +230,6 @@ pub async fn start(config: Config) -> Result<Handle, StartError> {
     writing.spawn(terms.keep(shutdown.clone()));
     writing.close();
     let signals = LeaderSignals::default();
-    let ticking = ticks::run(raft.clone(), signals.clone(), view.clone());
-    tokio::spawn(shutdown.clone().run_until_cancelled_owned(ticking));
     let voter = failover::Voter { raft: raft.clone(), peers: peers.clone(), signals: signals.clone() };
     tokio::spawn(shutdown.clone().run_until_cancelled_owned(voter.run(view.clone())));
     tokio::spawn(shutdown.clone().run_until_cancelled_owned(compact::run(

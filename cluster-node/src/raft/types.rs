@@ -26,9 +26,9 @@ pub(super) type Vote = openraft::Vote<Leader>;
 pub(super) type LogId = openraft::LogId<Leader>;
 pub(super) type Entry = <Types as openraft::RaftTypeConfig>::Entry;
 pub(super) type Membership = openraft::Membership<u64, ()>;
-pub(super) type StoredMembership = openraft::StoredMembership<Leader, u64, ()>;
-pub(super) type SnapshotMeta = openraft::SnapshotMeta<Leader, u64, ()>;
-pub(super) type RaftSnapshot = openraft::Snapshot<Leader, u64, (), crate::storage::snapshot::Snapshot>;
+pub(super) type StoredMembership = openraft::StoredMembership<Leader, Membership>;
+pub(super) type SnapshotMeta = openraft::SnapshotMeta<Leader, Membership>;
+pub(super) type RaftSnapshot = openraft::Snapshot<Leader, Membership, crate::storage::snapshot::Snapshot>;
 pub(super) type RpcError = openraft::errors::RPCError<Types>;
 
 /// A batch as it is stored in the log and sent in messages. Its proposer encodes it once, and apply decodes it

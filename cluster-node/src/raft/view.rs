@@ -87,7 +87,7 @@ impl View {
         self.voters = membership.voter_ids().collect();
         self.voters.sort_unstable();
         self.voters.dedup();
-        self.replicas = membership.learner_ids().collect();
+        self.replicas = membership.non_write_voter_ids().collect();
         self.configs = configs.iter().map(|voters| voters.iter().copied().collect()).collect();
         self.membership_at = effective.log_id().filter(|_| settled).map(to_position);
     }

@@ -12,9 +12,11 @@ use gossamer_proto::v1;
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{OptionalSend, RaftLogReader};
 use prost::Message;
+use tokio::time::Instant;
 
 use crate::raft::convert::{self, ConvertError};
 use crate::raft::diverged::DivergenceGuard;
+use crate::raft::election_pace::ElectionPace;
 use crate::raft::types::{Entry, LogId, Types, Vote};
 use crate::storage::catalogue::Catalogue;
 use crate::storage::extents::Chunks;
@@ -34,6 +36,7 @@ pub(in crate::raft) struct LogStore {
     guard: DivergenceGuard,
     format: Format,
     witness: Option<Arc<dyn Witness>>,
+    pub(in crate::raft) elections: ElectionPace,
 }
 
 impl LogStore {
@@ -45,7 +48,8 @@ impl LogStore {
         format: Format,
         witness: Option<Arc<dyn Witness>>,
     ) -> Self {
-        LogStore { log, chunks, catalogue, wanted: Arc::default(), guard, format, witness }
+        let elections = ElectionPace::default();
+        LogStore { log, chunks, catalogue, wanted: Arc::default(), guard, format, witness, elections }
     }
 
     fn wanted(&self) -> MutexGuard<'_, Option<LogId>> {
@@ -194,7 +198,10 @@ impl RaftLogStorage<Types> for LogStore {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
-        self.log.save_vote(convert::from_vote(*vote).encode_to_vec().into()).await
+        let began = Instant::now();
+        self.log.save_vote(convert::from_vote(*vote).encode_to_vec().into()).await?;
+        self.elections.note_saved_vote(began.elapsed());
+        Ok(())
     }
 
     /// Saved so that a restarted node applies entries up to where it was, and never shows an older state than before.

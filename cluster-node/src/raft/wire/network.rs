@@ -12,7 +12,7 @@ use std::time::Duration;
 use futures_util::{Stream, StreamExt, stream};
 use gossamer_proto::channel::Target;
 use gossamer_proto::level;
-use gossamer_proto::limits::{MESSAGE_BYTES, RPC};
+use gossamer_proto::limits::{MESSAGE_BYTES, RPC, STALL};
 use gossamer_proto::v1;
 use gossamer_proto::v1::raft_client::RaftClient;
 use gossamer_world::World;
@@ -21,8 +21,8 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use tokio::sync::{Mutex, Notify};
 use tonic::Status;
@@ -34,6 +34,7 @@ use super::send_heartbeat::{self, HeartbeatStream};
 use super::send_snapshot;
 use crate::net::peers::{Lane, Peers};
 use crate::raft::convert;
+use crate::raft::election_pace::ElectionPace;
 use crate::raft::store::compact::Floor;
 use crate::raft::terms::Terms;
 use crate::raft::types::{RaftSnapshot, RpcError, Types, Vote};
@@ -53,6 +54,7 @@ pub(in crate::raft) struct Network {
     pub(in crate::raft) reads: Arc<Notify>,
     /// A follower whose next entry lies below this index is not sent entries any more.
     pub(in crate::raft) floor: Floor,
+    pub(in crate::raft) elections: ElectionPace,
 }
 
 impl Network {
@@ -126,7 +128,7 @@ impl Link {
         &mut self,
         request: AppendEntriesRequest<Types>,
         limit: Duration,
-    ) -> Result<StreamAppendResult<Types>, RpcError> {
+    ) -> Result<AppendResult<Types>, RpcError> {
         let kept = self.heartbeats.get_mut().take();
         let sent = send_heartbeat::send(kept, || self.client(Lane::Heartbeats), request);
         let (answer, kept) =
@@ -174,10 +176,10 @@ impl RaftNetworkV2<Types> for Link {
         &mut self,
         request: AppendEntriesRequest<Types>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RpcError> {
+    ) -> Result<AppendResult<Types>, RpcError> {
         let mut answers = self.stream_append(stream::iter([request]), option).await?;
         match answers.next().await {
-            Some(answer) => Ok(answer?.into()),
+            Some(answer) => answer,
             None => Err(unreachable("the stream ended without an answer")),
         }
     }
@@ -186,7 +188,7 @@ impl RaftNetworkV2<Types> for Link {
         &'s mut self,
         mut input: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<Types>, RpcError>>, RpcError>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<AppendResult<Types>, RpcError>>, RpcError>>
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
     {
@@ -210,13 +212,14 @@ impl RaftNetworkV2<Types> for Link {
         })
     }
 
+    /// The answer waits for the voter's disk, and counts even after openraft's timeout.
     async fn vote(
         &mut self,
         request: VoteRequest<Types>,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> Result<VoteResponse<Types>, RpcError> {
         let mut client = self.client(Lane::Heartbeats)?;
-        let answer = self.within(option.soft_ttl(), client.vote(convert::from_vote_request(request))).await?;
+        let answer = self.within(STALL, client.vote(convert::from_vote_request(request))).await?;
         convert::to_vote_answer(answer).map_err(undecodable)
     }
 
@@ -226,6 +229,9 @@ impl RaftNetworkV2<Types> for Link {
         request: VoteRequest<Types>,
         option: RPCOption,
     ) -> Result<VoteResponse<Types>, RpcError> {
+        if self.network.elections.is_paused() {
+            return Err(unreachable("the last election may still be waiting for disks"));
+        }
         let mut client = self.client(Lane::Heartbeats)?;
         let answer =
             self.within(option.soft_ttl(), client.pre_vote(convert::from_vote_request(request))).await?;

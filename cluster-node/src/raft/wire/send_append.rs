@@ -10,7 +10,7 @@ use futures_util::{Stream, StreamExt};
 use gossamer_proto::limits::{PIPELINE_BYTES, RPC, carried};
 use gossamer_proto::v1;
 use openraft::base::BoxStream;
-use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
+use openraft::raft::{AppendEntriesRequest, AppendResult};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
@@ -65,7 +65,7 @@ pub(in crate::raft) async fn pipeline<S>(
     mut input: S,
     follower: Follower,
     reads: Arc<Notify>,
-) -> Result<BoxStream<'static, Result<StreamAppendResult<Types>, RpcError>>, RpcError>
+) -> Result<BoxStream<'static, Result<AppendResult<Types>, RpcError>>, RpcError>
 where
     S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
 {
@@ -148,7 +148,7 @@ struct Answers {
 }
 
 impl Answers {
-    async fn next(&mut self) -> Option<Result<StreamAppendResult<Types>, RpcError>> {
+    async fn next(&mut self) -> Option<Result<AppendResult<Types>, RpcError>> {
         let answer = loop {
             match tokio::time::timeout(ANSWER_TIMEOUT, self.answers.message()).await {
                 Ok(Ok(Some(answer))) => break answer,

@@ -6,7 +6,7 @@
 //!   stream carries one heartbeat at a time, and is discarded unless the follower has accepted it in time.
 
 use gossamer_proto::v1;
-use openraft::raft::{AppendEntriesRequest, StreamAppendResult};
+use openraft::raft::{AppendEntriesRequest, AppendResult};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
@@ -27,7 +27,7 @@ pub(super) async fn send(
     kept: Option<HeartbeatStream>,
     client: impl FnOnce() -> Result<Client, RpcError> + Send,
     request: AppendEntriesRequest<Types>,
-) -> Result<(StreamAppendResult<Types>, Option<HeartbeatStream>), RpcError> {
+) -> Result<(AppendResult<Types>, Option<HeartbeatStream>), RpcError> {
     let previous = request.prev_log_id;
     let last = request.entries.last().map(|entry| entry.log_id).or(previous);
     let message = convert::from_append(request);

@@ -73,7 +73,7 @@ impl Service {
         let first = next_part(&mut parts).await?.ok_or_else(|| Status::invalid_argument("no part came"))?;
         let vote = convert::given_vote(first.vote)?;
         // Answers an outdated leader at once, before it sends a gigabyte.
-        if let Some(higher) = self.higher_than(vote) {
+        if let Some(higher) = Some(self.own_vote()).filter(|own| *own > vote) {
             return Ok(v1::SnapshotAnswer { vote: Some(convert::from_vote(higher)) });
         }
         let last = first.last_log_id.map(Into::into);
@@ -144,10 +144,9 @@ impl Service {
         Ok(v1::SnapshotAnswer { vote: Some(convert::from_vote(answer.vote)) })
     }
 
-    fn higher_than(&self, vote: Vote) -> Option<Vote> {
+    fn own_vote(&self) -> Vote {
         use openraft::async_runtime::watch::WatchReceiver;
-        let own = self.raft.metrics().borrow_watched().vote;
-        (own > vote).then_some(own)
+        self.raft.metrics().borrow_watched().vote
     }
 
     async fn blocking<T: Send + 'static>(
@@ -223,13 +222,7 @@ impl v1::raft_server::Raft for Service {
         });
         let mut pace = ApplyPace::new(self.readers.clone());
         let answers = self.raft.stream_append(requests.map(move |request| pace.pace(request)));
-        let signals = self.signals.clone();
-        let answers = answers.map(move |answer| {
-            if matches!(answer, Ok(Ok(_))) {
-                signals.note_followed();
-            }
-            answer.map(convert::from_appended).map_err(stopped)
-        });
+        let answers = answers.map(|answer| answer.map(convert::from_appended).map_err(stopped));
         let mut answers = answers.boxed().peekable();
         let _ = tokio::time::timeout(FIRST_ANSWER_WAIT, Pin::new(&mut answers).peek()).await;
         Ok(Response::new(answers.boxed()))
@@ -237,14 +230,14 @@ impl v1::raft_server::Raft for Service {
 
     async fn vote(&self, request: Request<v1::VoteRequest>) -> Result<Response<v1::VoteAnswer>, Status> {
         self.guard.check().map_err(stopped)?;
-        let request = convert::to_vote_request(request.into_inner())?;
+        let request = convert::to_vote_request(request.into_inner(), self.own_vote())?;
         let answer = self.raft.vote(request).await.map_err(stopped)?;
         Ok(Response::new(convert::from_vote_answer(answer)))
     }
 
     async fn pre_vote(&self, request: Request<v1::VoteRequest>) -> Result<Response<v1::VoteAnswer>, Status> {
         self.guard.check().map_err(stopped)?;
-        let request = convert::to_vote_request(request.into_inner())?;
+        let request = convert::to_vote_request(request.into_inner(), self.own_vote())?;
         let answer = self.raft.pre_vote(request).await.map_err(stopped)?;
         if !answer.vote_granted {
             self.signals.note_refusal();
