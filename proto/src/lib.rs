@@ -19,6 +19,7 @@
 //! - [`channel`], [`listener`]: the only places that make and accept connections; `dial`: makes a single one; `ahead`: opens a connection
 //!   in advance; `idle`: pools idle connections; `alive`: finds out whether they are alive
 //! - `tls`, `encrypted`: sessions between the keys of two machines, and connections that are encrypted by them
+//! - [`disk`]: whether a node can store, by its report
 //! - [`source`]: where a connection or a request comes from, so that limited slots are shared fairly
 //! - [`read`]: the protocol for reading chunks; [`changes`]: the protocol for following the changes of files; `topics`: connections to MQTT
 //!   brokers; [`announced`]: receives a chunk with few wake-ups
@@ -39,6 +40,7 @@ pub mod channel;
 mod codec;
 pub mod credentials;
 mod dial;
+pub mod disk;
 mod encrypted;
 pub mod epoch;
 mod founding;

@@ -68,7 +68,7 @@ async fn reports(lead: &Lead, view: &View, settled: Option<u64>) -> BTreeMap<u64
     let near = view.applied.map_or(0, |at| at.index).saturating_sub(MAX_LAG_ENTRIES);
     let last = settled.unwrap_or(near);
     let silent = lead.raft.silent(RPC);
-    let request = StateRequest { settled: settled.unwrap_or(0) };
+    let request = StateRequest { settled: settled.unwrap_or(0), probe_disk: false };
     let members = view.voters.iter().chain(&view.replicas).copied();
     let others: BTreeSet<u64> = members.filter(|id| *id != view.id && !silent.contains(id)).collect();
     let asked = others.iter().map(|id| async { (*id, lead.peers.report(*id, request).await) });

@@ -1,0 +1,48 @@
+//! Whether a node can store, judged by what it reports of its disk.
+//!
+//! # What it does not guarantee
+//! - That a disk works which nothing has used lately: nodes let idle disks sleep. Programs up to 0.2.0 report only their free space.
+
+use std::time::Duration;
+
+use crate::limits::CHUNK_BYTES;
+use crate::v1::NodeReport;
+
+/// A disk hangs while a call to it has been waiting for this long.
+pub const HANG_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A disk is full with less room than this: one chunk and its header. Uploads stop short of the reserve, so some room is always left.
+pub const MIN_ROOM_BYTES: u64 = CHUNK_BYTES as u64 + 4096;
+
+/// The state of a node's disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DiskState {
+    /// Nothing is known to be wrong.
+    Working,
+    /// No chunk fits above the reserve.
+    Full,
+    /// A call has been waiting for [`NodeReport::disk_waiting_ms`].
+    Hanging,
+    /// Files cannot be created or written, because of [`NodeReport::disk_error`].
+    Failing,
+}
+
+impl DiskState {
+    /// Judges the disk of the node that has made this report.
+    pub fn of(report: &NodeReport) -> DiskState {
+        if Duration::from_millis(report.disk_waiting_ms) >= HANG_TIMEOUT {
+            DiskState::Hanging
+        } else if report.reserve_bytes > 0 && room(report) < MIN_ROOM_BYTES {
+            DiskState::Full
+        } else if !report.disk_error.is_empty() {
+            DiskState::Failing
+        } else {
+            DiskState::Working
+        }
+    }
+}
+
+/// The free bytes above a node's reserve.
+pub fn room(report: &NodeReport) -> u64 {
+    report.disk_free_bytes.saturating_sub(report.reserve_bytes)
+}
