@@ -17,6 +17,7 @@
 //! - [`agreement`]: the level of log entries to which the nodes agree; [`access`]: the keys by which they recognize each other; `rights`:
 //!   what clients with keys and guests may ask for
 //! - [`rescue`]: recovers files from the folders of dead nodes
+//! - [`disk`]: whether its disk has room, answers and takes files
 //! - [`report`]: what the node reports about itself; [`witness`]: observer of what it does
 //!
 //! # Invariants
@@ -31,6 +32,7 @@ pub mod access;
 pub mod agreement;
 pub mod config;
 pub mod data;
+pub mod disk;
 pub mod enter;
 pub mod fetch;
 pub mod lead;

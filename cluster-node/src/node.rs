@@ -21,6 +21,7 @@ use gossamer_proto::listener::Bound;
 use gossamer_proto::standing::Standing;
 use gossamer_proto::trust::Guests;
 use gossamer_world::network::BoxFuture;
+use gossamer_world::pending::PendingCalls;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -30,10 +31,12 @@ use crate::agreement::others::Others;
 use crate::barred::{Barred, State};
 use crate::config::Config;
 use crate::data::ticket::Tickets;
+use crate::disk::DiskMonitor;
 use crate::enter::AdmissionClient;
 use crate::enter::recall::VoterMemory;
 use crate::folder::{Folder, FolderError};
 use crate::identity::Member;
+use crate::lead::succession::Succession;
 use crate::neighbours::Neighbours;
 use crate::net::own_address::OwnAddress;
 use crate::net::peers::Peers;
@@ -77,12 +80,14 @@ pub fn run(
 
 /// Runs the node once, from opening its stores until it stops or has to start again.
 async fn live(
-    config: Config,
+    mut config: Config,
     folder: &mut Folder,
     control: Bound,
     data: Bound,
     shutdown: CancellationToken,
 ) -> Result<RunEnd, RunError> {
+    let calls = PendingCalls::default();
+    config.world.files = calls.track(config.world.files);
     let channels = Channels::new(&config.world, config.trust.clone());
     let own_address = OwnAddress::new(config.advertise.clone(), control.addr().port(), data.addr().port())
         .with_queues(config.own_queues.clone());
@@ -147,8 +152,8 @@ async fn live(
     tracing::info!(node = member.node_id, cluster = member.cluster_name, "in the cluster");
     config.member.send_replace(Some(member.clone()));
     let as_barred = as_barred(&member);
-    let node = match Box::pin(Node::start(config.clone(), folder, storage, member, channels, admission)).await
-    {
+    let starting = Node::start(config.clone(), folder, storage, calls, member, channels, admission);
+    let node = match Box::pin(starting).await {
         Ok(node) => node,
         Err(error) => return Err(distrust_if_needed(error, folder)),
     };
@@ -227,6 +232,8 @@ struct Node {
     served: Arc<AtomicU64>,
     led: Arc<AtomicU64>,
     reporter: Reporter,
+    disk: DiskMonitor,
+    succession: Succession,
     scrub: scrub::Scrub,
     guests: Guests,
     neighbours: Neighbours,

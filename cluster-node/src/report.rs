@@ -18,7 +18,6 @@ use gossamer_proto::limits::{BEAT, SILENCE};
 use gossamer_proto::setting::Setting;
 use gossamer_proto::v1::{NodeReport, Role};
 use gossamer_world::World;
-use gossamer_world::files::Space;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -26,6 +25,7 @@ use tokio_util::sync::CancellationToken;
 use crate::access::renews_token;
 use crate::agreement::Agreement;
 use crate::agreement::others::Others;
+use crate::disk::DiskStatus;
 use crate::net::own_address::OwnAddress;
 use crate::net::peers::Peers;
 use crate::net::reported_queues::ReportedQueues;
@@ -40,10 +40,10 @@ use crate::tree::Tree;
 /// Where a report's figures come from.
 #[derive(Clone)]
 pub struct Sources {
-    /// Gives the free space of the disk.
+    /// Clock and blocking calls.
     pub world: World,
-    /// The data folder.
-    pub dir: std::path::PathBuf,
+    /// What is known of the disk.
+    pub disk: watch::Receiver<DiskStatus>,
     /// What does not change while the process lives: pid, version, storage id, run, name of the machine.
     pub fixed: NodeReport,
     /// The addresses of this node.
@@ -78,7 +78,7 @@ pub struct Sources {
 
 /// The report names a leader only if this node has heard from it within this time. A leader sends at least five heartbeats in this time.
 const LEADER_SILENCE_TIMEOUT: Duration = Duration::from_millis(500);
-/// How often the members and the free space of the disk are read. Both change slowly, and reading them takes time.
+/// How often the members are read. They change slowly, and reading them takes time.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a report is reused. There may be many queue servers, and each gets heartbeats of its own.
 const MAX_REPORT_AGE: Duration = Duration::from_millis(BEAT.as_millis() as u64 / 2);
@@ -89,7 +89,6 @@ struct CachedValues {
     members: BTreeSet<u64>,
     /// The log position of the membership that held when the members were read.
     under: Option<Position>,
-    disk: Space,
 }
 
 /// A value that may take long to read, because a disk hangs or a snapshot replaces the catalogue.
@@ -117,9 +116,9 @@ impl Reporter {
     /// Makes the first report. Blocking.
     pub fn new(sources: Sources) -> Self {
         let under = sources.view.borrow().membership_at;
-        // If members or space cannot be read, the first report has none.
+        // If the members cannot be read, the first report has none.
         let members = sources.catalogue.nodes().map(|nodes| sources.learn(&nodes)).unwrap_or_default();
-        let cached = CachedValues { members, under, disk: sources.disk() };
+        let cached = CachedValues { members, under };
         let latest = watch::Sender::new(sources.report(&NodeReport::default(), &cached));
         let state = Mutex::new(ReporterState { cached, at: Instant::now() });
         Reporter(Arc::new(ReporterInner { sources, state, latest }))
@@ -132,7 +131,7 @@ impl Reporter {
 
     /// Returns the present report.
     pub fn now(&self) -> NodeReport {
-        self.renew();
+        self.make(self.state());
         self.0.latest.borrow().clone()
     }
 
@@ -149,14 +148,11 @@ impl Reporter {
         self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Makes a report with the values that were read now. For `None`, the former value is kept.
-    fn learn(&self, members: Option<Members>, disk: Option<Space>) {
+    /// Makes a report with the members that were read now. For `None`, the former ones are kept.
+    fn learn(&self, members: Option<Members>) {
         let mut state = self.state();
         if let Some((under, members)) = members {
             (state.cached.under, state.cached.members) = (under, members);
-        }
-        if let Some(disk) = disk {
-            state.cached.disk = disk;
         }
         self.make(state);
     }
@@ -191,18 +187,12 @@ impl Sources {
         })
     }
 
-    fn disk(&self) -> Space {
-        self.world.files.space(&self.dir).unwrap_or_default()
-    }
-
-    fn disk_soon(&self) -> PendingRead<Space> {
-        let (sources, blocking) = (self.clone(), self.world.blocking);
-        Box::pin(blocking.run(move || sources.disk()))
-    }
-
     /// The present report. If the node has moved since the report `before`, `moves` is one higher.
     fn report(&self, before: &NodeReport, cached: &CachedValues) -> NodeReport {
-        let view = self.view.borrow().clone();
+        let mut view = self.view.borrow().clone();
+        let disk = self.disk.borrow().clone();
+        // Raft shows the next leader only once that is saved on the disk.
+        view.leader.take_if(|leader| *leader == view.id && !view.leading && disk.hangs());
         let role = if view.leader == Some(view.id) {
             Role::Leader
         } else if view.voters.contains(&view.id) {
@@ -260,13 +250,16 @@ impl Sources {
             voters: view.voters,
             replicas: view.replicas,
             missing_chunks: self.chunks.missing_count(),
-            stored_bytes: self.chunks.stored_bytes(),
+            stored_bytes: self.chunks.stored_bytes_now().unwrap_or(before.stored_bytes),
             reads_served: self.served.load(Ordering::Relaxed),
             writes_served: self.led.load(Ordering::Relaxed),
             files: self.catalogue.file_count(),
             voter_target: self.catalogue.setting(Setting::Voters),
-            disk_free_bytes: cached.disk.free,
-            disk_total_bytes: cached.disk.total,
+            disk_free_bytes: disk.space.free,
+            disk_total_bytes: disk.space.total,
+            disk_waiting_ms: disk.waiting.as_millis() as u64,
+            disk_handed_over: disk.has_handed_over(),
+            disk_error: disk.error.unwrap_or_default(),
             unix_ms: self.world.clock.unix_ms(),
             missing_bytes: healing.missing_bytes,
             fetched_chunks: healing.fetched,
@@ -332,11 +325,11 @@ async fn take<T>(pending: &mut Option<PendingRead<T>>) -> Option<T> {
     Some(answer)
 }
 
-/// Makes a report whenever Raft's state or the level changes, and follows the members and the disk, until shutdown.
+/// Makes a report whenever Raft's state or the level changes, and follows the members, until shutdown.
 pub async fn run(reporter: Reporter, shutdown: CancellationToken) {
     let sources = &reporter.0.sources;
     let (mut view, mut level) = (sources.view.clone(), sources.catalogue.access_changes());
-    let (mut members, mut disk) = (None, None);
+    let mut members = None;
     let mut polled_at = Instant::now();
     loop {
         tokio::select! {
@@ -351,9 +344,7 @@ pub async fn run(reporter: Reporter, shutdown: CancellationToken) {
         }
         if is_due {
             polled_at = Instant::now();
-            disk.get_or_insert_with(|| sources.disk_soon());
         }
-        let (members, disk) = tokio::join!(take(&mut members), take(&mut disk));
-        reporter.learn(members, disk);
+        reporter.learn(take(&mut members).await);
     }
 }

@@ -18,6 +18,7 @@ fn symptom(bug: KnownBug) -> &'static str {
         KnownBug::IdUsedTwice => "have the node id",
         KnownBug::LateResultAccepted => "which was over",
         KnownBug::NewBeforeLevel => "another catalogue than others",
+        KnownBug::LeadsWithoutDisk => "although a majority can store",
     }
 }
 
@@ -30,6 +31,7 @@ fn last_found_by(bug: KnownBug) -> u64 {
         KnownBug::CollectedUnderUncommitted => 11,
         KnownBug::IdUsedTwice => 0,
         KnownBug::LateResultAccepted => 15,
+        KnownBug::LeadsWithoutDisk => 0,
         KnownBug::NewBeforeLevel => 1,
     }
 }

@@ -20,11 +20,13 @@ pub enum KnownBug {
     LateResultAccepted,
     /// A leader writes an entry of the next level although a member's program does not know that level, and the program skips the entry.
     NewBeforeLevel,
+    /// A node whose disk hangs or is full keeps leading, because it still sends heartbeats.
+    LeadsWithoutDisk,
 }
 
 impl KnownBug {
     /// All known bugs.
-    pub const ALL: [KnownBug; 7] = [
+    pub const ALL: [KnownBug; 8] = [
         KnownBug::AcknowledgedBeforeSync,
         KnownBug::BarrierBeforeClaim,
         KnownBug::SealedUnderAnotherMembership,
@@ -32,6 +34,7 @@ impl KnownBug {
         KnownBug::IdUsedTwice,
         KnownBug::LateResultAccepted,
         KnownBug::NewBeforeLevel,
+        KnownBug::LeadsWithoutDisk,
     ];
 }
 

@@ -6,6 +6,7 @@
 //! - [`files`]: positioned file I/O with explicit durability. [`disk`] is the real one, and [`memory`] forgets what was not
 //!   synced; [`overlay`] keeps what is written apart from the original files, which [`read_only`] reads
 //! - [`small_file`]: files that are read and replaced as a whole
+//! - [`pending`]: file calls that have not returned
 //! - [`mounts`]: what is mounted where, according to the system
 //! - [`clock`]: the wall clock; monotonic time is `tokio::time`, which a simulation already controls
 //! - [`local_time`]: the time of day where the user is
@@ -37,6 +38,7 @@ pub mod memory;
 pub mod mounts;
 pub mod network;
 pub mod overlay;
+pub mod pending;
 pub mod random;
 pub mod read_only;
 #[cfg(target_os = "linux")]

@@ -78,6 +78,8 @@ pub struct Config {
     pub current: Arc<dyn FreshnessCheck>,
     /// The MQTT broker of this machine, if it has one.
     pub broker: Option<gossamer_broker::Broker>,
+    /// Sends uploads to another leader if this node cannot store them. Without it, they wait or fail.
+    pub succession: Option<crate::lead::succession::Succession>,
 }
 
 /// Serves reads, watchers and `POST /have`, `/upload` and `/suspect` until shutdown. Requests in progress then get

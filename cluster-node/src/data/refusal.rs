@@ -39,6 +39,9 @@ pub(super) enum Refusal {
     /// The node has reached its limit of watchers.
     #[error("this node has enough watchers")]
     Watchers,
+    /// The leader may be able to.
+    #[error("this node cannot store now, and does not lead")]
+    CannotStore,
     /// The disk or the index failed.
     #[error(transparent)]
     Chunks(#[from] ChunkError),
@@ -55,7 +58,7 @@ impl Refusal {
                 StatusCode::BAD_REQUEST
             }
             Refusal::Mismatch(_) => StatusCode::UNPROCESSABLE_ENTITY,
-            Refusal::Watchers => StatusCode::SERVICE_UNAVAILABLE,
+            Refusal::Watchers | Refusal::CannotStore => StatusCode::SERVICE_UNAVAILABLE,
             Refusal::Chunks(ChunkError::NoSpace { .. }) => StatusCode::INSUFFICIENT_STORAGE,
             Refusal::Chunks(_) => StatusCode::INTERNAL_SERVER_ERROR,
         }

@@ -2,12 +2,13 @@
 
 use std::io;
 use std::net::IpAddr;
+use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use gossamer_proto::Protocol;
 use gossamer_proto::channel::within_stall;
-use gossamer_proto::limits::STOP;
+use gossamer_proto::limits::{CHUNK_BYTES, STOP};
 use gossamer_proto::listener::{Accepted, Bound};
 use hyper::StatusCode;
 use tokio_util::sync::CancellationToken;
@@ -17,6 +18,7 @@ use super::http::{Head, Http};
 use super::refusal::Refusal;
 use super::slots::{Slot, Slots};
 use super::{Port, have, read, receive, suspect, watch};
+use crate::storage::extents::ChunkError;
 
 /// Accepts connections until shutdown, then waits a while for requests in progress.
 pub(super) async fn serve(bound: Bound, port: Arc<Port>, shutdown: CancellationToken) {
@@ -68,7 +70,7 @@ async fn http(port: &Arc<Port>, from: IpAddr, mut http: Http, slot: &Slot) -> io
         };
         let Some(head) = head else { return Ok(()) };
         slot.begin();
-        let served = route(port, from, slot, &head, &mut http).await;
+        let served = unless_unable(port, pin!(route(port, from, slot, &head, &mut http))).await;
         let is_last = !slot.end() || !head.keep_alive;
         match served {
             Ok(answer) => http.answer(StatusCode::OK, &answer, is_last).await?,
@@ -84,6 +86,24 @@ async fn http(port: &Arc<Port>, from: IpAddr, mut http: Http, slot: &Slot) -> io
             return Ok(());
         }
     }
+}
+
+/// Serves a request, unless this node cannot store and another one leads. A client then opens its upload again, there.
+async fn unless_unable(
+    port: &Port,
+    request: impl Future<Output = Result<Bytes, Refusal>>,
+) -> Result<Bytes, Refusal> {
+    let Some(succession) = &port.config.succession else { return request.await };
+    let served = tokio::select! {
+        biased;
+        () = succession.bypassed() => return Err(Refusal::CannotStore),
+        served = request => served,
+    };
+    let is_full = matches!(served, Err(Refusal::Chunks(ChunkError::NoSpace { .. })));
+    if is_full && succession.find_room(CHUNK_BYTES as u64).await {
+        return Err(Refusal::CannotStore);
+    }
+    served
 }
 
 async fn route(

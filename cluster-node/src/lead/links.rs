@@ -14,6 +14,7 @@ use tokio::time::{Duration, Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::Lead;
+use super::succession::Reason;
 
 /// Shortest time between trials while files are written. A trial then takes a fiftieth of a link of 100 Mbit/s.
 const MIN_TRIAL_INTERVAL: Duration = Duration::from_millis(500);
@@ -54,8 +55,7 @@ async fn monitor(lead: Lead) {
         let slow = others.len() > 1 && is_slow(&lead, &others, &mut turn).await;
         took = began.elapsed();
         if slow {
-            tracing::info!("this node's link is slower than those of others: it hands over leadership");
-            lead.raft.hand_over_to(&others).await;
+            lead.succession.hand_over(Reason::SlowLink).await;
         }
     }
 }

@@ -7,7 +7,7 @@
 //! - `level`: raises the level of the cluster; `token`: replaces the token; `keys`: changes and ends keys of people and programs
 //! - `revoke`: checks whether a key or the token has to end
 //! - `subscriptions`: passes changes of files on to hooks and mirrors
-//! - `links`: a leader with a slow link hands over leadership
+//! - `links`: finds out whether the leader's link is slow; [`succession`]: hands over leadership
 
 mod admit;
 mod configure;
@@ -18,6 +18,7 @@ pub mod membership;
 mod put_many;
 mod revoke;
 mod subscriptions;
+pub mod succession;
 pub mod tasks;
 mod token;
 pub mod upkeep;
@@ -91,6 +92,8 @@ pub struct Lead {
     pub neighbours: Neighbours,
     /// The tree of all nodes.
     pub tree: Tree,
+    /// Hands over leadership.
+    pub succession: succession::Succession,
 }
 
 impl Lead {
@@ -126,6 +129,7 @@ pub async fn run(lead: Lead, claims: mpsc::Receiver<Claim>, shutdown: Cancellati
         level::run(lead.clone(), shutdown.clone()),
         revoke::run(lead.clone(), shutdown.clone()),
         subscriptions::run(lead.clone(), shutdown.clone()),
+        lead.succession.clone().run(shutdown.clone()),
         links::run(lead, shutdown),
     );
 }

@@ -24,6 +24,7 @@ use super::own_address::OwnAddress;
 use super::peers::Peers;
 use crate::agreement::Agreement;
 use crate::data::ticket::{Grant, Tickets};
+use crate::disk::DiskMonitor;
 use crate::raft::{self, BarrierError};
 use crate::report::Reporter;
 use crate::storage::catalogue::Catalogue;
@@ -51,6 +52,8 @@ pub struct Service {
     pub tickets: Arc<Tickets>,
     /// Makes this node's report.
     pub reporter: Reporter,
+    /// Probes the disk.
+    pub disk: DiskMonitor,
     /// The level to which this node agrees.
     pub agreement: Agreement,
     /// Address of this node's data port.
@@ -113,7 +116,14 @@ impl Peer for Service {
     }
 
     async fn state(&self, request: Request<v1::StateRequest>) -> Answer<v1::StateAnswer> {
-        let applied_index = self.settle(request.into_inner().settled).await?;
+        let v1::StateRequest { settled, probe_disk } = request.into_inner();
+        if probe_disk {
+            let probed = tokio::time::timeout(RPC, self.disk.probe()).await;
+            probed.map_err(|_| Status::deadline_exceeded("the disk has not answered"))?;
+        }
+        // A node whose disk hangs cannot settle, and the leader has to learn why.
+        let hangs = self.disk.status().borrow().hangs();
+        let applied_index = if hangs { 0 } else { self.settle(settled).await? };
         // The leader asks in order to decide about voters, so the answer must contain the current state, not that of the last heartbeat.
         let mut report = self.reporter.now();
         report.applied_index = applied_index;

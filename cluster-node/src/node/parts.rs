@@ -34,6 +34,7 @@ impl Node {
             admitting: Arc::default(),
             neighbours: self.neighbours.clone(),
             tree: self.tree.clone(),
+            succession: self.succession.clone(),
         }
     }
 
@@ -64,6 +65,7 @@ impl Node {
             catalogue: self.storage.catalogue.clone(),
             current: Arc::new(self.raft.clone()),
             broker: self.config.broker.clone(),
+            succession: Some(self.succession.clone()),
         }
     }
 
@@ -132,6 +134,7 @@ impl Node {
             chunks: self.storage.chunks.clone(),
             tickets: self.tickets.clone(),
             reporter: self.reporter.clone(),
+            disk: self.disk.clone(),
             agreement: self.agreement.clone(),
             own_address: self.own_address.clone(),
             recovery: self.recovery.clone(),

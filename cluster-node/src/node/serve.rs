@@ -15,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Lacks, Node, RunError, recover, standing};
 use crate::enter::{EnterError, Expulsion};
+use crate::lead::succession::Reason;
 use crate::raft::BarrierError;
 use crate::storage::kv::backend::Backend;
 use crate::storage::{collect, repair, scrub, watchdog};
@@ -57,11 +58,13 @@ impl Node {
         if ended.is_err() {
             // The node waits for nothing here: until the error is noted, the next start would trust files that may be damaged.
             stop.cancel();
+            // Noting the error may hang on this disk.
+            self.raft.withdraw();
             return ended;
         }
         // The node serves until another one leads, because the others have to reach it for that.
         tokio::select! {
-            () = self.raft.hand_over() => {}
+            _ = self.succession.hand_over(Reason::Stopping) => {}
             _ = server.as_mut() => {}
         }
         stop.cancel();
@@ -87,6 +90,7 @@ impl Node {
         let (leader_claims, leader_tasks) =
             mpsc::channel(limits::LEADER_CREDITS as usize * MAX_BUSY_QUEUE_SERVERS);
         let (read_claims, read_tasks) = mpsc::channel(limits::READ_CREDITS as usize * MAX_BUSY_QUEUE_SERVERS);
+        work.spawn(self.disk.clone().run(self.storage.gate.clone(), stop.clone()));
         work.spawn(report::run(self.reporter.clone(), stop.clone()));
         let data = data.with_guests(self.guests.clone()).with_plain_chunks(self.plain_chunks());
         work.spawn(data::run(data, self.data_config(), stop.clone()));

@@ -8,6 +8,7 @@ use gossamer_proto::channel::Channels;
 use gossamer_proto::level;
 use gossamer_proto::trust::Guests;
 use gossamer_proto::v1::NodeReport;
+use gossamer_world::pending::PendingCalls;
 use tokio::sync::watch;
 
 use super::judge::SetBackDetector;
@@ -16,9 +17,11 @@ use crate::agreement::Agreement;
 use crate::agreement::others::Others;
 use crate::config::Config;
 use crate::data::ticket::Tickets;
+use crate::disk::DiskMonitor;
 use crate::enter::AdmissionClient;
 use crate::folder::Folder;
 use crate::identity::{Former, Member};
+use crate::lead::succession::Succession;
 use crate::neighbours::{self, Neighbours};
 use crate::net::peers::{Cluster, Peers};
 use crate::net::reported_queues::ReportedQueues;
@@ -33,6 +36,7 @@ impl Node {
         config: Config,
         folder: &Folder,
         storage: Storage,
+        calls: PendingCalls,
         member: Member,
         channels: Channels,
         admission: AdmissionClient,
@@ -68,6 +72,15 @@ impl Node {
             peers: peers.clone(),
             capacity: config.children,
         });
+        let disk =
+            DiskMonitor::new(config.world.blocking, storage.chunks.clone(), calls, config.reserve_bytes);
+        let succession = Succession::new(
+            raft.clone(),
+            peers.clone(),
+            storage.catalogue.clone(),
+            disk.clone(),
+            config.reserve_bytes,
+        );
         let tickets = Arc::new(Tickets::new(&config.world));
         let proposer = raft::Proposer::new(config.world.clone(), Arc::new(raft.clone()));
         let write = write::Handle::new(write::Config {
@@ -79,6 +92,7 @@ impl Node {
             chunks: storage.chunks.clone(),
             peers: peers.clone(),
             tickets: tickets.clone(),
+            succession: succession.clone(),
             own_address: own_address.clone(),
             dir: folder.dir().to_owned(),
             reserve_bytes: config.reserve_bytes,
@@ -99,7 +113,7 @@ impl Node {
         };
         let sources = report::Sources {
             world: config.world.clone(),
-            dir: folder.dir().to_owned(),
+            disk: disk.status(),
             fixed: NodeReport {
                 pid: std::process::id(),
                 version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -161,6 +175,8 @@ impl Node {
             served,
             led,
             reporter,
+            disk,
+            succession,
             scrub,
             guests,
             neighbours,

@@ -1,5 +1,6 @@
 //! Credits: how many tasks of each queue the queue server may assign to this node.
 
+use gossamer_proto::disk::DiskState;
 use gossamer_proto::limits::{LEADER_CREDITS, READ_CREDITS};
 use gossamer_proto::v1::{Credit, Queue};
 
@@ -21,6 +22,11 @@ impl Eligibility {
         let member =
             view.voters.contains(&view.id) || view.replicas.contains(&view.id) || view.parent.is_some();
         Eligibility { leads: view.leading.then_some(view.term), reads: member && view.leader.is_some() }
+    }
+
+    /// A node whose disk hangs leaves reads to the others. If it still leads, there may be no better one.
+    pub(super) fn with_disk(self, disk: DiskState) -> Self {
+        if disk == DiskState::Hanging && self.leads.is_none() { Eligibility::NONE } else { self }
     }
 }
 

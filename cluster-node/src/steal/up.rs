@@ -1,6 +1,7 @@
 //! Sends messages to the queue server: answers, credits and heartbeats.
 
 use bytes::Bytes;
+use gossamer_proto::disk::DiskState;
 use gossamer_proto::v1::{self, Queue, from_node};
 use gossamer_world::known_bug::{self, KnownBug};
 use prost::Message;
@@ -59,7 +60,8 @@ pub(super) async fn run(
         let eligibility = if stopping || !raft_lives {
             Eligibility::NONE
         } else {
-            Eligibility::of(&view.borrow_and_update())
+            let disk = DiskState::of(&config.report.borrow());
+            Eligibility::of(&view.borrow_and_update()).with_disk(disk)
         };
         if sent.is_err() || up.credits(eligibility).await.is_err() {
             return;

@@ -34,15 +34,20 @@ use gossamer_proto::channel::Channels;
 use gossamer_proto::limits::RPC;
 use gossamer_proto::v1;
 use gossamer_world::World;
+use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use crate::data::ticket::Tickets;
 use crate::fetch::Fetcher;
+use crate::lead::succession::Succession;
 use crate::net::peers::Peers;
 use crate::raft;
 use crate::steal::Answer;
 use crate::storage::catalogue::Catalogue;
 use crate::storage::extents::{ChunkError, Chunks};
+
+/// Number of threads that writes may occupy. If the disk hangs, the rest of the process still gets threads.
+const MAX_DISK_THREADS: usize = 128;
 
 /// What uploads need.
 #[derive(Clone)]
@@ -61,6 +66,8 @@ pub struct Config {
     pub chunks: Arc<Chunks>,
     /// Addresses of the other nodes.
     pub peers: Peers,
+    /// Finds a leader with room.
+    pub succession: Succession,
     /// Issues upload tickets.
     pub tickets: Arc<Tickets>,
     /// Address of this node's data port.
@@ -80,6 +87,7 @@ struct WriteContext {
     /// Gets chunks that this node lacks.
     fetcher: Fetcher,
     groups: group::CommitGroups,
+    disk_threads: Arc<Semaphore>,
 }
 
 impl Handle {
@@ -87,7 +95,13 @@ impl Handle {
     pub fn new(config: Config) -> Self {
         let Config { world, channels, peers, chunks, .. } = config.clone();
         let fetcher = Fetcher::new(world, channels, peers, chunks);
-        Handle(Arc::new(WriteContext { config, fetcher, groups: group::CommitGroups::default() }))
+        let disk_threads = Arc::new(Semaphore::new(MAX_DISK_THREADS));
+        Handle(Arc::new(WriteContext {
+            config,
+            fetcher,
+            disk_threads,
+            groups: group::CommitGroups::default(),
+        }))
     }
 
     /// Issues a ticket to upload a file over 64 KiB.
@@ -142,12 +156,26 @@ impl WriteContext {
         call: impl FnOnce(&Chunks) -> Result<T, ChunkError> + Send + 'static,
     ) -> Result<T, ChunkError> {
         let chunks = self.config.chunks.clone();
-        self.config.world.blocking.run(move || call(&chunks)).await
+        self.blocking(move || call(&chunks)).await
     }
 
     /// Runs a call on the catalogue on a thread that may block.
     async fn catalogue<T: Send + 'static>(&self, call: impl FnOnce(&Catalogue) -> T + Send + 'static) -> T {
         let catalogue = self.config.catalogue.clone();
-        self.config.world.blocking.run(move || call(&catalogue)).await
+        self.blocking(move || call(&catalogue)).await
+    }
+
+    async fn blocking<T: Send + 'static>(&self, call: impl FnOnce() -> T + Send + 'static) -> T {
+        let permit = self.disk_threads.clone().acquire_owned().await;
+        let call = move || {
+            let _permit = permit;
+            call()
+        };
+        self.config.world.blocking.run(call).await
+    }
+
+    /// Ends a write for which this node lacks `bytes` of room: with `refusal`, unless the next leader can take it.
+    async fn without_room(&self, bytes: u64, refusal: answer::Stop) -> answer::Stop {
+        if Box::pin(self.config.succession.find_room(bytes)).await { answer::not_leading() } else { refusal }
     }
 }

@@ -37,7 +37,9 @@ pub(super) async fn open(
     let held = data::held(&context.config.chunks, context.config.world.blocking, &known, may_know).await?;
     let here = held.iter().map(|held| u64::from(*held)).sum::<u64>() * CHUNK_BYTES as u64;
     let to_come = task.length.unwrap_or(CHUNK_BYTES as u64).saturating_sub(here);
-    has_space(context, to_come).await?;
+    if let Err(refusal) = has_space(context, to_come).await {
+        return Err(context.without_room(to_come, refusal).await);
+    }
     if task.length.is_some_and(|length| length <= SHORT_UPLOAD_BYTES) {
         context.groups.expect(upload_id);
     }
@@ -83,7 +85,7 @@ async fn has_space(context: &WriteContext, to_come: u64) -> Result<(), Stop> {
         return Ok(());
     }
     let (files, dir) = (context.config.world.files.clone(), context.config.dir.clone());
-    let space = context.config.world.blocking.run(move || files.space(&dir)).await;
+    let space = context.blocking(move || files.space(&dir)).await;
     let free = space.map_err(|error| answer::failed(Failure::new(Code::Internal, error.to_string())))?.free;
     if is_enough(free) {
         return Ok(());

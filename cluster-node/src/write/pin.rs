@@ -41,7 +41,7 @@ pub(super) async fn pin(
     }
     let (catalogue, chunks) = (context.config.catalogue.clone(), context.config.chunks.clone());
     let call = move || look(&chunks, catalogue.collect_number(), &hashes, depth);
-    context.config.world.blocking.run(call).await
+    context.blocking(call).await
 }
 
 /// Looks up and protects chunks like [`pin`], and syncs them if all are held. Doing both in one blocking call saves two thread switches.
@@ -62,7 +62,7 @@ pub(super) async fn pin_durably(
         }
         Ok(held)
     };
-    context.config.world.blocking.run(call).await
+    context.blocking(call).await
 }
 
 /// Returns what [`look`] would, if that needs no blocking call.

@@ -88,6 +88,7 @@ impl Port {
             catalogue: catalogue.clone(),
             current: Arc::new(AlwaysCurrent),
             broker: None,
+            succession: None,
         };
         tokio::spawn(data::run(bound, config, shutdown.clone()));
         let _shutdown = shutdown.drop_guard();

@@ -7,6 +7,7 @@
 //! - [`index`]: put, get, pin, forget; [`rows`]: keys and values; [`lock`]: serializes changes of rows
 //! - [`references`]: which records name which chunks; [`lists`]: references from hash lists; [`reset`]: removes all references
 //! - [`refused`]: log entries whose bytes did not fit on the disk
+//! - [`probe`]: whether the disk takes a file now
 //! - [`arriving`]: chunks that other nodes forward without being asked
 //! - [`walk`]: all chunks in disk order, for scrub; [`health`]: counts damaged and missing chunks and their repair
 //! - [`free`]: frees chunks after a Collect; [`compact`]: moves chunks out of extents that are mostly dead
@@ -32,6 +33,7 @@ mod health;
 mod index;
 mod lists;
 mod lock;
+mod probe;
 mod record;
 mod recover;
 mod references;
@@ -161,6 +163,7 @@ pub struct Chunks {
     space: space::SpaceAccount,
     refused: refused::RefusedEntries,
     counts: Counts,
+    needs_probe: AtomicBool,
     arriving: arriving::ArrivalTracker,
 }
 
@@ -202,6 +205,7 @@ impl Chunks {
             space: space::SpaceAccount::default(),
             refused: refused::RefusedEntries::default(),
             counts: Counts::default(),
+            needs_probe: AtomicBool::default(),
             arriving: arriving::ArrivalTracker::default(),
         };
         chunks.recover()?;
@@ -223,6 +227,11 @@ impl Chunks {
     /// Returns the number of bytes that the held chunks take in extents.
     pub fn stored_bytes(&self) -> u64 {
         locked(&self.layout).live()
+    }
+
+    /// Returns [`Chunks::stored_bytes`], or `None` if that would wait for another thread, which may be waiting for the disk.
+    pub fn stored_bytes_now(&self) -> Option<u64> {
+        Some(self.layout.try_lock().ok()?.live())
     }
 
     /// Signals new work for repair.

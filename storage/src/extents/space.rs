@@ -74,6 +74,7 @@ impl Chunks {
 
     /// Converts the error of a failed write. A full disk becomes [`ChunkError::NoSpace`].
     pub(super) fn write_error(&self, error: io::Error) -> ChunkError {
+        self.needs_probe.store(true, std::sync::atomic::Ordering::Relaxed);
         if !files::is_full(&error) {
             return error.into();
         }

@@ -28,6 +28,7 @@ use self::founder::Founder;
 use self::replicas::Replicas;
 use self::voters::{Situation, is_safe, wanted};
 use super::Lead;
+use crate::lead::succession::Reason;
 use crate::raft::{ProposeError, View};
 use crate::storage::catalogue::Applied;
 use crate::storage::catalogue::nodes::Nodes;
@@ -128,7 +129,7 @@ async fn check(
         retire(lead, term, now.superseded).await?;
         return Ok(CheckOutcome::Fine);
     }
-    if now.retired.contains_key(&view.id) && hand_over(lead, &now).await {
+    if now.retired.contains_key(&view.id) && lead.succession.hand_over(Reason::Removed).await {
         return Ok(CheckOutcome::Fine);
     }
     if wanted(&now).is_none_or(|change| !is_safe(&now, &change)) {
@@ -170,26 +171,13 @@ async fn situation(
     let silence = Duration::from_millis(lead.catalogue.setting(Setting::ReplaceAfter));
     // A new leader cannot call a voter gone before it has listened for as long as a voter may be silent.
     if since.elapsed() > silence {
-        now.gone = lead.raft.silent(silence).into_iter().collect();
+        now.gone.extend(lead.raft.silent(silence));
     }
     Ok(now)
 }
 
 fn unreadable(error: BackendError) -> ProposeError {
     ProposeError::Refused(error.to_string())
-}
-
-/// A leader that was removed hands over to a voter that was not. Returns whether there is one that could lead.
-async fn hand_over(lead: &Lead, now: &Situation) -> bool {
-    let may_lead = |id: &u64| now.whole.contains(id) && !now.retired.contains_key(id);
-    let successors: Vec<u64> =
-        now.voters.iter().copied().filter(|id| *id != now.leader && may_lead(id)).collect();
-    if successors.is_empty() {
-        return false;
-    }
-    tracing::info!(?successors, "this node was removed: it hands over leadership");
-    lead.raft.hand_over_to(&successors).await;
-    true
 }
 
 /// Marks nodes as removed because their folders have come back under other ids: no node will ever answer under the old ids again.

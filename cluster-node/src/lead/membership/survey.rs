@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gossamer_proto::disk::DiskState;
 use gossamer_proto::limits::RPC;
 use gossamer_proto::setting::Setting;
 use gossamer_proto::v1::{self, NodeReport, StateRequest};
@@ -33,7 +34,14 @@ pub(super) async fn situation(
     settled: Option<u64>,
 ) -> Result<Situation, BackendError> {
     let mut now = known(lead, view).await?;
-    let reports = reports(lead, view, settled).await;
+    let mut reports = reports(lead, view, settled).await;
+    let hangs = |report: &NodeReport| DiskState::of(report) == DiskState::Hanging;
+    let replace_after_ms = lead.catalogue.setting(Setting::ReplaceAfter);
+    let gone = reports.values().filter(|report| hangs(report) && report.disk_waiting_ms > replace_after_ms);
+    now.gone = gone.map(|report| report.id).collect();
+    let near = view.applied.map_or(0, |at| at.index).saturating_sub(MAX_LAG_ENTRIES);
+    let last = settled.unwrap_or(near);
+    reports.retain(|_, report| report.applied_index >= last && report.missing_chunks == 0 && !hangs(report));
     now.whole = reports.keys().copied().collect();
     if leader_holds_everything(lead, settled).await {
         now.whole.insert(view.id);
@@ -65,19 +73,13 @@ pub(super) async fn situation(
 }
 
 async fn reports(lead: &Lead, view: &View, settled: Option<u64>) -> BTreeMap<u64, NodeReport> {
-    let near = view.applied.map_or(0, |at| at.index).saturating_sub(MAX_LAG_ENTRIES);
-    let last = settled.unwrap_or(near);
     let silent = lead.raft.silent(RPC);
     let request = StateRequest { settled: settled.unwrap_or(0), probe_disk: false };
     let members = view.voters.iter().chain(&view.replicas).copied();
     let others: BTreeSet<u64> = members.filter(|id| *id != view.id && !silent.contains(id)).collect();
     let asked = others.iter().map(|id| async { (*id, lead.peers.report(*id, request).await) });
     let answers = futures_util::future::join_all(asked).await;
-    answers
-        .into_iter()
-        .filter_map(|(id, report)| Some((id, report?)))
-        .filter(|(_, report)| report.applied_index >= last && report.missing_chunks == 0)
-        .collect()
+    answers.into_iter().filter_map(|(id, report)| Some((id, report?))).collect()
 }
 
 /// Returns whether this node, the leader, holds everything.

@@ -23,7 +23,7 @@ pub(super) struct Situation {
     pub(super) ready: BTreeSet<u64>,
     /// Members that answered and hold everything, possibly including the leader.
     pub(super) whole: BTreeSet<u64>,
-    /// Voters that have been silent for too long.
+    /// Voters that have been silent, or whose disks have hung, for too long.
     pub(super) gone: BTreeSet<u64>,
     /// Nodes that were removed, and for each whether it may leave without a successor.
     pub(super) retired: BTreeMap<u64, bool>,

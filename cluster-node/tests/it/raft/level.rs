@@ -87,7 +87,7 @@ async fn a_new_leader_learns_the_level() {
     store.is_paused.store(true, Relaxed);
     as_leader(&first, async |term| first.raft.raise(second_level(&[1, 2]), term).await).await;
     first.leads().await;
-    first.raft.hand_over().await;
+    first.raft.hand_over_to(&[2]).await;
     let term = second.until(|view| view.leading).await.term;
     assert_eq!(second.raft.level(), 1);
     let mut level = pin!(second.raft.leaders_level(term));

@@ -201,7 +201,7 @@ async fn a_barrier_leaves_a_silent_leader() {
         let handle = third.raft.clone();
         let barrier = tokio::spawn(async move { handle.barrier(RPC).await });
         let asked = tokio::time::timeout(RPC, first.silence.asked.notified()).await;
-        first.raft.hand_over().await;
+        first.raft.hand_over_to(&[2, 3]).await;
         leader(&[&second, &third]).await;
         first.silence.begun.store(false, Ordering::Relaxed);
         if let (Ok(()), Ok(read)) = (asked, barrier.await.unwrap()) {
@@ -219,7 +219,7 @@ async fn leadership_is_handed_over() {
     let [first, second, third] = three(RARE_COMPACTION).await;
     put_all(&first, 0..1).await;
     first.leads().await;
-    first.raft.hand_over().await;
+    first.raft.hand_over_to(&[2, 3]).await;
     let next = leader(&[&second, &third]).await;
     put_all(next, 1..2).await;
     as_leader(next, async |_| next.raft.change_voters(vec![next.raft.id()], true).await).await;

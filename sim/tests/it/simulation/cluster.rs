@@ -42,7 +42,7 @@ fn no_message_is_missing_untold() {
     assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
 }
 
-/// Seven bugs that other systems had are reintroduced, one at a time, and the simulation finds each by its own symptom.
+/// Eight bugs that other systems had are reintroduced, one at a time, and the simulation finds each by its own symptom.
 #[test]
 fn known_bugs_are_found() {
     let ran = gossamer_sim(&["bugs", "--seeds", "0..200"]);

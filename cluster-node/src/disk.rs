@@ -1,0 +1,135 @@
+//! Observes this node's disk: its free space, calls that do not return, and writes that it refuses (ADR 47).
+//!
+//! # Invariants
+//! - Reading the status never waits for the disk, and observing a disk that hangs takes only one thread.
+//! - Nothing is written unless a write has failed or the leader asks, so an idle disk may sleep.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use gossamer_proto::disk::{HANG_TIMEOUT, MIN_ROOM_BYTES};
+use gossamer_world::Blocking;
+use gossamer_world::files::Space;
+use gossamer_world::pending::PendingCalls;
+use tokio::sync::{Mutex, watch};
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use crate::storage::extents::Chunks;
+use crate::storage::kv::backend::Backend;
+
+const TICK_INTERVAL: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a node remembers that it has given up leadership because of its disk.
+const HAND_OVER_MEMORY: Duration = Duration::from_secs(600);
+
+/// What is known of the disk.
+#[derive(Clone, Debug, Default)]
+pub struct DiskStatus {
+    /// Of the file system with the extents.
+    pub space: Space,
+    /// How long the oldest unfinished call has been waiting.
+    pub waiting: Duration,
+    /// Why the disk takes no file although it has room.
+    pub error: Option<String>,
+    handed_over_at: Option<Instant>,
+}
+
+impl DiskStatus {
+    /// Whether a call has been waiting for [`HANG_TIMEOUT`].
+    pub fn hangs(&self) -> bool {
+        self.waiting >= HANG_TIMEOUT
+    }
+
+    /// Whether this node has recently given up leadership because of its disk.
+    pub fn has_handed_over(&self) -> bool {
+        self.handed_over_at.is_some_and(|at| at.elapsed() < HAND_OVER_MEMORY)
+    }
+}
+
+/// When a check writes a file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Probe {
+    Always,
+    AfterFailure,
+}
+
+/// Keeps the [`DiskStatus`] up to date. Cheap to clone.
+#[derive(Clone)]
+pub struct DiskMonitor {
+    blocking: Blocking,
+    chunks: Arc<Chunks>,
+    calls: PendingCalls,
+    reserve_bytes: u64,
+    checking: Arc<Mutex<()>>,
+    status: watch::Sender<DiskStatus>,
+}
+
+impl DiskMonitor {
+    /// Reads the free space for the first time. `calls` has to track the files of all stores. Blocking.
+    pub fn new(blocking: Blocking, chunks: Arc<Chunks>, calls: PendingCalls, reserve_bytes: u64) -> Self {
+        let space = chunks.disk_space().unwrap_or_default();
+        let status = watch::Sender::new(DiskStatus { space, ..DiskStatus::default() });
+        DiskMonitor { blocking, chunks, calls, reserve_bytes, checking: Arc::default(), status }
+    }
+
+    /// The status as it is and as it changes.
+    pub fn status(&self) -> watch::Receiver<DiskStatus> {
+        self.status.subscribe()
+    }
+
+    /// Notes that this node gives up leadership because of its disk.
+    pub fn note_hand_over(&self) {
+        self.status.send_modify(|status| status.handed_over_at = Some(Instant::now()));
+    }
+
+    /// Renews the status by writing and syncing a file. Takes as long as the disk does.
+    pub async fn probe(&self) {
+        self.check(Probe::Always).await;
+    }
+
+    /// Observes until shutdown. `store` is that of the catalogue, which opens its own files.
+    pub async fn run(self, store: Arc<dyn Backend>, shutdown: CancellationToken) {
+        let checks = async {
+            loop {
+                sleep(CHECK_INTERVAL).await;
+                self.check(Probe::AfterFailure).await;
+            }
+        };
+        shutdown.run_until_cancelled(async { tokio::join!(checks, self.time_calls(&*store)) }).await;
+    }
+
+    async fn time_calls(&self, store: &dyn Backend) {
+        let mut store_write = None;
+        loop {
+            sleep(TICK_INTERVAL).await;
+            let activity = store.write_activity();
+            if activity != store_write.as_ref().map(|(activity, _)| *activity) {
+                store_write = activity.map(|activity| (activity, self.calls.begin()));
+            }
+            let waiting = TICK_INTERVAL * u32::try_from(self.calls.tick()).unwrap_or(u32::MAX);
+            self.status.send_if_modified(|status| std::mem::replace(&mut status.waiting, waiting) != waiting);
+        }
+    }
+
+    async fn check(&self, probe: Probe) {
+        let (monitor, turn) = (self.clone(), self.checking.clone().lock_owned().await);
+        // Waiting for a thread counts, too: all of them may be stuck in calls that are not tracked.
+        let _pending = self.calls.begin();
+        let check = move || {
+            monitor.check_blocking(probe);
+            drop(turn);
+        };
+        self.blocking.run(check).await;
+    }
+
+    fn check_blocking(&self, probe: Probe) {
+        let checked = self.chunks.disk_space().and_then(|space| {
+            self.status.send_modify(|status| status.space = space);
+            let has_room = space.free.saturating_sub(self.reserve_bytes) >= MIN_ROOM_BYTES;
+            let is_due = probe == Probe::Always || self.chunks.needs_probe();
+            if has_room && is_due { self.chunks.probe() } else { Ok(()) }
+        });
+        self.status.send_modify(|status| status.error = checked.err().map(|error| error.to_string()));
+    }
+}

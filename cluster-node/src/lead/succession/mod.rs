@@ -1,0 +1,159 @@
+//! Every handover of leadership: this module asks the voters and acts, and `choice` decides (ADR 47).
+//!
+//! # Invariants
+//! - A leader leaves because of its disk only after a majority of the voters has just shown that it does better. So leadership stays where
+//!   it is when all disks are slow or full.
+//! - Nothing here waits for this node's disk.
+//!
+//! # What it does not guarantee
+//! - A voter with a bad disk may win an election. It then hands over.
+
+mod choice;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use gossamer_proto::disk::MIN_ROOM_BYTES;
+use gossamer_proto::limits::RPC;
+use gossamer_proto::v1::StateRequest;
+use gossamer_world::known_bug::{self, KnownBug};
+use tokio::sync::Mutex;
+use tokio::time::{Instant, sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+use crate::disk::DiskMonitor;
+use crate::net::peers::Peers;
+use crate::raft::{self, View};
+use crate::storage::catalogue::Catalogue;
+pub(crate) use choice::Reason;
+
+/// How long a call to the leader's disk may wait before the leader looks for a successor.
+const SLOW_DISK_TIMEOUT: Duration = Duration::from_secs(3);
+/// The same for a node that has recently handed over and leads again. Busy disks all pause now and then, each at another time.
+const REPEATED_SLOW_DISK_TIMEOUT: Duration = Duration::from_secs(8);
+/// How long a leader that stops waits for the reports of the voters.
+const STOP_REPORT_TIMEOUT: Duration = Duration::from_millis(250);
+/// How long it counts that no majority has room, however many writes are refused meanwhile.
+const NO_ROOM_MEMORY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Hands leadership over. Cheap to clone.
+#[derive(Clone)]
+pub struct Succession {
+    raft: raft::Handle,
+    peers: Peers,
+    catalogue: Arc<Catalogue>,
+    disk: DiskMonitor,
+    reserve_bytes: u64,
+    /// Locked during a search for room.
+    failed_search: Arc<Mutex<Option<FailedSearch>>>,
+}
+
+#[derive(Clone, Copy)]
+struct FailedSearch {
+    at: Instant,
+    bytes: u64,
+}
+
+impl Succession {
+    pub(crate) fn new(
+        raft: raft::Handle,
+        peers: Peers,
+        catalogue: Arc<Catalogue>,
+        disk: DiskMonitor,
+        reserve_bytes: u64,
+    ) -> Self {
+        Succession { raft, peers, catalogue, disk, reserve_bytes, failed_search: Arc::default() }
+    }
+
+    /// Hands over if this node leads and others would do better. Returns whether one was told to take over.
+    pub(crate) async fn hand_over(&self, reason: Reason) -> bool {
+        let view = self.raft.view().borrow().clone();
+        if !view.leading || (reason.is_disk() && known_bug::is_back(KnownBug::LeadsWithoutDisk)) {
+            return false;
+        }
+        let mut successors = self.successors(reason, &view, StateRequest::default()).await;
+        if reason.is_disk() && !successors.is_empty() {
+            // Idle disks look fine whatever their state.
+            let request = StateRequest { probe_disk: true, ..StateRequest::default() };
+            successors = self.successors(reason, &view, request).await;
+        }
+        if reason == Reason::Stopping {
+            let rest = view.voters.iter().filter(|id| **id != view.id && !successors.contains(id));
+            successors.extend(rest.collect::<Vec<_>>());
+        }
+        if successors.is_empty() {
+            return false;
+        }
+        if reason.is_disk() {
+            self.disk.note_hand_over();
+        }
+        self.raft.hand_over_to(&successors).await;
+        // Only now, because these messages may go to a file on the disk that hangs.
+        tracing::info!(?successors, "this node hands over leadership: {reason}");
+        true
+    }
+
+    async fn successors(&self, reason: Reason, view: &View, request: StateRequest) -> Vec<u64> {
+        let limit = if reason == Reason::Stopping { STOP_REPORT_TIMEOUT } else { reason.max_disk_wait() };
+        let silent = self.raft.silent(RPC);
+        let others = view.voters.iter().filter(|id| **id != view.id && !silent.contains(id));
+        let asked = others.map(|id| timeout(limit, self.peers.report(*id, request)));
+        let reports: Vec<_> = join_all(asked).await.into_iter().flatten().flatten().collect();
+        let mut successors = choice::successors(reason, &view.configs, &reports);
+        successors.retain(|id| !self.catalogue.has_removed(*id));
+        successors
+    }
+
+    /// Called when `bytes` did not fit on this node's disk. Hands over if they fit on a majority, and returns whether the sender should
+    /// try again at another leader.
+    pub(crate) async fn find_room(&self, bytes: u64) -> bool {
+        let bytes = bytes.max(MIN_ROOM_BYTES);
+        let mut failed = self.failed_search.lock().await;
+        if !self.leads() {
+            return true;
+        }
+        if failed.is_some_and(|failed| failed.bytes <= bytes && failed.at.elapsed() < NO_ROOM_MEMORY) {
+            return false;
+        }
+        let is_found = Box::pin(self.hand_over(Reason::NoRoom { bytes })).await;
+        *failed = (!is_found).then(|| FailedSearch { at: Instant::now(), bytes });
+        is_found
+    }
+
+    /// Resolves when senders of chunks should stop waiting for this node: its disk does not answer, and it does not lead.
+    pub(crate) async fn bypassed(&self) {
+        // The status changes with each tick while a call waits. The monitor keeps the channel open.
+        let _ = self.disk.status().wait_for(|disk| disk.waiting >= SLOW_DISK_TIMEOUT && !self.leads()).await;
+    }
+
+    fn leads(&self) -> bool {
+        self.raft.view().borrow().leading
+    }
+
+    /// Hands over whenever this node leads and cannot store, until shutdown.
+    pub(crate) async fn run(self, shutdown: CancellationToken) {
+        let mut view = self.raft.view();
+        let checks = async {
+            // An error means that Raft has ended.
+            while view.wait_for(|view| view.leading).await.is_ok() {
+                sleep(CHECK_INTERVAL).await;
+                self.check_disk().await;
+            }
+        };
+        shutdown.run_until_cancelled(checks).await;
+    }
+
+    async fn check_disk(&self) {
+        let disk = self.disk.status().borrow().clone();
+        let limit = if disk.has_handed_over() { REPEATED_SLOW_DISK_TIMEOUT } else { SLOW_DISK_TIMEOUT };
+        if disk.waiting >= limit {
+            self.hand_over(Reason::SlowDisk(disk.waiting)).await;
+        } else if disk.error.is_some() {
+            self.hand_over(Reason::FailingDisk).await;
+        } else if disk.space.free.saturating_sub(self.reserve_bytes) < MIN_ROOM_BYTES {
+            self.find_room(MIN_ROOM_BYTES).await;
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! Keeps track of unfinished file calls, which are the only sign of a disk that hangs.
+//!
+//! Their age is counted in ticks of the observer, so the time during which the process was suspended does not count.
+//!
+//! # What it does not guarantee
+//! - Calls on a file's [descriptor](File::descriptor) are not seen.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::io::{self, IoSlice, IoSliceMut};
+use std::os::fd::BorrowedFd;
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use crate::files::{File, Files, Lock, Mode, Space};
+
+/// The calls that have begun and not returned. Clones share them.
+#[derive(Clone, Default)]
+pub struct PendingCalls(Arc<Mutex<Counts>>);
+
+#[derive(Default)]
+struct Counts {
+    tick: u64,
+    calls_by_first_tick: BTreeMap<u64, usize>,
+}
+
+/// Counts as a pending call until it is dropped.
+pub struct PendingCall<'a> {
+    calls: &'a PendingCalls,
+    first_tick: u64,
+}
+
+impl PendingCalls {
+    /// Returns the same files, with each call to them counted here.
+    pub fn track(&self, files: Arc<dyn Files>) -> Arc<dyn Files> {
+        Arc::new(Tracked { inner: files, calls: self.clone() })
+    }
+
+    /// Notes that a call begins.
+    pub fn begin(&self) -> PendingCall<'_> {
+        let mut counts = self.counts();
+        let first_tick = counts.tick;
+        *counts.calls_by_first_tick.entry(first_tick).or_default() += 1;
+        PendingCall { calls: self, first_tick }
+    }
+
+    /// Returns through how many whole intervals between ticks the oldest call has been pending.
+    pub fn tick(&self) -> u64 {
+        let mut counts = self.counts();
+        let age = counts.calls_by_first_tick.keys().next().map_or(0, |first| counts.tick - first);
+        counts.tick += 1;
+        age
+    }
+
+    fn counts(&self) -> MutexGuard<'_, Counts> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for PendingCall<'_> {
+    fn drop(&mut self) {
+        if let Entry::Occupied(mut calls) = self.calls.counts().calls_by_first_tick.entry(self.first_tick) {
+            *calls.get_mut() -= 1;
+            if *calls.get() == 0 {
+                calls.remove();
+            }
+        }
+    }
+}
+
+struct Tracked<T: ?Sized> {
+    inner: Arc<T>,
+    calls: PendingCalls,
+}
+
+impl<T: ?Sized> Tracked<T> {
+    fn call<R>(&self, call: impl FnOnce(&T) -> R) -> R {
+        let _pending = self.calls.begin();
+        call(&self.inner)
+    }
+}
+
+impl Files for Tracked<dyn Files> {
+    fn open(&self, path: &Path, mode: Mode) -> io::Result<Arc<dyn File>> {
+        let inner = self.call(|inner| inner.open(path, mode))?;
+        Ok(Arc::new(Tracked { inner, calls: self.calls.clone() }))
+    }
+
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        self.call(|inner| inner.rename(from, to))
+    }
+
+    fn remove(&self, path: &Path) -> io::Result<()> {
+        self.call(|inner| inner.remove(path))
+    }
+
+    fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.call(|inner| inner.remove_dir_all(path))
+    }
+
+    fn create_dir_all(&self, path: &Path) -> io::Result<()> {
+        self.call(|inner| inner.create_dir_all(path))
+    }
+
+    fn create_dir_durably(&self, path: &Path) -> io::Result<()> {
+        self.call(|inner| inner.create_dir_durably(path))
+    }
+
+    fn sync_dir(&self, path: &Path) -> io::Result<()> {
+        self.call(|inner| inner.sync_dir(path))
+    }
+
+    fn list(&self, path: &Path) -> io::Result<Vec<String>> {
+        self.call(|inner| inner.list(path))
+    }
+
+    fn exists(&self, path: &Path) -> io::Result<bool> {
+        self.call(|inner| inner.exists(path))
+    }
+
+    fn space(&self, path: &Path) -> io::Result<Space> {
+        self.call(|inner| inner.space(path))
+    }
+
+    fn lock(&self, path: &Path) -> io::Result<Box<dyn Lock>> {
+        self.call(|inner| inner.lock(path))
+    }
+}
+
+impl File for Tracked<dyn File> {
+    fn descriptor(&self) -> Option<BorrowedFd<'_>> {
+        self.inner.descriptor()
+    }
+
+    fn read_at(&self, into: &mut [u8], offset: u64) -> io::Result<usize> {
+        self.call(|inner| inner.read_at(into, offset))
+    }
+
+    fn write_all_at(&self, from: &[u8], offset: u64) -> io::Result<()> {
+        self.call(|inner| inner.write_all_at(from, offset))
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        self.call(|inner| inner.sync_data())
+    }
+
+    fn start_write_back(&self, offset: u64, length: u64) -> io::Result<()> {
+        self.call(|inner| inner.start_write_back(offset, length))
+    }
+
+    fn set_len(&self, length: u64) -> io::Result<()> {
+        self.call(|inner| inner.set_len(length))
+    }
+
+    fn allocate(&self, length: u64) -> io::Result<()> {
+        self.call(|inner| inner.allocate(length))
+    }
+
+    fn len(&self) -> io::Result<u64> {
+        self.call(|inner| inner.len())
+    }
+
+    fn drop_cached(&self, offset: u64, length: u64) {
+        self.call(|inner| inner.drop_cached(offset, length))
+    }
+
+    fn read_new(&self, length: usize, offset: u64) -> io::Result<Vec<u8>> {
+        self.call(|inner| inner.read_new(length, offset))
+    }
+
+    fn read_parts_at(&self, parts: &mut [IoSliceMut<'_>], offset: u64) -> io::Result<()> {
+        self.call(|inner| inner.read_parts_at(parts, offset))
+    }
+
+    fn write_parts_at(&self, parts: &mut [IoSlice<'_>], offset: u64) -> io::Result<()> {
+        self.call(|inner| inner.write_parts_at(parts, offset))
+    }
+
+    fn read_exact_at(&self, into: &mut [u8], offset: u64) -> io::Result<()> {
+        self.call(|inner| inner.read_exact_at(into, offset))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A disk that is always busy does not hang, and calls that return do not hide one that does not.
+    #[test]
+    fn the_oldest_call_counts() {
+        let calls = PendingCalls::default();
+        let busy_tick = || {
+            let _pending = calls.begin();
+            calls.tick()
+        };
+        assert_eq!([busy_tick(), busy_tick()], [0, 0]);
+        let hanging = calls.begin();
+        assert_eq!([busy_tick(), busy_tick(), busy_tick()], [0, 1, 2]);
+        drop(hanging);
+        assert_eq!(busy_tick(), 0);
+    }
+}
