@@ -6,24 +6,10 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use gossamer_proto::certificate::{self, Certificate};
+use gossamer_proto::certificate::{Certificate, Connector};
 use gossamer_proto::outside::Outside;
 use gossamer_world::Stream;
-use rustls::RootCertStore;
-use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio_rustls::TlsConnector;
-
-/// Why the certificates of the authorities cannot be used.
-#[derive(Debug, thiserror::Error)]
-pub enum TlsError {
-    /// The file has no certificate, or a damaged one.
-    #[error("no certificate in PEM was found in the file of the authorities")]
-    Authorities,
-    /// A certificate is of a kind that is not known.
-    #[error(transparent)]
-    Rustls(#[from] rustls::Error),
-}
 
 /// Which certificates are shown and accepted. The default is none: plain HTTP only.
 #[derive(Clone, Default)]
@@ -32,7 +18,7 @@ pub struct Tls {
     own: Option<Arc<Certificate>>,
     /// Whether a node with a certificate also answers plain HTTP.
     is_optional: bool,
-    connector: Option<TlsConnector>,
+    connector: Option<Arc<Connector>>,
 }
 
 /// A connection, encrypted or not.
@@ -44,10 +30,14 @@ pub(crate) trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 
 impl Tls {
-    /// With a certificate of its `own`, a node is reached by `https://` only. `authorities` are the certificates, in PEM, that sign
-    /// those of the others.
-    pub fn new(own: Option<Arc<Certificate>>, authorities: Option<&[u8]>) -> Result<Self, TlsError> {
-        Ok(Tls { own, is_optional: false, connector: authorities.map(connector).transpose()? })
+    /// With a certificate of its `own`, a node is reached by `https://` only. With a `connector`, it can call others that way.
+    pub fn new(own: Option<Arc<Certificate>>, connector: Option<Connector>) -> Self {
+        Tls { own, is_optional: false, connector: connector.map(Arc::new) }
+    }
+
+    /// The certificate of this node.
+    pub fn certificate(&self) -> Option<Arc<Certificate>> {
+        self.own.clone()
     }
 
     /// With a certificate of its `own`, a node is reached by `https://`, too. It calls others by `http://` only.
@@ -69,17 +59,6 @@ impl Tls {
     pub(crate) async fn connect(&self, host: &str, stream: Stream) -> std::io::Result<Io> {
         let missing = "it is an https:// address, but the certificate that signs the others' is not given";
         let connector = self.connector.as_ref().ok_or_else(|| std::io::Error::other(missing))?;
-        let name =
-            ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).map_err(std::io::Error::other)?;
-        Ok(Box::new(connector.connect(name, stream).await?))
+        Ok(Box::new(connector.connect(host, stream).await?))
     }
-}
-
-/// Accepts certificates that one of the `authorities` has signed.
-fn connector(authorities: &[u8]) -> Result<TlsConnector, TlsError> {
-    let mut roots = RootCertStore::empty();
-    for authority in certificate::in_pem(authorities).ok_or(TlsError::Authorities)? {
-        roots.add(authority)?;
-    }
-    Ok(certificate::connector(roots)?)
 }

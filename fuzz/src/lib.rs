@@ -8,7 +8,7 @@
 //! - [`log`], [`snapshot`], [`extent`], [`runs`]: what a disk returns; [`disk`]: a disk in memory, which the input damages
 //! - [`mqtt`]: packets of MQTT clients; [`saved`]: what their broker has saved
 //! - [`body`], [`document`], [`header`]: requests of S3 clients and browsers
-//! - [`fstab`]: what a machine reports about its mounts
+//! - [`fstab`]: what a machine reports about its mounts; [`certificate`]: files with certificates and keys
 //! - `libfuzzer/`: one program for each target, which only cargo-fuzz builds; the script `run` runs them
 //! - `corpus/`: inputs that once reached new code, and inputs that found a bug
 //!
@@ -26,6 +26,7 @@
 pub mod address;
 pub mod apply;
 pub mod body;
+pub mod certificate;
 pub mod datagram;
 pub mod disk;
 pub mod document;
@@ -53,10 +54,11 @@ pub mod token;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 24] = [
+pub const TARGETS: [FuzzTarget; 25] = [
     ("address", address::run),
     ("apply", apply::run),
     ("body", body::run),
+    ("certificate", certificate::run),
     ("datagram", datagram::run),
     ("document", document::run),
     ("drip", drip::run),

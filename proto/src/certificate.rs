@@ -2,9 +2,22 @@
 //!
 //! The certificate and its key are in two files that may be replaced at any time. Soon afterwards, new connections get the new certificate.
 //!
+//! # Layout
+//! - `pem`, [`Contents`]: what is in a file; `x509`: what is in a certificate; `chain`: what a server shows
+//! - [`Connector`], `verifier`: the certificates of other servers
+//!
 //! # Invariants
 //! - If what is in the files cannot be used, the former certificate stays. This is logged once for each change of the files.
 //! - A certificate that nobody has renewed in time is logged once a day. Clients would only report that they do not trust this machine.
+
+mod chain;
+mod connector;
+mod contents;
+#[cfg(test)]
+mod forms;
+mod pem;
+mod verifier;
+mod x509;
 
 use std::io;
 use std::net::IpAddr;
@@ -13,21 +26,22 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use gossamer_world::{World, small_file};
-use rustls::client::verify_server_cert_signed_by_trust_anchor;
+use rustls::ServerConfig;
 use rustls::crypto::{CryptoProvider, ring};
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
-use rustls::server::ParsedCertificate;
-use rustls::{ClientConfig, RootCertStore, ServerConfig};
+use rustls::sign::SingleCertAndKey;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::Instant;
+use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
-use tokio_rustls::{TlsAcceptor, TlsConnector};
 
+pub use self::connector::{Connector, reload_trusted};
+pub use self::contents::{ContentError, Contents};
+pub use self::pem::PemError;
+use self::x509::Fields;
 use crate::listener::HandshakeTurns;
 
-/// Longest file that is read, in bytes. A certificate with those that have signed it takes some KiB.
-const MAX_FILE_BYTES: usize = 1 << 20;
+/// Longest file that is read, in bytes. A certificate with those that have signed it takes some KiB, all public authorities 200.
+pub const MAX_FILE_BYTES: usize = 1 << 20;
 /// The files are read at most this often.
 const READ_INTERVAL: Duration = Duration::from_secs(1);
 /// A warning is logged if the certificate expires within this many hours.
@@ -41,13 +55,42 @@ pub enum CertificateError {
     /// A file cannot be read.
     #[error("{0}: {1}")]
     Io(PathBuf, io::Error),
-    /// The file has no certificate.
-    #[error("{0}: no certificate in PEM was found")]
-    Certificate(PathBuf),
+    /// A file is longer than [`MAX_FILE_BYTES`].
+    #[error("{0}: it is longer than {MAX_FILE_BYTES} bytes")]
+    TooLong(PathBuf),
+    /// The file has no certificate, or a damaged one.
+    #[error("{0}: no certificate in PEM can be taken from it: {1}")]
+    Certificate(PathBuf, ContentError),
     /// The file has no private key.
-    #[error("{0}: no private key in PEM was found")]
-    Key(PathBuf),
-    /// Certificate and key do not fit, or are of a kind that is not known.
+    #[error("{0}: no private key in PEM can be taken from it: {1}")]
+    Key(PathBuf, ContentError),
+    /// The key is of a kind that ring cannot sign with.
+    #[error(
+        "{0}: {1} is not supported; `openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256` makes a key for a new certificate"
+    )]
+    KeyKind(PathBuf, String),
+    /// The key belongs to none of the certificates.
+    #[error("certificate and key cannot be used: the key in {key} does not match any certificate in {chain}")]
+    Mismatch {
+        /// The file with the certificates.
+        chain: PathBuf,
+        /// The file with the key.
+        key: PathBuf,
+    },
+    /// The key belongs to an issuer in the chain.
+    #[error(
+        "certificate and key cannot be used: {key} is the key of the authority, and does not match the server's certificate in {chain}"
+    )]
+    AuthorityKey {
+        /// The file with the certificates.
+        chain: PathBuf,
+        /// The file with the key.
+        key: PathBuf,
+    },
+    /// No other server can be recognized.
+    #[error("this machine trusts no certificates; install ca-certificates, or set SSL_CERT_FILE")]
+    NothingTrusted,
+    /// TLS cannot be set up.
     #[error("certificate and key cannot be used: {0}")]
     Rustls(#[from] rustls::Error),
 }
@@ -76,11 +119,11 @@ struct LoadedCertificate {
 }
 
 impl Certificate {
-    /// Reads the files. The first one has the certificate, followed by those that have signed it.
+    /// Reads the files. The first one has the certificate and those that have signed it, in any order.
     pub fn open(world: &World, chain: &Path, key: &Path) -> Result<Self, CertificateError> {
         let content = [read(world, chain)?, read(world, key)?];
-        let acceptor = acceptor(&content, chain, key)?;
-        let (ends_s, warned_at, read_at) = (ends_s(&content[0]), None, Instant::now());
+        let (acceptor, ends_s) = acceptor(&content, chain, key)?;
+        let (warned_at, read_at) = (None, Instant::now());
         let current =
             LoadedCertificate { found: Ok(content), is_usable: true, acceptor, ends_s, warned_at, read_at };
         let (world, chain, key) = (world.clone(), chain.to_owned(), key.to_owned());
@@ -98,6 +141,18 @@ impl Certificate {
         // Boxed, because the future of a handshake is large.
         let handshake = Box::pin(self.acceptor().await.accept(stream));
         Box::pin(self.turns.run(from, handshake)).await
+    }
+
+    /// Reads the files at once, and logs the outcome.
+    pub async fn reload(self: &Arc<Self>) {
+        let certificate = self.clone();
+        self.world.blocking.run(move || certificate.refresh()).await;
+        let file = self.chain.display();
+        match self.current().is_usable {
+            true => tracing::info!("reloaded the certificate in {file}"),
+            false => tracing::warn!("the certificate in {file} was not reloaded"),
+        }
+        self.warn_of_expiry();
     }
 
     /// Returns the TLS acceptor for a new connection.
@@ -133,12 +188,11 @@ impl Certificate {
             Ok(content) => acceptor(content, &self.chain, &self.key).map_err(|error| error.to_string()),
             Err(error) => Err(error.clone()),
         };
-        let ends_s = found.as_ref().ok().and_then(|[chain, _]| ends_s(chain));
         let mut current = self.current();
         let was_usable = std::mem::replace(&mut current.is_usable, made.is_ok());
         current.found = found;
         match made {
-            Ok(acceptor) => {
+            Ok((acceptor, ends_s)) => {
                 (current.acceptor, current.ends_s, current.warned_at) = (acceptor, ends_s, None);
                 if !was_usable {
                     tracing::info!("certificate and key can be used again");
@@ -172,37 +226,33 @@ impl Certificate {
 
 fn read(world: &World, path: &Path) -> Result<Vec<u8>, CertificateError> {
     let failed = |error| CertificateError::Io(path.to_owned(), error);
-    let read = small_file::read_bytes(world, path, MAX_FILE_BYTES).map_err(failed)?;
-    read.ok_or_else(|| failed(std::io::ErrorKind::NotFound.into()))
+    match small_file::read_bytes(world, path, MAX_FILE_BYTES + 1).map_err(failed)? {
+        Some(bytes) if bytes.len() > MAX_FILE_BYTES => Err(CertificateError::TooLong(path.to_owned())),
+        Some(bytes) => Ok(bytes),
+        None => Err(failed(io::Error::new(io::ErrorKind::NotFound, "no such file"))),
+    }
 }
 
+/// The acceptor for the content of the two files, and when its certificate expires, as Unix time in seconds.
 fn acceptor(
-    [chain, key]: &[Vec<u8>; 2],
-    of_chain: &Path,
-    of_key: &Path,
-) -> Result<TlsAcceptor, CertificateError> {
-    let chain = in_pem(chain).ok_or_else(|| CertificateError::Certificate(of_chain.to_owned()))?;
-    let key = PrivateKeyDer::from_pem_slice(key).map_err(|_| CertificateError::Key(of_key.to_owned()))?;
+    content: &[Vec<u8>; 2],
+    chain: &Path,
+    key: &Path,
+) -> Result<(TlsAcceptor, Option<u64>), CertificateError> {
+    let certified = chain::certified_key(content, chain, key)?;
+    let fields = Fields::of(certified.end_entity_cert()?);
+    if fields.as_ref().is_some_and(|fields| !fields.has_alternative_names) {
+        tracing::warn!(
+            "the certificate in {} has no subjectAltName, so browsers and many programs refuse it; make it with `openssl req -x509 \
+             -addext subjectAltName=DNS:NAME,IP:ADDRESS`",
+            chain.display()
+        );
+    }
     let config = ServerConfig::builder_with_provider(Arc::new(algorithms()))
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
-        .with_single_cert(chain, key)?;
-    Ok(TlsAcceptor::from(Arc::new(config)))
-}
-
-/// The certificates in a text in PEM; `None` if there are none, or one is damaged.
-pub fn in_pem(text: &[u8]) -> Option<Vec<CertificateDer<'static>>> {
-    let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text).collect();
-    all.ok().filter(|all| !all.is_empty())
-}
-
-/// Connects to servers whose certificates one of the `roots` has signed.
-pub fn connector(roots: RootCertStore) -> Result<TlsConnector, rustls::Error> {
-    let config = ClientConfig::builder_with_provider(Arc::new(algorithms()))
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(roots)
-        .with_no_client_auth();
-    Ok(TlsConnector::from(Arc::new(config)))
+        .with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)));
+    Ok((TlsAcceptor::from(Arc::new(config)), fields.map(|fields| *fields.valid_s.end())))
 }
 
 /// The algorithms of ring.
@@ -212,22 +262,6 @@ pub fn connector(roots: RootCertStore) -> Result<TlsConnector, rustls::Error> {
 )]
 pub(crate) fn algorithms() -> CryptoProvider {
     ring::default_provider()
-}
-
-/// When the first certificate in a file expires, as Unix time in seconds; `None` if it cannot be read.
-fn ends_s(pem: &[u8]) -> Option<u64> {
-    let certificate = CertificateDer::from_pem_slice(pem).ok()?;
-    let certificate = ParsedCertificate::try_from(&certificate).ok()?;
-    // Verification at the latest possible time always fails, and the error has the date of expiry. The verifier checks the date before
-    // anything else.
-    let last = UnixTime::since_unix_epoch(Duration::MAX);
-    let nobody = RootCertStore::empty();
-    let judged = verify_server_cert_signed_by_trust_anchor(&certificate, &nobody, &[], last, &[]);
-    let Err(rustls::Error::InvalidCertificate(why)) = judged else { return None };
-    match why {
-        rustls::CertificateError::ExpiredContext { not_after, .. } => Some(not_after.as_secs()),
-        _ => None,
-    }
 }
 
 /// The text of a warning, if the certificate has expired or expires within [`EXPIRY_WARNING_HOURS`].
@@ -246,9 +280,12 @@ mod tests {
     /// The expiry is read from a certificate. There is a warning only shortly before it, and after it.
     #[test]
     fn ends() {
-        let ends = ends_s(include_bytes!("../../cli/tests/it/drip/node.pem")).unwrap();
+        let both = concat!(
+            include_str!("../../cli/tests/it/drip/node.pem"),
+            include_str!("../../cli/tests/it/drip/node.key")
+        );
+        let ends = acceptor(&[both.into(), both.into()], Path::new(""), Path::new("")).unwrap().1.unwrap();
         assert_eq!(ends, 4_951_477_144);
-        assert_eq!(ends_s(b"no certificate"), None);
         assert_eq!(expiry_warning(ends, ends - 48 * 3600), None);
         assert_eq!(expiry_warning(ends, ends - 7200).unwrap(), "ends in 2 hours");
         assert!(expiry_warning(ends, ends + 3 * 3600).unwrap().starts_with("ended 3 hours ago"));

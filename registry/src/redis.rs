@@ -2,6 +2,7 @@
 //! Redis Cluster, which shards its keys, the key is `gossamer:{cluster}:NAME`. docs/clusters.md lists the rights that the Redis user needs.
 
 mod connection;
+mod tls;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,6 +19,7 @@ use tokio::sync::Notify;
 use tokio_util::task::AbortOnDropHandle;
 
 use self::connection::{ConnectedServer, Connection};
+use self::tls::Dialer;
 use crate::record::RECORD_BYTES;
 use crate::{
     CLUSTERS, NAME_RESERVATION, PublishError, Registry, RegistryError, SealedRecord, StoredRecord, address,
@@ -28,6 +30,8 @@ const CHANNEL: &str = "gossamer:clusters";
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time limit for a whole call: a frozen Redis must not hold up its callers.
 const CALL_TIMEOUT: Duration = Duration::from_secs(4);
+/// A connection whose other end has silently vanished is given up after this time.
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(8);
 /// Number of keys that one step of a scan looks at.
 const KEYS_PER_SCAN: usize = 1000;
 /// Pause between two attempts to listen to announcements.
@@ -99,17 +103,19 @@ pub(crate) fn client(url: &str) -> Result<redis::Client, RegistryError> {
     if !is_redis {
         return Err(refused("it begins with none of redis://, rediss://, unix://, drip://"));
     }
-    // A connection whose other end has silently vanished is given up within seconds.
-    let keep_alive =
-        TcpKeepalive::new().with_time(ANSWER_TIMEOUT * 5).with_interval(ANSWER_TIMEOUT).with_retries(3);
     let tcp = TcpSettings::default()
         .set_nodelay(true)
-        .set_keepalive(keep_alive)
-        .set_user_timeout(ANSWER_TIMEOUT * 8);
+        .set_keepalive(keep_alive())
+        .set_user_timeout(SILENCE_TIMEOUT);
     let info = url.into_connection_info().map_err(|error| refused(&describe(&error)))?.set_tcp_settings(tcp);
     // Redis before 7.2 knows neither names of client libraries nor the right to set one.
     let settings = info.redis_settings().clone().set_skip_set_lib_name();
     redis::Client::open(info.set_redis_settings(settings)).map_err(|error| refused(&describe(&error)))
+}
+
+/// The probes of an idle connection, which add up to [`SILENCE_TIMEOUT`].
+fn keep_alive() -> TcpKeepalive {
+    TcpKeepalive::new().with_time(ANSWER_TIMEOUT * 5).with_interval(ANSWER_TIMEOUT).with_retries(3)
 }
 
 impl ConnectedServer {
@@ -179,9 +185,10 @@ impl Registry for Redis {
 
 /// Receives announcements, and never returns. This needs a connection of its own, because calls on the main one have a deadline.
 async fn listen(client: redis::Client, announced: Arc<Notify>) {
+    let dialer = Dialer::new();
     loop {
         let subscribed = async {
-            let mut listener = client.get_async_pubsub().await?;
+            let mut listener = dialer.for_announcements(&client).await?;
             listener.subscribe(CHANNEL).await?;
             Ok::<_, RedisError>(listener)
         };

@@ -13,8 +13,9 @@ use gossamer_world::World;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::node::{self, until_signal};
+use super::node;
 use super::page::PageOptions;
+use super::signals::until_signal;
 use super::{broker, client_of, page, queue, s3, status};
 use crate::args::{Common, Dev, Mqtt, MqttAt};
 use crate::failure::{FAILED, Failure};

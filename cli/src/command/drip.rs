@@ -11,14 +11,15 @@ use gossamer_drip::entry::{If, Key, Value};
 use gossamer_drip::node::{Config, Node};
 use gossamer_drip::tls::Tls;
 use gossamer_proto::address::{Listen, is_loopback};
-use gossamer_proto::certificate::Certificate;
+use gossamer_proto::certificate::{self, Certificate, Connector, Contents};
 use gossamer_proto::trust::Trust;
 use gossamer_registry::{MemberPort, RegistryKey};
 use gossamer_world::World;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
-use super::node::{absolute, until_signal};
+use super::node::absolute;
+use super::signals::{self, until_signal};
 use crate::args::{Common, DripAccess, DripAction, DripAt, DripServe};
 use crate::failure::{FAILED, Failure, NOT_FOUND, REFUSED, USAGE};
 use crate::show::{self, table, tell};
@@ -37,13 +38,18 @@ impl Secrets {
         let wrong = |file: &Path, error: &dyn std::fmt::Display| {
             Failure::new(USAGE, format!("{}: {error}", file.display()))
         };
-        let text = |file: &Path| text_file::read(file).map_err(|error| wrong(file, &error));
+        let read = |file: &Path, limit| text_file::bytes(file, limit).map_err(|error| wrong(file, &error));
         let (mut key, mut private) = (None, None);
         for file in &access.key {
-            let text = text(file)?;
-            let is_second = if text.contains("PRIVATE KEY-----") {
+            let bytes = read(file, text_file::MAX_FILE_BYTES)?;
+            let text = text_file::text(&bytes);
+            let is_marked = text.as_ref().is_ok_and(|text| text.contains("PRIVATE KEY-----"));
+            let is_for_certificate =
+                certificate.is_some() && (text.is_err() || Contents::of(&bytes).key().is_ok());
+            let is_second = if is_marked || is_for_certificate {
                 private.replace(file).is_some()
             } else {
+                let text = text.map_err(|error| wrong(file, &error))?;
                 let secret = RegistryKey::of_secret(&text).map_err(|error| wrong(file, &error))?;
                 key.replace(secret).is_some()
             };
@@ -64,9 +70,11 @@ impl Secrets {
                 return Err(Failure::new(USAGE, "--key: a private key is of use only with --cert"));
             }
         };
-        let authorities = access.ca.as_deref().map(text).transpose()?;
-        let tls = Tls::new(own, authorities.as_ref().map(String::as_bytes));
-        let tls = tls.map_err(|error| Failure::new(USAGE, error))?;
+        let connector = |file: &Path| {
+            let content = read(file, certificate::MAX_FILE_BYTES)?;
+            Connector::of_file(&World::real(), file, &content).map_err(|error| Failure::new(USAGE, error))
+        };
+        let tls = Tls::new(own, access.ca.as_deref().map(connector).transpose()?);
         Ok(Secrets { key, tls })
     }
 
@@ -111,6 +119,7 @@ pub(super) async fn serve(common: &Common, args: DripServe) -> Result<(), Failur
     }
     let bound = place::bind(&world, listen, &trust).await?;
     let (key, tls) = (secrets.key(), secrets.tls);
+    signals::reload_at_hangup(tls.certificate())?;
     let scheme = if args.cert.is_some() { "https" } else { "http" };
     let node = Node::open(Config { world, dir: dir.clone(), key, tls }).await;
     let node = node.map_err(|error| Failure::new(FAILED, error))?;

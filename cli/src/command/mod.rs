@@ -42,6 +42,7 @@ mod rescue;
 mod rm;
 mod s3;
 mod service;
+mod signals;
 mod stat;
 mod status;
 mod subscribe;
@@ -89,6 +90,9 @@ pub(crate) fn is_brief(command: &Command) -> bool {
 pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
     let Arguments { common, command } = arguments;
     if is_server(&command) {
+        signals::begin()?;
+    }
+    if creates_data_folders(&command) {
         owner_only::begin();
     }
     match command {
@@ -121,8 +125,18 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
     }
 }
 
-/// Whether the command creates data folders, and no files that the user may want to share.
+/// Whether the command serves others until it is stopped.
 fn is_server(command: &Command) -> bool {
+    match command {
+        Command::Up(up) => !up.service,
+        Command::Node(node) => node.action.is_none(),
+        Command::Drip(drip) => matches!(drip.action, DripAction::Serve(_)),
+        other => matches!(other, Command::Queue(_) | Command::Dev(_) | Command::Relay(_)),
+    }
+}
+
+/// Whether the command creates data folders, and no files that the user may want to share.
+fn creates_data_folders(command: &Command) -> bool {
     use Command::{Demo, Dev, Node, Queue, Up};
     let is_drip = matches!(command, Command::Drip(Drip { action: DripAction::Serve(_) }));
     is_drip

@@ -2,7 +2,6 @@
 
 use std::io;
 use std::path::Path;
-use std::time::Duration;
 
 use gossamer_cluster_node::config::Config;
 use gossamer_cluster_node::enter::EnterError;
@@ -12,16 +11,16 @@ use gossamer_proto::level::Wish;
 use gossamer_proto::listener::Bound;
 use gossamer_world::World;
 use gossamer_world::files::is_full;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::broker;
+use super::signals::until_signal;
 use super::up::all;
 use crate::args::{Common, Mqtt, MqttAt, Node, Rise, Tuning};
 use crate::credentials::{self, machine, members};
-use crate::failure::{FAILED, Failure, INTERRUPTED, REFUSED};
+use crate::failure::{FAILED, Failure, REFUSED};
 use crate::folders::{self, Server};
 use crate::remembered::HintFile;
 use crate::show::tell;
@@ -170,51 +169,6 @@ pub(super) fn absolute(dir: std::path::PathBuf) -> Result<std::path::PathBuf, Fa
         here::check(&dir)?;
     }
     std::path::absolute(&dir).map_err(|error| Failure::new(FAILED, format!("{}: {error}", dir.display())))
-}
-
-/// How long a server may take to stop cleanly.
-const STOP_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// Whether the server was started with `nohup`, to outlive its terminal. Watching SIGHUP would end that protection.
-fn is_hangup_ignored() -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    ignored.is_some_and(|mask| u64::from_str_radix(mask.trim(), 16).is_ok_and(|mask| mask & 1 == 1))
-}
-
-/// Runs a server until it ends or gets a signal, including the SIGHUP of a closed terminal. The first signal asks it to stop cleanly, the
-/// second ends it at once.
-pub(super) async fn until_signal(
-    serving: impl Future<Output = Result<(), Failure>>,
-    shutdown: CancellationToken,
-) -> Result<(), Failure> {
-    let watch = |kind| signal(kind).map_err(|error| Failure::new(FAILED, format!("signals: {error}")));
-    let (mut interrupt, mut terminate) = (watch(SignalKind::interrupt())?, watch(SignalKind::terminate())?);
-    let mut hangup = if is_hangup_ignored() { None } else { Some(watch(SignalKind::hangup())?) };
-    let gone = async {
-        match &mut hangup {
-            Some(hangup) => hangup.recv().await,
-            None => std::future::pending().await,
-        }
-    };
-    let mut serving = Box::pin(serving);
-    let code = tokio::select! {
-        ended = &mut serving => return ended,
-        _ = interrupt.recv() => INTERRUPTED,
-        _ = terminate.recv() => 0,
-        _ = gone => 0,
-    };
-    notify::stopping();
-    shutdown.cancel();
-    tokio::select! {
-        ended = serving => ended?,
-        _ = interrupt.recv() => return Err(Failure::new(INTERRUPTED, "stopped at once")),
-        _ = terminate.recv() => return Err(Failure::new(FAILED, "stopped at once")),
-        () = tokio::time::sleep(STOP_TIMEOUT) => {
-            return Err(Failure::new(FAILED, format!("did not stop within {STOP_TIMEOUT:?}")));
-        }
-    }
-    if code == 0 { Ok(()) } else { Err(Failure::new(code, "")) }
 }
 
 #[cfg(test)]

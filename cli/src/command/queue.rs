@@ -9,9 +9,10 @@ use gossamer_world::World;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::node::{absolute, until_signal};
+use super::node::absolute;
 use super::page::PageOptions;
 use super::registry::RegistrySettings;
+use super::signals::until_signal;
 use super::{client_of, page};
 use crate::args::{Common, Queue};
 use crate::credentials::{self, machine, members};

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::client_of;
-use super::node::until_signal;
+use super::signals::until_signal;
 use crate::args::{Common, Relay};
 use crate::failure::{Failure, REFUSED};
 use crate::place;

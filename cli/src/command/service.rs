@@ -15,7 +15,7 @@ use tokio::process::Command;
 
 use super::node::absolute;
 use super::token;
-use super::up::membership;
+use super::up::{certificate, membership};
 use crate::args::{Common, Up, secret};
 use crate::credentials::{self, FolderToken, machine};
 use crate::failure::{FAILED, Failure, USAGE};
@@ -44,6 +44,8 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         check("--cert and --key", file)?;
         check_right("--cert and --key", &unit, ("read", "-r"), file).await?;
     }
+    // The service would name a fault of these files only in its log, and after it has stopped.
+    certificate(&World::real(), &up.certified)?;
     if up.dir.is_some() {
         let real = folders::resolved(&dir);
         let above: BTreeSet<&Path> =

@@ -15,9 +15,10 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::node::{self, absolute, until_signal};
+use super::node::{self, absolute};
 use super::page::PageOptions;
 use super::registry::RegistrySettings;
+use super::signals::{self, until_signal};
 use super::{broker, client_of, drip, page, queue, s3, service, token};
 use crate::args::{Certified, Common, Up};
 use crate::credentials::{self, FolderToken, machine, members};
@@ -42,6 +43,7 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     let world = World::real();
     let registry = RegistrySettings::of(&up.registry_args)?;
     let certificate = certificate(&world, &up.certified)?;
+    signals::reload_at_hangup(certificate.clone())?;
     let dir = up.dir.clone().map_or_else(place::base, absolute)?;
     let kept = membership(common, &up, &dir).await?;
     owner_only::close(&dir);
@@ -149,7 +151,7 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
 }
 
 /// The certificate for third-party clients, which cannot use gossamer's keys, if the user gave one.
-fn certificate(world: &World, given: &Certified) -> Result<Option<Arc<Certificate>>, Failure> {
+pub(super) fn certificate(world: &World, given: &Certified) -> Result<Option<Arc<Certificate>>, Failure> {
     let Some((chain, key)) = given.cert.as_ref().zip(given.key.as_ref()) else { return Ok(None) };
     // The two files may be in the middle of being replaced, so the exit code lets a service retry.
     let opened = Certificate::open(world, chain, key).map_err(|error| Failure::new(FAILED, error))?;

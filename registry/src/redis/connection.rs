@@ -4,10 +4,10 @@
 use std::sync::Arc;
 
 use redis::aio::MultiplexedConnection;
-use redis::{AsyncConnectionConfig, Client, ConnectionAddr, ConnectionInfo, RedisError};
+use redis::{Client, ConnectionAddr, ConnectionInfo, RedisError};
 use tokio::sync::Mutex;
 
-use super::ANSWER_TIMEOUT;
+use super::tls::Dialer;
 
 /// Prefix of the keys of all clusters.
 const KEY_PREFIX: &str = "gossamer:cluster:";
@@ -28,16 +28,13 @@ pub(super) struct ConnectedServer {
 /// The address of Redis, and the connection in use.
 pub(super) struct Connection {
     client: Client,
-    config: AsyncConnectionConfig,
+    dialer: Dialer,
     current: Mutex<Option<Arc<ConnectedServer>>>,
 }
 
 impl Connection {
     pub(super) fn new(client: Client) -> Self {
-        let config = AsyncConnectionConfig::new()
-            .set_connection_timeout(Some(ANSWER_TIMEOUT))
-            .set_response_timeout(Some(ANSWER_TIMEOUT));
-        Connection { client, config, current: Mutex::default() }
+        Connection { client, dialer: Dialer::new(), current: Mutex::default() }
     }
 
     /// Makes a call. If it fails on an existing connection, repeats it once on a new one. The caller limits the time.
@@ -70,7 +67,7 @@ impl Connection {
     }
 
     async fn connect(&self) -> Result<ConnectedServer, RedisError> {
-        let mut connection = self.client.get_multiplexed_async_connection_with_config(&self.config).await?;
+        let mut connection = self.dialer.for_calls(&self.client).await?;
         let mut probe = redis::cmd("EVAL");
         probe.arg("return 1").arg(CROSS_SLOT_KEYS.len()).arg(&CROSS_SLOT_KEYS);
         match probe.exec_async(&mut connection).await {
@@ -88,8 +85,7 @@ impl Connection {
                 error.redirect_node().and_then(|(at, _)| redirected(self.client.get_connection_info(), at));
             let Some(info) = info.filter(|_| redirections < MAX_REDIRECTIONS) else { return Err(error) };
             redirections += 1;
-            connection =
-                Client::open(info)?.get_multiplexed_async_connection_with_config(&self.config).await?;
+            connection = self.dialer.for_calls(&Client::open(info)?).await?;
         }
     }
 }

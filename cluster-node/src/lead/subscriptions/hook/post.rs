@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
-use gossamer_proto::certificate;
+use gossamer_proto::certificate::Connector;
 use gossamer_proto::limits::CONNECT;
 use gossamer_world::Stream;
 use gossamer_world::network::connect_any;
@@ -17,12 +17,8 @@ use http_body_util::Full;
 use hyper::client::conn::http1;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
-use rustls::RootCertStore;
-use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::sync::OnceCell;
 use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::reach;
@@ -38,8 +34,7 @@ const CONNECT_TIMEOUT: Duration = CONNECT.saturating_mul(10);
 pub(in super::super) struct Poster {
     pub(super) lead: Lead,
     members: reach::Members,
-    /// The TLS connector, with the certificates that this machine trusts. They are read when the first URL needs them.
-    tls: OnceCell<TlsConnector>,
+    tls: Connector,
 }
 
 /// A connection, encrypted or not.
@@ -49,7 +44,11 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 
 impl Poster {
     pub(in super::super) fn new(lead: &Lead) -> Self {
-        Poster { lead: lead.clone(), members: reach::Members::default(), tls: OnceCell::new() }
+        Poster {
+            lead: lead.clone(),
+            members: reach::Members::default(),
+            tls: Connector::of_machine(&lead.config.world),
+        }
     }
 
     /// Sends the request. An error says why it was not answered with a status of 200 to 299.
@@ -81,20 +80,7 @@ impl Poster {
         if !url.is_encrypted {
             return Ok(Box::new(stream));
         }
-        let name = ServerName::try_from(url.host.clone()).map_err(io::Error::other)?;
-        let tls = self.tls.get_or_try_init(|| self.tls_connector()).await?;
-        Ok(Box::new(tls.connect(name, stream).await?))
-    }
-
-    async fn tls_connector(&self) -> io::Result<TlsConnector> {
-        let loaded = self.lead.config.world.blocking.run(rustls_native_certs::load_native_certs).await;
-        let mut roots = RootCertStore::empty();
-        let (valid, _) = roots.add_parsable_certificates(loaded.certs);
-        if valid == 0 {
-            let why = "this machine trusts no certificates; install ca-certificates, or set SSL_CERT_FILE";
-            return Err(io::Error::other(why));
-        }
-        certificate::connector(roots).map_err(io::Error::other)
+        Ok(Box::new(self.tls.connect(&url.host, stream).await?))
     }
 }
 
