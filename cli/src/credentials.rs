@@ -284,7 +284,7 @@ mod tests {
         ] {
             assert_eq!(find_token(&pasted), Ok(token.clone()), "{pasted}");
         }
-        assert_eq!(find_token(&text[..50]), Err(TokenError::Checksum));
+        assert_eq!(find_token(&text[..50]), Err(TokenError::Short));
         assert_eq!(find_token("gossamer up --token"), Err(TokenError::Form));
         assert_eq!(find_token(""), Err(TokenError::Form));
     }

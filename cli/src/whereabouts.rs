@@ -237,8 +237,8 @@ fn not_found_failure(
 /// Whether the refusal comes from a queue server of the cluster with this name. This machine's queue server is asked as well, and may
 /// belong to another cluster.
 fn is_of(refusal: &ConnectError, cluster: &str) -> bool {
-    use ConnectError::{Key, Proof, Unknown};
-    matches!(refusal, Proof { name, .. } | Unknown { name, .. } | Key { name, .. } if name == cluster)
+    use ConnectError::{Foreign, Key, Proof, Unknown};
+    matches!(refusal, Proof { name, .. } | Foreign { name, .. } | Unknown { name, .. } | Key { name, .. } if name == cluster)
 }
 
 /// Each cluster once, with one of its machines.

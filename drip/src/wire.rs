@@ -255,7 +255,8 @@ fn header<'a>(headers: &'a HeaderMap, name: &str) -> Result<Option<&'a str>, Ref
     let value = values.next().map(|value| value.to_str()).transpose();
     match (value, values.next()) {
         (Ok(value), None) => Ok(value),
-        _ => Err(Refusal::bad(format!("the header {name} is not plain text, or there twice"))),
+        (_, Some(_)) => Err(Refusal::bad(format!("the header {name} is there twice"))),
+        (Err(_), None) => Err(Refusal::bad(format!("the header {name} is not plain text"))),
     }
 }
 

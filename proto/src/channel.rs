@@ -54,7 +54,7 @@ pub enum ConnectError {
     Address(String),
     /// The cluster has another token.
     #[error(
-        "heard cluster {name} at {addr}, its proof does not fit this token: that is of another cluster, or was replaced; \
+        "heard cluster {name} at {addr}, its proof does not fit this token: the token was replaced; \
          `gossamer token` on a machine of yours prints the current one"
     )]
     Proof {
@@ -62,6 +62,16 @@ pub enum ConnectError {
         addr: String,
         /// The name that the cluster gives itself.
         name: String,
+    },
+    /// The token or key is of another cluster than the one that answered.
+    #[error("heard cluster {name} at {addr}, its proof does not fit this {what}: that is of another cluster")]
+    Foreign {
+        /// The address that answered.
+        addr: String,
+        /// The name that the cluster gives itself.
+        name: String,
+        /// `token` or `key`.
+        what: &'static str,
     },
     /// A member of the cluster, known by its key, knows neither this machine nor its token.
     #[error(
@@ -76,8 +86,8 @@ pub enum ConnectError {
     },
     /// The cluster does not know this key of a person or program.
     #[error(
-        "cluster {name} at {addr} does not know the key {key}: it has ended, or the cluster is another one or too old for \
-         keys; `gossamer key add` makes another key, for those who may"
+        "cluster {name} at {addr} does not know the key {key}: it has ended; \
+         `gossamer key add` makes another key, for those who may"
     )]
     Key {
         /// The address that answered.
@@ -129,8 +139,8 @@ pub enum ConnectError {
     /// The other side broke off, or does not speak HTTP.
     #[error("the connection to {0} broke: {1}")]
     Http(String, hyper::Error),
-    /// The other side does not speak our protocol, or speaks another version of it.
-    #[error("{0} does not speak gossamer's protocol, or another version of it")]
+    /// The other side does not speak our protocol.
+    #[error("{0} does not speak gossamer's protocol")]
     Stranger(String),
 }
 
@@ -143,12 +153,13 @@ fn not_loopback(addr: &str) -> &'static str {
 impl ConnectError {
     /// Whether a later attempt cannot succeed either, as long as the other side does not change.
     pub fn is_refusal(&self) -> bool {
-        use ConnectError::{Address, Guest, Insecure, Key, Open, Proof, TokenWanted, Unknown};
+        use ConnectError::{Address, Foreign, Guest, Insecure, Key, Open, Proof, TokenWanted, Unknown};
         matches!(
             self,
             Insecure(_)
                 | Address(_)
                 | Proof { .. }
+                | Foreign { .. }
                 | Unknown { .. }
                 | Guest { .. }
                 | Key { .. }
@@ -167,6 +178,10 @@ impl ConnectError {
             (ProofError::Other(name), None) if trust.is_guest() => ConnectError::Guest { addr, name },
             (ProofError::Other(name), None) => ConnectError::Proof { addr, name },
             (ProofError::Unknown(name), None) => ConnectError::Unknown { addr, name },
+            (ProofError::Foreign(name), key) => {
+                ConnectError::Foreign { addr, name, what: key.map_or("token", |_| "key") }
+            }
+            (error @ ProofError::Version(_), _) => ConnectError::Io(addr, std::io::Error::other(error)),
             (ProofError::Wanted(name), _) => ConnectError::TokenWanted { addr, name },
             (ProofError::Open, _) => ConnectError::Open(addr),
             (ProofError::Unencrypted, _) => ConnectError::Unencrypted(addr),

@@ -45,6 +45,9 @@ pub(crate) enum ProofError {
     /// The other side has another token; holds its cluster's name.
     #[error("cluster {0:?} has another token")]
     Other(String),
+    /// The other side says that it belongs to another cluster; holds that cluster's name.
+    #[error("cluster {0:?} is another one")]
+    Foreign(String),
     /// The other side is known as a member of the cluster, but knows neither this machine nor its token; holds the cluster's name.
     #[error("cluster {0:?} does not know this machine")]
     Unknown(String),
@@ -52,8 +55,11 @@ pub(crate) enum ProofError {
     #[error("it has no token")]
     Open,
     /// The other side speaks another protocol.
-    #[error("it does not speak gossamer's protocol, or another version of it")]
+    #[error("it does not speak gossamer's protocol")]
     Stranger,
+    /// The other side speaks another version of the protocol.
+    #[error("it speaks version {0} of gossamer's protocol, which this program does not know")]
+    Version(u8),
     /// The other side closed the connection when it saw TLS. Programs that cannot encrypt do so.
     #[error("it does not answer to TLS")]
     NoTls,

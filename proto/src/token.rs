@@ -13,6 +13,7 @@
 //! secrets are derived from it. One is the client's key pair, of which the cluster knows the public half. The other is the
 //! [greeting](Token::greeting), with which both sides prove themselves.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
@@ -40,16 +41,23 @@ pub struct Token {
     secret: [u8; SECRET_BYTES],
 }
 
+/// Bytes after the name of a token: the id of the cluster, the secret and the checksum.
+const ENCODED_BYTES: usize = ID_BYTES + SECRET_BYTES + CHECKSUM_BYTES;
+
 /// Why a string is no valid token.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum TokenError {
     /// The string does not have the form of a token.
     #[error("this is no token: one looks like NAME.LETTERS-AND-DIGITS, as `gossamer token` prints it")]
     Form,
-    /// Characters are missing or wrong.
-    #[error(
-        "the token is incomplete or has a wrong letter; `gossamer token` on a machine of the cluster prints it"
-    )]
+    /// Characters are missing.
+    #[error("the token is incomplete; `gossamer token` on a machine of the cluster prints it")]
+    Short,
+    /// There are too many characters.
+    #[error("the token has too many letters; `gossamer token` on a machine of the cluster prints it")]
+    Long,
+    /// A character is wrong.
+    #[error("the token has a wrong letter; `gossamer token` on a machine of the cluster prints it")]
     Checksum,
     /// The name in the token is invalid.
     #[error(transparent)]
@@ -185,6 +193,11 @@ impl FromStr for Token {
     fn from_str(text: &str) -> Result<Self, TokenError> {
         let text = text.trim().to_ascii_lowercase();
         let (label, digits) = text.rsplit_once('.').ok_or(TokenError::Form)?;
+        match digits.chars().count().cmp(&base32().encode_len(ENCODED_BYTES)) {
+            Ordering::Less => return Err(TokenError::Short),
+            Ordering::Greater => return Err(TokenError::Long),
+            Ordering::Equal => {}
+        }
         let bytes = base32().decode(digits.as_bytes()).map_err(|_| TokenError::Checksum)?;
         let (cluster, rest) = bytes.split_first_chunk().ok_or(TokenError::Checksum)?;
         let (secret, checksum) = rest.split_first_chunk().ok_or(TokenError::Checksum)?;

@@ -269,11 +269,15 @@ fn read_message(message: &Message, lost: u64) -> Option<ChatEvent> {
 /// The answer to a program's line that cannot be parsed.
 fn parse_error(line: &str) -> ChatEvent {
     let InvalidLine { kind, uuid } = serde_json::from_str(line).unwrap_or_default();
+    let fields = serde_json::from_str::<serde_json::Value>(line);
+    let has_topic = fields.as_ref().is_ok_and(|fields| fields["topic"].is_string());
     let (kind, message) = match kind.as_str() {
         "USER" => ("ERROR_USER", "username is missing"),
         "SUBSCRIBE" => ("ERROR_SUBSCRIBE", "topic is missing"),
         "UNSUBSCRIBE" => ("ERROR_UNSUBSCRIBE", "topic is missing"),
-        "SEND" => ("ERROR_SEND", "topic or message is missing"),
+        "SEND" if has_topic => ("ERROR_SEND", "message is missing"),
+        "SEND" => ("ERROR_SEND", "topic is missing"),
+        _ if fields.is_err() => ("ERROR", "this line is no JSON"),
         _ => ("ERROR", "no JSON with the type USER, SUBSCRIBE, UNSUBSCRIBE or SEND"),
     };
     ChatEvent { kind: kind.to_owned(), message: Some(message.to_owned()), uuid, ..ChatEvent::default() }

@@ -3,6 +3,7 @@
 use std::ffi::OsStr;
 use std::fs::{self, Metadata};
 use std::io;
+use std::os::unix::fs::FileTypeExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -135,7 +136,12 @@ impl Walk<'_> {
         } else if metadata.is_file() {
             self.walked.entries.push(Entry::here(path, &metadata, is_behind_link));
         } else {
-            self.problem(&here, "neither a file nor a folder (a device, a socket or a pipe)");
+            let kind = match metadata.file_type() {
+                kind if kind.is_socket() => "socket",
+                kind if kind.is_fifo() => "pipe",
+                _ => "device",
+            };
+            self.problem(&here, format!("neither a file nor a folder, but a {kind}"));
         }
     }
 

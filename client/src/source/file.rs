@@ -109,7 +109,10 @@ impl OpenFile {
         let now = Identity::of(now);
         match () {
             () if now.size != self.identity.size => Err(SourceError::Changed("its size changed")),
-            () if now != self.identity => Err(SourceError::Changed("it was written to or replaced")),
+            () if (now.device, now.inode) != (self.identity.device, self.identity.inode) => {
+                Err(SourceError::Changed("it was replaced"))
+            }
+            () if now != self.identity => Err(SourceError::Changed("it was written to")),
             () => Ok(()),
         }
     }

@@ -6,9 +6,10 @@
 //! # What it does not guarantee
 //! - A key ends within some seconds after its date, and later while there is no leader, or if the clock of the leader is slow.
 
+mod invalid;
+
 use gossamer_proto::level;
 use gossamer_proto::limits::RPC;
-use gossamer_proto::rights::{GRANTS, KEYS};
 use gossamer_proto::trust::Trust;
 use gossamer_proto::v1::{self, Code, command::Kind, outcome};
 
@@ -88,6 +89,7 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         _ => String::new(),
     };
     let id = if let Kind::AddKey(add) = &kind { add.id.clone() } else { String::new() };
+    let asked = kind.clone();
     let is_id_taken = || lead.catalogue.access().is_some_and(|access| access.clients.with_id(&id).is_some());
     match lead.proposer.propose(v1::Command { operation: Some(operation), kind: Some(kind) }, term).await {
         Ok(Applied::Configured) => Answer::Done(outcome::Kind::KeyChanged(v1::KeyChanged {})),
@@ -101,13 +103,7 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
             Code::Invalid,
             format!("there is a key with the id {id} already; take another id, or end that key first"),
         ),
-        Ok(Applied::Invalid) => {
-            let most = format!("there can be {KEYS} keys, with rights in {GRANTS} places together");
-            definite(
-                Code::Invalid,
-                format!("the key {name} cannot be like this, or it is one too many: {most}"),
-            )
-        }
+        Ok(Applied::Invalid) => definite(Code::Invalid, invalid::cause(lead, &asked)),
         Ok(Applied::SealAgain) => unavailable("another key was added a moment ago"),
         Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
         Err(error @ ProposeError::Unknown(_)) => {

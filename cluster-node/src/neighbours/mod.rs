@@ -182,7 +182,9 @@ impl Neighbours {
         session: Option<[u8; 16]>,
     ) -> Result<gossamer_client::Client, String> {
         let wire = self.to_wire(neighbour, self.key().as_ref()).and_then(gossamer_client::Neighbour::of_wire);
-        let cluster = wire.ok_or("it asks for a proof, but this cluster has no token, or no registry key")?;
+        let lacking = if self.0.config.trust.token().is_none() { "token" } else { "registry key" };
+        let cluster =
+            wire.ok_or_else(|| format!("it asks for a proof, but this cluster has no {lacking}"))?;
         let like = gossamer_client::Config::new(self.0.config.world.clone(), Vec::new());
         let like = gossamer_client::Config { session, ..like };
         cluster.client(like).map_err(|error| error.to_string())

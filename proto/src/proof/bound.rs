@@ -67,6 +67,7 @@ pub(crate) async fn connect(
             Ok(Box::new(PlainReader::new(Encrypted::new(stream, admission))?))
         }
         (Some(_), Admits::Not) => Err(ProofError::Unknown(server.name)),
+        (None, _) if server.cluster != *own.cluster() => Err(ProofError::Foreign(server.name)),
         (None, _) => Err(ProofError::Other(server.name)),
     }
 }

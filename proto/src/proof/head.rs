@@ -105,6 +105,7 @@ fn read_mode(head: &[u8]) -> Result<Mode, ProofError> {
         Some([VERSION, 1, ..]) => Ok(Mode::Member),
         Some([VERSION, 2, ..]) => Ok(Mode::Guest),
         Some([VERSION, 3, ..]) => Ok(Mode::Client),
+        Some([version, ..]) if *version != VERSION => Err(ProofError::Version(*version)),
         _ => Err(ProofError::Stranger),
     }
 }

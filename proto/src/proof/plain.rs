@@ -65,9 +65,10 @@ pub(crate) async fn connect<S: AsyncRead + AsyncWrite + Unpin>(
         }
         (Some(token), true) => {
             transcript.extend_from_slice(hello);
-            if server.cluster != *token.cluster()
-                || proof(&token, KEY_CONTEXT, Side::Server, &transcript) != *mac
-            {
+            if server.cluster != *token.cluster() {
+                return Err(ProofError::Foreign(server.name));
+            }
+            if proof(&token, KEY_CONTEXT, Side::Server, &transcript) != *mac {
                 return Err(ProofError::Other(server.name));
             }
             transcript.extend_from_slice(mac);

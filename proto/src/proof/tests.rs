@@ -80,7 +80,7 @@ async fn who_meets_whom() {
         assert!(matches!(meet(greeting, &lab, &lab).await, (Ok(8), Ok(7))));
         assert!(matches!(meet(greeting, &Trust::Loopback, &Trust::Insecure).await, (Ok(8), Ok(7))));
         let (client, server) = meet(greeting, &other, &lab).await;
-        assert!(matches!(client, Err(ProofError::Other(name)) if name == "lab") && server.is_err());
+        assert!(matches!(client, Err(ProofError::Foreign(name)) if name == "lab") && server.is_err());
         let (client, server) = meet(greeting, &Trust::Insecure, &lab).await;
         assert!(matches!(client, Err(ProofError::Wanted(name)) if name == "lab") && server.is_err());
         let (client, server) = meet(greeting, &lab, &Trust::Loopback).await;

@@ -40,7 +40,7 @@ pub enum NameError {
     #[error("the name ends with a slash, as folders do, and folders have no content; leave the slash out")]
     FolderContent,
     /// The target of a copy is the source itself, or one is a file and the other a folder.
-    #[error("{0:?} cannot be copied to {1:?}; both must be files or both folders, and not the same")]
+    #[error("{0:?} cannot be copied to {1:?}: {why}", why = if .0 == .1 { "they are the same" } else { "one is a file, the other a folder" })]
     Copy(String, String),
     /// The name is not UTF-8.
     #[error("the name is not UTF-8")]

@@ -43,8 +43,11 @@ pub enum SettingError {
     #[error("scrub-every must be at least 1s, or nodes would do nothing else")]
     TooOften,
     /// The text is not valid for this setting.
-    #[error("this is too long, or not a valid value of the setting")]
+    #[error("this is not a valid value of the setting")]
     Text,
+    /// The text has more than this many bytes.
+    #[error("this is too long: at most {0} bytes are allowed")]
+    TooLong(usize),
     /// The value is not one of those for `chunks`.
     #[error("this is either {ENCRYPTED_CHUNKS} or {PLAIN_CHUNKS}")]
     Chunks,
@@ -103,7 +106,10 @@ impl Rules {
             },
             // Whether these are networks or names depends on the standard library, which nodes need not have in the same version.
             TextSetting::HookTargets | TextSetting::Registry | TextSetting::S3Domains => {
-                text.len() <= self.text_bytes && !text.contains(char::is_control)
+                if text.len() > self.text_bytes {
+                    return Err(SettingError::TooLong(self.text_bytes));
+                }
+                !text.contains(char::is_control)
             }
             TextSetting::RegistryKey => {
                 text.is_empty() || (text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit()))

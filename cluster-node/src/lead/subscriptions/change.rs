@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use gossamer_proto::level;
 use gossamer_proto::limits::RPC;
+use gossamer_proto::name;
 use gossamer_proto::rights::Rights;
-use gossamer_proto::subscription::{HOOKS, MIRRORS, scope, shown};
+use gossamer_proto::subscription::{HOOKS, MIRRORS, URL_BYTES, scope, shown};
 use gossamer_proto::v1::{self, Code, command::Kind, outcome, subscription::Target};
 
 use super::hook;
@@ -46,6 +47,8 @@ pub(in crate::lead) async fn change(lead: &Lead, task: v1::ChangeSubscription, t
         Some(kind) => kind,
         None => return definite(Code::Invalid, "this node knows no such hook or mirror"),
     };
+    let added = if let Kind::Subscribe(add) = &kind { add.subscription.clone() } else { None };
+    let added = added.unwrap_or_default();
     let ended = if let Kind::Unsubscribe(end) = &kind { end.number } else { 0 };
     match lead.proposer.propose(v1::Command { operation: Some(operation), kind: Some(kind) }, term).await {
         Ok(Applied::Subscribed { number }) => subscribed(number),
@@ -55,25 +58,42 @@ pub(in crate::lead) async fn change(lead: &Lead, task: v1::ChangeSubscription, t
         }
         Ok(Applied::Condition { found }) => {
             let number = found.unwrap_or_default();
-            definite(
-                Code::Condition,
-                format!("number {number} does this already, or writes to the same place"),
-            )
+            let clash =
+                if is_hook(&added) { "does this already" } else { "writes to the same place already" };
+            definite(Code::Condition, format!("number {number} {clash}"))
         }
         Ok(Applied::NotFound) => definite(Code::NotFound, format!("there is no hook or mirror {ended}")),
         Ok(Applied::Denied) => definite(Code::Refused, "the right to do this was taken back a moment ago"),
-        Ok(Applied::Invalid) => definite(
-            Code::Invalid,
-            format!(
-                "it cannot be like this, or it is one too many: there can be {HOOKS} hooks and {MIRRORS} mirrors"
-            ),
-        ),
+        Ok(Applied::Invalid) => definite(Code::Invalid, why_invalid(lead, &added).await),
         Ok(Applied::SealAgain) => unavailable("another one was added a moment ago"),
         Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
         Err(error @ ProposeError::Unknown(_)) => {
             definite(Code::Unknown, format!("whether this was done is unknown: {error}"))
         }
         other => failed(other),
+    }
+}
+
+fn is_hook(subscription: &v1::Subscription) -> bool {
+    matches!(subscription.target, Some(Target::Hook(_)))
+}
+
+/// Says why the catalogue has refused a hook or mirror.
+async fn why_invalid(lead: &Lead, added: &v1::Subscription) -> String {
+    let catalogue = lead.catalogue.clone();
+    let rows = lead.config.world.blocking.run(move || catalogue.subscriptions()).await.unwrap_or_default();
+    let alike = rows.iter().filter(|(other, _)| is_hook(other) == is_hook(added)).count();
+    let (what, most) = if is_hook(added) { ("hook", HOOKS) } else { ("mirror", MIRRORS) };
+    match (&added.target, name::check_prefix(&added.prefix)) {
+        _ if alike >= most => format!("there are {most} {what}s already; end one first"),
+        (_, Err(error)) => error.to_string(),
+        (Some(Target::Hook(hook)), _) if hook.url.len() > URL_BYTES => {
+            format!("the URL is longer than {URL_BYTES} bytes")
+        }
+        (Some(Target::Mirror(mirror)), _) if mirror.prefix.is_empty() && !added.prefix.is_empty() => {
+            "the files would have no bucket in the other cluster; name one there".to_owned()
+        }
+        _ => format!("the request for the {what} is malformed"),
     }
 }
 

@@ -1,0 +1,45 @@
+//! Says why the catalogue has refused a change of a key. Its outcome has no room for a cause, because released levels store it.
+
+use gossamer_proto::name;
+use gossamer_proto::rights::{self, GRANTS, GRANTS_AT_ONCE, GUESTS_NAME, KEYS, Rights};
+use gossamer_proto::v1::command::Kind;
+
+use crate::lead::Lead;
+
+pub(super) fn cause(lead: &Lead, change: &Kind) -> String {
+    let access = lead.catalogue.access();
+    let keys = || access.iter().flat_map(|access| access.clients.keys.values());
+    let (name, grants, revoked) = match change {
+        Kind::AddKey(_) if keys().count() >= KEYS => {
+            return format!("there are {KEYS} keys already; end one first");
+        }
+        Kind::AddKey(add) if keys().any(|key| key.record.public_key == add.public_key) => {
+            return "there is a key with this secret already".to_owned();
+        }
+        Kind::AddKey(add) => (&add.name, &add.grants, &[][..]),
+        Kind::GrantKey(grant) => (&grant.name, &grant.grants, &grant.revoked[..]),
+        _ => return "the key of guests cannot be ended; revoke its rights instead".to_owned(),
+    };
+    let scopes = grants.iter().map(|grant| &grant.scope).chain(revoked);
+    for scope in scopes.filter(|scope| rights::topics_of(scope).is_none()) {
+        if let Err(error) = name::check_scope(scope) {
+            return format!("{scope:?}: {error}");
+        }
+    }
+    let owns = grants
+        .iter()
+        .filter_map(|grant| Rights::of_number(grant.rights))
+        .any(|rights| rights.has(Rights::OWN));
+    let granted: usize = keys().map(|key| key.grants.len()).sum();
+    match grants.len() + revoked.len() {
+        0 => format!("no rights are named for the key {name}"),
+        places if places > GRANTS_AT_ONCE => {
+            format!("{places} places are too many for one change; name at most {GRANTS_AT_ONCE}")
+        }
+        _ if name == GUESTS_NAME && owns => "guests cannot own anything".to_owned(),
+        _ if granted + grants.len() > GRANTS => {
+            format!("all keys together can have rights in {GRANTS} places, and have them in {granted}")
+        }
+        _ => format!("the request for the key {name} is malformed"),
+    }
+}
