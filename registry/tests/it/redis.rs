@@ -1,5 +1,6 @@
 //! Failures of a Redis server, and other ways to set one up.
 
+use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
@@ -8,7 +9,7 @@ use gossamer_registry::{PublishError, Record, Registry, RegistryKey};
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::open;
-use crate::server::{Server, is_installed, wait};
+use crate::server::{Server, free_port, is_installed, wait};
 
 /// The command from docs/clusters.md that creates a user, with this password.
 fn documented_user(password: &str) -> String {
@@ -141,4 +142,61 @@ async fn shared_out() {
         names.sort();
         assert_eq!(names, ["a", "bb", "ccc"]);
     }
+}
+
+/// A server with a certificate from `openssl req -x509` is used once `SSL_CERT_FILE` has it. The test runs itself again with that variable.
+#[tokio::test]
+async fn self_signed() {
+    const URL_VARIABLE: &str = "GOSSAMER_TEST_REDIS";
+    if let Ok(url) = std::env::var(URL_VARIABLE) {
+        let registry = open(&url);
+        publish(&*registry, "alpha").await.unwrap();
+        return assert_eq!(names(&*registry).await, ["alpha"]);
+    }
+    if !is_installed() {
+        return;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let [cert, key, trusted] =
+        ["cert", "key", "trusted"].map(|name| format!("{}/{name}", dir.path().display()));
+    let mut openssl = Command::new("openssl");
+    openssl.args([
+        "req",
+        "-x509",
+        "-newkey",
+        "rsa:2048",
+        "-nodes",
+        "-subj",
+        "/CN=localhost",
+        "-out",
+        &cert,
+        "-keyout",
+        &key,
+    ]);
+    assert!(openssl.output().unwrap().status.success());
+    let port = free_port().to_string();
+    let _server = Server::start(&[
+        "--tls-port",
+        &port,
+        "--tls-cert-file",
+        &cert,
+        "--tls-key-file",
+        &key,
+        "--tls-auth-clients",
+        "no",
+    ]);
+    let trusting = |pem: &str| {
+        std::fs::write(&trusted, format!("\u{feff}{pem}")).unwrap();
+        let mut again = Command::new(std::env::current_exe().unwrap());
+        again
+            .arg("redis::self_signed")
+            .env(URL_VARIABLE, format!("rediss://localhost:{port}"))
+            .env("SSL_CERT_FILE", &trusted);
+        let ran = again.env_remove("SSL_CERT_DIR").output().unwrap();
+        String::from_utf8([ran.stdout, ran.stderr].concat()).unwrap()
+    };
+    let refused = trusting(include_str!("../../../cli/tests/it/drip/ca.pem"));
+    assert!(refused.contains("self-signed, and not trusted"), "{refused}");
+    let used = trusting(&std::fs::read_to_string(&cert).unwrap());
+    assert!(used.contains("1 passed"), "{used}");
 }

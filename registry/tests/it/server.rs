@@ -70,7 +70,7 @@ impl Drop for Server {
 
 /// A free port that was not returned before. It is below the range that the kernel assigns, because members of a Redis Cluster also use the
 /// port 10000 higher. It is also below the ports of the testbed, whose servers reuse theirs after a restart.
-fn free_port() -> u16 {
+pub(crate) fn free_port() -> u16 {
     static NEXT: AtomicU16 = AtomicU16::new(0);
     let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
     loop {

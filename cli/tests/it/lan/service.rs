@@ -2,8 +2,10 @@
 
 use std::os::unix::net::UnixDatagram;
 
+use rustix::process::{Pid, Signal, kill_process};
+
 use super::lab::{Lab, RESERVE_MIB};
-use crate::cluster::WAIT_TIMEOUT;
+use crate::cluster::{WAIT_TIMEOUT, wait};
 use crate::usage::service::receive_until;
 
 /// `up` is ready once the cluster works, whether it founds it or comes back as a member, and says when it stops.
@@ -21,5 +23,25 @@ fn ready_and_stopping() {
         assert!(heard.iter().any(|message| message == "STATUS=running"), "{heard:?}");
         lab.end("h1");
         receive_until(&supervisor, "STOPPING=1");
+    }
+}
+
+/// Without a terminal, no server ends at SIGHUP.
+#[test]
+fn hangup() {
+    let Some(lab) = Lab::start(1) else { return };
+    for server in [&["up"][..], &["queue"], &["node"], &["drip", "serve"], &["dev", "--nodes", "1"]] {
+        let dir = lab.path("h1").join(server[0]);
+        let words = [&["env", "--default-signal=HUP", "gossamer"], server, &["--dir", dir.to_str().unwrap()]]
+            .concat();
+        lab.spawn("h1", "up", &words, &[]);
+        let log = || lab.log("h1", "up");
+        wait("the server to name its folder", || log().contains(dir.to_str().unwrap()).then_some(()));
+        for _ in 0..2 {
+            let before = log().matches("SIGHUP").count();
+            kill_process(Pid::from_raw(lab.pid("h1") as i32).unwrap(), Signal::HUP).unwrap();
+            wait("a reload", || (log().matches("SIGHUP").count() > before).then_some(()));
+        }
+        lab.end("h1");
     }
 }

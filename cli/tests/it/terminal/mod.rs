@@ -1,6 +1,7 @@
 //! Commands on a real terminal of 80 columns: progress bars, questions, Ctrl-C.
 
 mod asking;
+mod hangup;
 mod looks;
 mod names;
 mod progress;

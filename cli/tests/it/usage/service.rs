@@ -1,10 +1,15 @@
-//! What servers tell systemd, and `up --service` on a machine without systemd. `deploy/check-package` tests the service itself.
+//! Servers as services: the unit, and what they tell systemd. `deploy/check-package` tests `up --service` with the package.
 
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
+use std::process::Command;
+
+use gossamer_testbed::lab::{Lab, is_installed};
+use gossamer_testbed::{skip, turn};
 
 use super::run;
 use crate::cluster::{Cluster, Who};
+use crate::program::PROGRAM;
 
 /// Returns the next messages, up to the first one that begins with `wanted`.
 #[track_caller]
@@ -54,4 +59,18 @@ fn without_systemd() {
     let folder = dir.path().join("new");
     run(&["up", "--service", "--dir", folder.to_str().unwrap()]).fails(1, "systemd does not run");
     assert!(!folder.exists());
+}
+
+/// The unit of the package works under a real systemd: it logs, reloads, comes back after a crash, restarts and stops.
+#[test]
+fn under_systemd() {
+    let has_tools = ["systemctl", "openssl", "curl"].into_iter().all(is_installed);
+    let no_tools = (!has_tools).then_some("needs tools: apt-get install systemd openssl curl");
+    if let Some(missing) = Lab::missing_requirement().or(no_tools) {
+        return skip(missing);
+    }
+    let _turn = turn();
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/check-service");
+    let ran = Command::new(script).arg(PROGRAM).output().unwrap();
+    assert!(ran.status.success(), "{}", String::from_utf8_lossy(&[ran.stdout, ran.stderr].concat()));
 }
