@@ -5,7 +5,7 @@
 //! - [`command`]: one file per command; clients use `gossamer-client` only
 //! - [`many`]: handles many files concurrently
 //! - [`tree`]: copies whole folders in both directions
-//! - [`pattern`]: patterns for names
+//! - [`pattern`]: patterns for names; [`look_alike`]: names that look like a missing one
 //! - [`show`]: output for people and as JSON, with progress, sizes and times
 //! - [`failure`]: errors with their exit codes; [`cause`]: groups the errors of many files by cause
 //! - [`question`]: asks on a terminal; [`here`]: checks local paths, as they were typed
@@ -32,6 +32,7 @@ mod failure;
 mod folders;
 mod here;
 mod lan;
+mod look_alike;
 mod lookup;
 mod many;
 mod notify;

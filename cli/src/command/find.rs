@@ -10,6 +10,7 @@ use super::clusters::reach;
 use super::{File, other_clusters, own_client};
 use crate::args::{Common, Find};
 use crate::failure::{FAILED, Failure, NOT_FOUND, USAGE};
+use crate::look_alike::{self, Sought, skeleton};
 use crate::pattern::Pattern;
 use crate::show::output::Output;
 
@@ -20,6 +21,8 @@ pub(super) async fn run(common: &Common, find: Find) -> Result<(), Failure> {
     let wanted = NameFilter::new(&find.pattern)?;
     let own = own_client(common).await?;
     let (mut found, mut silent) = (false, Vec::new());
+    let seen = skeleton(&find.pattern);
+    let mut near = NearMiss { filter: NameFilter::new(&seen).ok(), name: None };
     if find.global {
         let known = other_clusters::known(&own).await?;
         // All clusters are contacted at the same time.
@@ -28,7 +31,7 @@ pub(super) async fn run(common: &Common, find: Find) -> Result<(), Failure> {
         for (cluster, reached) in known.clusters.iter().zip(reached) {
             let place = Some(cluster.name.as_str()).filter(|_| !known.is_own(cluster));
             let looked = match reached {
-                Ok(client) => one(common, &client, &wanted, place).await,
+                Ok(client) => one(common, &client, &wanted, &mut near, place).await,
                 Err(why) => Err(Failure::new(FAILED, why)),
             };
             match looked {
@@ -39,15 +42,29 @@ pub(super) async fn run(common: &Common, find: Find) -> Result<(), Failure> {
             }
         }
     } else {
-        found = one(common, &own, &wanted, None).await?;
+        found = one(common, &own, &wanted, &mut near, None).await?;
     }
     match (found, silent.is_empty()) {
         (_, false) => {
             Err(Failure::new(FAILED, format!("some clusters could not be searched: {}", silent.join("; "))))
         }
         (true, true) => Ok(()),
-        (false, true) => Err(Failure::new(NOT_FOUND, format!("no file name matches {:?}", find.pattern))),
+        (false, true) => {
+            let hint = match near.name {
+                Some(name) => Some(format!("{name} looks like a match, but is spelled with other bytes")),
+                None => look_alike::in_store(&own, wanted.beginning(), Sought::Prefix).await,
+            };
+            let hint = hint.map(|hint| format!(". {hint}")).unwrap_or_default();
+            Err(Failure::new(NOT_FOUND, format!("no file name matches {:?}{hint}", find.pattern)))
+        }
     }
+}
+
+/// The first name that only looks like a match.
+struct NearMiss<'a> {
+    /// What its [`skeleton`] has to match; `None` once there is no need to look.
+    filter: Option<NameFilter<'a>>,
+    name: Option<String>,
 }
 
 /// A client for a cluster, if that answers soon. The cluster of `own` has just answered, and is not tested again.
@@ -69,17 +86,20 @@ async fn one(
     common: &Common,
     client: &Client,
     wanted: &NameFilter<'_>,
+    near: &mut NearMiss<'_>,
     place: Option<&str>,
 ) -> Result<bool, Failure> {
     let mut leaves = Leaves::new(client, wanted.beginning());
     let (mut out, mut found) = (Output::new(), false);
     while let Some(mut info) = leaves.next().await? {
         if wanted.fits(&info.name) {
-            found = true;
+            (found, near.filter) = (true, None);
             if let Some(place) = place {
                 info.name = format!("{place}:{}", info.name);
             }
             print(&mut out, common, &info)?;
+        } else if near.filter.take_if(|filter| filter.fits(&skeleton(&info.name))).is_some() {
+            near.name = Some(info.name);
         }
         if leaves.is_page_done() {
             out.flush()?;

@@ -14,6 +14,7 @@ use super::{File, client, full_entry, full_name, put};
 use crate::args::{Common, Get};
 use crate::failure::{FAILED, Failure, NOT_FOUND, USAGE, combine};
 use crate::here;
+use crate::look_alike;
 use crate::many::{Failures, LOOKUP_CONCURRENCY};
 use crate::question;
 use crate::show::progress::Bar;
@@ -153,7 +154,7 @@ async fn or_folder(client: &Client, name: &str, failure: Failure) -> Failure {
         let what = format!("{name} is a folder; `gossamer get -r {typed}` fetches it with everything in it");
         return Failure::new(FAILED, what);
     }
-    failure
+    look_alike::explain(client, name, failure).await
 }
 
 async fn many(common: &Common, names: &[String], to: Option<PathBuf>, get: &Get) -> Result<(), Failure> {
@@ -233,7 +234,7 @@ async fn planned(
             };
             folder(client, here, format!("{name}/"), options).await
         }
-        Err(error) => Err(Failure::client(error.kind(), &error)),
+        Err(error) => Err(look_alike::explain(client, &name, Failure::client(error.kind(), &error)).await),
     }
 }
 
@@ -314,6 +315,10 @@ async fn to_standard_output(client: &Client, name: &str, common: &Common) -> Res
     let bar = Bar::new(name, common.quiet);
     let mut sink = StreamSink::new(tokio::io::stdout());
     let got = client.get(name, &mut sink, &bar).await;
+    drop(bar);
+    if let Err(error @ GetError::NotFound(_)) = &got {
+        return Err(look_alike::explain(client, name, Failure::client(error.kind(), error)).await);
+    }
     got.map_err(|error| match error {
         // The program that reads the pipe has seen enough.
         GetError::Sink { error, .. } if error.kind() == ErrorKind::BrokenPipe => Failure::new(0, ""),

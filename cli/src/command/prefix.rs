@@ -5,6 +5,7 @@ use gossamer_proto::name::{self, DEFAULT_BUCKET};
 
 use crate::args::Common;
 use crate::failure::{Failure, USAGE};
+use crate::look_alike::{self, Sought};
 use crate::show::tell;
 
 /// Completes the prefix that was typed: one without a slash is looked for in bucket `files`.
@@ -31,6 +32,9 @@ pub(super) async fn say_nothing(common: &Common, client: &Client, prefix: &str) 
         return Ok(());
     }
     tell!("gossamer: nothing begins with {prefix}");
+    if let Some(hint) = look_alike::in_store(client, prefix, Sought::Prefix).await {
+        tell!("gossamer: {hint}");
+    }
     if let Some(bucket) = prefix.strip_prefix(DEFAULT_BUCKET).and_then(|key| key.strip_prefix('/'))
         && !bucket.is_empty()
         && !bucket.contains('/')

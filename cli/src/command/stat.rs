@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::{File, client, full_entry};
 use crate::args::Common;
 use crate::failure::{Failure, NOT_FOUND, USAGE};
+use crate::look_alike;
 use crate::many::one_by_one;
 use crate::show::{self, size, table};
 
@@ -79,7 +80,7 @@ async fn look(client: &Client, entry: &str) -> Result<FileDetails, Failure> {
                 );
                 return Err(Failure::new(NOT_FOUND, what));
             }
-            return Err(Failure::client(error.kind(), &error));
+            return Err(look_alike::explain(client, entry, Failure::client(error.kind(), &error)).await);
         }
     };
     let unknown = |error: DescribeError| Failure::of(format!("stat {entry}"), error.kind(), &error);

@@ -18,6 +18,7 @@ use super::there::there;
 use super::walk::{WalkResult, walk};
 use super::{Entry, Options, Pair};
 use crate::failure::{FAILED, Failure, NOT_FOUND, REFUSED, USAGE};
+use crate::look_alike;
 use crate::many::{Failures, LOOKUP_CONCURRENCY};
 use crate::show::{size, tell};
 
@@ -128,7 +129,12 @@ pub(crate) async fn to_here(
     let there = there(client, &pair.there, &options.exclude.of(pair)).await?;
     if there.is_empty() {
         let what = format!("{}: there is nothing in it; `gossamer ls` shows what there is", pair.there);
-        return Err(Failure::new(NOT_FOUND, what));
+        return Err(look_alike::explain(
+            client,
+            pair.there.trim_end_matches('/'),
+            Failure::new(NOT_FOUND, what),
+        )
+        .await);
     }
     listed_to_here(Some(client), pair, there, options, failures).await
 }

@@ -8,6 +8,7 @@ use super::Pair;
 use crate::args::Cp;
 use crate::command::full_entry;
 use crate::failure::{Failure, NOT_FOUND, USAGE};
+use crate::look_alike;
 
 /// The sources and the target, as full names.
 pub(super) struct TypedNames {
@@ -89,7 +90,7 @@ pub(super) async fn find(
     match client.has_folder(&from).await? {
         true if recursive => Ok(Item::Folder { from, to: folder_target(source, target) }),
         true => Err(is_folder(NOT_FOUND, source)),
-        false => Err(not_found),
+        false => Err(look_alike::explain(client, source, not_found).await),
     }
 }
 

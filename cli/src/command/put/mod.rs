@@ -25,6 +25,7 @@ use self::stream::Stream;
 use super::{client, dry_run, full_name};
 use crate::args::{Common, Put};
 use crate::failure::{FAILED, Failure, USAGE};
+use crate::look_alike;
 use crate::show::progress::Bar;
 use crate::show::{self, size, tell};
 use crate::tree::fit;
@@ -156,7 +157,9 @@ async fn one(common: &Common, path: &Path, name: &str, put: &Put) -> Result<(), 
             format!("put {shown}: it is a folder; `put -r {typed}` stores it with everything in it"),
         ));
     }
-    let failed = |error| Failure::new(FAILED, format!("put {}: {error}", path.display()));
+    let failed = |error| {
+        look_alike::explain_local(path, Failure::new(FAILED, format!("put {}: {error}", path.display())))
+    };
     // Starting a thread takes far longer than reading a small file.
     let blocking = if common.is_brief { Blocking::Inline } else { Blocking::Threads };
     let source = match is_stream(path) {

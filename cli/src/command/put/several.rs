@@ -10,6 +10,7 @@ use super::{file_name, is_content, is_standard_input, name, nameless, usage};
 use crate::args::{Common, Put};
 use crate::command::{client, full_name};
 use crate::failure::{FAILED, Failure};
+use crate::look_alike;
 use crate::many::{Failures, LOOKUP_CONCURRENCY};
 use crate::show::progress::Bar;
 use crate::tree::carry_out::Direction;
@@ -108,7 +109,8 @@ fn place(path: &Path, to: Option<&str>, recursive: bool) -> Result<PathKind, Fai
         Ok(metadata) => metadata,
         Err(_) if is_standard_input(path) => return Err(nameless()),
         Err(error) => {
-            let failure = Failure::new(FAILED, format!("put {shown}: {error}"));
+            let failure =
+                look_alike::explain_local(path, Failure::new(FAILED, format!("put {shown}: {error}")));
             return Ok(PathKind::Nothing(failure.named(None, Some(path))));
         }
     };

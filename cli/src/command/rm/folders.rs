@@ -10,6 +10,7 @@ use super::say;
 use crate::args::{Common, Rm};
 use crate::command::client;
 use crate::failure::{FAILED, Failure, NOT_FOUND, USAGE, combine};
+use crate::look_alike;
 use crate::many::{Failures, WRITE_CONCURRENCY, is_final, many, say_failed};
 use crate::question;
 use crate::show::output::Output;
@@ -86,7 +87,7 @@ async fn count(client: &Client, name: &str) -> Result<RemovalTarget, Failure> {
     }
     if file.is_none() && !is_there {
         let what = format!("{name}: no such file or folder, nothing was removed");
-        return Err(Failure::new(NOT_FOUND, what));
+        return Err(look_alike::explain(client, name, Failure::new(NOT_FOUND, what)).await);
     }
     Ok(RemovalTarget { name: name.to_owned(), file, folder: is_there.then_some(inside), sum, newest })
 }

@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::{client, dry_run, full_entry, full_name};
 use crate::args::{Common, Rm};
 use crate::failure::{Failure, NOT_FOUND, USAGE};
+use crate::look_alike;
 use crate::many::one_by_one;
 use crate::show;
 
@@ -59,7 +60,7 @@ async fn remove(client: &Client, name: &str, rm: &Rm) -> Result<u64, Failure> {
     };
     match client.has_folder(name).await? {
         true => Err(is_folder(NOT_FOUND, name)),
-        false => Err(failure),
+        false => Err(look_alike::explain(client, name, failure).await),
     }
 }
 

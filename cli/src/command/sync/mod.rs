@@ -19,6 +19,7 @@ use self::direction::{SyncRoute, is_marked};
 use super::client;
 use crate::args::{Common, Sync};
 use crate::failure::{FAILED, Failure, NOT_FOUND};
+use crate::look_alike;
 use crate::many::Failures;
 use crate::show::progress::Bar;
 use crate::tree::carry_out::Direction;
@@ -104,5 +105,5 @@ fn check_source(source: &str) -> Result<(), Failure> {
         }
         Err(error) => format!("{source}: {error}"),
     };
-    Err(Failure::new(FAILED, why))
+    Err(look_alike::explain_local(Path::new(source), Failure::new(FAILED, why)))
 }

@@ -110,3 +110,41 @@ fn bad_names() {
     assert_eq!(content::hash_of(&user.path("file")), hash, "nothing was written");
     assert_eq!(user.files(), ["file"]);
 }
+
+/// Every command that misses a name mentions one that looks the same, also behind many others, and leaves that one alone.
+#[test]
+fn look_alikes() {
+    let user = User::new();
+    std::fs::create_dir_all(user.path("all/cafe\u{301}")).unwrap();
+    for name in (0..250).map(|number| format!("cab{number}")).chain(["cafe\u{301}/menu".to_owned()]) {
+        std::fs::write(user.path(&format!("all/{name}")), "x").unwrap();
+    }
+    user.run(&["sync", "all/", ":alike/"]).ok();
+    let (file, folder) = ("alike/caf\u{e9}/menu", "alike/caf\u{e9}/");
+    for (args, code) in [
+        (&["get", file][..], 3),
+        (&["get", file, "-"], 3),
+        (&["get", file, "alike/cab1", "out/"], 1),
+        (&["get", "-r", folder], 3),
+        (&["cat", file], 3),
+        (&["stat", file], 3),
+        (&["cp", file, "alike/copy"], 3),
+        (&["mv", "-r", folder, "alike/moved/"], 3),
+        (&["rm", file], 3),
+        (&["rm", "-r", "--yes", folder], 3),
+        (&["sync", ":alike/caf\u{e9}/", "out"], 3),
+        (&["find", "caf\u{e9}/menu"], 3),
+        (&["find", "alike/caf\u{e9}/*"], 3),
+        (&["ls", folder], 0),
+        (&["du", folder], 0),
+        (&["put", "all/caf\u{e9}/menu"], 1),
+        (&["sync", "all/caf\u{e9}/", ":alike/other/"], 1),
+    ] {
+        let ran = user.run(args);
+        let is_explained =
+            ran.stderr.contains("cafe\u{301}") && ran.stderr.matches("other bytes").count() == 1;
+        assert!(ran.code == code && is_explained, "{args:?}: {ran:?}");
+    }
+    assert!(!user.run(&["cat", "alike/cafe/menu"]).exit(3).stderr.contains("looks"));
+    assert_eq!(user.run(&["cat", "alike/cafe\u{301}/menu"]).ok().text(), "x");
+}
