@@ -1,13 +1,19 @@
-//! Texts in the heads of HTTP requests: paths, queries, dates and ranges.
+//! Texts in the heads of HTTP requests: hosts, paths, queries, dates and ranges.
 
 use gossamer_client::get::answer::wanted;
 use gossamer_client::json::{YEAR_10000, read_time, time};
-use gossamer_s3::fuzz::is_text_kept;
+use gossamer_s3::fuzz::{bucket_in_host, is_operation_safe, is_text_kept};
 
 /// The input is the text. Its first bytes also choose a time and a time zone.
 pub fn run(bytes: &[u8]) {
     if let Ok(text) = std::str::from_utf8(bytes) {
-        assert!(is_text_kept(text));
+        assert!(is_text_kept(text) && is_operation_safe(text));
+        if let Some(bucket) = bucket_in_host(text, "s3.test") {
+            assert!(text.to_ascii_lowercase().starts_with(&format!("{bucket}.s3.test")));
+            assert!(
+                !bucket.is_empty() && !bucket.contains(|letter: char| letter == '/' || letter.is_control())
+            );
+        }
         if let Some(unix_ms) = read_time(text) {
             assert_eq!(read_time(&time(unix_ms)), Some(unix_ms.min(YEAR_10000 * 1000 - 1)));
         }

@@ -18,12 +18,13 @@ const ALL_USERS_URI: &str = "http://acs.amazonaws.com/groups/global/AllUsers";
 
 /// Whether a request makes a bucket or object public. None if it does not say.
 pub(crate) fn is_public(headers: &HeaderMap) -> Result<Option<bool>, S3Error> {
-    if headers.keys().any(|name| name.as_str().starts_with("x-amz-grant-")) {
+    if headers.iter().any(|(name, value)| name.as_str().starts_with("x-amz-grant-") && !value.is_empty()) {
         return Err(unsupported());
     }
     match headers.get(HEADER).map(|acl| acl.as_bytes()) {
+        None | Some(b"") => Ok(None),
         // The owner of the bucket may do everything anyway.
-        None | Some(b"bucket-owner-full-control" | b"bucket-owner-read") => Ok(None),
+        Some(b"bucket-owner-full-control" | b"bucket-owner-read") => Ok(None),
         Some(b"private") => Ok(Some(false)),
         Some(b"public-read") => Ok(Some(true)),
         Some(b"public-read-write" | b"authenticated-read" | b"aws-exec-read" | b"log-delivery-write") => {

@@ -1,14 +1,15 @@
 //! A parsed request.
 
 use gossamer_client::Client;
-use gossamer_proto::name::internal;
 use gossamer_proto::v1::Written;
 use hyper::HeaderMap;
 use hyper::http::request::Parts;
 
+use crate::address::Style;
 use crate::auth::Requester;
 use crate::error::S3Error;
-use crate::text::{self, Query, decode};
+use crate::operation::Operation;
+use crate::text::{self, Query};
 
 /// Headers by which SDKs name an invocation, which may take several attempts. The SDKs for PHP and Android use the second header.
 const INVOCATION_HEADERS: [&str; 2] = ["amz-sdk-invocation-id", "aws-sdk-invocation-id"];
@@ -17,23 +18,15 @@ const RETRY_HEADERS: [&str; 2] = ["amz-sdk-retry", "aws-sdk-retry"];
 
 /// A request without its body.
 pub(crate) struct Call {
+    pub(crate) operation: Operation,
     pub(crate) parts: Parts,
     pub(crate) query: Query,
     /// Empty if the request is about all buckets.
     pub(crate) bucket: String,
     /// Empty if the request is about the bucket.
     pub(crate) key: String,
+    pub(crate) style: Style,
     pub(crate) requester: Requester,
-}
-
-/// Splits a path into bucket and key. Clients cannot use internal names.
-pub(crate) fn names(path: &str) -> Result<(String, String), S3Error> {
-    let path = decode(path.strip_prefix('/').unwrap_or(path))?;
-    let (bucket, key) = path.split_once('/').unwrap_or((path.as_str(), ""));
-    if internal::is_internal(bucket) {
-        return Err(S3Error::no_bucket("with this name"));
-    }
-    Ok((bucket.to_owned(), key.to_owned()))
 }
 
 impl Call {
@@ -54,7 +47,7 @@ impl Call {
 
     /// An operation id for what this request does to the file `name`, shared by all its attempts. None if the client sends no invocation
     /// id.
-    pub(crate) fn operation(&self, name: &str) -> Option<[u8; 16]> {
+    pub(crate) fn operation_id(&self, name: &str) -> Option<[u8; 16]> {
         let invocation =
             INVOCATION_HEADERS.iter().find_map(|name| text::header(&self.parts.headers, name))?;
         let by = self.requester.account.as_ref().map_or("", |account| account.name.as_str());
@@ -67,7 +60,7 @@ impl Call {
         // The outcome is asked for only after a final error. After other errors the client retries, and no attempt can succeed once the
         // outcome has been asked for.
         let is_final = error.status.is_client_error();
-        match self.operation(name).filter(|_| is_final && !self.is_first()) {
+        match self.operation_id(name).filter(|_| is_final && !self.is_first()) {
             Some(operation) => self.client().outcome_of(name, operation).await?.ok_or(error),
             None => Err(error),
         }

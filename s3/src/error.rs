@@ -1,7 +1,7 @@
 //! Errors as S3 clients know them.
 
 use gossamer_client::parts::JoinError;
-use gossamer_client::{AskError, DeleteError, GetError, Kind, ListError, PutError, StatError};
+use gossamer_client::{AskError, DeleteError, GetError, Kind, ListError, PutError, SettingsError, StatError};
 use gossamer_proto::channel::{Body, full};
 use hyper::header::{CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use hyper::{Response, StatusCode};
@@ -46,6 +46,24 @@ impl S3Error {
         S3Error::new(StatusCode::FORBIDDEN, "AccessDenied", message)
     }
 
+    pub(crate) fn unsigned() -> Self {
+        S3Error::denied("the request is not signed")
+    }
+
+    pub(crate) fn digest(message: impl Into<String>) -> Self {
+        S3Error::new(StatusCode::BAD_REQUEST, "BadDigest", message)
+    }
+
+    pub(crate) fn not_allowed() -> Self {
+        S3Error::new(StatusCode::METHOD_NOT_ALLOWED, "MethodNotAllowed", "the method is not allowed here")
+    }
+
+    pub(crate) fn no_bucket_named() -> Self {
+        S3Error::request(
+            "the path names no bucket; for buckets in host names, add the domain to the setting s3-domains",
+        )
+    }
+
     pub(crate) fn no_key() -> Self {
         S3Error::new(StatusCode::NOT_FOUND, "NoSuchKey", "there is no object with this key")
     }
@@ -73,6 +91,14 @@ impl S3Error {
     /// The error for a feature that the gateway does not support.
     pub(crate) fn unsupported(what: &str) -> Self {
         S3Error::new(StatusCode::NOT_IMPLEMENTED, "NotImplemented", format!("Gossamer has no {what}"))
+    }
+
+    pub(crate) fn no_versions() -> Self {
+        S3Error::unsupported("versions of objects")
+    }
+
+    pub(crate) fn no_encryption() -> Self {
+        S3Error::unsupported("encryption by the server: encrypt the disks")
     }
 
     pub(crate) fn slow_down(message: impl Into<String>) -> Self {
@@ -120,7 +146,7 @@ macro_rules! of_client {
     };
 }
 
-of_client!(AskError, DeleteError, ListError, StatError);
+of_client!(AskError, DeleteError, ListError, SettingsError, StatError);
 
 impl From<GetError> for S3Error {
     fn from(error: GetError) -> Self {

@@ -7,15 +7,19 @@ use futures_util::stream;
 use http_body_util::StreamBody;
 use hyper::body::{Body, Frame};
 
+use crate::address::Address;
+use crate::address::hosts::{Host, Hosts, dotted_name};
 use crate::auth::Payload;
 use crate::body::Content;
 use crate::bucket::cors;
 use crate::object::properties::MAX_BUCKET_TAGS;
 use crate::object::tags;
+use crate::operation::{self, Operation};
+use crate::rights::Need;
 use crate::text::{Query, encode, encode_path, http_date, signed_time, signing_time, time};
 use crate::upload::complete;
 use crate::xml::{self, Xml};
-use crate::{acl, call, lifecycle};
+use crate::{acl, lifecycle};
 
 /// Names with their values.
 pub type Pairs = Vec<(String, String)>;
@@ -69,14 +73,47 @@ pub fn key_in_document(key: &str) -> Option<String> {
     let document = Xml::document("Object", true, |xml| {
         xml.text("Key", key);
     });
-    xml::read(document.as_bytes(), "Object", |object| Ok(xml::text(object, "Key"))).ok()?
+    let read = xml::read(document.as_bytes(), "Object", |object| Ok(xml::text(object, "Key")));
+    assert!(read.is_ok(), "the document is not valid");
+    read.ok()?.filter(|_| key.chars().all(xml::can_have))
+}
+
+/// Returns whether, with any method, this path and query change nothing without a key, and never replace or delete a whole bucket or
+/// object once a subresource is added.
+pub fn is_operation_safe(target: &str) -> bool {
+    use Operation::*;
+    let parse = |method: &str, added: Option<&str>| {
+        let parts = hyper::Request::builder().method(method).uri(target).body(()).ok()?.into_parts().0;
+        let mut query = Query::parse(parts.uri.query().unwrap_or_default()).ok()?;
+        query.0.extend(added.map(|name| (name.to_owned(), String::new())));
+        operation::parse(&parts, &Address::in_path(parts.uri.path()).ok()?, &query).ok()
+    };
+    ["PUT", "POST", "DELETE"].into_iter().all(|method| {
+        let need = parse(method, None).map(Operation::need);
+        let is_whole = |added| {
+            matches!(
+                parse(method, Some(added)),
+                Some(PutObject | CopyObject | DeleteObject | CreateBucket | DeleteBucket)
+            )
+        };
+        !matches!(need, Some(Need::Nothing | Need::PublicOrKey | Need::PublicOrAnyRight))
+            && !["acl", "website", "partNumber", "invented"].into_iter().any(is_whole)
+    })
+}
+
+/// The bucket that a `Host` header names below `domain`.
+pub fn bucket_in_host(header: &str, domain: &str) -> Option<String> {
+    match Hosts::new(domain, Default::default()).classify(&dotted_name(header)?) {
+        Host::Bucket(bucket) => Some(bucket.to_owned()),
+        _ => None,
+    }
 }
 
 /// Returns whether a path, a query and a date are the same after they were written and read again. Refusing the text is fine, too.
 pub fn is_text_kept(text: &str) -> bool {
-    let path = call::names(text).ok().is_none_or(|(bucket, key)| {
-        let path = format!("/{}/{}", encode(&bucket), encode_path(&key));
-        call::names(&path).is_ok_and(|again| again == (bucket, key))
+    let path = Address::in_path(text).ok().is_none_or(|address| {
+        let path = format!("/{}/{}", encode(&address.bucket), encode_path(&address.key));
+        Address::in_path(&path).is_ok_and(|again| again == address)
     });
     let query = Query::parse(text).ok().is_none_or(|Query(pairs)| {
         let written: Vec<String> =

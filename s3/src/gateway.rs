@@ -1,5 +1,6 @@
 //! What all requests share, and the limits for all of them together.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use gossamer_client::memory::{Memory, Room};
@@ -9,6 +10,7 @@ use hyper::HeaderMap;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
+use crate::address::KnownHosts;
 use crate::auth::Accounts;
 use crate::bucket::Buckets;
 use crate::call::Call;
@@ -23,6 +25,8 @@ const MAX_TRANSFERS: usize = 200;
 const SPARE_CHUNKS: usize = 40;
 /// Maximum number of long documents that are read at a time. Each has up to 4 MiB.
 const MAX_CONCURRENT_DOCUMENTS: usize = 32;
+/// Maximum number of documents that are parsed at a time. The tree of one has up to 20 MiB.
+const MAX_PARSERS: usize = 2;
 /// How long a request waits for memory before it is refused.
 const MEMORY_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -32,9 +36,11 @@ pub(crate) struct Gateway {
     pub(crate) is_encrypted: bool,
     pub(crate) accounts: Accounts,
     pub(crate) buckets: Buckets,
+    pub(crate) hosts: KnownHosts,
     pub(crate) rechunk_jobs: RechunkJobs,
     memory: Memory,
     documents: Semaphore,
+    parsers: Arc<Semaphore>,
 }
 
 impl Gateway {
@@ -46,7 +52,19 @@ impl Gateway {
         let (memory, documents) =
             (Memory::new(MAX_TRANSFERS, SPARE_CHUNKS), Semaphore::new(MAX_CONCURRENT_DOCUMENTS));
         let (is_encrypted, rechunk_jobs) = (false, RechunkJobs::default());
-        Ok(Gateway { world, is_encrypted, accounts, buckets, rechunk_jobs, memory, documents })
+        let hosts = KnownHosts::new(accounts.member().clone(), &world.host_name());
+        let parsers = Arc::new(Semaphore::new(MAX_PARSERS));
+        Ok(Gateway {
+            world,
+            is_encrypted,
+            accounts,
+            buckets,
+            hosts,
+            rechunk_jobs,
+            memory,
+            documents,
+            parsers,
+        })
     }
 
     /// The URL of a path, as the client that has sent `headers` can use it.
@@ -68,12 +86,19 @@ impl Gateway {
         permit.ok().and_then(Result::ok).ok_or_else(busy)
     }
 
-    /// Refuses requests without a signature, unless everybody may read in the bucket.
-    pub(crate) async fn check_public(&self, call: &Call, bucket: &str) -> Result<(), S3Error> {
-        if call.requester.account.is_some() || self.buckets.settings(bucket).await?.is_public {
-            return Ok(());
-        }
-        Err(S3Error::denied("the request is not signed, and this bucket is not public"))
+    /// Parses on another thread, because this one also serves other requests, and may run Raft.
+    pub(crate) async fn parse<T: Send + 'static>(
+        &self,
+        parse: impl FnOnce() -> Result<T, S3Error> + Send + 'static,
+    ) -> Result<T, S3Error> {
+        let permit =
+            timeout(MEMORY_TIMEOUT, self.parsers.clone().acquire_owned()).await.map_err(|_| busy())?;
+        let parse = move || {
+            // The thread goes on if the client leaves, and so has to keep the permit.
+            let _permit = permit;
+            parse()
+        };
+        self.world.blocking.run(parse).await
     }
 
     /// Whether everybody may read an object: as its own list says, or else that of its bucket.

@@ -9,13 +9,12 @@ use futures_util::{StreamExt, stream};
 use gossamer_proto::channel::Body;
 use gossamer_world::network::BoxFuture;
 use http_body_util::{BodyExt, StreamBody};
+use hyper::Response;
 use hyper::body::Frame;
 use hyper::header::{CONTENT_TYPE, HeaderValue};
-use hyper::{Method, Request, Response};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::CLUSTER_TIMEOUT;
-use crate::object::copy::is_copy;
 use crate::xml::DECLARATION;
 
 /// Longest time before an answer begins. It exceeds the wait for the cluster, so that the client gets the right error status if the cluster
@@ -27,20 +26,9 @@ const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(500);
 /// Work that ends with an answer.
 type Work = BoxFuture<'static, Response<Body>>;
 
-/// Whether clients of this request expect that its answer may be late: it completes an upload, or copies a part of one.
-pub(crate) fn may_be<T>(request: &Request<T>) -> bool {
-    let mut parameters = request.uri().query().unwrap_or_default().split('&');
-    let is_long = match *request.method() {
-        Method::POST => true,
-        Method::PUT => is_copy(request.headers()),
-        _ => false,
-    };
-    is_long && parameters.any(|parameter| parameter.starts_with("uploadId="))
-}
-
 /// The answer of `work`, or the beginning of a late one. The work ends with the connection.
-pub(crate) async fn answer(mut work: Work) -> Response<Body> {
-    match timeout(MAX_ANSWER_DELAY, &mut work).await {
+pub(crate) async fn answer(mut work: Work, arrived: Instant) -> Response<Body> {
+    match timeout_at(arrived + MAX_ANSWER_DELAY, &mut work).await {
         Ok(response) => response,
         Err(_) => late_response(work),
     }
@@ -91,17 +79,5 @@ mod tests {
         document.extend(body.collect().await.unwrap().to_bytes());
         let code = xml::read(&document, "Error", |error| Ok(xml::text(error, "Code")));
         assert_eq!(code.unwrap().as_deref(), Some("PreconditionFailed"));
-    }
-
-    /// Only requests that complete an upload or copy a part may be answered late.
-    #[test]
-    fn only_long_ones() {
-        let request = |method: Method, uri: &str| Request::builder().method(method).uri(uri);
-        let of = |method, uri| may_be(&request(method, uri).body(()).unwrap());
-        assert!(of(Method::POST, "/photos/a?uploadId=0f") && !of(Method::POST, "/photos/a?uploads"));
-        let part = "/photos/a?partNumber=1&uploadId=0f";
-        assert!(!of(Method::PUT, part) && !of(Method::POST, "/photos?delete"));
-        let copy = |uri| request(Method::PUT, uri).header("x-amz-copy-source", "photos/b").body(()).unwrap();
-        assert!(may_be(&copy(part)) && !may_be(&copy("/photos/a")));
     }
 }

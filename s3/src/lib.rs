@@ -1,11 +1,12 @@
 //! The S3 gateway: lets programs that speak S3 store and read the files of the cluster. The object `K` in the bucket `B` is the file `B/K`.
 //!
 //! # Layout
-//! - this file: accepts connections; `route`: finds out what a request asks for; `late`: answers that take long
-//! - `auth`: who sent a request; `acl`: what everybody may read; `call`: a parsed request; `gateway`: what all requests share
+//! - this file: accepts connections; `request`: the way of a request, through the next five
+//! - `address`: its bucket and key; `operation`: what it asks for; `auth`: who sent it; `rights`: whether they may; `route`: its handler
+//! - `call`: a parsed request; `gateway`: what all requests share; `acl`: what everybody may read; `late`: answers that take long
 //! - `body`: the content of a request, and the checks of its length, signatures and checksums
-//! - `object`, `upload`, `bucket`: carry out requests; `lifecycle`: removes expired objects
-//! - `error`, `xml`, `text`: the formats of S3
+//! - `object`, `form`, `upload`, `bucket`: carry out requests; `lifecycle`: removes expired objects
+//! - `answer`, `error`, `xml`, `text`: the formats of S3
 //!
 //! # Invariants
 //! - The gateway is a client of the cluster, as the command line is. It keeps no state, so any machine can answer any request.
@@ -16,17 +17,23 @@
 //! - Over plain HTTP, others on the network can read requests, and replace content that the client has not signed.
 
 mod acl;
+mod address;
+mod answer;
 mod auth;
 mod body;
 mod bucket;
 mod call;
 mod error;
+mod form;
 #[doc(hidden)]
 pub mod fuzz;
 mod gateway;
 mod late;
 mod lifecycle;
 mod object;
+mod operation;
+mod request;
+mod rights;
 mod route;
 mod text;
 mod upload;
@@ -39,15 +46,10 @@ use std::time::Duration;
 
 use gossamer_client::{Config, ConnectError};
 use gossamer_proto::certificate::Certificate;
-use gossamer_proto::channel::Body;
 use gossamer_proto::listener::{Bound, ConnectionSlots};
 use gossamer_proto::outside::Outside;
-use gossamer_proto::sent::{Sent, end_after_refusal};
-use hyper::body::Incoming;
-use hyper::header::{EXPECT, HeaderName, HeaderValue, ORIGIN, SERVER};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
-use hyper::{Method, Request, Response};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Semaphore;
@@ -56,13 +58,7 @@ use tokio_util::sync::CancellationToken;
 
 pub use auth::LOCAL_LOGIN;
 
-use body::Content;
-use bucket::cors;
-use call::Call;
-use error::S3Error;
 use gateway::Gateway;
-use object::post;
-use text::{Query, header};
 
 /// The port of the gateway.
 pub const PORT: u16 = 4070;
@@ -132,7 +128,7 @@ async fn connection(
 async fn requests(gateway: Arc<Gateway>, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) {
     let service = service_fn(move |request| {
         let gateway = gateway.clone();
-        async move { Ok::<_, Infallible>(Box::pin(answer(&gateway, request)).await) }
+        async move { Ok::<_, Infallible>(Box::pin(request::answer(&gateway, request)).await) }
     });
     let mut connection = http1::Builder::new();
     connection.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(MAX_HEAD_BYTES);
@@ -140,66 +136,6 @@ async fn requests(gateway: Arc<Gateway>, stream: impl AsyncRead + AsyncWrite + S
     if let Err(error) = connection.serve_connection(TokioIo::new(stream), service).await {
         tracing::debug!(%error, "a connection of an S3 client has ended");
     }
-}
-
-async fn answer(gateway: &Arc<Gateway>, request: Request<Incoming>) -> Response<Body> {
-    let (path, method) = (request.uri().path().to_owned(), request.method().clone());
-    // Set if the request comes from a web page. A preflight request (OPTIONS) is left out, because its answer already has the CORS headers.
-    let asked = (method != Method::OPTIONS && request.headers().contains_key(ORIGIN))
-        .then(|| request.headers().clone());
-    let may_wait = request.headers().contains_key(EXPECT);
-    let id = gossamer_proto::hex(&gateway.world.random.id());
-    let mut response = if late::may_be(&request) {
-        let (gateway, path, id) = (gateway.clone(), path.clone(), id.clone());
-        late::answer(Box::pin(async move { outcome(&gateway, request, &path, &id).await })).await
-    } else {
-        outcome(gateway, request, &path, &id).await
-    };
-    if method == Method::HEAD {
-        *response.body_mut() = gossamer_proto::channel::full(Default::default());
-    }
-    // Pages of other origins may read the answer, even an error, only if the bucket's CORS rules allow it.
-    if let (Some(asked), Ok((bucket, _))) = (asked, call::names(&path)) {
-        let method = header(&asked, "access-control-request-method").unwrap_or(method.as_str());
-        cors::allow(gateway, &bucket, &asked, method, &[], response.headers_mut()).await;
-    }
-    end_after_refusal(may_wait, &mut response);
-    let headers = response.headers_mut();
-    headers.insert(SERVER, HeaderValue::from_static("Gossamer"));
-    if let Ok(id) = HeaderValue::from_str(&id) {
-        headers.insert(HeaderName::from_static("x-amz-request-id"), id);
-    }
-    response
-}
-
-/// The answer to a request, or why it is refused.
-async fn outcome(gateway: &Gateway, request: Request<Incoming>, path: &str, id: &str) -> Response<Body> {
-    match handle(gateway, request).await {
-        Ok(response) => response,
-        Err(error) => {
-            tracing::debug!(path, %error, "an S3 request was refused");
-            error.answer(path, id)
-        }
-    }
-}
-
-async fn handle(gateway: &Gateway, request: Request<Incoming>) -> Result<Response<Body>, S3Error> {
-    let (mut parts, body) = request.into_parts();
-    let body = Sent::new(&parts.headers, body);
-    let query = Query::parse(parts.uri.query().unwrap_or_default())?;
-    let (bucket, key) = call::names(parts.uri.path())?;
-    if parts.method == Method::OPTIONS {
-        return cors::preflight(gateway, &bucket, &parts.headers).await;
-    }
-    if let Some(boundary) = post::boundary(&parts).filter(|_| key.is_empty()) {
-        return Box::pin(post::post(gateway, &bucket, &boundary, &parts.headers, body)).await;
-    }
-    let now = gateway.world.clock.unix_ms() / 1000;
-    let mut requester = auth::authenticate(&gateway.accounts, &mut parts, &query, now).await?;
-    let payload = std::mem::replace(&mut requester.payload, auth::Payload::Unsigned);
-    let content = Content::new(body, payload);
-    let call = Call { parts, query, bucket, key, requester };
-    Box::pin(route::carry_out(gateway, &call, content)).await
 }
 
 #[cfg(test)]

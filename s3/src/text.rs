@@ -3,7 +3,8 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use gossamer_client::json::{YEAR_10000, read_time};
-use hyper::HeaderMap;
+use gossamer_proto::typed::digits;
+use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 use crate::error::S3Error;
@@ -14,6 +15,8 @@ pub(crate) use gossamer_client::json::time as iso_time;
 const QUERY: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 /// The characters that are percent-encoded in paths: as in queries, except slashes.
 const PATH: &AsciiSet = &QUERY.remove(b'/');
+/// Maximum number of parameters in a query. Each is compared with all known names before the signature is checked.
+const MAX_PARAMETERS: usize = 256;
 /// The start of the year 10000, as Unix time in milliseconds. Neither HTTP nor XML documents can have five-digit years.
 pub(crate) const YEAR_10000_MS: u64 = YEAR_10000 * 1000;
 
@@ -35,7 +38,25 @@ pub(crate) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> 
     headers.get(name)?.to_str().ok()
 }
 
-/// The parameters of a query, or of a text with the same form.
+/// The same, unless it is empty.
+pub(crate) fn value<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    header(headers, name).filter(|value| !value.is_empty())
+}
+
+/// The header for which a parameter or a field stands.
+pub(crate) fn as_header(name: &str, value: &str) -> Result<(HeaderName, HeaderValue), S3Error> {
+    let header =
+        HeaderName::from_bytes(name.as_bytes()).ok().zip(HeaderValue::from_bytes(value.as_bytes()).ok());
+    header.ok_or_else(|| S3Error::invalid(format!("{name} has a character that no header can have")))
+}
+
+/// Reads the number in the parameter or header `name`. An empty one counts as absent.
+pub(crate) fn number(name: &str, given: Option<&str>) -> Result<Option<u32>, S3Error> {
+    let read = |given| digits(given).ok_or_else(|| S3Error::invalid(format!("{name} is not a number")));
+    given.filter(|given| !given.is_empty()).map(read).transpose()
+}
+
+/// Names with their values: the parameters of a query, or the fields of a form.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Query(pub(crate) Vec<(String, String)>);
 
@@ -46,11 +67,23 @@ impl Query {
             let (name, value) = pair.split_once('=').unwrap_or((pair.as_str(), ""));
             Ok((decode(name)?, decode(value)?))
         };
+        if text.split('&').count() > MAX_PARAMETERS {
+            return Err(S3Error::invalid(format!("there are more than {MAX_PARAMETERS} parameters")));
+        }
         text.split('&').filter(|pair| !pair.is_empty()).map(one).collect::<Result<_, _>>().map(Query)
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.0.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
+    }
+
+    /// The same, unless the value is empty.
+    pub(crate) fn value(&self, name: &str) -> Option<&str> {
+        self.get(name).filter(|value| !value.is_empty())
+    }
+
+    pub(crate) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
     pub(crate) fn has(&self, name: &str) -> bool {
@@ -67,8 +100,20 @@ pub(crate) fn read_iso_time(text: &str) -> Option<u64> {
     read_time(text).filter(|unix_ms| *unix_ms < YEAR_10000_MS)
 }
 
-/// Reads a date of HTTP. The weekday does not count: programs that write dates themselves often have a wrong one.
+/// Reads a date of HTTP, also with the zone `UTC` or a numeric one, as s3cmd writes it.
 pub(crate) fn http_date(date: &str) -> Option<SystemTime> {
+    date_in_gmt(date).or_else(|| {
+        let (there, zone) = date.rsplit_once(' ')?;
+        let there = humantime::format_rfc3339_seconds(date_in_gmt(&format!("{there} GMT"))?).to_string();
+        let zone = if zone == "UTC" { "+0000" } else { zone };
+        let (hours, minutes) =
+            zone.split_at_checked(3).filter(|_| zone.len() == 5 && zone.starts_with(['+', '-']))?;
+        read_iso_time(&format!("{}{hours}:{minutes}", there.trim_end_matches('Z'))).map(time)
+    })
+}
+
+/// The weekday does not count: programs that write dates themselves often have a wrong one.
+fn date_in_gmt(date: &str) -> Option<SystemTime> {
     let with = |day: &str| {
         let (_, rest) = date.split_once(", ")?;
         httpdate::parse_http_date(&format!("{day}, {rest}")).ok()
@@ -97,13 +142,22 @@ pub(crate) fn signed_time(text: &str) -> Option<u64> {
 mod tests {
     use super::*;
 
-    /// A date is accepted with any weekday, and an invalid date is refused.
+    /// A date is accepted with any weekday and zone, and an invalid date is refused.
     #[test]
     fn weekdays() {
         let right = http_date("Wed, 07 Jul 2010 21:53:04 GMT");
         assert!(right.is_some() && right == http_date("Tue, 07 Jul 2010 21:53:04 GMT"));
         assert_eq!(signing_time("Tue, 07 Jul 2010 21:53:04 GMT").as_deref(), Some("20100707T215304Z"));
-        for bad in ["", "Bad Date", "Tue, 07 Jul 1950 21:53:04 GMT"] {
+        for same in ["21:53:04 +0000", "21:53:04 UTC", "23:53:04 +0200", "20:23:04 -0130"] {
+            assert_eq!(http_date(&format!("Wed, 07 Jul 2010 {same}")), right, "{same}");
+        }
+        for bad in [
+            "",
+            "Wed, 07 Jul 2010 21:53:04 -9900",
+            "Fri, 31 Dec 9999 23:00:00 -0200",
+            "Bad Date",
+            "Tue, 07 Jul 1950 21:53:04 GMT",
+        ] {
             assert_eq!(http_date(bad), None, "{bad}");
         }
     }

@@ -1,12 +1,19 @@
 //! XML of requests and answers.
 
-use gossamer_proto::limits::NAME_BYTES;
-use roxmltree::{Document, Node};
+use std::collections::BTreeSet;
+
+use roxmltree::{Document, Node, ParsingOptions};
 
 use crate::error::S3Error;
 
 /// Maximum number of prefixes for namespaces that a document declares. AWS has one in each of up to a hundred grants.
 const MAX_NAMESPACE_PREFIXES: usize = 128;
+/// Maximum number of elements and texts in a document. Each of 10,000 parts has eleven if it has a checksum and is indented.
+const MAX_NODES: u32 = 200_000;
+/// Maximum number of attributes of an element. No element of S3 has more than three.
+const MAX_ELEMENT_ATTRIBUTES: usize = 16;
+/// Maximum number of attributes in a document. Some programs repeat the namespace in each element.
+const MAX_ATTRIBUTES: usize = 50_000;
 const NAMESPACE: &str = "http://s3.amazonaws.com/doc/2006-03-01/";
 
 /// Begins every document.
@@ -55,10 +62,16 @@ impl Xml {
             '<' => self.0 += "&lt;",
             '>' => self.0 += "&gt;",
             '"' => self.0 += "&quot;",
+            letter if !can_have(letter) => self.0.push(char::REPLACEMENT_CHARACTER),
             letter if letter.is_control() => self.0 += &format!("&#x{:X};", letter as u32),
             letter => self.0.push(letter),
         }
     }
+}
+
+/// Whether XML 1.0 has this character. Parsers refuse a whole document with another one, even if it is escaped.
+pub(crate) fn can_have(letter: char) -> bool {
+    matches!(letter, '\t' | '\n' | '\r' | ' '..='\u{fffd}' | '\u{10000}'..)
 }
 
 /// Reads a document whose root has this name.
@@ -69,17 +82,51 @@ pub(crate) fn read<T>(
 ) -> Result<T, S3Error> {
     let text =
         std::str::from_utf8(body).ok().filter(|text| !is_too_complex(text)).ok_or_else(S3Error::xml)?;
-    let document = Document::parse(text).map_err(|_| S3Error::xml())?;
+    let options = ParsingOptions { nodes_limit: MAX_NODES, ..ParsingOptions::default() };
+    let document = Document::parse_with_options(text, options).map_err(|_| S3Error::xml())?;
     let found = document.root_element();
     if found.tag_name().name() == root { read(found) } else { Err(S3Error::xml()) }
 }
 
-/// Whether the parser would need gigabytes or minutes for a document. For each element that declares a prefix, the parser copies all
-/// prefixes in scope, and it compares each attribute with all others of its element. Attributes are counted by their equals signs, and the
-/// limit is too high for any valid name to exceed it.
+/// Whether the parser would need much time or memory for a document. For each element that declares a prefix, the parser copies all
+/// prefixes in scope, and it compares each attribute with all others of its element.
 fn is_too_complex(text: &str) -> bool {
-    text.matches("xmlns:").count() > MAX_NAMESPACE_PREFIXES
-        || text.split('<').any(|part| part.matches('=').count() > NAME_BYTES)
+    let (mut attributes, mut prefixes) = (0, 0);
+    text.split('<').enumerate().any(|(number, rest)| {
+        let (tag, own) = tag_of(rest);
+        attributes += own;
+        if own > 0 {
+            prefixes += tag.matches("xmlns:").count();
+        }
+        number > MAX_NODES as usize
+            || own > MAX_ELEMENT_ATTRIBUTES
+            || attributes > MAX_ATTRIBUTES
+            || prefixes > MAX_NAMESPACE_PREFIXES
+    })
+}
+
+/// The tag with which the text after a `<` begins, and the number of its attributes. Comments and CDATA have none.
+fn tag_of(text: &str) -> (&str, usize) {
+    let (mut quote, mut attributes) = (None, 0);
+    for (at, byte) in text.bytes().enumerate() {
+        match (quote, byte) {
+            (None, b'>' | b'!') => return (&text[..at], attributes),
+            (None, b'=') => attributes += 1,
+            (None, b'"' | b'\'') => quote = Some(byte),
+            (Some(open), _) if open == byte => quote = None,
+            _ => {}
+        }
+    }
+    (text, attributes)
+}
+
+/// Refuses what would not be read in an element: text, and elements other than those that may come `once` or be `repeated`. A request that
+/// has lost a condition would do more than its author wants.
+pub(crate) fn check_elements(node: Node<'_, '_>, once: &[&str], repeated: &[&str]) -> Result<(), S3Error> {
+    let mut seen = BTreeSet::new();
+    let mut names = node.children().filter(Node::is_element).map(|element| element.tag_name().name());
+    let is_read = names.all(|name| repeated.contains(&name) || (once.contains(&name) && seen.insert(name)));
+    if is_read && text_in(node).trim().is_empty() { Ok(()) } else { Err(S3Error::xml()) }
 }
 
 /// The elements with this name in another one.
@@ -102,6 +149,8 @@ pub(crate) fn text_in(node: Node<'_, '_>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use gossamer_proto::limits::NAME_BYTES;
+
     use super::*;
 
     /// Texts with spaces, quotes and entities survive a round trip. Malformed documents, and those with another root, are refused.
@@ -140,11 +189,14 @@ mod tests {
     fn tangled() {
         let is_read = |inner: &str| read(format!("<Tag>{inner}</Tag>").as_bytes(), "Tag", |_| Ok(())).is_ok();
         let attributes = |prefix: &str, count: usize| {
-            let all: String = (0..count).map(|number| format!(" {prefix}a{number}='b'")).collect();
+            let all: String = (0..count).map(|number| format!(" {prefix}a{number}='>\"'")).collect();
             format!("<a{all}/>")
         };
-        assert!(is_read(&attributes("xmlns:", 100)) && is_read(&attributes("", 1000)));
-        assert!(!is_read(&attributes("xmlns:", 200)) && !is_read(&attributes("", 2000)));
+        assert!(is_read(&attributes("xmlns:", 1).repeat(100)) && is_read(&attributes("", 16)));
+        assert!(!is_read(&attributes("xmlns:", 1).repeat(200)) && !is_read(&attributes("", 17)));
+        assert!(!is_read(&attributes("", 16).repeat(4000)) && !is_read(&"<a/>".repeat(200_001)));
+        let part = "\n<Part>\n<PartNumber>1</PartNumber>\n<ETag>a</ETag>\n<ChecksumCRC32>AAAAAA==</ChecksumCRC32>\n</Part>";
+        assert!(is_read(&part.repeat(10_000)));
         assert!(is_read(&format!("<Key>{}</Key>", "=".repeat(NAME_BYTES))));
     }
 }

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use gossamer_client::{Client, Config, ConnectError};
+use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
 use hyper::StatusCode;
@@ -21,6 +22,9 @@ const MAX_CACHED_ACCOUNTS: usize = 256;
 /// The id and secret for a cluster without a token. Such a cluster listens only on this machine, where everybody may do everything.
 pub const LOCAL_LOGIN: (&str, &str) = ("gossamer", "gossamer-on-this-machine");
 
+/// The rights of a key, by scope.
+pub(crate) type Grants = Arc<[(String, Rights)]>;
+
 /// A key with which programs sign.
 pub(crate) struct Account {
     pub(crate) name: String,
@@ -28,9 +32,29 @@ pub(crate) struct Account {
     pub(crate) client: Client,
     /// The last key for Signature 4 that was derived from the secret, and its scope. A client uses the same one all day.
     signing_key: Mutex<Option<(String, hmac::Key)>>,
+    /// The rights as they were last read.
+    grants: Mutex<Option<(Instant, Grants)>>,
 }
 
 impl Account {
+    /// The rights that the key has now.
+    pub(crate) async fn grants(&self) -> Result<Grants, S3Error> {
+        // That is `LOCAL_LOGIN`.
+        if self.name.is_empty() {
+            return Ok([(EVERYTHING.to_owned(), Rights::OWN)].into());
+        }
+        let own = self.client.keys().await?.into_iter().find(|key| key.name == self.name);
+        let grants = Grants::from(own.map(|key| key.grants).unwrap_or_default());
+        *self.grants.lock().unwrap_or_else(PoisonError::into_inner) = Some((Instant::now(), grants.clone()));
+        Ok(grants)
+    }
+
+    /// The rights of the key, if they were read a moment ago.
+    pub(crate) fn recent_grants(&self) -> Option<Grants> {
+        let known = self.grants.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        known.filter(|(since, _)| since.elapsed() < CACHE_TTL).map(|(_, grants)| grants)
+    }
+
     /// The key for Signature 4 in this scope. Deriving it takes as long as the rest of checking a signature.
     pub(super) fn signing_key(&self, scope: &str) -> hmac::Key {
         let last = || self.signing_key.lock().unwrap_or_else(PoisonError::into_inner);
@@ -78,7 +102,13 @@ impl Accounts {
             Some(account) => account,
             None => {
                 let client = self.client(&name, &secret)?;
-                Arc::new(Account { name, secret, client, signing_key: Mutex::default() })
+                Arc::new(Account {
+                    name,
+                    secret,
+                    client,
+                    signing_key: Mutex::default(),
+                    grants: Mutex::default(),
+                })
             }
         };
         let mut all = self.known();

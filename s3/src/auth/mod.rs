@@ -9,21 +9,22 @@
 
 mod accounts;
 mod signature;
+mod url_headers;
 
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use gossamer_client::Client;
 use hyper::StatusCode;
-use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 
 pub use accounts::LOCAL_LOGIN;
-pub(crate) use accounts::{Account, Accounts};
+pub(crate) use accounts::{Account, Accounts, Grants};
 pub(crate) use signature::Signer;
 
+use crate::address::{Address, Style};
 use crate::error::S3Error;
-use crate::text::{Query, header, http_date, signed_time, signing_time};
+use crate::text::{Query, header, http_date, signed_time, signing_time, value};
 
 /// Largest difference between the clocks of client and gateway, in seconds.
 const MAX_SKEW_SECONDS: u64 = 15 * 60;
@@ -36,6 +37,12 @@ pub(crate) struct Requester {
     /// The key that has signed; none for anonymous requests.
     pub(crate) account: Option<Arc<Account>>,
     pub(crate) payload: Payload,
+}
+
+impl Requester {
+    pub(crate) fn anonymous(accounts: &Accounts) -> Self {
+        Requester { client: accounts.member().clone(), account: None, payload: Payload::Unsigned }
+    }
 }
 
 /// What a signature says about the body.
@@ -58,62 +65,79 @@ struct SignatureClaim<'a> {
     signature: &'a str,
 }
 
-/// Checks the signature of a form's policy, and returns the client with the key that has signed it. `field` gives the form's fields by
-/// their names in lower case.
-pub(crate) async fn authenticate_form<'a>(
-    accounts: &Accounts,
-    field: &(dyn Fn(&str) -> Option<&'a str> + Sync),
-) -> Result<Client, S3Error> {
+impl SignatureClaim<'_> {
+    /// Refuses a signature that would also be valid on other days, or for other buckets. `code` is that of the error.
+    fn check_reach(&self, address: &Address, code: &'static str) -> Result<(), S3Error> {
+        if address.style == Style::VirtualHosted && self.signed_headers.split(';').all(|name| name != "host")
+        {
+            return Err(S3Error::denied("the header Host names the bucket, and has to be signed"));
+        }
+        check_scope(self.scope, Some(self.time), code)
+    }
+}
+
+/// A key that is derived for one day and service is valid only for those. Any region is accepted.
+fn check_scope(scope: &str, time: Option<&str>, code: &'static str) -> Result<(), S3Error> {
+    let why = match scope.splitn(4, '/').collect::<Vec<_>>()[..] {
+        [day, _, "s3", "aws4_request"] if time.is_none_or(|time| time.get(..8) == Some(day)) => return Ok(()),
+        [_, _, "s3", "aws4_request"] => "the day in the credential is not that of the request",
+        [_, _, _, "aws4_request"] => "the service in the credential has to be s3",
+        _ => "a credential is ID/DAY/REGION/s3/aws4_request",
+    };
+    Err(S3Error::new(StatusCode::BAD_REQUEST, code, why))
+}
+
+/// Checks the signature of a form's policy, and returns the key that has signed it. The names of the fields are in lower case.
+pub(crate) async fn authenticate_form(accounts: &Accounts, fields: &Query) -> Result<Arc<Account>, S3Error> {
+    let field = |name: &str| fields.get(name);
     let policy = field("policy").ok_or_else(|| S3Error::denied("the form has no signed policy"))?;
     let missing = || S3Error::invalid("the policy of the form is not signed");
     if let Some(signature) = field("x-amz-signature") {
         let (id, scope) =
             field("x-amz-credential").and_then(|all| all.split_once('/')).ok_or_else(missing)?;
+        if field("x-amz-algorithm").is_some_and(|name| name != signature::ALGORITHM) {
+            return Err(S3Error::invalid(format!("x-amz-algorithm has to be {}", signature::ALGORITHM)));
+        }
+        check_scope(scope, field("x-amz-date"), "InvalidArgument")?;
         let account = accounts.get(id).await?;
         signature::verify(&account.signing_key(scope), policy, signature)?;
-        return Ok(account.client.clone());
+        return Ok(account);
     }
     let account = accounts.get(field("awsaccesskeyid").ok_or_else(missing)?).await?;
     signature::verify_v2(&account.secret, policy, field("signature").ok_or_else(missing)?)?;
-    Ok(account.client.clone())
+    Ok(account)
 }
 
-/// Checks the signature of a request, if it has one, and returns its sender. Parameters of a signed URL that stand for headers are added to
+/// Checks the signature of a request, if it has one, and returns its sender. Parameters of the URL that stand for headers are added to
 /// the headers. `now` is the Unix time in seconds.
 pub(crate) async fn authenticate(
     accounts: &Accounts,
     parts: &mut Parts,
     query: &Query,
+    address: &Address,
     now: u64,
 ) -> Result<Requester, S3Error> {
-    // Signature 2 covers such parameters as headers, so they are added before the check. Signature 4 covers them as parameters.
-    if query.has("AWSAccessKeyId") {
-        add_headers(query, |_| true, &mut parts.headers);
+    let is_v4 = match value(&parts.headers, "authorization") {
+        Some(authorization) => !authorization.starts_with("AWS "),
+        None => query.has("X-Amz-Signature"),
+    };
+    if !is_v4 {
+        url_headers::add_for_v2(query, &mut parts.headers)?;
     }
-    let requester = check(accounts, parts, query, now).await?;
-    // A signature in a header does not always cover the parameters.
-    let is_in_header = header(&parts.headers, "authorization").is_some_and(|text| !text.is_empty());
-    if query.has("X-Amz-Signature") && !is_in_header {
-        // SDKs sign the checksum of an empty content, because they do not know the right one yet.
-        add_headers(query, |name| !name.starts_with("x-amz-checksum-"), &mut parts.headers);
+    let requester = check(accounts, parts, query, address, now).await?;
+    if is_v4 {
+        url_headers::add_for_v4(query, &mut parts.headers)?;
     }
     Ok(requester)
 }
 
-/// Adds the headers that a signed URL has as parameters, unless the request has them itself.
-fn add_headers(query: &Query, is_wanted: impl Fn(&str) -> bool, headers: &mut HeaderMap) {
-    for (name, value) in &query.0 {
-        let name = name.to_ascii_lowercase();
-        let is_header =
-            name.starts_with("x-amz-") || ["content-md5", "content-type"].contains(&name.as_str());
-        let header = (HeaderName::from_bytes(name.as_bytes()), HeaderValue::from_bytes(value.as_bytes()));
-        if let (true, (Ok(header), Ok(value))) = (is_header && is_wanted(&name), header) {
-            headers.entry(header).or_insert(value);
-        }
-    }
-}
-
-async fn check(accounts: &Accounts, parts: &Parts, query: &Query, now: u64) -> Result<Requester, S3Error> {
+async fn check(
+    accounts: &Accounts,
+    parts: &Parts,
+    query: &Query,
+    address: &Address,
+    now: u64,
+) -> Result<Requester, S3Error> {
     let payload = header(&parts.headers, "x-amz-content-sha256");
     let authorization = header(&parts.headers, "authorization").filter(|text| !text.is_empty());
     let old = authorization.and_then(|text| text.strip_prefix("AWS "));
@@ -125,6 +149,7 @@ async fn check(accounts: &Accounts, parts: &Parts, query: &Query, now: u64) -> R
         let time = time.ok_or_else(|| S3Error::denied("x-amz-date is missing"))?;
         let claim = in_header(authorization, &time)?;
         check_clock(signed_time(claim.time), now)?;
+        claim.check_reach(address, "AuthorizationHeaderMalformed")?;
         let account = accounts.get(claim.id).await?;
         // curl signs an empty body without saying so.
         let signed = payload.map_or_else(|| signature::hex_sha256(b""), str::to_owned);
@@ -132,13 +157,26 @@ async fn check(accounts: &Accounts, parts: &Parts, query: &Query, now: u64) -> R
         let payload = Payload::of(&signed, signer)?;
         return Ok(Requester { client: account.client.clone(), account: Some(account), payload });
     }
-    let payload = payload.unwrap_or("UNSIGNED-PAYLOAD");
+    let mut payload = payload.unwrap_or("UNSIGNED-PAYLOAD");
     let account = if let Some(credential) = old {
-        Some(check_v2_header(accounts, parts, query, credential, now).await?)
+        Some(check_v2_header(accounts, parts, query, address, credential, now).await?)
     } else if query.has("X-Amz-Signature") {
         let claim = in_query(query, now)?;
+        claim.check_reach(address, "AuthorizationQueryParametersError")?;
         let account = accounts.get(claim.id).await?;
-        signature::check(account.signing_key(claim.scope), &claim, parts, query, payload)?;
+        let check =
+            |payload| signature::check(account.signing_key(claim.scope), &claim, parts, query, payload);
+        // A URL may be for one content only. SDKs differ in whether they then sign its hash a second time, as that of the body.
+        let hash = query
+            .pairs()
+            .find(|(name, hash)| name.eq_ignore_ascii_case("x-amz-content-sha256") && hash.len() == 64);
+        match hash {
+            Some((_, hash)) if check(hash).is_ok() => payload = hash,
+            Some((_, hash)) if hash != signature::hex_sha256(b"") => {
+                payload = check(payload).map(|_| hash)?
+            }
+            _ => drop(check(payload)?),
+        }
         Some(account)
     } else if let (Some(id), Some(signature)) = (query.get("AWSAccessKeyId"), query.get("Signature")) {
         let expires = query.get("Expires").unwrap_or_default();
@@ -146,7 +184,7 @@ async fn check(accounts: &Accounts, parts: &Parts, query: &Query, now: u64) -> R
             return Err(expired());
         }
         let account = accounts.get(id).await?;
-        signature::check_v2(&account.secret, signature, expires, parts, query)?;
+        signature::check_v2(&account.secret, signature, expires, parts, query, address)?;
         Some(account)
     } else {
         None
@@ -191,6 +229,7 @@ async fn check_v2_header(
     accounts: &Accounts,
     parts: &Parts,
     query: &Query,
+    address: &Address,
     credential: &str,
     now: u64,
 ) -> Result<Arc<Account>, S3Error> {
@@ -204,7 +243,7 @@ async fn check_v2_header(
     let account = accounts.get(id).await?;
     // If the request has `x-amz-date`, which is signed as a header, `Date` is left out of the signature.
     let date = if own.is_some() { "" } else { date };
-    signature::check_v2(&account.secret, signature, date, parts, query)?;
+    signature::check_v2(&account.secret, signature, date, parts, query, address)?;
     Ok(account)
 }
 

@@ -9,10 +9,11 @@ use hyper::{HeaderMap, StatusCode};
 use ring::{digest, hmac};
 
 use super::SignatureClaim;
+use crate::address::{Address, Style};
 use crate::error::S3Error;
 use crate::text::{Query, decode, encode, encode_path};
 
-const ALGORITHM: &str = "AWS4-HMAC-SHA256";
+pub(super) const ALGORITHM: &str = "AWS4-HMAC-SHA256";
 /// Parameters that Signature 2 covers, sorted.
 const SIGNED_PARAMETERS: [&str; 33] = [
     "accelerate",
@@ -135,7 +136,10 @@ fn canonical(headers: &HeaderMap, names: &str) -> Option<String> {
         }
         let values: Vec<String> =
             headers.get_all(name).iter().map(|value| collapse_whitespace(value.as_bytes())).collect();
-        text += &format!("{name}:{}\n", values.join(","));
+        // Proxies such as nginx answer this header themselves, and remove it. It has only one value.
+        let value =
+            if values.is_empty() && name == "expect" { "100-continue".to_owned() } else { values.join(",") };
+        text += &format!("{name}:{value}\n");
     }
     Some(text)
 }
@@ -158,9 +162,15 @@ pub(super) fn check_v2(
     expires: &str,
     parts: &Parts,
     query: &Query,
+    address: &Address,
 ) -> Result<(), S3Error> {
+    // Unlike with Signature 4, spaces within a value count.
     let header = |name: &str| {
-        parts.headers.get(name).map_or_else(String::new, |value| collapse_whitespace(value.as_bytes()))
+        let values = parts.headers.get_all(name).iter();
+        values
+            .map(|value| String::from_utf8_lossy(value.as_bytes().trim_ascii()))
+            .collect::<Vec<_>>()
+            .join(",")
     };
     let mut amz: Vec<(&str, String)> = parts
         .headers
@@ -183,6 +193,9 @@ pub(super) fn check_v2(
         verify_v2(secret, &text, signature)
     };
     let path = parts.uri.path();
+    if address.style == Style::VirtualHosted {
+        return check(&format!("/{}{path}", address.bucket));
+    }
     // boto3 signs the path of a bucket with a slash at its end, and sends it without.
     let is_bucket = path.matches('/').count() == 1;
     if is_bucket && check(&format!("{path}/")).is_ok() { Ok(()) } else { check(path) }
@@ -226,7 +239,7 @@ mod tests {
             let text = format!("GET\n\n\n60\n{signed}");
             let signature = BASE64.encode(hmac::sign(&key, text.as_bytes()).as_ref());
             let parts = Request::get(path).body(()).unwrap().into_parts().0;
-            check_v2("secret", &signature, "60", &parts, &Query::default()).is_ok()
+            check_v2("secret", &signature, "60", &parts, &Query::default(), &Address::default()).is_ok()
         };
         assert!(is_right("/a", "/a") && is_right("/a", "/a/") && is_right("/a/b", "/a/b"));
         assert!(!is_right("/a/b", "/a/b/") && !is_right("/a", "/b/"));

@@ -2,9 +2,16 @@
 
 use crc_fast::{CrcAlgorithm, Digest, checksum_combine};
 use data_encoding::BASE64;
+use hyper::HeaderMap;
 use ring::digest::{Context, SHA1_FOR_LEGACY_USE_ONLY, SHA256};
 
 use crate::error::S3Error;
+use crate::text::value;
+
+/// The header that says which checksum an object gets.
+pub(crate) const ALGORITHM_HEADER: &str = "x-amz-checksum-algorithm";
+/// The header that says whether a checksum is of the content, or of the checksums of its parts.
+pub(crate) const TYPE_HEADER: &str = "x-amz-checksum-type";
 
 /// A checksum algorithm.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,11 +23,11 @@ pub(crate) enum Algorithm {
     Sha256,
 }
 
-pub(super) const ALL: [Algorithm; 5] =
+const ALL: [Algorithm; 5] =
     [Algorithm::Crc32, Algorithm::Crc32c, Algorithm::Crc64Nvme, Algorithm::Sha1, Algorithm::Sha256];
 
 /// A checksum that is being computed.
-pub(super) enum RunningChecksum {
+pub(crate) enum RunningChecksum {
     Crc(Algorithm, Digest),
     Hash(Context),
 }
@@ -64,7 +71,36 @@ impl Algorithm {
         if is_known { Ok(()) } else { Err(S3Error::unsupported("checksums of this kind")) }
     }
 
-    pub(super) fn begin(self) -> RunningChecksum {
+    /// The algorithm whose checksum is in this header.
+    pub(crate) fn from_header(name: &str) -> Option<Algorithm> {
+        ALL.into_iter().find(|algorithm| algorithm.header() == name)
+    }
+
+    /// The algorithm that the value of a header names. An unknown one is refused.
+    pub(crate) fn named_in(headers: &HeaderMap, name: &str) -> Result<Option<Algorithm>, S3Error> {
+        let known =
+            |name| Algorithm::from_name(name).ok_or_else(|| S3Error::unsupported("checksums of this kind"));
+        value(headers, name).map(known).transpose()
+    }
+
+    /// The checksum in the headers of a request. Several are refused, as by AWS, because only one is computed.
+    pub(crate) fn sent_in(headers: &HeaderMap) -> Result<Option<(Algorithm, &str)>, S3Error> {
+        headers.keys().try_for_each(|name| Algorithm::check_header(name.as_str()))?;
+        let mut sent = ALL.into_iter().filter_map(|kind| Some((kind, value(headers, kind.header())?)));
+        match (sent.next(), sent.next()) {
+            (only, None) => Ok(only),
+            _ => Err(S3Error::request("a request can have only one x-amz-checksum- header")),
+        }
+    }
+
+    /// The checksum of some bytes, in base64.
+    pub(crate) fn of(self, bytes: &[u8]) -> String {
+        let mut running = self.begin();
+        running.update(bytes);
+        running.finish()
+    }
+
+    pub(crate) fn begin(self) -> RunningChecksum {
         match self.crc() {
             Some((crc, _)) => RunningChecksum::Crc(self, Digest::new(crc)),
             None if self == Algorithm::Sha1 => RunningChecksum::Hash(Context::new(&SHA1_FOR_LEGACY_USE_ONLY)),
@@ -106,7 +142,7 @@ impl Algorithm {
 }
 
 impl RunningChecksum {
-    pub(super) fn update(&mut self, bytes: &[u8]) {
+    pub(crate) fn update(&mut self, bytes: &[u8]) {
         match self {
             RunningChecksum::Crc(_, digest) => digest.update(bytes),
             RunningChecksum::Hash(context) => context.update(bytes),
@@ -114,7 +150,7 @@ impl RunningChecksum {
     }
 
     /// The checksum in base64.
-    pub(super) fn finish(self) -> String {
+    pub(crate) fn finish(self) -> String {
         match self {
             RunningChecksum::Crc(algorithm, digest) => {
                 let bytes = algorithm.crc().map_or(8, |(_, bytes)| bytes);
@@ -133,11 +169,7 @@ mod tests {
     /// whole.
     #[test]
     fn known_and_joined() {
-        let of = |algorithm: Algorithm, bytes: &[u8]| {
-            let mut running = algorithm.begin();
-            running.update(bytes);
-            running.finish()
-        };
+        let of = Algorithm::of;
         for (algorithm, known) in [
             (Algorithm::Crc32, "y/Q5Jg=="),
             (Algorithm::Crc32c, "4waSgw=="),

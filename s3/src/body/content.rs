@@ -18,13 +18,13 @@ use crate::error::S3Error;
 const MAX_LINE_BYTES: usize = 4096;
 /// Maximum total size of a form's fields, in bytes: three times what AWS allows. They are read before the signature is checked, so anybody
 /// can send this much on each connection.
-const MAX_FIELDS_BYTES: usize = 60 << 10;
+pub(crate) const MAX_FIELDS_BYTES: usize = 60 << 10;
 /// Maximum number of fields of a form.
 const MAX_FIELDS: usize = 64;
 /// Longest boundary between fields, in bytes. The standard allows 70. A much longer one would slow the search in each piece.
 const MAX_BOUNDARY_BYTES: usize = 256;
-/// Maximum number of trailers.
-const MAX_TRAILERS: usize = 16;
+/// Maximum number of lines after the last chunk.
+const MAX_TRAILER_LINES: usize = 32;
 
 /// The content of a request.
 pub(crate) struct Content<B = Sent> {
@@ -55,7 +55,8 @@ enum ChunkState {
     Size,
     /// This many more bytes of the chunk.
     Data(u64),
-    Trailer,
+    /// A trailer, after this many lines.
+    Trailer(usize),
     End,
 }
 
@@ -131,19 +132,18 @@ impl<B: Body<Data = Bytes> + Unpin> Content<B> {
                     }
                     if size == 0 {
                         self.check_chunk()?;
-                        self.go_on(ChunkState::Trailer);
+                        self.go_on(ChunkState::Trailer(0));
                     } else {
                         self.go_on(ChunkState::Data(size));
                     }
                 }
-                ChunkState::Trailer => match self.line().await? {
+                ChunkState::Trailer(MAX_TRAILER_LINES..) => return Err(malformed()),
+                &mut ChunkState::Trailer(lines) => match self.line().await? {
                     // The last line is empty. minio-go also writes an empty one before the signature, and two at the end.
-                    Some(line) if line.is_empty() => {}
+                    Some(line) if line.is_empty() => self.go_on(ChunkState::Trailer(lines + 1)),
                     Some(line) => {
                         let (name, value) = line.split_once(':').ok_or_else(malformed)?;
-                        if self.trailers.len() >= MAX_TRAILERS {
-                            return Err(malformed());
-                        }
+                        self.go_on(ChunkState::Trailer(lines + 1));
                         self.trailers.push((name.trim().to_ascii_lowercase(), value.trim().to_owned()));
                     }
                     None => {
@@ -169,9 +169,18 @@ impl<B: Body<Data = Bytes> + Unpin> Content<B> {
         if self.line().await?.is_none_or(|line| line != mark.trim_start()) {
             return Err(malformed());
         }
+        let mut count = |bytes: usize| {
+            length += bytes;
+            if length > MAX_FIELDS_BYTES {
+                let why = "the fields before the file are too long";
+                return Err(S3Error::new(StatusCode::BAD_REQUEST, "MaxPostPreDataLengthExceeded", why));
+            }
+            Ok(())
+        };
         while fields.len() < MAX_FIELDS {
             let (mut name, mut filename) = (String::new(), None);
             while let Some(line) = self.line().await?.filter(|line| !line.is_empty()) {
+                count(line.len())?;
                 if line.to_ascii_lowercase().starts_with("content-disposition:") {
                     name = parameter(&line, "name").unwrap_or_default().to_ascii_lowercase();
                     filename = parameter(&line, "filename");
@@ -182,14 +191,9 @@ impl<B: Body<Data = Bytes> + Unpin> Content<B> {
                 return Ok((fields, filename.unwrap_or_default()));
             }
             let mut value = Vec::new();
-            length += name.len();
             while let Some(piece) = self.next_in_field().await? {
                 value.extend_from_slice(&piece);
-                length += piece.len();
-                if length > MAX_FIELDS_BYTES {
-                    let why = "the fields before the file are too long";
-                    return Err(S3Error::new(StatusCode::BAD_REQUEST, "MaxPostPreDataLengthExceeded", why));
-                }
+                count(piece.len())?;
             }
             fields.push((name, String::from_utf8(value).map_err(|_| malformed())?));
             // After the boundary comes the end of the line or, after the last field, two dashes.

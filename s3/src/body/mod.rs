@@ -13,18 +13,22 @@ mod content;
 mod digests;
 mod source;
 
+use std::collections::BTreeSet;
+
 use bytes::{Bytes, BytesMut};
 use data_encoding::BASE64;
-use hyper::{HeaderMap, StatusCode};
+use hyper::StatusCode;
 use md5::{Digest, Md5};
+use ring::digest::{SHA512, digest};
 
-pub(crate) use content::Content;
+pub(crate) use content::{Content, MAX_FIELDS_BYTES};
 pub(crate) use digests::Sums;
 pub(crate) use source::{BodySource, ExpectedContent};
 
+use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
-use crate::text::header;
+use crate::operation::Operation;
 use checksum::Algorithm;
 
 /// Largest XML document with settings or tags, in bytes. A bucket has 64 KiB for them, in a shorter form.
@@ -32,47 +36,49 @@ const MAX_DOCUMENT_BYTES: usize = 256 << 10;
 /// Largest XML document with names, in bytes: a thousand keys to delete, or ten thousand parts to join.
 const MAX_LONG_DOCUMENT_BYTES: usize = 4 << 20;
 
-/// Reads a whole document, and compares it with its checksums.
-pub(crate) async fn document(headers: &HeaderMap, mut content: Content) -> Result<Bytes, S3Error> {
-    let document = read_up_to(MAX_DOCUMENT_BYTES, &mut content).await?;
-    compare(&document, headers, &content.trailers)?;
-    Ok(document)
-}
-
-/// Reads a whole document that may be long. Only a limited number are read at a time. `headers` is none if the checksums of the request
-/// do not describe the document.
-pub(crate) async fn long_document(
+/// Reads a whole document, compares it with its checksums, and parses it by `read`.
+pub(crate) async fn document<T: Send + 'static>(
     gateway: &Gateway,
-    headers: Option<&HeaderMap>,
+    call: &Call,
     mut content: Content,
-) -> Result<Bytes, S3Error> {
-    let _permit = gateway.document().await?;
-    let document = read_up_to(MAX_LONG_DOCUMENT_BYTES, &mut content).await?;
-    if let Some(headers) = headers {
-        compare(&document, headers, &content.trailers)?;
-    }
-    Ok(document)
+    read: impl FnOnce(&[u8]) -> Result<T, S3Error> + Send + 'static,
+) -> Result<T, S3Error> {
+    let completes = call.operation == Operation::CompleteMultipartUpload;
+    // Only a limited number of long ones are in memory at a time.
+    let (_permit, bytes) = if completes || call.operation == Operation::DeleteObjects {
+        (Some(gateway.document().await?), MAX_LONG_DOCUMENT_BYTES)
+    } else {
+        (None, MAX_DOCUMENT_BYTES)
+    };
+    let document = read_up_to(bytes, &mut content).await?;
+    let headers = call.parts.headers.iter();
+    let headers =
+        headers.filter_map(|(name, value)| Some((name.to_string(), value.to_str().ok()?.to_owned())));
+    // The other checksums of a request that completes an upload describe the object.
+    let is_of_document = |name: &str| name == "content-md5" || !completes;
+    let sent: BTreeSet<_> = headers
+        .chain(content.trailers)
+        .filter(|(name, value)| is_of_document(name) && !value.is_empty())
+        .collect();
+    let parse = move || {
+        sent.iter().try_for_each(|(name, value)| compare(&document, name, value))?;
+        read(&document)
+    };
+    gateway.parse(parse).await
 }
 
-/// Refuses a document that does not have the MD5 or a checksum that was sent with it. Checksums of unknown kinds are not compared.
-fn compare(document: &[u8], headers: &HeaderMap, trailers: &[(String, String)]) -> Result<(), S3Error> {
-    let md5 = header(headers, "content-md5").filter(|sent| !sent.is_empty());
-    let has_checksum = |algorithm: Algorithm| {
-        let trailer = trailers.iter().find(|(name, _)| name == algorithm.header());
-        let trailer = trailer.map(|(_, value)| value.as_str());
-        let sent = header(headers, algorithm.header()).or(trailer);
-        sent.filter(|sent| !sent.is_empty()).is_none_or(|sent| {
-            let mut running = algorithm.begin();
-            running.update(document);
-            running.finish() == sent
-        })
+/// Refuses a document if this header or trailer has a checksum that is wrong, or cannot be compared.
+fn compare(document: &[u8], name: &str, sent: &str) -> Result<(), S3Error> {
+    let computed = match (name, Algorithm::from_header(name)) {
+        (_, Some(algorithm)) => algorithm.of(document),
+        ("content-md5" | "x-amz-checksum-md5", _) => BASE64.encode(&Md5::digest(document)),
+        ("x-amz-checksum-sha512", _) => BASE64.encode(digest(&SHA512, document).as_ref()),
+        _ => return Algorithm::check_header(name),
     };
-    let has_md5 = md5.is_none_or(|sent| BASE64.encode(&Md5::digest(document)) == sent);
-    if has_md5 && checksum::ALL.into_iter().all(has_checksum) {
+    if computed == sent {
         return Ok(());
     }
-    let why = "the document does not have the checksum that was sent with it; send it again";
-    Err(S3Error::new(StatusCode::BAD_REQUEST, "BadDigest", why))
+    Err(S3Error::digest("the document does not have the checksum that was sent with it; send it again"))
 }
 
 async fn read_up_to(bytes: usize, content: &mut Content) -> Result<Bytes, S3Error> {

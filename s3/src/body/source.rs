@@ -16,7 +16,7 @@ use hyper::{HeaderMap, StatusCode};
 use prost::Message;
 use tokio::task::JoinHandle;
 
-use super::checksum::Algorithm;
+use super::checksum::{ALGORITHM_HEADER, Algorithm};
 use super::digests::Digests;
 use super::{Content, Sums};
 use crate::error::S3Error;
@@ -32,7 +32,8 @@ pub(crate) struct ExpectedContent {
     lengths: RangeInclusive<u64>,
     /// The MD5, in hexadecimal.
     md5: Option<String>,
-    algorithm: Algorithm,
+    /// None if the client asks for none.
+    algorithm: Option<Algorithm>,
     /// The checksum, in base64. It may also come in a trailer.
     checksum: Option<String>,
     /// Whether the client has announced that the checksum comes in a trailer.
@@ -61,25 +62,32 @@ impl ExpectedContent {
             let invalid = || S3Error::new(StatusCode::BAD_REQUEST, "InvalidDigest", why);
             decoded.map(|decoded| HEXLOWER.encode(&decoded)).ok_or_else(invalid)
         });
-        let mut sent = headers.keys().map(|name| name.as_str()).chain(text("x-amz-trailer"));
-        sent.try_for_each(Algorithm::check_header)?;
-        let given = headers
-            .keys()
-            .find_map(|name| Some((Algorithm::from_name(name.as_str())?, text(name.as_str())?)));
-        let named = ["x-amz-trailer", "x-amz-sdk-checksum-algorithm", "x-amz-checksum-algorithm"];
-        let algorithm = given.map(|(algorithm, _)| algorithm);
-        let algorithm =
-            algorithm.or_else(|| named.into_iter().filter_map(text).find_map(Algorithm::from_name));
-        let announced = text("x-amz-trailer").and_then(Algorithm::from_name);
+        let given = Algorithm::sent_in(headers)?;
+        let announced = Algorithm::named_in(headers, "x-amz-trailer")?;
+        let of_sdk = Algorithm::named_in(headers, "x-amz-sdk-checksum-algorithm")?;
+        let named = Algorithm::named_in(headers, ALGORITHM_HEADER)?;
         Ok(ExpectedContent {
             length: None,
             lengths,
             md5: md5.transpose()?,
-            // What AWS computes if a client asks for nothing.
-            algorithm: algorithm.unwrap_or(Algorithm::Crc64Nvme),
+            algorithm: given.map(|(algorithm, _)| algorithm).or(announced).or(of_sdk).or(named),
             checksum: given.map(|(_, checksum)| checksum.to_owned()),
             is_in_trailer: given.is_none() && announced.is_some(),
         })
+    }
+
+    /// Computes the checksum that all parts of an upload need.
+    pub(crate) fn require(&mut self, algorithm: Algorithm) -> Result<(), S3Error> {
+        if (self.checksum.is_some() || self.is_in_trailer) && self.algorithm != Some(algorithm) {
+            return Err(S3Error::request(format!("the parts of this upload have {}", algorithm.header())));
+        }
+        self.algorithm = Some(algorithm);
+        Ok(())
+    }
+
+    fn algorithm(&self) -> Algorithm {
+        // What AWS computes if a client asks for nothing.
+        self.algorithm.unwrap_or(Algorithm::Crc64Nvme)
     }
 }
 
@@ -116,7 +124,7 @@ impl BodySource {
         room: Room,
         blocking: Blocking,
     ) -> Self {
-        let digests = Hashing::Inline(Box::new(Digests::new(expected.algorithm, tree)));
+        let digests = Hashing::Inline(Box::new(Digests::new(expected.algorithm(), tree)));
         let (memory, rest, received_bytes, sums, error) =
             (Arriving::new(room), Bytes::new(), 0, Sums::default(), None);
         BodySource { content, expected, blocking, memory, rest, received_bytes, digests, object, sums, error }
@@ -134,7 +142,7 @@ impl BodySource {
 
     /// The header with the checksum.
     pub(crate) fn checksum_header(&self) -> &'static str {
-        self.expected.algorithm.header()
+        self.expected.algorithm().header()
     }
 
     async fn piece(&mut self) -> Result<Bytes, S3Error> {
@@ -212,12 +220,17 @@ impl BodySource {
             let why = "the trailer with the checksum, which x-amz-trailer announces, is missing";
             return Err(S3Error::new(StatusCode::BAD_REQUEST, "MalformedTrailerError", why));
         }
-        let checksum = self.expected.checksum.as_ref().or(trailer);
-        let is_right = checksum.is_none_or(|checksum| *checksum == self.sums.checksum)
-            && self.expected.md5.as_ref().is_none_or(|md5| *md5 == self.sums.md5);
+        if self.content.trailers.iter().any(|(name, _)| name != header && name.starts_with("x-amz-checksum-"))
+        {
+            let why = format!("a trailer has another checksum than {header}, which was computed");
+            return Err(S3Error::new(StatusCode::BAD_REQUEST, "MalformedTrailerError", why));
+        }
+        let is_right =
+            self.expected.checksum.iter().chain(trailer).all(|checksum| *checksum == self.sums.checksum)
+                && self.expected.md5.as_ref().is_none_or(|md5| *md5 == self.sums.md5);
         if !is_right {
             let why = "the content does not have the checksum that was sent with it; send it again";
-            return Err(S3Error::new(StatusCode::BAD_REQUEST, "BadDigest", why));
+            return Err(S3Error::digest(why));
         }
         self.object.etag.clone_from(&self.sums.md5);
         let value = self.sums.checksum.clone();

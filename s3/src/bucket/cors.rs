@@ -15,6 +15,8 @@ use crate::xml::{self, Xml};
 
 /// Maximum number of rules of a bucket.
 const MAX_RULES: usize = 100;
+/// Maximum number of headers that a preflight request asks for. Anybody can send one, and each header is compared with each pattern.
+const MAX_REQUESTED_HEADERS: usize = 100;
 
 /// What pages from certain origins may do.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -43,12 +45,14 @@ impl Rule {
 
 /// Whether a text matches a pattern with at most one `*`, ignoring case.
 fn fits(pattern: &str, text: &str) -> bool {
-    let (pattern, text) = (pattern.to_ascii_lowercase(), text.to_ascii_lowercase());
+    let is = |part: Option<&str>, wanted: &str| part.is_some_and(|part| part.eq_ignore_ascii_case(wanted));
     match pattern.split_once('*') {
         Some((begin, end)) => {
-            text.len() >= begin.len() + end.len() && text.starts_with(begin) && text.ends_with(end)
+            text.len() >= begin.len() + end.len()
+                && is(text.get(..begin.len()), begin)
+                && is(text.get(text.len() - end.len()..), end)
         }
-        None => pattern == text,
+        None => pattern.eq_ignore_ascii_case(text),
     }
 }
 
@@ -65,6 +69,9 @@ pub(crate) async fn preflight(
         return Err(S3Error::new(StatusCode::BAD_REQUEST, "BadRequest", why));
     };
     let headers = header(request_headers, "access-control-request-headers").unwrap_or_default();
+    if headers.split(',').count() > MAX_REQUESTED_HEADERS {
+        return Err(S3Error::invalid(format!("a request has at most {MAX_REQUESTED_HEADERS} headers")));
+    }
     let headers: Vec<String> = headers.split(',').map(|name| name.trim().to_owned()).collect();
     let headers: Vec<String> = headers.into_iter().filter(|name| !name.is_empty()).collect();
     let mut response = Response::new(full(Default::default()));
@@ -119,16 +126,19 @@ pub(crate) fn read(document: &[u8]) -> Result<Vec<Rule>, S3Error> {
     let rules = xml::read(document, "CORSConfiguration", |root| {
         let rule = |node| {
             let texts = |tag| xml::all(node, tag).map(xml::text_in).collect();
-            Rule {
+            let lists = ["AllowedHeader", "AllowedMethod", "AllowedOrigin", "ExposeHeader"];
+            xml::check_elements(node, &["ID", "MaxAgeSeconds"], &lists)?;
+            let seconds = xml::text(node, "MaxAgeSeconds").map(|seconds| seconds.trim().parse());
+            Ok(Rule {
                 id: xml::text(node, "ID").unwrap_or_default(),
                 origins: texts("AllowedOrigin"),
                 methods: texts("AllowedMethod"),
                 headers: texts("AllowedHeader"),
                 exposed: texts("ExposeHeader"),
-                seconds: xml::text(node, "MaxAgeSeconds").and_then(|seconds| seconds.parse().ok()),
-            }
+                seconds: seconds.transpose().map_err(|_| S3Error::xml())?,
+            })
         };
-        Ok(xml::all(root, "CORSRule").map(rule).collect::<Vec<_>>())
+        xml::all(root, "CORSRule").map(rule).collect::<Result<Vec<_>, S3Error>>()
     })?;
     let is_valid = |rule: &Rule| !rule.origins.is_empty() && !rule.methods.is_empty();
     if rules.is_empty() || rules.len() > MAX_RULES || !rules.iter().all(is_valid) {
@@ -164,7 +174,7 @@ pub(crate) fn to_xml(rules: &[Rule]) -> String {
 }
 
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
-    let rules = read(&document(&call.parts.headers, content).await?)?;
+    let rules = document(gateway, call, content, read).await?;
     let change = |settings: &mut Settings| settings.cors.clone_from(&rules);
     gateway.buckets.change(call.client(), &call.bucket, change).await
 }

@@ -7,19 +7,22 @@ use futures_util::{StreamExt, stream};
 use gossamer_client::{Client, Kind, ListError};
 use gossamer_proto::limits::{LIST_PAGE, NAME_BYTES};
 use gossamer_proto::name::internal;
+use gossamer_proto::rights::EVERYTHING;
 use gossamer_proto::v1::{List, Listed};
 
 use super::CONCURRENT_LOOKUPS;
+use super::encoding::{Encoding, read_marker};
 use super::settings::owner;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::object::properties::etag;
-use crate::text::{encode_path, iso_time};
+use crate::rights::{self, Need};
+use crate::text::{iso_time, number};
 use crate::xml::Xml;
 
 /// The three requests that list objects. They differ in how they say where the next page begins.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ListApi {
     V1,
     V2,
@@ -36,30 +39,31 @@ struct Page {
 }
 
 pub(crate) async fn objects(gateway: &Gateway, call: &Call, api: ListApi) -> Result<String, S3Error> {
-    gateway.check_public(call, &call.bucket).await?;
+    let encoding = Encoding::of(&call.query)?;
     let settings = gateway.buckets.settings(&call.bucket).await?;
     let parameter = |name: &str| call.query.get(name).unwrap_or_default();
     let token = match parameter("continuation-token") {
         "" => None,
         token => Some(decode_token(token)?),
     };
-    let after = match (api, &token) {
-        (ListApi::V1, _) => parameter("marker"),
-        (ListApi::Versions, _) => parameter("key-marker"),
-        (ListApi::V2, Some(token)) => token,
-        (ListApi::V2, None) => parameter("start-after"),
+    let after = &match (api, &token) {
+        (ListApi::V1, _) => read_marker(&call.query, "marker"),
+        (ListApi::Versions, _) => read_marker(&call.query, "key-marker"),
+        (ListApi::V2, Some(token)) => token.clone(),
+        (ListApi::V2, None) => parameter("start-after").to_owned(),
     };
     let (prefix, delimiter) = (parameter("prefix"), parameter("delimiter"));
     let limit = limit(call.query.get("max-keys"))?;
     // In a public bucket, a key lists everything, whatever its rights are.
     let client = if settings.is_public { gateway.accounts.member() } else { call.client() };
     let page = page(client, &call.bucket, (prefix, delimiter), after, limit, token.is_some()).await?;
-    if page.is_empty() && !settings.is_public {
-        check_bucket_access(call).await?;
+    // A list leaves out what the key may not read, so an empty one may only mean that a right is missing.
+    if let Some(account) = call.requester.account.as_ref().filter(|_| page.is_empty() && !settings.is_public)
+    {
+        rights::check_key(account, Need::AnyRight, call).await?;
     }
-    let is_encoded = parameter("encoding-type") == "url";
-    let name = |name: &str| if is_encoded { encode_path(name) } else { name.to_owned() };
-    let with_owner = api != ListApi::V2 || parameter("fetch-owner") == "true";
+    let name = |name: &str| encoding.name(name);
+    let with_owner = api != ListApi::V2 || parameter("fetch-owner").eq_ignore_ascii_case("true");
     let root = if api == ListApi::Versions { "ListVersionsResult" } else { "ListBucketResult" };
     Ok(Xml::document(root, true, |xml| {
         // Clients expect the prefix unencoded in version 1, and encoded in the other requests.
@@ -69,16 +73,16 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, api: ListApi) -> Res
         if !delimiter.is_empty() {
             xml.text("Delimiter", name(delimiter));
         }
-        if is_encoded {
-            xml.text("EncodingType", "url");
-        }
+        encoding.declare(xml);
         let next = page.next.as_deref();
         match api {
             ListApi::V1 => {
                 xml.text("Marker", name(after));
-                // Without a delimiter clients go on after the last key.
-                if let Some(next) = next.filter(|_| !delimiter.is_empty()) {
-                    xml.text("NextMarker", name(next));
+                // Without a delimiter clients go on after the last key, if XML could carry it.
+                if let Some(next) =
+                    next.filter(|next| !delimiter.is_empty() || encoding.marker(next) != name(next))
+                {
+                    xml.text("NextMarker", encoding.marker(next));
                 }
             }
             ListApi::V2 => {
@@ -96,7 +100,7 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, api: ListApi) -> Res
             ListApi::Versions => {
                 xml.text("KeyMarker", name(after)).text("VersionIdMarker", "");
                 if let Some(next) = next {
-                    xml.text("NextKeyMarker", name(next)).text("NextVersionIdMarker", "null");
+                    xml.text("NextKeyMarker", encoding.marker(next)).text("NextVersionIdMarker", "null");
                 }
             }
         }
@@ -204,31 +208,8 @@ impl Page {
     }
 }
 
-/// Fails if the key of the request has no right in the bucket. A list leaves out what the key may not read, so an empty one may only mean
-/// that a right is missing.
-pub(crate) async fn check_bucket_access(call: &Call) -> Result<(), S3Error> {
-    let scopes = scopes(call).await?;
-    let is_within = |scope: &String| scope.split('/').next() == Some(call.bucket.as_str());
-    if scopes.is_none_or(|scopes| scopes.iter().any(is_within)) {
-        return Ok(());
-    }
-    // The cluster refuses this list, with a message that says who can grant the right.
-    let list = List { prefix: format!("{}/", call.bucket), limit: 1, ..List::default() };
-    call.client().list_objects(list).await?;
-    Ok(())
-}
-
-/// The scopes in which the caller's key has rights. None if it has rights everywhere.
-async fn scopes(call: &Call) -> Result<Option<Vec<String>>, S3Error> {
-    let name = call.requester.account.as_ref().map_or("", |account| account.name.as_str());
-    let keys = if name.is_empty() { Vec::new() } else { call.client().keys().await? };
-    let own = keys.into_iter().find(|key| key.name == name);
-    let scopes = own.map(|key| key.grants.into_iter().map(|(scope, _)| scope).collect::<Vec<_>>());
-    Ok(scopes.filter(|scopes| scopes.iter().all(|scope| !scope.is_empty())))
-}
-
 /// The group (common prefix) of a key: its beginning up to the first delimiter after the prefix.
-fn group<'a>(key: &'a str, prefix: &str, delimiter: &str) -> Option<&'a str> {
+pub(crate) fn group<'a>(key: &'a str, prefix: &str, delimiter: &str) -> Option<&'a str> {
     let at = key.strip_prefix(prefix)?.find(delimiter).filter(|_| !delimiter.is_empty())?;
     Some(&key[..prefix.len() + at + delimiter.len()])
 }
@@ -248,18 +229,26 @@ fn next_marker(key: &str, prefix: &str, delimiter: &str, before: usize) -> Strin
 /// All buckets in which the key of the request has a right.
 pub(crate) async fn buckets(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
     let name = call.requester.account.as_ref().map(|account| account.name.clone()).unwrap_or_default();
-    let names: BTreeSet<String> = match scopes(call).await? {
+    let grants = match &call.requester.account {
+        Some(account) => account.grants().await?,
         // Anonymous requests see no buckets. Public ones can be reached only by name.
-        _ if call.requester.account.is_none() => BTreeSet::new(),
-        Some(scopes) => scopes.iter().filter_map(|scope| Some(scope.split_once('/')?.0.to_owned())).collect(),
-        None => all(gateway).await?,
+        None => Default::default(),
+    };
+    let names: BTreeSet<String> = if grants.iter().any(|(scope, _)| scope == EVERYTHING) {
+        all(gateway).await?
+    } else {
+        grants.iter().filter_map(|(scope, _)| Some(scope.split_once('/')?.0.to_owned())).collect()
     };
     let parameter = |name: &str| call.query.get(name).unwrap_or_default();
     let after = match parameter("continuation-token") {
         "" => String::new(),
         token => decode_token(token)?,
     };
-    let most = parameter("max-buckets").parse().unwrap_or(usize::MAX);
+    let most = match number("max-buckets", call.query.get("max-buckets"))? {
+        Some(0) => return Err(S3Error::invalid("max-buckets is at least 1")),
+        most => most.map_or(usize::MAX, |most| most as usize),
+    };
+    let region = call.query.value("bucket-region");
     let look_up = |name: String| async move {
         let settings = gateway.buckets.settings(&name).await;
         (name, settings)
@@ -270,6 +259,7 @@ pub(crate) async fn buckets(gateway: &Gateway, call: &Call) -> Result<String, S3
     let mut looked_up = stream::iter(names.into_iter().map(look_up)).buffered(CONCURRENT_LOOKUPS);
     while let Some((name, settings)) = looked_up.next().await {
         match settings {
+            Ok(settings) if region.is_some_and(|region| region != settings.region()) => {}
             Ok(_) if found.len() >= most => {
                 next = found.last().map(|(last, _)| BASE64URL_NOPAD.encode(last.as_bytes()));
                 break;
@@ -285,9 +275,13 @@ pub(crate) async fn buckets(gateway: &Gateway, call: &Call) -> Result<String, S3
             for (name, settings) in &found {
                 xml.within("Bucket", |xml| {
                     xml.text("Name", name).text("CreationDate", iso_time(settings.made_ms));
+                    xml.text("BucketRegion", settings.region());
                 });
             }
         });
+        if let Some(prefix) = call.query.value("prefix") {
+            xml.text("Prefix", prefix);
+        }
         if let Some(next) = next {
             xml.text("ContinuationToken", next);
         }

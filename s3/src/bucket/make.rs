@@ -4,12 +4,14 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 use gossamer_client::{Condition, DeleteError, parts};
+use gossamer_proto::channel::Body;
 use gossamer_proto::name::{self, internal};
 use gossamer_proto::v1::List;
-use hyper::StatusCode;
+use hyper::{Response, StatusCode};
 
 use super::Settings;
 use crate::acl;
+use crate::answer::{empty, with_header};
 use crate::body::{Content, document};
 use crate::call::Call;
 use crate::error::S3Error;
@@ -18,35 +20,39 @@ use crate::object::properties::MAX_BUCKET_TAGS;
 use crate::object::tags;
 use crate::xml;
 
-pub(crate) async fn create(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
+/// Creates a bucket, for a key that owns its name.
+pub(crate) async fn create(
+    gateway: &Gateway,
+    call: &Call,
+    content: Content,
+) -> Result<Response<Body>, S3Error> {
     let bucket = &call.bucket;
     let invalid = |why: String| S3Error::new(StatusCode::BAD_REQUEST, "InvalidBucketName", why);
     name::check_record(&internal::settings(bucket)).map_err(|error| invalid(error.to_string()))?;
     if bucket.parse::<Ipv4Addr>().is_ok() || bucket.contains(".-") || bucket.contains("-.") {
         return Err(invalid("a bucket name is no IP address, and has no dot beside a dash".to_owned()));
     }
-    if call.parts.headers.get("x-amz-bucket-object-lock-enabled").is_some_and(|value| value == "true") {
-        return Err(S3Error::unsupported("object lock"));
-    }
     let owner = call.requester.account.as_ref().map(|account| account.name.clone()).unwrap_or_default();
     let is_public = acl::is_public(&call.parts.headers)?.unwrap_or_default();
     let made_ms = gateway.world.clock.unix_ms();
-    let asked = requested_settings(&document(&call.parts.headers, content).await?)?;
+    let asked = document(gateway, call, content, requested_settings).await?;
     let settings = Settings { made_ms, owner, is_public, ..asked };
+    let created = || with_header(empty(StatusCode::OK), "location", &format!("/{bucket}"));
     loop {
-        // This comes first, so that a key without rights in the bucket learns that its name is taken.
         if let Some((_, there)) = gateway.buckets.stored(bucket).await? {
-            // Programs create a bucket again to make sure that it exists.
-            if there.owner == settings.owner && there.is_public == is_public {
-                return Ok(());
+            // Programs create a bucket again to make sure that it exists. They accept both answers, but success would say that the bucket
+            // is as they have described it.
+            let has_tags = settings.tags.is_empty() || settings.tags == there.tags;
+            if there.owner == settings.owner && there.is_public == is_public && has_tags {
+                return Ok(created());
             }
-            let why = "another key has made this bucket, or it has another access control list";
-            return Err(S3Error::new(StatusCode::CONFLICT, "BucketAlreadyExists", why));
+            let why = "the bucket exists, and this key owns it; its settings stay as they are";
+            return Err(S3Error::new(StatusCode::CONFLICT, "BucketAlreadyOwnedByYou", why));
         }
         match gateway.buckets.store(call.client(), bucket, &settings, Condition::IfAbsent).await {
             // Another request has made it in the meantime.
             Err(error) if error.code == S3Error::condition().code => {}
-            stored => return stored,
+            stored => return stored.map(|()| created()),
         }
     }
 }
@@ -57,6 +63,9 @@ fn requested_settings(document: &[u8]) -> Result<Settings, S3Error> {
         return Ok(Settings::default());
     }
     xml::read(document, "CreateBucketConfiguration", |root| {
+        if ["Bucket", "Location"].into_iter().any(|tag| xml::all(root, tag).next().is_some()) {
+            return Err(S3Error::unsupported("directory buckets"));
+        }
         let location = xml::text(root, "LocationConstraint").unwrap_or_default();
         let set = xml::all(root, "Tags").next();
         let tags = set.map_or(Ok(Vec::new()), |set| tags::read_set(set, MAX_BUCKET_TAGS))?;
@@ -75,7 +84,7 @@ pub(crate) async fn delete(gateway: &Gateway, call: &Call) -> Result<(), S3Error
         Err(error) => return call.first_outcome(&name, error).await.map(drop),
     };
     let condition = Some(Condition::IfVersion(version));
-    let deleted = call.client().delete_object(&name, condition, call.operation(&name)).await;
+    let deleted = call.client().delete_object(&name, condition, call.operation_id(&name)).await;
     gateway.buckets.forget(bucket);
     match deleted {
         Ok(deleted) if deleted == version => remove_uploads(call, &uploads).await,

@@ -3,15 +3,19 @@
 //! # Layout
 //! - this file: the settings of buckets; `make`: creates and deletes them
 //! - `list`: objects in a bucket, and all buckets; `cors`: which web pages may use it; `settings`: requests about the other settings
+//! - `policy`: the access control list as a policy; `unset`: settings that no bucket has; `encoding`: names in lists
 //!
 //! # What it does not guarantee
 //! - A bucket that is deleted on another machine may still accept objects here for two seconds. It then exists again, with default
 //!   settings.
 
 pub(crate) mod cors;
+pub(crate) mod encoding;
 pub(crate) mod list;
 pub(crate) mod make;
+pub(crate) mod policy;
 pub(crate) mod settings;
+pub(crate) mod unset;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -19,7 +23,7 @@ use std::time::Duration;
 
 use gossamer_client::{BytesSource, Client, Condition, Kind, ObjectOptions, StatError};
 use gossamer_proto::limits::INLINE_BYTES;
-use gossamer_proto::name::internal;
+use gossamer_proto::name::{self, internal};
 use gossamer_proto::v1::List;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -31,6 +35,8 @@ use crate::lifecycle::rule::Rule;
 const CACHE_TTL: Duration = Duration::from_secs(2);
 /// Maximum number of buckets whose settings are cached.
 const MAX_CACHED_BUCKETS: usize = 1024;
+/// The region of buckets that were created without one.
+const DEFAULT_REGION: &str = "us-east-1";
 /// How many buckets' settings are read at a time, when many are needed.
 pub(crate) const CONCURRENT_LOOKUPS: usize = 32;
 
@@ -51,16 +57,24 @@ pub(crate) struct Settings {
     pub(crate) lifecycle: Vec<Rule>,
 }
 
+impl Settings {
+    pub(crate) fn region(&self) -> &str {
+        if self.location.is_empty() { DEFAULT_REGION } else { &self.location }
+    }
+}
+
 /// A cache of the settings of recently used buckets.
 pub(crate) struct Buckets {
     member: Client,
     known: Mutex<BTreeMap<String, (Instant, Arc<Settings>)>>,
+    /// When [`Buckets::exists`] did not find these.
+    missing: Mutex<BTreeMap<String, Instant>>,
 }
 
 impl Buckets {
     /// `member` may read everything.
     pub(crate) fn new(member: Client) -> Self {
-        Buckets { member, known: Mutex::default() }
+        Buckets { member, known: Mutex::default(), missing: Mutex::default() }
     }
 
     /// The settings of a bucket. Fails if the bucket does not exist.
@@ -82,6 +96,28 @@ impl Buckets {
         }
         known.insert(bucket.to_owned(), (Instant::now(), settings.clone()));
         Ok(settings)
+    }
+
+    pub(crate) async fn exists(&self, bucket: &str) -> Result<bool, S3Error> {
+        if name::check_record(&internal::settings(bucket)).is_err() {
+            return Ok(false);
+        }
+        match self.settings(bucket).await {
+            Err(error) if error.code == S3Error::no_bucket("").code => {
+                let mut missing = self.missing();
+                if missing.len() >= MAX_CACHED_BUCKETS {
+                    missing.clear();
+                }
+                missing.insert(bucket.to_owned(), Instant::now());
+                Ok(false)
+            }
+            found => found.map(|_| true),
+        }
+    }
+
+    /// Whether [`Buckets::exists`] has said no a moment ago.
+    pub(crate) fn was_missing(&self, bucket: &str) -> bool {
+        self.missing().get(bucket).is_some_and(|since| since.elapsed() < CACHE_TTL)
     }
 
     /// The settings as they are now, and their version.
@@ -150,6 +186,11 @@ impl Buckets {
     /// Asks the cluster again when this bucket is used next.
     pub(crate) fn forget(&self, bucket: &str) {
         self.known().remove(bucket);
+        self.missing().remove(bucket);
+    }
+
+    fn missing(&self) -> MutexGuard<'_, BTreeMap<String, Instant>> {
+        self.missing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn known(&self) -> MutexGuard<'_, BTreeMap<String, (Instant, Arc<Settings>)>> {

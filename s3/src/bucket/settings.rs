@@ -1,24 +1,45 @@
 //! Requests about the settings of a bucket.
 
-use hyper::StatusCode;
+use gossamer_proto::channel::Body;
+use hyper::{HeaderMap, Response, StatusCode};
 
 use super::Settings;
 use crate::acl;
+use crate::answer::{empty, with_header};
 use crate::body::{Content, document};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::object::properties::{MAX_BUCKET_TAGS, checked_tags};
 use crate::object::tags;
+use crate::text::value;
 use crate::xml::Xml;
+
+/// Says that a bucket exists, and in which region.
+pub(crate) async fn head(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
+    let settings = gateway.buckets.settings(&call.bucket).await?;
+    Ok(with_header(empty(StatusCode::OK), "x-amz-bucket-region", settings.region()))
+}
+
+pub(crate) async fn location(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
+    let settings = gateway.buckets.settings(&call.bucket).await?;
+    Ok(Xml::document("LocationConstraint", true, |xml| xml.content(&settings.location)))
+}
 
 /// Whether a request makes the bucket or object public: by a header, or else by a document.
 pub(crate) async fn requested_acl(gateway: &Gateway, call: &Call, content: Content) -> Result<bool, S3Error> {
-    if let Some(is_public) = acl::is_public(&call.parts.headers)? {
-        return Ok(is_public);
-    }
+    let headers = &call.parts.headers;
+    // A list like `bucket-owner-read` takes the place of a public one, too.
+    let named = acl::is_public(headers)?.or_else(|| value(headers, acl::HEADER).map(|_| false));
     let settings = gateway.buckets.settings(&call.bucket).await?;
-    acl::read(&document(&call.parts.headers, content).await?, display_name(&settings.owner))
+    let read = move |document: &[u8]| match (named, acl::read(document, display_name(&settings.owner))) {
+        (Some(named), _) if document.is_empty() => Ok(named),
+        (Some(named), Ok(sent)) if named != sent => {
+            Err(S3Error::request("x-amz-acl and the document disagree"))
+        }
+        (_, sent) => sent,
+    };
+    document(gateway, call, content, read).await
 }
 
 pub(crate) async fn put_acl(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
@@ -33,22 +54,14 @@ pub(crate) async fn acl(gateway: &Gateway, call: &Call, is_public: Option<bool>)
     Ok(acl::to_xml(display_name(&settings.owner), is_public.unwrap_or(settings.is_public)))
 }
 
-/// Whether everybody may read in a bucket.
-pub(crate) async fn policy_status(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
-    let settings = gateway.buckets.settings(&call.bucket).await?;
-    Ok(Xml::document("PolicyStatus", true, |xml| {
-        xml.text("IsPublic", settings.is_public);
-    }))
-}
-
 /// Refuses a request if `header` names an expected owner, and the bucket belongs to somebody else.
 pub(crate) async fn check_owner(
     gateway: &Gateway,
-    call: &Call,
+    headers: &HeaderMap,
     header: &str,
     bucket: &str,
 ) -> Result<(), S3Error> {
-    let Some(expected) = call.parts.headers.get(header) else { return Ok(()) };
+    let Some(expected) = headers.get(header).filter(|owner| !owner.is_empty()) else { return Ok(()) };
     let settings = gateway.buckets.settings(bucket).await?;
     if expected.as_bytes() == display_name(&settings.owner).as_bytes() {
         return Ok(());
@@ -67,7 +80,7 @@ pub(crate) fn display_name(owner: &str) -> &str {
 }
 
 pub(crate) async fn put_tags(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
-    let tags = tags::read(&document(&call.parts.headers, content).await?, MAX_BUCKET_TAGS)?;
+    let tags = document(gateway, call, content, |document| tags::read(document, MAX_BUCKET_TAGS)).await?;
     let tags: Vec<_> = tags.into_iter().map(|tag| (tag.name, tag.value)).collect();
     let change = |settings: &mut Settings| settings.tags.clone_from(&tags);
     gateway.buckets.change(call.client(), &call.bucket, change).await

@@ -49,7 +49,10 @@ pub(crate) fn announce(rules: &[Rule], object: &Listed, tags: &[Property], heade
 
 /// Reads the rules of a bucket.
 pub(crate) fn read(document: &[u8]) -> Result<Vec<Rule>, S3Error> {
-    xml::read(document, "LifecycleConfiguration", |root| xml::all(root, "Rule").map(Rule::read).collect())
+    xml::read(document, "LifecycleConfiguration", |root| {
+        xml::check_elements(root, &[], &["Rule"])?;
+        xml::all(root, "Rule").map(Rule::read).collect()
+    })
 }
 
 /// Writes the rules of a bucket.
@@ -62,7 +65,7 @@ pub(crate) fn to_xml(rules: &[Rule]) -> String {
 }
 
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
-    let mut rules = read(&document(&call.parts.headers, content).await?)?;
+    let mut rules = document(gateway, call, content, read).await?;
     if rules.is_empty() || rules.len() > MAX_RULES {
         return Err(S3Error::xml());
     }

@@ -1,6 +1,5 @@
 //! One lifecycle rule.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gossamer_proto::v1::{Listed, Property};
@@ -10,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::DAY;
 use crate::error::S3Error;
 use crate::text::{iso_time, read_iso_time};
-use crate::xml::{self, Xml};
+use crate::xml::{self, Xml, check_elements};
 
 /// Longest name of a rule, in characters.
 const MAX_ID_CHARS: usize = 255;
@@ -68,7 +67,7 @@ impl Rule {
         if UNSUPPORTED_ACTIONS.into_iter().any(|tag| xml::all(node, tag).next().is_some()) {
             return Err(S3Error::unsupported("storage classes"));
         }
-        check_elements(node, |name| RULE_ELEMENTS.contains(&name))?;
+        check_elements(node, &RULE_ELEMENTS, &[])?;
         let mut rule = Rule {
             id: xml::text(node, "ID").unwrap_or_default(),
             is_enabled: match xml::text(node, "Status").as_deref() {
@@ -84,14 +83,15 @@ impl Rule {
             return Err(S3Error::invalid("the ID of a rule has at most 255 characters"));
         }
         if let Some(filter) = xml::all(node, "Filter").next() {
-            check_elements(filter, |name| name == "And" || CONDITIONS.contains(&name))?;
+            check_elements(filter, &[&CONDITIONS[..], &["And"]].concat(), &["Tag"])?;
             rule.read_filter(filter)?;
             if let Some(all) = xml::all(filter, "And").next() {
-                check_elements(all, |name| CONDITIONS.contains(&name))?;
+                check_elements(all, &CONDITIONS, &["Tag"])?;
                 rule.read_filter(all)?;
             }
         }
         if let Some(expiration) = xml::all(node, "Expiration").next() {
+            check_elements(expiration, &["Date", "Days", "ExpiredObjectDeleteMarker"], &[])?;
             rule.days = count(expiration, "Days")?;
             rule.date_ms = xml::text(expiration, "Date").map(|date| read_date(&date)).transpose()?;
             rule.markers = xml::text(expiration, "ExpiredObjectDeleteMarker").as_deref() == Some("true");
@@ -238,19 +238,6 @@ impl Rule {
     pub(super) fn is_upload_due(&self, began_ms: u64, now_ms: u64, day: Duration) -> bool {
         self.is_enabled && self.upload_days.is_some_and(|days| end_ms(began_ms, days, day) <= now_ms)
     }
-}
-
-/// Refuses what would not be read: unknown elements, repeated ones except tags, and text between them. A rule that has lost a condition
-/// would remove more objects than its author wants.
-fn check_elements(node: Node<'_, '_>, is_known: impl Fn(&str) -> bool) -> Result<(), S3Error> {
-    let mut seen = BTreeSet::new();
-    for element in node.children().filter(Node::is_element) {
-        let name = element.tag_name().name();
-        if !is_known(name) || (name != "Tag" && !seen.insert(name)) {
-            return Err(S3Error::xml());
-        }
-    }
-    if xml::text_in(node).trim().is_empty() { Ok(()) } else { Err(S3Error::xml()) }
 }
 
 fn write_number(xml: &mut Xml, tag: &str, number: Option<u32>) {

@@ -28,7 +28,7 @@ pub(crate) fn check_read(headers: &HeaderMap, prefix: &str, object: &Object) -> 
         _ => {}
     }
     let is_known = match text("if-none-match") {
-        Some(known) => matches_etag(known, &etag),
+        Some(known) => matches_weakly(known, &etag),
         None => date("if-modified-since").is_some_and(|date| !is_since(date)),
     };
     if is_known && prefix.is_empty() {
@@ -51,9 +51,14 @@ fn is_version(known: &str, etag: &str, modified_ms: u64) -> bool {
     }
 }
 
+/// Whether a list of ETags has this one, possibly as a weak one. That is enough only for `If-None-Match`.
+fn matches_weakly(list: &str, etag: &str) -> bool {
+    list.split(',').any(|one| matches_etag(one.trim().trim_start_matches("W/"), etag))
+}
+
 /// Whether a list of ETags, with or without quotes, has this one. `*` stands for any.
 fn matches_etag(list: &str, etag: &str) -> bool {
-    let mut each = list.split(',').map(|one| one.trim().trim_start_matches("W/").trim_matches('"'));
+    let mut each = list.split(',').map(|one| one.trim().trim_matches('"'));
     each.any(|one| one == "*" || one == etag)
 }
 
@@ -65,9 +70,6 @@ pub(crate) async fn of_write(
     headers: &HeaderMap,
     is_first: bool,
 ) -> Result<Option<Condition>, S3Error> {
-    if headers.contains_key("if-unmodified-since") {
-        return Err(S3Error::unsupported("If-Unmodified-Since on writes: use If-Match"));
-    }
     let text = |name: &str| condition(headers, name);
     match (text("if-match"), text("if-none-match")) {
         (None, None) => Ok(None),
@@ -92,7 +94,7 @@ pub(crate) async fn of_write(
             _ => Err(S3Error::condition()),
         },
         (None, Some(known)) => match client.find_object(name).await? {
-            Some(found) if !matches_etag(known, &etag_of(&found)) => {
+            Some(found) if !matches_weakly(known, &etag_of(&found)) => {
                 Ok(Some(Condition::IfVersion(found.info.version)))
             }
             // This may be what the first attempt has stored.

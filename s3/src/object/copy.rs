@@ -2,45 +2,52 @@
 
 use gossamer_client::{Attributes, Object, ObjectOptions, Stored};
 use gossamer_proto::v1::{self, Property, Written};
-use hyper::HeaderMap;
 
-use super::properties::{attributes, etag_of, given, is_hidden, own_acl, set_acl};
+use super::properties::{REDIRECT, attributes, checksum, etag_of, given, is_hidden, own_acl, set_acl};
 use super::{class, conditions, get, stored};
-use crate::body::checksum::Algorithm;
+use crate::address::Address;
+use crate::body::checksum::{ALGORITHM_HEADER, Algorithm};
 use crate::bucket::settings;
-use crate::call::{Call, names};
+use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
+use crate::operation::is_version;
 use crate::text::iso_time;
 use crate::xml::Xml;
+
+/// The header that makes a request copy instead of bringing content.
+pub(crate) const SOURCE_HEADER: &str = "x-amz-copy-source";
 
 pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
     let name = call.name();
     gateway.buckets.settings(&call.bucket).await?;
-    let (mut etag, written) = match source(gateway, call).await {
+    let (mut etag, mut given, written) = match source(gateway, call).await {
         Ok(object) => {
             let etag = etag_of(&object);
-            let Stored { version, modified_ms, .. } = store(gateway, call, object).await?;
-            (etag, Written { version, modified_ms })
+            let (Stored { version, modified_ms, .. }, given) = store(gateway, call, object).await?;
+            (etag, given, Written { version, modified_ms })
         }
-        Err(error) => (String::new(), call.first_outcome(&name, error).await?),
+        Err(error) => (String::new(), v1::Object::default(), call.first_outcome(&name, error).await?),
     };
     if !call.is_first() {
         // An earlier attempt may have copied what the source had then.
         let copied = gateway.accounts.member().find_object(&name).await?;
         let copied = copied.filter(|copied| copied.info.version == written.version);
-        etag = copied.map_or_else(String::new, |copied| etag_of(&copied));
+        (etag, given) = copied.map(|copied| (etag_of(&copied), copied.given)).unwrap_or_default();
     }
-    Ok(result("CopyObjectResult", &etag, written.modified_ms))
+    Ok(result("CopyObjectResult", &etag, &given, written.modified_ms))
 }
 
-async fn store(gateway: &Gateway, call: &Call, object: Object) -> Result<Stored, S3Error> {
+/// Stores the copy, and also returns its properties.
+async fn store(gateway: &Gateway, call: &Call, object: Object) -> Result<(Stored, v1::Object), S3Error> {
     let (headers, name) = (&call.parts.headers, call.name());
     let is =
         |name: &str, value: &str| headers.get(name).is_some_and(|given| given.as_bytes() == value.as_bytes());
     let replaces = is("x-amz-metadata-directive", "REPLACE");
     let replaces_tags = is("x-amz-tagging-directive", "REPLACE");
-    let is_changed = replaces || replaces_tags || headers.contains_key(class::HEADER);
+    let is_changed = replaces
+        || replaces_tags
+        || [class::HEADER, REDIRECT, ALGORITHM_HEADER].into_iter().any(|name| headers.contains_key(name));
     if object.info.name == name && !is_changed {
         let why = "an object can be copied to itself only if its metadata, tags or storage class change";
         return Err(S3Error::request(why));
@@ -58,6 +65,10 @@ async fn store(gateway: &Gateway, call: &Call, object: Object) -> Result<Stored,
         etag: object.given.etag.clone(),
         ..Default::default()
     };
+    if let Some(algorithm) = Algorithm::named_in(headers, ALGORITHM_HEADER)? {
+        new.headers.retain(|property| Algorithm::from_header(&property.name).is_none());
+        new.headers.push(stored::checksum(gateway, call, &object, 0..object.info.size, algorithm).await?);
+    }
     // In a public bucket, the copy of a private object would otherwise be public.
     if own_acl(&new).is_none() && own_acl(&object.given) == Some(false) {
         set_acl(&mut new, false);
@@ -66,35 +77,37 @@ async fn store(gateway: &Gateway, call: &Call, object: Object) -> Result<Stored,
     let executable = object.info.attributes.is_some_and(|old| old.executable);
     let attributes = attributes(&new).map(|set| Attributes { executable, ..set }).or(object.info.attributes);
     let condition = conditions::of_write(call.client(), &name, headers, call.is_first()).await?;
-    let options = ObjectOptions { condition, attributes, operation: call.operation(&name) };
-    stored::store_again(gateway, call, object, &new, options).await
+    let options = ObjectOptions { condition, attributes, operation: call.operation_id(&name) };
+    Ok((stored::store_again(gateway, call, object, &new, options).await?, new))
 }
 
 /// What was copied, and when. The ETag is empty if the copy was replaced since.
-pub(crate) fn result(root: &str, etag: &str, modified_ms: u64) -> String {
+pub(crate) fn result(root: &str, etag: &str, given: &v1::Object, modified_ms: u64) -> String {
     Xml::document(root, true, |xml| {
         if !etag.is_empty() {
             xml.text("ETag", format!("\"{etag}\""));
         }
         xml.text("LastModified", iso_time(modified_ms));
+        if let Some((algorithm, checksum)) = checksum(given) {
+            xml.text(algorithm.element(), checksum);
+        }
     })
 }
 
 /// The object that `x-amz-copy-source` names, if the request's conditions on it hold.
 pub(crate) async fn source(gateway: &Gateway, call: &Call) -> Result<Object, S3Error> {
     let headers = &call.parts.headers;
-    let source =
-        headers.get("x-amz-copy-source").map_or(Ok(""), |source| std::str::from_utf8(source.as_bytes()));
+    let source = headers.get(SOURCE_HEADER).map_or(Ok(""), |source| std::str::from_utf8(source.as_bytes()));
     let source = source.map_err(|_| S3Error::invalid("the header x-amz-copy-source is not UTF-8"))?;
     let (path, version) = source.split_once("?versionId=").unwrap_or((source, "null"));
-    if version != "null" {
-        return Err(S3Error::unsupported("versions of objects"));
+    if is_version(version) {
+        return Err(S3Error::no_versions());
     }
-    let (bucket, key) = names(path)?;
+    let Address { bucket, key, .. } = Address::in_path(path)?;
     if key.is_empty() {
         return Err(S3Error::invalid("x-amz-copy-source has to be BUCKET/KEY"));
     }
-    settings::check_owner(gateway, call, "x-amz-source-expected-bucket-owner", &bucket).await?;
+    settings::check_owner(gateway, headers, "x-amz-source-expected-bucket-owner", &bucket).await?;
     let object = get::look_up_at(gateway, call, (&bucket, &key), true).await?;
     conditions::check_read(headers, "x-amz-copy-source-", &object)?;
     Ok(object)
@@ -102,7 +115,7 @@ pub(crate) async fn source(gateway: &Gateway, call: &Call) -> Result<Object, S3E
 
 /// Whether a property belongs to one object only and is not copied, like the access control list and the storage class.
 fn is_own(property: &Property) -> bool {
-    is_hidden(property) || class::is_class(property)
+    is_hidden(property) || class::is_class(property) || property.name == REDIRECT
 }
 
 /// Adds the object's checksum to the new headers: the content keeps it even if its metadata is replaced.
@@ -110,9 +123,4 @@ fn with_checksum(mut headers: Vec<Property>, object: &Object) -> Vec<Property> {
     let is_checksum = |header: &&Property| Algorithm::from_name(&header.name).is_some();
     headers.extend(object.given.headers.iter().filter(is_checksum).cloned());
     headers
-}
-
-/// Whether a request copies instead of bringing content.
-pub(crate) fn is_copy(headers: &HeaderMap) -> bool {
-    headers.contains_key("x-amz-copy-source")
 }

@@ -3,14 +3,14 @@
 use futures_util::StreamExt;
 use futures_util::stream;
 use gossamer_client::{Client, Condition, DeleteError, Kind};
-use gossamer_proto::channel::{Body, full};
-use hyper::{Response, StatusCode};
+use roxmltree::Node;
 
 use super::conditions::DeleteConditions;
-use crate::body::{Content, long_document};
+use crate::body::{Content, document};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
+use crate::operation::is_version;
 use crate::xml::{self, Xml};
 
 /// How many objects a request deletes at a time. The leader writes these deletes together.
@@ -18,24 +18,14 @@ const CONCURRENT_DELETES: usize = 64;
 /// Maximum number of keys in one request.
 const MAX_KEYS: usize = 1000;
 
-pub(crate) async fn one(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
-    if call.query.get("versionId").is_some_and(|version| version != "null") {
-        return Err(S3Error::unsupported("versions of objects"));
-    }
-    if ["if-none-match", "if-unmodified-since"].into_iter().any(|name| call.parts.headers.contains_key(name))
-    {
-        return Err(S3Error::unsupported("If-None-Match or If-Unmodified-Since on deletes: use If-Match"));
-    }
+pub(crate) async fn one(gateway: &Gateway, call: &Call) -> Result<(), S3Error> {
     let name = call.name();
     let condition = match gateway.buckets.settings(&call.bucket).await {
         Ok(_) => DeleteConditions::of(&call.parts.headers).version(call.client(), &name).await,
         // A bucket without settings is gone with its last object, which an earlier attempt may have deleted.
         Err(error) => Err(error),
     };
-    remove_once(call, &name, condition).await?;
-    let mut response = Response::new(full(Default::default()));
-    *response.status_mut() = StatusCode::NO_CONTENT;
-    Ok(response)
+    remove_once(call, &name, condition).await
 }
 
 /// Deletes an object. It is no error if there is none.
@@ -50,7 +40,7 @@ pub(crate) async fn remove_once(
     condition: Result<Option<Condition>, S3Error>,
 ) -> Result<(), S3Error> {
     match condition {
-        Ok(condition) => removed(call.client().delete_object(name, condition, call.operation(name)).await),
+        Ok(condition) => removed(call.client().delete_object(name, condition, call.operation_id(name)).await),
         // An earlier attempt may have deleted it, and another client created it again.
         Err(error) => call.first_outcome(name, error).await.map(drop),
     }
@@ -64,33 +54,51 @@ fn removed(deleted: Result<u64, DeleteError>) -> Result<(), S3Error> {
     }
 }
 
-pub(crate) async fn many(gateway: &Gateway, call: &Call, content: Content) -> Result<String, S3Error> {
-    let bucket = gateway.buckets.settings(&call.bucket).await;
-    let document = long_document(gateway, Some(&call.parts.headers), content).await?;
-    let (keys, is_quiet) = xml::read(&document, "Delete", |root| {
-        let one = |object| {
-            let text = |tag| xml::text(object, tag);
-            let wanted = DeleteConditions {
+/// An object in a list of deletes.
+struct Requested {
+    key: String,
+    wanted: DeleteConditions,
+    is_version: bool,
+}
+
+/// The objects, and whether the answer leaves out those that were deleted.
+fn read_list(root: Node<'_, '_>) -> Result<(Vec<Requested>, bool), S3Error> {
+    xml::check_elements(root, &["Quiet"], &["Object"])?;
+    if !(1..=MAX_KEYS).contains(&xml::all(root, "Object").count()) {
+        return Err(S3Error::xml());
+    }
+    let one = |object| {
+        xml::check_elements(object, &["ETag", "Key", "LastModifiedTime", "Size", "VersionId"], &[])?;
+        // Markup that a client has not escaped would be missing from the key.
+        let key = xml::all(object, "Key").find(|key| key.first_element_child().is_none());
+        let text = |tag| xml::text(object, tag);
+        Ok(Requested {
+            key: key.map(xml::text_in).ok_or_else(S3Error::xml)?,
+            wanted: DeleteConditions {
                 etag: text("ETag"),
                 size: text("Size"),
                 modified: text("LastModifiedTime"),
-            };
-            let is_version = text("VersionId").is_some_and(|version| version != "null");
-            Some((text("Key")?, wanted, is_version))
-        };
-        let keys = xml::all(root, "Object").map(one).collect::<Option<Vec<_>>>().ok_or_else(S3Error::xml)?;
-        Ok((keys, xml::text(root, "Quiet").as_deref() == Some("true")))
-    })?;
-    drop(document);
-    if keys.is_empty() || keys.len() > MAX_KEYS {
-        return Err(S3Error::xml());
-    }
+            },
+            is_version: text("VersionId").is_some_and(|id| is_version(&id)),
+        })
+    };
+    let quiet = xml::text(root, "Quiet").unwrap_or_default().to_ascii_lowercase();
+    Ok((
+        xml::all(root, "Object").map(one).collect::<Result<_, S3Error>>()?,
+        matches!(quiet.trim(), "true" | "1"),
+    ))
+}
+
+pub(crate) async fn many(gateway: &Gateway, call: &Call, content: Content) -> Result<String, S3Error> {
+    let bucket = gateway.buckets.settings(&call.bucket).await;
+    let (keys, is_quiet) =
+        document(gateway, call, content, |document| xml::read(document, "Delete", read_list)).await?;
     let no_bucket = bucket.as_ref().err();
-    let delete = |(key, wanted, is_version): (String, DeleteConditions, bool)| async move {
+    let delete = |Requested { key, wanted, is_version }| async move {
         let name = format!("{}/{key}", call.bucket);
         let condition = match no_bucket {
             Some(error) => Err(error.clone()),
-            None if is_version => Err(S3Error::unsupported("versions of objects")),
+            None if is_version => Err(S3Error::no_versions()),
             None => wanted.version(call.client(), &name).await,
         };
         let deleted = remove_once(call, &name, condition).await;

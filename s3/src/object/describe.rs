@@ -4,13 +4,15 @@ use gossamer_proto::channel::{Body, full};
 use hyper::Response;
 use hyper::header::{HeaderValue, LAST_MODIFIED};
 
-use super::{class, get, properties};
+use super::{class, conditions, get, properties};
 use crate::bucket::list::limit;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
-use crate::text::{header, time};
+use crate::text::{header, number, time};
 use crate::xml::Xml;
+
+const ATTRIBUTES: [&str; 5] = ["Checksum", "ETag", "ObjectParts", "ObjectSize", "StorageClass"];
 
 /// Returns those attributes of an object that the request names.
 pub(crate) async fn describe(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
@@ -18,13 +20,17 @@ pub(crate) async fn describe(gateway: &Gateway, call: &Call) -> Result<Response<
     let object = get::look_up(gateway, call, false).await?;
     let lists = headers.get_all("x-amz-object-attributes").iter().filter_map(|list| list.to_str().ok());
     let named: Vec<&str> = lists.flat_map(|list| list.split(',')).map(str::trim).collect();
-    if named.is_empty() {
-        return Err(S3Error::invalid("x-amz-object-attributes must name at least one attribute"));
+    if named.is_empty() || !named.iter().all(|name| ATTRIBUTES.contains(name)) {
+        return Err(S3Error::invalid(format!(
+            "x-amz-object-attributes must name some of {}",
+            ATTRIBUTES.join(", ")
+        )));
     }
+    conditions::check_read(headers, "", &object)?;
     let parts = properties::parts(&object.given);
     let (most, after) =
         (limit(header(headers, "x-amz-max-parts"))?, header(headers, "x-amz-part-number-marker"));
-    let after = after.and_then(|after| after.parse::<usize>().ok()).unwrap_or_default().min(parts.len());
+    let after = (number("x-amz-part-number-marker", after)?.unwrap_or_default() as usize).min(parts.len());
     let until = (after + most).min(parts.len());
     let xml = Xml::document("GetObjectAttributesResponse", true, |xml| {
         if named.contains(&"ETag") {

@@ -4,14 +4,15 @@ use gossamer_client::get::answer;
 use gossamer_client::{Kind, Object, StatError};
 use gossamer_proto::channel::{Body, full};
 use gossamer_proto::v1::Listed;
-use hyper::header::{CONTENT_LENGTH, CONTENT_RANGE, HeaderName, HeaderValue, RANGE};
-use hyper::{Method, Response, StatusCode};
+use hyper::header::{CONTENT_LENGTH, CONTENT_RANGE, HeaderValue, RANGE};
+use hyper::{HeaderMap, Method, Response, StatusCode};
 
 use super::{conditions, part, properties};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::lifecycle;
+use crate::text::as_header;
 
 /// Headers of the answer that parameters like `response-expires` replace. Signature 2 covers only these parameters, and only the first of
 /// each name.
@@ -28,6 +29,10 @@ pub(crate) async fn get(gateway: &Gateway, call: &Call) -> Result<Response<Body>
     let headers = &call.parts.headers;
     let is_head = call.parts.method == Method::HEAD;
     let object = look_up(gateway, call, !is_head).await?;
+    let replaced = replaced_headers(call)?;
+    if call.query.has("partNumber") && headers.contains_key(RANGE) {
+        return Err(S3Error::request("a request can have a range or partNumber, not both"));
+    }
     let mut response = Response::new(full(Default::default()));
     if let Err(error) = conditions::check_read(headers, "", &object) {
         if error.status != StatusCode::NOT_MODIFIED {
@@ -35,6 +40,7 @@ pub(crate) async fn get(gateway: &Gateway, call: &Call) -> Result<Response<Body>
         }
         // Clients update what they have cached of this version.
         properties::show(&object, false, response.headers_mut());
+        response.headers_mut().extend(replaced);
         *response.status_mut() = error.status;
         return Ok(response);
     }
@@ -57,7 +63,7 @@ pub(crate) async fn get(gateway: &Gateway, call: &Call) -> Result<Response<Body>
     if let Some(number) = call.query.get("partNumber").filter(|_| with_checksum) {
         properties::show_part_checksum(&object.given, number, response.headers_mut());
     }
-    replace(call, response.headers_mut());
+    response.headers_mut().extend(replaced);
     let (settings, modified_ms) = (gateway.buckets.settings(&call.bucket).await?, object.info.modified_ms);
     let listed = Listed { name: call.key.clone(), size, modified_ms, ..Listed::default() };
     lifecycle::announce(&settings.lifecycle, &listed, &object.given.tags, response.headers_mut());
@@ -121,15 +127,13 @@ pub(crate) async fn look_up_at(
     }
 }
 
-fn replace(call: &Call, headers: &mut hyper::HeaderMap) {
-    // Only signed requests may override headers: the signature proves that the URL's author wants this.
-    if call.requester.account.is_none() {
-        return;
+/// The headers that the request wants in the answer.
+fn replaced_headers(call: &Call) -> Result<HeaderMap, S3Error> {
+    let replaced = |name: &str| Some(as_header(name, call.query.value(&format!("response-{name}"))?));
+    let headers = REPLACEABLE_HEADERS.into_iter().filter_map(replaced).collect::<Result<HeaderMap, _>>()?;
+    // The signature proves that the URL's author wants this.
+    if call.requester.account.is_none() && !headers.is_empty() {
+        return Err(S3Error::request("only a signed request can have response- parameters"));
     }
-    for name in REPLACEABLE_HEADERS {
-        let value = call.query.get(&format!("response-{name}"));
-        if let Some(value) = value.and_then(|value| HeaderValue::from_bytes(value.as_bytes()).ok()) {
-            headers.insert(HeaderName::from_static(name), value);
-        }
-    }
+    Ok(headers)
 }

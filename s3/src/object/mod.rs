@@ -7,7 +7,6 @@ pub(crate) mod delete;
 pub(crate) mod describe;
 pub(crate) mod get;
 mod part;
-pub(crate) mod post;
 pub(crate) mod properties;
 pub(crate) mod put;
 pub(crate) mod stored;

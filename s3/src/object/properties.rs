@@ -18,15 +18,16 @@ use crate::error::S3Error;
 use crate::text::{Query, time};
 
 /// Headers that are stored and returned.
-const STORED_HEADERS: [&str; 7] = [
+pub(crate) const STORED_HEADERS: [&str; 7] = [
     "cache-control",
     "content-disposition",
     "content-encoding",
     "content-language",
     "content-type",
     "expires",
-    "x-amz-website-redirect-location",
+    REDIRECT,
 ];
+pub(super) const REDIRECT: &str = "x-amz-website-redirect-location";
 /// Prefix of headers with user-defined metadata.
 const METADATA_PREFIX: &str = "x-amz-meta-";
 /// Metadata that rclone and others use as the modification time, in seconds since 1970.
@@ -51,20 +52,8 @@ const PART_CHECKSUMS: &str = "part-checksums";
 /// Longest text with the checksums of parts, in bytes. If an object has more than some hundred parts, none are stored.
 const MAX_PART_CHECKSUMS_BYTES: usize = 4 << 10;
 
-/// Prefixes of headers that ask for features that the gateway lacks. Such requests are refused, so that nobody believes that the feature
-/// was applied.
-const UNSUPPORTED_HEADERS: [(&str, &str); 3] = [
-    ("x-amz-server-side-encryption", "encryption by the server: encrypt the disks"),
-    ("x-amz-object-lock-", "object lock"),
-    ("x-amz-write-offset-bytes", "writes that append to an object"),
-];
-
 /// Reads the headers, metadata and tags that a request sets on an object.
 pub(crate) fn given(headers: &HeaderMap) -> Result<v1::Object, S3Error> {
-    let is_given = |begin: &str| headers.keys().any(|name| name.as_str().starts_with(begin));
-    if let Some((_, what)) = UNSUPPORTED_HEADERS.iter().find(|(begin, _)| is_given(begin)) {
-        return Err(S3Error::unsupported(what));
-    }
     let is_public = acl::is_public(headers)?;
     let mut kept: Vec<Property> = is_public.map(of_acl).into_iter().chain(class::given(headers)?).collect();
     for name in headers.keys().map(HeaderName::as_str) {
@@ -289,7 +278,7 @@ fn mtime(info: &Info) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// Metadata is stored, the framing of the body is not, and `mtime` becomes the file's time. Unsupported features are refused.
+    /// Metadata is stored, the framing of the body is not, and `mtime` becomes the file's time. Invalid lists and tags are refused.
     #[test]
     fn kept_and_refused() {
         let of = |headers: &[(&'static str, &str)]| {
@@ -311,9 +300,6 @@ mod tests {
         assert_eq!(object.tags.iter().map(|tag| tag.value.as_str()).collect::<Vec<_>>(), ["b c", "ü"]);
         let modified = attributes(&object).unwrap().modified;
         assert_eq!((modified.seconds, modified.nanos), (1_700_000_000, 250_000_000));
-        for name in ["x-amz-server-side-encryption-customer-key", "x-amz-write-offset-bytes"] {
-            assert_eq!(of(&[(name, "1")]).unwrap_err().code, "NotImplemented");
-        }
         assert!(of(&[("x-amz-acl", "public")]).is_err() && of(&[("x-amz-tagging", "a=b&a=c")]).is_err());
         assert_eq!(own_acl(&of(&[("x-amz-acl", "public-read")]).unwrap()), Some(true));
     }

@@ -18,7 +18,7 @@ pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Res
     let settings = gateway.buckets.settings(&call.bucket).await?;
     let (expected, given) = (ExpectedContent::read(headers)?, properties::given(headers)?);
     let condition = conditions::of_write(call.client(), &name, headers, call.is_first()).await?;
-    let operation = condition.and_then(|_| call.operation(&name));
+    let operation = condition.and_then(|_| call.operation_id(&name));
     let options = ObjectOptions { condition, attributes: properties::attributes(&given), operation };
     let (room, tags) = (gateway.room().await?, given.tags.clone());
     let mut source = BodySource::new(content, expected, given, None, room, gateway.world.blocking);

@@ -22,12 +22,18 @@ pub(crate) async fn show(gateway: &Gateway, call: &Call) -> Result<String, S3Err
 
 /// Replaces the tags of an object. Its content, headers and metadata stay.
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
-    let document = document(&call.parts.headers, content).await?;
-    set(gateway, call, if document.is_empty() { Vec::new() } else { read(&document, MAX_OBJECT_TAGS)? }).await
+    let read =
+        |document: &[u8]| if document.is_empty() { Ok(Vec::new()) } else { read(document, MAX_OBJECT_TAGS) };
+    set(gateway, call, document(gateway, call, content, read).await?).await
 }
 
 pub(crate) async fn set(gateway: &Gateway, call: &Call, tags: Vec<Property>) -> Result<(), S3Error> {
     change(gateway, call, |given| given.tags.clone_from(&tags)).await
+}
+
+pub(crate) async fn show_acl(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
+    let object = get::look_up(gateway, call, false).await?;
+    settings::acl(gateway, call, properties::own_acl(&object.given)).await
 }
 
 /// Makes an object public or private.
@@ -64,6 +70,7 @@ pub(crate) fn read(document: &[u8], most: usize) -> Result<Vec<Property>, S3Erro
 
 /// Reads the tags in an element.
 pub(crate) fn read_set(set: Node<'_, '_>, most: usize) -> Result<Vec<Property>, S3Error> {
+    xml::check_elements(set, &[], &["Tag"])?;
     let one = |tag| Some((xml::text(tag, "Key")?, xml::text(tag, "Value")?));
     checked_tags(xml::all(set, "Tag").map(one).collect::<Option<Vec<_>>>().ok_or_else(S3Error::xml)?, most)
 }

@@ -9,10 +9,16 @@ use crate::call::Call;
 use crate::error::S3Error;
 use crate::object::delete::remove_once;
 use crate::object::properties::etag;
+use crate::text::{http_date, time};
 
 pub(crate) async fn abort(call: &Call) -> Result<(), S3Error> {
     let (name, id) = (call.name(), call.query.get("uploadId").unwrap_or_default());
     let found = super::look_up(call).await;
+    if let (Ok((_, upload)), Some(wanted)) = (&found, call.parts.headers.get("x-amz-if-match-initiated-time"))
+        && wanted.to_str().ok().and_then(http_date) != Some(time(upload.info.modified_ms / 1000 * 1000))
+    {
+        return Err(S3Error::condition());
+    }
     // Elasticsearch aborts the uploads that are listed, reads the object, and then replaces it by completing its own upload. So an upload
     // must stay listed until it can no longer be completed.
     let is_completed = found.is_ok() && end_completion(call, id).await?.0;
@@ -40,7 +46,7 @@ async fn end_completion(call: &Call, id: &str) -> Result<(bool, Vec<String>), S3
         let listed;
         (listed, more) = parts::list(call.client(), &name, id, after, 1000).await?;
         for (number, part) in listed {
-            all.push(RequestedPart { number, etag: etag(&part.etag, &part.blake3) });
+            all.push(RequestedPart { number, etag: etag(&part.etag, &part.blake3), checksums: Vec::new() });
             names.push(part.name);
         }
     }

@@ -4,21 +4,20 @@ use data_encoding::HEXLOWER;
 use gossamer_client::parts::{are_whole, join, look_up};
 use gossamer_client::{Object, ObjectOptions};
 use gossamer_proto::name::internal;
-use gossamer_proto::v1::{self, Property};
-use hyper::{HeaderMap, StatusCode};
+use gossamer_proto::v1;
+use hyper::StatusCode;
 use md5::{Digest, Md5};
+use roxmltree::Node;
 
-use super::begin::CHECKSUM_HEADERS;
-use super::whole;
-use crate::body::checksum::Algorithm;
-use crate::body::{Content, long_document};
+use super::{checksums, whole};
+use crate::body::{Content, document};
 use crate::call::{Call, operation};
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::object::conditions::of_write;
 use crate::object::delete::remove;
 use crate::object::properties::{
-    attributes, checksum, checksum_type, etag_of, fit, note_part_checksums, note_parts, own_acl, set_acl,
+    attributes, checksum, checksum_type, etag_of, fit, note_parts, own_acl, set_acl,
 };
 use crate::text::header;
 use crate::xml::{self, Xml};
@@ -30,11 +29,12 @@ const MIN_PART_BYTES: u64 = 5 << 20;
 pub(crate) struct RequestedPart {
     pub(crate) number: u32,
     pub(crate) etag: String,
+    /// Checksums, by the names of their elements.
+    pub(crate) checksums: Vec<(String, String)>,
 }
 
 pub(crate) async fn complete(gateway: &Gateway, call: &Call, content: Content) -> Result<String, S3Error> {
-    // The checksums of this request describe the object. A damaged ETag in the list matches no part.
-    let wanted = read(&long_document(gateway, None, content).await?)?;
+    let wanted = document(gateway, call, content, read).await?;
     let etag = whole_etag(&wanted);
     let operation = operation_of(call, &etag);
     let error = match assemble(gateway, call, &wanted, &etag, operation).await {
@@ -68,11 +68,8 @@ async fn assemble(
         return Err(S3Error::request(format!("x-amz-mp-object-size is wrong: the parts have {size} bytes")));
     }
     let mut names: Vec<String> = parts.iter().map(|part| part.info.name.clone()).collect();
-    let mut given = given(upload.given, &parts, etag)?;
-    if checksum(&given).is_some_and(|known| !is_expected(&call.parts.headers, known)) {
-        let why = "the object does not have the checksum that was sent; upload the parts again";
-        return Err(S3Error::new(StatusCode::BAD_REQUEST, "BadDigest", why));
-    }
+    let mut given = given(upload.given, &parts, etag);
+    checksums::complete(&mut given, &parts, &call.parts.headers)?;
     note_parts(&mut given, parts.iter().map(|part| part.info.size));
     fit(&mut given);
     if !are_whole(&parts) {
@@ -93,7 +90,7 @@ async fn assemble(
         Err(error) if error.code == S3Error::condition().code => {
             // If the upload is gone, another attempt may have told the client that nothing is stored.
             super::look_up(call).await?;
-            store(gateway, call, parts, &given, call.operation(&name)).await?;
+            store(gateway, call, parts, &given, call.operation_id(&name)).await?;
         }
         stored => stored?,
     }
@@ -143,15 +140,6 @@ async fn earlier_completion(
     Ok(found.map_or_else(|| v1::Object { etag, ..Default::default() }, |object| object.given))
 }
 
-/// Whether the client expects this checksum, or none of this kind. A composite checksum ends with the number of parts, as in `12-3`; the
-/// client may leave that out.
-fn is_expected(headers: &HeaderMap, (algorithm, checksum): (Algorithm, &str)) -> bool {
-    let expected = headers.get(algorithm.header()).and_then(|expected| expected.to_str().ok());
-    expected.is_none_or(|expected| {
-        expected == checksum || checksum.split_once('-').is_some_and(|(hash, _)| hash == expected)
-    })
-}
-
 fn result(gateway: &Gateway, call: &Call, given: &v1::Object) -> String {
     let location = gateway.url(&call.parts.headers, call.parts.uri.path());
     Xml::document("CompleteMultipartUploadResult", true, |xml| {
@@ -166,9 +154,18 @@ fn result(gateway: &Gateway, call: &Call, given: &v1::Object) -> String {
 /// Reads which parts the client wants, in the order of their numbers.
 pub(crate) fn read(document: &[u8]) -> Result<Vec<RequestedPart>, S3Error> {
     let mut wanted = xml::read(document, "CompleteMultipartUpload", |root| {
-        let one = |part| {
+        xml::check_elements(root, &[], &["Part"])?;
+        let one = |part: Node<'_, '_>| {
             let number = xml::text(part, "PartNumber")?.trim().parse().ok()?;
-            Some(RequestedPart { number, etag: xml::text(part, "ETag")?.trim().trim_matches('"').to_owned() })
+            let etag = xml::text(part, "ETag")?.trim().trim_matches('"').to_owned();
+            let sent = part.children().filter(|child| child.tag_name().name().starts_with("Checksum"));
+            let sent =
+                sent.map(|sent| (sent.tag_name().name().to_owned(), xml::text_in(sent).trim().to_owned()));
+            Some(RequestedPart {
+                number,
+                etag,
+                checksums: sent.filter(|(_, value)| !value.is_empty()).collect(),
+            })
         };
         xml::all(root, "Part").map(one).collect::<Option<Vec<_>>>().ok_or_else(S3Error::xml)
     })?;
@@ -211,6 +208,13 @@ async fn look_up_parts(call: &Call, id: &str, wanted: &[RequestedPart]) -> Resul
             let why = format!("part {} is not there, or has another ETag", wanted.number);
             S3Error::new(StatusCode::BAD_REQUEST, "InvalidPart", why)
         })?;
+        let known = checksum(&part.given).map(|(algorithm, value)| (algorithm.element(), value));
+        if let Some((element, _)) =
+            wanted.checksums.iter().find(|(element, value)| known != Some((element, value)))
+        {
+            let why = format!("part {} was not uploaded with this {element}", wanted.number);
+            return Err(S3Error::new(StatusCode::BAD_REQUEST, "InvalidPart", why));
+        }
         parts.push(part);
     }
     if parts.iter().rev().skip(1).any(|part| part.info.size < MIN_PART_BYTES) {
@@ -220,31 +224,13 @@ async fn look_up_parts(call: &Call, id: &str, wanted: &[RequestedPart]) -> Resul
     Ok(parts)
 }
 
-/// The object's properties: those that were set when the upload began, and a checksum if the parts have one.
-fn given(begun: v1::Object, parts: &[Object], etag: &str) -> Result<v1::Object, S3Error> {
-    let mut headers = begun.headers;
-    let kind =
-        headers.iter().find(|header| header.name == CHECKSUM_HEADERS[1]).map(|header| header.value.clone());
-    let named = headers.iter().find(|header| header.name == CHECKSUM_HEADERS[0]);
-    let algorithm =
-        named.and_then(|header| Algorithm::from_name(&header.value)).unwrap_or(Algorithm::Crc64Nvme);
-    headers.retain(|header| !CHECKSUM_HEADERS.contains(&header.name.as_str()));
-    let mut object = v1::Object { headers, tags: begun.tags, etag: etag.to_owned(), ..Default::default() };
+/// The object's properties: those that were set when the upload began.
+fn given(begun: v1::Object, parts: &[Object], etag: &str) -> v1::Object {
+    let mut object =
+        v1::Object { headers: begun.headers, tags: begun.tags, etag: etag.to_owned(), ..Default::default() };
     // Programs copy large objects in parts. In a public bucket, the copy of a private object would otherwise be public.
     if own_acl(&object).is_none() && parts.iter().any(|part| own_acl(&part.given) == Some(false)) {
         set_acl(&mut object, false);
     }
-    let checksum_of = |part: &Object| {
-        let checksum = part.given.headers.iter().find(|header| header.name == algorithm.header())?;
-        Some((checksum.value.clone(), part.info.size))
-    };
-    if let Some(checksums) = parts.iter().map(checksum_of).collect::<Option<Vec<_>>>() {
-        let is_composite = kind.map_or(algorithm != Algorithm::Crc64Nvme, |kind| kind == "COMPOSITE");
-        let whole = if is_composite { None } else { algorithm.of_whole(&checksums) };
-        if let Some(value) = whole.or_else(|| algorithm.of_parts(&checksums)) {
-            object.headers.push(Property { name: algorithm.header().to_owned(), value });
-            note_part_checksums(&mut object, checksums.iter().map(|(checksum, _)| checksum.as_str()));
-        }
-    }
-    Ok(object)
+    object
 }

@@ -4,18 +4,19 @@ use gossamer_client::parts;
 use gossamer_proto::name::internal::{self, MARK};
 use gossamer_proto::v1::List;
 
-use crate::bucket::list::limit;
+use crate::bucket::encoding::{Encoding, read_marker};
+use crate::bucket::list::{group, limit};
 use crate::bucket::settings::owner;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::object::properties::etag;
-use crate::text::iso_time;
+use crate::text::{iso_time, number};
 use crate::xml::Xml;
 
 pub(crate) async fn parts(call: &Call) -> Result<String, S3Error> {
     let (id, _) = super::look_up(call).await?;
-    let after = call.query.get("part-number-marker").and_then(|after| after.parse().ok()).unwrap_or_default();
+    let after = number("part-number-marker", call.query.get("part-number-marker"))?.unwrap_or_default();
     let limit = limit(call.query.get("max-parts"))?;
     let (parts, more) = match limit {
         0 => (Vec::new(), false),
@@ -35,51 +36,91 @@ pub(crate) async fn parts(call: &Call) -> Result<String, S3Error> {
     }))
 }
 
+/// An entry in a list of uploads.
+enum Entry {
+    Upload {
+        key: String,
+        id: String,
+        begun_ms: u64,
+    },
+    /// The common prefix of some uploads.
+    Group(String),
+}
+
 pub(crate) async fn uploads(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
     let settings = gateway.buckets.settings(&call.bucket).await?;
     let parameter = |name: &str| call.query.get(name).unwrap_or_default();
-    if !parameter("delimiter").is_empty() {
-        return Err(S3Error::unsupported("lists of uploads with a delimiter"));
-    }
-    let limit = limit(call.query.get("max-uploads"))?;
-    let prefix = format!("{MARK}{}/{}", call.bucket, parameter("prefix"));
-    let (key, id) = (parameter("key-marker"), parameter("upload-id-marker"));
-    let mut after = match key {
-        "" => String::new(),
-        // After all uploads of this key, or after one of them.
-        key => format!("{MARK}{}/{key}{MARK}{}", call.bucket, if id.is_empty() { "g" } else { id }),
-    };
-    let (mut uploads, mut more) = (Vec::new(), limit > 0);
-    while more && uploads.len() < limit {
-        let list = List { prefix: prefix.clone(), after: after.clone(), limit: 1000, ..List::default() };
-        let listed;
-        (listed, more) = call.client().list_objects(list).await?;
-        for found in listed {
-            after.clone_from(&found.name);
-            let Some((name, id)) = internal::parts(&found.name) else { continue };
-            if id.is_empty() || id.contains(MARK) {
-                continue;
-            }
-            if uploads.len() == limit {
-                more = true;
-                break;
-            }
-            uploads.push((name[call.bucket.len() + 1..].to_owned(), id.to_owned(), found.modified_ms));
-        }
-    }
+    let (limit, encoding) = (limit(call.query.get("max-uploads"))?, Encoding::of(&call.query)?);
+    let (key, id) = (read_marker(&call.query, "key-marker"), parameter("upload-id-marker"));
+    let (entries, more) = page(call, (&key, id), limit).await?;
     Ok(Xml::document("ListMultipartUploadsResult", true, |xml| {
-        xml.text("Bucket", &call.bucket).text("Prefix", parameter("prefix")).text("KeyMarker", key);
-        xml.text("UploadIdMarker", id).text("MaxUploads", limit).text("IsTruncated", more);
-        if let Some((key, id, _)) = uploads.last().filter(|_| more) {
-            xml.text("NextKeyMarker", key).text("NextUploadIdMarker", id);
+        xml.text("Bucket", &call.bucket).text("Prefix", encoding.name(parameter("prefix")));
+        xml.text("KeyMarker", encoding.name(&key)).text("UploadIdMarker", id);
+        xml.text("MaxUploads", limit).text("IsTruncated", more);
+        if let Some(delimiter) = call.query.value("delimiter") {
+            xml.text("Delimiter", encoding.name(delimiter));
         }
-        for (key, id, begun_ms) in &uploads {
+        encoding.declare(xml);
+        if let Some(last) = entries.last().filter(|_| more) {
+            let (key, id) = match last {
+                Entry::Upload { key, id, .. } => (key, id.as_str()),
+                Entry::Group(group) => (group, ""),
+            };
+            xml.text("NextKeyMarker", encoding.marker(key)).text("NextUploadIdMarker", id);
+        }
+        for entry in &entries {
+            let Entry::Upload { key, id, begun_ms } = entry else { continue };
             xml.within("Upload", |xml| {
-                xml.text("Key", key).text("UploadId", id).text("Initiated", iso_time(*begun_ms));
+                xml.text("Key", encoding.name(key))
+                    .text("UploadId", id)
+                    .text("Initiated", iso_time(*begun_ms));
                 xml.text("StorageClass", "STANDARD");
                 xml.within("Initiator", |xml| owner(xml, &settings.owner));
                 xml.within("Owner", |xml| owner(xml, &settings.owner));
             });
         }
+        for entry in &entries {
+            let Entry::Group(group) = entry else { continue };
+            xml.within("CommonPrefixes", |xml| {
+                xml.text("Prefix", encoding.name(group));
+            });
+        }
     }))
+}
+
+/// Up to `limit` entries after this key and upload, and whether there are more.
+async fn page(call: &Call, (key, id): (&str, &str), limit: usize) -> Result<(Vec<Entry>, bool), S3Error> {
+    let [prefix, delimiter] = ["prefix", "delimiter"].map(|name| call.query.get(name).unwrap_or_default());
+    let after = match key {
+        "" => String::new(),
+        // After all uploads of this key, or after one of them.
+        key => format!("{MARK}{}/{key}{MARK}{}", call.bucket, if id.is_empty() { "g" } else { id }),
+    };
+    let mut list = (limit > 0).then(|| List {
+        prefix: format!("{MARK}{}/{prefix}", call.bucket),
+        after,
+        ..List::default()
+    });
+    let (mut entries, mut last_group) = (Vec::new(), key.to_owned());
+    while let Some(listed) = call.client().next_page(&mut list).await? {
+        for found in listed {
+            // Parts and the settings of the bucket are listed, too.
+            let upload = internal::parts(&found.name).filter(|(_, id)| !id.is_empty() && !id.contains(MARK));
+            let Some((name, id)) = upload else { continue };
+            let key = &name[call.bucket.len() + 1..];
+            let entry = match group(key, prefix, delimiter) {
+                Some(group) if group == last_group => continue,
+                Some(group) => {
+                    last_group = group.to_owned();
+                    Entry::Group(group.to_owned())
+                }
+                None => Entry::Upload { key: key.to_owned(), id: id.to_owned(), begun_ms: found.modified_ms },
+            };
+            if entries.len() == limit {
+                return Ok((entries, true));
+            }
+            entries.push(entry);
+        }
+    }
+    Ok((entries, false))
 }

@@ -3,7 +3,7 @@
 //!
 //! # Layout
 //! - `begin`, `part`, `complete`, `abort`: what clients ask in turn; `list`: what is there; `whole`: parts that cannot be joined as they
-//!   are
+//!   are; `checksums`: that of the whole, from those of the parts
 //! - [`gossamer_client::parts`] knows how parts become an object
 //!
 //! # Invariants
@@ -18,6 +18,7 @@
 
 pub(crate) mod abort;
 pub(crate) mod begin;
+mod checksums;
 pub(crate) mod complete;
 pub(crate) mod list;
 pub(crate) mod part;

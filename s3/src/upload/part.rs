@@ -10,6 +10,7 @@ use gossamer_proto::typed::digits;
 use gossamer_proto::v1;
 use hyper::{Response, StatusCode};
 
+use super::checksums;
 use crate::body::{BodySource, Content, ExpectedContent};
 use crate::call::Call;
 use crate::error::S3Error;
@@ -18,6 +19,7 @@ use crate::object::copy::{result, source};
 use crate::object::delete::remove;
 use crate::object::properties::{etag, own_acl, set_acl};
 use crate::object::put::show_sums;
+use crate::object::stored;
 
 /// Highest number of a part.
 const MAX_PART_NUMBER: u32 = 10_000;
@@ -30,8 +32,11 @@ fn number(call: &Call) -> Result<u32, S3Error> {
 
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<Response<Body>, S3Error> {
     let number = number(call)?;
-    let (id, _) = super::look_up(call).await?;
-    let expected = ExpectedContent::read(&call.parts.headers)?;
+    let (id, upload) = super::look_up(call).await?;
+    let mut expected = ExpectedContent::read(&call.parts.headers)?;
+    if let Some(algorithm) = checksums::algorithm(&upload.given) {
+        expected.require(algorithm)?;
+    }
     let (tree, room) = (Tree::of_part(number, expected.length.unwrap_or_default()), gateway.room().await?);
     let given = v1::Object::default();
     let mut source = BodySource::new(content, expected, given, tree, room, gateway.world.blocking);
@@ -57,13 +62,16 @@ async fn remove_if_aborted(call: &Call, part: &str) -> Result<(), S3Error> {
 
 pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
     let number = number(call)?;
-    let (id, _) = super::look_up(call).await?;
+    let (id, upload) = super::look_up(call).await?;
     let object = source(gateway, call).await?;
     let size = object.info.size;
     let range =
         call.parts.headers.get("x-amz-copy-source-range").map(|range| range.to_str().unwrap_or_default());
     let range = range.map_or(Ok(0..size), |range| parse_copy_range(range, size))?;
     let mut given = v1::Object::default();
+    if let Some(algorithm) = checksums::algorithm(&upload.given) {
+        given.headers.push(stored::checksum(gateway, call, &object, range.clone(), algorithm).await?);
+    }
     // The part passes this on to the object when the upload is completed.
     if own_acl(&object.given) == Some(false) {
         set_acl(&mut given, false);
@@ -73,7 +81,7 @@ pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<String, S3Err
     let name = internal::part(&call.name(), &id, number);
     let stored = call.client().put_object(&name, source, ObjectOptions::default()).await?;
     remove_if_aborted(call, &name).await?;
-    Ok(result("CopyPartResult", &etag("", stored.blake3.as_bytes()), stored.modified_ms))
+    Ok(result("CopyPartResult", &etag("", stored.blake3.as_bytes()), &given, stored.modified_ms))
 }
 
 /// Parses the range of a copy, which has to lie within the object.

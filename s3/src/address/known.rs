@@ -1,0 +1,71 @@
+//! A cache of the names that the cluster has.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use gossamer_client::Client;
+use tokio::time::{Instant, timeout};
+
+use super::hosts::Hosts;
+use crate::error::S3Error;
+
+/// How long the setting is used before the cluster is asked again.
+const SETTING_TTL: Duration = Duration::from_secs(2);
+/// The same for the names of the machines.
+const MACHINES_TTL: Duration = Duration::from_secs(30);
+/// How long a request waits for these names. The answer takes longer while machines are silent, and the known names then stay.
+const MACHINES_TIMEOUT: Duration = Duration::from_secs(1);
+
+pub(crate) struct KnownHosts {
+    member: Client,
+    known: Mutex<Known>,
+}
+
+struct Known {
+    hosts: Option<(Instant, Arc<Hosts>)>,
+    machines: BTreeSet<String>,
+    machines_asked: Option<Instant>,
+}
+
+impl KnownHosts {
+    /// `own` is the name of this machine.
+    pub(crate) fn new(member: Client, own: &str) -> Self {
+        let known = Known { hosts: None, machines: [own.to_ascii_lowercase()].into(), machines_asked: None };
+        KnownHosts { member, known: Mutex::new(known) }
+    }
+
+    /// The names, if they were read a moment ago.
+    pub(super) fn recent(&self) -> Option<Arc<Hosts>> {
+        self.known().hosts.clone().filter(|(since, _)| since.elapsed() < SETTING_TTL).map(|(_, hosts)| hosts)
+    }
+
+    /// The names, with the setting as it is now.
+    pub(super) async fn current(&self) -> Result<Arc<Hosts>, S3Error> {
+        if self.known().machines_asked.is_none_or(|asked| asked.elapsed() >= MACHINES_TTL) {
+            self.learn_machines().await;
+        }
+        let settings = self.member.settings().await?;
+        let domains = settings.iter().find(|setting| setting.key == "s3-domains");
+        let mut known = self.known();
+        let hosts = Arc::new(Hosts::new(domains.map_or("", |set| &set.text), known.machines.clone()));
+        known.hosts = Some((Instant::now(), hosts.clone()));
+        Ok(hosts)
+    }
+
+    async fn learn_machines(&self) {
+        let described = timeout(MACHINES_TIMEOUT, self.member.describe()).await;
+        let mut known = self.known();
+        known.machines_asked = Some(Instant::now());
+        let Ok(Ok(description)) = described else { return };
+        known.machines.insert(description.cluster_name.replace('_', "-").to_ascii_lowercase());
+        for report in description.nodes.iter().filter_map(|node| node.report.as_ref()) {
+            let advertised = report.control_addr.rsplit_once(':').map_or("", |(host, _)| host);
+            known.machines.extend([advertised, &report.host_name].map(str::to_ascii_lowercase));
+        }
+    }
+
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,108 @@
+//! What a request asks for. Its rights, its handler and its name in the log follow from the [`Operation`].
+//!
+//! # Layout
+//! - `parse`: the operation, by method, path and subresource
+//! - `parameters`, `headers`: refuse whatever would change the meaning of the operation, and is not obeyed
+//!
+//! # Invariants
+//! - A request that names a subresource is never taken for one about the whole bucket or object.
+//!
+//! # What it does not guarantee
+//! - That every future extension of S3 is refused. Like AWS, the gateway ignores unknown headers, and unknown parameters that have a value.
+
+pub(crate) mod headers;
+mod parameters;
+mod parse;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use parameters::is_version;
+pub(crate) use parse::parse;
+
+use crate::bucket::list::ListApi;
+use crate::bucket::unset::Unset;
+use crate::rights::Need;
+
+/// An operation that the gateway carries out, by its name in the S3 API.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Operation {
+    /// A browser asks whether a page may send a request.
+    Preflight,
+    ListBuckets,
+
+    CreateBucket,
+    HeadBucket,
+    DeleteBucket,
+    ListObjects(ListApi),
+    GetBucketLocation,
+    GetBucketAcl,
+    PutBucketAcl,
+    GetBucketPolicy,
+    GetBucketPolicyStatus,
+    DeleteBucketPolicy,
+    GetBucketCors,
+    PutBucketCors,
+    DeleteBucketCors,
+    GetBucketLifecycle,
+    PutBucketLifecycle,
+    DeleteBucketLifecycle,
+    GetBucketTagging,
+    PutBucketTagging,
+    DeleteBucketTagging,
+    /// This and the next two are about a setting that no bucket has here.
+    GetUnset(Unset),
+    PutUnset(Unset),
+    DeleteUnset(Unset),
+
+    GetObject,
+    HeadObject,
+    PutObject,
+    PostObject,
+    CopyObject,
+    DeleteObject,
+    DeleteObjects,
+    GetObjectAttributes,
+    GetObjectAcl,
+    PutObjectAcl,
+    GetObjectTagging,
+    PutObjectTagging,
+    DeleteObjectTagging,
+
+    CreateMultipartUpload,
+    UploadPart,
+    UploadPartCopy,
+    CompleteMultipartUpload,
+    AbortMultipartUpload,
+    ListParts,
+    ListMultipartUploads,
+}
+
+impl Operation {
+    /// What the sender needs before the body is read.
+    pub(crate) fn need(self) -> Need {
+        use Operation::*;
+        match self {
+            // A form has its signature in the body, and an object itself says whether it is public.
+            Preflight | ListBuckets | PostObject | GetObject | HeadObject => Need::Nothing,
+            ListObjects(_) => Need::PublicOrKey,
+            HeadBucket | GetBucketLocation => Need::PublicOrAnyRight,
+            PutObject | DeleteObject | DeleteObjectTagging => Need::Key,
+            GetObjectAttributes | GetObjectAcl | GetObjectTagging => Need::Key,
+            CreateMultipartUpload | UploadPart | AbortMultipartUpload | ListParts => Need::Key,
+            GetBucketAcl | GetBucketPolicy | GetBucketPolicyStatus | GetBucketCors => Need::AnyRight,
+            GetBucketLifecycle | GetBucketTagging | GetUnset(_) | ListMultipartUploads => Need::AnyRight,
+            CopyObject | PutObjectAcl | PutObjectTagging => Need::WriteObject,
+            UploadPartCopy | CompleteMultipartUpload => Need::WriteObject,
+            DeleteObjects => Need::WriteInBucket,
+            CreateBucket | DeleteBucket | PutBucketAcl | DeleteBucketPolicy => Need::OwnBucket,
+            PutBucketCors | DeleteBucketCors | PutBucketLifecycle | DeleteBucketLifecycle => Need::OwnBucket,
+            PutBucketTagging | DeleteBucketTagging | PutUnset(_) | DeleteUnset(_) => Need::OwnBucket,
+        }
+    }
+
+    /// Whether clients expect that the answer may be [late](crate::late).
+    pub(crate) fn may_be_late(self) -> bool {
+        use Operation::*;
+        matches!(self, CompleteMultipartUpload | UploadPartCopy | CopyObject)
+    }
+}

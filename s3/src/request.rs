@@ -1,0 +1,126 @@
+//! The way of a request: address, operation, signature, rights, headers, and only then the handler, which reads the body.
+
+use std::sync::Arc;
+
+use gossamer_proto::channel::{Body, full};
+use gossamer_proto::sent::{Sent, end_after_refusal};
+use hyper::body::Incoming;
+use hyper::header::{EXPECT, HeaderValue, ORIGIN, SERVER};
+use hyper::http::request::Parts;
+use hyper::{Method, Request, Response};
+use tokio::time::Instant;
+use tracing::{Instrument, Span, field};
+
+use crate::address::{self, Address};
+use crate::answer::with_header;
+use crate::auth::{self, Payload, Requester};
+use crate::body::Content;
+use crate::bucket::cors;
+use crate::call::Call;
+use crate::error::S3Error;
+use crate::gateway::Gateway;
+use crate::operation::{self, Operation};
+use crate::text::{Query, header};
+use crate::{form, late, rights, route};
+
+/// What an answer needs to know about its request.
+#[derive(Clone)]
+struct Receipt {
+    id: String,
+    path: String,
+    arrived: Instant,
+}
+
+impl Receipt {
+    fn refuse(&self, error: &S3Error) -> Response<Body> {
+        tracing::debug!(%error, "an S3 request was refused");
+        error.answer(&self.path, &self.id)
+    }
+}
+
+pub(crate) async fn answer(gateway: &Arc<Gateway>, request: Request<Incoming>) -> Response<Body> {
+    let (parts, body) = request.into_parts();
+    let body = Sent::new(&parts.headers, body);
+    let (is_head, may_wait) = (parts.method == Method::HEAD, parts.headers.contains_key(EXPECT));
+    let (id, path) = (gossamer_proto::hex(&gateway.world.random.id()), parts.uri.path().to_owned());
+    // The query stays out of the log, because it may have a signature.
+    let span = tracing::debug_span!(
+        "s3",
+        id,
+        path,
+        bucket = field::Empty,
+        operation = field::Empty,
+        by = field::Empty
+    );
+    let receipt = Receipt { id, path, arrived: Instant::now() };
+    let answered = async {
+        let response =
+            handle(gateway, parts, body, &receipt).await.unwrap_or_else(|error| receipt.refuse(&error));
+        tracing::debug!(status = response.status().as_u16(), took = ?receipt.arrived.elapsed(), "answered");
+        response
+    };
+    let mut response = answered.instrument(span).await;
+    if is_head {
+        *response.body_mut() = full(Default::default());
+    }
+    end_after_refusal(may_wait, &mut response);
+    response.headers_mut().insert(SERVER, HeaderValue::from_static("Gossamer"));
+    with_header(response, "x-amz-request-id", &receipt.id)
+}
+
+/// Fails only while it is not known which bucket the request is for.
+async fn handle(
+    gateway: &Arc<Gateway>,
+    parts: Parts,
+    body: Sent,
+    receipt: &Receipt,
+) -> Result<Response<Body>, S3Error> {
+    let query = Query::parse(parts.uri.query().unwrap_or_default())?;
+    let address = address::of(gateway, &parts, &query).await?;
+    Span::current().record("bucket", address.bucket.as_str());
+    // The answer to a preflight request has its CORS headers already.
+    let of_page = (parts.method != Method::OPTIONS && parts.headers.contains_key(ORIGIN))
+        .then(|| (address.bucket.clone(), parts.method.clone(), parts.headers.clone()));
+    let mut response = match admit(gateway, parts, query, address).await {
+        Ok(call) => carry_out(gateway.clone(), call, body, receipt.clone()).await,
+        Err(error) => receipt.refuse(&error),
+    };
+    // Pages of other origins may read the answer, even an error, only if the bucket's CORS rules allow it.
+    if let Some((bucket, method, asked)) = of_page {
+        let method = header(&asked, "access-control-request-method").unwrap_or(method.as_str());
+        cors::allow(gateway, &bucket, &asked, method, &[], response.headers_mut()).await;
+    }
+    Ok(response)
+}
+
+/// Checks all that can be checked without the body.
+async fn admit(gateway: &Gateway, mut parts: Parts, query: Query, address: Address) -> Result<Call, S3Error> {
+    let parsed = operation::parse(&parts, &address, &query);
+    Span::current().record("operation", parsed.as_ref().ok().map(field::debug));
+    let requester = match parsed {
+        Ok(Operation::Preflight | Operation::PostObject) => Requester::anonymous(&gateway.accounts),
+        _ => {
+            let now = gateway.world.clock.unix_ms() / 1000;
+            auth::authenticate(&gateway.accounts, &mut parts, &query, &address, now).await?
+        }
+    };
+    Span::current().record("by", requester.account.as_ref().map(|account| account.name.as_str()));
+    let lacks_key =
+        requester.account.is_none() && !parts.method.is_safe() && form::boundary(&parts).is_none();
+    let operation = parsed.map_err(|error| if lacks_key { S3Error::unsigned() } else { error })?;
+    let Address { bucket, key, style } = address;
+    let call = Call { operation, parts, query, bucket, key, style, requester };
+    rights::check(gateway, &call).await?;
+    operation::headers::check(operation, &call.parts.method, &call.parts.headers)?;
+    Ok(call)
+}
+
+async fn carry_out(gateway: Arc<Gateway>, mut call: Call, body: Sent, receipt: Receipt) -> Response<Body> {
+    let (may_be_late, arrived) = (call.operation.may_be_late(), receipt.arrived);
+    let work = async move {
+        let content = Content::new(body, std::mem::replace(&mut call.requester.payload, Payload::Unsigned));
+        let done = Box::pin(route::carry_out(&gateway, &call, content)).await;
+        done.unwrap_or_else(|error| receipt.refuse(&error))
+    };
+    if may_be_late { late::answer(Box::pin(work.in_current_span()), arrived).await } else { work.await }
+}
