@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use gossamer_client::Client;
+use gossamer_proto::setting::TextSetting;
 use tokio::time::{Instant, timeout};
 
 use super::hosts::Hosts;
@@ -46,7 +47,7 @@ impl KnownHosts {
             self.learn_machines().await;
         }
         let settings = self.member.settings().await?;
-        let domains = settings.iter().find(|setting| setting.key == "s3-domains");
+        let domains = settings.iter().find(|setting| setting.key == TextSetting::S3Domains.key());
         let mut known = self.known();
         let hosts = Arc::new(Hosts::new(domains.map_or("", |set| &set.text), known.machines.clone()));
         known.hosts = Some((Instant::now(), hosts.clone()));

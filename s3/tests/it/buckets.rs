@@ -1,0 +1,66 @@
+//! Settings of buckets, and lists.
+
+use gossamer_proto::rights::Rights;
+
+use crate::cluster::Cluster;
+
+/// The policy says whether a bucket is public. Creating the bucket again changes nothing, and deleting the policy makes it private.
+#[tokio::test]
+async fn public_and_private() {
+    let (cluster, main) = Cluster::start().await;
+    let second = cluster.key("second", "photos/", Rights::OWN).await;
+    let writer = cluster.key("writer", "photos/", Rights::WRITE).await;
+    main.ask("PUT /photos").gets(200).await;
+    second.ask("PUT /photos").fails(409, "BucketAlreadyOwnedByYou").await;
+    writer.ask("PUT /photos").fails(409, "BucketAlreadyExists").await;
+    for (close, status) in
+        [("DELETE /photos?policy", 204), ("PUT /photos?acl&x-amz-acl=bucket-owner-read", 200)]
+    {
+        main.ask("PUT /photos?acl").with("x-amz-acl", "public-read").gets(200).await;
+        main.ask("PUT /photos").fails(409, "BucketAlreadyOwnedByYou").await;
+        assert!(main.read("photos?policy").await.contains("arn:aws:s3:::photos/*"));
+        assert_eq!(cluster.stranger().read("photos/a").await, "first");
+        cluster.stranger().ask("GET /photos/a?response-content-type=text/html").gets(400).await;
+        cluster.stranger().ask("DELETE /photos/a").gets(403).await;
+        second.ask(close).gets(status).await;
+        cluster.stranger().ask("GET /photos/a").gets(403).await;
+        main.ask("GET /photos?policy").fails(404, "NoSuchBucketPolicy").await;
+    }
+}
+
+/// A feature that the gateway lacks reads as off, and can be turned off, but not on.
+#[tokio::test]
+async fn missing_features() {
+    let (_cluster, main) = Cluster::start().await;
+    for name in ["accelerate", "logging", "notification", "requestPayment", "versioning"] {
+        let (off, put) = (main.read(&format!("photos?{name}")).await, format!("PUT /photos?{name}"));
+        main.ask(&put).body(&off).gets(200).await;
+        main.ask(&put).body(&off.replacen("\">", "\"><Status>Enabled</Status>", 1)).gets(501).await;
+    }
+    for (name, value) in
+        [("x-amz-bucket-object-lock-enabled", "True"), ("x-amz-object-ownership", "BucketOwnerEnforced")]
+    {
+        main.ask("PUT /trips").with(name, value).gets(501).await;
+    }
+    assert_eq!(main.ask("GET /?bucket-region=us-east-1").gets(200).await.all("Name"), ["photos"]);
+    assert!(main.ask("GET /?bucket-region=eu-west-1").gets(200).await.all("Name").is_empty());
+    for line in ["GET /?max-buckets=a", "GET /?max-buckets=0", "GET /photos?encoding-type=base64"] {
+        main.ask(line).fails(400, "InvalidArgument").await;
+    }
+}
+
+/// Names that XML cannot carry leave the list valid, and its pages have each object once.
+#[tokio::test]
+async fn names_outside_xml() {
+    let (_cluster, main) = Cluster::start().await;
+    for key in ["b\u{fffe}1", "b\u{ffff}2", "b\u{ffff}3", "c"] {
+        main.ask(&format!("PUT /photos/{key}")).gets(200).await;
+    }
+    let mut marker = String::new();
+    for shown in ["a", "b\u{fffd}1", "b\u{fffd}2", "b\u{fffd}3", "c"] {
+        let page = main.ask("GET /photos?max-keys=1").parameter("marker", &marker).gets(200).await;
+        assert_eq!(page.all("Key"), [shown]);
+        marker = page.all("NextMarker").pop().unwrap_or_else(|| shown.to_owned());
+    }
+    assert_eq!(main.ask("GET /photos?encoding-type=url").gets(200).await.all("Key")[2], "b%EF%BF%BF2");
+}

@@ -1,0 +1,110 @@
+//! A cluster with a token, of one node, one queue server and one gateway.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
+use gossamer_client::{Client, Config as ClientConfig};
+use gossamer_cluster_node::config::Config;
+use gossamer_cluster_node::{folder::Folder, node};
+use gossamer_proto::credentials::Credentials;
+use gossamer_proto::level;
+use gossamer_proto::listener::Bound;
+use gossamer_proto::machine_key::MachineKey;
+use gossamer_proto::rights::{EVERYTHING, Rights};
+use gossamer_proto::token::Token;
+use gossamer_proto::trust::Trust;
+use gossamer_queue_server as queue_server;
+use gossamer_world::World;
+use tempfile::TempDir;
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use crate::program::{Program, secret};
+
+/// Longest wait for anything.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
+/// Disk space to keep free, less than on a real machine.
+const RESERVE_BYTES: u64 = 16 << 20;
+
+/// A running cluster with the name `lab`.
+pub(crate) struct Cluster {
+    /// A client that may do everything.
+    pub(crate) client: Client,
+    token: Token,
+    gateway: SocketAddr,
+    _shutdown: DropGuard,
+    _dir: TempDir,
+}
+
+impl Cluster {
+    /// A cluster, and a program that owns everything. The object `photos/a` has the content `first`.
+    pub(crate) async fn start() -> (Cluster, Program) {
+        let (world, dir, shutdown) = (World::real(), tempfile::tempdir().unwrap(), CancellationToken::new());
+        let token = Token::draw("lab", &*world.random).unwrap();
+        let credentials = Credentials::new(token.clone(), MachineKey::draw());
+        let trust = Trust::Cluster(credentials.clone());
+        let bind =
+            async || Bound::bind(&world, SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), &trust).await.unwrap();
+        let (grpc, control, data, s3) = (bind().await, bind().await, bind().await, bind().await);
+        let (queues, gateway) = (vec![grpc.addr().to_string()], s3.addr());
+
+        let mut config = queue_server::Config::new(world.clone(), dir.path().join("queue"), "");
+        config.cluster = queue_server::Cluster::Found { name: "lab".to_owned(), id: Some(*token.cluster()) };
+        config.grace = Duration::ZERO;
+        tokio::spawn(queue_server::run(config, grpc, None, shutdown.clone()));
+
+        let folder = Folder::open(&world, &dir.path().join("node")).unwrap();
+        let mut config = Config::new(world.clone(), queues.clone(), Ipv4Addr::LOCALHOST.to_string());
+        (config.reserve_bytes, config.trust) = (RESERVE_BYTES, trust.clone());
+        let mut said = config.access.subscribe();
+        tokio::spawn(async move {
+            while said.changed().await.is_ok() {
+                if let Some(access) = said.borrow_and_update().as_ref() {
+                    access.take(&credentials);
+                }
+            }
+        });
+        tokio::spawn(node::run(config, folder, control, data, shutdown.clone()));
+
+        let config = ClientConfig { trust, ..ClientConfig::new(world, queues) };
+        let client = Client::new(config.clone()).unwrap();
+        tokio::spawn(gossamer_s3::serve(config, s3, None, gossamer_s3::DAY, shutdown.clone()));
+        wait("the highest level", async || {
+            let nodes = client.describe().await.map(|all| all.nodes).unwrap_or_default();
+            nodes.into_iter().filter_map(|node| node.report).any(|report| report.level == level::HIGHEST)
+        })
+        .await;
+
+        let cluster = Cluster { client, token, gateway, _shutdown: shutdown.drop_guard(), _dir: dir };
+        let main = cluster.key("main", EVERYTHING, Rights::OWN).await;
+        main.ask("PUT /photos").gets(200).await;
+        main.ask("PUT /photos/a").body("first").gets(200).await;
+        (cluster, main)
+    }
+
+    /// A program with a new key.
+    pub(crate) async fn key(&self, name: &'static str, scope: &str, rights: Rights) -> Program {
+        let key = self.token.of_secret(name, &secret(name)).unwrap();
+        self.client
+            .add_login(&key, (name, &secret(name)), &[(scope.to_owned(), rights)], None)
+            .await
+            .unwrap();
+        let program = Program { at: self.gateway, id: Some(name) };
+        wait("the queue server to know the key", async || program.ask("GET /").send().await.status == 200)
+            .await;
+        program
+    }
+
+    /// A program without a key.
+    pub(crate) fn stranger(&self) -> Program {
+        Program { at: self.gateway, id: None }
+    }
+}
+
+pub(crate) async fn wait(what: &str, is_done: impl AsyncFn() -> bool) {
+    let began = Instant::now();
+    while !is_done().await {
+        assert!(began.elapsed() < TIMEOUT, "waited in vain for {what}");
+        sleep(Duration::from_millis(20)).await;
+    }
+}

@@ -1,0 +1,13 @@
+//! Tests the gateway as S3 clients use it: with signed requests to a cluster that runs in this process.
+
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod addresses;
+mod buckets;
+mod cluster;
+mod forms;
+mod objects;
+mod program;
+mod rights;
+mod signatures;
+mod uploads;

@@ -1,0 +1,82 @@
+//! Uploads in parts.
+
+use crate::cluster::Cluster;
+use crate::program::{Request, checksum};
+
+/// The id of the upload that this request begins.
+async fn begin(request: Request) -> String {
+    request.gets(200).await.all("UploadId").remove(0)
+}
+
+fn one_part(etag: &str, rest: &str) -> String {
+    let part = format!("<Part><PartNumber>1</PartNumber><ETag>{etag}</ETag>{rest}</Part>");
+    format!("<CompleteMultipartUpload>{part}</CompleteMultipartUpload>")
+}
+
+/// All parts get the checksum of their upload, and each checksum or condition that is sent is compared.
+#[tokio::test]
+async fn checksums_and_conditions() {
+    let (_cluster, main) = Cluster::start().await;
+    let create = |kind| {
+        main.ask("POST /photos/b?uploads&x-amz-checksum-algorithm=SHA256").with("x-amz-checksum-type", kind)
+    };
+    create("FULL_OBJECT").gets(400).await;
+    let id = begin(create("COMPOSITE")).await;
+    let ask = |method: &str| main.ask(&format!("{method} /photos/b?uploadId={id}"));
+    let part = || ask("PUT").parameter("partNumber", "1");
+    part().with("x-amz-checksum-crc32", "AAAAAA==").fails(400, "InvalidRequest").await;
+    assert_eq!(part().body("a").gets(200).await.header("x-amz-checksum-sha256"), checksum("a"));
+    let copy = part().with("x-amz-copy-source", "photos/a").with("x-amz-copy-source-range", "bytes=0-2");
+    let etag = copy.gets(200).await.all("ETag").remove(0);
+    ask("DELETE").with("x-amz-if-match-initiated-time", "Wed, 07 Jul 2010 21:53:04 GMT").gets(412).await;
+
+    let complete = |content| {
+        ask("POST").body(&one_part(&etag, &format!("<ChecksumSHA256>{}</ChecksumSHA256>", checksum(content))))
+    };
+    complete("other").fails(400, "InvalidPart").await;
+    for (name, value, code) in [
+        ("x-amz-checksum-type", "FULL_OBJECT", "BadDigest"),
+        ("x-amz-checksum-sha256", &checksum("other"), "BadDigest"),
+        ("x-amz-checksum-crc32", "AAAAAA==", "InvalidRequest"),
+        ("content-md5", "AAAAAAAAAAAAAAAAAAAAAA==", "BadDigest"),
+    ] {
+        complete("fir").with(name, value).fails(400, code).await;
+    }
+    complete("fir").gets(200).await;
+    assert_eq!(main.read("photos/b").await, "fir");
+}
+
+/// If an upload is completed and aborted at the same time, the object exists exactly if the completion has succeeded.
+#[tokio::test]
+async fn completed_or_aborted() {
+    let (_cluster, main) = Cluster::start().await;
+    for key in 0..10 {
+        let id = begin(main.ask(&format!("POST /photos/{key}?uploads"))).await;
+        let ask = |method: &str| main.ask(&format!("{method} /photos/{key}?uploadId={id}"));
+        let part = ask("PUT").parameter("partNumber", "1").body("a").gets(200).await;
+        let (completed, aborted) =
+            tokio::join!(ask("POST").body(&one_part(part.header("etag"), "")).send(), ask("DELETE").send());
+        assert!(
+            matches!((completed.status, aborted.status), (200, 404) | (404, 204)),
+            "{completed:?} {aborted:?}"
+        );
+        main.ask(&format!("HEAD /photos/{key}")).gets(completed.status).await;
+    }
+}
+
+/// The pages of a list with a delimiter have each upload and each folder once.
+#[tokio::test]
+async fn listed_by_folder() {
+    let (_cluster, main) = Cluster::start().await;
+    for key in ["a", "a", "b/1", "b/2", "c d"] {
+        begin(main.ask(&format!("POST /photos/{key}?uploads"))).await;
+    }
+    let (mut key, mut id) = (String::new(), String::new());
+    for shown in ["a", "a", "b/", "c%20d"] {
+        let list = main.ask("GET /photos?uploads&delimiter=/&max-uploads=1&encoding-type=url");
+        let page = list.parameter("key-marker", &key).parameter("upload-id-marker", &id).gets(200).await;
+        assert_eq!([page.all("Key"), page.all("CommonPrefixes")].concat(), [shown]);
+        (key, id) = (page.all("NextKeyMarker").concat(), page.all("NextUploadIdMarker").concat());
+    }
+    assert_eq!(key, "");
+}
