@@ -39,10 +39,11 @@ use bytes::BytesMut;
 use gossamer_proto::address::is_loopback;
 use gossamer_proto::certificate::Certificate;
 use gossamer_proto::channel::Expect;
-use gossamer_proto::limits::{CONNECT, TOPIC_ARRIVING, TOPIC_CLIENTS_OF_ONE};
+use gossamer_proto::limits::{CONNECT, TOPIC_ARRIVING, TOPIC_CLIENTS, TOPIC_CLIENTS_OF_ONE};
 use gossamer_proto::listener::{Accepted, Bound, ConnectionSlots, PendingSlot, PendingSlots};
 use gossamer_proto::rights::MEMBER;
 use gossamer_world::World;
+use gossamer_world::alerts::{About, Alert};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
@@ -121,6 +122,8 @@ impl Broker {
     pub fn new(world: &World, dir: PathBuf) -> Self {
         // Zero stands for no process.
         let state = Mutex::new(BrokerState::new(world.random.number().max(1)));
+        let address_slots =
+            ConnectionSlots::new(usize::MAX, TOPIC_CLIENTS_OF_ONE).with_alerts(&world.alerts, "MQTT");
         let (world, runtime) = (world.clone(), OnceLock::new());
         let (cluster, ready, stopping, counts_snapshot, served) = Default::default();
         let large_packet_slots = Semaphore::new(TOPIC_ARRIVING);
@@ -131,7 +134,7 @@ impl Broker {
             dir,
             ready,
             large_packet_slots,
-            address_slots: ConnectionSlots::new(usize::MAX, TOPIC_CLIENTS_OF_ONE),
+            address_slots,
             stopping,
             runtime,
             counts_snapshot,
@@ -246,6 +249,12 @@ impl Broker {
                 (state.counts(), state.is_idle())
             };
             self.0.counts_snapshot.send_replace(counts);
+            if counts.clients >= TOPIC_CLIENTS as u64 {
+                let next =
+                    format!("it has reached its limit of {TOPIC_CLIENTS}: spread them over more machines");
+                let alert = Alert::problem(About::Mqtt, "MQTT takes no more clients", next);
+                self.0.world.alerts.raise_for("MQTT clients", SWEEP_INTERVAL * 2, alert);
+            }
             if now >= swept_at + SWEEP_INTERVAL {
                 swept_at = now;
                 let cluster = self.0.cluster();

@@ -5,8 +5,10 @@
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use gossamer_proto::v1::SavedTopics;
+use gossamer_world::alerts::{About, Alert};
 use gossamer_world::files::Mode;
 use gossamer_world::{World, small_file};
 use prost::Message;
@@ -16,6 +18,9 @@ use crate::BrokerContext;
 
 /// Name of the file.
 const FILE_NAME: &str = "topics";
+/// How long the operator is shown that saved messages were lost.
+const LOSS_ALERT_TIME: Duration = Duration::from_secs(3600);
+const CANNOT_SAVE: &str = "retained MQTT messages cannot be saved";
 
 /// Reads what was saved. If it cannot be read, the broker begins with nothing.
 pub(crate) async fn read(context: &Arc<BrokerContext>) {
@@ -31,7 +36,12 @@ pub(crate) async fn read(context: &Arc<BrokerContext>) {
             }
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-        Err(error) => tracing::warn!(%error, "saved MQTT messages cannot be read"),
+        Err(error) => {
+            let what = "saved MQTT messages cannot be read";
+            tracing::warn!(%error, "{what}");
+            let next = format!("{error}: the broker has started without them");
+            context.world.alerts.raise_for(what, LOSS_ALERT_TIME, Alert::warning(About::Mqtt, what, next));
+        }
     }
 }
 
@@ -59,6 +69,10 @@ pub(crate) async fn write(context: &Arc<BrokerContext>, stops: bool) {
     };
     if let Err(error) = context.world.blocking.run(save).await {
         context.state().save_again();
-        tracing::warn!(%error, "retained MQTT messages cannot be saved");
+        tracing::warn!(%error, "{CANNOT_SAVE}");
+        let next = format!("the file `{FILE_NAME}` in the data folder: {error}; a restart would lose them");
+        context.world.alerts.raise(CANNOT_SAVE, Alert::warning(About::Mqtt, CANNOT_SAVE, next));
+    } else {
+        context.world.alerts.clear(CANNOT_SAVE);
     }
 }

@@ -7,7 +7,8 @@ use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use gossamer_proto::channel::within_rpc;
-use gossamer_proto::outage::{self, Outage, best_informed};
+use gossamer_proto::health::{connected_reports, unheard};
+use gossamer_proto::outage::{self, Outage};
 use gossamer_proto::v1::door_client::DoorClient;
 use gossamer_proto::v1::{Code, DescribeRequest, Description, Failure, NodeReport, NodeState};
 use gossamer_world::network::BoxFuture;
@@ -23,8 +24,6 @@ use crate::{Client, Progress};
 const OTHER_SERVERS_TIMEOUT: Duration = Duration::from_millis(250);
 /// How long the queue servers have to answer a [survey](Client::survey). Only their answers reveal another cluster with the same token.
 const SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
-/// Time in ms after the start of a queue server within which the nodes have reconnected to it.
-const RECONNECT_TIME_MS: u64 = 3000;
 /// How long queue servers have to say why the cluster does not answer. The user should see the reason within two seconds.
 const CAUSE_TIMEOUT: Duration = Duration::from_millis(600);
 /// Shortest time between two checks of why the cluster does not answer, however many requests are waiting.
@@ -51,45 +50,15 @@ pub struct Survey {
     pub unencrypted_clients: Vec<String>,
 }
 
-/// The nodes that are alive: those that the queue server hears, and those that the leader hears.
-pub fn heard(description: &Description) -> BTreeSet<u64> {
-    // A former leader may not know yet that it has lost the leadership.
-    let leader =
-        connected_reports(description).filter(|report| report.leading).max_by_key(|report| report.term);
-    let by_leader = leader.into_iter().flat_map(|leader| leader.heard.iter().copied());
-    connected_reports(description).map(|report| report.id).chain(by_leader).collect()
-}
-
-/// Whether members that the queue server does not hear may be healthy: connected voters follow such a member as their leader, or the
-/// leader hears it, or the queue server has only just started.
-pub fn is_incomplete(description: &Description) -> bool {
-    let unheard = unheard(description);
-    let heard = heard(description);
-    // Only voters count here, because they hear from the leader directly.
-    let votes = |report: &&NodeReport| report.voters.contains(&report.id);
-    let is_followed =
-        |id: &u64| connected_reports(description).filter(votes).any(|report| report.leader == *id);
-    let has_just_started = description.queue.is_some_and(|queue| queue.uptime_ms < RECONNECT_TIME_MS);
-    let may_be_fine = |id: &u64| is_followed(id) || heard.contains(id);
-    unheard.iter().any(|id| has_just_started || (may_be_fine(id) && !has_just_gone(description, *id)))
-}
-
-/// Whether the node fell silent only a moment ago, so that the other nodes have not noticed yet.
-fn has_just_gone(description: &Description, id: u64) -> bool {
-    let mut gone = description.nodes.iter().filter(|node| !node.connected && outage::has_just_gone(node));
-    gone.any(|node| node.report.as_ref().is_some_and(|report| report.id == id))
-}
-
-/// Members that none of the queue servers asked so far hears.
-fn unheard(description: &Description) -> Vec<u64> {
-    let Some(best) = best_informed(description) else { return Vec::new() };
-    let members = best.voters.iter().chain(&best.replicas).chain(&best.further);
-    members.filter(|id| !connected_reports(description).any(|report| report.id == **id)).copied().collect()
-}
-
-/// The reports of the connected nodes.
-fn connected_reports(description: &Description) -> impl Iterator<Item = &NodeReport> {
-    description.nodes.iter().filter(|node| node.connected).filter_map(|node| node.report.as_ref())
+impl Survey {
+    /// Adds the findings to a description.
+    pub fn add_to(self, description: &mut Description) {
+        description.unencrypted_clients = self.unencrypted_clients;
+        // The queue server may reach a cluster that this client does not.
+        if !self.leaders_beside.is_empty() {
+            description.leaders_beside = self.leaders_beside;
+        }
+    }
 }
 
 impl Client {
@@ -317,6 +286,7 @@ fn merge(description: &mut Description, other: Description) {
 
 #[cfg(test)]
 mod tests {
+    use gossamer_proto::health::{heard, is_incomplete};
     use gossamer_proto::v1::QueueState;
 
     use super::*;

@@ -12,11 +12,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use gossamer_broker::Broker;
+use gossamer_proto::health::reported_alerts;
 use gossamer_proto::known_voters::vote_order;
 use gossamer_proto::level;
 use gossamer_proto::limits::{BEAT, SILENCE};
 use gossamer_proto::setting::Setting;
-use gossamer_proto::v1::{NodeReport, Role};
+use gossamer_proto::v1::{ClosedPort, NodeReport, Role};
 use gossamer_world::World;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -86,6 +87,7 @@ const MAX_REPORT_AGE: Duration = Duration::from_millis(BEAT.as_millis() as u64 /
 /// Values that are not read again for each report.
 #[derive(Clone, Default)]
 struct CachedValues {
+    closed_ports: Vec<ClosedPort>,
     members: BTreeSet<u64>,
     /// The log position of the membership that held when the members were read.
     under: Option<Position>,
@@ -118,7 +120,7 @@ impl Reporter {
         let under = sources.view.borrow().membership_at;
         // If the members cannot be read, the first report has none.
         let members = sources.catalogue.nodes().map(|nodes| sources.learn(&nodes)).unwrap_or_default();
-        let cached = CachedValues { members, under };
+        let cached = CachedValues { closed_ports: Vec::new(), members, under };
         let latest = watch::Sender::new(sources.report(&NodeReport::default(), &cached));
         let state = Mutex::new(ReporterState { cached, at: Instant::now() });
         Reporter(Arc::new(ReporterInner { sources, state, latest }))
@@ -141,6 +143,11 @@ impl Reporter {
         if state.at.elapsed() >= MAX_REPORT_AGE {
             self.make(state);
         }
+    }
+
+    /// Sets the data ports of other nodes that the next reports name as closed.
+    pub(crate) fn set_closed_ports(&self, ports: Vec<ClosedPort>) {
+        self.state().cached.closed_ports = ports;
     }
 
     fn state(&self) -> MutexGuard<'_, ReporterState> {
@@ -289,6 +296,8 @@ impl Sources {
             first_program: self.agreement.is_first_program(),
             founded_at: level::in_message(founded_at),
             older_queue_servers,
+            alerts: reported_alerts(&self.world.alerts),
+            closed_ports: cached.closed_ports.clone(),
             mqtt_addr,
             mqtt_clients: counts.clients,
             mqtt_messages: counts.published + counts.delivered,

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gossamer_proto::limits::DISCOVERY_INTERFACES;
+use gossamer_world::alerts::{About, Alert, Alerts};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -30,6 +31,7 @@ pub(crate) struct Links {
     listen: Option<u16>,
     port: u16,
     links: Vec<Link>,
+    alerts: Alerts,
 }
 
 struct Link {
@@ -49,7 +51,14 @@ struct Talk {
 impl Links {
     pub(crate) fn new(config: &Config, shared: Arc<SharedExchange>) -> Self {
         let listen = config.listen.then_some(config.port);
-        Links { lan: config.lan.clone(), shared, listen, port: config.port, links: Vec::new() }
+        Links {
+            lan: config.lan.clone(),
+            shared,
+            listen,
+            port: config.port,
+            links: Vec::new(),
+            alerts: config.world.alerts.clone(),
+        }
     }
 
     /// Enumerates the interfaces and opens the sockets that are missing. Returns whether an interface is new.
@@ -81,7 +90,20 @@ impl Links {
             link.open(&*self.lan, &self.shared, self.listen, self.port);
         }
         self.shared.forget(&interfaces);
+        self.update_alert();
         news
+    }
+
+    /// Shows the operator the first socket that cannot be opened.
+    fn update_alert(&self) {
+        let what = "discovery does not work";
+        let failed = self.links.iter().find_map(|link| match &link.failure {
+            Some(What::NotOpened { why, .. }) => Some((&link.interface, why)),
+            _ => None,
+        });
+        let Some((interface, why)) = failed else { return self.alerts.clear(what) };
+        let next = format!("UDP port {} on {interface}: {why}; clients may need --queue ADDR", self.port);
+        self.alerts.raise(what, Alert::warning(About::Port, what, next));
     }
 
     /// Broadcasts one round of requests and censuses on every interface.

@@ -12,7 +12,8 @@
 //! - `access`: keys and tokens of a cluster's members, as the log has them
 //! - [`trust`]: which machines are admitted; `proof`: how a connection begins; `admission`: how it ends when its machine is removed
 //! - [`epoch`]: which members belong together after a recovery; `founding`: tells a new cluster from an upgraded one
-//! - [`outage`]: whether a cluster can read and write, and what it lacks if not; [`standing`]: what a starting server still waits for
+//! - [`health`]: whether a cluster works, and what to look at; [`size`]: sizes in its messages
+//! - [`outage`]: what a cluster without a leader lacks; [`standing`]: what a starting server still waits for
 //! - [`known_voters`]: what is remembered of voters, so that a folder that was set back is noticed; `hashed`: messages in files
 //! - [`status`]: converts failures to and from `tonic::Status`
 //! - `codec`: how messages are encoded, and how many are sent at a time
@@ -47,6 +48,7 @@ mod founding;
 #[doc(hidden)]
 pub mod fuzz;
 mod hashed;
+pub mod health;
 mod idle;
 pub mod known_voters;
 pub mod listener;
@@ -58,6 +60,7 @@ pub mod outside;
 mod proof;
 pub mod read;
 pub mod sent;
+pub mod size;
 pub mod source;
 pub mod standing;
 pub mod status;

@@ -10,6 +10,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use gossamer_world::alerts::{About, Alert};
 use gossamer_world::network::BoxFuture;
 use gossamer_world::{Listener, Random, Stream, World};
 use tokio::task::JoinSet;
@@ -34,6 +35,10 @@ pub use pending_slots::{PendingSlot, PendingSlots};
 const WARN_INTERVAL: Duration = Duration::from_secs(60);
 /// EMFILE, for which std has no error kind.
 const TOO_MANY_FILES: i32 = 24;
+/// ENFILE.
+const TOO_MANY_FILES_IN_SYSTEM: i32 = 23;
+/// How long an alert stays after connections were last kept out. Until then, the operator may not have got in either.
+const ALERT_TIME: Duration = Duration::from_secs(15);
 
 /// Why a process cannot listen on an address.
 #[derive(Debug, thiserror::Error)]
@@ -142,16 +147,29 @@ impl Bound {
                     return Accepted { stream, from, protocol: Protocol::Http, slot: None };
                 }
                 Err(error) => {
-                    if self.is_to_warn() {
-                        let next = match error.raw_os_error() {
-                            Some(TOO_MANY_FILES) => ": raise `ulimit -Hn`, or LimitNOFILE= of the service",
-                            _ => "",
-                        };
-                        tracing::warn!(addr = %self.addr, %error, "a connection could not be accepted{next}");
-                    }
+                    self.report(&error);
                     tokio::time::sleep(Duration::from_millis(50)).await;
                 }
             }
+        }
+    }
+
+    /// Tells the operator that a connection could not be accepted.
+    fn report(&self, error: &io::Error) {
+        let advice = match error.raw_os_error() {
+            Some(TOO_MANY_FILES) => Some("raise `ulimit -Hn`, or LimitNOFILE= of the service"),
+            Some(TOO_MANY_FILES_IN_SYSTEM) => Some("raise the sysctl fs.file-max"),
+            _ if error.kind() == io::ErrorKind::OutOfMemory => Some("free some memory"),
+            // Other errors concern only the one connection.
+            _ => None,
+        };
+        let why = advice.map_or_else(|| error.to_string(), |advice| format!("{error}: {advice}"));
+        if advice.is_some() {
+            let alert = Alert::problem(About::Port, "connections are not accepted", &why);
+            self.world.alerts.raise_for("accept", ALERT_TIME, alert);
+        }
+        if self.is_to_warn() {
+            tracing::warn!(addr = %self.addr, "a connection could not be accepted: {why}");
         }
     }
 

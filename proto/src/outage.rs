@@ -109,26 +109,6 @@ impl Outage {
     }
 }
 
-/// Why no file can be written to a cluster that has no outage: its disks are full. Files can still be removed.
-pub fn no_room(description: &Description) -> Option<String> {
-    let leader = leader(description)?;
-    let is_full =
-        |report: &NodeReport| report.reserve_bytes > 0 && report.disk_free_bytes < report.reserve_bytes;
-    if is_full(leader) {
-        return Some(format!("the disk of node {}, which leads, is full", leader.id));
-    }
-    let heard = description.nodes.iter().filter(|state| is_heard(state));
-    let voters =
-        heard.filter_map(|state| state.report.as_ref()).filter(|report| leader.voters.contains(&report.id));
-    let (full, roomy): (Vec<&NodeReport>, Vec<_>) = voters.partition(|report| is_full(report));
-    if full.is_empty() || roomy.len() * 2 > leader.voters.len() {
-        return None;
-    }
-    let list: Vec<String> = full.iter().map(|report| report.id.to_string()).collect();
-    let disks = if full.len() == 1 { "disk of node" } else { "disks of nodes" };
-    Some(format!("a majority has to take each file, and there is no room on the {disks} {}", list.join(" ")))
-}
-
 /// The node that leads with a majority behind it, if the queue server hears it.
 pub fn leader(description: &Description) -> Option<&NodeReport> {
     let heard = description.nodes.iter().filter(|state| is_heard(state));
@@ -290,25 +270,6 @@ mod tests {
             "2 of 3 voting machines do not vote: node 1 (has files that the others lack: `gossamer rescue` there), node 3 (has files \
              that the others lack: `gossamer rescue` there); once their files are safe, `gossamer recover` lets the others go on",
         );
-    }
-
-    /// A file needs room on the leader's disk, and on the disks of a majority.
-    #[test]
-    fn full_disks() {
-        let mut lab = cluster(3, &[1, 2, 3], 1);
-        let mut fill = |id: usize, free: u64| {
-            let report = lab.nodes[id - 1].report.as_mut().unwrap();
-            (report.reserve_bytes, report.disk_free_bytes) = (1000, free);
-            no_room(&lab)
-        };
-        assert_eq!((fill(1, 1000), fill(2, 999)), (None, None));
-        let why = "a majority has to take each file, and there is no room on the disks of nodes 2 3";
-        assert_eq!(fill(3, 0).as_deref(), Some(why));
-        assert_eq!(fill(1, 0).as_deref(), Some("the disk of node 1, which leads, is full"));
-        assert_eq!((fill(3, 2000), fill(1, 2000)).1, None);
-        lab.nodes[2].connected = false;
-        let why = "a majority has to take each file, and there is no room on the disk of node 2";
-        assert_eq!(no_room(&lab).as_deref(), Some(why));
     }
 
     /// A machine that never connected to this queue server may be running. A paused machine is connected, but silent all the same.

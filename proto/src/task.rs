@@ -25,11 +25,28 @@ pub fn decode(task: impl Buf) -> Result<task::Kind, TaskError> {
     Task::decode(task).ok().and_then(|task| task.kind).ok_or(TaskError::Unreadable)
 }
 
+/// Whether an encoded task is a `Put`, a `CommitWrite` or a `PutMany`. Reads only the number of its field.
+pub fn stores_file(mut task: &[u8]) -> bool {
+    matches!(prost::encoding::decode_key(&mut task), Ok((2 | 3 | 26, _)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::limits::{INLINE_BYTES, NAME_BYTES, OBJECT_BYTES};
     use crate::v1;
+
+    /// The numbers in [`stores_file`] are those of the protocol.
+    #[test]
+    fn storing_tasks() {
+        let stores = |kind| stores_file(&Task { kind: Some(kind) }.encode_to_vec());
+        assert!(
+            stores(task::Kind::Put(v1::Put::default()))
+                && stores(task::Kind::PutMany(v1::PutMany::default()))
+        );
+        assert!(stores(task::Kind::CommitWrite(v1::CommitWrite::default())));
+        assert!(!stores(task::Kind::OpenWrite(v1::OpenWrite::default())) && !stores_file(&[]));
+    }
 
     /// The largest put is decoded, and a long list is refused by its length.
     #[test]

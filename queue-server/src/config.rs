@@ -38,6 +38,8 @@ pub struct Config {
     pub grace: Duration,
     /// How long the cluster must have had no leader before this queue server follows a recovery.
     pub leaderless: Duration,
+    /// How long reads or writes may fail, without one success, before this queue server says that it is not ready.
+    pub patience: Duration,
     /// Additional lines for `/metrics`, from other components in the same process.
     pub metrics: Option<Metrics>,
     /// Answers the HTTP requests that are not for monitors.
@@ -68,6 +70,7 @@ impl Config {
             certificate: None,
             grace: Duration::from_secs(1),
             leaderless: LEADERLESS,
+            patience: Duration::from_secs(8),
             bounds: Bounds::default(),
             highest: level::HIGHEST,
             witness: None,

@@ -1,4 +1,4 @@
-//! The queue server, which connects clients with nodes. It holds tasks and relays bytes that it never reads.
+//! The queue server, which connects clients with nodes. It holds tasks and relays their bytes unchanged.
 //!
 //! # Layout
 //! - [`queue`]: both queues as a pure state machine; `dispatcher`: one lock around it, and the outboxes of all streams
@@ -7,6 +7,7 @@
 //! - `nodes`: what nodes have reported; `clock`: what their clocks show; `voters`: what is remembered of voters
 //! - `founding`: which cluster this is, and who may found it; `recoveries`: whether the queue server follows a recovery
 //! - `refused_members`: the queue servers of members that were refused because of a recovery
+//! - `probe`: finds out whether reads and writes succeed
 //! - `recent`: addresses that are listed in descriptions for some time
 //! - `guest`: what clients of other clusters may do
 //! - `token`: adopts the new token when the old one was replaced; `former_token`: what clients with the old one may still do
@@ -38,6 +39,7 @@ mod metrics;
 mod node_service;
 mod nodes;
 mod outbox;
+mod probe;
 pub mod queue;
 mod ready;
 mod recent;
@@ -67,6 +69,8 @@ use crate::dispatcher::Dispatcher;
 use crate::folder::Folder;
 use crate::founding::Founding;
 use crate::node_service::NodeService;
+use crate::probe::{Prober, Verdicts};
+use crate::queue::Queue;
 use crate::recent::RecentAddresses;
 use crate::recoveries::Recoveries;
 use crate::refused_members::RefusedMembers;
@@ -125,6 +129,8 @@ async fn open_and_serve(
     let guests = Guests::default();
     let (trust, told) = (grpc.trust().clone(), config.access.subscribe());
     let server = Arc::new(Server {
+        world: config.world.clone(),
+        verdicts: Verdicts::default(),
         dispatcher: Dispatcher::new(
             config.world.random.number(),
             config.highest,
@@ -160,7 +166,8 @@ async fn open_and_serve(
             .add_service(NodeService::service(server.clone()));
         let grpc = async {
             let stop = shutdown.cancelled();
-            let slots = ConnectionSlots::new(QUEUE_CONNECTIONS, QUEUE_CONNECTIONS_OF_ONE);
+            let slots = ConnectionSlots::new(QUEUE_CONNECTIONS, QUEUE_CONNECTIONS_OF_ONE)
+                .with_alerts(&server.world.alerts, "the queue server");
             let known = trust.clone();
             let incoming = grpc.with_guests(guests).incoming_after(move |accepted| {
                 // Clients must not keep machines out.
@@ -181,6 +188,7 @@ async fn open_and_serve(
         };
         tokio::join!(grpc, http).0
     };
+    let probe = |queue| Box::pin(Prober { server: &server, queue, patience: config.patience }.run());
     let ended = tokio::select! {
         result = Box::pin(serve) => result,
         () = tick(&server) => Ok(()),
@@ -188,6 +196,9 @@ async fn open_and_serve(
         () = token::follow(&trust, told) => Ok(()),
         () = ready::wait(&server, &config.standing) => Ok(()),
         () = Box::pin(http::send_samples(&server)) => Ok(()),
+        () = probe(Queue::Leader) => Ok(()),
+        () = probe(Queue::Read) => Ok(()),
+        () = Box::pin(refused_members::survey(&server)) => Ok(()),
         () = after_grace(&shutdown) => Ok(()),
     };
     // The time is limited, so that a hanging disk does not delay the stop. Facts that are not written are lost, but no node is suspected

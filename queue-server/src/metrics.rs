@@ -5,11 +5,12 @@
 use std::collections::BTreeSet;
 use std::fmt::{Display, Write};
 
-use gossamer_proto::outage::{best_informed, is_heard, leader, replicas};
+use gossamer_proto::disk::DiskState;
+use gossamer_proto::health::{About, Health, Severity};
+use gossamer_proto::outage::{best_informed, is_heard, replicas};
 use gossamer_proto::v1::{Description, NodeReport};
 
 use crate::queue::Queue;
-use crate::ready::Readiness;
 use crate::server::Server;
 
 /// Maximum length of a version in a label, because a node could report any text.
@@ -86,11 +87,16 @@ fn queues(page: &mut Page, server: &Server) {
 }
 
 fn cluster(page: &mut Page, description: &Description) {
-    let ready = Readiness::of(description);
+    let health = Health::of(description);
     let sample = |what: &str, works: bool| (format!("{{operation=\"{what}\"}}"), u8::from(works));
-    let samples = [sample("read", ready.reads.is_ok()), sample("write", ready.writes.is_ok())];
+    let samples = [sample("read", health.reads.is_ok()), sample("write", health.writes.is_ok())];
     page.family("cluster_ready", "gauge", "Whether files can be read and written.", &samples);
-    let has_leader = u64::from(leader(description).is_some());
+    let help = "Whether the cluster is ready and has no problem. Warnings do not count.";
+    page.one("cluster_healthy", "gauge", help, u64::from(health.is_healthy));
+    let help = "How many more machines may fail without stopping writes.";
+    page.one("cluster_tolerated_failures", "gauge", help, health.tolerates as u64);
+    concerns(page, &health);
+    let has_leader = u64::from(health.leader.is_some());
     page.one(
         "cluster_has_leader",
         "gauge",
@@ -103,6 +109,18 @@ fn cluster(page: &mut Page, description: &Description) {
     page.one("cluster_voters_up", "gauge", "Voting nodes that are connected.", here as u64);
 }
 
+fn concerns(page: &mut Page, health: &Health) {
+    let mut samples = Vec::new();
+    for about in About::ALL {
+        for (severity, name) in [(Severity::Problem, "problem"), (Severity::Warning, "warning")] {
+            let count =
+                health.concerns.iter().filter(|it| (it.about, it.severity) == (*about, severity)).count();
+            samples.push((format!("{{about=\"{}\",severity=\"{name}\"}}", about.name()), count));
+        }
+    }
+    page.family("cluster_concerns", "gauge", "Problems and warnings that `gossamer status` lists.", &samples);
+}
+
 /// Returns the reports of all nodes that are not silent.
 fn reports(description: &Description) -> impl Iterator<Item = &NodeReport> {
     description.nodes.iter().filter(|state| is_heard(state)).filter_map(|state| state.report.as_ref())
@@ -111,7 +129,13 @@ fn reports(description: &Description) -> impl Iterator<Item = &NodeReport> {
 /// Name, type, help text, and a function that returns the value if there is one.
 type Column = (&'static str, &'static str, &'static str, fn(&NodeReport) -> Option<u64>);
 
-const COLUMNS: [Column; 9] = [
+const COLUMNS: [Column; 11] = [
+    ("can_store", "gauge", "0 if its disk is full, hangs or fails.", |it| {
+        Some(u64::from(matches!(DiskState::of(it), DiskState::Working)))
+    }),
+    ("alerts", "gauge", "Problems and warnings that the servers of its machine report.", |it| {
+        Some(it.alerts.len() as u64)
+    }),
     ("disk_free_bytes", "gauge", "Free space on the disk of its data folder.", |it| {
         (it.disk_total_bytes > 0).then_some(it.disk_free_bytes)
     }),

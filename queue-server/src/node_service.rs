@@ -24,8 +24,8 @@ use tonic::{Response, Status, Streaming};
 use crate::founding::{EnterDecision, retry_later};
 use crate::guest;
 use crate::outbox::OutboxStream;
-use crate::queue::{ClientId, Queue, Submission};
-use crate::server::Server;
+use crate::queue::{Queue, Submission};
+use crate::server::{ClientGuard, Server};
 use crate::token;
 
 /// Milliseconds after which a node that found no leader should retry: about as long as an election takes.
@@ -244,13 +244,4 @@ fn wait_or_fail(failure: Failure) -> Result<EnterAnswer, Failure> {
     }
     let waiting_for = format!("a leader: {}", failure.message);
     Ok(retry_later(failure.retry_after_ms.max(NO_LEADER_RETRY_MS), &waiting_for))
-}
-
-/// Removes a client from the queues when dropped.
-struct ClientGuard<'a>(&'a Server, ClientId);
-
-impl Drop for ClientGuard<'_> {
-    fn drop(&mut self) {
-        self.0.dispatcher.client_gone(self.1);
-    }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gossamer_proto::health::About;
 use gossamer_proto::limits::SILENCE;
 use gossamer_proto::machine_key::PublicKey;
 use gossamer_proto::v1::{Code, Directory, Failure, NodeReport, NodeState, PeerAddress};
@@ -157,6 +158,12 @@ impl Nodes {
     /// Returns the highest applied index that any node has reported.
     pub(crate) fn known_index(&self) -> u64 {
         self.known_index
+    }
+
+    /// Returns whether a node that has a session reports an alert with this subject.
+    pub(crate) fn has_alert(&self, about: About) -> bool {
+        let connected = self.nodes.values().filter(|node| node.session.is_some());
+        connected.flat_map(|node| &node.report.alerts).any(|alert| alert.about == about.name())
     }
 
     /// Returns how many nodes have a session.

@@ -1,32 +1,73 @@
 //! Remembers the queue servers of members that were refused because of their epoch. After a recovery without the majority there are two
-//! clusters with the same token. With these addresses, a client of one cluster finds the other and can report both.
+//! clusters with the same token. At these addresses, the queue server and the clients of one cluster find the other one.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gossamer_proto::v1::Hello;
-use tokio::time::Instant;
+use futures_util::future::join_all;
+use gossamer_proto::channel::{Channels, within_rpc};
+use gossamer_proto::outage::leader;
+use gossamer_proto::v1::door_client::DoorClient;
+use gossamer_proto::v1::{DescribeRequest, Description, Hello, NodeReport};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
 
 use crate::recent::{MAX_ADDRESSES, RecentAddresses};
+use crate::server::Server;
 
 /// How long a refused member is remembered: three times the longest pause before it says hello again.
 const RETENTION_TIME: Duration = Duration::from_secs(90);
+/// How often their queue servers are asked for a leader.
+const SURVEY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The queue servers that recently refused members have reported.
-pub(crate) struct RefusedMembers(RecentAddresses);
+pub(crate) struct RefusedMembers {
+    queue_servers: RecentAddresses,
+    /// The leaders of other epochs that these queue servers hear.
+    leaders: watch::Sender<Vec<NodeReport>>,
+}
 
 impl RefusedMembers {
     pub(crate) fn new() -> Self {
-        RefusedMembers(RecentAddresses::new(RETENTION_TIME))
+        RefusedMembers {
+            queue_servers: RecentAddresses::new(RETENTION_TIME),
+            leaders: watch::Sender::default(),
+        }
     }
 
     /// Remembers the queue servers that this member reports.
     pub(crate) fn refused(&self, hello: &Hello, now: Instant) {
         let told = hello.report.iter().flat_map(|report| &report.queue_servers).take(MAX_ADDRESSES);
-        told.for_each(|addr| self.0.saw(addr.clone(), now));
+        told.for_each(|addr| self.queue_servers.saw(addr.clone(), now));
     }
 
     /// The queue servers of all members that were refused recently.
     pub(crate) fn queue_servers(&self, now: Instant) -> Vec<String> {
-        self.0.addresses(now)
+        self.queue_servers.addresses(now)
     }
+
+    /// The leaders of other clusters with the same token.
+    pub(crate) fn leaders(&self) -> Vec<NodeReport> {
+        self.leaders.borrow().clone()
+    }
+}
+
+/// Finds out whether the refused members have a leader. Without one they accept no writes, and are no second cluster. Never returns.
+pub(crate) async fn survey(server: &Server) {
+    let channels = Channels::new(&server.world, server.trust.clone());
+    loop {
+        sleep(SURVEY_INTERVAL).await;
+        let addresses = server.refused_members.queue_servers(Instant::now());
+        let answers = join_all(addresses.iter().map(|addr| describe(&channels, addr))).await;
+        let Some(ours) = server.founding.cluster() else { continue };
+        let apart =
+            answers.iter().flatten().filter(|other| other.cluster_id == ours.id && other.epoch != ours.epoch);
+        let leaders: BTreeMap<_, _> = apart.filter_map(|other| Some((other.epoch, leader(other)?))).collect();
+        server.refused_members.leaders.send_replace(leaders.into_values().cloned().collect());
+    }
+}
+
+async fn describe(channels: &Channels, addr: &str) -> Option<Description> {
+    let mut client = DoorClient::new(channels.grpc(addr).ok()?);
+    Some(within_rpc(client.describe(DescribeRequest { at_once: true })).await.ok()?.into_inner())
 }

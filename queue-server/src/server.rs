@@ -1,12 +1,19 @@
 //! The state that the two gRPC services and the HTTP port share.
 
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use gossamer_proto::certificate::Certificate;
 use gossamer_proto::channel::{CLUSTER_HEADER, TARGET_HEADER};
+use gossamer_proto::health::reported_alerts;
 use gossamer_proto::hex;
+use gossamer_proto::rights::MEMBER;
+use gossamer_proto::source::Source;
 use gossamer_proto::trust::Trust;
-use gossamer_proto::v1::{Code, Description, Failure, QueueState};
+use gossamer_proto::v1::{Code, Description, Failure, QueueState, Task, task};
+use gossamer_world::World;
+use prost::Message;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
@@ -16,7 +23,8 @@ use crate::config::Metrics;
 use crate::dispatcher::Dispatcher;
 use crate::founding::Founding;
 use crate::http::Pages;
-use crate::queue::Queue;
+use crate::probe::Verdicts;
+use crate::queue::{ClientId, Queue, Submission};
 use crate::recent::RecentAddresses;
 use crate::recoveries::Recoveries;
 use crate::refused_members::RefusedMembers;
@@ -24,6 +32,8 @@ use crate::voters::Voters;
 
 /// The shared state of a running queue server.
 pub(crate) struct Server {
+    pub(crate) world: World,
+    pub(crate) verdicts: Verdicts,
     pub(crate) dispatcher: Dispatcher,
     pub(crate) founding: Founding,
     pub(crate) voters: Voters,
@@ -78,9 +88,33 @@ impl Server {
             epoch,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             judges_recoveries: true,
+            reads_failing: self.verdicts.of(Queue::Read).clone(),
+            writes_failing: self.verdicts.of(Queue::Leader).clone(),
+            alerts: reported_alerts(&self.world.alerts),
+            leaders_beside: self.refused_members.leaders(),
             apart: self.refused_members.queue_servers(Instant::now()),
             unencrypted_clients: self.unencrypted.addresses(Instant::now()),
         }
+    }
+
+    /// Submits a task of this queue server's own, and returns the encoded outcome.
+    pub(crate) async fn ask(
+        &self,
+        queue: Queue,
+        task: task::Kind,
+        deadline: Instant,
+    ) -> Result<Bytes, Failure> {
+        let task = Bytes::from(Task { kind: Some(task) }.encode_to_vec());
+        let ended = self.shutdown.child_token();
+        let (client, mut answers) = self.dispatcher.register_client(ended.clone());
+        let _guard = ClientGuard(self, client);
+        let (source, exclude) = (Source::from(IpAddr::from(Ipv4Addr::LOCALHOST)), Vec::new());
+        let submission =
+            Submission { request: 1, source, by: MEMBER, queue, task, deadline, exclude, prefer: 0 };
+        self.dispatcher.submit_unattended(client, submission);
+        let answer = ended.run_until_cancelled(answers.next()).await.flatten();
+        let answer = answer.ok_or_else(|| Failure::new(Code::Unavailable, "the queue server stops"))?;
+        answer.failure.map_or(Ok(answer.outcome), Err)
     }
 
     fn queue_state(&self) -> QueueState {
@@ -99,5 +133,14 @@ impl Server {
             pid: std::process::id(),
             uptime_ms: self.started.elapsed().as_millis() as u64,
         }
+    }
+}
+
+/// Removes a client from the queues when dropped.
+pub(crate) struct ClientGuard<'a>(pub(crate) &'a Server, pub(crate) ClientId);
+
+impl Drop for ClientGuard<'_> {
+    fn drop(&mut self) {
+        self.0.dispatcher.client_gone(self.1);
     }
 }

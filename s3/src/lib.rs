@@ -91,7 +91,8 @@ pub async fn serve(
     tokio::spawn(shutdown.clone().run_until_cancelled_owned(rules));
     let (permits, slots) = (
         Arc::new(Semaphore::new(MAX_CONNECTIONS)),
-        ConnectionSlots::new(MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS),
+        ConnectionSlots::new(MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS)
+            .with_alerts(&gateway.world.alerts, "S3"),
     );
     loop {
         let next = async {

@@ -18,7 +18,7 @@ use gossamer_proto::listener::Bound;
 use gossamer_proto::trust::Trust;
 use gossamer_queue_server as queue_server;
 use gossamer_world::memory::Memory;
-use gossamer_world::{Files, World};
+use gossamer_world::{Alerts, Files, World};
 use tokio_util::sync::CancellationToken;
 use turmoil::Sim;
 
@@ -116,7 +116,8 @@ impl Server {
         let (world, current, all) = (server.world.clone(), server.shutdown.clone(), server.leases.clone());
         sim.host(host, move || {
             let shutdown = new_shutdown_token(&current);
-            let world = world.clone();
+            // Alerts end with their process.
+            let world = World { alerts: Alerts::default(), ..world.clone() };
             let leases = Leases::default();
             all.borrow_mut().push(leases.clone());
             async move {
@@ -163,7 +164,8 @@ impl Server {
             allowed_exit.set(None);
             ended.set(false);
             let (allowed_exit, ended) = (allowed_exit.clone(), ended.clone());
-            let config = config.clone();
+            let mut config = config.clone();
+            config.world.alerts = Alerts::default();
             // Boxed because a node's future is large.
             Box::pin(async move {
                 let explains = |error: &RunError| allowed_exit.get().is_some_and(|why| why.explains(error));

@@ -111,6 +111,12 @@ function health() {
     $('advice').dataset.text = advice;
     $('advice').replaceChildren(...coded(advice));
   }
+  // A machine with an older program sends no such list.
+  const more = base === null ? [] : answer.health.more ?? [];
+  if ($('concerns').dataset.text !== more.join()) {
+    $('concerns').dataset.text = more.join();
+    $('concerns').replaceChildren(...more.map((concern) => el('li', {}, coded(concern))));
+  }
   say($('cluster-name'), answer?.name || 'Gossamer');
   const label = `${state === 'good' ? '' : '⚠ '}${answer?.name || 'Gossamer'}${state === 'good' ? '' : `: ${sentence}`}`;
   if (document.title !== label) document.title = label;

@@ -31,6 +31,8 @@ pub struct Health {
     pub sentence: String,
     /// What to do; empty if nothing.
     pub advice: String,
+    /// Further problems and warnings, each with what to do.
+    pub more: Vec<String>,
     /// How many more machines may fail.
     #[serde(skip)]
     pub can_lose: usize,

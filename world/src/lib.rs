@@ -13,6 +13,7 @@
 //! - `host_name`: the name of the machine
 //! - [`random`]: unpredictable bytes
 //! - [`blocking`]: where blocking calls run
+//! - [`alerts`]: what the operator is shown
 //! - [`known_bug`]: bugs that are put back on purpose, in the simulation only
 //!
 //! # Invariants
@@ -23,6 +24,7 @@
 //! # What it does not guarantee
 //! - sled opens its own files, so a simulation uses another catalogue backend.
 
+pub mod alerts;
 pub mod blocking;
 pub mod clock;
 pub mod disk;
@@ -50,6 +52,7 @@ mod write_back;
 
 use std::sync::Arc;
 
+pub use alerts::Alerts;
 pub use blocking::Blocking;
 pub use clock::Clock;
 pub use files::{File, Files};
@@ -69,6 +72,8 @@ pub struct World {
     pub random: Arc<dyn Random>,
     /// Where blocking calls run.
     pub blocking: Blocking,
+    /// Problems and warnings for the operator.
+    pub alerts: Alerts,
 }
 
 impl World {
@@ -80,6 +85,7 @@ impl World {
             clock: Arc::new(clock::System),
             random: Arc::new(random::Kernel),
             blocking: Blocking::Threads,
+            alerts: Alerts::of_process(),
         }
     }
 }

@@ -16,6 +16,7 @@ use gossamer_proto::listener::{BindError, Bound};
 use gossamer_proto::trust::Trust;
 use gossamer_queue_server::Metrics;
 use gossamer_world::World;
+use gossamer_world::alerts::{About, Alert};
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
@@ -95,6 +96,9 @@ async fn port(
         Ok(bound) => Ok(Some(bound)),
         Err(error @ BindError::Io(..)) if !is_wanted => {
             tracing::info!(%error, "MQTT clients are not served at a port that is taken");
+            let what = format!("MQTT port {} is not served", at.port());
+            let next = format!("{error}; free it and start again, or give --mqtt off");
+            world.alerts.raise(&what, Alert::warning(About::Port, &what, next));
             Ok(None)
         }
         Err(error) => Err(place::bind_failure(&error)),

@@ -5,7 +5,6 @@ mod audit;
 mod bench;
 mod broker;
 mod chat;
-mod clocks;
 mod clusters;
 mod config;
 mod cp;

@@ -1,12 +1,12 @@
 //! `gossamer nodes`: lists the nodes.
 
 use gossamer_client::{best_informed, is_incomplete};
+use gossamer_proto::health::{INCOMPLETE, SILENCE_TIMEOUT_MS};
 use gossamer_proto::outage::replicas;
 use gossamer_proto::v1::{Barred, NodeReport, NodeState, Role};
 use serde::Serialize;
 
 use super::client;
-use super::status::INCOMPLETE;
 use crate::args::{self, Common};
 use crate::failure::Failure;
 use crate::show::{self, size, table, tell};
@@ -103,8 +103,6 @@ pub(super) fn host_name(report: &NodeReport) -> Option<String> {
     Some(report.host_name.clone()).filter(|name| !name.is_empty())
 }
 
-/// Every node sends several heartbeats in this time.
-pub(super) const SILENCE_TIMEOUT_MS: u64 = 10_000;
 /// Column headings; the last two columns are shown with `-v` only.
 const HEADINGS: [&str; 10] =
     ["ID", "ROLE", "ADDRESS", "LAG", "READS", "MISSING", "STORED", "FREE", "PID", "VERSION"];

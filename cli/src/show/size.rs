@@ -6,23 +6,8 @@ use gossamer_client::Modified;
 use gossamer_client::folders::Sum;
 use gossamer_client::json::{YEAR_10000, any_time};
 pub(crate) use gossamer_client::json::{modified, time};
+pub(crate) use gossamer_proto::size::bytes;
 use indicatif::HumanCount;
-
-/// A size such as `1.5 MiB`; exact below 1 KiB.
-pub(crate) fn bytes(count: u64) -> String {
-    const UNITS: [&str; 6] = ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
-    if count < 1024 {
-        return format!("{count} B");
-    }
-    let mut value = count as f64 / 1024.0;
-    let mut unit = 0;
-    // 1023.95 would be printed as 1024.0 of the smaller unit.
-    while value >= 1023.95 && unit + 1 < UNITS.len() {
-        value /= 1024.0;
-        unit += 1;
-    }
-    format!("{value:.1} {}", UNITS[unit])
-}
 
 /// A size that can be typed, such as `20MiB`: exact, in the largest unit without a fraction, and without a space.
 pub(crate) fn typed(count: u64) -> String {

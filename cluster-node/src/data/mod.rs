@@ -87,7 +87,8 @@ pub struct Config {
 pub async fn run(bound: Bound, config: Config, shutdown: CancellationToken) {
     let forwards = Forwards::new(&config);
     let room = Arc::new(Semaphore::new(RECEIVE_BYTES / 2));
-    let (watchers, changes) = (Watchers::new(WATCHERS, WATCHERS_OF_ONE), config.changes.clone());
+    let (watchers, changes) =
+        (Watchers::new(WATCHERS, WATCHERS_OF_ONE, &config.world.alerts), config.changes.clone());
     let senders = Senders::new(config.world.blocking);
     let port = Arc::new(Port { config, forwards, room, senders, watchers });
     tokio::select! {

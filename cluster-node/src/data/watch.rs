@@ -14,8 +14,8 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{RPC, WATCH_BEAT, WATCH_GATHER};
 use gossamer_proto::listener::{ConnectionSlot, ConnectionSlots};
 use gossamer_proto::rights::{MEMBER, Rights};
-use gossamer_world::Stream;
 use gossamer_world::network::BoxFuture;
+use gossamer_world::{Alerts, Stream};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::Mutex;
 use tokio::sync::watch::Receiver;
@@ -52,8 +52,11 @@ pub(super) struct Watchers {
 }
 
 impl Watchers {
-    pub(super) fn new(all: usize, per_address: usize) -> Self {
-        Watchers { slots: ConnectionSlots::new(all, per_address), current: Mutex::default() }
+    pub(super) fn new(all: usize, per_address: usize, alerts: &Alerts) -> Self {
+        Watchers {
+            slots: ConnectionSlots::new(all, per_address).with_alerts(alerts, "the feed of changes"),
+            current: Mutex::default(),
+        }
     }
 
     /// Whether the node has all recently acknowledged changes. A node that is cut off from its cluster must not tell watchers that nothing

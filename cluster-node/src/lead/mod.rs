@@ -6,6 +6,7 @@
 //! - [`upkeep`]: proposes the entries that let old operations be forgotten and chunks be freed
 //! - `level`: raises the level of the cluster; `token`: replaces the token; `keys`: changes and ends keys of people and programs
 //! - `revoke`: checks whether a key or the token has to end
+//! - `stuck_uploads`: notices that uploads are not committed any more
 //! - `subscriptions`: passes changes of files on to hooks and mirrors
 //! - `links`: finds out whether the leader's link is slow; [`succession`]: hands over leadership
 
@@ -17,6 +18,7 @@ mod links;
 pub mod membership;
 mod put_many;
 mod revoke;
+mod stuck_uploads;
 mod subscriptions;
 pub mod succession;
 pub mod tasks;
@@ -46,6 +48,7 @@ use crate::storage::changes::Changes;
 use crate::storage::extents::Chunks;
 use crate::tree::Tree;
 use crate::write;
+pub use stuck_uploads::StuckUploads;
 pub use subscriptions::ProgressTable;
 
 /// Everything that the leader's tasks need. Cheap to clone.
@@ -67,6 +70,8 @@ pub struct Lead {
     pub proposer: raft::Proposer,
     /// Changes of files.
     pub write: write::Handle,
+    /// Observes whether uploads are committed.
+    pub stuck_uploads: Arc<StuckUploads>,
     /// The catalogue as applied on this node.
     pub catalogue: Arc<Catalogue>,
     /// Chunks of this node.

@@ -59,7 +59,10 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         task::Kind::OpenWrite(open) => Box::pin(lead.write.open(open, claim.by, term)).await,
         task::Kind::Put(put) => lead.write.put(put, term).await,
         task::Kind::PutMany(many) => put_many::put_many(many, |put| put_one(lead, put, claim.by, term)).await,
-        task::Kind::CommitWrite(commit) => Box::pin(lead.write.commit(commit, term, claim.deadline)).await,
+        task::Kind::CommitWrite(commit) => {
+            let (size, commit) = (commit.size, Box::pin(lead.write.commit(commit, term, claim.deadline)));
+            Box::pin(lead.stuck_uploads.observe(size, || lead.peers.sent_bytes(), commit)).await
+        }
         task::Kind::Copy(copy) => lead.write.copy(copy, term).await,
         task::Kind::Delete(delete) => lead.write.delete(delete, term).await,
         task::Kind::Mark(_) => mark(lead, term).await,

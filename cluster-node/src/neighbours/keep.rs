@@ -9,6 +9,7 @@ use gossamer_registry::{
     KnownNeighbours, NAME_RESERVATION, Neighbour, PublishError, REFRESH_INTERVAL, Registry, RegistryContext,
     RegistryKey, open,
 };
+use gossamer_world::alerts::{About, Alert};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -67,7 +68,7 @@ async fn follow(neighbours: &Neighbours, settings: &Settings) {
     let mut follower = match begin(neighbours, settings).await {
         Ok(follower) => follower,
         Err(problem) => {
-            *lock(&neighbours.0.problem) = problem;
+            set_problem(neighbours, problem);
             lock(&neighbours.0.last_settings).clone_from(settings);
             return std::future::pending().await;
         }
@@ -77,7 +78,7 @@ async fn follow(neighbours: &Neighbours, settings: &Settings) {
     let mut host = config.advertise.clone();
     loop {
         let problem = follower.turn(neighbours).await;
-        *lock(&neighbours.0.problem) = problem;
+        set_problem(neighbours, problem);
         lock(&neighbours.0.last_settings).clone_from(settings);
         // However often changes are announced, the registry is read no more often than this.
         sleep(MIN_READ_INTERVAL).await;
@@ -89,6 +90,16 @@ async fn follow(neighbours: &Neighbours, settings: &Settings) {
             () = sleep(REFRESH_INTERVAL - MIN_READ_INTERVAL) => {}
         }
     }
+}
+
+/// Tells clients and the operator what is wrong with the registry. An empty text means that nothing is.
+fn set_problem(neighbours: &Neighbours, problem: String) {
+    let (alerts, what) = (&neighbours.0.config.world.alerts, "the registry fails");
+    match problem.is_empty() {
+        true => alerts.clear(what),
+        false => alerts.raise(what, Alert::warning(About::Registry, what, &problem)),
+    }
+    *lock(&neighbours.0.problem) = problem;
 }
 
 /// Opens the registry. An error says why there is nothing to follow; it is empty if no registry is set.

@@ -25,6 +25,7 @@ impl Node {
             catalogue: self.storage.catalogue.clone(),
             chunks: self.storage.chunks.clone(),
             changes: self.storage.changes.clone(),
+            stuck_uploads: Arc::new(lead::StuckUploads::new(self.config.world.alerts.clone())),
             subscriptions: Arc::default(),
             peers: self.peers.clone(),
             report: self.reporter.latest(),

@@ -16,6 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::{Lacks, Node, RunError, recover, standing};
 use crate::enter::{EnterError, Expulsion};
 use crate::lead::succession::Reason;
+use crate::net::data_ports;
 use crate::raft::BarrierError;
 use crate::storage::kv::backend::Backend;
 use crate::storage::{collect, repair, scrub, watchdog};
@@ -100,6 +101,7 @@ impl Node {
         work.spawn(collect::run(self.config.world.clone(), self.storage.chunks.clone(), stop.clone()));
         work.spawn(scrub::run(self.scrub.clone(), stop.clone()));
         work.spawn(self.agreement.clone().count(stop.clone()));
+        work.spawn(data_ports::run(self.peers.clone(), self.reporter.clone(), stop.clone()));
         work.spawn(access::run(self.access_config(), stop.clone()));
         if self.config.neighbours {
             work.spawn(self.neighbours.clone().run(stop.clone()));

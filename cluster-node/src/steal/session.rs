@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use gossamer_proto::v1::{Code, Failure};
 use gossamer_world::Random;
+use gossamer_world::alerts::{About, Alert};
 use gossamer_world::known_bug::{self, KnownBug};
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -63,6 +64,9 @@ pub(super) async fn run(
             Err(error @ OpenError::Older) => {
                 is_refused = true;
                 tracing::warn!(queue = %addr, %error, "no session with the queue server");
+                let alert =
+                    Alert::warning(About::Port, "a queue server cannot be used", format!("{addr}: {error}"));
+                config.world.alerts.raise_for("older queue server", MAX_PAUSE_AFTER_REFUSAL * 2, alert);
             }
             Err(error) => {
                 is_refused = matches!(&error, OpenError::Status(status) if refuses(status));

@@ -15,6 +15,7 @@ use std::convert::Infallible;
 use std::sync::{Arc, OnceLock};
 
 use gossamer_proto::channel::{Body, full};
+use gossamer_proto::health::Health;
 use gossamer_proto::limits::{PAGE_CONNECTIONS, PAGE_CONNECTIONS_OF_ONE, STALL};
 use gossamer_proto::listener::{Accepted, Bound, ConnectionSlot, ConnectionSlots, PendingSlot, PendingSlots};
 use gossamer_proto::outside::Outside;
@@ -28,9 +29,8 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
-use crate::ready::Readiness;
 use crate::server::Server;
-use crate::{metrics, supervisor};
+use crate::{metrics, ready, supervisor};
 
 pub use pages::{Pages, Peer};
 pub(crate) use sample::send_samples;
@@ -58,7 +58,8 @@ struct ConnectionContext<'a> {
 pub(crate) async fn serve(server: Arc<Server>, bound: Bound) {
     let (pending_slots, shutdown) =
         (PendingSlots::new(MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS), server.shutdown.clone());
-    let page_slots = ConnectionSlots::new(PAGE_CONNECTIONS, PAGE_CONNECTIONS_OF_ONE);
+    let page_slots = ConnectionSlots::new(PAGE_CONNECTIONS, PAGE_CONNECTIONS_OF_ONE)
+        .with_alerts(&server.world.alerts, "the page");
     loop {
         let next = async {
             pending_slots.room().await;
@@ -134,8 +135,8 @@ async fn answer(context: &ConnectionContext<'_>, request: Request<Incoming>) -> 
     let (status, kind, text) = match path.as_str() {
         "/healthz" => (StatusCode::OK, "text/plain", "ok\n".to_owned()),
         "/readyz" => {
-            let ready = Readiness::of(&server.describe());
-            (ready.status(), "text/plain", ready.to_string())
+            let (status, text) = ready::answer(&Health::of(&server.describe()), request.uri().query());
+            (status, "text/plain", text)
         }
         "/metrics" => (StatusCode::OK, "text/plain; version=0.0.4", metrics::render(server)),
         "/parked" => (StatusCode::OK, "text/plain", parked(server)),

@@ -3,18 +3,14 @@
 //! If the page asked as a client does, every node would report ten times a second for the next five seconds.
 
 use std::future::pending;
-use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
-use bytes::Bytes;
 use gossamer_proto::limits::BEAT;
-use gossamer_proto::rights::MEMBER;
-use gossamer_proto::source::Source;
-use gossamer_proto::v1::{Description, List, Outcome, Task, outcome, task};
+use gossamer_proto::v1::{Description, List, Outcome, outcome, task};
 use prost::Message;
 use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep};
 
-use crate::queue::{Queue, Submission};
+use crate::queue::Queue;
 use crate::server::Server;
 
 /// Time between two samples.
@@ -61,15 +57,7 @@ async fn time_read(server: &Server) -> Option<Duration> {
 
 async fn is_answered(server: &Server, deadline: Instant) -> bool {
     let list = task::Kind::List(List { limit: 1, ..List::default() });
-    let task = Bytes::from(Task { kind: Some(list) }.encode_to_vec());
-    let ended = server.shutdown.child_token();
-    let (client, mut answers) = server.dispatcher.register_client(ended.clone());
-    let (source, exclude) = (Source::from(IpAddr::from(Ipv4Addr::LOCALHOST)), Vec::new());
-    let submission =
-        Submission { request: 1, source, by: MEMBER, queue: Queue::Read, task, deadline, exclude, prefer: 0 };
-    server.dispatcher.submit_unattended(client, submission);
-    let answer = ended.run_until_cancelled(answers.next()).await.flatten();
-    server.dispatcher.client_gone(client);
-    let outcome = answer.and_then(|answer| Outcome::decode(answer.outcome).ok());
+    let answer = server.ask(Queue::Read, list, deadline).await;
+    let outcome = answer.ok().and_then(|outcome| Outcome::decode(outcome).ok());
     matches!(outcome.and_then(|outcome| outcome.kind), Some(outcome::Kind::Listing(_)))
 }

@@ -175,6 +175,7 @@ impl Queues {
             self.aside.remove(&(until, id));
         }
         self.line_mut(task.submission.queue).remove(id, &task.submission);
+        self.note_end(&task.submission, answer.as_ref().and_then(|answer| answer.as_ref().ok()));
         if let Some(answer) = answer {
             let in_doubt = task.is_in_doubt();
             self.effects.push(Effect::Answer { client: task.client, request, answer, in_doubt });

@@ -6,7 +6,7 @@
 //! - [`submit`]: requests of clients; [`deliver`]: which node gets the next task; [`lease`]: answers, refusals and
 //!   losses
 //! - [`tick`]: timeouts; [`median`]: when a read counts as slow; [`pace`]: when a node counts as slow
-//! - [`heartbeat`]: how often nodes send heartbeats
+//! - [`heartbeat`]: how often nodes send heartbeats; [`progress`]: whether tasks succeed
 //!
 //! # Invariants
 //! - Every accepted task is answered exactly once, at the latest when its deadline has passed, unless its client cancels
@@ -22,6 +22,7 @@ mod line;
 mod median;
 mod member;
 mod pace;
+mod progress;
 mod submit;
 mod task;
 mod tick;
@@ -38,6 +39,8 @@ use lease::Lease;
 use line::Line;
 use median::ServiceTimes;
 use member::Member;
+use progress::Progress;
+pub(crate) use progress::failure_in;
 pub use task::Submission;
 use task::Task;
 
@@ -180,6 +183,8 @@ pub struct Queues {
     next_lease: u64,
     next_turn: u64,
     counts: Counts,
+    /// Indexed by [`Queue`].
+    progress: [Progress; 2],
     parked: VecDeque<String>,
     effects: Vec<Effect>,
 }
@@ -208,6 +213,7 @@ impl Queues {
             next_lease: (boot_nonce << 40) + 1,
             next_turn: 0,
             counts: Counts::default(),
+            progress: Default::default(),
             parked: VecDeque::new(),
             effects: Vec::new(),
         }

@@ -14,6 +14,7 @@ impl Queues {
     /// Accepts a task, or answers at once why it was refused.
     pub fn submit(&mut self, client: ClientId, submission: Submission, now: Instant) {
         if let Err(failure) = self.admit(client, &submission, now) {
+            self.note_end(&submission, None);
             let answer = Err(failure);
             self.effects.push(Effect::Answer {
                 client,

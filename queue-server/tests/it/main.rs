@@ -7,6 +7,7 @@ mod clients;
 mod founding;
 mod heartbeat;
 mod monitors;
+mod probes;
 mod queues;
 mod random;
 mod reads;

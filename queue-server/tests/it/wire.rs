@@ -11,7 +11,7 @@ use gossamer_proto::v1::door_client::DoorClient;
 use gossamer_proto::v1::work_client::WorkClient;
 use gossamer_proto::v1::*;
 use gossamer_queue_server::{Config, RunError, run};
-use gossamer_world::World;
+use gossamer_world::{Alerts, World};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::{Duration, sleep, timeout};
@@ -52,7 +52,7 @@ impl TestServer {
         (own, trust): (Trust, Trust),
         set: impl FnOnce(&mut Config),
     ) -> Self {
-        let world = World::real();
+        let world = World { alerts: Alerts::default(), ..World::real() };
         let any = "127.0.0.1:0".parse().unwrap();
         let grpc = Bound::bind(&world, any, &own).await.unwrap();
         let http = Bound::bind(&world, any, &Trust::Loopback).await.unwrap();

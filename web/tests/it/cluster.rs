@@ -150,7 +150,13 @@ struct StubWords;
 
 impl Words for StubWords {
     fn health(&self, _: &Description) -> Health {
-        Health { state: "good", sentence: "fine".to_owned(), advice: String::new(), can_lose: 0 }
+        Health {
+            state: "good",
+            sentence: "fine".to_owned(),
+            advice: String::new(),
+            more: Vec::new(),
+            can_lose: 0,
+        }
     }
 
     fn setting(&self, info: SettingInfo) -> Setting {

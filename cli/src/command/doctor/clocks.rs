@@ -1,8 +1,9 @@
 //! The clocks of the nodes and of this machine.
 
+use gossamer_proto::health::clocks::{Clock, median, of_nodes, worst};
+
 use super::Check;
 use super::view::ClusterView;
-use crate::command::clocks::{Clock, median, of_nodes, worst};
 
 /// A clock that is off by this much or more makes the times of files misleading.
 const FAILING_DRIFT_MS: u64 = 60_000;
@@ -48,9 +49,8 @@ mod tests {
             let nodes = vec![NodeState { report, age_ms: 100, connected: true }];
             let description = Description { nodes, ..Description::default() };
             let (waited, queues) = (Duration::from_millis(waited_ms), Vec::new());
-            let (trust, leaders_beside) = (Trust::Loopback, Vec::new());
-            check(&ClusterView { description, unix_ms: 1_000_100, waited, queues, trust, leaders_beside })
-                .verdict
+            let trust = Trust::Loopback;
+            check(&ClusterView { description, unix_ms: 1_000_100, waited, queues, trust }).verdict
         };
         let verdicts = [0, 1_000_000, 999_000, 998_999, 1_060_000].map(|unix_ms| of(unix_ms, 0));
         assert_eq!(verdicts, [Verdict::Ok, Verdict::Ok, Verdict::Ok, Verdict::Warn, Verdict::Fail]);

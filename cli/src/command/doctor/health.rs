@@ -1,18 +1,20 @@
 //! The findings of `gossamer status`.
 
+use gossamer_proto::health::About;
+
 use super::view::{ClusterView, NoClusterView};
 use super::{Check, Verdict};
-use crate::command::status::{About, Status, summary};
+use crate::command::status::{Status, summary};
 
 pub(super) fn checks(view: &Result<ClusterView, NoClusterView>) -> Vec<Check> {
     let view = match view {
         Ok(view) => view,
         Err(no_view) => return vec![no_cluster(no_view)],
     };
-    let status = Status::of(&view.description, false).beside(&view.leaders_beside);
+    let status = Status::of(&view.description, false);
     let (text, _) = summary(&status);
-    let verdict = match (status.leader, status.healthy) {
-        (None, _) => Verdict::Fail,
+    let verdict = match (status.ready, status.healthy) {
+        (false, _) => Verdict::Fail,
         (_, true) => Verdict::Ok,
         (_, false) => Verdict::Warn,
     };
@@ -20,7 +22,7 @@ pub(super) fn checks(view: &Result<ClusterView, NoClusterView>) -> Vec<Check> {
     // Clocks and versions have checks of their own, which include this machine.
     let concerns =
         status.concerns.into_iter().filter(|concern| !matches!(concern.about, About::Clock | About::Version));
-    checks.extend(concerns.map(|concern| match concern.grave {
+    checks.extend(concerns.map(|concern| match concern.is_problem() {
         true => Check::fail("cluster", concern.what, concern.next),
         false => Check::warn("cluster", concern.what, concern.next),
     }));

@@ -6,7 +6,7 @@ use std::time::Duration;
 use gossamer_client::{Client, Kind};
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
-use gossamer_proto::v1::{Description, NodeReport};
+use gossamer_proto::v1::Description;
 use gossamer_world::World;
 use tokio::time::Instant;
 
@@ -29,8 +29,6 @@ pub(super) struct ClusterView {
     pub(super) waited: Duration,
     pub(super) queues: Vec<String>,
     pub(super) trust: Trust,
-    /// The leaders of other clusters that answer to the same token.
-    pub(super) leaders_beside: Vec<NodeReport>,
 }
 
 /// Why the cluster's description could not be fetched.
@@ -60,9 +58,7 @@ pub(super) async fn look(
     let why = match looked {
         Ok(Ok((mut view, client))) => {
             // This has a time limit of its own.
-            let survey = client.survey(&view.description).await;
-            view.leaders_beside = survey.leaders_beside;
-            view.description.unencrypted_clients = survey.unencrypted_clients;
+            client.survey(&view.description).await.add_to(&mut view.description);
             return Ok(view);
         }
         Ok(Err(failure)) => failure.message,
@@ -101,5 +97,5 @@ async fn ask(
     })?;
     let unix_ms = World::real().clock.unix_ms();
     let waited = asked.elapsed();
-    Ok((ClusterView { description, unix_ms, waited, queues, trust, leaders_beside: Vec::new() }, client))
+    Ok((ClusterView { description, unix_ms, waited, queues, trust }, client))
 }

@@ -1,9 +1,9 @@
 //! The status for people. It fits a screen of 24 lines and 80 columns, however many nodes there are.
 
+use gossamer_proto::health::{About, Concern, INCOMPLETE};
 use gossamer_proto::outage::Outage;
 
 use super::Status;
-use super::concern::{About, Concern, INCOMPLETE};
 use crate::show::colour::{Tone, paint};
 use crate::show::size;
 use crate::show::width::{COLUMNS, cut, wrap};
@@ -93,12 +93,12 @@ fn label(lines: &mut [String], word: &str, tone: Tone) {
 fn concerns(concerns: &[Concern], room: usize) -> Vec<String> {
     let mut lines = Vec::new();
     for (at, concern) in concerns.iter().enumerate() {
-        let mut text = wrap(&format!("{}: {}", concern.what, concern.next), INDENT);
+        let mut text = wrap(&concern.to_string(), INDENT);
         if lines.len() + text.len() + usize::from(at + 1 < concerns.len()) > room {
             lines.push(format!("{:INDENT$}and {} more; --json lists all", "", concerns.len() - at));
             break;
         }
-        let (word, tone) = if concern.grave { ("fix", Tone::Bad) } else { ("check", Tone::Warning) };
+        let (word, tone) = if concern.is_problem() { ("fix", Tone::Bad) } else { ("check", Tone::Warning) };
         label(&mut text, word, tone);
         lines.extend(text);
     }

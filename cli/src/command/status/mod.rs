@@ -1,20 +1,19 @@
-//! `gossamer status`: is everything fine, and what may fail next? This file has the status for programs; [`concern`]
-//! judges it, [`lines`] prints it for people, [`page`] says it on the page, [`wait`] waits until the cluster is ready.
+//! `gossamer status`: is everything fine, and what may fail next? [`Health`] judges that. This file has the status for programs;
+//! [`lines`] prints it for people, [`page`] says it on the page, [`wait`] waits until the cluster is ready.
 
-mod concern;
 mod lines;
 mod page;
 #[cfg(test)]
 mod tests;
 mod wait;
 
-use gossamer_client::{Client, Survey, best_informed, heard, is_incomplete};
+use gossamer_client::{Client, best_informed};
+use gossamer_proto::health::{Concern, Health, cluster_level, connected_reports};
 use gossamer_proto::hex;
-use gossamer_proto::outage::{Outage, no_room, replicas};
+use gossamer_proto::outage::{Outage, replicas};
 use gossamer_proto::v1::{Description, NodeReport};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
-pub(super) use concern::{About, Concern, INCOMPLETE};
 pub(super) use lines::summary;
 pub(super) use page::health;
 pub(super) use wait::{wait_for, wait_until_caught_up};
@@ -40,6 +39,8 @@ pub(in crate::command) struct Status {
     /// How many more machines may fail without stopping writes.
     tolerates: usize,
     pub(super) healthy: bool,
+    /// Whether files can be read and written, as `/readyz` says.
+    pub(super) ready: bool,
     log_index: u64,
     applied_index: u64,
     /// Log entries that the slowest node is behind.
@@ -69,6 +70,7 @@ pub(in crate::command) struct Status {
     /// Why nothing can be read or written now, if so.
     outage: Option<String>,
     /// What should be looked at, the most pressing first.
+    #[serde(serialize_with = "concerns_in_json")]
     pub(super) concerns: Vec<Concern>,
     /// The outage, for the first line and what to do.
     #[serde(skip)]
@@ -79,6 +81,24 @@ pub(in crate::command) struct Status {
     /// Whether the set of voters is changing: some leave while others join.
     #[serde(skip)]
     changing: bool,
+}
+
+/// A concern in JSON. Fields are only ever added.
+#[derive(Serialize)]
+struct ConcernJson<'a> {
+    about: &'static str,
+    grave: bool,
+    what: &'a str,
+    next: &'a str,
+}
+
+fn concerns_in_json<S: Serializer>(concerns: &[Concern], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(concerns.iter().map(|concern| ConcernJson {
+        about: concern.about.name(),
+        grave: concern.is_problem(),
+        what: &concern.what,
+        next: &concern.next,
+    }))
 }
 
 #[derive(Serialize)]
@@ -132,36 +152,30 @@ impl Healing {
 
 impl Status {
     pub(super) fn of(description: &Description, insecure: bool) -> Status {
-        let live: Vec<&NodeReport> = concern::live(description).collect();
-        let (best, outage) = (best_informed(description), Outage::of(description));
+        let live: Vec<&NodeReport> = connected_reports(description).collect();
+        let best = best_informed(description);
         let members: Vec<u64> = best.map(|report| report.voters.clone()).unwrap_or_default();
-        let leader = live.iter().filter(|report| report.leading).max_by_key(|report| report.term);
         let log_index = live.iter().map(|report| report.last_log_index).max().unwrap_or(0);
-        let heard = heard(description);
         let ready = |id: &u64| live.iter().any(|report| report.id == *id && report.missing_chunks == 0);
-        let voters = members.iter().filter(|id| heard.contains(id)).count();
         let replicas = replicas(description);
-        let quorum = members.len() / 2 + 1;
-        let tolerates = if leader.is_some() { voters.saturating_sub(quorum) } else { 0 };
         let missing_chunks = live.iter().map(|report| report.missing_chunks).sum();
         let fullest = live.iter().min_by_key(|report| report.disk_free_bytes);
         let queue = description.queue.unwrap_or_default();
         let insecure = insecure || description.insecure;
+        let health = Health::of(&Description { insecure, ..description.clone() });
         Status {
             cluster: description.cluster_name.clone(),
             cluster_id: hex(&description.cluster_id),
-            leader: leader.map(|report| report.id),
+            leader: health.leader,
             term: best.map_or(0, |report| report.term),
             voters: members.iter().filter(|id| ready(id)).count(),
             replicas: replicas.len(),
             replica_ids: replicas,
-            tolerates,
-            healthy: leader.is_some()
-                && voters == members.len()
-                && missing_chunks == 0
-                && no_room(description).is_none(),
-            outage: outage.as_ref().map(Outage::to_string),
-            state: outage,
+            tolerates: health.tolerates,
+            healthy: health.is_healthy,
+            ready: health.is_ready(),
+            outage: health.outage.as_ref().map(Outage::to_string),
+            state: health.outage,
             voter_ids: members,
             log_index,
             applied_index: live.iter().map(|report| report.applied_index).max().unwrap_or(0),
@@ -180,20 +194,12 @@ impl Status {
             parked: queue.parked,
             reads: live.iter().map(|report| Reads { id: report.id, reads: report.reads_served }).collect(),
             insecure,
-            incomplete: is_incomplete(description),
-            level: concern::cluster_level(&live),
-            concerns: concern::all(description, best, insecure),
-            here: voters,
+            incomplete: health.is_incomplete,
+            level: cluster_level(&live),
+            concerns: health.concerns,
+            here: health.voters_heard,
             changing: best.is_some_and(|report| report.joint),
         }
-    }
-
-    /// Adds a concern for each leader of another cluster that answers to the same token.
-    pub(super) fn beside(mut self, leaders: &[NodeReport]) -> Status {
-        for leader in leaders {
-            self.concerns.insert(0, concern::second_cluster(leader));
-        }
-        self
     }
 }
 
@@ -219,10 +225,9 @@ pub(super) async fn run(common: &Common, args: args::Status) -> Result<(), Failu
 }
 
 async fn look(common: &Common, client: &Client) -> Result<Status, Failure> {
-    let description = client.describe().await.map_err(|error| Failure::client(error.kind(), &error))?;
-    let Survey { leaders_beside, unencrypted_clients } = client.survey(&description).await;
-    let status = Status::of(&Description { unencrypted_clients, ..description }, is_insecure(common));
-    Ok(status.beside(&leaders_beside))
+    let mut description = client.describe().await.map_err(|error| Failure::client(error.kind(), &error))?;
+    client.survey(&description).await.add_to(&mut description);
+    Ok(Status::of(&description, is_insecure(common)))
 }
 
 /// Whether this client neither authenticates itself nor requires the cluster to.

@@ -23,10 +23,13 @@ pub(in crate::command) fn health(description: &Description) -> Health {
         }
         // The sentence already names this concern.
         (_, Some(concern)) if !status.healthy => concern.next.clone(),
-        (_, Some(concern)) => format!("{}: {}", concern.what, concern.next),
+        (_, Some(concern)) => concern.to_string(),
         (_, None) => String::new(),
     };
-    Health { state, sentence: sentence(&status), advice: capital(&advice), can_lose: status.tolerates }
+    // With a leader, the sentence and the advice are about the first concern.
+    let others = status.concerns.iter().skip(usize::from(status.leader.is_some()));
+    let more = others.map(|concern| capital(&concern.to_string())).collect();
+    Health { state, sentence: sentence(&status), advice: capital(&advice), more, can_lose: status.tolerates }
 }
 
 fn sentence(status: &Status) -> String {

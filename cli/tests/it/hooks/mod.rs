@@ -100,6 +100,12 @@ fn down_while_leaders_die() {
         (listed["lag_ms"].as_u64() > Some(0) && listed["problem"].is_string()).then_some(listed)
     });
     assert!(!listed.to_string().contains("hidden") && listed.get("secret").is_none(), "{listed}");
+    let status = wait("the status to name the receiver", || {
+        let status = cluster.run(&["status", "--json"]).json().pop()?;
+        let is_named = status["concerns"].to_string().contains(&receiver.addr.to_string());
+        (is_named && status["healthy"] == true).then(|| status.to_string())
+    });
+    assert!(!status.contains("hidden") && !status.contains("hooked"), "{status}");
     for part in ["up", "again"] {
         let leader = Who::Node(cluster.leader());
         cluster.kill(leader);

@@ -10,6 +10,7 @@ mod cut_off;
 mod doctor;
 mod downgrade;
 mod flood;
+mod health;
 mod hidden;
 mod hostile;
 mod keys;

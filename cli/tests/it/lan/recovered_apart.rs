@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::health::http_get;
 use super::lab::Lab;
 use crate::cluster::wait;
 
@@ -32,6 +33,12 @@ fn majority_goes_on() {
             status.contains("two clusters answer to this token").then_some(())
         });
         if round == 0 {
+            for host in ["h1", "h3"] {
+                wait("the page to report both clusters", || {
+                    let page = http_get(&lab, host, "/api/cluster");
+                    page.contains(r#""state":"bad","sentence":"Two clusters"#).then_some(())
+                });
+            }
             wait("doctor to report both clusters", || {
                 let doctor = clients.run("h4", &["doctor", "--json"]);
                 (doctor.code == 1 && doctor.text().contains("two clusters answer to this token"))

@@ -4,7 +4,7 @@
 //! - this file: begins and ends the work on each subscription, wakes it when there are changes, and saves its progress in the log
 //! - [`tracker`]: the progress of a subscription; [`work`]: passes its changes on; [`source`]: gets them from the feed
 //! - [`hook`]: posts changes to a URL; [`mirror`]: makes the same changes in another cluster
-//! - [`change`]: adds, ends and lists subscriptions
+//! - [`change`]: adds, ends and lists subscriptions; [`alert`]: shows those that are stuck
 //!
 //! # Invariants
 //! - The feed is read once for all subscriptions, and wakes only those whose files have changed.
@@ -14,6 +14,7 @@
 //! # What it does not guarantee
 //! - The next leader may not begin exactly where this one has ended: changes of the last seconds may be passed on again.
 
+mod alert;
 mod change;
 mod hook;
 mod mirror;
@@ -216,13 +217,16 @@ impl<'a> Workers<'a> {
             None => return,
         };
         let (lead, term, remote_reads) = (lead.clone(), self.term, self.remote_reads.clone());
+        let (alerting, to, tracker) = (lead.clone(), subscription.target.clone(), progress_tracker.clone());
         let source = Box::new(Source { lead, term, subscription, began: Instant::now(), remote_reads });
-        let work = tokio::spawn(work::run(Work {
-            progress_tracker: progress_tracker.clone(),
-            source,
-            target,
-            slots,
-        }));
+        let work = work::run(Work { progress_tracker: progress_tracker.clone(), source, target, slots });
+        let work = tokio::spawn(async move {
+            tokio::select! {
+                biased;
+                () = work => {}
+                () = alert::follow(&alerting, number, to, &tracker) => {}
+            }
+        });
         self.works.insert(number, (prefix, AbortOnDropHandle::new(work)));
         self.lead.subscriptions.trackers().insert(number, progress_tracker);
     }

@@ -98,6 +98,11 @@ impl Destination for Hook {
     }
 }
 
+/// The host and port of a URL, with which the errors of its receiver begin.
+pub(super) fn receiver_addr(url: &str) -> Option<String> {
+    Url::of(url).ok().map(|url| url.addr)
+}
+
 impl Hook {
     async fn post(&self, id: &str, body: Body) -> Result<(), String> {
         let (url, body) = (Url::of(&self.hook.url)?, body.end());

@@ -1,18 +1,18 @@
 //! Concerns about security: strangers may read and write, or may read the connections of clients.
 
-use super::{About, ClusterState, Concern, concern};
+use super::{About, ClusterState, Concern};
 
 /// The concern that strangers may use the cluster: it has no token, or a removed machine knows the token.
 pub(super) fn broken(state: &ClusterState<'_>, insecure: bool) -> Option<Concern> {
     if insecure {
         let next = "nothing is proven or encrypted: anybody on this network may read and write; clusters made by \
                     `gossamer up` have a token";
-        return Some(concern(About::Trust, false, "INSECURE", next));
+        return Some(Concern::warning(About::Trust, "INSECURE", next));
     }
     let next = "`gossamer token new` replaces it; all clients then need the new one";
     // Without a leader nothing can be replaced.
     let is_exposed = state.has_leader && state.best.token_exposed;
-    is_exposed.then(|| concern(About::Trust, false, "a removed machine knows the token", next))
+    is_exposed.then(|| Concern::warning(About::Trust, "a removed machine knows the token", next))
 }
 
 /// Names the clients that connect without encryption.
@@ -26,5 +26,5 @@ pub(super) fn unencrypted(clients: &[String]) -> Option<Concern> {
         "upgrade gossamer at {}; until then, the network can read and change its requests",
         clients.join(", ")
     );
-    Some(concern(About::Trust, false, what, next))
+    Some(Concern::warning(About::Trust, what, next))
 }

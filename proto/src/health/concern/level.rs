@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gossamer_proto::level;
-use gossamer_proto::v1::{Description, NodeReport};
+use crate::level;
+use crate::v1::{Description, NodeReport};
 
-use super::{About, ClusterState, Concern, concern, nodes};
+use super::{About, ClusterState, Concern, nodes};
 
 /// The cluster's level.
-pub(in crate::command::status) fn cluster_level(live: &[&NodeReport]) -> u32 {
+pub fn cluster_level(live: &[&NodeReport]) -> u32 {
     live.iter().map(|report| report.level).fold(level::FIRST, u32::max)
 }
 
@@ -30,7 +30,7 @@ fn held(holding: &[u64], state: &ClusterState<'_>) -> Option<Concern> {
         return None;
     }
     let what = format!("level {next} is held back by {}", nodes(holding));
-    Some(concern(About::Version, false, what, "`gossamer config set level auto` ends that"))
+    Some(Concern::warning(About::Version, what, "`gossamer config set level auto` ends that"))
 }
 
 /// Reports members that have not yet agreed to the next level, although others have.
@@ -55,9 +55,8 @@ fn not_agreed(
         (_, false) => format!("level {next} waits for {} ({programs})", nodes(&others)),
     };
     let newer = level::program(next);
-    Some(concern(
+    Some(Concern::warning(
         About::Version,
-        false,
         what,
         format!("{newer} has to run there for a day; `gossamer config set level now` waits no longer"),
     ))
@@ -76,5 +75,5 @@ fn not_known(state: &ClusterState<'_>) -> Option<Concern> {
     };
     let (newer, older) = (level::program(next), older.join(", "));
     let next = format!("{newer} has to run at {older}, as node {} reaches it", leader.id);
-    Some(concern(About::Version, false, what, next))
+    Some(Concern::warning(About::Version, what, next))
 }

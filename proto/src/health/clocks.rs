@@ -1,29 +1,30 @@
 //! How far the clocks of machines are apart, judged by the times in the nodes' heartbeats.
 
-use gossamer_proto::v1::Description;
+use crate::v1::Description;
 
 /// Clocks that differ by no more than this count as equal.
-pub(super) const TOLERANCE_MS: u64 = 1000;
+pub const TOLERANCE_MS: u64 = 1000;
 
 /// A machine's clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Clock {
+pub struct Clock {
     /// The machine, as messages name it.
-    pub(super) whose: String,
+    pub whose: String,
     /// What it shows now, as Unix time.
-    pub(super) unix_ms: u64,
+    pub unix_ms: u64,
 }
 
 /// How far a clock is from the median of all clocks.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Drift {
-    pub(super) whose: String,
+pub struct Drift {
+    /// The machine, as messages name it.
+    pub whose: String,
     /// Positive if the clock is ahead of the median, negative if it is behind.
-    pub(super) ahead_ms: i64,
+    pub ahead_ms: i64,
 }
 
 /// The clocks of the nodes that are connected. Nodes of older versions do not report theirs.
-pub(super) fn of_nodes(description: &Description) -> Vec<Clock> {
+pub fn of_nodes(description: &Description) -> Vec<Clock> {
     let there = description.nodes.iter().filter(|node| node.connected);
     let told = there.filter_map(|node| Some((node.report.as_ref()?, node.age_ms)));
     told.filter(|(report, _)| report.unix_ms > 0)
@@ -35,14 +36,14 @@ pub(super) fn of_nodes(description: &Description) -> Vec<Clock> {
 }
 
 /// The median of what the clocks show.
-pub(super) fn median(clocks: &[Clock]) -> Option<u64> {
+pub fn median(clocks: &[Clock]) -> Option<u64> {
     let mut times: Vec<u64> = clocks.iter().map(|clock| clock.unix_ms).collect();
     times.sort_unstable();
     times.get(times.len() / 2).copied()
 }
 
 /// The clock that is farthest from the median, if there are two to compare.
-pub(super) fn worst(clocks: &[Clock]) -> Option<Drift> {
+pub fn worst(clocks: &[Clock]) -> Option<Drift> {
     let median = median(clocks).filter(|_| clocks.len() > 1)?;
     let drift = |clock: &Clock| Drift {
         whose: clock.whose.clone(),
@@ -53,13 +54,13 @@ pub(super) fn worst(clocks: &[Clock]) -> Option<Drift> {
 
 impl Drift {
     /// Whether the difference is too small to matter.
-    pub(super) fn is_negligible(&self) -> bool {
+    pub fn is_negligible(&self) -> bool {
         self.ahead_ms.unsigned_abs() <= TOLERANCE_MS
     }
 
     /// The consequences of this drift. Lifecycle rules need all clocks to be within 1 minute, most receivers of hooks within 5 minutes, and
     /// S3 within 15.
-    pub(super) fn harm(&self) -> &'static str {
+    pub fn harm(&self) -> &'static str {
         match self.ahead_ms.unsigned_abs() {
             0..=60_000 => "times of files are off",
             60_001..=300_000 => "times of files are off, and lifecycle rules may wait",
@@ -69,7 +70,7 @@ impl Drift {
     }
 
     /// The difference in words, such as `4.2 s ahead`.
-    pub(super) fn distance(&self) -> String {
+    pub fn distance(&self) -> String {
         let direction = if self.ahead_ms < 0 { "behind" } else { "ahead" };
         format!("{:.1} s {direction}", self.ahead_ms.unsigned_abs() as f64 / 1000.0)
     }

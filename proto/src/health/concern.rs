@@ -1,0 +1,289 @@
+//! What is wrong with a cluster, and what may fail next, judged by the reports of its nodes.
+
+mod level;
+mod service;
+mod storage;
+mod trust;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+pub use level::cluster_level;
+pub(super) use service::reports_of_closed_port;
+pub(super) use storage::disk_fault;
+
+use super::{About, Severity, clocks, connected_reports, is_incomplete};
+use crate::outage::{best_informed, replicas};
+use crate::v1::{Barred, Description, NodeReport, NodeState};
+
+/// A node that is this many log entries behind will not catch up within a moment.
+const MAX_LAG_ENTRIES: u64 = 1000;
+
+/// Every node sends several heartbeats in this time.
+pub const SILENCE_TIMEOUT_MS: u64 = 10_000;
+
+/// Shown if the queue server that was asked does not hear all nodes.
+pub const INCOMPLETE: &str = "this list is incomplete";
+
+/// Something to look at.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Concern {
+    /// Its subject.
+    pub about: About,
+    /// How bad it is.
+    pub severity: Severity,
+    /// The concern in a few words.
+    pub what: String,
+    /// The details, and what to do.
+    pub next: String,
+}
+
+impl Concern {
+    pub(super) fn problem(about: About, what: impl Into<String>, next: impl Into<String>) -> Concern {
+        Concern { about, severity: Severity::Problem, what: what.into(), next: next.into() }
+    }
+
+    fn warning(about: About, what: impl Into<String>, next: impl Into<String>) -> Concern {
+        Concern { about, severity: Severity::Warning, what: what.into(), next: next.into() }
+    }
+
+    /// Whether it is more than a warning.
+    pub fn is_problem(&self) -> bool {
+        self.severity == Severity::Problem
+    }
+}
+
+impl fmt::Display for Concern {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.what, self.next)
+    }
+}
+
+/// The state of the members, on which advice depends: most commands need a leader, and some help only if other nodes are connected.
+struct ClusterState<'a> {
+    /// The report of the node that knows the members best.
+    best: &'a NodeReport,
+    /// Members that do not vote, connected or not.
+    replicas: Vec<u64>,
+    /// The connected nodes.
+    live: Vec<&'a NodeReport>,
+    /// Whether there is a leader. Without one nothing can be changed.
+    has_leader: bool,
+    /// Nodes that take no part, and report that.
+    barred: Vec<&'a NodeReport>,
+    /// Members that are not heard.
+    silent: Vec<u64>,
+}
+
+impl<'a> ClusterState<'a> {
+    fn of(description: &'a Description, best: &'a NodeReport) -> Self {
+        let (replicas, live) = (replicas(description), connected_reports(description).collect::<Vec<_>>());
+        let members = best.voters.iter().chain(&replicas).copied();
+        let barred = barred(description, &members.clone().collect::<Vec<_>>());
+        let tells = |id: &u64| live.iter().chain(&barred).any(|report| report.id == *id);
+        let silent = members.filter(|id| !tells(id)).collect();
+        let has_leader = live.iter().any(|report| report.leading);
+        ClusterState { best, replicas, live, has_leader, barred, silent }
+    }
+
+    /// Writes need voters, but no replica.
+    fn severity_of_losing(&self, id: u64) -> Severity {
+        if self.best.voters.contains(&id) { Severity::Problem } else { Severity::Warning }
+    }
+
+    /// Whether another node can vote in the place of one that is gone.
+    fn has_spare(&self) -> bool {
+        self.live.iter().any(|report| self.replicas.contains(&report.id) && report.missing_chunks == 0)
+    }
+}
+
+/// The concerns about nodes that take no part.
+pub(super) fn of_barred_nodes(description: &Description) -> Vec<Concern> {
+    let Some(best) = best_informed(description) else { return Vec::new() };
+    ClusterState::of(description, best).barred.into_iter().map(barred_concern).collect()
+}
+
+/// All other concerns, the most urgent first. `obstacles` are those that stop reads or writes.
+pub(super) fn of_service(description: &Description, obstacles: Vec<Concern>) -> Vec<Concern> {
+    let alerts = service::alerts(description, &obstacles);
+    let Some(best) = best_informed(description) else { return alerts };
+    let state = ClusterState::of(description, best);
+    let mut concerns: Vec<Concern> = description.leaders_beside.iter().map(second_cluster).collect();
+    concerns.extend(obstacles);
+    concerns.extend(silent(description, &state));
+    concerns.extend(storage::all(&state));
+    concerns.extend(service::closed_ports(description));
+    concerns.extend(behind(&state.live));
+    concerns.extend(trust::broken(&state, description.insecure));
+    concerns.extend(clocks_apart(description));
+    concerns.extend(versions(&state.live));
+    concerns.extend(level::waits(description, &state));
+    concerns.extend(trust::unencrypted(&description.unencrypted_clients));
+    concerns.extend(alerts);
+    concerns.extend(spare(&state));
+    concerns
+}
+
+/// The nodes that are barred from the cluster. A member is listed from the time it reports being barred until it comes back as another
+/// node. Any other node is listed only while it keeps reporting that.
+fn barred<'a>(description: &'a Description, members: &[u64]) -> Vec<&'a NodeReport> {
+    let reports = || description.nodes.iter().filter_map(|node| node.report.as_ref());
+    let replaced = |id: u64| reports().flat_map(|report| &report.replaces).any(|former| former.node_id == id);
+    let says_so = |state: &&NodeState| {
+        state.report.as_ref().is_some_and(|report| {
+            let counts = members.contains(&report.id) || state.age_ms < SILENCE_TIMEOUT_MS;
+            report.barred() != Barred::NotBarred && counts && !replaced(report.id)
+        })
+    };
+    description.nodes.iter().filter(says_so).filter_map(|state| state.report.as_ref()).collect()
+}
+
+fn barred_concern(report: &NodeReport) -> Concern {
+    let id = report.id;
+    match report.barred() {
+        Barred::Suspended => {
+            let what = format!("node {id} has an older copy of its folder");
+            let next = match &report.barred_why[..] {
+                "" => "it does not vote, and joins anew".to_owned(),
+                waiting_for => format!("it does not vote, and waits for {waiting_for}"),
+            };
+            Concern::warning(About::Node, what, next)
+        }
+        _ => {
+            let what = format!("node {id} has files that this cluster lacks");
+            Concern::problem(About::Node, what, "`gossamer rescue` there, then `gossamer up --new`")
+        }
+    }
+}
+
+/// The concern about a second cluster with the same token, which `leader` leads.
+fn second_cluster(leader: &NodeReport) -> Concern {
+    let (id, addr) = (leader.id, &leader.control_addr);
+    let queue_option =
+        leader.queue_servers.first().map_or(String::new(), |queue| format!(" (`--queue {queue}`)"));
+    let next = format!(
+        "one was recovered without the other, which node {id} at {addr} leads. Choose one; fetch from the other what only that has{queue_option}, \
+         stop its machines, empty their folders, and let them join"
+    );
+    Concern::problem(About::Node, "two clusters answer to this token", next)
+}
+
+/// Members that are not heard.
+fn silent(description: &Description, state: &ClusterState<'_>) -> Vec<Concern> {
+    if state.silent.is_empty() {
+        return Vec::new();
+    }
+    if is_incomplete(description) {
+        let next = format!(
+            "{} may be fine, and not heard by the queue server that was asked: ask another with --queue ADDR; `gossamer doctor` \
+             finds out what is blocked",
+            nodes(&state.silent)
+        );
+        return vec![Concern::warning(About::Node, INCOMPLETE, next)];
+    }
+    let heard: BTreeMap<u64, &NodeState> =
+        description.nodes.iter().filter_map(|node| Some((node.report.as_ref()?.id, node))).collect();
+    let concern = |id: &u64| {
+        let votes = state.best.voters.contains(id);
+        let start = match heard.get(id).and_then(|node| Some((node.report.as_ref()?, node.age_ms))) {
+            Some((report, age_ms)) => {
+                format!("heard {} ago at {}: start it again", age(age_ms), report.control_addr)
+            }
+            None => "not heard since the queue server started: start it if it does not run".to_owned(),
+        };
+        let kind = if votes { "votes" } else { "is a replica" };
+        let next = format!("it {kind}, {start}{}", if_gone(*id, votes, state));
+        Concern {
+            about: About::Node,
+            severity: state.severity_of_losing(*id),
+            what: format!("node {id} does not respond"),
+            next,
+        }
+    };
+    state.silent.iter().map(concern).collect()
+}
+
+/// What to do if a silent machine never comes back, provided that this is possible now and loses nothing.
+fn if_gone(id: u64, votes: bool, state: &ClusterState<'_>) -> String {
+    if !state.has_leader {
+        return String::new();
+    }
+    if state.live.iter().any(|report| report.missing_chunks > 0) {
+        return "; it may have the only copy of what is missing".to_owned();
+    }
+    match votes && !state.has_spare() {
+        // Removing the node now would leave fewer voters, of which fewer may fail.
+        true => {
+            format!(
+                "; if it is gone for ever, `gossamer up` on a new machine, then `gossamer node remove {id}`"
+            )
+        }
+        false => format!("; if it is gone for ever, `gossamer node remove {id}`"),
+    }
+}
+
+fn behind(live: &[&NodeReport]) -> Vec<Concern> {
+    let newest = live.iter().map(|report| report.last_log_index).max().unwrap_or(0);
+    let lag = |report: &NodeReport| newest.saturating_sub(report.applied_index);
+    let late = live.iter().filter(|report| lag(report) > MAX_LAG_ENTRIES);
+    late.map(|report| {
+        let next = format!("by {} log entries: it catches up, or its disk or network is slow", lag(report));
+        Concern::warning(About::Node, format!("node {} is behind", report.id), next)
+    })
+    .collect()
+}
+
+fn clocks_apart(description: &Description) -> Option<Concern> {
+    let worst = clocks::worst(&clocks::of_nodes(description)).filter(|drift| !drift.is_negligible())?;
+    let next = format!(
+        "{} is {}, so {}: `timedatectl set-ntp true` there",
+        worst.whose,
+        worst.distance(),
+        worst.harm()
+    );
+    Some(Concern::warning(About::Clock, "clocks are apart", next))
+}
+
+fn versions(live: &[&NodeReport]) -> Option<Concern> {
+    let mut of_version: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
+    live.iter().for_each(|report| of_version.entry(&report.version).or_default().push(report.id));
+    if of_version.len() < 2 {
+        return None;
+    }
+    let list: Vec<String> =
+        of_version.iter().map(|(version, ids)| format!("{version} on {}", nodes(ids))).collect();
+    let next = format!("{}: install the newest one everywhere, one machine after the other", list.join(", "));
+    Some(Concern::warning(About::Version, "versions differ", next))
+}
+
+/// Too few voters for any of them to fail.
+fn spare(state: &ClusterState<'_>) -> Option<Concern> {
+    let (best, votes) = (state.best, state.best.voters.len());
+    // Without a leader no node can join, and a silent node is more urgent.
+    if votes >= 3 || !state.has_leader || !state.silent.is_empty() {
+        return None;
+    }
+    let next = match votes + state.replicas.len() {
+        1 => "with three machines one may fail: `gossamer up` on two more",
+        2 => "with three machines one may fail: `gossamer up` on one more",
+        _ if best.voter_target >= 3 => {
+            "with three voters one machine may fail: the others vote once they hold everything"
+        }
+        _ => "with three voters one machine may fail: `gossamer config set voters 3`",
+    };
+    let votes = if votes == 1 { "1 node votes" } else { "2 nodes vote" };
+    Some(Concern::warning(About::Spare, votes, next))
+}
+
+/// Nodes in words, such as `node 3` or `nodes 1 2`.
+pub(super) fn nodes(ids: &[u64]) -> String {
+    let list: Vec<String> = ids.iter().map(u64::to_string).collect();
+    format!("{} {}", if ids.len() == 1 { "node" } else { "nodes" }, list.join(" "))
+}
+
+/// A duration in whole seconds, or in milliseconds below one second.
+fn age(age_ms: u64) -> String {
+    let whole = if age_ms < 1000 { age_ms } else { age_ms / 1000 * 1000 };
+    humantime::format_duration(Duration::from_millis(whole)).to_string()
+}

@@ -1,0 +1,174 @@
+//! Concerns about disks, and about the copies on them.
+
+use gossamer_world::alerts::one_line;
+
+use super::service::machine;
+use super::{About, ClusterState, Concern, age, nodes};
+use crate::disk::DiskState;
+use crate::limits::RESERVE_BYTES;
+use crate::size;
+use crate::v1::NodeReport;
+
+/// Healing that has fetched nothing for this long is stuck: repair retries at least every ten seconds.
+const HEALING_STUCK_MS: u64 = 60_000;
+/// No scrub is late before this time: the interval may just have been shortened, or the disk busy for a moment.
+const MIN_SCRUB_DEADLINE_MS: u64 = 3_600_000;
+
+/// Why a node cannot store, in words.
+pub(in crate::health) struct DiskFault {
+    /// What its disk does.
+    pub(in crate::health) verb: &'static str,
+    pub(in crate::health) advice: &'static str,
+}
+
+pub(in crate::health) fn disk_fault(report: &NodeReport) -> Option<DiskFault> {
+    let (verb, advice) = match DiskState::of(report) {
+        DiskState::Working => return None,
+        DiskState::Full => ("is full", "make room there, or remove files"),
+        DiskState::Hanging => ("hangs", "see `dmesg` there, and check the disk and its connection"),
+        DiskState::Failing => ("fails", "see `dmesg` and `smartctl` there"),
+    };
+    Some(DiskFault { verb, advice })
+}
+
+/// The most urgent first.
+pub(super) fn all(state: &ClusterState<'_>) -> Vec<Concern> {
+    let mut concerns: Vec<Concern> = state.live.iter().filter_map(|report| unable(report, state)).collect();
+    concerns.extend(chunks(state));
+    concerns.extend(stuck(state));
+    concerns.extend(bad(&state.live));
+    concerns.extend(late_scrubs(state));
+    concerns.extend(disks(&state.live));
+    concerns
+}
+
+/// A node that cannot store.
+fn unable(report: &NodeReport, state: &ClusterState<'_>) -> Option<Concern> {
+    let DiskFault { verb, advice } = disk_fault(report)?;
+    let detail = match DiskState::of(report) {
+        DiskState::Full => format!(
+            "{} free, and the last {} are reserved",
+            size::bytes(report.disk_free_bytes),
+            size::bytes(reserve(report))
+        ),
+        DiskState::Hanging => format!("a call to it has been waiting for {}", age(report.disk_waiting_ms)),
+        DiskState::Failing | DiskState::Working => one_line(&report.disk_error),
+    };
+    Some(Concern {
+        about: About::Disk,
+        severity: state.severity_of_losing(report.id),
+        what: format!("node {}'s disk {verb}", report.id),
+        next: format!("{detail}: {advice} ({})", machine(report)),
+    })
+}
+
+/// Chunks with too few copies.
+fn chunks(state: &ClusterState<'_>) -> Option<Concern> {
+    let missing: Vec<&&NodeReport> = state.live.iter().filter(|report| report.missing_chunks > 0).collect();
+    let count: u64 = missing.iter().map(|report| report.missing_chunks).sum();
+    let what = match count {
+        0 => return None,
+        1 => "1 chunk has too few copies".to_owned(),
+        count => format!("{count} chunks have too few copies"),
+    };
+    let ids: Vec<u64> = missing.iter().map(|report| report.id).collect();
+    let full = || missing.iter().filter(|report| is_full(report)).map(|report| report.id);
+    let next = match (state.live.len(), ids.len()) {
+        _ if full().next().is_some() => {
+            format!(
+                "there is no room for it on the disk of {}: make some",
+                nodes(&full().collect::<Vec<_>>())
+            )
+        }
+        (1, _) if state.silent.is_empty() => "there is no other node to fetch from".to_owned(),
+        (1, _) => "no other node is there to fetch from: start the silent ones".to_owned(),
+        (_, 1) => format!("{} fetches from the others", nodes(&ids)),
+        _ => format!("{} fetch from the others", nodes(&ids)),
+    };
+    Some(Concern::problem(About::Chunks, what, next))
+}
+
+/// Nodes that lack chunks and do not get any.
+fn stuck(state: &ClusterState<'_>) -> Option<Concern> {
+    let is_stuck =
+        |report: &&&NodeReport| report.missing_chunks > 0 && report.healing_idle_ms > HEALING_STUCK_MS;
+    let stuck: Vec<&&NodeReport> = state.live.iter().filter(is_stuck).collect();
+    let longest = stuck.iter().map(|report| report.healing_idle_ms).max()?;
+    let ids: Vec<u64> = stuck.iter().map(|report| report.id).collect();
+    let full: Vec<u64> = stuck.iter().filter(|report| is_full(report)).map(|report| report.id).collect();
+    let why = match (full.is_empty(), state.silent.is_empty(), state.has_leader) {
+        (false, ..) => format!("no room on the disk of {}: make some there", nodes(&full)),
+        (_, false, _) => "no node that is there has it: start the silent ones".to_owned(),
+        (_, true, true) => "no node has it: `gossamer verify` names the files, to be stored again".to_owned(),
+        (_, true, false) => "no node has it".to_owned(),
+    };
+    let next = format!("{} got nothing of what is missing for {}: {why}", nodes(&ids), age(longest));
+    Some(Concern::warning(About::Chunks, "healing makes no progress", next))
+}
+
+/// Disks on which data was found damaged.
+fn bad(live: &[&NodeReport]) -> Vec<Concern> {
+    let found = live.iter().filter(|report| report.bad_found > 0);
+    found
+        .map(|report| {
+            let (id, found, healed) = (report.id, report.bad_found, report.bad_healed.min(report.bad_found));
+            let next = format!(
+                "{healed} of them healed, since it started: see `dmesg` and `smartctl` there; if it goes on, replace the disk",
+            );
+            let places = if found == 1 { "1 place".to_owned() } else { format!("{found} places") };
+            Concern::warning(About::Disk, format!("node {id}'s disk returned damaged data in {places}"), next)
+        })
+        .collect()
+}
+
+/// Nodes that have not re-read everything within twice the interval that is set.
+fn late_scrubs(state: &ClusterState<'_>) -> Option<Concern> {
+    let late = |report: &&&NodeReport| {
+        let last =
+            if report.scrub_finished_ms > 0 { report.scrub_finished_ms } else { report.scrub_begun_ms };
+        last > 0
+            && report.scrub_every_ms > 0
+            && report.unix_ms.saturating_sub(last)
+                > report.scrub_every_ms.saturating_mul(2).max(MIN_SCRUB_DEADLINE_MS)
+    };
+    let ids: Vec<u64> = state.live.iter().filter(late).map(|report| report.id).collect();
+    // Without a leader no setting can be changed, and there is something more urgent to do.
+    if ids.is_empty() || !state.has_leader {
+        return None;
+    }
+    let next = "it takes longer than `scrub-every` allows: `gossamer config set scrub-rate 50MiB`, or scrub less often";
+    Some(Concern::warning(About::Disk, format!("{} did not re-read everything in time", nodes(&ids)), next))
+}
+
+/// Disks of which less than a tenth is free, or less than twice the reserve.
+fn disks(live: &[&NodeReport]) -> Vec<Concern> {
+    let asked = live.iter().filter(|report| report.disk_total_bytes > 0 && disk_fault(report).is_none());
+    let mut fullest: Vec<&&NodeReport> = asked
+        .filter(|report| {
+            report.disk_free_bytes < report.disk_total_bytes / 10
+                || report.disk_free_bytes < 2 * reserve(report)
+        })
+        .collect();
+    fullest.sort_by_key(|report| (report.disk_free_bytes, report.id));
+    let filling = |report: &&NodeReport| {
+        let (id, free, total) = (report.id, report.disk_free_bytes, report.disk_total_bytes);
+        let percent = u128::from(free) * 100 / u128::from(total);
+        let next = format!(
+            "{} of {} free; below {} it takes no files: make room there, remove files, or give it a larger disk",
+            size::bytes(free),
+            size::bytes(total),
+            size::bytes(reserve(report)),
+        );
+        Concern::warning(About::Disk, format!("node {id}'s disk has only {percent} % free"), next)
+    };
+    fullest.into_iter().map(filling).collect()
+}
+
+/// Bytes that a node keeps free. Older nodes do not report this, so the default is assumed.
+fn reserve(report: &NodeReport) -> u64 {
+    if report.reserve_bytes > 0 { report.reserve_bytes } else { RESERVE_BYTES }
+}
+
+fn is_full(report: &NodeReport) -> bool {
+    DiskState::of(report) == DiskState::Full
+}

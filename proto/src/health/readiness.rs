@@ -1,0 +1,113 @@
+//! What keeps a cluster that has a leader from reading or writing. A known cause is preferred to the observation that requests fail.
+
+use gossamer_world::alerts::one_line;
+
+use super::concern::{Concern, disk_fault, nodes, reports_of_closed_port};
+use super::{About, heard};
+use crate::disk::DiskState;
+use crate::outage::{is_heard, leader};
+use crate::v1::{Description, NodeReport};
+
+const NO_WRITES: &str = "no file can be written";
+const NO_UPLOADS: &str = "large files cannot be written";
+const SEE_DOCTOR: &str = "run `gossamer doctor` on the leader's machine, and read its log";
+
+/// Why reads or writes do not work.
+pub(super) struct Obstacle {
+    about: About,
+    what: &'static str,
+    pub(super) cause: String,
+    advice: &'static str,
+}
+
+impl From<Obstacle> for Concern {
+    fn from(Obstacle { about, what, cause, advice }: Obstacle) -> Self {
+        Concern::problem(about, what, format!("{cause}: {advice}"))
+    }
+}
+
+pub(super) fn reads(description: &Description) -> Option<Obstacle> {
+    let cause = observed(&description.reads_failing, leader(description)?)?;
+    Some(Obstacle { about: About::Reads, what: "no file can be read", cause, advice: SEE_DOCTOR })
+}
+
+pub(super) fn writes(description: &Description) -> Option<Obstacle> {
+    let leader = leader(description)?;
+    let failing = |about, what, why: &str| {
+        Some(Obstacle { about, what, cause: observed(why, leader)?, advice: SEE_DOCTOR })
+    };
+    let uploads = leader.alerts.iter().find(|alert| alert.problem && alert.about == About::Uploads.name());
+    disks(description, leader)
+        .or_else(|| failing(About::Writes, NO_WRITES, &description.writes_failing))
+        .or_else(|| data_port(description, leader))
+        .or_else(|| failing(About::Uploads, NO_UPLOADS, &uploads?.next))
+}
+
+fn observed(why: &str, leader: &NodeReport) -> Option<String> {
+    (!why.is_empty()).then(|| format!("node {} leads, but {}", leader.id, one_line(why)))
+}
+
+/// Why the disks of a cluster that has a leader take no file, if so. The leader and a majority of the voters have to store it.
+pub fn cannot_store(description: &Description) -> Option<String> {
+    disks(description, leader(description)?).map(|obstacle| obstacle.cause)
+}
+
+/// Number of voters that are alive, and not known to be unable to store.
+pub(super) fn storing_voters(description: &Description, leader: &NodeReport) -> usize {
+    let (alive, unable) = (heard(description), unable_voters(description, leader));
+    let stores = |id: &&u64| alive.contains(id) && unable.iter().all(|report| report.id != **id);
+    leader.voters.iter().filter(stores).count()
+}
+
+fn heard_voters<'a>(
+    description: &'a Description,
+    leader: &NodeReport,
+) -> impl Iterator<Item = &'a NodeReport> {
+    let heard = description.nodes.iter().filter(|state| is_heard(state));
+    heard.filter_map(|state| state.report.as_ref()).filter(|report| leader.voters.contains(&report.id))
+}
+
+fn unable_voters<'a>(description: &'a Description, leader: &NodeReport) -> Vec<&'a NodeReport> {
+    heard_voters(description, leader).filter(|report| disk_fault(report).is_some()).collect()
+}
+
+fn disks(description: &Description, leader: &NodeReport) -> Option<Obstacle> {
+    let obstacle = |cause, advice| Some(Obstacle { about: About::Disk, what: NO_WRITES, cause, advice });
+    if let Some(fault) = disk_fault(leader) {
+        return obstacle(
+            format!("the disk of node {}, which leads, {}", leader.id, fault.verb),
+            fault.advice,
+        );
+    }
+    if storing_voters(description, leader) * 2 > leader.voters.len() {
+        return None;
+    }
+    let unable = unable_voters(description, leader);
+    let advice = disk_fault(unable.first()?)?.advice;
+    let faults = if unable.iter().all(|report| matches!(DiskState::of(report), DiskState::Full)) {
+        let ids: Vec<u64> = unable.iter().map(|report| report.id).collect();
+        format!(
+            "there is no room on the {} of {}",
+            if ids.len() == 1 { "disk" } else { "disks" },
+            nodes(&ids)
+        )
+    } else {
+        let fault =
+            |report: &&NodeReport| Some(format!("node {}'s disk {}", report.id, disk_fault(report)?.verb));
+        unable.iter().filter_map(fault).collect::<Vec<_>>().join(", ")
+    };
+    obstacle(format!("a majority has to take each file, and {faults}"), advice)
+}
+
+/// Uploads go to the leader's data port. If no other voter reaches it, clients are taken to fare no better.
+fn data_port(description: &Description, leader: &NodeReport) -> Option<Obstacle> {
+    let closed = reports_of_closed_port(description, leader.id);
+    let (_, why) = closed.first()?;
+    let mut others = heard_voters(description, leader).filter(|report| report.id != leader.id);
+    others.all(|report| closed.iter().any(|(from, _)| *from == report.id)).then(|| Obstacle {
+        about: About::Uploads,
+        what: NO_UPLOADS,
+        cause: format!("the data port of node {}, which leads, cannot be reached ({why})", leader.id),
+        advice: "open it in the firewall there",
+    })
+}

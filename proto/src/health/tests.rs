@@ -1,0 +1,114 @@
+//! Which states make a cluster unready, which only unhealthy, and which neither.
+
+use gossamer_world::alerts::Alert;
+
+use super::*;
+use crate::v1::{ClosedPort, NodeReport, NodeState};
+
+/// Three voters that are well. Node 1 leads.
+fn cluster() -> Description {
+    let state = |id: u64| NodeState {
+        report: Some(NodeReport {
+            id,
+            leader: 1,
+            leading: id == 1,
+            voters: vec![1, 2, 3],
+            host_name: format!("pc{id}"),
+            control_addr: format!("10.0.0.{id}:4168"),
+            reserve_bytes: 1000,
+            disk_free_bytes: 5 << 30,
+            disk_total_bytes: 9 << 30,
+            ..NodeReport::default()
+        }),
+        age_ms: 50,
+        connected: true,
+    };
+    Description { cluster_id: vec![7; 16].into(), nodes: (1..=3).map(state).collect(), ..Default::default() }
+}
+
+fn node(description: &mut Description, id: usize) -> &mut NodeReport {
+    description.nodes[id - 1].report.as_mut().unwrap()
+}
+
+/// Compares the beginning of the verdict and the first concern.
+#[track_caller]
+fn says(description: &Description, expected: &str) {
+    let health = Health::of(description);
+    let verdict = match (health.is_ready(), health.is_healthy) {
+        (true, true) => "healthy",
+        (true, false) => "degraded",
+        (false, false) => "unready",
+        (false, true) => panic!("{health:?}"),
+    };
+    let said = format!("{verdict}: {}", health.concerns[0]);
+    assert!(said.starts_with(expected), "{said}");
+}
+
+/// Alerts name their machines, and problems come first. Only problems make the cluster unhealthy.
+#[test]
+fn alerts() {
+    let mut lab = cluster();
+    let taken = Alert::warning(About::Port, "no MQTT", "taken");
+    lab.alerts.push(taken.clone().into());
+    says(&lab, "healthy: no MQTT on the queue server: taken");
+    (1..=2).for_each(|id| node(&mut lab, id).alerts.push(taken.clone().into()));
+    says(&lab, "healthy: no MQTT on nodes 1 2: taken");
+    node(&mut lab, 3).alerts.push(Alert::problem(About::Certificate, "expired", "renew it").into());
+    node(&mut lab, 3).alerts[0].about = "of a later program".to_owned();
+    says(&lab, "degraded: expired on node 3: renew it (pc3 at 10.0.0.3)");
+    assert_eq!(Health::of(&lab).concerns.len(), 2);
+}
+
+/// A file needs the leader's disk, and the disks of a majority.
+#[test]
+fn disks() {
+    let mut lab = cluster();
+    node(&mut lab, 2).disk_error = "Read-only file system".to_owned();
+    says(&lab, "degraded: node 2's disk fails: Read-only file system");
+    node(&mut lab, 2).disk_free_bytes = 999;
+    says(&lab, "degraded: node 2's disk is full");
+    assert_eq!(Health::of(&lab).tolerates, 0);
+    let no_majority = "unready: no file can be written: a majority has to take each file, and";
+    lab.nodes[2].connected = false;
+    says(&lab, &format!("{no_majority} there is no room on the disk of node 2"));
+    lab.nodes[2].connected = true;
+    node(&mut lab, 3).disk_free_bytes = 0;
+    says(&lab, &format!("{no_majority} there is no room on the disks of nodes 2 3"));
+    node(&mut lab, 3).disk_waiting_ms = 7000;
+    says(&lab, &format!("{no_majority} node 2's disk is full, node 3's disk hangs"));
+    node(&mut lab, 1).disk_free_bytes = 0;
+    says(&lab, "unready: no file can be written: the disk of node 1, which leads, is full");
+    assert_eq!(Health::of(&lab).reads, Ok(()));
+}
+
+/// Failing requests count although all heartbeats are fine. Those of another queue server do not make this one unready.
+#[test]
+fn failing_requests() {
+    let why = || "they fail".to_owned();
+    says(&Description { reads_failing: why(), ..cluster() }, "unready: no file can be read");
+    says(&Description { writes_failing: why(), ..cluster() }, "unready: no file can be written");
+    let mut lab = cluster();
+    node(&mut lab, 2).alerts.push(Alert::problem(About::Writes, "writes fail", why()).into());
+    says(&lab, "degraded: writes fail on node 2");
+    node(&mut lab, 1).alerts.push(Alert::problem(About::Uploads, "", why()).into());
+    says(&lab, "unready: large files cannot be written: node 1 leads, but they fail");
+}
+
+/// One broken path to the leader's data port is a warning. If no voter reaches it, uploads do not work.
+#[test]
+fn data_ports() {
+    let (mut lab, closed) = (cluster(), ClosedPort { node: 1, why: "refused".to_owned() });
+    node(&mut lab, 2).closed_ports.push(closed.clone());
+    says(&lab, "healthy: node 1's data port cannot be reached: refused, from node 2");
+    node(&mut lab, 3).closed_ports.push(closed);
+    says(&lab, "unready: large files cannot be written: the data port of node 1");
+}
+
+/// A second cluster is a problem, and so is a voter that is silent although its connection is open.
+#[test]
+fn members() {
+    let mut lab = cluster();
+    lab.nodes[2].age_ms = 5000;
+    says(&lab, "degraded: node 3 does not respond");
+    says(&Description { leaders_beside: vec![NodeReport::default()], ..cluster() }, "degraded: two clusters");
+}
