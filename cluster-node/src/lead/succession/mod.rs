@@ -22,7 +22,7 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::disk::DiskMonitor;
+use crate::disk::{DiskMonitor, DiskStatus};
 use crate::net::peers::Peers;
 use crate::raft::{self, View};
 use crate::storage::catalogue::Catalogue;
@@ -32,6 +32,8 @@ pub(crate) use choice::Reason;
 const SLOW_DISK_TIMEOUT: Duration = Duration::from_secs(3);
 /// The same for a node that has recently handed over and leads again. Busy disks all pause now and then, each at another time.
 const REPEATED_SLOW_DISK_TIMEOUT: Duration = Duration::from_secs(8);
+/// A disk is slow, too, if a call was waiting at this many of the last 16 checks.
+const SLOW_CHECKS: u32 = 8;
 /// How long a leader that stops waits for the reports of the voters.
 const STOP_REPORT_TIMEOUT: Duration = Duration::from_millis(250);
 /// How long it counts that no majority has room, however many writes are refused meanwhile.
@@ -54,6 +56,27 @@ pub struct Succession {
 struct FailedSearch {
     at: Instant,
     bytes: u64,
+}
+
+/// One bit for each of the last checks: whether a call was waiting.
+#[derive(Default)]
+struct RecentWaits(u16);
+
+impl RecentWaits {
+    /// Notes a check, and returns whether a leader with this disk should look for a successor.
+    fn is_slow(&mut self, disk: &DiskStatus) -> bool {
+        let waits = !disk.waiting.is_zero();
+        self.0 = (self.0 << 1) | u16::from(waits);
+        if disk.has_handed_over() {
+            return disk.waiting >= REPEATED_SLOW_DISK_TIMEOUT;
+        }
+        let keeps_waiting = waits && self.0.count_ones() >= SLOW_CHECKS;
+        if keeps_waiting {
+            // Each search adds a write to disks that may all be slow.
+            self.0 = 0;
+        }
+        keeps_waiting || disk.waiting >= SLOW_DISK_TIMEOUT
+    }
 }
 
 impl Succession {
@@ -124,8 +147,11 @@ impl Succession {
 
     /// Resolves when senders of chunks should stop waiting for this node: its disk does not answer, and it does not lead.
     pub(crate) async fn bypassed(&self) {
+        let is_slow = |disk: &DiskStatus| {
+            disk.waiting >= SLOW_DISK_TIMEOUT || (disk.has_handed_over() && !disk.waiting.is_zero())
+        };
         // The status changes with each tick while a call waits. The monitor keeps the channel open.
-        let _ = self.disk.status().wait_for(|disk| disk.waiting >= SLOW_DISK_TIMEOUT && !self.leads()).await;
+        let _ = self.disk.status().wait_for(|disk| is_slow(disk) && !self.leads()).await;
     }
 
     fn leads(&self) -> bool {
@@ -136,19 +162,19 @@ impl Succession {
     pub(crate) async fn run(self, shutdown: CancellationToken) {
         let mut view = self.raft.view();
         let checks = async {
+            let mut recent = RecentWaits::default();
             // An error means that Raft has ended.
             while view.wait_for(|view| view.leading).await.is_ok() {
                 sleep(CHECK_INTERVAL).await;
-                self.check_disk().await;
+                self.check_disk(&mut recent).await;
             }
         };
         shutdown.run_until_cancelled(checks).await;
     }
 
-    async fn check_disk(&self) {
+    async fn check_disk(&self, recent: &mut RecentWaits) {
         let disk = self.disk.status().borrow().clone();
-        let limit = if disk.has_handed_over() { REPEATED_SLOW_DISK_TIMEOUT } else { SLOW_DISK_TIMEOUT };
-        if disk.waiting >= limit {
+        if recent.is_slow(&disk) {
             self.hand_over(Reason::SlowDisk(disk.waiting)).await;
         } else if disk.error.is_some() {
             self.hand_over(Reason::FailingDisk).await;
