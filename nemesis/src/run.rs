@@ -161,7 +161,7 @@ fn inject_faults(
             }
         }
         load.journal.set_broken(active.len());
-        if active.iter().any(|broken| broken.kind == Kind::FullDisk) {
+        if active.iter().any(|broken| matches!(broken.kind, Kind::FullDisk | Kind::FullLeaderDisk)) {
             load.journal.see_full();
         }
         injector.change_a_link()?;

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct Coverage(pub BTreeMap<String, u64>);
 
 /// What must have happened at least once in a hundred runs.
-pub const REQUIRED_EVENTS: [&str; 43] = [
+pub const REQUIRED_EVENTS: [&str; 48] = [
     "fault: kill",
     "fault: power loss",
     "fault: power loss, torn",
@@ -29,6 +29,11 @@ pub const REQUIRED_EVENTS: [&str; 43] = [
     "fault: failing sync",
     "fault: failing write",
     "fault: full disk",
+    "fault: hanging disk",
+    "lasting fault: Hang of Leader",
+    "lasting fault: Full of Leader",
+    "lasting fault: Hang of All",
+    "lasting fault: Full of All",
     "fault: full disks of all nodes",
     "fault: flipped bits in an extent",
     "fault: unreadable sector of an extent",

@@ -8,6 +8,7 @@ use gossamer_client::Client;
 use gossamer_history::{Call, Condition, Return};
 use tokio::time::Instant;
 
+use crate::faults::lasting::LastingFault;
 use crate::faults::members::Removals;
 use crate::setup::Setup;
 use crate::workload::{NAMES, Phase, RunState, perform};
@@ -24,7 +25,13 @@ const SCRUB_INTERVAL_MS: u64 = 1000;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Starts the clients' work when the cluster has formed, and judges the cluster when the faults are over.
-pub async fn judge(client: Client, setup: &Setup, removals: &Removals, state: Rc<RunState>) -> Result<()> {
+pub async fn judge(
+    client: Client,
+    setup: &Setup,
+    removals: &Removals,
+    lasting: &LastingFault,
+    state: Rc<RunState>,
+) -> Result<()> {
     let nodes = setup.nodes;
     tokio::time::timeout(FORMATION_TIMEOUT, wait_until_formed(&client, nodes))
         .await
@@ -60,6 +67,8 @@ pub async fn judge(client: Client, setup: &Setup, removals: &Removals, state: Rc
     if description.nodes.iter().filter_map(|node| node.report.as_ref()).any(|report| report.bad_found > 0) {
         state.counter.happened("damage found by a node");
     }
+    lasting.check(&client, &state.counter).await?;
+    wait_until_equal(&client, setup.nodes + setup.spares, Instant::now() + RECOVERY_TIMEOUT).await?;
     state.phase.set(Phase::Over);
     Ok(())
 }

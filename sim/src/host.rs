@@ -17,8 +17,9 @@ use gossamer_proto::level::{self, LEVELS, Wish};
 use gossamer_proto::listener::Bound;
 use gossamer_proto::trust::Trust;
 use gossamer_queue_server as queue_server;
+use gossamer_world::blocking::Gate;
 use gossamer_world::memory::Memory;
-use gossamer_world::{Alerts, Files, World};
+use gossamer_world::{Alerts, Blocking, Files, World};
 use tokio_util::sync::CancellationToken;
 use turmoil::Sim;
 
@@ -43,6 +44,8 @@ pub struct Server {
     pub host: String,
     /// Its disk.
     pub disk: Memory,
+    /// Closed while its disk hangs.
+    pub gate: &'static Gate,
     world: World,
     /// Stops the present process.
     shutdown: Rc<RefCell<CancellationToken>>,
@@ -195,10 +198,13 @@ impl Server {
 
     fn machine(host: &str, connections: &Connections, seed: u64) -> Self {
         let disk = Memory::new();
-        let world = world::of_host(host, &disk, connections, seed);
+        // Each run is a process of its own.
+        let gate: &Gate = Box::leak(Box::default());
+        let world =
+            World { blocking: Blocking::Gated(gate), ..world::of_host(host, &disk, connections, seed) };
         let host = host.to_owned();
         let (shutdown, allowed_exit, ended, leases) = Default::default();
-        Server { host, disk, world, shutdown, allowed_exit, ended, leases }
+        Server { host, disk, gate, world, shutdown, allowed_exit, ended, leases }
     }
 
     /// Allows the present process to exit with an error for this reason.

@@ -17,6 +17,7 @@ use turmoil::{Builder, Sim};
 
 use crate::coverage::{Counter, Coverage};
 use crate::durable::{CheckInput, DurabilityChecker};
+use crate::faults::lasting::LastingFault;
 use crate::faults::members::Removals;
 use crate::faults::nemesis::{Nemesis, SimulatedCluster};
 use crate::faults::plan::{self, Plan};
@@ -76,7 +77,8 @@ pub fn seed(seed: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
     let (connections, ledger, removals) =
         (Connections::default(), Ledger::new(counter.clone()), Removals::default());
     let servers = servers(&mut sim, &setup, &connections, &ledger, &mut random);
-    let state = clients(&mut sim, &setup, &connections, &removals, &counter, &mut random);
+    let lasting = Rc::new(LastingFault::draw(&mut random, &servers));
+    let state = clients(&mut sim, &setup, &connections, &removals, &lasting, &counter, &mut random);
     let cluster =
         SimulatedCluster { servers, connections, ledger: ledger.clone(), counter: counter.clone(), removals };
     let mut run = Run { setup, state, ledger, counter, durable: DurabilityChecker::default(), set_time };
@@ -113,6 +115,7 @@ fn clients(
     setup: &Setup,
     connections: &Connections,
     removals: &Removals,
+    lasting: &Rc<LastingFault>,
     counter: &Counter,
     random: &mut SmallRng,
 ) -> Rc<RunState> {
@@ -122,6 +125,7 @@ fn clients(
         let own = (at..CLIENTS).step_by(CLIENT_HOSTS);
         let seeds: Vec<(usize, u64)> = own.map(|number| (number, random.random())).collect();
         let (setup, state, removals) = (setup.clone(), state.clone(), removals.clone());
+        let lasting = lasting.clone();
         sim.client(host, async move {
             let mut work = tokio::task::JoinSet::new();
             for (number, seed) in seeds {
@@ -131,7 +135,13 @@ fn clients(
             }
             if at == 0 {
                 let admin = removals.clone().run(client(&world, &setup, 0, JUDGE_TIMEOUT)?);
-                let judge = heal::judge(client(&world, &setup, 0, JUDGE_TIMEOUT)?, &setup, &removals, state);
+                let judge = heal::judge(
+                    client(&world, &setup, 0, JUDGE_TIMEOUT)?,
+                    &setup,
+                    &removals,
+                    &lasting,
+                    state,
+                );
                 tokio::select! {
                     judged = judge => judged?,
                     removed = admin => removed?,

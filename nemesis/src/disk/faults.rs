@@ -1,8 +1,11 @@
 //! Faults between the kernel and the disk.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+/// A process that waits for a disk cannot be killed, so a test that fails must not leave it waiting for ever.
+const MAX_HANG: Duration = Duration::from_secs(60);
 
 /// An operation on a file that can be made to fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,12 +32,16 @@ pub struct Counts {
 }
 
 #[derive(Default)]
-pub(super) struct Faults(Mutex<FaultState>);
+pub(super) struct Faults {
+    state: Mutex<FaultState>,
+    healed: Condvar,
+}
 
 #[derive(Default)]
 struct FaultState {
     broken: Vec<(Access, PathBuf)>,
     delay: Duration,
+    hangs: bool,
     counts: Counts,
     failed_sync: Option<PathBuf>,
 }
@@ -52,6 +59,18 @@ impl Faults {
         let mut state = self.state();
         state.broken.clear();
         state.delay = Duration::ZERO;
+        state.hangs = false;
+        self.healed.notify_all();
+    }
+
+    pub(super) fn hang(&self) {
+        self.state().hangs = true;
+    }
+
+    /// Blocks while the disk hangs.
+    pub(super) fn pass(&self) {
+        let waited = self.healed.wait_timeout_while(self.state(), MAX_HANG, |state| state.hangs);
+        waited.unwrap_or_else(PoisonError::into_inner).0.hangs = false;
     }
 
     pub(super) fn counts(&self) -> Counts {
@@ -95,6 +114,6 @@ impl Faults {
     }
 
     fn state(&self) -> MutexGuard<'_, FaultState> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -34,6 +34,7 @@ impl Fuse {
             Ok(what) => what,
             Err(error) => return reply.error(errno(&error)),
         };
+        self.0.faults.pass();
         let (adapter, delay) = (self.0.clone(), self.0.faults.delay());
         let answer = move || {
             if adapter.faults.should_fail(Access::Sync, &path) {
@@ -187,6 +188,7 @@ impl Filesystem for Fuse {
         _: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
+        self.0.faults.pass();
         match self.0.write(fh.0, offset, data) {
             Ok(()) => reply.written(data.len() as u32),
             Err(error) => reply.error(errno(&error)),

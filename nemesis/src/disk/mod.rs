@@ -112,7 +112,12 @@ impl Disk {
         self.adapter.faults.fail(access, path);
     }
 
-    /// Ends the faults of [`Disk::fail`] and [`Disk::slow_syncs`].
+    /// Makes writes and syncs wait, for at most a minute. Once a few of them wait, all other calls do, too.
+    pub fn hang(&self) {
+        self.adapter.faults.hang();
+    }
+
+    /// Ends the faults of [`Disk::fail`], [`Disk::hang`] and [`Disk::slow_syncs`].
     pub fn heal(&self) {
         self.adapter.faults.heal();
     }

@@ -1,4 +1,4 @@
-//! Disk faults: power loss, failing or slow syncs, full disks, flipped bits.
+//! Disk faults: power loss, failing or slow syncs, full or hanging disks, flipped bits.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -6,6 +6,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
+use gossamer_history::progress;
 use rand::Rng;
 use rand::seq::IndexedRandom;
 use tokio::time::Instant;
@@ -71,6 +72,19 @@ impl Injector<'_> {
         }
     }
 
+    /// Keeps the leader from storing, and checks the rule of progress.
+    pub(super) fn disable_leader(&mut self, harm: fn(&Disk)) -> anyhow::Result<Option<Undo>> {
+        let is_calm =
+            self.is_healthy() && self.can_spare() && !self.is_impaired && self.slow_hosts.is_empty();
+        let Some((leader, _)) = self.roles().filter(|_| is_calm) else { return Ok(None) };
+        harm(self.disk(leader)?);
+        self.down.insert(leader);
+        let (client, seed) = (self.admin.clone(), self.random.random());
+        let checked = self.runtime.run(async move { progress::check_resumes(&client, seed).await });
+        checked.inspect_err(|_| self.heal_disk(leader))?;
+        Ok(Some(Undo::HealDisk(leader)))
+    }
+
     fn disk(&self, host: Host) -> anyhow::Result<&Disk> {
         self.cluster.disk(host).with_context(|| format!("{host} has no disk"))
     }
@@ -134,6 +148,11 @@ impl Injector<'_> {
         (self.is_changing, _) = (true, self.down.insert(host));
         Ok(Some(Undo::StartNodes(vec![host])))
     }
+}
+
+/// Leaves a disk only the reserve.
+pub(super) fn fill(disk: &Disk) {
+    disk.set_capacity(disk.used() + (RESERVE_MIB << 20));
 }
 
 /// A file and its length in bytes up to the last byte that is not zero; None if there is no such byte, or if the file belongs

@@ -22,6 +22,7 @@ use rand::seq::SliceRandom;
 use tokio::time::Instant;
 
 use crate::cluster::{Cluster, Layout, Watch};
+use crate::disk::Disk;
 use crate::lab::{Firewall, Host, HostRuntime, Process};
 
 /// Every kind of fault.
@@ -82,6 +83,10 @@ pub enum Kind {
     SlowSyncs,
     /// One node's disk is full except for the reserve.
     FullDisk,
+    /// The leader's disk hangs in a healthy cluster, until small and large writes have succeeded.
+    HangLeaderDisk,
+    /// The leader's disk is full in a healthy cluster, until small and large writes have succeeded.
+    FullLeaderDisk,
     /// Bits flip in the stored data of one node: its log, snapshots, extents or catalogue.
     Rot,
     /// A node's wall clock is an hour ahead or behind.
@@ -90,7 +95,7 @@ pub enum Kind {
 
 impl Kind {
     /// All kinds of faults.
-    pub const ALL: [Kind; 29] = [
+    pub const ALL: [Kind; 31] = [
         Kind::KillLeader,
         Kind::KillFollower,
         Kind::KillMajority,
@@ -118,6 +123,8 @@ impl Kind {
         Kind::FailSync,
         Kind::SlowSyncs,
         Kind::FullDisk,
+        Kind::HangLeaderDisk,
+        Kind::FullLeaderDisk,
         Kind::Rot,
         Kind::JumpClock,
     ];
@@ -136,6 +143,8 @@ impl Kind {
             | Kind::FailSync
             | Kind::SlowSyncs
             | Kind::FullDisk
+            | Kind::HangLeaderDisk
+            | Kind::FullLeaderDisk
             | Kind::Rot => cluster.first_nodes().iter().all(|host| cluster.disk(*host).is_some()),
             Kind::JumpClock => cluster.has_clocks(),
             _ => true,
@@ -245,6 +254,8 @@ impl<'a> Injector<'a> {
             NoBroadcasts => self.block_broadcasts()?,
             JoinAndRemove => self.join()?,
             PowerOne | PowerAll | FailSync | SlowSyncs | FullDisk | Rot => self.break_disks(kind)?,
+            HangLeaderDisk => self.disable_leader(Disk::hang)?,
+            FullLeaderDisk => self.disable_leader(disks::fill)?,
             JumpClock => self.jump()?,
         };
         Ok(undo.map(|undo| ActiveFault { kind, until: Instant::now() + lasts, undo }))

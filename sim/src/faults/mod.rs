@@ -4,11 +4,13 @@
 //! - [`nemesis`]: begins and ends the planned faults, each as soon as that is possible; [`single`]: how a single fault begins and ends;
 //!   [`processes`], [`network`], [`disks`]: the details for each kind of fault
 //! - [`members`]: removes nodes from the cluster meanwhile; [`copies`]: sets a disk back to an older copy
+//! - [`lasting`]: a last fault of disks, which stays until the cluster has coped with it
 //!
 //! There is a lane for each kind of fault. In a lane, one fault follows the other; the lanes run side by side.
 
 pub mod copies;
 pub mod disks;
+pub mod lasting;
 pub mod members;
 pub mod nemesis;
 pub mod network;
@@ -58,6 +60,8 @@ pub enum Fault {
     FailWrite(String, Part, u64),
     /// Disks are full.
     Full(Vec<String>),
+    /// No call to a disk returns until the fault is over.
+    Hang(String),
     /// Chunks go bad while the process runs.
     Rot(String, Damage),
     /// A machine joins.

@@ -243,6 +243,7 @@ impl Nemesis {
             Fault::Stop(other)
             | Fault::FailSync(other, _)
             | Fault::FailWrite(other, ..)
+            | Fault::Hang(other)
             | Fault::Rot(other, _)
             | Fault::Wipe(other)
             | Fault::Replace(other) => other == host,

@@ -25,8 +25,11 @@ pub fn draw(random: &mut SmallRng, setup: &Setup) -> Plan {
         for _ in 0..count {
             let from = at + Duration::from_millis(random.random_range(200..1800));
             let lasts = Duration::from_millis(random.random_range(200..3000));
+            let fault = draw(random, setup);
+            // Nodes wait some seconds for a disk before they act.
+            let lasts = if matches!(fault, Fault::Hang(_)) { lasts * 3 } else { lasts };
             at = from + lasts;
-            planned.push(PlannedFault { fault: draw(random, setup), from, lasts });
+            planned.push(PlannedFault { fault, from, lasts });
         }
         planned
     };
@@ -92,7 +95,8 @@ fn of_disks(random: &mut SmallRng, setup: &Setup) -> Fault {
     let victim = victim(setup);
     let how = if random.random() { Harm::Flip } else { Harm::Spoil };
     let seed = random.random();
-    match random.random_range(0..100) {
+    match random.random_range(0..112) {
+        100.. => Fault::Hang(host),
         0..20 => Fault::FailSync(host, random.random_range(1..20)),
         20..28 => Fault::FailWrite(host, Part::Log, random.random_range(1..40)),
         28..35 => Fault::FailWrite(host, Part::Extents, random.random_range(1..40)),

@@ -38,6 +38,7 @@ impl Nemesis {
             Fault::Stop(host)
             | Fault::FailSync(host, _)
             | Fault::FailWrite(host, ..)
+            | Fault::Hang(host)
             | Fault::Rot(host, _) => {
                 if !self.are_free(sim, std::slice::from_ref(host)) {
                     return Ok(None);
@@ -96,6 +97,10 @@ impl Nemesis {
             Fault::Stop(_) => {
                 server.stop();
                 self.counter.happened("fault: stop");
+            }
+            Fault::Hang(_) => {
+                server.gate.close();
+                self.counter.happened("fault: hanging disk");
             }
             Fault::FailSync(_, n) => {
                 server.allow_exit(ExitReason::DiskFails);
@@ -179,6 +184,7 @@ impl Nemesis {
                 let host = host.clone();
                 return self.set_back(sim, active, &host, at);
             }
+            Fault::Hang(host) => self.server(host).gate.open(),
             Fault::Rot(..) | Fault::Join(_) | Fault::Break(_) => {}
             network => self.rejoin(sim, network),
         }

@@ -38,16 +38,10 @@ fn disks() {
         let disk = &cluster.nodes[node].disk;
         disk.set_capacity(disk.used() + (RESERVE_MIB + mib) * MIB);
     };
-    let mut one = cluster.follower();
+    let one = cluster.follower();
     bound(one, 2);
     for number in 0..4 {
-        while let Err(error) = put(&runtime, &client, number) {
-            // On a busy machine, the node with the full disk may lead, and then refuses uploads. So another node gets the full disk.
-            assert_eq!(cluster.leader(), one, "one full disk of three: {error}");
-            cluster.nodes[one].disk.set_capacity(0);
-            one = cluster.follower();
-            bound(one, 2);
-        }
+        put(&runtime, &client, number).expect("one full disk of three");
     }
     // Leaves room for more than one extent, because space in the extent being written is freed only when that extent is full.
     (0..3).filter(|node| *node != one).for_each(|node| bound(node, 100));

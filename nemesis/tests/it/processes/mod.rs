@@ -1,6 +1,7 @@
 //! Tests with clusters of real processes on a LAN of network namespaces, under deliberate faults.
 
 mod back;
+mod bad_disks;
 mod clock_jump;
 mod kill_restart;
 mod late_result;
