@@ -38,7 +38,9 @@ impl Direction {
         } else {
             let (bar, verbose) = (bar(plans, common.quiet), common.verbose > 0);
             match self {
-                Direction::ToStore => store(client, plans, &bar, &tally, verbose, &mut failures).await,
+                Direction::ToStore => {
+                    store(client, options, plans, &bar, &tally, verbose, &mut failures).await
+                }
                 Direction::ToHere => fetch(client, plans, &bar, &tally, verbose, &mut failures).await,
             }
         }

@@ -101,7 +101,7 @@ fn is_within(path: &str, above: &BTreeSet<&str>) -> bool {
 
 /// Whether an entry of the target equals that of the source. Files are compared by content if both hashes are known,
 /// else by time; size and executable bit always count.
-fn is_same(source: &Entry, target: &Entry) -> bool {
+pub(super) fn is_same(source: &Entry, target: &Entry) -> bool {
     let same_time = match (source.modified, target.modified) {
         (Some(one), Some(other)) => one.is_same(other),
         // A source folder that exists only through its content has no time to copy.
@@ -158,6 +158,7 @@ mod tests {
             executable: content.starts_with('#'),
             version: 0,
             blake3: None,
+            stamp: Default::default(),
             is_behind_link: false,
             is_link: false,
         }

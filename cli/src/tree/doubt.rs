@@ -180,6 +180,7 @@ mod tests {
             executable: false,
             version: 1,
             blake3: None,
+            stamp: Default::default(),
             is_behind_link: false,
             is_link: false,
         };

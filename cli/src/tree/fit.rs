@@ -265,6 +265,7 @@ mod tests {
             executable,
             version: 1,
             blake3: None,
+            stamp: Default::default(),
             is_behind_link: false,
             is_link: false,
         }

@@ -23,7 +23,7 @@
 //!
 //! # What it does not guarantee
 //! - A copy is not a snapshot: a file that changes during the copy may arrive in its old or its new state.
-//! - A change that affects neither size nor time is found with `--checksum` only.
+//! - A change that affects neither size nor time is found only with `--checksum`, or while `sync --watch` runs ([`seen`]).
 
 pub(crate) mod carry_out;
 pub(crate) mod checksum;
@@ -33,10 +33,12 @@ pub(crate) mod doubt;
 pub(crate) mod exclude;
 pub(crate) mod fetch;
 pub(crate) mod fit;
+mod growing;
 pub(crate) mod names;
 pub(crate) mod origin;
 pub(crate) mod outcome;
 pub(crate) mod parts;
+pub(crate) mod seen;
 pub(crate) mod store;
 pub(crate) mod survey;
 pub(crate) mod there;
@@ -44,6 +46,7 @@ pub(crate) mod touched;
 pub(crate) mod walk;
 
 use std::fs::Metadata;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Component, PathBuf};
 
 use gossamer_client::{Attributes, Info, Modified};
@@ -56,6 +59,7 @@ use crate::show::progress::Bar;
 use crate::show::tell;
 use compare::Plan;
 use exclude::Exclude;
+use seen::Seen;
 
 /// A folder here and its name in the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,6 +82,18 @@ pub(crate) struct Options {
     pub(crate) dry_run: bool,
     /// Print nothing but results and errors.
     pub(crate) quiet: bool,
+    /// What earlier comparisons have seen, if the source is being watched.
+    pub(crate) watched: Option<Seen>,
+}
+
+/// Tells the states of one file apart: its version in the store, or the time at which its inode last changed, which programs cannot set.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Stamp(u64);
+
+impl Stamp {
+    fn here(metadata: &Metadata) -> Self {
+        Stamp((metadata.ctime() as u64) << 32 | metadata.ctime_nsec() as u64)
+    }
 }
 
 /// A file or folder on either side.
@@ -93,6 +109,7 @@ pub(crate) struct Entry {
     pub(crate) version: u64,
     /// The hash of a file; for a local one only if it was asked for.
     pub(crate) blake3: Option<Hash>,
+    pub(crate) stamp: Stamp,
     /// Whether there is a symbolic link somewhere above it.
     pub(crate) is_behind_link: bool,
     /// Whether it is a symbolic link to a folder.
@@ -104,7 +121,7 @@ impl Options {
     pub(crate) fn of(common: &Common, choice: &Choice, delete: bool) -> Result<Self, Failure> {
         let exclude = Exclude::new(&choice.exclude)?;
         let (checksum, dry_run, quiet) = (choice.checksum, choice.dry_run, common.quiet);
-        Ok(Options { exclude, checksum, delete, dry_run, quiet })
+        Ok(Options { exclude, checksum, delete, dry_run, quiet, watched: None })
     }
 }
 
@@ -114,7 +131,17 @@ impl Entry {
         let Attributes { modified, executable } = Attributes::of(metadata);
         let size = if metadata.is_file() { metadata.len() } else { 0 };
         let modified = Some(modified);
-        Entry { path, size, modified, executable, version: 0, blake3: None, is_behind_link, is_link: false }
+        Entry {
+            path,
+            size,
+            modified,
+            executable,
+            version: 0,
+            blake3: None,
+            stamp: Stamp::here(metadata),
+            is_behind_link,
+            is_link: false,
+        }
     }
 
     /// An entry for a file or folder in the store.
@@ -127,6 +154,7 @@ impl Entry {
             executable: info.is_executable(),
             version: info.version,
             blake3: (!is_folder).then_some(info.blake3),
+            stamp: Stamp(info.version),
             is_behind_link: false,
             is_link: false,
         }

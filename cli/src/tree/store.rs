@@ -1,12 +1,13 @@
 //! Copies from this machine into the store: carries out plans with many files under way at a time.
 
-use gossamer_client::{Attributes, Client, Condition, DeleteError, FileSource, Kind, PutOptions};
+use gossamer_client::{Attributes, Client, Condition, DeleteError, FileSource, Kind, PutError, PutOptions};
 use gossamer_proto::name;
 use gossamer_world::World;
 
 use super::compare::Plan;
+use super::growing::GrowingFile;
 use super::outcome::Tally;
-use super::{Entry, Pair, blocked, kept, may_delete};
+use super::{Entry, Options, Pair, blocked, kept, may_delete};
 use crate::failure::{FAILED, Failure};
 use crate::many::{Budget, Failures, WRITE_CONCURRENCY, many};
 use crate::show::progress::Bar;
@@ -15,6 +16,7 @@ use crate::show::tell;
 /// The state that all uploads of a run share.
 struct Store<'a> {
     client: &'a Client,
+    options: &'a Options,
     world: World,
     bar: &'a Bar,
     tally: &'a Tally,
@@ -25,13 +27,15 @@ struct Store<'a> {
 /// Carries out plans, and adds what fails to `failures`.
 pub(crate) async fn store(
     client: &Client,
+    options: &Options,
     plans: &[(Pair, Plan)],
     bar: &Bar,
     tally: &Tally,
     verbose: bool,
     failures: &mut Failures,
 ) {
-    let store = Store { client, world: World::real(), bar, tally, budget: Budget::default(), verbose };
+    let store =
+        Store { client, options, world: World::real(), bar, tally, budget: Budget::default(), verbose };
     let before = failures.count();
     store.each(plans, |plan| &plan.files, failures, async |pair, entry| store.file(pair, entry).await).await;
     let may_clear = may_delete(plans, failures.count() - before);
@@ -89,13 +93,21 @@ impl Store<'_> {
     async fn file(&self, pair: &Pair, entry: &Entry) -> Result<(), Failure> {
         let _room = self.budget.room_to_store(entry.size).await;
         let (here, name) = (pair.here.join(&entry.path), format!("{}{}", pair.there, entry.path));
-        let source = FileSource::open(&self.world, &here)
-            .await
-            .map_err(|error| Failure::because(format_args!("put {}", here.display()), error))?;
+        let unreadable = |error| Failure::because(format_args!("put {}", here.display()), error);
         // Some disks show every file as executable, so the bit comes from `entry`.
-        let attributes = Attributes { executable: entry.executable, ..source.attributes() };
-        let options = PutOptions { attributes: Some(attributes), ..PutOptions::default() };
-        let stored = self.client.put(&name, source, options, &self.bar.of_one()).await;
+        let options_with = |attributes| PutOptions {
+            attributes: Some(Attributes { executable: entry.executable, ..attributes }),
+            ..PutOptions::default()
+        };
+        let source = FileSource::open(&self.world, &here).await.map_err(unreadable)?;
+        let options = options_with(source.attributes());
+        let mut stored = self.client.put(&name, source, options, &self.bar.of_one()).await;
+        if self.options.watched.is_some() && matches!(stored, Err(PutError::Changed { .. })) {
+            // A busy log never rests for long enough. What is appended meanwhile will be reported as another change.
+            let source = GrowingFile::open(self.world.blocking, here.clone()).await.map_err(unreadable)?;
+            let options = options_with(source.attributes());
+            stored = Box::pin(self.client.put(&name, source, options, &self.bar.of_one())).await;
+        }
         let stored = stored.map_err(|error| Failure::client(error.kind(), &error))?;
         self.tally.files.add(1);
         self.tally.bytes.add(stored.size);

@@ -8,6 +8,7 @@ use gossamer_client::{Client, Kind};
 use gossamer_proto::name;
 use gossamer_world::World;
 
+use super::carry_out::Direction;
 use super::checksum;
 use super::compare::Plan;
 use super::doubt::{FileCounts, perhaps_unmounted};
@@ -61,6 +62,10 @@ pub(crate) async fn to_store(
     }
     if options.checksum {
         checksum::hash(&pair.here, &mut walked.entries, &there, failures).await;
+    }
+    if let Some(seen) = &options.watched {
+        seen.retain(&walked.entries);
+        seen.hash_changed(&pair.here, Direction::ToStore, &mut walked.entries, &there, failures).await;
     }
     // A file that could not be read for its hash may pass as equal, and then no copy fails for it.
     walked.incomplete |= failures.count() > failed;
@@ -162,6 +167,10 @@ pub(crate) async fn listed_to_here(
     let is_unfit = fit::to_here(pair, &mut there, &mut walked.entries, options, failures).await;
     if options.checksum {
         checksum::hash(&pair.here, &mut walked.entries, &there, failures).await;
+    }
+    if let Some(seen) = &options.watched {
+        seen.retain(&there);
+        seen.hash_changed(&pair.here, Direction::ToHere, &mut walked.entries, &there, failures).await;
     }
     let has_failed = failures.count() > failed;
     // Local files that could not be stored do not hinder a fetch. With --delete they are reported: the source does not have them, and yet
@@ -281,6 +290,7 @@ mod tests {
                 executable: false,
                 version: 0,
                 blake3: None,
+                stamp: Default::default(),
                 is_behind_link: false,
                 is_link: false,
             };

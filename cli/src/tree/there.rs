@@ -58,6 +58,7 @@ fn folder(path: String) -> Entry {
         executable,
         version,
         blake3: None,
+        stamp: Default::default(),
         is_behind_link: false,
         is_link: false,
     }

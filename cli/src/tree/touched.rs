@@ -13,6 +13,7 @@ use gossamer_client::{Client, Kind, Listing, Modified};
 use gossamer_proto::name;
 use gossamer_world::World;
 
+use super::carry_out::Direction;
 use super::compare::Plan;
 use super::disk::{Disk, Probe};
 use super::doubt::{LARGE_FOLDER_FILES, is_visible};
@@ -96,7 +97,7 @@ pub(crate) async fn to_here(
             here.insert(path, folder);
         }
     }
-    plan(pair, there, here, true, options, failures).await
+    plan(pair, there, here, Direction::ToHere, options, failures).await
 }
 
 /// Plans how to copy what has changed in a local folder: paths without a slash at their end, and whether they are known to be gone.
@@ -163,7 +164,7 @@ pub(crate) async fn to_store(
             StoreLookup::Taken => return Ok(None),
         }
     }
-    plan(pair, here, stored, false, options, failures).await
+    plan(pair, here, stored, Direction::ToStore, options, failures).await
 }
 
 /// Whether so many deletions may not be intended.
@@ -204,16 +205,20 @@ async fn plan(
     pair: &Pair,
     source: Side,
     target: Side,
-    is_to_here: bool,
+    direction: Direction,
     options: &Options,
     failures: &mut Failures,
 ) -> Result<Option<Plan>, Failure> {
     let (mut source, mut target) =
         (source.into_values().collect::<Vec<_>>(), target.into_values().collect::<Vec<_>>());
     let failed = failures.count();
+    let (here, there) =
+        if direction == Direction::ToHere { (&mut target, &source) } else { (&mut source, &target) };
     if options.checksum {
-        let (here, there) = if is_to_here { (&mut target, &source) } else { (&mut source, &target) };
         checksum::hash(&pair.here, here, there, failures).await;
+    }
+    if let Some(seen) = &options.watched {
+        seen.hash_changed(&pair.here, direction, here, there, failures).await;
     }
     let plan = Plan::new(source, target, options.delete, &options.exclude.doubtful(pair)).ok();
     Ok(plan.map(|plan| Plan { keeps_all: plan.keeps_all || failures.count() > failed, ..plan }))

@@ -24,6 +24,7 @@ use crate::many::Failures;
 use crate::show::progress::Bar;
 use crate::tree::carry_out::Direction;
 use crate::tree::compare::Plan;
+use crate::tree::seen::Seen;
 use crate::tree::{Options, Pair, survey};
 
 /// The two sides, and how they are made equal.
@@ -39,7 +40,10 @@ struct Sides<'a> {
 pub(super) async fn run(common: &Common, sync: Sync) -> Result<(), Failure> {
     let SyncRoute { direction, pair, cluster } = SyncRoute::new(&sync.source, &sync.target)?;
     let common = &Common { cluster, ..common.clone() };
-    let options = Options::of(common, &sync.choice, sync.delete)?;
+    let options = Options {
+        watched: sync.watch.then(Seen::default),
+        ..Options::of(common, &sync.choice, sync.delete)?
+    };
     if direction == Direction::ToStore {
         check_source(&sync.source)?;
     }

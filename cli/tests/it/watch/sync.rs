@@ -1,9 +1,12 @@
 //! Folders and their copies while people work in the source.
 
 use std::fs;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
 use std::os::unix::fs::symlink;
+use std::path::Path;
 use std::process::{Child, Stdio};
+use std::sync::mpsc::{RecvTimeoutError, sync_channel};
+use std::time::{Duration, UNIX_EPOCH};
 
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -157,4 +160,71 @@ fn beside_a_broken_link() {
     fs::remove_file(at("a")).unwrap();
     let next = told.find(|line| line.contains("leads nowhere") || line.contains("deleted 1"));
     assert!(next.unwrap().contains("deleted 1"));
+}
+
+/// Writes a file with the same time of modification each time, as a reproducible build does.
+fn write_timeless(path: &Path, content: &str) {
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    let mut file = fs::File::create(path).unwrap();
+    file.write_all(content.as_bytes()).unwrap();
+    file.set_modified(UNIX_EPOCH + Duration::from_secs(1_000_000_000)).unwrap();
+}
+
+/// Changes that keep size and time go into the store and out again, whether they are reported one by one, call for a comparison of
+/// everything, or are not reported at all.
+#[test]
+fn with_the_same_size_and_time() {
+    let mut cluster = Cluster::start(1);
+    let dir = cluster.dir().to_owned();
+    let arrives = |content: &str| {
+        wait(content, || (fs::read_to_string(dir.join("back/site/file")).ok()? == content).then_some(()));
+    };
+    write_timeless(&dir.join("work/site/file"), "at first");
+    write_timeless(&dir.join("next/file"), "replaced");
+    let _up = SyncWatch::start(&cluster, "./work", ":copy/work/");
+    wait_equal(&cluster, "./work", ":copy/work/");
+    let down = SyncWatch::start(&cluster, ":copy/work/", "./back");
+    arrives("at first");
+
+    write_timeless(&dir.join("work/site/file"), "in place");
+    arrives("in place");
+    fs::rename(dir.join("work/site"), dir.join("former")).unwrap();
+    fs::rename(dir.join("next"), dir.join("work/site")).unwrap();
+    arrives("replaced");
+
+    down.signal(Signal::STOP);
+    cluster.terminate(NODE);
+    cluster.start_again(NODE);
+    fs::hard_link(dir.join("work/site/file"), dir.join("link")).unwrap();
+    write_timeless(&dir.join("link"), "via link");
+    wait("the upload", || (cluster.run(&["cat", "copy/work/site/file"]).stdout == b"via link").then_some(()));
+    cluster.terminate(NODE);
+    fs::remove_dir_all(cluster.folder(NODE).join("catalogue/changes")).unwrap();
+    cluster.start_again(NODE);
+    down.signal(Signal::CONT);
+    arrives("via link");
+}
+
+/// Files that are never closed are copied: one that was cut short, and a large log whose writer never pauses.
+#[test]
+fn files_that_stay_open() {
+    const LOG_BYTES: usize = 2 << 20;
+    let cluster = Cluster::start(1);
+    let create = |name: &str| fs::File::create(cluster.dir().join("work").join(name)).unwrap();
+    let stored = |name: &str| cluster.run(&["cat", &format!("copy/work/{name}")]).stdout;
+    fs::create_dir(cluster.dir().join("work")).unwrap();
+    let (mut cut, mut log) = (create("cut"), create("log"));
+    cut.write_all(b"content").unwrap();
+    let _sync_watch = SyncWatch::start(&cluster, "./work", ":copy/work/");
+    wait_equal(&cluster, "./work", ":copy/work/");
+    cut.set_len(3).unwrap();
+    log.write_all(&vec![b'.'; LOG_BYTES]).unwrap();
+    let (_writing, ended) = sync_channel::<()>(0);
+    std::thread::spawn(move || {
+        while ended.recv_timeout(Duration::from_millis(1)) == Err(RecvTimeoutError::Timeout) {
+            log.write_all(b"line\n").unwrap();
+        }
+    });
+    wait("the shorter file", || (stored("cut") == b"con").then_some(()));
+    wait("the log", || (stored("log").len() > LOG_BYTES).then_some(()));
 }

@@ -1,17 +1,20 @@
 //! `gossamer sync --watch`: compares the two sides, and then keeps up with what changes in the source.
 //!
 //! - [`watcher`]: detects changes in a local folder. Changes in the store come from its change feed
+//! - [`open_file`]: when a file that is still being written is copied
 //!
 //! # Invariants
 //! - The command starts to listen for changes before it compares everything, so nothing is missed in between.
 //! - After that, it checks only the paths that are reported as changed. If the reports are not enough, it does another full comparison.
 //!   Full comparisons take at most a twentieth of the time.
+//! - A file that has changed is compared by content if its size and time are as before, whichever comparison gets to it.
 //! - It deletes nothing that a full comparison would keep: if many files are gone, or the last ones, it does a full comparison.
 //! - It saves no state. After a restart or any other interruption, it begins with a full comparison.
 //!
 //! # What it does not guarantee
 //! - Changes that others make in the target stay until the next full comparison.
 
+mod open_file;
 mod watcher;
 
 use std::collections::BTreeMap;
@@ -29,6 +32,7 @@ use crate::failure::{Failure, REFUSED};
 use crate::many::Failures;
 use crate::show::tell;
 use crate::tree::carry_out::Direction;
+use crate::tree::seen::Seen;
 use crate::tree::{Entry, Options, touched};
 
 /// How often a full comparison runs even if nothing calls for one.
@@ -62,11 +66,12 @@ enum Changes {
 /// Runs until it is interrupted. Fails if the first comparison does, or if the cluster refuses this client.
 pub(super) async fn keep_equal(sides: &Sides<'_>) -> Result<(), Failure> {
     let (mut is_first, mut has_warned, mut pause) = (true, false, MIN_RETRY_DELAY);
+    let seen = sides.options.watched.clone().unwrap_or_default();
     loop {
         let (began, mut failures, mut source) = (Instant::now(), Failures::default(), Source::Nobody);
         // The disk is tested before listening begins, because the test file would be reported as a change.
         let is_exact = is_exact(sides).await;
-        let compared = match Source::listen(sides, &mut has_warned).await {
+        let compared = match Source::listen(sides, &seen, &mut has_warned).await {
             Ok(listening) => {
                 source = listening;
                 sides.compare(is_first, &mut failures).await
@@ -98,6 +103,11 @@ pub(super) async fn keep_equal(sides: &Sides<'_>) -> Result<(), Failure> {
                 changes = source.next(sides) => changes?,
                 () = sleep_until(next) => break,
             };
+            match &changes {
+                Changes::Here(paths) => seen.doubt(paths.keys()),
+                // Every change in the store has a version of its own.
+                Changes::There(_) | Changes::Unclear => {}
+            }
             let is_equal = match changes {
                 Changes::Unclear => {
                     // The source may no longer report any changes.
@@ -120,7 +130,8 @@ pub(super) async fn keep_equal(sides: &Sides<'_>) -> Result<(), Failure> {
 async fn catch_up(sides: &Sides<'_>, changes: Changes, may_delete: bool) -> Result<bool, Failure> {
     let (Sides { client, pair, options, .. }, mut failures) = (sides, Failures::default());
     let delete = options.delete && may_delete;
-    let options = &Options { exclude: options.exclude.clone(), delete, ..**options };
+    let options =
+        &Options { exclude: options.exclude.clone(), watched: options.watched.clone(), delete, ..**options };
     let plan = match changes {
         Changes::Here(paths) => touched::to_store(client, pair, paths, options, &mut failures).await,
         Changes::There(entries) => touched::to_here(client, pair, entries, options, &mut failures).await,
@@ -153,13 +164,14 @@ async fn is_exact(sides: &Sides<'_>) -> bool {
 
 impl Source {
     /// Starts to listen for changes. `has_warned`: whether the user has already been warned that listening is not possible.
-    async fn listen(sides: &Sides<'_>, has_warned: &mut bool) -> Result<Source, Failure> {
+    async fn listen(sides: &Sides<'_>, seen: &Seen, has_warned: &mut bool) -> Result<Source, Failure> {
         if sides.direction == Direction::ToHere {
             let mut watch = Watch::new(&sides.client, &sides.pair.there, None).map_err(failed)?;
             watch.next().await.map_err(failed)?;
             return Ok(Source::There(watch));
         }
-        match FolderWatcher::new(&sides.pair.here, sides.options.exclude.of(&sides.pair)).await {
+        match FolderWatcher::new(&sides.pair.here, sides.options.exclude.of(&sides.pair), seen.clone()).await
+        {
             Ok(watcher) => return Ok(Source::Here(watcher)),
             // This is reported when the folders are compared.
             Err(error) if error.kind() == ErrorKind::NotFound => {}

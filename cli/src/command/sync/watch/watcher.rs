@@ -1,8 +1,8 @@
-//! Detects changes in a local folder with inotify.
+//! Detects changes in a local folder with inotify. That says nothing about writes through a link elsewhere, a memory map or another
+//! machine, so the known files are also checked for new stamps now and then.
 //!
 //! # What it does not guarantee
-//! - Changes behind symbolic links are not reported, nor are those made by other machines on the same network drive.
-//! - A file that is being written is reported only when it is closed. A new file may also be reported after a few seconds without writes.
+//! - Files that appear or vanish behind symbolic links are not reported, nor are those of other machines on the same network drive.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ffi::OsStr;
@@ -20,15 +20,20 @@ use rustix::io::Errno;
 use tokio::io::unix::AsyncFd;
 use tokio::time::{Instant, timeout_at};
 
+use super::open_file::OpenFile;
 use crate::tree::exclude::Exclude;
+use crate::tree::seen::Seen;
 
 /// Changes are reported once there has been no further one for this long: many programs write a file in several steps.
 const DEBOUNCE_DELAY: Duration = Duration::from_millis(200);
 /// Changes are reported after this long, even if further ones keep coming.
 const MAX_REPORT_DELAY: Duration = Duration::from_secs(2);
-/// A new file counts as complete when it is closed, or when nothing was written to it for this long. There is no event for the close if the
-/// file is a link, or was closed before its folder was watched.
-const WRITE_IDLE_TIMEOUT: Duration = Duration::from_secs(3);
+/// How often files that may still be open are looked at.
+const OPEN_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Shortest pause between two checks of all stamps.
+const MIN_STAMP_INTERVAL: Duration = Duration::from_secs(5);
+/// The pause after a check of all stamps is at least this many times as long as the check took.
+const STAMP_REST_FACTOR: u32 = 99;
 /// Bytes of events that are read at a time.
 const BUFFER_BYTES: usize = 8 << 10;
 
@@ -53,13 +58,16 @@ pub(super) struct FolderWatcher {
     heard: LocalChanges,
     /// When the first of the pending changes was seen.
     since: Option<Instant>,
-    /// New files that may still be open, each with whether it came with a new folder. Such a file may be an older one under a new name.
-    open: BTreeMap<String, bool>,
+    /// Changed files that may still be open.
+    open: BTreeMap<String, OpenFile>,
     /// When to check the files in `open` next.
     look: Option<Instant>,
     /// Removed paths that are held back, because they may be the former names of files in `open`. Folders that were moved away
     /// are added at once, so that no later event for the same path hides this.
     gone: BTreeSet<String>,
+    seen: Seen,
+    /// When to check the stamps of the files in `seen` next.
+    stamps_due: Instant,
 }
 
 /// What there is in a folder, at any depth.
@@ -80,13 +88,25 @@ fn register(inotify: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
 
 impl FolderWatcher {
     /// Watches `root` and all folders in it that are not left out. Fails if there are more than the system allows.
-    pub(super) async fn new(root: &Path, exclude: Exclude) -> io::Result<Self> {
+    pub(super) async fn new(root: &Path, exclude: Exclude, seen: Seen) -> io::Result<Self> {
         let inotify = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?;
         let (inotify, root) = (register(inotify)?, root.canonicalize()?);
         let (folders, heard) = (HashMap::new(), LocalChanges::default());
         let (open, gone) = (BTreeMap::new(), BTreeSet::new());
-        let (since, look) = (None, None);
-        let mut watcher = FolderWatcher { root, exclude, inotify, folders, heard, since, open, look, gone };
+        let (since, look, stamps_due) = (None, None, Instant::now() + MIN_STAMP_INTERVAL);
+        let mut watcher = FolderWatcher {
+            root,
+            exclude,
+            inotify,
+            folders,
+            heard,
+            since,
+            open,
+            look,
+            gone,
+            seen,
+            stamps_due,
+        };
         // What is there already is looked at when the folders are compared.
         watcher.add(vec![String::new()]).await?;
         Ok(watcher)
@@ -100,26 +120,25 @@ impl FolderWatcher {
                 return Ok(self.take_changes());
             }
             let quiet = self.since.map(|since| (now + DEBOUNCE_DELAY).min(since + MAX_REPORT_DELAY));
-            let due = quiet.into_iter().chain(self.look).min();
-            let ready = self.inotify.readable();
-            let ready = match due {
-                None => Some(ready.await),
-                Some(due) => timeout_at(due, ready).await.ok(),
-            };
-            if let Some(ready) = ready {
+            let due = quiet.into_iter().chain(self.look).fold(self.stamps_due, Instant::min);
+            if let Ok(ready) = timeout_at(due, self.inotify.readable()).await {
                 // Readiness is cleared before reading, so that an event that arrives during the read sets it again.
                 ready?.clear_ready();
                 let new = self.read()?;
                 if !new.is_empty() {
                     let found = self.add(new).await?;
                     self.heard.is_incomplete |= found.is_incomplete;
-                    self.open.extend(found.paths.into_iter().map(|path| (path, true)));
+                    self.open.extend(found.paths.into_iter().map(|path| (path, OpenFile::in_new_folder())));
                 }
-            } else if due == quiet {
+            } else if Some(due) == quiet {
                 return Ok(self.take_changes());
-            } else {
+            }
+            if self.stamps_due <= Instant::now() {
+                self.check_stamps().await;
+            }
+            if self.look.is_some_and(|look| look <= Instant::now()) {
                 self.look_at_open().await;
-                self.look = (!self.open.is_empty()).then(|| Instant::now() + WRITE_IDLE_TIMEOUT);
+                self.look = (!self.open.is_empty()).then(|| Instant::now() + OPEN_CHECK_INTERVAL);
             }
             if !self.open.is_empty() {
                 self.look.get_or_insert_with(|| Instant::now() + DEBOUNCE_DELAY);
@@ -135,7 +154,7 @@ impl FolderWatcher {
     fn take_changes(&mut self) -> LocalChanges {
         self.since = None;
         let mut heard = std::mem::take(&mut self.heard);
-        if self.open.values().any(|came_with_folder| *came_with_folder) {
+        if self.open.values().any(|file| file.came_with_folder) {
             let gone = heard.paths.iter().filter(|(_, is_gone)| **is_gone);
             self.gone.extend(gone.map(|(path, _)| path.clone()));
             heard.paths.retain(|_, is_gone| !*is_gone);
@@ -147,11 +166,21 @@ impl FolderWatcher {
         heard
     }
 
-    /// Marks those new files as changed to which nothing has been written for a while.
+    /// Finds the files that were written to without an event.
+    async fn check_stamps(&mut self) {
+        let (began, root, seen) = (Instant::now(), self.root.clone(), self.seen.clone());
+        let changed = World::real().blocking.run(move || seen.changed_in(&root)).await;
+        for path in changed.into_iter().filter(|path| !self.heard.paths.contains_key(path)) {
+            self.open.entry(path).or_insert_with(OpenFile::written);
+        }
+        self.stamps_due = Instant::now() + MIN_STAMP_INTERVAL.max(began.elapsed() * STAMP_REST_FACTOR);
+    }
+
+    /// Marks those open files as changed that have waited long enough.
     async fn look_at_open(&mut self) {
         let (root, open) = (self.root.clone(), std::mem::take(&mut self.open));
-        let look = move || -> (BTreeMap<String, bool>, BTreeMap<String, bool>) {
-            open.into_iter().partition(|(path, _)| was_just_written(&root.join(path)))
+        let look = move || -> (BTreeMap<String, OpenFile>, BTreeMap<String, OpenFile>) {
+            open.into_iter().partition(|(path, file)| !file.is_due(&root.join(path)))
         };
         let (open, complete) = World::real().blocking.run(look).await;
         self.open = open;
@@ -200,7 +229,10 @@ impl FolderWatcher {
             } else if what.contains(ReadFlags::CREATE) {
                 // A new file does not count as changed until it is complete, even if it replaces an earlier one.
                 self.heard.paths.remove(&path);
-                self.open.insert(path, false);
+                self.open.insert(path, OpenFile::written());
+                continue;
+            } else if what.contains(ReadFlags::MODIFY) {
+                self.open.entry(path).or_insert_with(OpenFile::written);
                 continue;
             } else if what.contains(ReadFlags::ATTRIB) && self.open.contains_key(&path) {
                 continue;
@@ -225,13 +257,6 @@ impl FolderWatcher {
     }
 }
 
-/// Whether this is a file to which something was written a moment ago.
-fn was_just_written(path: &Path) -> bool {
-    let file = fs::symlink_metadata(path).ok().filter(fs::Metadata::is_file);
-    let ago = file.and_then(|file| file.modified().ok()?.elapsed().ok());
-    ago.is_some_and(|ago| ago < WRITE_IDLE_TIMEOUT)
-}
-
 fn watch(
     inotify: &OwnedFd,
     root: &Path,
@@ -245,6 +270,8 @@ fn watch(
     }
     let events = WatchFlags::CREATE
         | WatchFlags::CLOSE_WRITE
+        | WatchFlags::MODIFY
+        | WatchFlags::EXCL_UNLINK
         | WatchFlags::ATTRIB
         | WatchFlags::DELETE
         | WatchFlags::MOVE
@@ -310,7 +337,7 @@ mod tests {
         fs::create_dir_all(at("a/out/deep")).unwrap();
         fs::write(at("a/b/old"), "").unwrap();
         let exclude = Exclude::new(&["out/".to_owned()]).unwrap();
-        let mut watcher = FolderWatcher::new(dir.path(), exclude).await.unwrap();
+        let mut watcher = FolderWatcher::new(dir.path(), exclude, Seen::default()).await.unwrap();
         fs::write(at("a/out/deep/file"), "").unwrap();
         fs::write(at("a/b/new"), "").unwrap();
         fs::remove_file(at("a/b/old")).unwrap();
@@ -335,7 +362,7 @@ mod tests {
     async fn a_name_that_is_not_utf8() {
         let dir = tempfile::tempdir().unwrap();
         let new = dir.path().join("new");
-        let mut watcher = FolderWatcher::new(dir.path(), Exclude::default()).await.unwrap();
+        let mut watcher = FolderWatcher::new(dir.path(), Exclude::default(), Seen::default()).await.unwrap();
         fs::create_dir(&new).unwrap();
         fs::write(new.join(OsStr::from_bytes(b"\xff")), "").unwrap();
         assert!(watcher.next().await.unwrap().is_incomplete);
