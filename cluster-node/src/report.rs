@@ -238,6 +238,7 @@ impl Sources {
         let counts = self.broker.as_ref().map(Broker::counts).unwrap_or_default();
         let host = control_addr.rsplit_once(':').map_or("", |(host, _)| host);
         let mqtt_addr = self.broker.as_ref().and_then(|broker| broker.address(host)).unwrap_or_default();
+        let outlook = self.chunks.outlook();
         let (healing, scrub) = (self.chunks.healing(), self.scrub.standing());
         let (vote, confirmed) = (self.raft.saved_vote(), self.raft.confirmed());
         debug_assert!(before.vote.as_ref().map(vote_order) <= vote.as_ref().map(vote_order));
@@ -258,6 +259,8 @@ impl Sources {
             replicas: view.replicas,
             missing_chunks: self.chunks.missing_count(),
             stored_bytes: self.chunks.stored_bytes_now().unwrap_or(before.stored_bytes),
+            freeing_bytes: outlook.freeing_bytes,
+            needs_collect: outlook.needs_collect,
             reads_served: self.served.load(Ordering::Relaxed),
             writes_served: self.led.load(Ordering::Relaxed),
             files: self.catalogue.file_count(),

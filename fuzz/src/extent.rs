@@ -1,5 +1,5 @@
-//! Extents whose bytes were changed: every chunk that is found is intact, one bad byte costs at most one chunk, and new chunks can still be
-//! written.
+//! Extents and inventories whose bytes were changed: every chunk that is found is intact, one bad byte costs at most one chunk, and new
+//! chunks can still be written.
 
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
@@ -37,6 +37,8 @@ fn original() -> &'static (Image, Vec<(Hash, Bytes)>) {
             chunks.put(*hash, bytes, Purpose::Upload).unwrap();
         }
         chunks.sync().unwrap();
+        // Half of the extents are found by their inventories, the others by a scan.
+        (0..2).for_each(|_| assert!(chunks.take_inventory().unwrap()));
         (image(&disk, Path::new(DIR)), contents)
     })
 }

@@ -1,12 +1,15 @@
-//! Frees chunks after a Collect. Works in the background and in small steps, because an fdatasync is slow while a large file is unlinked.
+//! Frees chunks after a Collect, compacts extents and writes their inventories. Works in the background and in small steps, because an
+//! fdatasync is slow while a large file is unlinked.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use gossamer_records::limits::EXTENT_BYTES;
+use gossamer_world::World;
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::extents::{ChunkError, Chunks};
+use super::extents::{ChunkError, Chunks, Urgency, Vacated};
 
 /// Number of chunks examined in one step, during which the index is locked.
 const STEP_CHUNKS: usize = 1024;
@@ -14,60 +17,101 @@ const STEP_CHUNKS: usize = 1024;
 const UNLINK_BYTES: u64 = EXTENT_BYTES;
 /// Pause between steps, in which other tasks can write and sync.
 const STEP_PAUSE: Duration = Duration::from_millis(50);
+/// How often the free space is judged between Collects.
+const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
+/// Pause after a failure, unless a Collect comes first.
+const RETRY_DELAY: Duration = Duration::from_secs(10);
+/// How long readers may delay the cutting of an extent. A slower one has to ask for its chunk again.
+const READER_PATIENCE: Duration = Duration::from_secs(5);
 
-/// Frees the chunks that the applied Collects allow to be freed, and compacts extents that are half empty. Runs until shutdown.
-pub async fn run(world: gossamer_world::World, chunks: Arc<Chunks>, shutdown: CancellationToken) {
-    loop {
-        tokio::select! {
-            () = shutdown.cancelled() => return,
-            () = chunks.collect_due().notified() => {}
+/// Frees the chunks that the applied Collects allow to be freed, and returns their space as urgently as it is needed. Runs until shutdown.
+pub async fn run(world: World, chunks: Arc<Chunks>, shutdown: CancellationToken) {
+    let work = async {
+        chunks.collect_due().notified().await;
+        let mut is_collected = true;
+        loop {
+            let done = if is_collected {
+                tracing::info!(
+                    number = chunks.collect_number(),
+                    "freeing chunks that are unused since this collect"
+                );
+                sweep(&world, &chunks, STEP_PAUSE).await
+            } else {
+                between_collects(&world, &chunks).await
+            };
+            let done = done.inspect_err(|error| tracing::warn!(%error, "freeing space stopped early"));
+            let pause = done.map_or(RETRY_DELAY, |()| REVIEW_INTERVAL);
+            is_collected = timeout(pause, chunks.collect_due().notified()).await.is_ok();
         }
-        tracing::info!(number = chunks.collect_number(), "freeing chunks that are unused since this collect");
-        tokio::select! {
-            () = shutdown.cancelled() => return,
-            result = sweep(&world, &chunks, STEP_PAUSE) => if let Err(error) = result {
-                // This is tried again after the next Collect.
-                tracing::warn!(%error, "freeing chunks stopped early");
-            },
-        }
+    };
+    tokio::select! {
+        () = shutdown.cancelled() => {}
+        () = work => {}
     }
 }
 
-/// Runs one round: free, unlink, compact, unlink, with a pause after each unlinking step.
-pub(super) async fn sweep(
-    world: &gossamer_world::World,
-    chunks: &Arc<Chunks>,
-    pause: Duration,
-) -> Result<(), ChunkError> {
-    let mut after = None;
+/// Runs the round after a Collect, with a pause after each step that removes bytes.
+pub(super) async fn sweep(world: &World, chunks: &Arc<Chunks>, pause: Duration) -> Result<(), ChunkError> {
+    let (number, mut after) = (chunks.collect_number(), None);
     loop {
-        let step = Arc::clone(chunks);
-        after = world.blocking.run(move || step.free_some(after, STEP_CHUNKS)).await?;
+        after = step(world, chunks, move |chunks| chunks.free_some(after, STEP_CHUNKS)).await?;
         if after.is_none() {
             break;
         }
         tokio::task::yield_now().await;
     }
-    unlink(world, chunks, pause).await?;
+    chunks.swept(number);
+    compact(world, chunks, pause).await?;
+    take_inventories(world, chunks).await
+}
+
+async fn between_collects(world: &World, chunks: &Arc<Chunks>) -> Result<(), ChunkError> {
+    if step(world, chunks, |chunks| chunks.free().map(|free| chunks.review(free))).await? != Urgency::Relaxed
+    {
+        compact(world, chunks, STEP_PAUSE).await?;
+    }
+    take_inventories(world, chunks).await
+}
+
+/// Unlinks and compacts extents until none is worth it, or until another Collect may have freed chunks that need not be copied.
+async fn compact(world: &World, chunks: &Arc<Chunks>, pause: Duration) -> Result<(), ChunkError> {
+    let number = chunks.collect_number();
     loop {
-        let step = Arc::clone(chunks);
-        if !world.blocking.run(move || step.compact_one()).await? {
+        while step(world, chunks, |chunks| chunks.unlink_some(UNLINK_BYTES)).await? > 0 {
+            sleep(pause).await;
+        }
+        if chunks.collect_number() != number {
             return Ok(());
         }
-        unlink(world, chunks, pause).await?;
+        match step(world, chunks, Chunks::compact_one).await? {
+            None => return Ok(()),
+            Some(Vacated::Extent | Vacated::Nothing) => {}
+            Some(Vacated::Tail(tail)) => {
+                let deadline = Instant::now() + READER_PATIENCE;
+                while tail.has_readers() && Instant::now() < deadline {
+                    sleep(STEP_PAUSE).await;
+                }
+                // What readers have sent may still be in a socket, which shares its pages with the file.
+                sleep(pause).await;
+                step(world, chunks, move |chunks| chunks.cut(&tail)).await?;
+            }
+        }
     }
 }
 
-async fn unlink(
-    world: &gossamer_world::World,
+/// Writes inventories for a while. After an upgrade all are lacking, and the disk has other work, too.
+async fn take_inventories(world: &World, chunks: &Arc<Chunks>) -> Result<(), ChunkError> {
+    let deadline = Instant::now() + REVIEW_INTERVAL / 2;
+    while step(world, chunks, Chunks::take_inventory).await? && Instant::now() < deadline {}
+    Ok(())
+}
+
+/// Runs a call on the chunks on a thread that may block.
+async fn step<T: Send + 'static>(
+    world: &World,
     chunks: &Arc<Chunks>,
-    pause: Duration,
-) -> Result<(), ChunkError> {
-    loop {
-        let step = Arc::clone(chunks);
-        if world.blocking.run(move || step.unlink_some(UNLINK_BYTES)).await? == 0 {
-            return Ok(());
-        }
-        tokio::time::sleep(pause).await;
-    }
+    call: impl FnOnce(&Chunks) -> T + Send + 'static,
+) -> T {
+    let chunks = Arc::clone(chunks);
+    world.blocking.run(move || call(&chunks)).await
 }

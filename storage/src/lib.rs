@@ -11,6 +11,7 @@
 //! - [`snapshot`]: the catalogue as one file
 //! - [`repair`]: gets missing chunks from other nodes; [`refill`]: copies chunks from the log that did not fit on the disk before
 //! - [`collect`]: frees unreferenced chunks; [`verify`]: reads every chunk; [`scrub`]: re-reads everything, slowly
+//! - [`trim_log`]: shortens the log on a nearly full disk
 //! - [`watchdog`]: notices a store that hangs; `fatal`: why a store has failed
 //!
 //! # Invariants
@@ -34,5 +35,6 @@ pub mod refill;
 pub mod repair;
 pub mod scrub;
 pub mod snapshot;
+pub mod trim_log;
 pub mod verify;
 pub mod watchdog;

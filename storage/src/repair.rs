@@ -28,7 +28,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use self::pace::Pace;
-use super::extents::{ChunkError, Chunks};
+use super::extents::{ChunkError, Chunks, Purpose};
 
 /// Number of groups fetched concurrently: while one is being transferred, others are checked, written and synced. They take
 /// at most 48 MiB of memory.
@@ -80,8 +80,26 @@ impl Repair {
         let expanded = self.blocking(Chunks::expand).await?;
         // Searching continues while groups are fetched, so a node that does not answer delays only its own group.
         let (groups, found) = mpsc::channel(1);
-        let (arrived, fetched) = tokio::try_join!(self.find(groups), self.fetch_all(found))?;
-        Ok(expanded + arrived + fetched)
+        match tokio::try_join!(self.find(groups), self.fetch_all(found)) {
+            Ok((arrived, fetched)) => Ok(expanded + arrived + fetched),
+            Err(error) if error.is_lack_of_room() => match self.fetch_lists().await? {
+                0 => Err(error),
+                lists => Ok(expanded + lists),
+            },
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Fetches missing hash lists into the reserve, and returns how many came. Without them nothing is freed, and the disk would stay full.
+    async fn fetch_lists(&self) -> Result<usize, ChunkError> {
+        let mut stored = Vec::new();
+        for list in self.blocking(Chunks::absent_lists).await? {
+            let fetched = self.source.fetch(vec![list]).await;
+            let Some((_, data)) = fetched.into_iter().find(|(hash, _)| *hash == list) else { continue };
+            self.blocking(move |chunks| chunks.put(list, &data, Purpose::Apply)).await?;
+            stored.push(list);
+        }
+        self.settle(stored).await
     }
 
     async fn fetch_all(&self, mut found: mpsc::Receiver<Vec<Hash>>) -> Result<usize, ChunkError> {

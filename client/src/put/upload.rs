@@ -20,7 +20,8 @@ use crate::retry::{AskError, RetryBudget};
 pub(super) struct Upload<'a> {
     pub(super) put: &'a Put<'a>,
     pub(super) id: Bytes,
-    length: Option<u64>,
+    /// Bytes of the source that are not delivered yet. An upload that is opened again needs room only for these.
+    undelivered: Option<u64>,
     pub(super) budget: RetryBudget<'a>,
     pub(super) ticket: Option<UploadTicket>,
     openings: u64,
@@ -53,6 +54,8 @@ impl<'a> Put<'a> {
             });
             let read = upload.deliver_while_reading(&mut window, next.as_mut(), &mut arrived).await?;
             arrived.hashes.extend(window.hashes());
+            let delivered: u64 = window.chunks.iter().map(|chunk| chunk.bytes.len() as u64).sum();
+            upload.undelivered = upload.undelivered.map(|bytes| bytes.saturating_sub(delivered));
             // The source may wait for this memory.
             window.chunks.clear();
             window = match read {
@@ -92,7 +95,7 @@ impl<'a> Upload<'a> {
         Upload {
             put,
             id,
-            length,
+            undelivered: length,
             budget,
             ticket: None,
             openings: 0,
@@ -190,7 +193,7 @@ impl<'a> Upload<'a> {
         let open = OpenWrite {
             upload_id: self.id.clone(),
             name: self.put.name.clone(),
-            length: self.length,
+            length: self.undelivered,
             condition: condition.map(Into::into),
             known: Hash::join(&window.hashes()),
         };

@@ -59,7 +59,9 @@ impl Refusal {
             }
             Refusal::Mismatch(_) => StatusCode::UNPROCESSABLE_ENTITY,
             Refusal::Watchers | Refusal::CannotStore => StatusCode::SERVICE_UNAVAILABLE,
-            Refusal::Chunks(ChunkError::NoSpace { .. }) => StatusCode::INSUFFICIENT_STORAGE,
+            // Clients try again after this status, and give up after the next.
+            Refusal::Chunks(ChunkError::Freeing { .. }) => StatusCode::SERVICE_UNAVAILABLE,
+            Refusal::Chunks(error) if error.is_lack_of_room() => StatusCode::INSUFFICIENT_STORAGE,
             Refusal::Chunks(_) => StatusCode::INTERNAL_SERVER_ERROR,
         }
     }

@@ -18,7 +18,6 @@ use super::http::{Head, Http};
 use super::refusal::Refusal;
 use super::slots::{Slot, Slots};
 use super::{Port, have, read, receive, suspect, watch};
-use crate::storage::extents::ChunkError;
 
 /// Accepts connections until shutdown, then waits a while for requests in progress.
 pub(super) async fn serve(bound: Bound, port: Arc<Port>, shutdown: CancellationToken) {
@@ -99,7 +98,7 @@ async fn unless_unable(
         () = succession.bypassed() => return Err(Refusal::CannotStore),
         served = request => served,
     };
-    let is_full = matches!(served, Err(Refusal::Chunks(ChunkError::NoSpace { .. })));
+    let is_full = matches!(&served, Err(Refusal::Chunks(error)) if error.is_lack_of_room());
     if is_full && succession.find_room(CHUNK_BYTES as u64).await {
         return Err(Refusal::CannotStore);
     }

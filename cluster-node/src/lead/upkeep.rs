@@ -14,9 +14,11 @@ use crate::storage::catalogue::Applied;
 /// Shortest and longest time between two checks. Within these bounds, the time is a fiftieth of the Expire or Collect interval, whichever
 /// is shorter.
 const CHECK_INTERVAL_RANGE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(2));
-/// Interval between Collects when the disk is nearly full: the space of deleted files is needed soon, but each
+/// Interval between Collects while a voter is short of room: the space of deleted files is needed soon, but each
 /// Collect may force running uploads to resend chunks.
 const LOW_SPACE_COLLECT_INTERVAL: Duration = Duration::from_secs(10);
+/// Half of the bytes that a client pins again in a second. Hurried Collects leave it the time to pin all chunks of its upload.
+const PINNED_BYTES_PER_SECOND: u64 = 2 << 30;
 /// The second Collect after a chunk's last protection frees it, so this many Collects after the last change free all unreferenced chunks.
 const COLLECTS_AFTER_CHANGE: u32 = 3;
 
@@ -47,6 +49,8 @@ struct Upkeep {
     term: u64,
     expired: Instant,
     collected: Instant,
+    /// When the other voters were last asked whether they need a Collect.
+    surveyed: Instant,
     /// Applied index right after the last Collect. If it is still the same, nothing has changed since.
     collected_at: Option<u64>,
     idle_collects: u32,
@@ -55,7 +59,7 @@ struct Upkeep {
 impl Upkeep {
     fn begin(term: u64) -> Self {
         let now = Instant::now();
-        Upkeep { term, expired: now, collected: now, collected_at: None, idle_collects: 0 }
+        Upkeep { term, expired: now, collected: now, surveyed: now, collected_at: None, idle_collects: 0 }
     }
 
     async fn propose_due(&mut self, lead: &Lead, term: u64) -> Result<(), ProposeError> {
@@ -67,24 +71,37 @@ impl Upkeep {
             self.expired = Instant::now();
             propose(lead, kind, term).await?;
         }
-        let report = lead.report.borrow().clone();
-        let low = report.disk_free_bytes < lead.config.reserve_bytes.saturating_mul(2);
-        let pause = if low {
-            LOW_SPACE_COLLECT_INTERVAL.min(lead.config.collect_every)
-        } else {
-            lead.config.collect_every
-        };
-        if self.collected.elapsed() >= pause {
+        let is_urgent = self.is_collect_urgent(lead).await;
+        if is_urgent || self.collected.elapsed() >= lead.config.collect_every {
             self.collected = Instant::now();
             let changed = lead.catalogue.applied().at.map(|at| at.index) != self.collected_at;
             self.idle_collects = if changed { 0 } else { self.idle_collects + 1 };
-            if self.idle_collects < COLLECTS_AFTER_CHANGE {
+            if is_urgent || self.idle_collects < COLLECTS_AFTER_CHANGE {
                 let number = lead.catalogue.collect_number() + 1;
                 propose(lead, command::Kind::Collect(v1::Collect { number }), term).await?;
                 self.collected_at = lead.catalogue.applied().at.map(|at| at.index);
             }
         }
         Ok(())
+    }
+
+    /// Returns whether a voter is short of room that a Collect would free, and the last one is long enough ago.
+    async fn is_collect_urgent(&mut self, lead: &Lead) -> bool {
+        let own = lead.chunks.outlook();
+        let pinning = Duration::from_secs(own.uploading_bytes / PINNED_BYTES_PER_SECOND);
+        if self.collected.elapsed() < LOW_SPACE_COLLECT_INTERVAL.max(pinning).min(lead.config.collect_every) {
+            return false;
+        }
+        if own.needs_collect {
+            return true;
+        }
+        // What the others could free, this node usually could, too.
+        if own.freeing_bytes == 0 && self.surveyed.elapsed() < LOW_SPACE_COLLECT_INTERVAL {
+            return false;
+        }
+        self.surveyed = Instant::now();
+        let voters = lead.view.borrow().voters.clone();
+        lead.reports(&voters).await.iter().any(|report| report.needs_collect)
     }
 }
 

@@ -94,7 +94,6 @@ impl Node {
             tickets: tickets.clone(),
             succession: succession.clone(),
             own_address: own_address.clone(),
-            dir: folder.dir().to_owned(),
             reserve_bytes: config.reserve_bytes,
         });
         let (served, led) = (Arc::<AtomicU64>::default(), Arc::<AtomicU64>::default());

@@ -13,6 +13,9 @@ use crate::storage::catalogue::{Applied, Catalogue};
 use crate::storage::extents::ChunkError;
 use crate::storage::kv::backend::BackendError;
 
+/// How long a client waits before it asks again for room that is being freed, in milliseconds.
+const FREEING_RETRY_MS: u64 = 500;
+
 /// Why a task ended early.
 #[derive(Debug)]
 pub(super) enum Stop {
@@ -47,7 +50,10 @@ impl From<BackendError> for Stop {
 /// Converts an error of the chunk store.
 pub(super) fn chunks_failed(error: &ChunkError) -> Failure {
     let code = match error {
-        ChunkError::NoSpace { .. } => Code::NoSpace,
+        ChunkError::Freeing { .. } => {
+            return Failure::new(Code::Full, error.to_string()).retry_after(FREEING_RETRY_MS);
+        }
+        ChunkError::NoSpace { .. } | ChunkError::FilledByUploads { .. } => Code::NoSpace,
         ChunkError::Io(error) if files::is_full(error) => Code::NoSpace,
         ChunkError::Corrupt(_) => Code::Corrupt,
         // This node is stopping or cannot write. The next leader may be able to.

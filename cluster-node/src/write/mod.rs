@@ -27,7 +27,6 @@ mod put;
 mod remove;
 mod seal;
 
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use gossamer_proto::channel::Channels;
@@ -72,8 +71,6 @@ pub struct Config {
     pub tickets: Arc<Tickets>,
     /// Address of this node's data port.
     pub own_address: crate::net::own_address::OwnAddress,
-    /// A folder on the disk that contains the extents.
-    pub dir: PathBuf,
     /// Reserved disk space in bytes.
     pub reserve_bytes: u64,
 }

@@ -84,14 +84,11 @@ async fn has_space(context: &WriteContext, to_come: u64) -> Result<(), Stop> {
     if context.config.chunks.free_now().is_some_and(is_enough) {
         return Ok(());
     }
-    let (files, dir) = (context.config.world.files.clone(), context.config.dir.clone());
-    let space = context.blocking(move || files.space(&dir)).await;
-    let free = space.map_err(|error| answer::failed(Failure::new(Code::Internal, error.to_string())))?.free;
-    if is_enough(free) {
-        return Ok(());
-    }
-    let why = format!(
-        "the leader's disk has {free} bytes free, of which {reserve} are reserved; {to_come} are needed"
-    );
-    Err(answer::failed(Failure::new(Code::NoSpace, why)))
+    context.chunks(move |chunks| chunks.would_fit(to_come)).await.map_err(|error| {
+        let mut failure = answer::chunks_failed(&error);
+        if failure.code() == Code::NoSpace {
+            failure.message = format!("{to_come} bytes are needed on the leader, where {error}");
+        }
+        answer::stopped_by(failure)
+    })
 }

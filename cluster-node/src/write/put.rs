@@ -28,11 +28,9 @@ pub(super) async fn put(context: &WriteContext, task: v1::Put, term: u64) -> Res
     context.leads(term)?;
     // Apply must not fail, so it may use the reserve. Writes by clients are therefore refused here if they would need it.
     let bytes = task.data.len() as u64;
-    let room = match context.config.chunks.has_room_now(bytes) {
-        Some(room) => room,
-        None => context.chunks(move |chunks| chunks.has_room(bytes)).await,
-    };
-    if let Err(refusal) = room {
+    if !context.config.chunks.has_room_now(bytes)
+        && let Err(refusal) = context.chunks(move |chunks| chunks.has_room(bytes)).await
+    {
         return Err(context.without_room(bytes, refusal.into()).await);
     }
     let _open = context.config.proposer.unpaused().await;

@@ -1,7 +1,8 @@
 //! The leader's side of a seal: waits until a majority of the voters has confirmed that every chunk is on its disk.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
@@ -48,17 +49,33 @@ impl Seal<'_> {
         for node in self.view.voters.iter().copied().filter(|node| *node != self.view.id) {
             asks.push(Box::pin(async move { (node, self.ask(node).await) }));
         }
+        // Voters that have no room, now or for good.
+        let mut full = BTreeSet::new();
         let mut lost = std::pin::pin!(self.lost());
         loop {
             tokio::select! {
                 next = asks.next() => match next {
                     Some((node, Ok(number))) => {
+                        full.remove(&node);
                         confirmations.numbers.insert(node, number);
                     }
-                    // A request to a voter ends only with a failure that retrying cannot fix.
                     Some((node, Err(failure))) if node == self.view.id => return Err(answer::stopped_by(failure)),
+                    Some((node, Err(failure))) if failure.code() == Code::Full => {
+                        full.insert(node);
+                        if confirmations.needs_any_of(&full) {
+                            // The client does the waiting, so that it can tell its user why.
+                            return Err(answer::failed(failure));
+                        }
+                        asks.push(Box::pin(async move {
+                            sleep(Duration::from_millis(failure.retry_after_ms)).await;
+                            (node, self.ask(node).await)
+                        }));
+                    }
                     Some((_, Err(failure))) if asks.is_empty() => return Err(answer::stopped_by(failure)),
-                    Some((node, Err(failure))) => tracing::info!(node, failure.message, "a voter cannot seal"),
+                    Some((node, Err(failure))) => {
+                        full.insert(node);
+                        tracing::info!(node, failure.message, "a voter cannot seal");
+                    }
                     None => {
                         let why = "no majority of the voters has room for the file";
                         return Err(answer::failed(Failure::new(Code::NoSpace, why)));
@@ -77,11 +94,11 @@ impl Seal<'_> {
         self.context.chunks(|chunks| chunks.sync()).await.map_err(|error| chunks_failed(&error))
     }
 
-    /// Asks one voter until it confirms.
+    /// Asks one voter until it confirms or has no room.
     async fn ask(&self, node: u64) -> Result<u64, Failure> {
         loop {
             match self.ask_once(node).await {
-                Err(failure) if failure.code() != Code::NoSpace => {
+                Err(failure) if !matches!(failure.code(), Code::NoSpace | Code::Full) => {
                     tracing::debug!(node, failure.message, "a voter did not confirm yet");
                     sleep(SEAL_PAUSE).await;
                 }
@@ -136,6 +153,13 @@ struct Confirmations<'a> {
 }
 
 impl Confirmations<'_> {
+    /// Returns whether some voter set has no majority without these voters.
+    fn needs_any_of(&self, voters: &BTreeSet<u64>) -> bool {
+        self.configs
+            .iter()
+            .any(|set| set.iter().filter(|node| !voters.contains(node)).count() * 2 <= set.len())
+    }
+
     /// Returns the lowest number, once a majority of every voter set has confirmed.
     fn majority(&self) -> Option<u64> {
         let confirmed = |set: &&Vec<u64>| set.iter().filter(|node| self.numbers.contains_key(node)).count();

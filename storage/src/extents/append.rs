@@ -30,6 +30,22 @@ pub(super) struct Extent {
     pub(super) end: u64,
     /// Size of the records that the index points to.
     pub(super) live: u64,
+    /// Whether it has an inventory, or is too damaged to get one.
+    pub(super) is_inventoried: bool,
+    /// Size of its last record, if compaction has found no room to copy that; else 0.
+    pub(super) blocked_by: u64,
+}
+
+impl Extent {
+    /// An extent of `end` bytes, none of which is counted as live yet.
+    pub(super) fn new(end: u64) -> Self {
+        Extent { end, ..Extent::default() }
+    }
+
+    /// Returns the bytes of the records that the index does not point to.
+    pub(super) fn dead(&self) -> u64 {
+        self.end.saturating_sub(EXTENT_HEADER_BYTES + self.live)
+    }
 }
 
 /// The extent to which records are appended. There is none after a restart: records behind a torn tail might not be found, so the
@@ -73,6 +89,7 @@ impl Layout {
         if let Some(extent) = self.extents.get_mut(&at.extent) {
             let lost = at.span().min(extent.live);
             extent.live -= lost;
+            extent.blocked_by = 0;
             self.live -= lost;
         }
     }
@@ -91,6 +108,19 @@ impl Layout {
         self.extents.iter().map(|(number, extent)| (*number, *extent)).filter(move |(number, _)| {
             Some(*number) != active && self.pending.range((*number, 0)..=(*number, u64::MAX)).next().is_none()
         })
+    }
+
+    /// Returns the extent to which records are appended, up to the first record that is not in the index yet.
+    pub(super) fn active(&self) -> Option<Extent> {
+        let number = self.active.as_ref()?.number;
+        let extent = *self.extents.get(&number)?;
+        let pending = self.pending.range((number, 0)..).next();
+        Some(Extent { end: pending.map_or(extent.end, |(_, offset)| *offset), ..extent })
+    }
+
+    /// Lets the next record begin a new extent.
+    pub(super) fn close_active(&mut self) {
+        self.active = None;
     }
 
     /// Returns the extent and offset before which every record is in the index or dead.
@@ -190,7 +220,7 @@ impl Chunks {
         }
         self.syncing.began(number, &file);
         self.handles.keep(number, &file);
-        layout.extents.insert(number, Extent { end: EXTENT_HEADER_BYTES, live: 0 });
+        layout.extents.insert(number, Extent::new(EXTENT_HEADER_BYTES));
         layout.active = Some(ActiveExtent {
             number,
             nonce: header.nonce,

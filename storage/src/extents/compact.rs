@@ -1,36 +1,132 @@
-//! Moves the live chunks out of extents that are mostly dead.
+//! Moves the live chunks out of extents with dead space. [`super::pressure`] decides how much of an extent has to be dead.
+//!
+//! If the disk has no room for all copies, an extent is emptied from its end, and cut shorter after each part.
+//!
+//! # Invariants
+//! - A record is removed from the disk only after its copy is durable.
+
+use std::sync::{Arc, Weak};
 
 use gossamer_records::hash::Hash;
+use gossamer_world::{File, files::Mode};
 
 use super::append::{AppendedRecord, Extent};
-use super::index::Loss;
 use super::lock::yield_lock;
+use super::pressure::Urgency;
 use super::record::Location;
+use super::walk::Records;
 use super::{ChunkError, Chunks, Purpose, locked, rows};
 use crate::kv::backend::{BackendError, Batch};
 
 /// Number of chunks whose rows are moved in one batch, while the index is locked. An extent may have a hundred thousand small ones.
 const STEP_CHUNKS: usize = 1024;
 
+/// What a step of compaction has left without live chunks.
+pub(crate) enum Vacated {
+    /// A whole extent, for [`Chunks::unlink_some`].
+    Extent,
+    /// The end of an extent, for [`Chunks::cut`].
+    Tail(Tail),
+    /// Nothing, for lack of room. Another extent may need less.
+    Nothing,
+}
+
+/// The end of an extent, in which no chunk lives any more.
+pub(crate) struct Tail {
+    extent: u64,
+    offset: u64,
+    /// The handle that readers got before the chunks moved.
+    former_handle: Weak<dyn File>,
+}
+
+impl Tail {
+    /// Returns whether somebody may still be sending bytes from it.
+    pub(crate) fn has_readers(&self) -> bool {
+        self.former_handle.strong_count() > 0
+    }
+}
+
 impl Chunks {
-    /// Empties one sealed extent: one of which less than half is live, or one of several short extents that restarts have left. Its chunks
-    /// stay readable all the time, and [`Chunks::unlink_some`] removes the file. Returns false if there is no such extent, or no room for
-    /// the copies.
-    pub(crate) fn compact_one(&self) -> Result<bool, ChunkError> {
+    /// Empties one extent, or as much of it as there is room for: one with enough dead space, or one of several short extents that restarts
+    /// have left. Its chunks stay readable all the time. Returns `None` if there is nothing to do.
+    pub(crate) fn compact_one(&self) -> Result<Option<Vacated>, ChunkError> {
+        locked(&self.pressure).copied_bytes = 0;
+        let free = self.free()?;
+        let (urgency, budget) = (self.review(free), self.copy_budget(free));
+        let Some((number, extent)) = self.choose(urgency, budget) else { return Ok(None) };
+        let mut records = self.live_records(number, extent.live)?;
+        let moving = records.split_off(first_to_move(&records, budget));
+        locked(&self.pressure).copied_bytes = bytes_of(&moving);
+        self.move_chunks(moving)?;
+        let Some((_, last)) = records.last() else {
+            // If the index has lost rows, the extent would otherwise never count as empty.
+            locked(&self.layout).lose_rest(number);
+            locked(&self.pressure).compacted(extent.dead());
+            return Ok(Some(Vacated::Extent));
+        };
+        if last.offset + last.span() >= extent.end {
+            locked(&self.layout).extents.entry(number).and_modify(|extent| extent.blocked_by = last.span());
+            return Ok(Some(Vacated::Nothing));
+        }
+        let former_handle = Arc::downgrade(&self.file(number)?);
+        self.handles.forget(number);
+        Ok(Some(Vacated::Tail(Tail { extent: number, offset: last.end(), former_handle })))
+    }
+
+    /// Gives the space of a tail back to the file system.
+    pub(crate) fn cut(&self, tail: &Tail) -> Result<(), ChunkError> {
+        // Neither index nor inventory may name these records after a crash.
+        self.backend.flush()?;
+        self.remove_inventory(tail.extent)?;
+        self.sync_names()?;
+        let file = self.files.open(&self.path(tail.extent), Mode::Write)?;
+        let bytes = file.len()?.saturating_sub(tail.offset);
+        locked(&self.pressure).removing(bytes);
+        file.set_len(tail.offset)
+            .and_then(|()| file.sync_data())
+            .map_err(|error| self.failed_write(error))?;
+        locked(&self.layout).extents.entry(tail.extent).and_modify(|extent| extent.end = tail.offset);
+        Ok(())
+    }
+
+    /// Returns the extent that yields the most space for the least work, if any is worth it.
+    fn choose(&self, urgency: Urgency, budget: u64) -> Option<(u64, Extent)> {
         // Taken under the index lock: a writer holds it until the record's row is written. A row that appeared later would look like
         // that of a record with a damaged header.
-        let sparse = {
-            let _index = self.lock();
-            self.sparse()
-        };
-        let Some((number, live)) = sparse else { return Ok(false) };
-        // Compaction may use most of the reserve, because it frees more than it takes. An eighth stays for log and catalogue. It does not
-        // begin without room for all copies: the copies of an interrupted attempt would only fill the disk further.
-        if self.files.space(&self.dir)?.free < live + self.config.reserve_bytes / 8 {
-            return Ok(false);
+        let _index = self.lock();
+        let mut layout = locked(&self.layout);
+        let is_sparse = |extent: &Extent| urgency.takes(extent) && extent.blocked_by <= budget;
+        // Closed before anything is copied into it, which would then have to be copied again.
+        if urgency != Urgency::Relaxed && layout.active().as_ref().is_some_and(is_sparse) {
+            layout.close_active();
         }
+        let is_short = |extent: &Extent| {
+            extent.live * 2 < self.config.extent_bytes && extent.live.max(extent.blocked_by) <= budget
+        };
+        let several = layout.sealed().filter(|(_, extent)| extent.live > 0 && is_short(extent)).count() > 1;
+        let wanted = layout.sealed().filter(|(_, extent)| is_sparse(extent) || several && is_short(extent));
+        wanted.min_by_key(|(_, extent)| ((extent.live << 16) / extent.end.max(1), extent.live))
+    }
+
+    /// Returns the records that the index points to, in the order of their offsets. They should have `live` bytes.
+    fn live_records(&self, number: u64, live: u64) -> Result<Records, ChunkError> {
+        let mut records = Records::new();
+        for (hash, at) in self.records_of(number)? {
+            if self.locate(&hash)? == Some(at) {
+                records.push((hash, at));
+            }
+        }
+        if bytes_of(&records) < live {
+            // A scan misses a record with a damaged header, although its chunk may be whole.
+            records = self.rows_into(number)?;
+        }
+        records.sort_unstable_by_key(|(_, at)| at.offset);
+        Ok(records)
+    }
+
+    fn move_chunks(&self, records: Records) -> Result<(), ChunkError> {
         let mut moved = Vec::new();
-        let copied = self.copy_live(number, &mut moved);
+        let copied = self.copy(records, &mut moved);
         // A chunk's old record may be given up only when the new record is durable.
         let synced = copied.and_then(|()| self.sync());
         for (step, part) in moved.chunks(STEP_CHUNKS).enumerate() {
@@ -44,27 +140,11 @@ impl Chunks {
                 self.move_rows(part)?;
             }
         }
-        synced?;
-        self.forget_rest(number)?;
-        Ok(true)
+        synced
     }
 
-    /// Returns the extent with the fewest live bytes, which yields the most space for the least work, and the number of these bytes.
-    fn sparse(&self) -> Option<(u64, u64)> {
-        let layout = locked(&self.layout);
-        let sealed: Vec<(u64, Extent)> = layout.sealed().filter(|(_, extent)| extent.live > 0).collect();
-        let short = |extent: &Extent| extent.live * 2 < self.config.extent_bytes;
-        let several = sealed.iter().filter(|(_, extent)| short(extent)).count() > 1;
-        let wanted = |extent: &Extent| extent.live * 2 < extent.end || (several && short(extent));
-        let wanted = sealed.iter().filter(|(_, extent)| wanted(extent));
-        wanted.min_by_key(|(_, extent)| extent.live).map(|(number, extent)| (*number, extent.live))
-    }
-
-    fn copy_live(&self, number: u64, moved: &mut Vec<(Hash, Location, Location)>) -> Result<(), ChunkError> {
-        for (hash, at) in self.records_of(number)? {
-            if self.locate(&hash)? != Some(at) {
-                continue;
-            }
+    fn copy(&self, records: Records, moved: &mut Vec<(Hash, Location, Location)>) -> Result<(), ChunkError> {
+        for (hash, at) in records {
             match self.get_checked(&hash) {
                 Ok(Some(data)) => moved.push((hash, at, self.append(&hash, &data, Purpose::Apply)?.0)),
                 // The chunk was freed, or it was damaged and has been dropped.
@@ -87,18 +167,22 @@ impl Chunks {
         }
         self.backend.write(batch)
     }
+}
 
-    /// Drops the remaining index rows of an emptied extent. Their records have damaged headers, which a scan would not find either.
-    fn forget_rest(&self, number: u64) -> Result<(), ChunkError> {
-        if locked(&self.layout).extents.get(&number).is_none_or(|extent| extent.live == 0) {
-            return Ok(());
-        }
-        for (hash, at) in self.rows_into(number)? {
-            tracing::warn!(%hash, extent = number, "the header of a chunk is damaged");
-            self.forget(&hash, &at, Loss::Disk)?;
-        }
-        // Otherwise the extent would never count as empty, and would be compacted again and again.
-        locked(&self.layout).lose_rest(number);
-        Ok(())
+fn bytes_of(records: &Records) -> u64 {
+    records.iter().map(|(_, at)| at.span()).sum()
+}
+
+/// Returns from which record on an extent is emptied in one step. A part takes only half of the budget, or one record: after a power loss
+/// its torn copies take space, and compaction must still be able to go on.
+fn first_to_move(records: &Records, budget: u64) -> usize {
+    if bytes_of(records) <= budget {
+        return 0;
     }
+    let (limit, mut bytes) = (records.last().map_or(0, |(_, at)| at.span()).clamp(budget / 2, budget), 0);
+    let last_to_stay = records.iter().rposition(|(_, at)| {
+        bytes += at.span();
+        bytes > limit
+    });
+    last_to_stay.map_or(0, |last| last + 1)
 }

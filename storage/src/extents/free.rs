@@ -16,13 +16,23 @@ impl Chunks {
             && self.counts.unexpanded.load(Ordering::Relaxed) == 0
     }
 
+    /// Notes that all unreferenced chunks were examined after the Collect with this number.
+    pub(crate) fn swept(&self, number: u64) {
+        if self.may_free_after(number) {
+            locked(&self.unreferenced).swept(number);
+        }
+    }
+
+    fn may_free_after(&self, number: u64) -> bool {
+        self.may_free() && self.counts.floor.load(Ordering::Relaxed) + 2 <= number
+    }
+
     /// Examines up to `limit` unreferenced chunks after `after`. Removes those from the index whose tag is at most the number of
     /// the last Collect minus 2. Returns where to continue, or `None` at the end or if nothing may be freed.
     pub(crate) fn free_some(&self, after: Option<Hash>, limit: usize) -> Result<Option<Hash>, ChunkError> {
         let _guard = self.lock();
         let number = self.collect_number();
-        let floor = self.counts.floor.load(Ordering::Relaxed);
-        if !self.may_free() || floor + 2 > number {
+        if !self.may_free_after(number) {
             return Ok(None);
         }
         let page = self.page(b'U', after.as_ref(), limit)?;
@@ -44,6 +54,7 @@ impl Chunks {
         self.backend.write(batch)?;
         let mut layout = locked(&self.layout);
         freed.iter().for_each(|at| layout.lose(at));
+        locked(&self.unreferenced).remove(freed.iter().map(|at| at.span()).sum());
         Ok(page.last().map(|(hash, _)| *hash))
     }
 
@@ -60,6 +71,7 @@ impl Chunks {
             if unlinked > 0 && unlinked + extent.end > max_bytes {
                 return Ok(unlinked);
             }
+            locked(&self.pressure).removing(unlinked + extent.end);
             layout.extents.remove(&number);
             drop((layout, index));
             self.handles.forget(number);
@@ -68,6 +80,7 @@ impl Chunks {
             // Forgotten only after the removal: a new extent that declares this one durable is then created later, and the sync that makes
             // its name durable covers the removal, too.
             self.syncing.forget(number);
+            self.remove_inventory(number)?;
             unlinked += extent.end.max(1);
         }
     }

@@ -38,6 +38,9 @@ impl Chunks {
         }
         let appended = self.append(&hash, data, purpose)?;
         let at = appended.0;
+        if purpose == Purpose::Upload {
+            locked(&self.unreferenced).protect();
+        }
         let _guard = self.lock();
         self.indexed(&[appended]);
         if self.locate(&hash)?.is_some() {
@@ -135,8 +138,10 @@ impl Chunks {
             };
             rows::read_location(&location).ok()?;
             // An older tag has to be replaced, and a write may wait for room.
-            if self.backend.get_now(&rows::key(b'U', hash))?.is_some_and(|tag| tag != now) {
-                return None;
+            match self.backend.get_now(&rows::key(b'U', hash))? {
+                Some(tag) if tag != now => return None,
+                Some(_) => locked(&self.unreferenced).protect(),
+                None => {}
             }
         }
         Some(absent)
@@ -145,8 +150,9 @@ impl Chunks {
     /// Returns the row that protects a held chunk until the second Collect after `now`, if it needs one. Called under the index lock.
     pub(super) fn protected(&self, hash: &Hash, now: &Bytes) -> Result<Option<Row>, BackendError> {
         let row = rows::of(b'U', hash);
-        let is_older = self.backend.get(&row)?.is_some_and(|tag| tag != now);
-        Ok(is_older.then(|| (row, Some(now.clone()))))
+        let Some(tag) = self.backend.get(&row)? else { return Ok(None) };
+        locked(&self.unreferenced).protect();
+        Ok((tag != now).then(|| (row, Some(now.clone()))))
     }
 
     /// Returns the rows of a newly stored chunk, to be written together with the watermark. Called under the index lock.
@@ -160,6 +166,7 @@ impl Chunks {
             self.index.repair_due.store(true, Ordering::Relaxed);
         } else {
             rows.push((rows::of(b'U', hash), Some(now.clone())));
+            locked(&self.unreferenced).add(at.span());
         }
         Ok(rows)
     }
@@ -268,6 +275,9 @@ impl Chunks {
         }
         let mut batch: Batch = vec![(rows::of(b'L', hash), None), (rows::of(b'U', hash), None)];
         let (row, wanted) = (rows::of(b'M', hash), self.is_referenced(hash)?);
+        if self.is_tagged(hash)? {
+            locked(&self.unreferenced).remove(at.span());
+        }
         if wanted {
             let lost = Missing { length: at.length, bad: loss == Loss::Disk };
             if let Some(value) = self.backend.get(&row)? {

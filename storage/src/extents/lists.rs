@@ -1,5 +1,6 @@
 //! Hash lists of large files: expands them into references, and removes these again, in bounded steps.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
@@ -32,6 +33,18 @@ impl Chunks {
                 finished += usize::from(self.process_list(owner, &list)?);
             }
         }
+    }
+
+    /// Returns some of the lists that cannot be expanded because they are not held.
+    pub(crate) fn absent_lists(&self) -> Result<BTreeSet<Hash>, BackendError> {
+        let mut absent = BTreeSet::new();
+        for (key, _) in self.backend.scan(b"X", &rows::end(b'X'), PAGE_LISTS)? {
+            let (_, list) = rows::owner_and_list(&key)?;
+            if self.locate(&list)?.is_none() {
+                absent.insert(list);
+            }
+        }
+        Ok(absent)
     }
 
     fn process_list(&self, owner: Owner, list: &Hash) -> Result<bool, ChunkError> {

@@ -10,7 +10,9 @@
 //! - [`probe`]: whether the disk takes a file now
 //! - [`arriving`]: chunks that other nodes forward without being asked
 //! - [`walk`]: all chunks in disk order, for scrub; [`health`]: counts damaged and missing chunks and their repair
-//! - [`free`]: frees chunks after a Collect; [`compact`]: moves chunks out of extents that are mostly dead
+//! - [`free`]: frees chunks after a Collect; [`compact`]: moves chunks out of extents with dead space
+//! - [`pressure`]: how urgent both are; [`unreferenced`]: counts what waits for a Collect
+//! - [`inventory`]: lists the records of each sealed extent, so that a start need not scan it
 //!
 //! # Invariants
 //! - The index can be lost at any time, because extents describe themselves. A row that points to a chunk is written after the chunk.
@@ -31,8 +33,10 @@ mod free;
 mod handles;
 mod health;
 mod index;
+mod inventory;
 mod lists;
 mod lock;
+mod pressure;
 mod probe;
 mod record;
 mod recover;
@@ -46,6 +50,7 @@ mod space;
 mod sync;
 #[cfg(test)]
 pub(crate) mod tests;
+mod unreferenced;
 mod walk;
 
 use std::io;
@@ -60,9 +65,12 @@ use gossamer_world::{File, Files, Random, World, files::Mode};
 use tokio::sync::Notify;
 
 use super::kv::backend::{Backend, BackendError};
+pub(crate) use compact::Vacated;
 pub use health::Healing;
 pub use index::is_damage;
 pub use lock::IndexGuard;
+pub use pressure::Outlook;
+pub(crate) use pressure::Urgency;
 
 /// Why a chunk could not be stored, read or made durable.
 #[derive(Debug, thiserror::Error)]
@@ -74,6 +82,25 @@ pub enum ChunkError {
         free: u64,
         /// Reserved space in bytes.
         reserve: u64,
+    },
+    /// There is no room now, but there will be soon.
+    #[error("the disk is full, but space is being freed ({bytes} bytes), so there will be room soon")]
+    Freeing {
+        /// Bytes that are about to return.
+        bytes: u64,
+    },
+    /// There is no room unless uploads are given up, perhaps including the one that is refused.
+    #[error(
+        "the disk has {free} bytes free, {reserve} are kept for the log, the catalogue and deletes; unfinished uploads take \
+         {uploading} bytes, which are freed within a minute if they do not go on"
+    )]
+    FilledByUploads {
+        /// Free space in bytes.
+        free: u64,
+        /// Reserved space in bytes.
+        reserve: u64,
+        /// Bytes that uploads have stored and not yet committed.
+        uploading: u64,
     },
     /// The bytes on disk do not match the chunk's hash. The chunk was dropped, and marked as missing if a record names it.
     #[error("chunk {0} does not match its hash on disk")]
@@ -99,6 +126,13 @@ pub enum ChunkError {
     Io(#[from] io::Error),
 }
 
+impl ChunkError {
+    /// Returns whether the disk is too full, for good or for the moment.
+    pub fn is_lack_of_room(&self) -> bool {
+        matches!(self, Self::NoSpace { .. } | Self::Freeing { .. } | Self::FilledByUploads { .. })
+    }
+}
+
 /// Identifies a record of the catalogue that names a chunk, by version and ordinal of the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Owner {
@@ -120,10 +154,10 @@ pub struct Config {
 }
 
 impl Config {
-    /// Makes extents no larger than the reserve, if that has at least 8 MiB. To free an extent, compaction copies less than half of it,
-    /// which then fits even when uploads have filled the disk.
+    /// Makes extents no larger than half of the reserve, if that has at least 16 MiB. Compaction can then copy a whole extent even when
+    /// uploads have filled the disk.
     pub fn new(reserve_bytes: u64, after_crash: bool) -> Self {
-        let extent_bytes = reserve_bytes.clamp(SMALL_EXTENT_BYTES, EXTENT_BYTES);
+        let extent_bytes = (reserve_bytes / 2).clamp(SMALL_EXTENT_BYTES, EXTENT_BYTES);
         Config { extent_bytes, reserve_bytes, after_crash }
     }
 }
@@ -135,13 +169,14 @@ pub enum Purpose {
     Upload,
     /// Fetched because the chunk was missing. Respects the reserve.
     Repair,
-    /// Bytes from a log entry, or chunks moved by compaction. May use the reserve.
+    /// Bytes from a log entry, or chunks that are needed to free others. May use the reserve.
     Apply,
 }
 
 /// Location of a chunk's bytes.
 pub struct Payload {
-    /// The file, which stays readable even if the chunk is moved or freed meanwhile.
+    /// The file, which stays readable even if the chunk is moved or freed meanwhile. Only a disk that is too full to compact whole
+    /// extents cuts it short, after waiting some seconds for its readers.
     pub file: Arc<dyn File>,
     /// Offset of the bytes.
     pub offset: u64,
@@ -161,6 +196,8 @@ pub struct Chunks {
     syncing: sync::SyncTracker,
     handles: handles::Handles,
     space: space::SpaceAccount,
+    pressure: Mutex<pressure::Pressure>,
+    unreferenced: Mutex<unreferenced::Unreferenced>,
     refused: refused::RefusedEntries,
     counts: Counts,
     needs_probe: AtomicBool,
@@ -203,6 +240,8 @@ impl Chunks {
             syncing: sync::SyncTracker::default(),
             handles: handles::Handles::default(),
             space: space::SpaceAccount::default(),
+            pressure: Mutex::default(),
+            unreferenced: Mutex::default(),
             refused: refused::RefusedEntries::default(),
             counts: Counts::default(),
             needs_probe: AtomicBool::default(),
@@ -270,6 +309,10 @@ impl Chunks {
 
     fn locate(&self, hash: &Hash) -> Result<Option<record::Location>, BackendError> {
         self.backend.get(&rows::key(b'L', hash))?.map(|value| rows::read_location(&value)).transpose()
+    }
+
+    fn is_tagged(&self, hash: &Hash) -> Result<bool, BackendError> {
+        Ok(self.backend.get(&rows::key(b'U', hash))?.is_some())
     }
 
     fn is_referenced(&self, hash: &Hash) -> Result<bool, BackendError> {

@@ -1,6 +1,6 @@
 //! Opens the extents and updates the index to match them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::atomic::Ordering;
 
@@ -23,7 +23,9 @@ const PAGE_ROWS: usize = 1024;
 impl Chunks {
     pub(super) fn recover(&self) -> Result<(), ChunkError> {
         self.files.create_dir_durably(&self.dir)?;
-        let headers = self.read_headers()?;
+        let names = self.files.list(&self.dir)?;
+        let headers = self.read_headers(&names)?;
+        self.find_inventories(&names)?;
         let watermark =
             self.backend.get(&rows::WATERMARK_KEY)?.map(|row| rows::read_watermark(&row)).transpose()?;
         let indexed = watermark.unwrap_or_default();
@@ -31,7 +33,15 @@ impl Chunks {
         let durable_below = headers.values().flatten().map(|header| header.durable_below).max().unwrap_or(0);
         let doubtful = if self.config.after_crash { durable_below } else { u64::MAX };
         let mut unsynced = Vec::new();
-        for number in headers.range(durable_below..).map(|(number, _)| *number) {
+        // An inventory proves that its extent was synced.
+        let recent = headers.range(durable_below..).filter_map(|(_, header)| *header);
+        let synced: BTreeSet<u64> =
+            recent.filter(|header| self.inventory(header).is_some()).map(|header| header.number).collect();
+        for number in headers
+            .range(durable_below..)
+            .map(|(number, _)| *number)
+            .filter(|number| !synced.contains(number))
+        {
             let file = self.files.open(&self.path(number), Mode::Write)?;
             // Chunks found here are confirmed without being written again, so they must not depend on the page cache. They are written
             // again before they are checked: bytes that a check had found in the cache could still be lost during the write.
@@ -41,7 +51,7 @@ impl Chunks {
             // Kept open, because a handle opened later might miss an error of the kernel's own write-back.
             unsynced.push(file);
         }
-        self.drop_lost(doubtful)?;
+        self.drop_lost(|extent| extent >= doubtful && !synced.contains(&extent))?;
         for (number, header) in headers.range(indexed.0.min(doubtful)..) {
             let Some(header) = header else {
                 if *number >= doubtful {
@@ -54,7 +64,13 @@ impl Chunks {
             };
             let is_indexed = *number == indexed.0 && *number < doubtful;
             let from = if is_indexed { indexed.1.max(EXTENT_HEADER_BYTES) } else { EXTENT_HEADER_BYTES };
-            self.index_extent(header, from, *number >= durable_below)?;
+            let Some(mut records) = self.inventory(header) else {
+                self.index_extent(header, from, *number >= durable_below)?;
+                continue;
+            };
+            // Records before the watermark that the index lacks were freed, or dropped as damaged.
+            records.retain(|(_, at)| (at.extent, at.offset) >= indexed);
+            records.chunks(PAGE_ROWS).try_for_each(|page| self.add_found(page.iter().copied().collect()))?;
         }
         unsynced.iter().try_for_each(|file| file.sync_data())?;
         self.files.sync_dir(&self.dir)?;
@@ -64,13 +80,19 @@ impl Chunks {
         // The dropped rows must not reappear if this process is killed: new extents may reuse the numbers to which they point.
         self.backend.flush()?;
         self.count_rows()?;
+        if watermark.is_none() && self.referenced(None, 1)?.is_empty() {
+            let all = self.stored_bytes();
+            locked(&self.unreferenced).set(all);
+        } else {
+            self.count_unreferenced()?;
+        }
         Ok(())
     }
 
     /// Reads the headers of all extents, with `None` for a damaged one. Notes the sizes of the extents.
-    fn read_headers(&self) -> Result<BTreeMap<u64, Option<ExtentHeader>>, ChunkError> {
+    fn read_headers(&self, names: &[String]) -> Result<BTreeMap<u64, Option<ExtentHeader>>, ChunkError> {
         let mut headers = BTreeMap::new();
-        for name in self.files.list(&self.dir)? {
+        for name in names {
             let Some(number) = name.strip_suffix(".extent").and_then(|number| number.parse().ok()) else {
                 continue;
             };
@@ -85,22 +107,22 @@ impl Chunks {
             let header = match header {
                 DecodedHeader::Known(header) => Some(header).filter(|header| header.number == number),
                 DecodedHeader::Newer(found) => {
-                    return Err(ChunkError::Newer { file: name, found, known: FORMAT });
+                    return Err(ChunkError::Newer { file: name.clone(), found, known: FORMAT });
                 }
                 DecodedHeader::Damaged => None,
             };
-            locked(&self.layout).extents.insert(number, Extent { end, live: 0 });
+            locked(&self.layout).extents.insert(number, Extent::new(end));
             headers.insert(number, header);
         }
         Ok(headers)
     }
 
-    /// Drops rows that point beyond the end of an extent or to a missing one. From extent `doubtful` on, also drops rows whose record
+    /// Drops rows that point beyond the end of an extent or to a missing one. In doubtful extents, also drops rows whose record
     /// is not whole. Counts the bytes of the others. [`Chunks::index_extent`] voids the torn records.
     ///
     /// The index survives a failed sync, and also a power loss followed by a kill, but the records may not. After a kill it may also
     /// contain rows of freed extents again, if their removal was still in memory.
-    fn drop_lost(&self, doubtful: u64) -> Result<(), ChunkError> {
+    fn drop_lost(&self, is_doubtful: impl Fn(u64) -> bool) -> Result<(), ChunkError> {
         let (mut after, mut crashed) = (None, 0u64);
         loop {
             let page = self.page(b'L', after.as_ref(), PAGE_ROWS)?;
@@ -114,7 +136,7 @@ impl Chunks {
                     locked(&self.layout).gain(&at);
                 }
                 let within = end.is_some_and(|end| at.end() <= end);
-                if within && (at.extent < doubtful || self.is_whole(&hash, &at)?) {
+                if within && (!is_doubtful(at.extent) || self.is_whole(&hash, &at)?) {
                     continue;
                 }
                 // A record is written before its row, and no row survives a power loss. So this record was whole, and the disk has changed
@@ -202,6 +224,20 @@ impl Chunks {
             layout.gain(&at);
         }
         Ok(self.backend.write(batch)?)
+    }
+
+    fn count_unreferenced(&self) -> Result<(), BackendError> {
+        let (mut after, mut bytes) = (None, 0);
+        loop {
+            let page = self.page(b'U', after.as_ref(), PAGE_ROWS)?;
+            for (hash, _) in &page {
+                bytes += self.locate(hash)?.map_or(0, |at| at.span());
+            }
+            let Some((last, _)) = page.last() else { break };
+            after = Some(*last);
+        }
+        locked(&self.unreferenced).set(bytes);
+        Ok(())
     }
 
     fn count_rows(&self) -> Result<(), BackendError> {

@@ -8,7 +8,7 @@ use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 
 use super::rows::{self, ListProgress, Missing};
-use super::{Chunks, Owner};
+use super::{Chunks, Owner, locked};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
 
@@ -92,13 +92,17 @@ impl Chunks {
     ) -> Result<(), BackendError> {
         txn.set(rows::reference(hash, owner), Bytes::new());
         let (location_key, tag) = (rows::key(b'L', hash), rows::key(b'U', hash));
-        if txn.sets(&location_key) {
-            // The chunk was stored in this transaction, and its only tag is from this transaction, too.
-            txn.discard_write(&tag);
-            return Ok(());
-        }
-        if txn.get(&location_key)?.is_some() {
-            txn.remove(Bytes::copy_from_slice(&tag));
+        if let Some(location) = txn.get(&location_key)? {
+            let is_new = txn.sets(&location_key);
+            if txn.sets(&tag) || !is_new && txn.get(&tag)?.is_some() {
+                locked(&self.unreferenced).remove(rows::read_location(&location)?.span());
+            }
+            if is_new {
+                // The chunk was stored in this transaction, and its only tag is from this transaction, too.
+                txn.discard_write(&tag);
+            } else {
+                txn.remove(Bytes::copy_from_slice(&tag));
+            }
             return Ok(());
         }
         let missing = rows::of(b'M', hash);
@@ -126,8 +130,13 @@ impl Chunks {
         {
             return Ok(());
         }
-        if txn.get(&rows::of(b'L', hash))?.is_some() {
-            txn.set(rows::of(b'U', hash), rows::number(self.collect_number()));
+        if let Some(location) = txn.get(&rows::key(b'L', hash))? {
+            let (tag, number) = (rows::of(b'U', hash), self.collect_number());
+            // A file may name a chunk more than once.
+            if txn.get(&tag)?.is_none() {
+                locked(&self.unreferenced).release(number, rows::read_location(&location)?.span());
+            }
+            txn.set(tag, rows::number(number));
         }
         let missing = rows::of(b'M', hash);
         if let Some(value) = txn.get(&missing)? {

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use super::{Chunks, rows};
+use super::{Chunks, locked, rows};
 use crate::kv::backend::{BackendError, Batch, after};
 
 /// Number of rows in one batch.
@@ -27,7 +27,11 @@ impl Chunks {
             let _guard = self.lock();
             let tag = rows::number(self.collect_number());
             let page = self.page(b'L', after.as_ref(), PAGE_ROWS)?;
-            let Some((last, _)) = page.last() else { return Ok(()) };
+            let Some((last, _)) = page.last() else {
+                let all = self.stored_bytes();
+                locked(&self.unreferenced).set(all);
+                return Ok(());
+            };
             after = Some(*last);
             let tags = page.iter().map(|(hash, _)| (rows::of(b'U', hash), Some(tag.clone())));
             self.backend.write(tags.collect())?;

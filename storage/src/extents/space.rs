@@ -35,15 +35,34 @@ impl Chunks {
         self.claim(bytes, Purpose::Upload)
     }
 
-    /// Checks the room for an upload without blocking. `None` if the file system has to be asked first, or another thread is asking it
-    /// right now.
-    pub fn has_room_now(&self, bytes: u64) -> Option<Result<(), ChunkError>> {
-        let mut account = self.space.0.try_lock().ok()?;
-        let space_left = account.filter(FreeSpace::is_fresh)?;
-        Some(self.take(&mut account, space_left, bytes, Purpose::Upload))
+    /// Claims the room for an upload without blocking. False if [`Chunks::has_room`] has to decide.
+    pub fn has_room_now(&self, bytes: u64) -> bool {
+        let Ok(mut account) = self.space.0.try_lock() else { return false };
+        account.as_mut().is_some_and(|left| left.is_fresh() && self.take(left, bytes, Purpose::Upload))
     }
 
-    /// Returns the free space of a moment ago in bytes, without blocking. `None` as for [`Chunks::has_room_now`].
+    /// Returns an error if the file system has no room for `bytes` right now. Claims nothing.
+    pub fn would_fit(&self, bytes: u64) -> Result<(), ChunkError> {
+        let free = self.free()?;
+        if free.saturating_sub(self.config.reserve_bytes) >= bytes {
+            Ok(())
+        } else {
+            Err(self.refusal(free, bytes))
+        }
+    }
+
+    /// Asks the file system for its free space in bytes.
+    pub(crate) fn free(&self) -> io::Result<u64> {
+        Ok(self.files.space(&self.dir)?.free)
+    }
+
+    /// Asks the file system for the free space above the reserve, in bytes.
+    pub(crate) fn room(&self) -> io::Result<u64> {
+        Ok(self.free()?.saturating_sub(self.config.reserve_bytes))
+    }
+
+    /// Returns the free space of a moment ago in bytes, without blocking. `None` if the file system has to be asked first, or another
+    /// thread is asking it right now.
     pub fn free_now(&self) -> Option<u64> {
         Some(self.space.0.try_lock().ok()?.filter(FreeSpace::is_fresh)?.free)
     }
@@ -53,23 +72,22 @@ impl Chunks {
         let mut account = locked(&self.space.0);
         let space_left = match account.filter(FreeSpace::is_fresh) {
             Some(space_left) => space_left,
-            None => FreeSpace { at: Instant::now(), free: self.files.space(&self.dir)?.free },
+            None => FreeSpace { at: Instant::now(), free: self.free()? },
         };
-        self.take(&mut account, space_left, bytes, purpose)
+        if self.take(account.insert(space_left), bytes, purpose) {
+            return Ok(());
+        }
+        drop(account);
+        Err(self.refusal(space_left.free, bytes))
     }
 
-    fn take(
-        &self,
-        account: &mut Option<FreeSpace>,
-        space_left: FreeSpace,
-        bytes: u64,
-        purpose: Purpose,
-    ) -> Result<(), ChunkError> {
-        let (free, reserve) = (space_left.free, self.config.reserve_bytes);
-        let refused = purpose != Purpose::Apply && free < reserve.saturating_add(bytes);
-        let left = if refused { free } else { free.saturating_sub(bytes) };
-        *account = Some(FreeSpace { free: left, ..space_left });
-        if refused { Err(ChunkError::NoSpace { free, reserve }) } else { Ok(()) }
+    /// Subtracts `bytes` if the purpose may have them, and returns whether it did.
+    fn take(&self, left: &mut FreeSpace, bytes: u64, purpose: Purpose) -> bool {
+        let fits = purpose == Purpose::Apply || left.free >= self.config.reserve_bytes.saturating_add(bytes);
+        if fits {
+            left.free = left.free.saturating_sub(bytes);
+        }
+        fits
     }
 
     /// Converts the error of a failed write. A full disk becomes [`ChunkError::NoSpace`].

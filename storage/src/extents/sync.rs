@@ -105,6 +105,11 @@ impl Chunks {
         Ok(state)
     }
 
+    /// Makes the names in the directory durable. A failure is final, because it may concern the name of a new extent.
+    pub(super) fn sync_names(&self) -> Result<(), ChunkError> {
+        Ok(self.files.sync_dir(&self.dir).inspect_err(|error| self.fail(error))?)
+    }
+
     /// Waits until a write or a sync has failed. The node must then stop, and the operation is never retried.
     pub async fn failed(&self) -> io::Error {
         io::Error::other(self.syncing.failed.noted().await)

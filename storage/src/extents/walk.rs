@@ -1,9 +1,10 @@
 //! Lists the chunks extent by extent, in the order in which they lie on the disk.
 
 use std::io;
+use std::sync::Arc;
 
 use gossamer_records::hash::Hash;
-use gossamer_world::files::Mode;
+use gossamer_world::{File, files::Mode};
 
 use super::index::is_damage;
 use super::record::{DecodedHeader, EXTENT_HEADER_BYTES, ExtentHeader, Location};
@@ -21,7 +22,7 @@ const STEP_RECORDS: usize = 64;
 const DISK_PAGE_BYTES: u64 = 4096;
 
 /// Chunks with their locations.
-type Records = Vec<(Hash, Location)>;
+pub(super) type Records = Vec<(Hash, Location)>;
 
 /// A listing of the chunks in one extent, made step by step.
 pub(crate) struct Listing {
@@ -141,11 +142,13 @@ impl Chunks {
 
     /// Returns at most `count` records from an offset where one begins, and the offset of the next one. `None` if both copies
     /// of the extent's header are damaged.
-    fn scan_records(&self, number: u64, from: u64, count: usize) -> io::Result<Option<(Records, u64)>> {
-        let file = self.files.open(&self.path(number), Mode::Read)?;
-        let mut header = [0; EXTENT_HEADER_BYTES as usize];
-        file.read_exact_at(&mut header, 0)?;
-        let DecodedHeader::Known(header) = ExtentHeader::decode(&header) else { return Ok(None) };
+    pub(super) fn scan_records(
+        &self,
+        number: u64,
+        from: u64,
+        count: usize,
+    ) -> io::Result<Option<(Records, u64)>> {
+        let Some((file, header)) = self.open_with_header(number)? else { return Ok(None) };
         let mut scan = Scan::new(&*file, number, header.nonce, from)?;
         let mut records = Vec::new();
         while records.len() < count
@@ -154,6 +157,15 @@ impl Chunks {
             records.push(record);
         }
         Ok(Some((records, scan.at())))
+    }
+
+    /// Opens an extent. `None` if both copies of its header are damaged.
+    pub(super) fn open_with_header(&self, number: u64) -> io::Result<Option<(Arc<dyn File>, ExtentHeader)>> {
+        let file = self.files.open(&self.path(number), Mode::Read)?;
+        let mut header = [0; EXTENT_HEADER_BYTES as usize];
+        file.read_exact_at(&mut header, 0)?;
+        let DecodedHeader::Known(header) = ExtentHeader::decode(&header) else { return Ok(None) };
+        Ok(Some((file, header)))
     }
 
     /// Returns all index rows that point into an extent.

@@ -167,3 +167,22 @@ async fn what_is_on_its_way() {
     shutdown.cancel();
     task.await.unwrap();
 }
+
+/// A full node that lacks a hash list frees nothing. So it fetches the list, and nothing else, into its reserve.
+#[tokio::test(start_paused = true)]
+async fn a_full_disk_takes_hash_lists() {
+    let fixture = Fixture::new();
+    fixture.faults.free.store(9000, Ordering::Relaxed);
+    let chunks = fixture.open();
+    chunks.replayed();
+    let content = chunk(1, 700);
+    let list = Hash::join(&[content.0]);
+    fixture.reference(&chunks, 1, &[Hash::of(&list)], 1);
+    assert!(!chunks.may_free());
+    let source =
+        HalfSource { contents: [(Hash::of(&list), list), content.clone()].into(), unwanted: chunk(2, 9) };
+    let repair = run(fixture.world.clone(), chunks.clone(), Arc::new(source), CancellationToken::new());
+    tokio::time::timeout(TEST_TIMEOUT, repair).await.unwrap_err();
+    assert!(chunks.may_free());
+    assert_eq!(chunks.missing(None, 9).unwrap(), [content.0]);
+}

@@ -61,7 +61,7 @@ fn of_the_user() {
 }
 
 /// When the nodes' disks are full, uploads are refused with the reason, stored files stay intact, and deletes
-/// work. The space that they free is used again, and no node exits.
+/// work. The next upload waits for the space that they free, and no node exits.
 #[test]
 fn of_the_nodes() {
     let mut cluster = Cluster::empty(1, &["--collect-every", "1s"]);
@@ -91,19 +91,61 @@ fn of_the_nodes() {
     cluster.status();
     let (first, hash) = &stored[0];
     assert_eq!(blake3::hash(&cluster.run(&["cat", first]).ok().stdout).to_string(), *hash);
-    // An extent of 64 MiB is freed when less than half of it is in use, which takes the deletion of two files of
-    // 20 MiB.
-    for (name, _) in stored.drain(..2) {
-        cluster.run(&["rm", &name]).ok();
-    }
-    cluster.wait("space for another file", || {
-        let ran = cluster.run(&["put", "file", "full/again"]);
-        assert!(ran.code == 0 || ran.stderr.contains("space"), "{}", ran.stderr);
-        (ran.code == 0).then_some(())
-    });
+    cluster.run(&["rm", &stored.remove(1).0]).ok();
+    cluster.run(&["put", "file", "full/again"]).ok();
     for (name, hash) in &stored {
         assert_eq!(blake3::hash(&cluster.run(&["cat", name]).ok().stdout).to_string(), *hash, "{name}");
     }
     cluster.wait_caught_up();
+    cluster.verify();
+}
+
+/// The followers are full, the leader is not, and Collects are ten minutes apart. After a third of the files was deleted, the next upload
+/// waits for their space instead of being refused.
+#[test]
+fn of_the_followers() {
+    let mut cluster = Cluster::empty(1, &[]);
+    let mut disks = Disks::default();
+    cluster.add_node();
+    cluster.wait_voters(1);
+    for number in 1..3 {
+        let folder = cluster.dir().join(format!("node-{number}"));
+        std::fs::create_dir(&folder).unwrap();
+        if !disks.mount(&folder, NODE_MIB) {
+            return;
+        }
+        cluster.add_node();
+    }
+    cluster.wait_voters(3);
+    let put = |number: u64, bytes| {
+        content::write(&cluster.dir().join("file"), 7_200 + number, bytes);
+        cluster.run(&["put", "file", &format!("full/{number}"), "--timeout", "60"])
+    };
+    let stored = (0..100).take_while(|number| put(*number, 3 * MIB).code == 0).count();
+    assert!((15..50).contains(&stored), "{NODE_MIB} MiB hold {stored} files");
+    for number in (0..stored).step_by(3) {
+        cluster.run(&["rm", &format!("full/{number}")]).ok();
+    }
+    put(100, 12 * MIB).ok();
+    cluster.wait_caught_up();
+    cluster.verify();
+}
+
+/// Small files are in the log as well, whose next segment takes the last room. The log gives it back, and no file is refused meanwhile.
+#[test]
+fn by_the_log() {
+    let mut cluster = Cluster::empty(1, &[]);
+    let mut disks = Disks::default();
+    let (folder, small) = (cluster.dir().join("node-0"), cluster.dir().join("small"));
+    [&folder, &small].iter().for_each(|folder| std::fs::create_dir(folder).unwrap());
+    if !disks.mount(&folder, NODE_MIB + 24) {
+        return;
+    }
+    cluster.add_node();
+    cluster.wait_voters(1);
+    for number in 0..1500 {
+        content::write(&small.join(number.to_string()), 10_000 + number, MIB / 16);
+    }
+    cluster.run(&["put", "-r", "small", "full/"]).ok();
     cluster.verify();
 }

@@ -43,7 +43,6 @@ fn disks() {
     for number in 0..4 {
         put(&runtime, &client, number).expect("one full disk of three");
     }
-    // Leaves room for more than one extent, because space in the extent being written is freed only when that extent is full.
     (0..3).filter(|node| *node != one).for_each(|node| bound(node, 100));
     let refused =
         (4..60).find_map(|number| put(&runtime, &client, number).err().map(|error| (number, error)));

@@ -1,9 +1,11 @@
 //! Tests the chunk store on real files with a map in memory, and with disks that fill up or fail on demand.
 
 mod damage;
+mod inventory;
 mod lists;
 mod model;
 mod places;
+mod pressure;
 mod protect;
 mod restart;
 mod space;
@@ -36,6 +38,8 @@ pub(crate) struct Faults {
     pub(crate) failing_read: AtomicU64,
     /// Number of bytes written so far.
     pub(crate) written: AtomicU64,
+    /// Number of reads so far.
+    pub(crate) reads: AtomicU64,
     /// Number of writes so far.
     pub(crate) writes: AtomicU64,
     /// Number of bytes whose write-back was started so far.
@@ -86,6 +90,7 @@ impl Files for FaultyFiles {
 
 impl File for FaultyFile {
     fn read_at(&self, into: &mut [u8], offset: u64) -> io::Result<usize> {
+        self.1.reads.fetch_add(1, Ordering::Relaxed);
         let due = &self.1.failing_read;
         if due.load(Ordering::Relaxed) > 0 && due.fetch_sub(1, Ordering::Relaxed) == 1 {
             return Err(io::ErrorKind::OutOfMemory.into());
@@ -175,7 +180,12 @@ impl Fixture {
     /// Returns the extent files, oldest first.
     pub(crate) fn extents(&self) -> Vec<PathBuf> {
         let dir = self.folder.path().join("extents");
-        Disk.list(&dir).unwrap().into_iter().map(|name| dir.join(name)).collect()
+        Disk.list(&dir)
+            .unwrap()
+            .into_iter()
+            .filter(|name| name.ends_with(".extent"))
+            .map(|name| dir.join(name))
+            .collect()
     }
 
     /// Flips a bit wherever these bytes occur.

@@ -33,6 +33,9 @@ impl Model {
                 assert_eq!(chunks.get_checked(hash).unwrap().as_ref(), Some(data));
             }
         }
+        let tagged = chunks.page(b'U', None, usize::MAX).unwrap();
+        let bytes: u64 = tagged.iter().map(|(hash, _)| chunks.locate(hash).unwrap().unwrap().span()).sum();
+        assert_eq!(chunks.unreferenced.lock().unwrap().bytes(), bytes);
         let missing: BTreeSet<Hash> = chunks.missing(None, 9999).unwrap().into_iter().collect();
         let absent =
             missing.iter().filter(|hash| !chunks.has(hash).unwrap()).copied().collect::<BTreeSet<_>>();
@@ -123,7 +126,12 @@ fn random_work_loses_nothing_and_frees_the_rest() {
         chunks.replayed();
         let mut model = Model::default();
         let mut random = SmallRng::seed_from_u64(seed);
-        for _ in 0..300 {
+        for step in 0..300 {
+            if seed % 2 == 1 && step == 100 {
+                // From now on, every dead byte is needed.
+                fixture.faults.free.store(1 << 20, Ordering::Relaxed);
+            }
+            let _ = chunks.would_fit((1 << 20) - 10_000 + 1);
             random_step(&fixture, &mut chunks, &mut model, &mut random);
         }
         model.check(&chunks);

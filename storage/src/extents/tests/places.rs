@@ -125,7 +125,7 @@ fn half_full_extents_stay() {
     for seed in 0..3 {
         put(&chunks, seed, 2000);
     }
-    assert!(!chunks.compact_one().unwrap());
+    assert!(chunks.compact_one().unwrap().is_none());
 
     let fixture = Fixture::new();
     let chunks = fixture.open();
@@ -151,7 +151,7 @@ fn short_extents_are_merged() {
         hashes
     };
     let mut hashes = [store(0..11), store(11..13)].concat();
-    assert!(!fixture.open().compact_one().unwrap(), "a full extent and a short one");
+    assert!(fixture.open().compact_one().unwrap().is_none(), "a full extent and a short one");
     hashes.extend([store(13..15), store(15..17)].concat());
     let before = fixture.extents();
     let chunks = fixture.open();
@@ -174,7 +174,7 @@ fn rows_move_in_steps() {
     });
     let index = Arc::new(SpyIndex { rows: fixture.backend.clone(), ..SpyIndex::default() });
     let chunks = fixture.try_open(index.clone(), config()).unwrap();
-    assert!(chunks.compact_one().unwrap());
+    assert!(chunks.compact_one().unwrap().is_some());
     assert_eq!(index.largest.load(Ordering::Relaxed), 1024);
     fixture.sweep(&chunks);
     assert!(!fixture.extents()[0].ends_with("000000000001.extent"));

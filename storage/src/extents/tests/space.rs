@@ -137,15 +137,15 @@ async fn room_is_counted() {
     let fixture = Fixture::new();
     fixture.faults.free.store(10_300, Ordering::Relaxed);
     let chunks = fixture.open();
-    assert!(chunks.has_room_now(0).is_none(), "this needs an answer of the disk");
+    assert!(!chunks.has_room_now(0), "this needs an answer of the disk");
     assert!(matches!(chunks.has_room(301), Err(ChunkError::NoSpace { free: 10_300, reserve: 10_000 })));
     chunks.has_room(200).unwrap();
-    assert!(chunks.has_room_now(101).unwrap().is_err());
-    chunks.has_room_now(100).unwrap().unwrap();
+    assert!(!chunks.has_room_now(101));
+    assert!(chunks.has_room_now(100));
     fixture.faults.free.store(20_000, Ordering::Relaxed);
     assert!(chunks.has_room(1).is_err(), "the last answer is fresh");
     tokio::time::advance(std::time::Duration::from_millis(100)).await;
-    assert!(chunks.has_room_now(0).is_none());
+    assert!(!chunks.has_room_now(0));
     chunks.has_room(10_000).unwrap();
 }
 
@@ -159,14 +159,14 @@ fn compaction_leaves_room_for_the_log() {
     let kept: Vec<Hash> = hashes.iter().copied().step_by(5).collect();
     fixture.reference(&chunks, 1, &kept, 0);
     let before = fixture.extents();
-    // Two chunks of 352 bytes have to be copied, and an eighth of the reserve has to stay.
-    let enough = 2 * 352 + 10_000 / 8;
-    fixture.faults.free.store(enough - 1, Ordering::Relaxed);
+    // The emptiest extent has one chunk of 352 bytes to copy, and half of so little free space has to stay.
+    let enough = 2 * 352;
+    fixture.faults.free.store(enough - 2, Ordering::Relaxed);
     (1..=2).for_each(|number| fixture.collect(&chunks, number));
     assert_eq!(fixture.extents(), before, "nothing is copied");
     fixture.faults.free.store(enough, Ordering::Relaxed);
     fixture.sweep(&chunks);
-    assert!(fixture.extents().len() < before.len());
+    assert!(!fixture.extents().contains(&before[2]));
     assert!(kept.iter().all(|hash| chunks.get_checked(hash).unwrap().is_some()));
 }
 

@@ -1,0 +1,177 @@
+//! Inventories: a file beside each sealed, durable extent that lists its records. After a power loss the index is rebuilt from these,
+//! instead of with one seek for each chunk.
+//!
+//! | bytes | little-endian |
+//! | --- | --- |
+//! | 8 | magic `GOSSINV1` |
+//! | 8, 8, 8 | number, nonce and length of the extent |
+//! | 32, 8, 4 for each record | hash, offset, length of the payload |
+//! | 4 | CRC-32 of all before |
+//!
+//! # Invariants
+//! - An inventory is written after its extent was synced, so it also proves that no record of the extent is torn.
+//! - It counts only for the extent with its nonce and length. Older programs ignore inventories, and may reuse the number of an extent.
+//! - Any inventory may be lost or damaged: its extent is then scanned.
+
+use std::io;
+use std::path::PathBuf;
+
+use bytes::{Buf, BufMut};
+use gossamer_records::hash::Hash;
+use gossamer_records::limits::CHUNK_BYTES;
+use gossamer_world::files::Mode;
+
+use super::index::is_damage;
+use super::record::{EXTENT_HEADER_BYTES, ExtentHeader, Location};
+use super::walk::Records;
+use super::{ChunkError, Chunks, locked};
+
+const MAGIC: &[u8; 8] = b"GOSSINV1";
+const EXTENSION: &str = "inventory";
+const ENTRY_BYTES: usize = Hash::BYTES + 8 + 4;
+
+impl Chunks {
+    /// Writes one inventory that is lacking. Returns false if there is none to write, or no room for it. Must not run beside compaction.
+    pub fn take_inventory(&self) -> Result<bool, ChunkError> {
+        let lacking = locked(&self.layout).sealed().find(|(_, extent)| !extent.is_inventoried);
+        let Some((number, _)) = lacking else { return Ok(false) };
+        let is_synced = self.syncing.first_unsynced().is_none_or(|first| number < first);
+        // Checked after `first_unsynced`: a failed sync leaves no unsynced extents behind.
+        self.check()?;
+        if !is_synced || self.room()? == 0 {
+            return Ok(false);
+        }
+        match self.scan_for_inventory(number) {
+            Ok(Some(inventory)) => self.write_inventory(number, &inventory)?,
+            Err(error) if !is_damage(&error) => return Err(error.into()),
+            // A start saves what it can of a damaged extent.
+            _ => {}
+        }
+        self.set_inventoried(number, true);
+        Ok(true)
+    }
+
+    /// Notes which extents have an inventory, and removes those of extents that are gone. `names` are the files of the directory.
+    pub(super) fn find_inventories(&self, names: &[String]) -> io::Result<()> {
+        let number = |name: &String| name.strip_suffix(EXTENSION)?.strip_suffix('.')?.parse::<u64>().ok();
+        for number in names.iter().filter_map(number) {
+            if locked(&self.layout).extents.contains_key(&number) {
+                self.set_inventoried(number, true);
+            } else {
+                self.remove_inventory(number)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the records of an extent if it has a valid inventory. Any other one will be replaced.
+    pub(super) fn inventory(&self, header: &ExtentHeader) -> Option<Records> {
+        let extent =
+            *locked(&self.layout).extents.get(&header.number).filter(|extent| extent.is_inventoried)?;
+        let file = self.files.open(&self.inventory_path(header.number), Mode::Read);
+        // An inventory is shorter than its extent.
+        let bytes = file.and_then(|file| file.read_new(file.len()?.min(extent.end) as usize, 0));
+        let records = bytes.ok().and_then(|bytes| decode(&bytes, header, extent.end));
+        self.set_inventoried(header.number, records.is_some());
+        records
+    }
+
+    pub(super) fn remove_inventory(&self, number: u64) -> io::Result<()> {
+        self.set_inventoried(number, false);
+        match self.files.remove(&self.inventory_path(number)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            removed => removed,
+        }
+    }
+
+    fn scan_for_inventory(&self, number: u64) -> io::Result<Option<Vec<u8>>> {
+        let Some((file, header)) = self.open_with_header(number)? else { return Ok(None) };
+        let (scanned, length) = (self.scan_records(number, EXTENT_HEADER_BYTES, usize::MAX)?, file.len()?);
+        Ok(scanned.map(|(records, _)| encode(&header, length, &records)))
+    }
+
+    fn write_inventory(&self, number: u64, inventory: &[u8]) -> Result<(), ChunkError> {
+        self.remove_inventory(number)?;
+        let file = self.files.open(&self.inventory_path(number), Mode::Create)?;
+        file.write_all_at(inventory, 0)
+            .and_then(|()| file.sync_data())
+            .map_err(|error| self.failed_write(error))?;
+        self.sync_names()
+    }
+
+    fn set_inventoried(&self, number: u64, is_inventoried: bool) {
+        locked(&self.layout)
+            .extents
+            .entry(number)
+            .and_modify(|extent| extent.is_inventoried = is_inventoried);
+    }
+
+    fn inventory_path(&self, number: u64) -> PathBuf {
+        self.path(number).with_extension(EXTENSION)
+    }
+}
+
+fn head(header: &ExtentHeader, length: u64) -> Vec<u8> {
+    [*MAGIC, header.number.to_le_bytes(), header.nonce.to_le_bytes(), length.to_le_bytes()].concat()
+}
+
+fn encode(header: &ExtentHeader, length: u64, records: &Records) -> Vec<u8> {
+    let mut bytes = head(header, length);
+    for (hash, at) in records {
+        bytes.put_slice(hash.as_bytes());
+        bytes.put_u64_le(at.offset);
+        bytes.put_u32_le(at.length);
+    }
+    bytes.put_u32_le(crc32fast::hash(&bytes));
+    bytes
+}
+
+/// Returns the records, if these bytes are the whole inventory of the extent with this header and length.
+fn decode(bytes: &[u8], header: &ExtentHeader, length: u64) -> Option<Records> {
+    let (checked, crc) = bytes.split_last_chunk()?;
+    let entries = checked.strip_prefix(&head(header, length)[..])?.chunks_exact(ENTRY_BYTES);
+    if crc32fast::hash(checked) != u32::from_le_bytes(*crc) || !entries.remainder().is_empty() {
+        return None;
+    }
+    let record = |entry: &[u8]| {
+        let (hash, mut place) = entry.split_at(Hash::BYTES);
+        let at = Location { extent: header.number, offset: place.get_u64_le(), length: place.get_u32_le() };
+        let is_within = at.offset < length && at.end() <= length && at.length as usize <= CHUNK_BYTES;
+        is_within.then_some((Hash::try_from(hash).ok()?, at))
+    };
+    entries.map(record).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use rand::rngs::SmallRng;
+    use rand::{Rng, SeedableRng};
+
+    use super::*;
+
+    #[test]
+    fn only_the_whole_inventory_of_this_extent_counts() {
+        for seed in 0..20 {
+            let mut random = SmallRng::seed_from_u64(seed);
+            let header = ExtentHeader { number: seed, nonce: random.random(), durable_below: 0 };
+            let (mut records, mut length) = (Records::new(), EXTENT_HEADER_BYTES);
+            for _ in 0..seed {
+                let at = Location { extent: seed, offset: length, length: random.random_range(1..=1 << 20) };
+                records.push((Hash::of(&length.to_le_bytes()), at));
+                length += at.span();
+            }
+            let bytes = encode(&header, length, &records);
+            assert_eq!(decode(&bytes, &header, length).as_ref(), Some(&records));
+            assert_eq!(decode(&bytes, &header, length + 8), None);
+            assert_eq!(decode(&bytes, &ExtentHeader { nonce: !header.nonce, ..header }, length), None);
+            for at in 0..bytes.len() {
+                let mut flipped = bytes.clone();
+                flipped[at] ^= random.random_range(1..=255);
+                assert_eq!(decode(&flipped, &header, length), None);
+                assert_eq!(decode(&bytes[..at], &header, length), None);
+            }
+            records.push((Hash::of(b""), Location { extent: seed, offset: u64::MAX, length: 1 }));
+            assert_eq!(decode(&encode(&header, length, &records), &header, length), None);
+        }
+    }
+}

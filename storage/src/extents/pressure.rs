@@ -1,0 +1,193 @@
+//! Judges how urgently the space of deleted files is needed, and whether a refused upload will fit once it is back.
+//!
+//! *Room* is the free space above the reserve. *Dead* bytes lie in extents, but are no longer in the index. A *shortage* begins when
+//! something is refused for lack of room, or the disk is nearly full.
+//!
+//! # Invariants
+//! - Space counts as coming only if it returns without anybody's help.
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use gossamer_records::limits::RESERVE_BYTES;
+use tokio::time::Instant;
+
+use super::append::Extent;
+use super::{ChunkError, Chunks, locked};
+use crate::trim_log::LogSurplus;
+
+/// How long a shortage is remembered: time for a person to choose files and delete them.
+const SHORTAGE_MEMORY: Duration = Duration::from_secs(600);
+/// How long removed bytes still count as coming. A reader may have the file open, and some file systems count free space late.
+const REMOVAL_DELAY: Duration = Duration::from_secs(3);
+/// After a shortage, space is reclaimed until the room is this many times as large as what is left to reclaim.
+const ROOM_PER_LEFTOVER: u64 = 32;
+
+/// How much copying a dead byte is worth.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Urgency {
+    /// There is plenty of room.
+    Relaxed,
+    /// There are more dead bytes than room.
+    Tight,
+    /// There was a shortage, and much of the space has yet to return.
+    Shortage,
+    /// An upload was refused that would fit.
+    Refusing,
+}
+
+impl Urgency {
+    /// Returns whether enough of an extent is dead to compact it.
+    pub(super) fn takes(self, extent: &Extent) -> bool {
+        match self {
+            Urgency::Relaxed => extent.live * 2 < extent.end,
+            Urgency::Tight => extent.dead() * 32 >= extent.end,
+            Urgency::Shortage => extent.dead() * 256 >= extent.end,
+            Urgency::Refusing => extent.dead() > 0,
+        }
+    }
+}
+
+/// The space that is to return, as of about a second ago.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Outlook {
+    /// Bytes that only wait for a Collect or for compaction.
+    pub freeing_bytes: u64,
+    /// Bytes that uploads have stored and not yet committed.
+    pub uploading_bytes: u64,
+    /// Whether room is short, and Collects would help.
+    pub needs_collect: bool,
+}
+
+/// What is remembered between two judgements. Its lock is never held during a call to the disk.
+#[derive(Default)]
+pub(super) struct Pressure {
+    was_reviewed: bool,
+    short_at: Option<Instant>,
+    /// The size of the last refused write in bytes.
+    refused_bytes: u64,
+    /// Dead bytes of the last shortage that are still there. On a large disk, compacting them outlasts [`SHORTAGE_MEMORY`].
+    backlog_bytes: u64,
+    /// When an extent was last removed or cut, and by how many bytes.
+    removed: Option<(Instant, u64)>,
+    /// Bytes of the copies that compaction is making. The disk gets them back when the originals are removed.
+    pub(super) copied_bytes: u64,
+    log: Weak<LogSurplus>,
+    outlook: Outlook,
+}
+
+/// Bytes on the disk that no file needs.
+struct Reclaimable {
+    dead: u64,
+    /// In chunks that wait for a Collect.
+    garbage: u64,
+    uploading: u64,
+}
+
+impl Pressure {
+    /// Notes that an extent is about to lose these bytes.
+    pub(super) fn removing(&mut self, bytes: u64) {
+        self.removed = Some((Instant::now(), bytes));
+    }
+
+    /// Notes that compaction has got rid of these dead bytes.
+    pub(super) fn compacted(&mut self, bytes: u64) {
+        self.backlog_bytes = self.backlog_bytes.saturating_sub(bytes);
+    }
+}
+
+impl Chunks {
+    /// Returns the space that is to return. Does not block.
+    pub fn outlook(&self) -> Outlook {
+        locked(&self.pressure).outlook
+    }
+
+    /// Lets refusals count on the space that the log gives back.
+    pub(crate) fn count_on(&self, log: &Arc<LogSurplus>) {
+        locked(&self.pressure).log = Arc::downgrade(log);
+    }
+
+    /// Returns the error for a write of `bytes` that does not fit, and starts to make room for it.
+    pub(super) fn refusal(&self, free: u64, bytes: u64) -> ChunkError {
+        let (Reclaimable { dead, garbage, uploading }, reserve) =
+            (self.reclaimable(free), self.config.reserve_bytes);
+        let log = locked(&self.pressure).log.upgrade();
+        let of_log = log.map_or(0, |log| log.coming(free, free.saturating_sub(reserve)));
+        let mut pressure = locked(&self.pressure);
+        (pressure.short_at, pressure.refused_bytes) = (Some(Instant::now()), bytes);
+        let removed = pressure.removed.filter(|(at, _)| at.elapsed() < REMOVAL_DELAY);
+        let coming = dead + garbage + of_log + removed.map_or(0, |(_, bytes)| bytes);
+        let lacking = reserve.saturating_add(bytes).saturating_sub(free);
+        if lacking <= coming {
+            ChunkError::Freeing { bytes: coming }
+        } else if lacking <= coming + uploading {
+            ChunkError::FilledByUploads { free, reserve, uploading }
+        } else {
+            ChunkError::NoSpace { free, reserve }
+        }
+    }
+
+    /// Judges the urgency for a disk with `free` bytes, and renews the [`Outlook`].
+    pub(crate) fn review(&self, free: u64) -> Urgency {
+        let (Reclaimable { dead, garbage, uploading }, reserve) =
+            (self.reclaimable(free), self.config.reserve_bytes);
+        let room = free.saturating_sub(reserve);
+        let mut pressure = locked(&self.pressure);
+        if pressure.short_at.take_if(|at| at.elapsed() >= SHORTAGE_MEMORY).is_some() {
+            pressure.refused_bytes = 0;
+        }
+        // The last run may have ended during a shortage.
+        let is_first = !std::mem::replace(&mut pressure.was_reviewed, true);
+        if room < reserve.min(RESERVE_BYTES) && (is_first || room < dead + garbage) {
+            pressure.short_at = Some(Instant::now());
+        }
+        let is_short = pressure.short_at.is_some();
+        let matters = |bytes: u64| bytes > room / ROOM_PER_LEFTOVER;
+        if !matters(dead) {
+            pressure.backlog_bytes = 0;
+        } else if is_short {
+            pressure.backlog_bytes = dead;
+        }
+        let lacking = reserve.saturating_add(pressure.refused_bytes).saturating_sub(free);
+        let would_fit_with = |bytes: u64| is_short && (1..=bytes).contains(&lacking);
+        // Only Collects show which uploads were given up while others go on.
+        let needs_collect = is_short && matters(garbage)
+            || garbage + uploading > 0 && would_fit_with(dead + garbage + uploading);
+        pressure.outlook =
+            Outlook { freeing_bytes: dead + garbage, uploading_bytes: uploading, needs_collect };
+        if would_fit_with(dead + garbage) {
+            Urgency::Refusing
+        } else if pressure.backlog_bytes > 0 {
+            Urgency::Shortage
+        } else if dead > room {
+            Urgency::Tight
+        } else {
+            Urgency::Relaxed
+        }
+    }
+
+    /// Returns how many bytes compaction may copy before it gives some back. It may use most of the reserve, because it frees more than it
+    /// takes. The rest stays for log and catalogue.
+    pub(super) fn copy_budget(&self, free: u64) -> u64 {
+        free - (self.config.reserve_bytes / 8).min(free / 2)
+    }
+
+    fn reclaimable(&self, free: u64) -> Reclaimable {
+        // Bytes move from unreferenced to dead to removed, and are read in that order, so that none is missed on its way.
+        let unreferenced = locked(&self.unreferenced);
+        let (garbage, uploading) = (unreferenced.garbage(), unreferenced.bytes() - unreferenced.garbage());
+        drop(unreferenced);
+        // Until log and hash lists are read, chunks without a reference may well belong to files.
+        let is_known = self.counts.replayed.load(Ordering::Relaxed)
+            && self.counts.unexpanded.load(Ordering::Relaxed) == 0;
+        let budget = self.copy_budget(free + locked(&self.pressure).copied_bytes);
+        let layout = locked(&self.layout);
+        let movable = layout.extents.values().filter(|extent| extent.blocked_by <= budget);
+        Reclaimable {
+            dead: movable.map(Extent::dead).sum(),
+            garbage: if is_known { garbage } else { 0 },
+            uploading,
+        }
+    }
+}
