@@ -46,3 +46,9 @@ impl DiskState {
 pub fn room(report: &NodeReport) -> u64 {
     report.disk_free_bytes.saturating_sub(report.reserve_bytes)
 }
+
+/// Whether the space that a node is freeing will be enough for a chunk.
+pub fn is_room_coming(report: &NodeReport) -> bool {
+    let free = report.disk_free_bytes.saturating_add(report.freeing_bytes);
+    free.saturating_sub(report.reserve_bytes) >= MIN_ROOM_BYTES
+}

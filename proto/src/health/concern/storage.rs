@@ -4,7 +4,7 @@ use gossamer_world::alerts::one_line;
 
 use super::service::machine;
 use super::{About, ClusterState, Concern, age, nodes};
-use crate::disk::DiskState;
+use crate::disk::{DiskState, is_room_coming};
 use crate::limits::RESERVE_BYTES;
 use crate::size;
 use crate::v1::NodeReport;
@@ -24,6 +24,9 @@ pub(in crate::health) struct DiskFault {
 pub(in crate::health) fn disk_fault(report: &NodeReport) -> Option<DiskFault> {
     let (verb, advice) = match DiskState::of(report) {
         DiskState::Working => return None,
+        DiskState::Full if is_room_coming(report) => {
+            ("is full", "wait: the space of deleted files is being freed")
+        }
         DiskState::Full => ("is full", "make room there, or remove files"),
         DiskState::Hanging => ("hangs", "see `dmesg` there, and check the disk and its connection"),
         DiskState::Failing => ("fails", "see `dmesg` and `smartctl` there"),
