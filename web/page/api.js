@@ -3,6 +3,19 @@
 /** Longest wait for an answer, in ms. Without a majority, a machine says so after 20 s. */
 const ANSWER_MS = 30_000;
 
+/** The entry of the browser's storage with the session's second secret. Unlike a cookie, it reaches no other port of this host. */
+export const SECRET = 'second secret';
+
+/**
+ * The headers of every request. Only the machine that served the page gets the second secret.
+ * @param {string} [base] the address of another machine
+ * @returns {Record<string, string>}
+ */
+export function usualHeaders(base = '') {
+  const secret = base ? null : localStorage.getItem(SECRET);
+  return { 'X-Gossamer': '1', ...(secret && { 'X-Gossamer-Secret': secret }) };
+}
+
 /** A request that failed: the message names the cause and the remedy. */
 export class Problem extends Error {
   constructor(message, kind, status = 0) {
@@ -51,7 +64,7 @@ export function unreachable(base) {
  * machine is sent a ticket, and never a cookie.
  */
 export async function ask(method, path, body, { base = '', ticket, signal, timeout = ANSWER_MS } = {}) {
-  const headers = { 'X-Gossamer': '1' };
+  const headers = usualHeaders(base);
   if (body !== undefined) headers['Content-Type'] = 'application/json';
   if (ticket) headers['X-Gossamer-Ticket'] = ticket;
   const limit = AbortSignal.timeout(timeout);

@@ -4,6 +4,7 @@ import { ask, query } from './api.js';
 import { linkTo, links } from './links.js';
 import { move, newFolder, remove, rename } from './change.js';
 import { open } from './dialog.js';
+import { download } from './download.js';
 import { whenDropped } from './dropped.js';
 import { el, icon, say } from './elements.js';
 import { bytes, counted, encoded, kind, last, moment, number, parent, when } from './format.js';
@@ -222,7 +223,7 @@ class Folder {
       this.mayWrite && button('Upload files', () => this.picker.click(), '.primary'),
       this.mayWrite && button('Upload a folder', () => this.folderPicker.click()),
       this.mayWrite && button('New folder', () => newFolder(this.prefix)),
-      this.prefix && mayAnywhere('read') && el('a.button', { href: `/api/archive${query({ prefix: this.prefix })}`, download: '' }, 'Download as ZIP'),
+      this.prefix && mayAnywhere('read') && el('button', { type: 'button', onclick: () => download(this.prefix) }, 'Download as ZIP'),
       mayAnywhere('own') && button('Links', () => links(), '.quiet'),
     ];
     const key = size ? count : this.prefix;
@@ -331,8 +332,8 @@ class Folder {
 
   /** Files are saved as they are, folders as a ZIP. The browser asks once whether a page may save several. */
   async download(items) {
-    for (const { name, folder } of items) {
-      el('a', { href: folder ? `/api/archive${query({ prefix: name })}` : `/files/${encoded(name)}?save=1`, download: '' }).click();
+    for (const { name } of items) {
+      if (!await download(name)) return;
       await new Promise((resolve) => { setTimeout(resolve, 300); });
     }
   }

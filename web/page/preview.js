@@ -1,7 +1,8 @@
 /** Shows a file over its folder: images, audio, video, text and PDF; arrows go to the next file. */
 
-import { Problem, refusal, unreachable } from './api.js';
+import { Problem, refusal, unreachable, usualHeaders } from './api.js';
 import { open } from './dialog.js';
+import { addressOf, download } from './download.js';
 import { el, icon } from './elements.js';
 import { bytes, encoded, kind, last, moment } from './format.js';
 import { linkTo } from './links.js';
@@ -16,6 +17,9 @@ const PROBE = { Range: 'bytes=0-0' };
 /** Largest PDF that is shown, in bytes: it has to be held in memory. */
 const PDF_BYTES = 50_000_000;
 
+/** Shortest time between two tickets for one film, in ms. */
+const RENEW_MS = 60_000;
+
 /** Opens a file. `all` are the files of the folder that are loaded so far; `closed` is called when the user closes the preview. */
 export function preview(file, all, closed) {
   const { name } = file;
@@ -27,7 +31,7 @@ export function preview(file, all, closed) {
   const facts = [bytes(file.size), moment(file.modified_ms)].filter(Boolean).join(' · ');
   const dialog = open(last(name), [content, el('div.actions', {}, el('span.soft', {}, facts), at >= 0 && el('div.buttons', {}, arrow('Previous file', at - 1), arrow('Next file', at + 1)),
     may('own', name) && el('button', { type: 'button', onclick: () => linkTo(name) }, 'Get a link'),
-    el('a.button.primary', { href: `/files/${encoded(name)}?save=1`, download: '' }, 'Download'))], {
+    el('button.primary', { type: 'button', onclick: () => download(name) }, 'Download'))], {
     wide: true,
     closed: () => {
       stop.abort();
@@ -63,8 +67,8 @@ async function fill(content, file, signal, failed) {
   const cannot = () => get(address, signal, PROBE).then(() => content.replaceChildren(el('p.empty', {}, 'This browser cannot show the file. Download it to open it.')), failed);
   // A file without a size is not in the list of its folder, so it may not exist.
   if (file.size === undefined) await get(address, signal, PROBE);
-  if (type === 'image') content.append(el('img', { src: address, alt: last(file.name), onerror: cannot }));
-  else if (type === 'video' || type === 'audio') content.append(el(type, { src: address, controls: true, preload: 'metadata', onerror: cannot }));
+  if (type === 'image') content.append(el('img', { src: await addressOf(file.name), alt: last(file.name), onerror: cannot }));
+  else if (type === 'video' || type === 'audio') content.append(await player(type, file.name, cannot));
   else if (type === 'text') {
     const response = await get(address, signal, { Range: `bytes=0-${TEXT_BYTES - 1}` });
     content.append(el('pre', { tabindex: 0, dir: 'auto' }, await decoded(response)));
@@ -76,6 +80,30 @@ async function fill(content, file, signal, failed) {
     signal.addEventListener('abort', () => URL.revokeObjectURL(url));
     content.append(el('iframe', { src: url, title: last(file.name) }));
   } else content.append(el('p.empty', {}, 'There is no preview for this kind of file. Download it to open it.'));
+}
+
+/**
+ * A player that goes on with a new ticket when a film outlasts its own.
+ * @param {'audio' | 'video'} type
+ * @param {string} name
+ * @param {() => void} cannot is called if a new ticket does not help
+ * @returns {Promise<HTMLMediaElement>}
+ */
+async function player(type, name, cannot) {
+  let renewed = Date.now();
+  let plays = false;
+  const renew = async () => {
+    renewed = Date.now();
+    const { currentTime } = media;
+    Object.assign(media, { autoplay: plays, src: await addressOf(name), currentTime });
+  };
+  const media = el(type, {
+    src: await addressOf(name), controls: true, preload: 'metadata',
+    onplay: () => { plays = true; },
+    onpause: () => { plays &&= Boolean(media.error); },
+    onerror: () => (Date.now() - renewed < RENEW_MS ? cannot() : renew().catch(cannot)),
+  });
+  return media;
 }
 
 /** The text of an answer, in the charset that its type names. `text()` would read all as UTF-8. */
@@ -91,7 +119,7 @@ async function decoded(response) {
 }
 
 async function get(address, signal, headers = {}) {
-  const response = await fetch(address, { signal, headers });
+  const response = await fetch(address, { signal, headers: { ...usualHeaders(), ...headers } });
   // An empty file has no range that could be sent.
   if (!response.ok && response.status !== 416) throw refusal(response.status, await response.text());
   return response.status === 416 ? new Response('') : response;

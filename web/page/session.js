@@ -1,6 +1,6 @@
 /** The signed-in user, their rights, and the sign-in form. */
 
-import { ask, Problem } from './api.js';
+import { ask, Problem, SECRET } from './api.js';
 import { el } from './elements.js';
 
 /** The last answer of `/api/session`. */
@@ -22,6 +22,7 @@ function announce() {
 
 export async function signOut() {
   await ask('DELETE', '/api/session');
+  localStorage.removeItem(SECRET);
   announce();
   // The cookie is gone, so the user is signed out even if the machine does not answer now.
   await refresh().catch(() => { session = { signed_in: false, name: '', needs: 'key', rights: [] }; });
@@ -59,7 +60,8 @@ function form(done) {
     button.disabled = true;
     error.textContent = '';
     try {
-      await ask('POST', '/api/session', { key: key.value.trim() });
+      const answer = await ask('POST', '/api/session', { key: key.value.trim(), second_secret: true });
+      localStorage.setItem(SECRET, answer?.secret ?? '');
       await refresh();
       if (!session.signed_in) throw new Problem('The browser did not keep the sign-in. Allow cookies for this address, then try again.', 'invalid');
       announce();

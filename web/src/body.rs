@@ -1,49 +1,107 @@
 //! What browsers send: JSON, and the content of files.
 
-use std::io;
+use std::{fmt, io};
 
 use bytes::Bytes;
 use gossamer_client::memory::{Arriving, Room};
 use gossamer_client::parts::Tree;
 use gossamer_client::{Source, SourceError};
 use gossamer_proto::limits::{CHUNK_BYTES, PAGE_STALL};
+use gossamer_proto::rights::Rights;
 use gossamer_proto::sent::Sent;
 use gossamer_proto::v1;
 use gossamer_world::Blocking;
 use gossamer_world::network::BoxFuture;
-use http_body_util::{BodyExt, Limited};
+use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::body::Body as _;
 use prost::Message;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, Deserializer, Error as _, SeqAccess, Visitor};
 use tokio::time::timeout;
 
 use crate::page::Page;
 use crate::refusal::Refusal;
+use crate::session::Session;
 
 /// Largest request in JSON, in bytes. It is small because anybody can send one on each connection.
 const MAX_JSON_BYTES: usize = 64 << 10;
 /// Largest JSON request with a list of names or a message, in bytes. Every character may be escaped.
 const MAX_LONG_JSON_BYTES: usize = 8 << 20;
+/// Maximum number of names in a request. Each takes memory, however short it is.
+const MAX_NAMES: usize = 100_000;
+/// Characters of the parser's message that are passed on. It repeats the value that it refuses.
+const MAX_ERROR_CHARS: usize = 300;
 
 /// Reads a request in JSON.
 pub(crate) async fn read_json<T: DeserializeOwned>(body: Sent) -> Result<T, Refusal> {
-    read_up_to(MAX_JSON_BYTES, body).await
+    parse(&read_up_to(MAX_JSON_BYTES, body).await?)
 }
 
 impl Page {
-    /// Reads a request that may be long. Only a limited number are read at a time.
-    pub(crate) async fn read_long_json<T: DeserializeOwned>(&self, body: Sent) -> Result<T, Refusal> {
-        let _permit = self.reader().await?;
-        read_up_to(MAX_LONG_JSON_BYTES, body).await
+    /// Reads a request that may be long. If it is, the key first has to have the `needed` rights somewhere. Only a few are read at a time,
+    /// and they are parsed on other threads than those that serve.
+    pub(crate) async fn read_long_json<T: DeserializeOwned + Send + 'static>(
+        &self,
+        session: &Session,
+        needed: Rights,
+        body: Sent,
+    ) -> Result<T, Refusal> {
+        if length(&body).is_ok_and(|bytes| bytes <= MAX_JSON_BYTES as u64) {
+            return read_json(body).await;
+        }
+        session.check_anywhere(needed).await?;
+        let permit = self.reader().await?;
+        let json = read_up_to(MAX_LONG_JSON_BYTES, body).await?;
+        // The thread goes on if the browser leaves, so it has the permit.
+        let parse = move || {
+            let _permit = permit;
+            parse(&json)
+        };
+        self.world.blocking.run(parse).await
     }
 }
 
-async fn read_up_to<T: DeserializeOwned>(bytes: usize, body: Sent) -> Result<T, Refusal> {
-    let read = timeout(PAGE_STALL, Limited::new(body, bytes).collect()).await;
-    let read = read.map_err(|_| Refusal::invalid("the request did not arrive in time"))?;
-    let read = read.map_err(|_| Refusal::invalid("the request is too long, or did not arrive whole"))?;
-    serde_json::from_slice(&read.to_bytes())
-        .map_err(|error| Refusal::invalid(format!("the request: {error}")))
+async fn read_up_to(bytes: usize, body: Sent) -> Result<Bytes, Refusal> {
+    match timeout(PAGE_STALL, Limited::new(body, bytes).collect()).await {
+        Ok(Ok(read)) => Ok(read.to_bytes()),
+        Ok(Err(error)) if error.is::<LengthLimitError>() => {
+            Err(Refusal::invalid(format!("the request is too long: at most {bytes} bytes are allowed")))
+        }
+        Ok(Err(_)) => Err(Refusal::invalid("the request did not arrive whole")),
+        Err(_) => Err(Refusal::invalid("the request did not arrive in time")),
+    }
+}
+
+fn parse<T: DeserializeOwned>(json: &[u8]) -> Result<T, Refusal> {
+    serde_json::from_slice(json).map_err(|error| {
+        let why = error.to_string();
+        Refusal::invalid(format!("the request: {why:.MAX_ERROR_CHARS$}"))
+    })
+}
+
+/// Deserializes a list of at most [`MAX_NAMES`] names.
+pub(crate) fn names<'de, D: Deserializer<'de>>(list: D) -> Result<Vec<String>, D::Error> {
+    struct Names;
+
+    impl<'de> Visitor<'de> for Names {
+        type Value = Vec<String>;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("a list of names")
+        }
+
+        fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Vec<String>, A::Error> {
+            let mut names = Vec::new();
+            while let Some(name) = list.next_element()? {
+                if names.len() == MAX_NAMES {
+                    return Err(A::Error::custom(format!("more than {MAX_NAMES} names")));
+                }
+                names.push(name);
+            }
+            Ok(names)
+        }
+    }
+
+    list.deserialize_seq(Names)
 }
 
 /// The length of a body. Browsers always send it.

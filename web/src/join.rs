@@ -5,12 +5,18 @@ use std::fmt::Write;
 use gossamer_proto::channel::Body;
 use hyper::Response;
 use qrcodegen::{QrCode, QrCodeEcc};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::answer::json;
 use crate::page::Page;
 use crate::refusal::Refusal;
-use crate::session::Session;
+use crate::session::is_token;
+
+#[derive(Deserialize)]
+pub(crate) struct JoinRequest {
+    #[serde(default)]
+    token: String,
+}
 
 #[derive(Serialize)]
 struct JoinResponse {
@@ -22,14 +28,21 @@ struct JoinResponse {
 }
 
 impl Page {
-    /// `POST /api/join`. Only a user who has signed in with the token gets the command.
-    pub(crate) fn show_join(&self, session: &Session) -> Result<Response<Body>, Refusal> {
-        session.check_owner()?;
+    /// `POST /api/join`. The request has to have the token, so that no session can be turned into it.
+    pub(crate) fn show_join(&self, request: &JoinRequest) -> Result<Response<Body>, Refusal> {
         let Some(token) = self.clients.token() else {
             return Err(Refusal::invalid(
                 "this cluster has no token; other machines cannot join it from here",
             ));
         };
+        if !request.token.parse().is_ok_and(|given| is_token(&given, &token)) {
+            let why = if request.token.is_empty() {
+                "give the token again, as the field `token`"
+            } else {
+                "this is not the token of the cluster"
+            };
+            return Err(Refusal::denied(format!("{why}; `gossamer token` prints it")));
+        }
         let line = format!("gossamer up --token {token}");
         let code = QrCode::encode_text(&line, QrCodeEcc::Medium);
         let code = code.map_err(|_| Refusal::invalid("the line is too long for a code"))?;

@@ -4,6 +4,7 @@
 //! - [`Page`]: what all requests share; `route`: finds out what a request asks for; `assets`: the files of the page itself (`page/`)
 //! - `guard`: keeps other pages out; `session`: who is signed in; `seal`: what browsers keep for this machine; `clients`: a client of the
 //!   cluster for each key
+//! - `second_secret`: keeps other servers on the same host out; `sign_outs`: sessions that have ended
 //! - `cluster`, `history`: the current and past state of the cluster, for everybody
 //! - `files`: lists, reads, stores, moves and removes files; `uploads`: large ones in parts; `tickets`: one
 //!   file at any machine; `links`: one file for somebody without a key
@@ -11,7 +12,7 @@
 //! - [`Words`]: what the command line provides; `answer`, `refusal`, `body`: what goes back and comes in
 //!
 //! # Invariants
-//! - The page is a client of the cluster, as the command line is. It keeps no state, so any machine can answer any request.
+//! - The page is a client of the cluster, as the command line is. Its state is in the cluster, so any machine can answer any request.
 //! - The cluster checks each request against the rights of the key that has signed in.
 //! - Names and contents of users never become markup, script or header.
 //! - Content in memory is limited for all requests together, and every wait ends.
@@ -34,8 +35,10 @@ mod page;
 mod refusal;
 mod route;
 mod seal;
+mod second_secret;
 mod session;
 mod settings;
+mod sign_outs;
 mod tickets;
 mod topics;
 mod uploads;

@@ -12,7 +12,7 @@ use crate::answer::{json, status};
 use crate::files::get;
 use crate::page::Page;
 use crate::refusal::{Refusal, RefusalKind};
-use crate::route::Call;
+use crate::route::{Call, nothing_here};
 use crate::session::Session;
 
 /// Prefix of the names of these keys.
@@ -83,26 +83,38 @@ impl Page {
         Ok(status(StatusCode::NO_CONTENT))
     }
 
-    /// `GET /share/KEY/NAME`, for anybody. An invalid link is answered like one that has ended.
+    /// `GET /share/KEY/NAME`, for anybody. A wrong secret is answered like one that has ended.
     pub(crate) async fn follow_link(&self, call: &Call, link: &str) -> Response<Body> {
         self.serve_link(call, link).await.unwrap_or_else(|refusal| refusal.answer_as_text())
     }
 
     async fn serve_link(&self, call: &Call, link: &str) -> Result<Response<Body>, Refusal> {
-        let ended = || Refusal::missing("This link has ended, or is incomplete. Ask for another one.");
+        let incomplete = || Refusal::missing("This link is incomplete. Ask for another one.");
         if !matches!(call.parts.method.as_str(), "GET" | "HEAD") {
-            return Err(ended());
+            return Err(nothing_here());
         }
-        let (key, name) = link.split_once('/').ok_or_else(ended)?;
+        let (key, name) = link.split_once('/').ok_or_else(incomplete)?;
         let (key, secret) =
-            key.split_once('.').filter(|(key, _)| key.starts_with(LINK_PREFIX)).ok_or_else(ended)?;
-        let name = percent_decode_str(name).decode_utf8().map_err(|_| ended())?;
-        let own =
-            self.clients.token().and_then(|token| token.of_secret(key, secret).ok()).ok_or_else(ended)?;
+            key.split_once('.').filter(|(key, _)| key.starts_with(LINK_PREFIX)).ok_or_else(incomplete)?;
+        let name = percent_decode_str(name).decode_utf8().map_err(|_| incomplete())?;
+        let own = self
+            .clients
+            .token()
+            .and_then(|token| token.of_secret(key, secret).ok())
+            .ok_or_else(incomplete)?;
         let client = self.clients.of_key(&own)?;
         let answered = get::get(self, &client, call, &name, !call.query("save").is_empty()).await;
-        answered.map_err(|refusal| match refusal.why {
-            RefusalKind::Denied | RefusalKind::Missing | RefusalKind::Invalid => ended(),
+        let Err(refusal) = answered else { return answered };
+        Err(match refusal.why {
+            RefusalKind::Invalid => incomplete(),
+            // Its key is valid, so the name is another.
+            RefusalKind::Denied
+                if client.keys().await.is_ok_and(|all| all.iter().any(|known| known.name == key)) =>
+            {
+                incomplete()
+            }
+            RefusalKind::Denied => Refusal::missing("This link has ended. Ask for another one."),
+            RefusalKind::Missing => Refusal::missing("The file of this link is no longer there."),
             _ => refusal,
         })
     }

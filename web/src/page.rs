@@ -15,6 +15,7 @@ use crate::guard::Guard;
 use crate::history::History;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::seal::Seals;
+use crate::sign_outs::SignOuts;
 use crate::words::Words;
 
 /// Maximum number of requests that transfer content at a time. Each has memory for a chunk of 1 MiB. Others wait, and are then refused.
@@ -49,6 +50,7 @@ pub struct Page {
     pub(crate) world: World,
     pub(crate) clients: Clients,
     pub(crate) seals: Seals,
+    pub(crate) sign_outs: SignOuts,
     pub(crate) guard: Guard,
     pub(crate) words: Arc<dyn Words>,
     pub(crate) cluster: DescriptionCache,
@@ -66,8 +68,10 @@ impl Page {
         let Config { client, words, names, is_plain_allowed, has_certificate } = config;
         let world = client.world.clone();
         let client = gossamer_client::Config { patience: CLUSTER_TIMEOUT, ..client };
+        let clients = Clients::new(client)?;
         Ok(Page {
-            clients: Clients::new(client)?,
+            sign_outs: SignOuts::new(&world, clients.member()),
+            clients,
             seals: Seals::new(&world),
             guard: Guard::new(&world, names),
             words,

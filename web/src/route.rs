@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use gossamer_proto::channel::Body;
+use gossamer_proto::rights::Rights;
 use gossamer_proto::sent::{Sent, end_after_refusal};
 use gossamer_queue_server::{Pages, Peer, Sample};
 use gossamer_world::network::BoxFuture;
@@ -93,7 +94,7 @@ fn is_known(path: &str) -> bool {
     matches!(path, "/" | "/tree") || folders.iter().any(|folder| path.starts_with(folder))
 }
 
-fn decoded(text: &str) -> Result<Cow<'_, str>, Refusal> {
+pub(crate) fn decoded(text: &str) -> Result<Cow<'_, str>, Refusal> {
     percent_decode_str(text).decode_utf8().map_err(|_| Refusal::invalid("the name is not UTF-8"))
 }
 
@@ -121,9 +122,9 @@ impl Page {
             ("GET" | "HEAD", "/" | "/tree") => assets::get("index.html").ok_or_else(nothing_here),
             ("GET", "/api/cluster") => self.show_cluster(call.peer).await,
             ("GET", "/api/history") => Ok(self.show_history()),
-            ("GET", "/api/session") => self.show_session(&call.parts, call.peer).await,
-            ("POST", "/api/session") => self.sign_in(read_json(body).await?, call.peer).await,
-            ("DELETE", "/api/session") => Ok(self.sign_out(call.peer)),
+            ("GET", "/api/session") => self.show_session(call).await,
+            ("POST", "/api/session") => self.sign_in(body, call.peer).await,
+            ("DELETE", "/api/session") => self.sign_out(call).await,
             _ => {
                 if let Some(name) = path.strip_prefix("/page/") {
                     return assets::get(name).ok_or_else(nothing_here);
@@ -132,7 +133,7 @@ impl Page {
                     return Ok(self.follow_link(call, link).await);
                 }
                 Guard::check_site(&call.parts)?;
-                let session = self.session(&call.parts, call.peer)?;
+                let session = self.session(call).await?;
                 match Box::pin(self.signed_in(call, &session, body)).await {
                     Err(refusal) if refusal.why == RefusalKind::Denied => Err(session.explain(refusal).await),
                     answered => answered,
@@ -141,14 +142,14 @@ impl Page {
         }
     }
 
-    /// Waits for the body of a request. Its sender could hold it back until the token was replaced, so the session is checked again.
+    /// Waits for the body of a request. Its sender could hold it back until the session has ended, so that is checked again.
     async fn if_still_signed_in<T>(
         &self,
         call: &Call,
         body: impl Future<Output = Result<T, Refusal>>,
     ) -> Result<T, Refusal> {
         let body = body.await?;
-        self.session(&call.parts, call.peer)?;
+        self.session(call).await?;
         Ok(body)
     }
 
@@ -165,31 +166,45 @@ impl Page {
         }
         match (method, path) {
             ("GET", "/api/files") => list::list(client, call).await,
-            ("GET", "/api/archive") => archive::archive(self, client, call.query("prefix")).await,
+            ("GET", "/api/archive") => archive::archive(self, session, call).await,
             ("POST", "/api/move") => {
                 change::rename(client, self.if_still_signed_in(call, read_json(body)).await?).await
             }
             ("POST", "/api/delete") => {
-                change::delete(client, self.if_still_signed_in(call, self.read_long_json(body)).await?).await
+                change::delete(
+                    client,
+                    self.if_still_signed_in(call, self.read_long_json(session, Rights::WRITE, body)).await?,
+                )
+                .await
             }
             ("GET", "/api/count") => list::count(client, call.query("name")).await,
-            ("POST", "/api/tickets") => {
-                self.tickets(session, &self.if_still_signed_in(call, self.read_long_json(body)).await?)
-            }
+            ("POST", "/api/tickets") => self.tickets(
+                session,
+                &self.if_still_signed_in(call, self.read_long_json(session, Rights::WRITE, body)).await?,
+            ),
             ("GET", "/api/links") => self.links(session).await,
             ("POST", "/api/links") => {
                 self.make_link(session, self.if_still_signed_in(call, read_json(body)).await?).await
             }
             ("GET", "/api/topics") => self.follow_topics(session, call.query("filter")).await,
+            // Topics may be open to every key.
             ("POST", "/api/topics") => {
-                self.publish(session, self.if_still_signed_in(call, self.read_long_json(body)).await?).await
+                self.publish(
+                    session,
+                    self.if_still_signed_in(call, self.read_long_json(session, Rights::NONE, body)).await?,
+                )
+                .await
             }
             ("GET", "/api/settings") => self.settings(session).await,
             ("GET", "/api/keys") => self.keys(session).await,
             ("POST", "/api/keys") => {
                 self.make_key(session, self.if_still_signed_in(call, read_json(body)).await?).await
             }
-            ("POST", "/api/join") => self.show_join(session),
+            ("POST", "/api/join") => {
+                session.check_owner()?;
+                self.show_join(&read_json(body).await?)
+            }
+            ("POST", "/api/downloads") => self.download_ticket(session, &read_json(body).await?),
             _ => {
                 let (what, name) = path
                     .strip_prefix("/api/")
@@ -199,6 +214,7 @@ impl Page {
                 match (method, what) {
                     ("DELETE", "links") => self.end_link(session, &name).await,
                     ("PUT", "settings") => {
+                        session.check_owner()?;
                         self.change_setting(
                             session,
                             &name,

@@ -16,7 +16,19 @@ use serde::de::DeserializeOwned;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
     Session,
+    /// A session that needs a second secret. Programs that would not ask for that cannot open it.
+    BoundSession,
+    SecondSecret,
+    Download,
     Upload,
+}
+
+/// Why something cannot be opened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Unopened {
+    /// It was not sealed with this token for this purpose.
+    Foreign,
+    Expired,
 }
 
 impl Purpose {
@@ -24,6 +36,9 @@ impl Purpose {
     const fn context(self) -> &'static str {
         match self {
             Purpose::Session => "gossamer 2026-12 session of the page",
+            Purpose::BoundSession => "gossamer 2026-12 session of the page with a second secret",
+            Purpose::SecondSecret => "gossamer 2026-12 second secret of a session",
+            Purpose::Download => "gossamer 2026-12 ticket of a download",
             Purpose::Upload => "gossamer 2026-12 ticket of an upload",
         }
     }
@@ -82,7 +97,7 @@ impl Seals {
         token: Option<&Token>,
         purpose: Purpose,
         sealed: &str,
-    ) -> Option<T> {
+    ) -> Result<T, Unopened> {
         self.open_with_expiry(token, purpose, sealed).map(|(value, _)| value)
     }
 
@@ -92,13 +107,22 @@ impl Seals {
         token: Option<&Token>,
         purpose: Purpose,
         sealed: &str,
-    ) -> Option<(T, u64)> {
+    ) -> Result<(T, u64), Unopened> {
+        let Expiring { value, until_ms } = self.decrypt(token, purpose, sealed).ok_or(Unopened::Foreign)?;
+        (until_ms > self.world.clock.unix_ms()).then_some((value, until_ms)).ok_or(Unopened::Expired)
+    }
+
+    fn decrypt<T: DeserializeOwned>(
+        &self,
+        token: Option<&Token>,
+        purpose: Purpose,
+        sealed: &str,
+    ) -> Option<Expiring<T>> {
         let bytes = BASE64URL_NOPAD.decode(sealed.as_bytes()).ok()?;
         let (nonce, sealed) = bytes.split_first_chunk::<NONCE_LEN>()?;
         let (nonce, mut sealed) = (Nonce::assume_unique_for_key(*nonce), sealed.to_vec());
         let opened = self.key(token, purpose)?.open_in_place(nonce, Aad::empty(), &mut sealed).ok()?;
-        let expiring: Expiring<T> = serde_json::from_slice(opened).ok()?;
-        (expiring.until_ms > self.world.clock.unix_ms()).then_some((expiring.value, expiring.until_ms))
+        serde_json::from_slice(opened).ok()
     }
 }
 
@@ -114,7 +138,7 @@ mod tests {
         let (one, other) = (Seals::new(&World::real()), Seals::new(&World::real()));
         let [lab, home] = ["lab", "home"].map(|name| Token::draw(name, &Kernel).unwrap());
         let seal = |valid| one.seal(Some(&lab), Purpose::Session, "anna", valid).unwrap();
-        let open = |token, purpose, sealed: &str| other.open::<String>(token, purpose, sealed);
+        let open = |token, purpose, sealed: &str| other.open::<String>(token, purpose, sealed).ok();
         let sealed = seal(60_000);
         assert_eq!(open(Some(&lab), Purpose::Session, &sealed).as_deref(), Some("anna"));
         assert!(open(Some(&lab), Purpose::Upload, &sealed).is_none());
@@ -122,7 +146,7 @@ mod tests {
         assert!(open(Some(&lab), Purpose::Session, &seal(0)).is_none());
         assert!(open(Some(&lab), Purpose::Session, &sealed[1..]).is_none());
         let local = one.seal(None, Purpose::Upload, 7, 60_000).unwrap();
-        assert_eq!(one.open(None, Purpose::Upload, &local), Some(7));
-        assert_eq!(other.open::<i32>(None, Purpose::Upload, &local), None);
+        assert_eq!(one.open(None, Purpose::Upload, &local), Ok(7));
+        assert_eq!(other.open::<i32>(None, Purpose::Upload, &local), Err(Unopened::Foreign));
     }
 }

@@ -4,25 +4,28 @@
 //! # Invariants
 //! - A key is sent only where nobody else can read it, unless `--plain` says that the network is safe.
 //! - Keys and cookies are never logged.
-//! - No script can read a session, not even that of the page. So the page cannot take it along when this machine dies, and its user signs
+//! - No script can read the cookie, not even that of the page. So the page cannot take it along when this machine dies, and its user signs
 //!   in again at the next one.
 
 use gossamer_client::{Client, KeyInfo, Kind};
 use gossamer_proto::channel::Body;
 use gossamer_proto::hex;
 use gossamer_proto::rights::{EVERYTHING, Rights};
-use gossamer_proto::token::Token;
+use gossamer_proto::sent::Sent;
+use gossamer_proto::token::{Token, TokenError};
 use gossamer_queue_server::Peer;
 use hyper::header::{COOKIE, HeaderValue, SET_COOKIE};
-use hyper::http::request::Parts;
 use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 
 use crate::answer::{json, status};
+use crate::body::read_json;
 use crate::guard::is_private;
 use crate::page::Page;
 use crate::refusal::{Refusal, RefusalKind};
+use crate::route::Call;
 use crate::seal::Purpose;
+use crate::sign_outs::{Reach, SessionId};
 
 /// How long a browser stays signed in, in seconds: a working day.
 const SESSION_LIFETIME_S: u64 = 12 * 3600;
@@ -34,14 +37,29 @@ pub(crate) struct Session {
     pub(crate) client: Client,
     /// The key; `None` for the token of the cluster, and in a cluster without a token.
     pub(crate) key: Option<Token>,
-    /// When its cookie expires, in milliseconds since 1970; `None` without a cookie.
-    pub(crate) until_ms: Option<u64>,
+    /// `None` in a cluster without a token, and for a ticket of release 0.2.0.
+    pub(crate) id: Option<SessionId>,
+}
+
+/// What a valid cookie holds.
+struct Cookie {
+    key: Token,
+    id: SessionId,
+    purpose: Purpose,
 }
 
 /// The body of a request to sign in.
 #[derive(Deserialize)]
-pub(crate) struct SignIn {
+struct SignIn {
     key: String,
+    /// Whether the cookie is to be worthless without a [second secret](crate::second_secret).
+    #[serde(default)]
+    second_secret: bool,
+}
+
+#[derive(Serialize)]
+struct SignInResponse {
+    secret: String,
 }
 
 /// Whether a user is signed in, and what the key may do. Fields are only ever added.
@@ -96,11 +114,20 @@ impl Session {
         }
     }
 
+    /// Refuses a key that has ended, or has these rights nowhere.
+    pub(crate) async fn check_anywhere(&self, needed: Rights) -> Result<(), Refusal> {
+        match self.info().await? {
+            Some(key) if !key.grants.iter().any(|(_, rights)| rights.has(needed)) => {
+                Err(Refusal::denied(format!("the key {} may not do this anywhere", key.name)))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// The key as the cluster knows it; `None` for the token.
     async fn info(&self) -> Result<Option<KeyInfo>, Refusal> {
         let Some(name) = self.key.as_ref().and_then(Token::client) else { return Ok(None) };
-        let ended =
-            || signed_out("the cluster does not know this key: it has ended, or belongs to another cluster");
+        let ended = || signed_out("the cluster does not know this key: it has ended");
         let keys = self.client.keys().await;
         let keys =
             keys.map_err(|error| if error.kind() == Kind::Refused { ended() } else { error.into() })?;
@@ -132,44 +159,63 @@ impl Page {
     }
 
     /// The session of a request.
-    pub(crate) fn session(&self, parts: &Parts, peer: Peer) -> Result<Session, Refusal> {
+    pub(crate) async fn session(&self, call: &Call) -> Result<Session, Refusal> {
         let Some(token) = self.clients.token() else { return Ok(self.of_member()) };
-        if !self.may_sign_in(peer) {
+        if !self.may_sign_in(call.peer) {
             let why = "this connection is not encrypted, so nobody can sign in here";
             return Err(signed_out(&format!("{why}: {}", self.remedy())));
         }
-        let name = cookie_name(&token, peer);
-        let cookies = parts.headers.get_all(COOKIE).iter().filter_map(|cookies| cookies.to_str().ok());
+        let Cookie { key, id, purpose } =
+            self.cookie(&token, call).ok_or_else(|| signed_out("sign in first"))?;
+        if purpose == Purpose::BoundSession {
+            self.check_second_secret(call, id)?;
+        }
+        match call.parts.uri.path() {
+            "/api/session" | "/api/topics" | "/api/join" => self.sign_outs.check_briefly(Some(id)).await?,
+            _ => self.sign_outs.check(Some(id)).await?,
+        }
+        if self.clients.token().as_ref() != Some(&token) {
+            return Err(signed_out("the token was replaced; sign in again"));
+        }
+        Ok(Session { id: Some(id), ..self.of_key(&token, key)? })
+    }
+
+    fn cookie(&self, token: &Token, call: &Call) -> Option<Cookie> {
+        let name = cookie_name(token, call.peer);
+        let cookies = call.parts.headers.get_all(COOKIE).iter().filter_map(|cookies| cookies.to_str().ok());
         let mut pairs =
             cookies.flat_map(|cookies| cookies.split(';')).filter_map(|pair| pair.trim().split_once('='));
-        let sealed = pairs.find(|(known, _)| *known == name).map(|(_, value)| value);
-        let opened = sealed
-            .and_then(|sealed| self.seals.open_with_expiry::<String>(Some(&token), Purpose::Session, sealed));
-        let opened = opened.and_then(|(key, until_ms)| Some((key.parse::<Token>().ok()?, until_ms)));
-        let (key, until_ms) = opened.ok_or_else(|| signed_out("sign in first"))?;
-        Ok(Session { until_ms: Some(until_ms), ..self.of_key(&token, key)? })
+        self.open_cookie(token, pairs.find(|(known, _)| *known == name)?.1)
+    }
+
+    fn open_cookie(&self, token: &Token, sealed: &str) -> Option<Cookie> {
+        [Purpose::BoundSession, Purpose::Session].into_iter().find_map(|purpose| {
+            let (key, until_ms) = self.seals.open_with_expiry::<String>(Some(token), purpose, sealed).ok()?;
+            Some(Cookie { key: key.parse().ok()?, id: SessionId::of(sealed, until_ms), purpose })
+        })
     }
 
     /// The session of a key, or of the token itself.
     pub(crate) fn of_key(&self, token: &Token, key: Token) -> Result<Session, Refusal> {
-        // Hashes are compared in constant time.
-        let proof = |token: &Token| blake3::Hash::from(token.key("gossamer 2026-12 comparison of tokens"));
         match key.client() {
             Some(_) if key.cluster() == token.cluster() => {
-                Ok(Session { client: self.clients.of_key(&key)?, key: Some(key), until_ms: None })
+                Ok(Session { client: self.clients.of_key(&key)?, key: Some(key), id: None })
             }
-            None if proof(&key) == proof(token) => Ok(self.of_member()),
+            None if is_token(&key, token) => Ok(self.of_member()),
+            None if key.cluster() == token.cluster() => {
+                Err(signed_out("this token was replaced; `gossamer token` prints the current one"))
+            }
             _ => Err(signed_out("this is not a key of this cluster; `gossamer key add` makes one")),
         }
     }
 
     pub(crate) fn of_member(&self) -> Session {
-        Session { client: self.clients.member().clone(), key: None, until_ms: None }
+        Session { client: self.clients.member().clone(), key: None, id: None }
     }
 
     /// `GET /api/session`.
-    pub(crate) async fn show_session(&self, parts: &Parts, peer: Peer) -> Result<Response<Body>, Refusal> {
-        let found = match self.session(parts, peer) {
+    pub(crate) async fn show_session(&self, call: &Call) -> Result<Response<Body>, Refusal> {
+        let found = match self.session(call).await {
             Ok(session) => session.info().await.map(|info| (session, info)),
             Err(refusal) => Err(refusal),
         };
@@ -189,7 +235,7 @@ impl Page {
                 }
             }
             Err(refusal) if refusal.why == RefusalKind::SignedOut => {
-                let needs = match self.may_sign_in(peer) {
+                let needs = match self.may_sign_in(call.peer) {
                     true => "key",
                     false if self.has_certificate => "https",
                     false => "tls",
@@ -202,30 +248,57 @@ impl Page {
     }
 
     /// `POST /api/session`.
-    pub(crate) async fn sign_in(&self, asked: SignIn, peer: Peer) -> Result<Response<Body>, Refusal> {
+    pub(crate) async fn sign_in(&self, body: Sent, peer: Peer) -> Result<Response<Body>, Refusal> {
         let Some(token) = self.clients.token() else { return Ok(status(StatusCode::NO_CONTENT)) };
         if !self.may_sign_in(peer) {
             let why = "this connection is not encrypted, and would show the key to the network";
             return Err(Refusal::denied(format!("{why}: {}", self.remedy())));
         }
-        let key: Token = asked.key.parse().map_err(|_| {
-            Refusal::invalid("this is not a complete key, which looks like NAME@CLUSTER.LETTERS-AND-DIGITS")
+        let asked: SignIn = read_json(body).await?;
+        let key: Token = asked.key.parse().map_err(|error| {
+            Refusal::invalid(match error {
+                TokenError::Checksum => "this key has a wrong letter",
+                TokenError::Long => "this key has too many letters",
+                _ => "this is not a complete key, which looks like NAME@CLUSTER.LETTERS-AND-DIGITS",
+            })
         })?;
+        // It may have been replaced while the body arrived.
+        let token = self.clients.token().unwrap_or(token);
         let text = key.to_string();
         let session = self.of_key(&token, key)?;
         session.info().await?;
-        let sealed = self.seals.seal(Some(&token), Purpose::Session, text, SESSION_LIFETIME_S * 1000);
-        let sealed = sealed.ok_or_else(|| Refusal::invalid("the key cannot be sealed"))?;
-        Ok(with_cookie(&token, &sealed, SESSION_LIFETIME_S, peer))
+        let purpose = if asked.second_secret { Purpose::BoundSession } else { Purpose::Session };
+        let (valid_ms, unsealed) =
+            (SESSION_LIFETIME_S * 1000, || Refusal::invalid("the key cannot be sealed"));
+        let sealed = self.seals.seal(Some(&token), purpose, text, valid_ms).ok_or_else(unsealed)?;
+        let mut response = status(StatusCode::NO_CONTENT);
+        if asked.second_secret {
+            let id = self.open_cookie(&token, &sealed).ok_or_else(unsealed)?.id;
+            let secret =
+                self.seals.seal(Some(&token), Purpose::SecondSecret, id, valid_ms).ok_or_else(unsealed)?;
+            response = json(&SignInResponse { secret });
+        }
+        Ok(with_cookie(response, &token, &sealed, SESSION_LIFETIME_S, peer))
     }
 
-    /// `DELETE /api/session`.
-    pub(crate) fn sign_out(&self, peer: Peer) -> Response<Body> {
-        match self.clients.token() {
-            Some(token) => with_cookie(&token, "", 0, peer),
-            None => status(StatusCode::NO_CONTENT),
+    /// `DELETE /api/session`. The cookie is enough for that. The status is 202 if other machines do not know yet.
+    pub(crate) async fn sign_out(&self, call: &Call) -> Result<Response<Body>, Refusal> {
+        let Some(token) = self.clients.token() else { return Ok(status(StatusCode::NO_CONTENT)) };
+        let mut response = status(StatusCode::NO_CONTENT);
+        if let Some(cookie) = self.cookie(&token, call)
+            && let Reach::Here = self.sign_outs.add(cookie.id).await?
+        {
+            response = status(StatusCode::ACCEPTED);
         }
+        Ok(with_cookie(response, &token, "", 0, call.peer))
     }
+}
+
+/// Whether `given` is the token itself.
+pub(crate) fn is_token(given: &Token, token: &Token) -> bool {
+    // Hashes are compared in constant time.
+    let proof = |token: &Token| blake3::Hash::from(token.key("gossamer 2026-12 comparison of tokens"));
+    given.client().is_none() && proof(given) == proof(token)
 }
 
 fn signed_out(why: &str) -> Refusal {
@@ -240,11 +313,16 @@ fn cookie_name(token: &Token, peer: Peer) -> String {
     format!("{prefix}gossamer-{}", &hex(token.cluster())[..8])
 }
 
-fn with_cookie(token: &Token, value: &str, valid_s: u64, peer: Peer) -> Response<Body> {
+fn with_cookie(
+    mut response: Response<Body>,
+    token: &Token,
+    value: &str,
+    valid_s: u64,
+    peer: Peer,
+) -> Response<Body> {
     let secure = if peer.is_encrypted { "; Secure" } else { "" };
     let name = cookie_name(token, peer);
     let cookie = format!("{name}={value}; Path=/; Max-Age={valid_s}; HttpOnly; SameSite=Strict{secure}");
-    let mut response = status(StatusCode::NO_CONTENT);
     if let Ok(mut cookie) = HeaderValue::from_str(&cookie) {
         cookie.set_sensitive(true);
         response.headers_mut().insert(SET_COOKIE, cookie);

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use data_encoding::BASE64;
+use futures_util::StreamExt;
 use futures_util::stream::unfold;
 use gossamer_broker::codec::properties::{Key, Properties, Value};
 use gossamer_broker::topic::{is_filter, is_topic};
@@ -91,7 +92,7 @@ impl Page {
         let (trust, token) = (self.clients.config().trust.clone(), self.clients.token());
         let mut topics = Topics::new(Brokers::new(session.client.clone()), BROKER_TIMEOUT);
         timeout(BROKER_TIMEOUT, topics.subscribe(filter)).await.map_err(|_| late())??;
-        let (clock, until_ms) = (self.world.clock.clone(), session.until_ms);
+        let (clock, until_ms) = (self.world.clock.clone(), session.id.map(|id| id.until_ms));
         let begun = Bytes::from_static(b": following\n\n");
         let events = unfold((topics, permit, Some(begun)), move |(mut topics, permit, begun)| {
             let (clock, trust, token) = (clock.clone(), trust.clone(), token.clone());
@@ -114,6 +115,7 @@ impl Page {
                 Some((Ok::<_, Infallible>(Frame::data(event)), (topics, permit, None)))
             }
         });
+        let events = events.take_until(self.sign_outs.clone().wait_for(session.id));
         let mut response = status(StatusCode::OK);
         *response.body_mut() =
             StreamBody::new(events).map_err(|never: Infallible| match never {}).boxed_unsync();

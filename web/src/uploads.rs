@@ -95,8 +95,9 @@ fn etag(id: &str, parts: u64) -> String {
 impl Page {
     /// `POST /api/uploads`.
     pub(crate) async fn begin_upload(&self, call: &Call, body: Sent) -> Result<Response<Body>, Refusal> {
+        self.check_any_access(call).await?;
         let Begin { name, mut plan } = read_json(body).await?;
-        let access = self.write_access(call, &name)?;
+        let access = self.write_access(call, &name).await?;
         name::check(&name)?;
         if plan.size > FILE_BYTES {
             return Err(Refusal::invalid(format!("a file may have at most {FILE_BYTES} bytes")));
@@ -126,7 +127,7 @@ impl Page {
     ) -> Result<Response<Body>, Refusal> {
         let (id, step) = path.split_once('/').unwrap_or((path, ""));
         let name = call.query("name");
-        let client = self.write_access(call, name)?.session.client;
+        let client = self.write_access(call, name).await?.session.client;
         name::check(name)?;
         if unhex(id).is_none_or(|id| id.len() != 16) {
             return Err(ended());

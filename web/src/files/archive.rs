@@ -18,17 +18,20 @@ use hyper::{Response, StatusCode};
 use tokio::sync::mpsc;
 
 use super::get::attachment;
-use super::zip::{Entry, Zip};
+use super::zip::{Blocks, Entry, Zip};
 use crate::answer::status;
 use crate::page::Page;
 use crate::refusal::Refusal;
+use crate::route::Call;
+use crate::session::Session;
 
 /// Maximum number of pieces that wait to be sent. Their memory is counted by [`Room`].
 const MAX_QUEUED_PIECES: usize = 4;
 /// Maximum size of the central directory at the end of an archive, in bytes: enough for several hundred thousand files.
 const MAX_DIRECTORY_BYTES: usize = 32 << 20;
 
-pub(crate) async fn archive(page: &Page, client: &Client, folder: &str) -> Result<Response<Body>, Refusal> {
+pub(crate) async fn archive(page: &Page, session: &Session, call: &Call) -> Result<Response<Body>, Refusal> {
+    let (client, folder) = (&session.client, call.query("prefix"));
     name::check_scope(folder)?;
     if !name::is_folder(folder) {
         return Err(Refusal::invalid("an archive is made of a folder, whose name ends with a slash"));
@@ -39,7 +42,7 @@ pub(crate) async fn archive(page: &Page, client: &Client, folder: &str) -> Resul
     let (out, pieces) = mpsc::channel(MAX_QUEUED_PIECES);
     let (trust, token) = (page.clients.config().trust.clone(), page.clients.token());
     let writer = ArchiveWriter { client: client.clone(), trust, token, room: page.room().await?, out };
-    tokio::spawn(writer.run(folder.to_owned()));
+    tokio::spawn(writer.run(folder.to_owned(), page.sign_outs.clone().wait_for(session.id)));
     let frames = unfold(pieces, |mut pieces| async move {
         let piece: io::Result<Bytes> = pieces.recv().await?;
         Some((piece.map(Frame::data), pieces))
@@ -48,7 +51,9 @@ pub(crate) async fn archive(page: &Page, client: &Client, folder: &str) -> Resul
     *response.body_mut() = StreamBody::new(frames).boxed_unsync();
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/zip"));
-    if let Ok(saved) = HeaderValue::from_str(&attachment(&format!("{}.zip", last_part(folder)))) {
+    if let Ok(saved) =
+        HeaderValue::from_str(&attachment(&format!("{}.zip", last_part(folder)), &call.parts.headers))
+    {
         headers.insert(CONTENT_DISPOSITION, saved);
     }
     Ok(response)
@@ -65,8 +70,12 @@ struct ArchiveWriter {
 }
 
 impl ArchiveWriter {
-    async fn run(self, folder: String) {
-        if let Err(error) = Box::pin(self.all(&folder)).await {
+    async fn run(self, folder: String, signed_out: impl Future<Output = ()>) {
+        let written = tokio::select! {
+            written = Box::pin(self.all(&folder)) => written,
+            () = signed_out => Err(io::Error::other("the user has signed out")),
+        };
+        if let Err(error) = written {
             tracing::info!(%error, "an archive was not completed");
             // The error ends the connection. So the browser knows that the archive is incomplete.
             let _ = self.out.send(Err(error)).await;
@@ -124,10 +133,13 @@ impl ArchiveWriter {
             }
             (None, Some(object)) => {
                 let mut pieces = self.client.read_range(object, 0..info.size, self.room.clone());
+                let mut blocks = Blocks::new(info.size);
                 while let Some(piece) = pieces.recv().await {
                     let piece = piece.map_err(io::Error::other)?;
                     crc.update(&piece);
-                    self.send(piece).await?;
+                    for part in blocks.frame(piece) {
+                        self.send(part).await?;
+                    }
                 }
             }
             (None, None) => {}

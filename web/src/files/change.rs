@@ -26,6 +26,7 @@ pub(crate) struct Move {
 
 #[derive(Deserialize)]
 pub(crate) struct Delete {
+    #[serde(deserialize_with = "crate::body::names")]
     names: Vec<String>,
 }
 
@@ -45,11 +46,15 @@ pub(crate) async fn rename(client: &Client, request: Move) -> Result<Response<Bo
     }
     name::check_scope(&from)?;
     name::check_scope(&to)?;
+    if !is_folder(&to) {
+        return Err(Refusal::invalid(format!("a folder cannot get the name of a file; write {to}/")));
+    }
     // If one folder were inside the other, some files would be moved twice, and could replace others.
-    if !is_folder(&to) || to.starts_with(&from) || from.starts_with(&to) {
-        return Err(Refusal::invalid(
-            "a folder can only be moved to the name of another folder, and neither into itself nor to one that it is in",
-        ));
+    if to.starts_with(&from) {
+        return Err(Refusal::invalid("a folder cannot be moved into itself"));
+    }
+    if from.starts_with(&to) {
+        return Err(Refusal::invalid("a folder cannot replace one that it is in"));
     }
     if client.has_folder(&to).await? {
         if !replace {

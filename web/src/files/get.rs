@@ -7,6 +7,7 @@ use gossamer_proto::name;
 use hyper::header::{
     ACCEPT_RANGES, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_RANGE,
     CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, HeaderValue, IF_NONE_MATCH, IF_RANGE, LAST_MODIFIED, RANGE,
+    USER_AGENT,
 };
 use hyper::{HeaderMap, Response, StatusCode};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -83,7 +84,7 @@ pub(crate) async fn get(
         .is_some_and(|known| known.split(',').any(|known| known.trim() == etag))
     {
         let mut response = status(StatusCode::NOT_MODIFIED);
-        describe(&object, &etag, is_saved, response.headers_mut());
+        describe(call, &object, &etag, is_saved, response.headers_mut());
         return Ok(response);
     }
     // The browser already has a part of one version, and must not get the rest of another.
@@ -98,7 +99,7 @@ pub(crate) async fn get(
         return Ok(response);
     };
     let mut response = status(if range.is_some() { StatusCode::PARTIAL_CONTENT } else { StatusCode::OK });
-    describe(&object, &etag, is_saved, response.headers_mut());
+    describe(call, &object, &etag, is_saved, response.headers_mut());
     if let Some(range) = &range {
         let text = format!("bytes {}-{}/{size}", range.start, range.end - 1);
         if let Ok(text) = HeaderValue::from_str(&text) {
@@ -116,7 +117,7 @@ pub(crate) async fn get(
     Ok(response)
 }
 
-fn describe(object: &Object, etag: &str, is_saved: bool, headers: &mut HeaderMap) {
+fn describe(call: &Call, object: &Object, etag: &str, is_saved: bool, headers: &mut HeaderMap) {
     let kind = kind(object);
     let shown = inline_type(&kind).filter(|_| !is_saved);
     let is_shown = shown.is_some();
@@ -133,7 +134,8 @@ fn describe(object: &Object, etag: &str, is_saved: bool, headers: &mut HeaderMap
     // Dates in headers begin with 1970 and have four digits for the year.
     let modified =
         modified.filter(|time| is_date(*time)).map(|time| (LAST_MODIFIED, httpdate::fmt_http_date(time)));
-    let saved = (!is_shown).then(|| (CONTENT_DISPOSITION, attachment(&object.info.name)));
+    let saved =
+        (!is_shown).then(|| (CONTENT_DISPOSITION, attachment(&object.info.name, &call.parts.headers)));
     for (name, value) in pairs.into_iter().chain(modified).chain(saved) {
         if let Ok(value) = HeaderValue::from_str(&value) {
             headers.insert(name, value);
@@ -148,10 +150,15 @@ fn is_date(time: std::time::SystemTime) -> bool {
     since.is_ok_and(|since| since.as_secs() < gossamer_client::json::YEAR_10000)
 }
 
-/// Makes the browser save a file under the last part of its name.
-pub(crate) fn attachment(name: &str) -> String {
+/// Makes the client save a file under the last part of its name. Browsers read `filename*`. `curl -OJ` reads only `filename`, and takes its
+/// bytes as they are; other programs may refuse a header that is not ASCII.
+pub(crate) fn attachment(name: &str, request_headers: &HeaderMap) -> String {
     let name = gossamer_client::folders::last_part(name);
-    format!("attachment; filename*=UTF-8''{}", utf8_percent_encode(name, NON_ALPHANUMERIC))
+    let is_curl = text(request_headers, &USER_AGENT).is_some_and(|agent| agent.starts_with("curl/"));
+    let is_unsafe =
+        |letter: char| letter.is_control() || matches!(letter, '"' | '\\') || !(letter.is_ascii() || is_curl);
+    let (plain, exact) = (name.replace(is_unsafe, "_"), utf8_percent_encode(name, NON_ALPHANUMERIC));
+    format!("attachment; filename=\"{plain}\"; filename*=UTF-8''{exact}")
 }
 
 #[cfg(test)]
@@ -186,8 +193,13 @@ mod tests {
             assert_eq!(inline_type(kind), None, "{kind}");
         }
         assert_eq!(inline_type("image/png; a=b, text/html").as_deref(), Some("image/png"));
-        let odd = attachment("a/x\"; filename=\"b.exe\r\n\u{fc}");
-        assert_eq!(odd, "attachment; filename*=UTF-8''x%22%3B%20filename%3D%22b%2Eexe%0D%0A%C3%BC");
+        let odd = attachment("a/x\"; filename=\"b.exe\r\n\u{fc}", &HeaderMap::new());
+        assert_eq!(
+            odd,
+            "attachment; filename=\"x_; filename=_b.exe___\"; filename*=UTF-8''x%22%3B%20filename%3D%22b%2Eexe%0D%0A%C3%BC"
+        );
+        let curl = HeaderMap::from_iter([(USER_AGENT, HeaderValue::from_static("curl/8.0"))]);
+        assert!(attachment("a/ü 1.txt", &curl).contains("filename=\"ü 1.txt\";"));
     }
 
     /// A text is shown in the charset that was stored with it.

@@ -1,11 +1,13 @@
 //! Writes a ZIP archive piece by piece, without knowing what follows. Files are stored as they are: most that are large are compressed
 //! already.
 //!
-//! The checksum of a large file is only known at its end, so it follows the content ("data descriptor"). Sizes and offsets that need more
-//! than 32 bits are written as ZIP64 says.
+//! The checksum of a large file is only known at its end, so it follows the content ("data descriptor"). Programs that read an archive as a
+//! stream can then find the end of the content only if it is deflated, so it is cut into the uncompressed [`Blocks`] of that format. Sizes
+//! and offsets that need more than 32 bits are written as ZIP64 says.
 
 use std::time::{Duration, UNIX_EPOCH};
 
+use bytes::Bytes;
 use gossamer_client::Modified;
 
 /// The flag that says that an entry's name is UTF-8.
@@ -21,6 +23,42 @@ const ZIP64_MARKER: u32 = u32::MAX;
 /// Extra fields: ZIP64, and the time of modification.
 const ZIP64_FIELD_ID: u16 = 1;
 const TIME_FIELD_ID: u16 = 0x5455;
+/// The methods of compression.
+const STORED: u16 = 0;
+const DEFLATED: u16 = 8;
+/// Content of an uncompressed block of deflate, and the header before it, in bytes (RFC 1951, 3.2.4).
+const BLOCK_BYTES: u64 = u16::MAX as u64;
+const BLOCK_HEADER_BYTES: u64 = 5;
+
+/// Cuts the content of an entry whose checksum follows it into blocks, without copying it. The content is not empty.
+pub(super) struct Blocks {
+    size: u64,
+    offset: u64,
+}
+
+impl Blocks {
+    pub(super) fn new(size: u64) -> Self {
+        Blocks { size, offset: 0 }
+    }
+
+    /// What is sent for the next piece of the content.
+    pub(super) fn frame(&mut self, mut piece: Bytes) -> Vec<Bytes> {
+        let mut parts = Vec::new();
+        while !piece.is_empty() {
+            let room = BLOCK_BYTES - self.offset % BLOCK_BYTES;
+            if room == BLOCK_BYTES {
+                let left = self.size.saturating_sub(self.offset);
+                let [low, high] = (left.min(BLOCK_BYTES) as u16).to_le_bytes();
+                let is_last = left <= BLOCK_BYTES;
+                parts.push(vec![u8::from(is_last), low, high, !low, !high].into());
+            }
+            let part = piece.split_to(piece.len().min(room as usize));
+            self.offset += part.len() as u64;
+            parts.push(part);
+        }
+        parts
+    }
+}
 
 /// One file or, if the name ends with a slash, folder.
 pub(super) struct Entry {
@@ -44,7 +82,17 @@ pub(super) struct Zip {
 
 impl Entry {
     fn is_large(&self) -> bool {
-        self.size >= u64::from(ZIP64_MARKER)
+        self.packed_size() >= u64::from(ZIP64_MARKER)
+    }
+
+    fn method(&self) -> u16 {
+        if self.crc.is_some() { STORED } else { DEFLATED }
+    }
+
+    /// Bytes that the content takes in the archive.
+    fn packed_size(&self) -> u64 {
+        let blocks = if self.method() == DEFLATED { self.size.div_ceil(BLOCK_BYTES) } else { 0 };
+        self.size + blocks * BLOCK_HEADER_BYTES
     }
 
     fn flags(&self) -> u16 {
@@ -58,13 +106,13 @@ impl Entry {
         let mut size = self.size as u32;
         if self.is_large() {
             extra.extend([ZIP64_FIELD_ID.to_le_bytes(), 16_u16.to_le_bytes()].concat());
-            extra.extend([self.size.to_le_bytes(), self.size.to_le_bytes()].concat());
+            extra.extend([self.size.to_le_bytes(), self.packed_size().to_le_bytes()].concat());
             size = ZIP64_MARKER;
         } else if self.crc.is_none() {
             size = 0;
         }
         let mut head = b"PK\x03\x04".to_vec();
-        for number in [VERSION, self.flags(), 0, time, date] {
+        for number in [VERSION, self.flags(), self.method(), time, date] {
             head.extend(number.to_le_bytes());
         }
         for number in [self.crc.unwrap_or_default(), size, size] {
@@ -110,15 +158,15 @@ impl Zip {
         if entry.crc.is_none() {
             tail.extend(b"PK\x07\x08");
             tail.extend(crc.to_le_bytes());
-            for _ in 0..2 {
+            for size in [entry.packed_size(), entry.size] {
                 match entry.is_large() {
-                    true => tail.extend(entry.size.to_le_bytes()),
-                    false => tail.extend((entry.size as u32).to_le_bytes()),
+                    true => tail.extend(size.to_le_bytes()),
+                    false => tail.extend((size as u32).to_le_bytes()),
                 }
             }
         }
         self.list(entry, crc);
-        self.offset += head as u64 + entry.size + tail.len() as u64;
+        self.offset += head as u64 + entry.packed_size() + tail.len() as u64;
         tail
     }
 
@@ -128,7 +176,7 @@ impl Zip {
         let is_far = self.offset >= u64::from(ZIP64_MARKER);
         let mut large: Vec<u8> = Vec::new();
         if entry.is_large() {
-            large.extend([entry.size.to_le_bytes(), entry.size.to_le_bytes()].concat());
+            large.extend([entry.size.to_le_bytes(), entry.packed_size().to_le_bytes()].concat());
         }
         if is_far {
             large.extend(self.offset.to_le_bytes());
@@ -138,7 +186,8 @@ impl Zip {
             extra.extend([ZIP64_FIELD_ID.to_le_bytes(), (large.len() as u16).to_le_bytes()].concat());
             extra.extend(large);
         }
-        let size = if entry.is_large() { ZIP64_MARKER } else { entry.size as u32 };
+        let [packed, size] = [entry.packed_size(), entry.size]
+            .map(|size| if entry.is_large() { ZIP64_MARKER } else { size as u32 });
         let mode: u32 = match entry.name.ends_with('/') {
             true => (0o040_755 << 16) | 0x10,
             false if entry.executable => 0o100_755 << 16,
@@ -146,10 +195,10 @@ impl Zip {
         };
         let directory = &mut self.directory;
         directory.extend(b"PK\x01\x02");
-        for number in [MADE_ON_UNIX | VERSION, VERSION, entry.flags(), 0, time, date] {
+        for number in [MADE_ON_UNIX | VERSION, VERSION, entry.flags(), entry.method(), time, date] {
             directory.extend(number.to_le_bytes());
         }
-        for number in [crc, size, size] {
+        for number in [crc, packed, size] {
             directory.extend(number.to_le_bytes());
         }
         // Lengths of name, extra fields and comment; number of the disk; whether it is a text.
@@ -203,6 +252,47 @@ mod tests {
 
     use super::*;
 
+    /// A program that reads a stream finds the end of the content by inflating it, and the right sizes after it, however the pieces fall.
+    #[test]
+    fn read_as_a_stream() {
+        let (mut zip, mut archive) = (Zip::default(), Vec::new());
+        let sizes = [1, BLOCK_BYTES, BLOCK_BYTES + 1, 2 * BLOCK_BYTES, 200_000];
+        for size in sizes {
+            let content: Vec<u8> = (0..size).map(|at| (at % 251) as u8).collect();
+            let entry = Entry {
+                name: size.to_string(),
+                size,
+                modified: Modified::of_ms(0),
+                executable: false,
+                crc: None,
+            };
+            let mut blocks = Blocks::new(size);
+            archive.extend(entry.head());
+            archive.extend(
+                content.chunks(70_001).flat_map(|piece| blocks.frame(piece.to_vec().into()).concat()),
+            );
+            archive.extend(zip.end(&entry, entry.head().len(), crc32fast::hash(&content)));
+        }
+        archive.extend(zip.finish());
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), archive).unwrap();
+        let script = r"
+import struct, sys, zipfile, zlib
+assert zipfile.ZipFile(sys.argv[1]).testzip() is None
+rest, sizes = open(sys.argv[1], 'rb').read(), []
+while rest[:4] == b'PK\3\4' and rest[8] == 8:
+    packed, inflater = rest[30 + sum(struct.unpack('<HH', rest[26:30])):], zlib.decompressobj(-15)
+    content, rest = inflater.decompress(packed), inflater.unused_data
+    assert struct.unpack('<III', rest[4:16]) == (zlib.crc32(content), len(packed) - len(rest), len(content))
+    rest, sizes = rest[16:], sizes + [len(content)]
+print(sizes)";
+        let Ok(read) = Command::new("python3").args(["-c", script]).arg(file.path()).output() else {
+            eprintln!("skipped: there is no python3");
+            return;
+        };
+        assert_eq!(String::from_utf8_lossy(&read.stdout).trim(), format!("{sizes:?}"), "{read:?}");
+    }
+
     /// Python reads what was written: odd names, times, permissions, an empty folder, and files with the checksum before or after them.
     #[test]
     fn read_by_another_program() {
@@ -220,7 +310,11 @@ mod tests {
             let entry = entry(name, content, is_known);
             let head = entry.head();
             archive.extend(&head);
-            archive.extend(content.as_bytes());
+            archive.extend(if is_known {
+                content.into()
+            } else {
+                Blocks::new(entry.size).frame(content.into()).concat()
+            });
             archive.extend(zip.end(&entry, head.len(), crc32fast::hash(content.as_bytes())));
         }
         archive.extend(zip.finish());

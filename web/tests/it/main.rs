@@ -4,6 +4,8 @@
 
 mod browser;
 mod cluster;
+mod cookies;
 mod files;
+mod parsing;
 mod sessions;
 mod uploads;

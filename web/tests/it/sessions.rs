@@ -35,9 +35,12 @@ async fn rights_of_the_key() {
     let owner = Browser::signed_in(here, &cluster.token.to_string()).await;
     assert_eq!(owner.get("/api/session").await.json()["is_owner"], true);
     assert_eq!(owner.send("PUT", "/files/photos/rome.txt", "Rome").await.status, 200);
-    assert!(
-        owner.send("POST", "/api/join", "{}").await.json()["line"].as_str().unwrap().contains("--token lab.")
-    );
+    for body in [json!({}), json!({ "token": other })] {
+        assert_eq!(owner.send("POST", "/api/join", body.to_string()).await.status, 403);
+    }
+    let join =
+        owner.send("POST", "/api/join", json!({ "token": cluster.token.to_string() }).to_string()).await;
+    assert!(join.json()["line"].as_str().unwrap().contains("--token lab."));
 
     let key = cluster.key("anna", &[("photos/", Rights::READ)]).await;
     let mut anna = Browser::signed_in(here, &key.to_string()).await;

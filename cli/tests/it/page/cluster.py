@@ -61,6 +61,8 @@ def forgets(browser):
     sign_in(page, token)
     page.get_by_role("link", name="Cluster").click()
     page.get_by_role("button", name="Add a machine").click()
+    page.get_by_label("The token").fill(token)
+    page.keyboard.press("Enter")
     line = page.get_by_label("Line for the new machine")
     line.wait_for()
     copy = page.get_by_role("button", name="Copy", exact=True)

@@ -18,8 +18,11 @@ def signs_in(page):
     shown(page, "NAME@CLUSTER.LETTERS-AND-DIGITS")
     sign_in(page, token)
     page.get_by_role("button", name="Upload files").wait_for()
+    assert page.context.request.get(f"{MACHINES[0]}/api/files").status == 401, "the cookie alone is not enough"
     page.get_by_role("link", name="Cluster").click()
     page.get_by_role("button", name="Add a machine").click()
+    page.get_by_label("The token").fill(token)
+    page.keyboard.press("Enter")
     assert page.get_by_label("Line for the new machine").input_value() == f"gossamer up --token {token}"
     assert page.get_by_role("img", name="The same line as a QR code").locator("path").count() == 1
     page.keyboard.press("Escape")

@@ -58,8 +58,8 @@ def play(page, name, start):
 
 def plays_alone(page, name):
     """Somebody with a link gets a film by itself. The browser's own player fetches it once more."""
-    link = page.evaluate("""(name) => fetch('/api/links', { method: 'POST', headers: { 'X-Gossamer': '1' }, body: JSON.stringify({ name }) })
-        .then((answer) => answer.json()).then(({ url }) => location.origin + url)""", name)
+    link = page.evaluate("""(name) => import('/page/api.js').then(({ ask }) => ask('POST', '/api/links', { name }))
+        .then(({ url }) => location.origin + url)""", name)
     friend = person(page.context.browser)
     with friend.expect_response(lambda response: response.request.resource_type == "media") as played:
         friend.goto(link, wait_until="commit")

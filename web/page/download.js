@@ -1,0 +1,32 @@
+/** Addresses that the browser fetches by itself. It sends no second secret then, so each has a ticket. */
+
+import { ask, query } from './api.js';
+import { open } from './dialog.js';
+import { el } from './elements.js';
+import { encoded } from './format.js';
+
+/**
+ * The address of a file, or of a folder's ZIP. It works for an hour, in this browser only.
+ * @param {string} name
+ * @param {{save?: number}} [options] with `save: 1`, the browser does not show the file
+ * @returns {Promise<string>}
+ */
+export async function addressOf(name, { save } = {}) {
+  const { ticket } = await ask('POST', '/api/downloads', { name });
+  return name.endsWith('/') ? `/api/archive${query({ prefix: name, ticket })}` : `/files/${encoded(name)}${query({ save, ticket })}`;
+}
+
+/**
+ * Lets the browser save a file or folder, or says why it cannot.
+ * @param {string} name
+ * @returns {Promise<boolean>} whether the download has begun
+ */
+export async function download(name) {
+  try {
+    el('a', { href: await addressOf(name, { save: 1 }), download: '' }).click();
+    return true;
+  } catch (problem) {
+    open('Nothing was downloaded', el('p.error', { role: 'alert' }, problem.message));
+    return false;
+  }
+}
