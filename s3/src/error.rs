@@ -1,7 +1,9 @@
 //! Errors as S3 clients know them.
 
 use gossamer_client::parts::JoinError;
-use gossamer_client::{AskError, DeleteError, GetError, Kind, ListError, PutError, SettingsError, StatError};
+use gossamer_client::{
+    AskError, DeleteError, DescribeError, GetError, Kind, ListError, PutError, SettingsError, StatError,
+};
 use gossamer_proto::channel::{Body, full};
 use hyper::header::{CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use hyper::{Response, StatusCode};
@@ -146,7 +148,7 @@ macro_rules! of_client {
     };
 }
 
-of_client!(AskError, DeleteError, ListError, SettingsError, StatError);
+of_client!(AskError, DeleteError, DescribeError, ListError, SettingsError, StatError);
 
 impl From<GetError> for S3Error {
     fn from(error: GetError) -> Self {

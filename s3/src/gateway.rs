@@ -7,7 +7,7 @@ use gossamer_client::memory::{Memory, Room};
 use gossamer_client::{Client, Config, ConnectError, Object};
 use gossamer_world::World;
 use hyper::HeaderMap;
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{Semaphore, SemaphorePermit, watch};
 use tokio::time::timeout;
 
 use crate::address::KnownHosts;
@@ -37,6 +37,8 @@ pub(crate) struct Gateway {
     pub(crate) accounts: Accounts,
     pub(crate) buckets: Buckets,
     pub(crate) hosts: KnownHosts,
+    /// The host of the latest warning.
+    pub(crate) ambiguous_host: watch::Sender<String>,
     pub(crate) rechunk_jobs: RechunkJobs,
     memory: Memory,
     documents: Semaphore,
@@ -60,6 +62,7 @@ impl Gateway {
             accounts,
             buckets,
             hosts,
+            ambiguous_host: watch::Sender::default(),
             rechunk_jobs,
             memory,
             documents,

@@ -89,6 +89,8 @@ pub async fn serve(
     let gateway = Arc::new(gateway);
     let rules = lifecycle::work::run(config, day);
     tokio::spawn(shutdown.clone().run_until_cancelled_owned(rules));
+    let warnings = address::warning::end_when_settled(gateway.clone());
+    tokio::spawn(shutdown.clone().run_until_cancelled_owned(warnings));
     let (permits, slots) = (
         Arc::new(Semaphore::new(MAX_CONNECTIONS)),
         ConnectionSlots::new(MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS)

@@ -11,7 +11,7 @@ use hyper::{Method, Request, Response};
 use tokio::time::Instant;
 use tracing::{Instrument, Span, field};
 
-use crate::address::{self, Address};
+use crate::address::{self, Address, Style};
 use crate::answer::with_header;
 use crate::auth::{self, Payload, Requester};
 use crate::body::Content;
@@ -120,6 +120,12 @@ async fn carry_out(gateway: Arc<Gateway>, mut call: Call, body: Sent, receipt: R
     let work = async move {
         let content = Content::new(body, std::mem::replace(&mut call.requester.payload, Payload::Unsigned));
         let done = Box::pin(route::carry_out(&gateway, &call, content)).await;
+        // A stranger who is refused cannot put a warning into `status`.
+        if let Style::Ambiguous(ambiguity) = &call.style
+            && (call.requester.account.is_some() || (done.is_ok() && !call.bucket.is_empty()))
+        {
+            ambiguity.warn(&gateway);
+        }
         done.unwrap_or_else(|error| receipt.refuse(&error))
     };
     if may_be_late { late::answer(Box::pin(work.in_current_span()), arrived).await } else { work.await }

@@ -36,19 +36,13 @@ impl Hosts {
         Hosts { domains: domains.filter(|domain| !domain.is_empty()).collect(), machines }
     }
 
-    /// Whether an unlisted host that begins with a bucket is refused. Only upgraded clusters lack the setting, and their programs may
-    /// depend on such a host.
-    pub(super) fn refuse_ambiguous(&self) -> bool {
-        !self.domains.is_empty()
-    }
-
     pub(crate) fn classify<'a>(&self, host: &'a str) -> Host<'a> {
         if self.is_set(host) || self.is_machine(host) {
             return Host::Own;
         }
         // The longest domain counts.
         let found = splits(host).find_map(|(bucket, domain)| match domain {
-            _ if self.is_set(domain) && domain != LOCALHOST => Some(Host::Bucket(bucket)),
+            _ if self.is_set(domain) => Some(Host::Bucket(bucket)),
             _ => self.is_machine(domain).then_some(Host::BucketIfExists(bucket)),
         });
         found.unwrap_or(Host::Unlisted)
@@ -92,7 +86,7 @@ mod tests {
     #[test]
     fn classes() {
         let machines = ["nas", "one.example.org"].map(str::to_owned);
-        let hosts = Hosts::new("localhost, example.org,S3.example.org.", machines.into());
+        let hosts = Hosts::new("example.org,S3.example.org.", machines.into());
         for (header, class) in [
             ("s3.example.org", Host::Own),
             ("one.example.org", Host::Own),

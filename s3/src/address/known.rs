@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use gossamer_client::Client;
+use gossamer_proto::level;
 use gossamer_proto::setting::TextSetting;
 use tokio::time::{Instant, timeout};
 
@@ -27,12 +28,19 @@ struct Known {
     hosts: Option<(Instant, Arc<Hosts>)>,
     machines: BTreeSet<String>,
     machines_asked: Option<Instant>,
+    /// The level of the program that founded the cluster.
+    founded_at: Option<u32>,
 }
 
 impl KnownHosts {
     /// `own` is the name of this machine.
     pub(crate) fn new(member: Client, own: &str) -> Self {
-        let known = Known { hosts: None, machines: [own.to_ascii_lowercase()].into(), machines_asked: None };
+        let known = Known {
+            hosts: None,
+            machines: [own.to_ascii_lowercase()].into(),
+            machines_asked: None,
+            founded_at: None,
+        };
         KnownHosts { member, known: Mutex::new(known) }
     }
 
@@ -52,6 +60,16 @@ impl KnownHosts {
         let hosts = Arc::new(Hosts::new(domains.map_or("", |set| &set.text), known.machines.clone()));
         known.hosts = Some((Instant::now(), hosts.clone()));
         Ok(hosts)
+    }
+
+    /// Whether no release without buckets in host names has ever run this cluster.
+    pub(super) async fn is_new_cluster(&self) -> Result<bool, S3Error> {
+        if self.known().founded_at.is_none() {
+            let founded_at = self.member.describe().await?.founded_at();
+            self.known().founded_at =
+                Some(founded_at.ok_or_else(|| S3Error::slow_down("the cluster has no leader"))?);
+        }
+        Ok(self.known().founded_at >= Some(level::S3_DOMAINS))
     }
 
     async fn learn_machines(&self) {

@@ -2,12 +2,14 @@
 //!
 //! # Layout
 //! - this file: decides for a request; `hosts`: what a host name says; `known`: the names that the cluster has
+//! - `warning`: shows ambiguous hosts in `status`
 //!
 //! # What it does not guarantee
 //! - Outside the domains of the setting `s3-domains`, a host whose bucket does not exist looks like any other name of this machine.
 
 pub(crate) mod hosts;
 mod known;
+pub(crate) mod warning;
 
 use gossamer_proto::name::internal;
 use hyper::Method;
@@ -20,6 +22,7 @@ use crate::gateway::Gateway;
 use crate::operation::{self, Operation};
 use crate::text::{Query, decode, header};
 use hosts::{Host, Hosts};
+use warning::Ambiguity;
 
 /// What a request is for.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -37,8 +40,8 @@ pub(crate) enum Style {
     #[default]
     Path,
     VirtualHosted,
-    /// In the path, although the host begins with the name of a bucket. The text says so, and what to do.
-    Ambiguous(String),
+    /// In the path, although the host begins with the name of a bucket.
+    Ambiguous(Ambiguity),
 }
 
 impl Address {
@@ -67,11 +70,9 @@ pub(crate) async fn of(gateway: &Gateway, parts: &Parts, query: &Query) -> Resul
 }
 
 async fn of_name(gateway: &Gateway, host: &str, parts: &Parts, query: &Query) -> Result<Address, S3Error> {
-    let is_bucket_missing = || {
-        parts.uri.path() == "/"
-            && operation::parse(parts, &Address::default(), query).ok() != Some(Operation::ListBuckets)
-    };
-    let asked = Asked { host, parts, is_bucket_missing: is_bucket_missing() };
+    let is_bucket_missing = parts.uri.path() == "/"
+        && operation::parse(parts, &Address::default(), query).ok() != Some(Operation::ListBuckets);
+    let asked = Asked { host, parts, is_bucket_missing };
     if let Some(hosts) = gateway.hosts.recent() {
         match asked.read(gateway, &hosts).await {
             // Before a request is refused, the cluster is asked whether the domain has just been set.
@@ -102,29 +103,27 @@ impl Asked<'_> {
                 let is_meant =
                     self.is_bucket_missing && (self.parts.method != Method::PUT || !bucket.contains('.'));
                 if gateway.buckets.exists(bucket).await?
-                    || (is_meant && self.first_bucket(gateway).await?.is_none())
+                    || (is_meant && self.after_bucket(gateway).await?.is_none())
                 {
                     return Address::in_host(bucket, path);
                 }
             }
             Host::Unlisted => {}
         }
-        let Some((bucket, domain)) = self.first_bucket(gateway).await? else { return Address::in_path(path) };
-        let why = format!(
-            "the S3 host {host} begins with the name of the bucket {bucket}. Add {domain} to the setting s3-domains if it means \
-             that bucket, or add {host} if the bucket is in the path"
-        );
-        if hosts.refuse_ambiguous() || self.is_bucket_missing {
-            return Err(S3Error::request(why));
+        let Some(domain) = self.after_bucket(gateway).await? else { return Address::in_path(path) };
+        let ambiguity = Ambiguity { host: host.to_owned(), domain: domain.to_owned() };
+        // The programs of an upgraded cluster may depend on such a host.
+        if self.is_bucket_missing || gateway.hosts.is_new_cluster().await? {
+            return Err(S3Error::request(ambiguity.advice()));
         }
-        Ok(Address { style: Style::Ambiguous(why), ..Address::in_path(path)? })
+        Ok(Address { style: Style::Ambiguous(ambiguity), ..Address::in_path(path)? })
     }
 
-    /// The existing bucket with which the host begins, and the domain after it.
-    async fn first_bucket(&self, gateway: &Gateway) -> Result<Option<(&str, &str)>, S3Error> {
+    /// If the host begins with an existing bucket, the domain after it.
+    async fn after_bucket(&self, gateway: &Gateway) -> Result<Option<&str>, S3Error> {
         for (bucket, domain) in hosts::splits(self.host) {
             if !gateway.buckets.was_missing(bucket) && gateway.buckets.exists(bucket).await? {
-                return Ok(Some((bucket, domain)));
+                return Ok(Some(domain));
             }
         }
         Ok(None)

@@ -1,14 +1,15 @@
 //! Buckets in host names.
 
+use gossamer_proto::health::{About, Health};
 use gossamer_proto::setting::TextSetting;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, wait};
 
 /// A bucket lives its whole life in a host name, and no request reaches the bucket with which its key begins.
 #[tokio::test]
 async fn virtual_hosted() {
     let (cluster, main) = Cluster::start().await;
-    cluster.client.configure_text(TextSetting::S3Domains, "localhost,s3.test").await.unwrap();
+    cluster.client.configure_text(TextSetting::S3Domains, "s3.test").await.unwrap();
     for (bucket, host) in [("app", "app.localhost:4070"), ("my.app", "My.App.s3.test")] {
         let ask = |line: &str| main.ask(line).with("host", host);
         ask("HEAD /").gets(404).await;
@@ -35,16 +36,12 @@ async fn virtual_hosted() {
     }
 }
 
-/// An unlisted host that begins with a bucket is read as before in an upgraded cluster, and refused once domains are set.
+/// An unlisted host that begins with a bucket is refused in a new cluster, until the setting says what it means.
 #[tokio::test]
 async fn ambiguous() {
     let (cluster, main) = Cluster::start().await;
     let set = async |domains| cluster.client.configure_text(TextSetting::S3Domains, domains).await.unwrap();
     let ask = |line: &str| main.ask(line).with("host", "photos.other.test");
-    ask("GET /photos/a").gets(200).await;
-    ask("GET /?list-type=2").gets(400).await;
-
-    set("localhost").await;
     for line in ["GET /?list-type=2", "PUT /photos/a"] {
         assert!(ask(line).gets(400).await.body.contains("s3-domains"));
     }
@@ -52,4 +49,21 @@ async fn ambiguous() {
 
     set("other.test").await;
     assert_eq!(ask("GET /a").gets(200).await.body, "first");
+}
+
+/// An upgraded cluster serves such a host as before. It stays healthy, and warns until the host is listed.
+#[tokio::test]
+async fn ambiguous_after_upgrade() {
+    let (cluster, main) = Cluster::start_upgraded().await;
+    let health = async || Health::of(&cluster.client.describe().await.unwrap());
+    let warns = |health: &Health| health.concerns.iter().any(|concern| concern.about == About::S3);
+    let ask = |line: &str| main.ask(line).with("host", "photos.other.test");
+    ask("GET /?list-type=2").gets(400).await;
+    assert_eq!(ask("GET /photos/a").gets(200).await.body, "first");
+    wait("a mere warning", async || matches!(health().await, health if warns(&health) && health.is_healthy))
+        .await;
+
+    cluster.client.configure_text(TextSetting::S3Domains, "photos.other.test").await.unwrap();
+    wait("the end of the warning", async || !warns(&health().await)).await;
+    assert_eq!(ask("GET /photos/a").gets(200).await.body, "first");
 }

@@ -39,7 +39,22 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// A cluster, and a program that owns everything. The object `photos/a` has the content `first`.
     pub(crate) async fn start() -> (Cluster, Program) {
-        let (world, dir, shutdown) = (World::real(), tempfile::tempdir().unwrap(), CancellationToken::new());
+        Cluster::start_in(tempfile::tempdir().unwrap()).await
+    }
+
+    /// The same, in a folder that looks as if the first release had used it.
+    pub(crate) async fn start_upgraded() -> (Cluster, Program) {
+        let dir = tempfile::tempdir().unwrap();
+        let node = dir.path().join("node");
+        drop(Folder::open(&World::real(), &node).unwrap());
+        std::fs::remove_file(node.join("program")).unwrap();
+        Cluster::start_in(dir).await
+    }
+
+    async fn start_in(dir: TempDir) -> (Cluster, Program) {
+        let (mut world, shutdown) = (World::real(), CancellationToken::new());
+        // The other clusters in this process have their own.
+        world.alerts = Default::default();
         let token = Token::draw("lab", &*world.random).unwrap();
         let credentials = Credentials::new(token.clone(), MachineKey::draw());
         let trust = Trust::Cluster(credentials.clone());
@@ -69,6 +84,7 @@ impl Cluster {
         let config = ClientConfig { trust, ..ClientConfig::new(world, queues) };
         let client = Client::new(config.clone()).unwrap();
         tokio::spawn(gossamer_s3::serve(config, s3, None, gossamer_s3::DAY, shutdown.clone()));
+        client.configure_level(level::Wish::Now).await.unwrap();
         wait("the highest level", async || {
             let nodes = client.describe().await.map(|all| all.nodes).unwrap_or_default();
             nodes.into_iter().filter_map(|node| node.report).any(|report| report.level == level::HIGHEST)
