@@ -3,12 +3,13 @@
 //! The certificate and its key are in two files that may be replaced at any time. Soon afterwards, new connections get the new certificate.
 //!
 //! # Layout
-//! - `pem`, [`Contents`]: what is in a file; `x509`: what is in a certificate; `chain`: what a server shows
+//! - `pem`, [`Contents`]: what is in a file; `x509`: what is in a certificate; `chain`: what a server shows; `validity`: its expiry
 //! - [`Connector`], `verifier`: the certificates of other servers
 //!
 //! # Invariants
 //! - If what is in the files cannot be used, the former certificate stays. This is logged once for each change of the files.
 //! - A certificate that nobody has renewed in time is logged once a day. Clients would only report that they do not trust this machine.
+//! - Both are alerts for as long as they last.
 
 mod chain;
 mod connector;
@@ -16,6 +17,7 @@ mod contents;
 #[cfg(test)]
 mod forms;
 mod pem;
+mod validity;
 mod verifier;
 mod x509;
 
@@ -25,18 +27,20 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use gossamer_world::alerts::{About, Alert};
 use gossamer_world::{World, small_file};
 use rustls::ServerConfig;
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::sign::SingleCertAndKey;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
 pub use self::connector::{Connector, reload_trusted};
 pub use self::contents::{ContentError, Contents};
 pub use self::pem::PemError;
+use self::validity::Validity;
 use self::x509::Fields;
 use crate::listener::HandshakeTurns;
 
@@ -44,8 +48,10 @@ use crate::listener::HandshakeTurns;
 pub const MAX_FILE_BYTES: usize = 1 << 20;
 /// The files are read at most this often.
 const READ_INTERVAL: Duration = Duration::from_secs(1);
-/// A warning is logged if the certificate expires within this many hours.
-const EXPIRY_WARNING_HOURS: u64 = 48;
+/// How often files and expiry are checked while no client connects.
+const IDLE_READ_INTERVAL: Duration = Duration::from_secs(5);
+const VALIDITY_ALERT: &str = "certificate";
+const RELOAD_ALERT: &str = "the certificate cannot be reloaded";
 /// Time between two warnings that the certificate expires.
 const WARN_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
@@ -110,8 +116,8 @@ struct LoadedCertificate {
     /// Whether `acceptor` was made from `found`, and not from earlier files.
     is_usable: bool,
     acceptor: TlsAcceptor,
-    /// When the certificate in use expires, as Unix time in seconds; `None` if that is not known.
-    ends_s: Option<u64>,
+    /// The validity of the certificate in use; `None` if that is not known.
+    validity: Option<Validity>,
     /// When the last warning about the expiry was logged.
     warned_at: Option<Instant>,
     /// When the files were last read.
@@ -122,14 +128,14 @@ impl Certificate {
     /// Reads the files. The first one has the certificate and those that have signed it, in any order.
     pub fn open(world: &World, chain: &Path, key: &Path) -> Result<Self, CertificateError> {
         let content = [read(world, chain)?, read(world, key)?];
-        let (acceptor, ends_s) = acceptor(&content, chain, key)?;
+        let (acceptor, validity) = acceptor(&content, chain, key)?;
         let (warned_at, read_at) = (None, Instant::now());
         let current =
-            LoadedCertificate { found: Ok(content), is_usable: true, acceptor, ends_s, warned_at, read_at };
+            LoadedCertificate { found: Ok(content), is_usable: true, acceptor, validity, warned_at, read_at };
         let (world, chain, key) = (world.clone(), chain.to_owned(), key.to_owned());
         let certificate =
             Certificate { world, chain, key, current: Mutex::new(current), turns: HandshakeTurns::default() };
-        certificate.warn_of_expiry();
+        certificate.check_validity();
         Ok(certificate)
     }
 
@@ -152,7 +158,22 @@ impl Certificate {
             true => tracing::info!("reloaded the certificate in {file}"),
             false => tracing::warn!("the certificate in {file} was not reloaded"),
         }
-        self.warn_of_expiry();
+        self.check_validity();
+    }
+
+    /// Keeps the alerts up to date while no client connects. Never returns.
+    pub async fn monitor(self: Arc<Self>) {
+        loop {
+            sleep(IDLE_READ_INTERVAL).await;
+            let certificate = self.clone();
+            let found = self.world.blocking.run(move || certificate.read()).await;
+            if found.map_err(|error| error.to_string()) != self.current().found {
+                // The other file may be about to change, too.
+                sleep(READ_INTERVAL).await;
+                self.acceptor().await;
+            }
+            self.check_validity();
+        }
     }
 
     /// Returns the TLS acceptor for a new connection.
@@ -161,7 +182,7 @@ impl Certificate {
             let certificate = self.clone();
             let renew = move || {
                 certificate.refresh();
-                certificate.warn_of_expiry();
+                certificate.check_validity();
             };
             self.world.blocking.run(renew).await;
         }
@@ -192,26 +213,32 @@ impl Certificate {
         let was_usable = std::mem::replace(&mut current.is_usable, made.is_ok());
         current.found = found;
         match made {
-            Ok((acceptor, ends_s)) => {
-                (current.acceptor, current.ends_s, current.warned_at) = (acceptor, ends_s, None);
+            Ok((acceptor, validity)) => {
+                (current.acceptor, current.validity, current.warned_at) = (acceptor, validity, None);
                 if !was_usable {
+                    self.world.alerts.clear(RELOAD_ALERT);
                     tracing::info!("certificate and key can be used again");
                 }
             }
-            Err(error) => tracing::warn!(%error, "the former certificate stays"),
+            Err(error) => {
+                tracing::warn!(%error, "the former certificate stays");
+                let next = format!("{error}; the former one stays in use, but the next start would fail");
+                self.world.alerts.raise(RELOAD_ALERT, Alert::warning(About::Certificate, RELOAD_ALERT, next));
+            }
         }
     }
 
-    /// Logs if the certificate in use has expired, or soon will.
-    fn warn_of_expiry(&self) {
+    /// Tells the operator if clients refuse the certificate in use, or soon will.
+    fn check_validity(&self) {
         let now_s = self.world.clock.unix_ms() / 1000;
         let mut current = self.current();
-        let is_due = current.warned_at.is_none_or(|at| at.elapsed() >= WARN_INTERVAL);
-        let ends_s = current.ends_s.filter(|_| is_due);
-        let Some(end) = ends_s.and_then(|ends_s| expiry_warning(ends_s, now_s)) else { return };
-        current.warned_at = Some(Instant::now());
-        let file = self.chain.display();
-        tracing::warn!("the certificate in {file} {end}; a new one in its place is used without a restart");
+        let alert = current.validity.as_ref().and_then(|validity| validity.alert(&self.chain, now_s));
+        let Some(alert) = alert else { return self.world.alerts.clear(VALIDITY_ALERT) };
+        if current.warned_at.is_none_or(|at| at.elapsed() >= WARN_INTERVAL) {
+            current.warned_at = Some(Instant::now());
+            tracing::warn!("{}", alert.next);
+        }
+        self.world.alerts.raise(VALIDITY_ALERT, alert);
     }
 
     fn read(&self) -> Result<[Vec<u8>; 2], CertificateError> {
@@ -233,12 +260,12 @@ fn read(world: &World, path: &Path) -> Result<Vec<u8>, CertificateError> {
     }
 }
 
-/// The acceptor for the content of the two files, and when its certificate expires, as Unix time in seconds.
+/// The acceptor for the content of the two files, and the validity of its certificate.
 fn acceptor(
     content: &[Vec<u8>; 2],
     chain: &Path,
     key: &Path,
-) -> Result<(TlsAcceptor, Option<u64>), CertificateError> {
+) -> Result<(TlsAcceptor, Option<Validity>), CertificateError> {
     let certified = chain::certified_key(content, chain, key)?;
     let fields = Fields::of(certified.end_entity_cert()?);
     if fields.as_ref().is_some_and(|fields| !fields.has_alternative_names) {
@@ -252,7 +279,9 @@ fn acceptor(
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)));
-    Ok((TlsAcceptor::from(Arc::new(config)), fields.map(|fields| *fields.valid_s.end())))
+    let validity = fields
+        .map(|Fields { valid_s, has_alternative_names, .. }| Validity { valid_s, has_alternative_names });
+    Ok((TlsAcceptor::from(Arc::new(config)), validity))
 }
 
 /// The algorithms of ring.
@@ -264,30 +293,19 @@ pub(crate) fn algorithms() -> CryptoProvider {
     ring::default_provider()
 }
 
-/// The text of a warning, if the certificate has expired or expires within [`EXPIRY_WARNING_HOURS`].
-fn expiry_warning(ends_s: u64, now_s: u64) -> Option<String> {
-    let hours = ends_s.abs_diff(now_s) / 3600;
-    match ends_s > now_s {
-        true => (hours < EXPIRY_WARNING_HOURS).then(|| format!("ends in {hours} hours")),
-        false => Some(format!("ended {hours} hours ago by the clock of this machine, so clients refuse it")),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// The expiry is read from a certificate. There is a warning only shortly before it, and after it.
+    /// The expiry is read from a certificate.
     #[test]
     fn ends() {
         let both = concat!(
             include_str!("../../cli/tests/it/drip/node.pem"),
             include_str!("../../cli/tests/it/drip/node.key")
         );
-        let ends = acceptor(&[both.into(), both.into()], Path::new(""), Path::new("")).unwrap().1.unwrap();
-        assert_eq!(ends, 4_951_477_144);
-        assert_eq!(expiry_warning(ends, ends - 48 * 3600), None);
-        assert_eq!(expiry_warning(ends, ends - 7200).unwrap(), "ends in 2 hours");
-        assert!(expiry_warning(ends, ends + 3 * 3600).unwrap().starts_with("ended 3 hours ago"));
+        let validity =
+            acceptor(&[both.into(), both.into()], Path::new(""), Path::new("")).unwrap().1.unwrap();
+        assert_eq!(*validity.valid_s.end(), 4_951_477_144);
     }
 }

@@ -4,6 +4,7 @@
 //! - this file: accepts connections; `request`: the way of a request, through the next five
 //! - `address`: its bucket and key; `operation`: what it asks for; `auth`: who sent it; `rights`: whether they may; `route`: its handler
 //! - `call`: a parsed request; `gateway`: what all requests share; `acl`: what everybody may read; `late`: answers that take long
+//! - `skew`: warns of wrong clocks
 //! - `body`: the content of a request, and the checks of its length, signatures and checksums
 //! - `object`, `form`, `upload`, `bucket`: carry out requests; `lifecycle`: removes expired objects
 //! - `answer`, `error`, `xml`, `text`: the formats of S3
@@ -35,6 +36,7 @@ mod operation;
 mod request;
 mod rights;
 mod route;
+mod skew;
 mod text;
 mod upload;
 mod xml;

@@ -21,7 +21,7 @@ use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::operation::{self, Operation};
 use crate::text::{Query, header};
-use crate::{form, late, rights, route};
+use crate::{form, late, rights, route, skew};
 
 /// What an answer needs to know about its request.
 #[derive(Clone)]
@@ -101,7 +101,9 @@ async fn admit(gateway: &Gateway, mut parts: Parts, query: Query, address: Addre
         Ok(Operation::Preflight | Operation::PostObject) => Requester::anonymous(&gateway.accounts),
         _ => {
             let now = gateway.world.clock.unix_ms() / 1000;
-            auth::authenticate(&gateway.accounts, &mut parts, &query, &address, now).await?
+            auth::authenticate(&gateway.accounts, &mut parts, &query, &address, now)
+                .await
+                .inspect_err(|error| skew::note(&gateway.world, error))?
         }
     };
     Span::current().record("by", requester.account.as_ref().map(|account| account.name.as_str()));

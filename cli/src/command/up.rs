@@ -44,6 +44,9 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     let registry = RegistrySettings::of(&up.registry_args)?;
     let certificate = certificate(&world, &up.certified)?;
     signals::reload_at_hangup(certificate.clone())?;
+    if let Some(certificate) = certificate.clone() {
+        tokio::spawn(certificate.monitor());
+    }
     let dir = up.dir.clone().map_or_else(place::base, absolute)?;
     let kept = membership(common, &up, &dir).await?;
     owner_only::close(&dir);

@@ -195,7 +195,15 @@ fn renewed() {
             setup.lab.log(MACHINE, "up").contains(why).then_some(())
         });
     }
+    let warns = |expected: bool| {
+        let status = setup.gossamer(&["status", "--json"]).json().pop()?;
+        let is_shown =
+            status["concerns"].to_string().contains("the certificate cannot be reloaded on node 1");
+        (status["healthy"] == true && is_shown == expected).then_some(())
+    };
+    wait("a warning", || warns(true));
     setup.renew("ours");
+    wait("the warning to end without a client", || warns(false));
     wait("the next certificate", || (setup.ask("ours") == [SERVED; 4]).then_some(()));
     // Each problem, and its end, is reported once, however many clients have connected meanwhile.
     let log = setup.lab.log(MACHINE, "up");

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use gossamer_world::World;
+use gossamer_world::alerts::{About, Alert};
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, InvalidMessage};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -78,9 +79,13 @@ impl Connector {
             Some(file) => trusting_file(&file, &read(&world, &file)?),
             None => trusting(machine_certificates(&world)?, FILE_VARIABLE),
         };
+        let what = "trusted certificates cannot be reloaded";
+        self.world.alerts.clear(what);
         let tls = match (self.world.blocking.run(load).await, loaded.take()) {
             (Err(error), Some(former)) => {
                 tracing::warn!(%error, "the formerly trusted certificates stay");
+                let next = format!("{error}; the former ones stay in use");
+                self.world.alerts.raise(what, Alert::warning(About::Certificate, what, next));
                 former.tls
             }
             (made, _) => made?,
