@@ -1,6 +1,16 @@
 //! `status`: its first line and exit code when all is well, when a node is down, and without a majority.
 
 use std::process::Stdio;
+use std::time::{Duration, Instant};
+
+use futures_util::{StreamExt, stream};
+use gossamer_proto::channel::Channels;
+use gossamer_proto::level;
+use gossamer_proto::trust::Trust;
+use gossamer_proto::v1::door_client::DoorClient;
+use gossamer_proto::v1::{Code, Put, Queue, Request, Task, task};
+use gossamer_world::World;
+use prost::Message;
 
 use crate::cluster::{Cluster, Who};
 use crate::program::finish;
@@ -51,4 +61,37 @@ fn while_nodes_go() {
     // A minority neither writes nor reads.
     cluster.run(&["ls", "--timeout", "500ms"]).fails(5, "Nothing was changed");
     cluster.run(&["rm", "x", "--timeout", "500ms"]).fails(5, "Nothing was changed");
+}
+
+/// After the failed write of an impatient client, the queue server's probe goes through the log, succeeds, and leaves no file.
+#[test]
+fn after_an_impatient_client() {
+    let cluster = Cluster::start(1);
+    let before =
+        cluster.wait("the last level", || Some(cluster.status()).filter(|it| it["level"] == level::HIGHEST));
+    let answer = tokio::runtime::Runtime::new().unwrap().block_on(async {
+        let channel = Channels::new(&World::real(), Trust::Loopback).grpc(&cluster.queue_addrs()).unwrap();
+        let task = Task { kind: Some(task::Kind::Put(Put::default())) }.encode_to_vec().into();
+        let request =
+            Request { queue: Queue::LeaderQueue as i32, time_left_ms: 0, task, ..Request::default() };
+        let requests = stream::iter([request]).chain(stream::pending());
+        DoorClient::new(channel)
+            .submit(requests)
+            .await
+            .unwrap()
+            .into_inner()
+            .message()
+            .await
+            .unwrap()
+            .unwrap()
+    });
+    assert_eq!(answer.failure.unwrap().code(), Code::Deadline);
+    cluster.wait("a probe", || (cluster.status()["applied_index"] != before["applied_index"]).then_some(()));
+    // Probes that fail would lead to a verdict within this time.
+    let end = Instant::now() + Duration::from_secs(10);
+    while Instant::now() < end {
+        let status = cluster.status();
+        assert!(status["ready"] == true && status["files"] == 0, "{status}");
+        std::thread::sleep(Duration::from_millis(500));
+    }
 }
