@@ -34,7 +34,12 @@ impl Object {
         (self.data.len() as u64 == self.info.size).then(|| self.data.clone())
     }
 
-    fn of(name: &str, found: Found) -> Option<Object> {
+    /// The name of the key that wrote it. `None` for the token.
+    pub fn by(&self) -> Option<&str> {
+        Some(&*self.record.by).filter(|key| !key.is_empty())
+    }
+
+    pub(crate) fn of(name: &str, found: Found) -> Option<Object> {
         let record = found.record?;
         let info = Info::of_record(name, &record)?;
         let given = v1::Object::decode(record.object.clone()).unwrap_or_default();

@@ -113,11 +113,28 @@ impl Client {
         node: u64,
         fewer_voters: bool,
     ) -> Result<(Removal, Exposure), RemoveNodeError> {
+        self.remove_as(RemoveNode { node, fewer_voters, ..RemoveNode::default() }).await
+    }
+
+    /// Removes a node as [`Client::remove_node`] does. Within a second, the cluster then replaces its token as one that has
+    /// [leaked](crate::Renewal::Leaked), even if the node was removed before. Needs level 3.
+    pub async fn remove_stolen_node(
+        &self,
+        node: u64,
+        fewer_voters: bool,
+    ) -> Result<Removal, RemoveNodeError> {
+        self.check_knows_leaks().await.map_err(RemoveNodeError::Ask)?;
+        let remove = RemoveNode { node, fewer_voters, stolen: true, ..RemoveNode::default() };
+        Ok(self.remove_as(remove).await?.0)
+    }
+
+    async fn remove_as(&self, remove: RemoveNode) -> Result<(Removal, Exposure), RemoveNodeError> {
+        let node = remove.node;
         let mut budget = self.budget(&*self.0.progress, format!("remove node {node}"));
         let operation = Some(self.operation(&mut budget).await.map_err(RemoveNodeError::Ask)?);
-        let task = task::Kind::RemoveNode(RemoveNode { operation, node, fewer_voters });
+        let task = task::Kind::RemoveNode(RemoveNode { operation, ..remove });
         self.leave_machine_of(node).await;
-        let mut marked = false;
+        let (mut marked, mut has_reconnected) = (false, false);
         loop {
             match self.ask(Queue::LeaderQueue, task.clone(), &mut budget).await {
                 Ok(answered) => match answered.kind {
@@ -146,6 +163,13 @@ impl Client {
                     return Err(RemoveNodeError::NotFound(failure.message));
                 }
                 Err(AskError::Failure { failure, .. }) if failure.code() == Code::Refused && !marked => {
+                    // The connection has a former token, but this client may have the new one. Reading the settings makes it reconnect.
+                    if failure.retry_after_ms > 0
+                        && !std::mem::replace(&mut has_reconnected, true)
+                        && self.settings().await.is_ok()
+                    {
+                        continue;
+                    }
                     return Err(RemoveNodeError::Refused { node, why: failure.message });
                 }
                 // The cluster does not answer, but the node stays marked.

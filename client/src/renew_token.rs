@@ -1,13 +1,73 @@
-//! Replaces the token of the cluster.
+//! Replaces the token of the cluster, and lists the standalone queue servers that get it.
 
 use bytes::Bytes;
+use gossamer_proto::level;
+use gossamer_proto::machine_key::PublicKey;
 use gossamer_proto::token::SECRET_BYTES;
-use gossamer_proto::v1::{Queue, RenewToken, outcome, task};
+use gossamer_proto::v1::{Code, Failure, Queue, ReadQueueServers, RenewToken, outcome, task};
 
 use crate::Client;
 use crate::retry::AskError;
 
+/// A queue server that knows the token, and is not part of a member's process.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct StandaloneServer {
+    /// Its address, as the leader reaches it.
+    pub addr: String,
+    /// The key in its folder.
+    pub key: PublicKey,
+    /// Whether the leader has a session with it. Only then can it get the next token.
+    pub is_connected: bool,
+}
+
+/// Why the token is replaced.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Renewal {
+    /// As a precaution.
+    Routine,
+    /// To shut out the standalone queue servers with these keys.
+    Without(Vec<PublicKey>),
+    /// It has leaked: open connections lose their access at once, and no standalone queue server gets the new one.
+    Leaked,
+}
+
 impl Client {
+    /// The standalone queue servers that know the token. Needs level 3, and waits for a rise that is under way.
+    pub async fn standalone_servers(&self) -> Result<Vec<StandaloneServer>, AskError> {
+        let mut budget = self.budget(&*self.0.progress, "find out who has the token".to_owned());
+        budget.only_asks = true;
+        let read = task::Kind::ReadQueueServers(ReadQueueServers {});
+        let all = match self.ask(Queue::LeaderQueue, read, &mut budget).await.map(|answered| answered.kind) {
+            Ok(outcome::Kind::QueueServers(all)) => all,
+            Ok(_) => return Err(budget.nonsense("no queue servers in the answer")),
+            // An older leader does not know the task.
+            Err(error) if error.code() == Some(Code::Invalid) => {
+                let why = format!(
+                    "this needs level {}: install {} on all machines",
+                    level::LEAKS,
+                    level::program(level::LEAKS)
+                );
+                return Err(budget.failed(Failure::new(Code::Refused, why)));
+            }
+            Err(error) => return Err(error),
+        };
+        let servers = all.connected.iter().chain(&all.absent).map(|server| {
+            let key = server.machine_key[..].try_into().map_err(|_| budget.nonsense("an invalid key"))?;
+            Ok(StandaloneServer {
+                addr: server.addr.clone(),
+                key,
+                is_connected: all.connected.contains(server),
+            })
+        });
+        servers.collect()
+    }
+
+    /// Fails below the level that knows leaks. An older leader would skip the fields that report one, and answer with success.
+    pub(crate) async fn check_knows_leaks(&self) -> Result<(), AskError> {
+        self.standalone_servers().await.map(drop)
+    }
+
     /// Replaces the secret of the cluster's token. New connections need the new token, or the machine key of a member. Open ones can use
     /// files for ten more minutes.
     ///
@@ -15,9 +75,27 @@ impl Client {
     ///
     /// The change is applied once, however often it is sent.
     pub async fn renew_token(&self, secret: [u8; SECRET_BYTES]) -> Result<Vec<u64>, AskError> {
+        self.renew_token_for(&Renewal::Routine, secret).await
+    }
+
+    /// As [`Client::renew_token`]. The queue server that relays the request sees the secret, so this client must
+    /// [avoid](gossamer_proto::credentials::Credentials::avoid) those that are to be shut out.
+    pub async fn renew_token_for(
+        &self,
+        renewal: &Renewal,
+        secret: [u8; SECRET_BYTES],
+    ) -> Result<Vec<u64>, AskError> {
+        if *renewal != Renewal::Routine {
+            self.check_knows_leaks().await?;
+        }
+        let without = match renewal {
+            Renewal::Without(keys) => keys.iter().map(|key| Bytes::copy_from_slice(key.as_bytes())).collect(),
+            Renewal::Routine | Renewal::Leaked => Vec::new(),
+        };
+        let (secret, leaked) = (Bytes::copy_from_slice(&secret), *renewal == Renewal::Leaked);
         let mut budget = self.budget(&*self.0.progress, "replace the token".to_owned());
         let operation = Some(self.operation(&mut budget).await?);
-        let task = task::Kind::RenewToken(RenewToken { operation, secret: Bytes::copy_from_slice(&secret) });
+        let task = task::Kind::RenewToken(RenewToken { operation, secret, leaked, without });
         match self.ask(Queue::LeaderQueue, task, &mut budget).await?.kind {
             outcome::Kind::TokenRenewed(renewed) => Ok(renewed.without_key),
             _ => Err(budget.nonsense("it was not replaced and did not fail")),

@@ -5,7 +5,7 @@ use gossamer_proto::v1::{Code, Found, Queue, Read, outcome, task};
 
 use crate::kind::Kind;
 use crate::retry::{AskError, RetryBudget};
-use crate::{Client, Info};
+use crate::{Client, Info, Object};
 
 /// Why a file's record cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -42,16 +42,20 @@ impl Client {
     /// Returns the result of [`Client::stat`], and the name of the key that wrote the file. The key is `None` if the file was written with
     /// the token of the cluster or before there were keys.
     pub async fn stat_with_key(&self, name: &str) -> Result<(Info, Option<String>), StatError> {
+        let object = self.stat_object(name).await?;
+        let by = object.by().map(str::to_owned);
+        Ok((object.info, by))
+    }
+
+    /// Returns the result of [`Client::stat`], with all else that the record says.
+    pub async fn stat_object(&self, name: &str) -> Result<Object, StatError> {
         let name = name::complete_entry(name)?;
         let mut budget = self.budget(&*self.0.progress, format!("stat {name}"));
         let found = self.find(&name, true, &mut budget).await.map_err(|error| match error.code() {
             Some(Code::NotFound) => StatError::NotFound(name.clone()),
             _ => StatError::Ask(error),
         })?;
-        let record = found.record.unwrap_or_default();
-        let info = Info::of_record(&name, &record)
-            .ok_or_else(|| StatError::Ask(budget.nonsense("a hash is not 32 bytes long")))?;
-        Ok((info, Some(record.by).filter(|key| !key.is_empty())))
+        Object::of(&name, found).ok_or_else(|| StatError::Ask(budget.nonsense("a hash is not 32 bytes long")))
     }
 
     /// Asks for the record of one file. Unless `record_only` is set, the file's bytes or a ticket for them come with it.

@@ -3,7 +3,7 @@
 //! # Invariants
 //! - This node passes none of them on before it has caught up with a leader. Until then its folder may have a later token than its log.
 //! - If the queue server of this process has a later token than the log, that token stays until the node has caught up again.
-//! - The connections to an expelled machine have ended before any queue server is told the next token.
+//! - The connections to expelled machines and to queue servers that the log lacks have ended before any queue server is told the next token.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -92,6 +92,7 @@ impl Config {
                 let heard = unrecorded_keys(&self.others, &access);
                 let access = v1::Access {
                     heard: heard.into_values().collect(),
+                    lists_queue_servers: self.catalogue.level() >= level::LEAKS,
                     ..to_wire(&access, credentials.token().cluster())
                 };
                 let is_taken = match ahead.take() {
@@ -163,6 +164,7 @@ impl Config {
 /// person decides: the users of such a cluster have never seen the token change, and all clients need the new one.
 pub(crate) fn renews_token(catalogue: &Catalogue) -> bool {
     catalogue.founded_at() >= level::MACHINE_KEYS
+        || catalogue.access().is_some_and(|access| access.is_token_stolen())
 }
 
 /// The keys that heartbeats have proven, and that the log lacks. Leaves out removed machines, which may have had further ids. There are
@@ -193,6 +195,8 @@ fn to_wire(access: &Access, cluster: &[u8]) -> v1::Access {
         machines: machines.collect(),
         cluster_id: Bytes::copy_from_slice(cluster),
         clients: clients.collect(),
-        heard: Vec::new(),
+        leaked: access.leaked_secret().clone(),
+        queue_servers: access.queue_servers().iter().map(|server| server.machine_key.clone()).collect(),
+        ..v1::Access::default()
     }
 }

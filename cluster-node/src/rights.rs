@@ -3,7 +3,9 @@
 //! # What it does not guarantee
 //! - The rights may be gone by the time a write is applied. Apply checks them again, and makes the final decision.
 
+use gossamer_proto::name::internal;
 use gossamer_proto::rights::{EVERYTHING, GUESTS_NAME, MEMBER, Rights, to_write, topics_of};
+use gossamer_proto::subscription::scope as folder_of;
 use gossamer_proto::typed::for_shell;
 use gossamer_proto::v1::{self, Code, change_key, change_subscription, command, task::Kind};
 
@@ -50,6 +52,8 @@ pub(crate) fn judge(clients: &ClientKeys, by: u64, task: &Kind) -> Result<(), Mi
             subscription(change).map_or(Ok(()), |kind| clients.judge(by, &kind))
         }
         Kind::ReadNotes(_) => clients.check(by, Rights::OWN, EVERYTHING),
+        // Names that merely begin like an owned file are not owned.
+        Kind::ReadPublished(read) => clients.check(by, Rights::OWN, folder_of(internal::owner(&read.prefix))),
         // Another cluster cannot tell the clients of this one apart.
         Kind::SendFile(_) | Kind::ReadNeighbours(_) => {
             clients.check(by, Rights::READ | Rights::WRITE, EVERYTHING)
@@ -59,6 +63,7 @@ pub(crate) fn judge(clients: &ClientKeys, by: u64, task: &Kind) -> Result<(), Mi
         | Kind::Configure(_)
         | Kind::RemoveNode(_)
         | Kind::RenewToken(_)
+        | Kind::ReadQueueServers(_)
         | Kind::ReadSettings(_) => Err(Missing::Token),
     }
 }

@@ -19,7 +19,7 @@ FROM scratch
 COPY --from=debian /image /
 RUN chown gossamer: /home /var/lib/gossamer /var/lib/gossamer-known && chmod 700 /var/lib/gossamer
 USER gossamer
-ENV HOME=/home GOSSAMER_KNOWN=/var/lib/gossamer-known/folders
+ENV HOME=/home GOSSAMER_KNOWN=/var/lib/gossamer-known/folders GOSSAMER_HIDE_TOKEN=1
 VOLUME /var/lib/gossamer /var/lib/gossamer-known
 HEALTHCHECK CMD ["curl", "-fsS", "http://127.0.0.1:4069/healthz"]
 ENTRYPOINT ["gossamer"]

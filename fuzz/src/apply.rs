@@ -143,6 +143,7 @@ fn command(script: &[u8], index: u64, membership: u64) -> v1::Command {
             node: number(1),
             fewer_voters: script[2] & 1 != 0,
             expelled: script[2] & 2 != 0,
+            stolen: script[2] & 4 != 0,
         }),
         8 => Kind::Admit(v1::Admit {
             storage_id,
@@ -155,7 +156,11 @@ fn command(script: &[u8], index: u64, membership: u64) -> v1::Command {
         10 => Kind::Expire(v1::Expire { generation: number(1) % 8 }),
         11 if script[0] & 64 != 0 => {
             let secret = |at: usize| Bytes::from(vec![script[at] % 4; 16]);
-            Kind::ChangeToken(v1::ChangeToken { secret: secret(1), replaces: secret(2) })
+            Kind::ChangeToken(v1::ChangeToken {
+                secret: secret(1),
+                replaces: secret(2),
+                ..Default::default()
+            })
         }
         _ => Kind::Mark(v1::MarkDigest {}),
     };

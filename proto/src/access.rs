@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::admission::Grace;
 use crate::credentials::{Client, Credentials, FormerSecrets};
 use crate::hashed;
 use crate::machine_key::PublicKey;
@@ -91,13 +92,25 @@ impl Access {
         }
     }
 
+    /// Which connections outlast the token `former`. A process that lags may skip the replacement after a leak.
+    fn grace(&self, former: &Token) -> Grace {
+        let mut since_leak = self.secrets.iter().take_while(|secret| **secret != self.leaked);
+        if !self.leaked.is_empty() && !since_leak.any(|secret| secret[..] == former.secret()[..]) {
+            Grace::Nobody
+        } else if self.lists_queue_servers {
+            Grace::ClientsAnd(self.queue_servers.iter().filter_map(|key| key[..].try_into().ok()).collect())
+        } else {
+            Grace::Everybody
+        }
+    }
+
     /// New machines are added before the token is replaced, so that they keep their connections. Removed ones are dropped after that, so
     /// that they cannot reconnect with the former token.
     fn update(&self, credentials: &Credentials, former: &mut FormerSecrets) {
         credentials.know(&credentials.machines() | &self.machines());
         let mut tokens = self.tokens(&credentials.token()).into_iter();
         if let Some(current) = tokens.next() {
-            credentials.replace_token(current);
+            credentials.replace_token_with(current, &self.grace(&credentials.token()));
         }
         former.extend(tokens.map(|token| *token.secret()));
         credentials.know(self.machines());
@@ -158,6 +171,35 @@ mod tests {
         let context = Context::from_waker(Waker::noop());
         assert_eq!(open.map(|admission| admission.check_reader(&context).is_ok()), [true, false]);
         assert_eq!(keys.map(|key| credentials.admit(Some(key), None).is_some()), [true, false]);
+    }
+
+    /// A replacement ends the connections to servers that the log does not have. After a leak only machines keep theirs, even if this
+    /// process hears of it together with a later replacement. An earlier leak does not matter.
+    #[test]
+    fn who_outlasts_a_token() {
+        let first = Token::draw("lab", &Kernel).unwrap();
+        let [second, third, fourth] = [2, 3, 4].map(|byte| first.with_secret([byte; 16]));
+        let keys @ [machine, recorded, _] = [(); 3].map(|()| MachineKey::draw().public());
+        for (lists_queue_servers, leaked, expected) in [
+            (false, None, [true, true, true, true]),
+            (true, None, [true, true, false, true]),
+            (true, Some(&first), [true, true, false, true]),
+            (true, Some(&second), [true, false, false, false]),
+            (true, Some(&third), [true, false, false, false]),
+        ] {
+            let credentials = Credentials::from(second.clone());
+            let servers = keys.map(|key| credentials.admit_server("a:1", Some(key), Some(&second)).unwrap());
+            let client = credentials.admit(None, Some(&second)).unwrap();
+            let access = Access {
+                leaked: leaked.map(|token| token.secret().to_vec().into()).unwrap_or_default(),
+                queue_servers: vec![recorded.as_bytes().to_vec().into()],
+                lists_queue_servers,
+                ..of_log(&[&fourth, &third, &second, &first], &[machine])
+            };
+            assert!(access.take(&credentials));
+            let open: Vec<bool> = servers.iter().chain([&client]).map(|one| one.check().is_ok()).collect();
+            assert_eq!(open, expected);
+        }
     }
 
     /// A log that lags brings back neither a former token nor a removed machine. Only a recovery does.

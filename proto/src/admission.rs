@@ -24,10 +24,10 @@ use crate::machine_key::PublicKey;
 const MAX_ADDRESSES: usize = 4096;
 
 /// The open connections of a process. Clones share them.
-#[derive(Clone, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Admissions(Arc<Mutex<OpenConnections>>);
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct OpenConnections {
     /// Number of the next connection.
     next: u64,
@@ -47,18 +47,29 @@ pub(crate) enum AdmittedAs {
     Other,
 }
 
+/// Which connections that have proven only a token go on for a while after it was replaced.
+pub(crate) enum Grace {
+    Everybody,
+    /// Those of clients, and those to these servers. Any other server could be told the next token.
+    ClientsAnd(BTreeSet<PublicKey>),
+    /// The token has leaked. Clients can only hear the result of the command that has replaced it.
+    Nobody,
+}
+
 /// Tells the tasks that read and write on a connection that it has ended.
 #[derive(Debug, Default)]
 struct Revocation {
     admitted_as: AdmittedAs,
     /// The client's address and protocol, if this process is the server.
     client: OnceLock<(IpAddr, Protocol)>,
+    /// The server's address, if this process is the client.
+    server: OnceLock<String>,
     is_revoked: AtomicBool,
     /// Set once the token that was proven has been replaced. No timer is needed: the connection fails when it is next used.
     expires: OnceLock<Instant>,
     /// The connection does not wait for `expires`.
     ends_with_token: AtomicBool,
-    is_from_removed_machine: AtomicBool,
+    is_expelled: AtomicBool,
     reader: AtomicWaker,
     writer: AtomicWaker,
 }
@@ -86,7 +97,7 @@ pub enum TokenState {
     Valid,
     /// The token was replaced.
     Replaced,
-    /// The token was replaced, and the connection comes from the address of a machine that was removed.
+    /// The token was replaced, and either it had leaked or the connection comes from the address of a machine that was removed.
     Expelled,
 }
 
@@ -95,9 +106,7 @@ impl ProvenToken {
     pub fn state(&self) -> TokenState {
         match self.0.as_ref().filter(|connection| connection.expires.get().is_some()) {
             None => TokenState::Valid,
-            Some(connection) if connection.is_from_removed_machine.load(Ordering::Acquire) => {
-                TokenState::Expelled
-            }
+            Some(connection) if connection.is_expelled.load(Ordering::Acquire) => TokenState::Expelled,
             Some(_) => TokenState::Replaced,
         }
     }
@@ -165,7 +174,7 @@ impl Admissions {
         for connection in open.connections.values().filter(|one| one.expires.get().is_some()) {
             match connection.client.get() {
                 Some((from, Protocol::Http)) if *from == address => {
-                    connection.is_from_removed_machine.store(true, Ordering::Release);
+                    connection.is_expelled.store(true, Ordering::Release);
                 }
                 Some((from, _)) if *from == address => connection.revoke(),
                 _ => {}
@@ -174,14 +183,39 @@ impl Admissions {
     }
 
     /// Makes the connections of members expire at this time, unless they end sooner or lead to one of these `machines`.
-    pub(crate) fn expire(&self, at: Instant, machines: &BTreeSet<PublicKey>) {
+    pub(crate) fn expire(&self, at: Instant, machines: &BTreeSet<PublicKey>, grace: &Grace) {
         for ((key, _), connection) in &self.open().connections {
             if connection.admitted_as == AdmittedAs::Member && key.is_none_or(|key| !machines.contains(&key))
             {
+                match (grace, connection.client.get()) {
+                    (Grace::Nobody, Some((_, Protocol::Http))) => {
+                        connection.is_expelled.store(true, Ordering::Release)
+                    }
+                    (Grace::Nobody, _) => connection.revoke(),
+                    (Grace::ClientsAnd(servers), _)
+                        if connection.server.get().is_some()
+                            && key.is_none_or(|key| !servers.contains(&key)) =>
+                    {
+                        connection.revoke();
+                    }
+                    _ => {}
+                }
                 connection.expires.get_or_init(|| at);
                 connection.wake();
             }
         }
+    }
+
+    /// Ends all connections.
+    pub(crate) fn revoke_all(&self) {
+        self.open().connections.values().for_each(|connection| connection.revoke());
+    }
+
+    /// Keys and addresses of the servers to which this process has a connection.
+    pub(crate) fn servers(&self) -> Vec<(PublicKey, String)> {
+        let open = self.open();
+        let live = open.connections.iter().filter(|(_, one)| !one.is_revoked.load(Ordering::Acquire));
+        live.filter_map(|((key, _), one)| Some(((*key)?, one.server.get()?.clone()))).collect()
     }
 
     fn open(&self) -> MutexGuard<'_, OpenConnections> {
@@ -190,7 +224,7 @@ impl Admissions {
 }
 
 /// The permission for one connection, which belongs to it.
-pub(crate) struct Admission {
+pub struct Admission {
     all: Admissions,
     id: (Option<PublicKey>, u64),
     revocation: Arc<Revocation>,
@@ -200,6 +234,11 @@ impl Admission {
     /// Drops the wakers of earlier tasks, which would keep their runtime and its file descriptors.
     pub(crate) fn forget_tasks(&self) {
         self.revocation.wake();
+    }
+
+    /// Notes that this process has made the connection, to this address.
+    pub(crate) fn note_server(&self, addr: &str) {
+        self.revocation.server.get_or_init(|| addr.to_owned());
     }
 
     pub(crate) fn token(&self) -> ProvenToken {
@@ -218,11 +257,11 @@ impl Admission {
         self.check()
     }
 
-    /// The task has to be registered first, so that a revocation in between is not missed.
-    fn check(&self) -> io::Result<()> {
+    /// Fails if the connection has to end. A task that waits has to be registered first, so that a revocation in between is not missed.
+    pub fn check(&self) -> io::Result<()> {
         let Revocation { is_revoked, expires, ends_with_token, .. } = &*self.revocation;
         if is_revoked.load(Ordering::Acquire) {
-            let why = "the key at the other end is no longer known in the cluster";
+            let why = "the key or token of this connection was revoked";
             return Err(io::Error::new(io::ErrorKind::ConnectionAborted, why));
         }
         if expires.get().is_some_and(|at| ends_with_token.load(Ordering::Acquire) || Instant::now() >= *at) {
@@ -261,7 +300,7 @@ mod tests {
         }
         let open = [(1, Protocol::Read), (1, Protocol::Http), (2, Protocol::Read), (3, Protocol::Read)]
             .map(|(host, protocol)| connect(None, host, protocol));
-        all.expire(Instant::now() + FORMER_TOKEN, &[removed, neighbour, remaining].into());
+        all.expire(Instant::now() + FORMER_TOKEN, &[removed, neighbour, remaining].into(), &Grace::Everybody);
         [removed, neighbour].into_iter().for_each(|key| all.revoke_machine(key, &[remaining].into()));
         assert_eq!(open.each_ref().map(|one| one.check().is_ok()), [false, true, true, true]);
         assert_eq!([1, 2].map(|at| open[at].token().state()), [TokenState::Expelled, TokenState::Replaced]);

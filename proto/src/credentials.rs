@@ -14,9 +14,10 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use tokio::time::Instant;
 
 use crate::Protocol;
-use crate::admission::{Admission, Admissions, AdmittedAs, ProvenToken};
+pub use crate::admission::Admission;
+use crate::admission::{Admissions, AdmittedAs, Grace, ProvenToken};
 use crate::ahead::EarlyConnection;
-use crate::limits::FORMER_TOKEN;
+use crate::limits::{FORMER_TOKEN, STALL};
 use crate::machine_key::{MachineKey, PublicKey};
 use crate::tls::Tls;
 use crate::token::{SECRET_BYTES, Token};
@@ -47,11 +48,17 @@ struct AcceptedProofs {
     machines: BTreeSet<PublicKey>,
     /// See [`Credentials::hear_of`].
     heard: BTreeSet<PublicKey>,
+    /// See [`Credentials::avoid`].
+    avoided: BTreeSet<PublicKey>,
     /// Shared, so that it can be compared without the lock, which each new connection takes.
     clients: Arc<BTreeMap<PublicKey, Client>>,
 }
 
 impl AcceptedProofs {
+    fn accepts(&self, key: Option<PublicKey>, proven: Option<&Token>) -> bool {
+        proven == Some(&self.token) || key.is_some_and(|key| self.knows_machine(key))
+    }
+
     fn knows_machine(&self, key: PublicKey) -> bool {
         self.machines.contains(&key) || self.heard.contains(&key)
     }
@@ -84,6 +91,7 @@ impl Credentials {
             token,
             machines: BTreeSet::new(),
             heard: BTreeSet::new(),
+            avoided: BTreeSet::new(),
             clients: Arc::default(),
         });
         let (update_lock, insists, on_insisting) = Default::default();
@@ -107,9 +115,15 @@ impl Credentials {
     /// Proves another token from now on, and expects it of others. Open connections with known keys stay. Those that have proven only
     /// the former token end after [`FORMER_TOKEN`].
     pub fn replace_token(&self, token: Token) {
+        self.replace_token_with(token, &Grace::Everybody);
+    }
+
+    /// Replaces the token, and ends the connections that have proven only the former one, unless they get `grace`.
+    pub(crate) fn replace_token_with(&self, token: Token, grace: &Grace) {
+        let left = if matches!(grace, Grace::Nobody) { STALL } else { FORMER_TOKEN };
         let mut current = self.current();
         if current.token != token {
-            self.0.admissions.expire(Instant::now() + FORMER_TOKEN, &current.machines);
+            self.0.admissions.expire(Instant::now() + left, &current.machines, grace);
             current.token = token;
         }
     }
@@ -215,9 +229,42 @@ impl Credentials {
     /// during the proof. A machine that was removed would otherwise keep the connection, and be told the next token on it.
     pub(crate) fn admit(&self, key: Option<PublicKey>, proven: Option<&Token>) -> Option<Admission> {
         let current = self.current();
-        let has_token = proven == Some(&current.token);
-        let is_known = key.is_some_and(|key| current.knows_machine(key));
-        (has_token || is_known).then(|| self.0.admissions.admit(key, AdmittedAs::Member))
+        current.accepts(key, proven).then(|| self.0.admissions.admit(key, AdmittedAs::Member))
+    }
+
+    /// As [`Credentials::admit`], for a connection that this process has made.
+    pub(crate) fn admit_server(
+        &self,
+        addr: &str,
+        key: Option<PublicKey>,
+        proven: Option<&Token>,
+    ) -> Option<Admission> {
+        let current = self.current();
+        if !current.accepts(key, proven) || key.is_some_and(|key| current.avoided.contains(&key)) {
+            return None;
+        }
+        let admission = self.0.admissions.admit(key, AdmittedAs::Member);
+        admission.note_server(addr);
+        Some(admission)
+    }
+
+    /// Admits work that a gateway does for a holder of the current token. It has to end when a connection with that token would.
+    pub fn admit_holder(&self) -> Admission {
+        let _token_stays = self.current();
+        self.0.admissions.admit(None, AdmittedAs::Member)
+    }
+
+    /// Makes no further connection to the servers with these keys, although they have the token.
+    pub fn avoid(&self, servers: BTreeSet<PublicKey>) {
+        self.current().avoided = servers;
+    }
+
+    /// The current token, and the key and address of each connected server that is trusted only because it has the token.
+    pub fn servers_by_token(&self) -> (Token, Vec<(PublicKey, String)>) {
+        let current = self.current();
+        let mut servers = self.0.admissions.servers();
+        servers.retain(|(key, _)| !current.knows_machine(*key) && *key != self.0.key.public());
+        (current.token.clone(), servers)
     }
 
     /// Notes where an accepted connection comes from, so that it can be ended when the machine at that address is removed.
@@ -229,11 +276,6 @@ impl Credentials {
         protocol: Protocol,
     ) {
         self.0.admissions.note_client(proven, key, from, protocol);
-    }
-
-    /// Admits a connection to a guest, which has proven the token for guests.
-    pub(crate) fn admit_guest(&self, key: Option<PublicKey>) -> Admission {
-        self.0.admissions.admit(key, AdmittedAs::Other)
     }
 
     /// The person or program with this key.

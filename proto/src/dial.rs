@@ -137,7 +137,7 @@ impl Dial {
         loop {
             if !self.is_plain(addr) {
                 let stream = self.reach(addr, protocol).await?;
-                match bound::connect(stream, &self.trust, credentials, protocol).await {
+                match bound::connect(stream, addr, &self.trust, credentials, protocol).await {
                     Err(ProofError::NoTls) => broken += 1,
                     greeted => return greeted.map_err(|error| ConnectError::of(addr, error, &self.trust)),
                 }

@@ -27,7 +27,7 @@ pub async fn is_believed(mut stream: Stream, trust: &Trust, random: &dyn Random)
 /// Whether a client would accept the other end as part of its cluster, on an encrypted connection.
 pub async fn is_believed_encrypted(stream: Stream, credentials: &Credentials) -> bool {
     let trust = Trust::Cluster(credentials.clone());
-    bound::connect(stream, &trust, credentials, Protocol::Http).await.is_ok()
+    bound::connect(stream, "server:1", &trust, credentials, Protocol::Http).await.is_ok()
 }
 
 /// Encrypts each of `insides` (content, type and padding) as a record, and appends the raw bytes `after`. Returns what a reader with a

@@ -153,13 +153,16 @@ pub(crate) async fn accept(
     }
     let encrypts = matches!(trust, Trust::Cluster(_));
     // Read before the proof: if the token is replaced meanwhile, the client is not admitted, and connects again.
-    let expected = trust.token();
+    let (expected, of_guests) = (trust.token(), guests.and_then(Guests::token));
     let (mode, protocol) = plain::accept(&mut stream, &first, trust, encrypts, guests, random).await?;
     let by = if mode == Mode::Guest { GUESTS } else { MEMBER };
     let mut token = ProvenToken::default();
-    if let (Trust::Cluster(credentials), Mode::Member) = (trust, mode) {
-        let admission =
-            credentials.admit(None, expected.as_ref()).ok_or_else(|| ProofError::Other(String::new()))?;
+    if let (Trust::Cluster(credentials), Mode::Member | Mode::Guest) = (trust, mode) {
+        let admission = match mode {
+            Mode::Guest => guests.zip(of_guests).and_then(|(guests, proven)| guests.admit(&proven)),
+            _ => credentials.admit(None, expected.as_ref()),
+        };
+        let admission = admission.ok_or_else(|| ProofError::Other(String::new()))?;
         token = admission.token();
         stream = Box::new(Unencrypted::new(stream, admission));
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use tokio::sync::watch;
 
 use crate::address::is_loopback;
+use crate::admission::{Admission, Admissions, AdmittedAs};
 use crate::channel::ConnectError;
 use crate::credentials::Credentials;
 use crate::token::Token;
@@ -66,34 +67,41 @@ impl Trust {
 /// The token with which clients of other clusters prove themselves, if there is one. It is not the cluster's own, so that they
 /// are only ever clients here, and never nodes. Cheap to clone; clones share it. It holds `None` until it is known whether there
 /// is a token.
-#[derive(Clone, Debug)]
-pub struct Guests(watch::Sender<Option<Option<Token>>>);
-
-impl Default for Guests {
-    fn default() -> Self {
-        Guests(watch::Sender::new(None))
-    }
+#[derive(Clone, Debug, Default)]
+pub struct Guests {
+    token: watch::Sender<Option<Option<Token>>>,
+    connections: Admissions,
 }
 
 impl Guests {
-    /// Admits guests with this token from now on, and no others.
+    /// Admits guests with this token from now on, and no others. Those with a former one lose their connections.
     pub fn let_in(&self, token: Option<Token>) {
-        self.0.send_if_modified(|known| {
+        self.token.send_if_modified(|known| {
             let token = Some(token);
             let changes = *known != token;
             *known = token;
+            if changes {
+                self.connections.revoke_all();
+            }
             changes
         });
     }
 
     /// The current token.
     pub fn token(&self) -> Option<Token> {
-        self.0.borrow().clone().flatten()
+        self.token.borrow().clone().flatten()
+    }
+
+    /// Admits a guest that has proven this token, unless it was replaced during the proof.
+    pub(crate) fn admit(&self, proven: &Token) -> Option<Admission> {
+        let current = self.token.borrow();
+        matches!(&*current, Some(Some(token)) if token == proven)
+            .then(|| self.connections.admit(None, AdmittedAs::Other))
     }
 
     /// Whether it is already known if guests are admitted.
     pub(crate) fn is_known(&self) -> bool {
-        self.0.borrow().is_some()
+        self.token.borrow().is_some()
     }
 }
 

@@ -68,14 +68,17 @@ impl Door for ClientService {
         let (client, answers) = self.0.dispatcher.register_client(ended.clone());
         let (server, mut requests) = (self.0.clone(), request.into_inner());
         tokio::spawn(async move {
-            while let Some(Ok(Some(request))) = ended.run_until_cancelled(requests.message()).await {
+            while let Some(Ok(Some(mut request))) = ended.run_until_cancelled(requests.message()).await {
                 if let Some(addr) = unencrypted {
                     server.unencrypted.saw(addr.to_string(), Instant::now());
                 }
-                if !request.cancel && !former_token::allows(token.state(), &request.task) {
-                    // Not answered with a refusal, because the client may have the new token by now. It then connects again.
-                    token.end_when_replaced();
-                    break;
+                if !request.cancel {
+                    let Some(task) = former_token::allowed(token.state(), request.task) else {
+                        // Not answered with a refusal, because the client may have the new token by now. It then connects again.
+                        token.end_when_replaced();
+                        break;
+                    };
+                    request.task = task;
                 }
                 if by == GUESTS
                     && !request.cancel

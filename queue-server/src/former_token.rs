@@ -3,19 +3,24 @@
 //! # Invariants
 //! - It submits nothing that would give it lasting access, such as a key, a hook or a token of its own choice.
 
+use bytes::Bytes;
 use gossamer_proto::listener::TokenState;
-use gossamer_proto::v1::task;
+use gossamer_proto::v1::{RemoveNode, Task, task};
+use prost::Message;
 
 use crate::guest;
 
-/// Whether a client whose token is in this state may submit the task.
-pub(crate) fn allows(state: TokenState, task: &[u8]) -> bool {
+/// Returns the task as a client whose token is in this state may submit it, if it may.
+pub(crate) fn allowed(state: TokenState, task: Bytes) -> Option<Bytes> {
     if state == TokenState::Valid {
-        return true;
+        return Some(task);
     }
-    match gossamer_proto::task::decode(task).ok() {
+    match gossamer_proto::task::decode(&task[..]).ok() {
         // A removal replaces the token, and its client repeats the task until it hears the result.
-        Some(task::Kind::RemoveNode(_)) => true,
-        _ => state == TokenState::Replaced && guest::check(task).is_ok(),
+        Some(task::Kind::RemoveNode(remove)) => {
+            let kind = Some(task::Kind::RemoveNode(RemoveNode { only_asks: true, ..remove }));
+            Some(Task { kind }.encode_to_vec().into())
+        }
+        _ => (state == TokenState::Replaced && guest::check(&task).is_ok()).then_some(task),
     }
 }

@@ -19,9 +19,14 @@ const STORED_MS_FIELD: u32 = 5;
 const NAME_FIELD: u32 = 1;
 const VALUE_FIELD: u32 = 2;
 
+/// Whether an object has the property that makes it public.
+pub fn is_public(object: &[u8]) -> bool {
+    parts(object).any(|part| is_public_acl(&part))
+}
+
 /// Returns an object without the property that makes it public.
 pub fn closed(object: &Bytes) -> Bytes {
-    if !parts(object).any(|part| is_public_acl(&part)) {
+    if !is_public(object) {
         return object.clone();
     }
     let kept: Vec<&[u8]> = parts(object).filter(|part| !is_public_acl(part)).map(|part| part.whole).collect();

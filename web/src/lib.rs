@@ -5,6 +5,7 @@
 //! - `guard`: keeps other pages out; `session`: who is signed in; `seal`: what browsers keep for this machine; `clients`: a client of the
 //!   cluster for each key
 //! - `second_secret`: keeps other servers on the same host out; `sign_outs`: sessions that have ended
+//! - `revocable`: ends the requests that have begun under a former token
 //! - `cluster`, `history`: the current and past state of the cluster, for everybody
 //! - `files`: lists, reads, stores, moves and removes files; `uploads`: large ones in parts; `tickets`: one
 //!   file at any machine; `links`: one file for somebody without a key
@@ -33,6 +34,7 @@ mod keys;
 mod links;
 mod page;
 mod refusal;
+mod revocable;
 mod route;
 mod seal;
 mod second_secret;

@@ -20,6 +20,7 @@ use crate::files::{archive, change, get, list, put};
 use crate::guard::{Cors, Guard};
 use crate::page::Page;
 use crate::refusal::{Refusal, RefusalKind};
+use crate::revocable::ForToken;
 use crate::session::Session;
 
 /// A request without its body.
@@ -57,7 +58,7 @@ impl Pages for Page {
             let answered = match self.guard.check_host(&call.parts, peer) {
                 _ if !is_known(call.parts.uri.path()) => Err(nothing_here()),
                 Ok(()) if call.parts.method == Method::OPTIONS => Ok(status(StatusCode::NO_CONTENT)),
-                Ok(()) => Box::pin(self.route(&call, body)).await,
+                Ok(()) => self.revocably(Box::pin(self.route(&call, body))).await,
                 Err(refusal) => Err(refusal),
             };
             let mut response = answered.unwrap_or_else(|refusal| refusal.answer());
@@ -136,6 +137,10 @@ impl Page {
                 let session = self.session(call).await?;
                 match Box::pin(self.signed_in(call, &session, body)).await {
                     Err(refusal) if refusal.why == RefusalKind::Denied => Err(session.explain(refusal).await),
+                    Ok(mut response) if session.is_owner() => {
+                        response.extensions_mut().insert(ForToken);
+                        Ok(response)
+                    }
                     answered => answered,
                 }
             }

@@ -92,7 +92,11 @@ pub(crate) enum TokenAction {
     #[command(after_help = "Example:\n  gossamer token new > lab.token\n\n\
         The machines of the cluster take it over by themselves, those that are off as soon as they are back. Open connections \
         can use files for ten more minutes. New ones with the former token are refused, with exit code 6.")]
-    New,
+    New {
+        /// Somebody else has the token: end open connections at once, shut out standalone queue servers, and list what to check
+        #[arg(long)]
+        leaked: bool,
+    },
 }
 
 #[derive(Args, Debug)]

@@ -269,10 +269,14 @@ pub(crate) enum Command {
     Key(Key),
     /// Show who changed keys, machines and settings
     #[command(
-        after_help = "Example:\n  gossamer audit\n\nIt shows the last 1,000 changes, the latest one first. `gossamer stat` \
-        shows who wrote a file."
+        after_help = "Example:\n  gossamer audit\n\nIt shows the last 1,000 changes, the latest one first, and then \
+        the objects and buckets that are public now. `gossamer stat` shows who wrote a file."
     )]
-    Audit,
+    Audit {
+        /// Only public objects and buckets, and all of them
+        #[arg(long)]
+        public: bool,
+    },
     /// List the queue servers on this LAN
     #[command(
         after_help = "Examples:\n  gossamer discover\n  gossamer discover --explain    (what was sent where, who \
@@ -280,7 +284,12 @@ pub(crate) enum Command {
     )]
     Discover(Discover),
     /// Run a queue server, which clients and nodes connect to
-    #[command(after_help = "Example:\n  gossamer queue --cluster lab --dir /var/lib/gossamer/queue-server")]
+    #[command(
+        disable_help_subcommand = true,
+        args_conflicts_with_subcommands = true,
+        override_usage = "gossamer queue [OPTIONS]\n       gossamer queue ls\n       gossamer queue remove ADDR",
+        after_help = "Example:\n  gossamer queue --cluster lab --dir /var/lib/gossamer/queue-server"
+    )]
     Queue(Queue),
     /// Show and change settings of the whole cluster
     #[command(

@@ -28,7 +28,7 @@ pub(crate) use command::Command;
 pub(crate) use drip::{Drip, DripAccess, DripAction, DripAt, DripServe};
 pub(crate) use files::{Choice, Cp, Du, Find, Get, Ls, Put, Rescue, Rm, Stat, Sync, Watch};
 pub(crate) use servers::{
-    Certified, Dev, Node, NodeAction, Queue, RegistryArgs, RemoveNode, Rise, Tuning, Up,
+    Certified, Dev, Node, NodeAction, Queue, QueueAction, RegistryArgs, RemoveNode, Rise, Tuning, Up,
 };
 pub(crate) use subscriptions::{Hook, HookAction, Mirror, MirrorAction};
 pub(crate) use topics::{Chat, Mqtt, MqttAt, Pub, Relay, Sub};

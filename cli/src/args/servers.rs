@@ -130,8 +130,24 @@ pub(crate) struct RegistryArgs {
     pub(crate) registry_key: Option<PathBuf>,
 }
 
+#[derive(Subcommand, Debug)]
+pub(crate) enum QueueAction {
+    /// List the standalone queue servers that know the token
+    #[command(after_help = "Example:\n  gossamer queue ls")]
+    Ls,
+    /// Shut a standalone queue server out, and print the new token
+    #[command(after_help = "Example:\n  gossamer queue remove 192.168.1.9:4068 > lab.token")]
+    Remove {
+        /// Its address, as `gossamer queue ls` prints it
+        #[arg(value_parser = address::reached)]
+        addr: String,
+    },
+}
+
 #[derive(Args, Debug)]
 pub(crate) struct Queue {
+    #[command(subcommand)]
+    pub(crate) action: Option<QueueAction>,
     /// Name of the cluster, if this queue server is the first
     #[arg(long, value_name = "NAME", default_value = "gossamer")]
     pub(crate) cluster: String,
@@ -167,6 +183,9 @@ pub(crate) struct RemoveNode {
     /// Even if fewer nodes vote afterwards
     #[arg(long)]
     pub(crate) yes: bool,
+    /// Somebody else has its disk: replace the token as `token new --leaked` does, and list the secrets on it
+    #[arg(long)]
+    pub(crate) stolen: bool,
 }
 
 #[derive(Args, Debug)]

@@ -1,6 +1,7 @@
-//! `gossamer audit`: who changed keys, machines, settings and the token.
+//! `gossamer audit`: who changed keys, machines, settings and the token, and who has made files public.
 
-use gossamer_proto::rights::Rights;
+use gossamer_client::{Client, Effect, Kind as ErrorKind, LastingEffect};
+use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::setting::Setting;
 use gossamer_proto::v1::{Grant, NotedChange, command::Kind, subscription::Target};
 use serde::Serialize;
@@ -8,15 +9,24 @@ use serde::Serialize;
 use super::key::shown;
 use super::{config, own_client};
 use crate::args::Common;
-use crate::failure::Failure;
-use crate::show::{self, size, table};
+use crate::failure::{Failure, REFUSED};
+use crate::show::{self, size, table, tell};
 
 const SETTING_CHANGED: &str = "setting changed";
+/// Number of public objects and buckets that are shown after the changes.
+const MAX_PUBLIC_ROWS: usize = 1000;
+
+/// What to show.
+#[derive(Clone, Copy)]
+pub(super) enum Part {
+    All,
+    Public,
+}
 
 /// A change in JSON. Fields are only ever added.
 #[derive(Serialize)]
-struct Row {
-    /// Counts all changes of the cluster.
+pub(super) struct Row {
+    /// Counts all changes of the cluster. 0 for a public object or bucket.
     number: u64,
     time: String,
     unix_ms: u64,
@@ -29,23 +39,87 @@ struct Row {
     details: String,
 }
 
-pub(super) async fn run(common: &Common) -> Result<(), Failure> {
-    let changes = own_client(common).await?.noted_changes().await;
-    let changes = changes.map_err(|error| Failure::client(error.kind(), &error))?;
-    let rows: Vec<Row> = changes.into_iter().map(Row::of).collect();
+pub(super) async fn run(common: &Common, part: Part) -> Result<(), Failure> {
+    let client = own_client(common).await?;
+    if let Part::Public = part {
+        let mut printed = Ok(());
+        let print = |row| {
+            if printed.is_ok() {
+                printed = print(common, &[row]);
+            }
+        };
+        return each_public(&client, print).await.and(printed);
+    }
+    let changes = client.noted_changes().await.map_err(|error| Failure::client(error.kind(), &error))?;
+    print(common, &changes.into_iter().map(Row::of).collect::<Vec<_>>())?;
+    let (mut rows, mut left_out) = (Vec::new(), 0);
+    match each_public(
+        &client,
+        |row| if rows.len() < MAX_PUBLIC_ROWS { rows.push(row) } else { left_out += 1 },
+    )
+    .await
+    {
+        Err(failure) if failure.code == REFUSED => tell!("{}", failure.message),
+        searched => searched?,
+    }
+    print(common, &rows)?;
+    if left_out > 0 {
+        tell!("{left_out} more are public: `gossamer audit --public` lists all");
+    }
+    Ok(())
+}
+
+async fn each_public(client: &Client, mut found: impl FnMut(Row)) -> Result<(), Failure> {
+    let public = |lasting: LastingEffect| {
+        if lasting.effect != Effect::LifecycleRules {
+            found(Row::of_effect(lasting));
+        }
+    };
+    each_effect(client, EVERYTHING, public).await
+}
+
+/// Calls `found` for what works without a key in this folder.
+pub(super) async fn each_effect(
+    client: &Client,
+    folder: &str,
+    found: impl FnMut(LastingEffect),
+) -> Result<(), Failure> {
+    client.lasting_effects(folder, found).await.map_err(|error| match error.kind() {
+        ErrorKind::Usage => {
+            Failure::new(REFUSED, "public objects are not shown, because a node runs an older gossamer")
+        }
+        kind => Failure::client(kind, &error),
+    })
+}
+
+fn print(common: &Common, rows: &[Row]) -> Result<(), Failure> {
     if common.json {
         return rows.iter().try_for_each(show::json);
     }
+    lines(rows).iter().try_for_each(|line| show::line(line))
+}
+
+/// The rows as a table.
+pub(super) fn lines(rows: &[Row]) -> Vec<String> {
     let line = |row: &Row| {
         let by = row.by.clone().unwrap_or_else(|| "-".to_owned());
         vec![size::minute(row.unix_ms), by, row.text()]
     };
-    let lines: Vec<Vec<String>> = rows.iter().map(line).collect();
-    table::lines(&lines, &[]).iter().try_for_each(|line| show::line(line))
+    table::lines(&rows.iter().map(line).collect::<Vec<_>>(), &[])
 }
 
 impl Row {
-    fn of(change: NotedChange) -> Row {
+    pub(super) fn of_effect(lasting: LastingEffect) -> Row {
+        let LastingEffect { effect, name: object, by, stored_ms: unix_ms, .. } = lasting;
+        let change = match effect {
+            Effect::PublicObject => "public object",
+            Effect::PublicBucket => "public bucket",
+            Effect::LifecycleRules => "lifecycle rules",
+        };
+        Row { number: 0, time: size::time(unix_ms), unix_ms, by, change, object, details: String::new() }
+    }
+
+    pub(super) fn of(change: NotedChange) -> Row {
         let kind = change.command.and_then(|command| command.kind);
         let (what, object, details) = match kind {
             Some(Kind::AddKey(add)) => ("key added", add.name, granted(&add.grants)),
@@ -55,11 +129,30 @@ impl Row {
                 ("key changed", grant.name, revoked.chain(granted).collect::<Vec<_>>().join(", "))
             }
             Some(Kind::EndKey(end)) => ("key ended", end.name, String::new()),
+            Some(Kind::AddQueueServer(add)) => {
+                ("queue server added", add.server.unwrap_or_default().addr, String::new())
+            }
+            Some(Kind::Admit(admit)) if !admit.machine_key.is_empty() => {
+                ("machine key replaced", change.node.to_string(), String::new())
+            }
             Some(Kind::Admit(_)) => ("node joined", change.node.to_string(), String::new()),
-            Some(Kind::Retire(retire)) => ("node removed", retire.node.to_string(), String::new()),
+            Some(Kind::Retire(retire)) => (
+                "node removed",
+                retire.node.to_string(),
+                if retire.stolen { "stolen" } else { "" }.to_owned(),
+            ),
             Some(Kind::SetSetting(set)) if set.value > 0 => (SETTING_CHANGED, set.key, set.value.to_string()),
             Some(Kind::SetSetting(set)) => (SETTING_CHANGED, set.key, set.text),
-            Some(Kind::ChangeToken(_)) => ("token replaced", String::new(), String::new()),
+            Some(Kind::ChangeToken(token)) => {
+                let leaked = token.leaked.then(|| "after a leak".to_owned());
+                let dropped =
+                    token.dropped.iter().map(|server| format!("without queue server {}", server.addr));
+                (
+                    "token replaced",
+                    String::new(),
+                    leaked.into_iter().chain(dropped).collect::<Vec<_>>().join(", "),
+                )
+            }
             Some(Kind::Subscribe(subscribe)) => {
                 let added = subscribe.subscription.unwrap_or_default();
                 let (what, to) = match added.target {

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use gossamer_broker::topic;
 use gossamer_client::json::read_time;
-use gossamer_client::{AskError, KeyInfo};
+use gossamer_client::{AskError, Client, KeyInfo};
 use gossamer_proto::rights::{self, EVERYTHING, GRANTS_AT_ONCE, GUESTS_NAME, Rights, TOPICS, is_login};
 use gossamer_proto::typed;
 use gossamer_proto::{hex, name};
 use gossamer_world::World;
 use serde::Serialize;
 
+use super::left_behind::Report;
 use super::{bad_name, client_of, own_client};
 use crate::args::{Common, Grants, KeyAction, Login};
 use crate::failure::{Failure, REFUSED, USAGE};
@@ -86,10 +87,19 @@ pub(super) async fn run(common: &Common, action: KeyAction) -> Result<(), Failur
 
 async fn end(common: &Common, name: &str) -> Result<(), Failure> {
     let ClusterAccess { queues, trust } = whereabouts::cluster(common).await?;
-    let is_own = trust.token().is_some_and(|token| token.client() == Some(name));
+    let own = trust.token().and_then(|token| token.client().map(str::to_owned));
+    let is_own = own.as_deref() == Some(name);
     let client = client_of(common, queues, trust.clone())?;
     whereabouts::remember(common, &client, &trust).await;
-    client.end_key(name).await.map_err(|error| end_failed(error, is_own))
+    let end = async || client.end_key(name).await.map_err(|error| end_failed(error, is_own));
+    // The search for what the key has left must not delay its end, unless it needs that very key.
+    if !is_own {
+        end().await?;
+    }
+    let mut report = Report::default();
+    let gathered = report.add_key(&client, own.as_deref(), name).await;
+    report.tell(gathered);
+    if is_own { end().await } else { Ok(()) }
 }
 
 /// The failure of `key end`. `is_own`: the command has used the key that it was to end. A refusal of that key afterwards does not count as
@@ -143,6 +153,10 @@ async fn add(
     let key = key.map_err(|_| bad())?;
     let client = client_of(common, queues.clone(), trust.clone())?;
     whereabouts::keep_searching(common, &client, &trust);
+    let until_ms = match token.client() {
+        Some(maker) => inherited(&client, maker, until_ms).await?,
+        None => until_ms,
+    };
     let known = login.as_ref().map_or(("", ""), |(id, secret)| (*id, secret.as_str()));
     client.add_login(&key, known, &grants, until_ms).await.map_err(failed)?;
     // The key is shown before anything else is waited for, because only this process has it.
@@ -161,6 +175,18 @@ async fn add(
     }
     whereabouts::until_accepted(&queues, &key).await;
     Ok(())
+}
+
+/// The date that the cluster gives a new key: no later than that of the key `maker`.
+async fn inherited(client: &Client, maker: &str, wanted_ms: Option<u64>) -> Result<Option<u64>, Failure> {
+    let keys = client.keys().await.map_err(failed)?;
+    match keys.iter().find(|key| key.name == maker).and_then(|key| key.until_ms) {
+        Some(limit) if wanted_ms.is_none_or(|wanted| wanted > limit) => {
+            tell!("The new key ends at {}, as the key {maker} does.", size::minute(limit));
+            Ok(Some(limit))
+        }
+        _ => Ok(wanted_ms),
+    }
 }
 
 /// The secret that belongs to an id: from a file, or a new one.

@@ -19,6 +19,7 @@ mod find;
 mod get;
 mod hook;
 mod key;
+mod left_behind;
 mod lines;
 mod ls;
 mod manual;
@@ -41,7 +42,9 @@ mod rescue;
 mod rm;
 mod s3;
 mod service;
+mod shut_out;
 mod signals;
+mod standalone;
 mod stat;
 mod status;
 mod subscribe;
@@ -96,7 +99,9 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
     }
     match command {
         Command::Up(up) => Box::pin(up::run(&common, *up)).await,
-        Command::Queue(queue) => Box::pin(queue::run(&common, queue)).await,
+        Command::Queue(queue @ args::Queue { action: None, .. }) => {
+            Box::pin(queue::run(&common, queue)).await
+        }
         Command::Node(node @ Node { action: None, .. }) => Box::pin(node::run(&common, node)).await,
         Command::Dev(dev) => Box::pin(dev::run(&common, dev)).await,
         Command::Drip(Drip { action: DripAction::Serve(serve) }) => {
@@ -139,7 +144,14 @@ fn creates_data_folders(command: &Command) -> bool {
     use Command::{Demo, Dev, Node, Queue, Up};
     let is_drip = matches!(command, Command::Drip(Drip { action: DripAction::Serve(_) }));
     is_drip
-        || matches!(command, Up(_) | Queue(_) | Node(args::Node { action: None, .. }) | Dev(_) | Demo { .. })
+        || matches!(
+            command,
+            Up(_)
+                | Queue(args::Queue { action: None, .. })
+                | Node(args::Node { action: None, .. })
+                | Dev(_)
+                | Demo { .. }
+        )
 }
 
 /// A token that SIGTERM cancels. A command that is blocked by a full output pipe does not notice, so the process exits
@@ -199,7 +211,9 @@ fn interrupted(command: &Command) -> &'static str {
         Command::Key(_) => "interrupted; the key may still be changed, see `gossamer key ls`",
         Command::Hook(_) => "interrupted; the hook may still be changed, see `gossamer hook ls`",
         Command::Mirror(_) => "interrupted; the mirror may still be changed, see `gossamer mirror ls`",
-        Command::Token(_) => "interrupted; the token may still be replaced, see `gossamer token`",
+        Command::Token(_) | Command::Queue(_) => {
+            "interrupted; the token may still be replaced, see `gossamer token`"
+        }
         _ => "interrupted",
     }
 }
@@ -245,10 +259,13 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Demo { file } => demo::run(common, file).await,
         Command::Token(token) => token::run(common, token).await,
         Command::Key(key) => key::run(common, key.action).await,
-        Command::Audit => audit::run(common).await,
+        Command::Audit { public } => {
+            audit::run(common, if public { audit::Part::Public } else { audit::Part::All }).await
+        }
+        Command::Queue(args::Queue { action: Some(action), .. }) => standalone::run(common, action).await,
         Command::Discover(discover) => discover::run(common, discover).await,
         Command::Up(_)
-        | Command::Queue(_)
+        | Command::Queue(args::Queue { action: None, .. })
         | Command::Node(Node { action: None, .. })
         | Command::Dev(_)
         | Command::Relay(_) => Ok(()),

@@ -7,7 +7,8 @@ use gossamer_proto::setting::TextSetting;
 use gossamer_proto::token::Token;
 use serde::Serialize;
 
-use super::client;
+use super::shut_out::Plan;
+use super::{client, token};
 use crate::args::{Common, RemoveNode};
 use crate::failure::{FAILED, Failure, USAGE};
 use crate::show::{self, tell};
@@ -31,31 +32,43 @@ struct Removed {
 }
 
 pub(super) async fn run(common: &Common, args: RemoveNode) -> Result<(), Failure> {
-    let client = client(common).await?;
-    let former = kept();
+    let before = if args.stolen { stolen(common, &args).await? } else { ordinary(common, &args).await? };
+    if common.json {
+        return show::json(&Removed { id: args.id, removed: true, already: before });
+    }
+    show::line(&match before {
+        true => format!("node {} was already removed", args.id),
+        false => format!("node {} is removed; its data folder cannot join again", args.id),
+    })
+}
+
+/// Removes a node whose disk somebody else has. Returns whether it had been removed before.
+async fn stolen(common: &Common, args: &RemoveNode) -> Result<bool, Failure> {
+    let (plan, former) = (Plan::make(common, |_| true).await?, kept());
+    let (report, gathered) = plan.early_report().await;
+    let (before, _) = remove_confirmed(&plan.client, args).await?;
+    plan.until_replaced(common).await?;
+    tell_of_new_token(former).await;
+    plan.tell_dropped();
+    report.tell(gathered);
+    tell!(
+        "That disk also has all files, and the private key of its --cert, if it had one. With it, somebody can pose as the cluster \
+         to the holders of the present keys"
+    );
+    Ok(before)
+}
+
+/// Removes a node, and says what its machine still knows. Returns whether it had been removed before.
+async fn ordinary(common: &Common, args: &RemoveNode) -> Result<bool, Failure> {
+    let (client, former) = (client(common).await?, kept());
     // Read first, because the removal may end this command's connections.
-    let has_registry_key = has_registry_key(&client).await;
-    let (removal, exposure) = match remove(&client, args.id, args.yes).await? {
-        (Removal::FewerVoters { now, then }, _) => {
-            confirm(args.id, now, then).await?;
-            remove(&client, args.id, true).await?
-        }
-        done => done,
-    };
-    let Removal::Done { before } = removal else {
-        return Err(Failure::new(
-            FAILED,
-            format!("node {} was not removed, although fewer voters were accepted", args.id),
-        ));
-    };
+    let (has_registry_key, servers) =
+        tokio::join!(has_registry_key(&client), token::standalone_servers(&client));
+    let (before, exposure) = remove_confirmed(&client, args).await?;
     match exposure {
         Exposure::Renewed => {
-            // A script may run `gossamer token` next.
-            let _ = tokio::time::timeout(NEW_TOKEN_TIMEOUT, replaced(former)).await;
-            tell!(
-                "The cluster has a new token, because that machine knows the former one. Clients need it: `gossamer token` on a \
-                 machine of the cluster prints it"
-            );
+            tell_of_new_token(former).await;
+            token::tell_of(&servers);
         }
         Exposure::Lasts => {
             tell!("That machine still knows the cluster's token: `gossamer token new` replaces it")
@@ -68,13 +81,32 @@ pub(super) async fn run(common: &Common, args: RemoveNode) -> Result<(), Failure
              `gossamer config set registry-key FILE` with a new key in each cluster"
         );
     }
-    if common.json {
-        return show::json(&Removed { id: args.id, removed: true, already: before });
+    Ok(before)
+}
+
+/// Removes the node, if need be after asking the user. Returns whether it had been removed before, and what became of the token.
+async fn remove_confirmed(client: &Client, args: &RemoveNode) -> Result<(bool, Exposure), Failure> {
+    let mut removed = remove(client, args, args.yes).await?;
+    if let (Removal::FewerVoters { now, then }, _) = removed {
+        confirm(args.id, now, then).await?;
+        removed = remove(client, args, true).await?;
     }
-    show::line(&match before {
-        true => format!("node {} was already removed", args.id),
-        false => format!("node {} is removed; its data folder cannot join again", args.id),
-    })
+    match removed {
+        (Removal::Done { before }, exposure) => Ok((before, exposure)),
+        _ => Err(Failure::new(
+            FAILED,
+            format!("node {} was not removed, although fewer voters were accepted", args.id),
+        )),
+    }
+}
+
+async fn tell_of_new_token(former: Option<Token>) {
+    // A script may run `gossamer token` next.
+    let _ = tokio::time::timeout(NEW_TOKEN_TIMEOUT, replaced(former)).await;
+    tell!(
+        "The cluster has a new token, because that machine knows the former one. Clients need it: `gossamer token` on a \
+         machine of the cluster prints it"
+    );
 }
 
 async fn has_registry_key(client: &Client) -> bool {
@@ -97,8 +129,18 @@ async fn replaced(former: Option<Token>) {
     }
 }
 
-async fn remove(client: &Client, id: u64, fewer_voters: bool) -> Result<(Removal, Exposure), Failure> {
-    client.expel_node(id, fewer_voters).await.map_err(|error| Failure::client(error.kind(), &error))
+async fn remove(
+    client: &Client,
+    args: &RemoveNode,
+    fewer_voters: bool,
+) -> Result<(Removal, Exposure), Failure> {
+    let removed = match args.stolen {
+        true => {
+            client.remove_stolen_node(args.id, fewer_voters).await.map(|removal| (removal, Exposure::Renewed))
+        }
+        false => client.expel_node(args.id, fewer_voters).await,
+    };
+    removed.map_err(|error| Failure::client(error.kind(), &error))
 }
 
 /// Asks the user to agree to fewer voters.

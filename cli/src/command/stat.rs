@@ -19,10 +19,17 @@ struct StatJson<'a> {
     file: File<'a>,
     /// The key that wrote it. None: the token of the cluster.
     by: Option<&'a str>,
+    /// Whether everybody may read it through S3. None: this key may not know.
+    #[serde(skip_serializing_if = "is_private")]
+    public: Option<bool>,
     /// Nodes that hold all of the file.
     nodes: Vec<u64>,
     /// The other members, and why it is not certain that they hold all of it.
     other_nodes: Vec<OtherNode>,
+}
+
+fn is_private(public: &Option<bool>) -> bool {
+    *public == Some(false)
 }
 
 #[derive(Serialize)]
@@ -36,14 +43,15 @@ pub(super) async fn run(common: &Common, names: Vec<String>) -> Result<(), Failu
     let entries = names.iter().map(|given| complete(given)).collect::<Result<Vec<_>, _>>()?;
     let client = client(common).await?;
     let look = async |entry: &str| look(&client, entry).await;
-    one_by_one(common, &entries, look, |entry, FileDetails { info, by, holders }| {
+    one_by_one(common, &entries, look, |entry, FileDetails { info, by, public, holders }| {
         if common.json {
-            return show::json(&to_json(&info, by.as_deref(), &holders));
+            return show::json(&to_json(&info, by.as_deref(), public, &holders));
         }
         if entry != entries[0] {
             show::line("")?;
         }
-        let rows = rows(&info, by, &holders).into_iter().map(|(key, value)| vec![key.to_owned(), value]);
+        let rows =
+            rows(&info, by, public, &holders).into_iter().map(|(key, value)| vec![key.to_owned(), value]);
         table::lines(&rows.collect::<Vec<_>>(), &[]).iter().try_for_each(|line| show::line(line))
     })
     .await
@@ -65,11 +73,12 @@ struct FileDetails {
     info: Info,
     /// The key that wrote it.
     by: Option<String>,
+    public: Option<bool>,
     holders: Vec<Holder>,
 }
 
 async fn look(client: &Client, entry: &str) -> Result<FileDetails, Failure> {
-    let (info, by) = match client.stat_with_key(entry).await {
+    let object = match client.stat_object(entry).await {
         Ok(found) => found,
         Err(error) => {
             let inside = as_folder(entry);
@@ -83,19 +92,37 @@ async fn look(client: &Client, entry: &str) -> Result<FileDetails, Failure> {
             return Err(look_alike::explain(client, entry, Failure::client(error.kind(), &error)).await);
         }
     };
+    let public = client.is_public(&object).await.map_err(|error| Failure::client(error.kind(), &error))?;
+    let (by, info) = (object.by().map(str::to_owned), object.info);
     let unknown = |error: DescribeError| Failure::of(format!("stat {entry}"), error.kind(), &error);
     let holders = client.holders(&info).await.map_err(unknown)?;
-    Ok(FileDetails { info, by, holders })
+    Ok(FileDetails { info, by, public, holders })
 }
 
-fn to_json<'a>(info: &'a Info, by: Option<&'a str>, holders: &[Holder]) -> StatJson<'a> {
+fn to_json<'a>(
+    info: &'a Info,
+    by: Option<&'a str>,
+    public: Option<bool>,
+    holders: &[Holder],
+) -> StatJson<'a> {
     let others = holders
         .iter()
         .filter_map(|holder| word(holder.holding).map(|(holds, _)| OtherNode { id: holder.node, holds }));
-    StatJson { file: File::from(info), by, nodes: of(holders, Holding::Whole), other_nodes: others.collect() }
+    StatJson {
+        file: File::from(info),
+        by,
+        public,
+        nodes: of(holders, Holding::Whole),
+        other_nodes: others.collect(),
+    }
 }
 
-fn rows(info: &Info, by: Option<String>, holders: &[Holder]) -> Vec<(&'static str, String)> {
+fn rows(
+    info: &Info,
+    by: Option<String>,
+    public: Option<bool>,
+    holders: &[Holder],
+) -> Vec<(&'static str, String)> {
     let mut rows = vec![("name", info.name.clone())];
     if info.is_folder() {
         rows.push(("kind", "folder".to_owned()));
@@ -117,6 +144,9 @@ fn rows(info: &Info, by: Option<String>, holders: &[Holder]) -> Vec<(&'static st
         None => rows.push(("modified", size::time(info.modified_ms))),
     }
     rows.extend(by.map(|key| ("by", format!("the key {key}"))));
+    if public == Some(true) {
+        rows.push(("public", "yes: everybody can read it through S3, without a key".to_owned()));
+    }
     rows.push(("nodes", list(&of(holders, Holding::Whole), holders.len())));
     for holding in [Holding::Partly, Holding::Behind, Holding::Unknown, Holding::Silent] {
         let ids = of(holders, holding);

@@ -1,16 +1,17 @@
 //! `gossamer token`: prints the token that other machines and clients need. `gossamer token new` replaces it.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use futures_util::future::join_all;
-use gossamer_client::Kind;
+use gossamer_client::{AskError, Client, Kind, StandaloneServer};
 use gossamer_proto::channel::Channels;
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 
-use super::client_of;
 use super::node::absolute;
+use super::{client_of, shut_out};
 use crate::args::{self, Common, TokenAction};
 use crate::credentials;
 use crate::failure::{FAILED, Failure, REFUSED};
@@ -18,10 +19,14 @@ use crate::show::tell;
 use crate::whereabouts::{self, ClusterAccess};
 use crate::{folders, place, show};
 
+/// How long the list of queue servers may take. It only decides on a warning, which must not delay a replacement.
+const LIST_TIMEOUT: Duration = Duration::from_secs(2);
+
 pub(super) async fn run(common: &Common, token: args::Token) -> Result<(), Failure> {
     let token = match token.action {
         None => kept(token.dir)?,
-        Some(TokenAction::New) => renew(common).await?,
+        Some(TokenAction::New { leaked: false }) => renew(common).await?,
+        Some(TokenAction::New { leaked: true }) => return shut_out::leaked_token(common).await,
     };
     show::line(&token.to_string())
 }
@@ -60,9 +65,42 @@ async fn renew(common: &Common) -> Result<Token, Failure> {
     let next = current.with_secret(World::real().random.id());
     let client = client_of(common, queues.clone(), trust.clone())?;
     whereabouts::keep_searching(common, &client, &trust);
-    let renewed = match client.renew_token(*next.secret()).await {
+    let servers = standalone_servers(&client).await;
+    confirm(client.renew_token(*next.secret()).await, &queues, &next).await?;
+    tell_of(&servers);
+    Ok(next)
+}
+
+/// The standalone queue servers, if the cluster names them promptly.
+pub(super) async fn standalone_servers(client: &Client) -> Vec<StandaloneServer> {
+    tokio::time::timeout(LIST_TIMEOUT, client.standalone_servers())
+        .await
+        .ok()
+        .and_then(Result::ok)
+        .unwrap_or_default()
+}
+
+/// Says what an ordinary replacement means for these servers.
+pub(super) fn tell_of(servers: &[StandaloneServer]) {
+    for StandaloneServer { addr, is_connected, .. } in servers {
+        match is_connected {
+            true => tell!(
+                "The queue server at {addr} gets the new token, too. `gossamer queue remove {addr}` shuts it out"
+            ),
+            false => tell!("The queue server at {addr} is absent, and has to be given the new token"),
+        }
+    }
+}
+
+/// Waits until the queue servers accept the token `next`, and says who needs it. `renewed` is the cluster's answer to the replacement.
+pub(super) async fn confirm(
+    renewed: Result<Vec<u64>, AskError>,
+    queues: &[String],
+    next: &Token,
+) -> Result<(), Failure> {
+    let renewed = match renewed {
         // If the answer is lost, the former token cannot be used to ask again.
-        Err(_) if is_accepted(&queues, &next).await => Ok(Vec::new()),
+        Err(_) if is_accepted(queues, next).await => Ok(Vec::new()),
         renewed => renewed,
     };
     let without_key = renewed.map_err(|error| match error.kind() {
@@ -72,14 +110,14 @@ async fn renew(common: &Common) -> Result<Token, Failure> {
         }
         kind => Failure::client(kind, &error),
     })?;
-    whereabouts::until_accepted(&queues, &next).await;
+    whereabouts::until_accepted(queues, next).await;
     tell!("The machines of cluster {} take over its new token by themselves. Clients need it:", next.name());
     for node in without_key {
         tell!(
-            "If node {node} is off now, it needs the new token once: `gossamer up --token-file FILE` there"
+            "If node {node} is off now or stops, it needs the new token once: `gossamer up --token-file FILE` there"
         );
     }
-    Ok(next)
+    Ok(())
 }
 
 /// Whether any queue server lets this token in.

@@ -204,6 +204,15 @@ pub(super) async fn membership(common: &Common, up: &Up, dir: &Path) -> Result<F
 }
 
 fn tell(token: &Token, dir: &Path) -> Result<(), Failure> {
+    // The output of a container is a log, which is kept and passed on.
+    if std::env::var_os("GOSSAMER_HIDE_TOKEN").is_some_and(|value| !value.is_empty()) {
+        tell!(
+            "New cluster {}: `{}` prints the token for other machines and clients.",
+            token.name(),
+            token::command(dir)
+        );
+        return Ok(());
+    }
     tell!(
         "New cluster {}: run the line below once on every other machine. Clients need the token too. It is kept in \
          {}, and `{}` prints it again.",

@@ -112,6 +112,11 @@ impl Others {
         self.0.borrow().connected().next().is_some()
     }
 
+    /// Whether there is a session with the queue server at this address.
+    pub(crate) fn has_session_with(&self, queue_server: &str) -> bool {
+        self.0.borrow().queue_servers.get(queue_server).is_some_and(|server| server.left.is_none())
+    }
+
     /// Waits until there is a session with a queue server.
     pub(crate) async fn wait_for_session(&self) {
         // The sender lives as long as `self`, so this cannot fail.

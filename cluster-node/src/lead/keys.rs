@@ -2,6 +2,7 @@
 //!
 //! # Invariants
 //! - A single wrong clock cannot end a key before its date. This matters because an ended key cannot be restored.
+//! - The date of a new key is no later than that of the key that makes it.
 //!
 //! # What it does not guarantee
 //! - A key ends within some seconds after its date, and later while there is no leader, or if the clock of the leader is slow.
@@ -68,7 +69,9 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
     let Some(operation) = task.operation.filter(|operation| operation.session.len() == 16) else {
         return definite(Code::Invalid, "a change needs an operation with a session of 16 bytes");
     };
-    let Some(kind) = kind else { return definite(Code::Invalid, "this node knows no such change of a key") };
+    let Some(mut kind) = kind else {
+        return definite(Code::Invalid, "this node knows no such change of a key");
+    };
     if !matches!(lead.config.trust, Trust::Cluster(_)) {
         return definite(
             Code::Refused,
@@ -81,6 +84,11 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
     }
     if let Some(answer) = lacks(lead, level::CLIENT_KEYS, "a key").await {
         return answer;
+    }
+    if let Kind::AddKey(add) = &mut kind {
+        let Some(access) = lead.catalogue.access() else { return unavailable("no catalogue here yet") };
+        let inherited = access.clients.keys.get(&operation.by).map_or(0, |maker| maker.record.until_ms);
+        add.until_ms = [add.until_ms, inherited].into_iter().filter(|ms| *ms > 0).min().unwrap_or(0);
     }
     let name = match &kind {
         Kind::AddKey(add) => add.name.clone(),

@@ -5,8 +5,8 @@
 //! - [`membership`]: decides which nodes vote, and removes nodes
 //! - [`upkeep`]: proposes the entries that let old operations be forgotten and chunks be freed
 //! - `level`: raises the level of the cluster; `token`: replaces the token; `keys`: changes and ends keys of people and programs
-//! - `revoke`: checks whether a key or the token has to end
 //! - `stuck_uploads`: notices that uploads are not committed any more
+//! - `revoke`: checks whether a key or the token has to end; `queue_servers`: records who else gets the next token
 //! - `subscriptions`: passes changes of files on to hooks and mirrors
 //! - `links`: finds out whether the leader's link is slow; [`succession`]: hands over leadership
 
@@ -17,6 +17,7 @@ mod level;
 mod links;
 pub mod membership;
 mod put_many;
+mod queue_servers;
 mod revoke;
 mod stuck_uploads;
 mod subscriptions;
@@ -132,6 +133,7 @@ pub async fn run(lead: Lead, claims: mpsc::Receiver<Claim>, shutdown: Cancellati
         membership::run(lead.clone(), shutdown.clone()),
         upkeep::run(lead.clone(), shutdown.clone()),
         level::run(lead.clone(), shutdown.clone()),
+        queue_servers::run(lead.clone(), shutdown.clone()),
         revoke::run(lead.clone(), shutdown.clone()),
         subscriptions::run(lead.clone(), shutdown.clone()),
         lead.succession.clone().run(shutdown.clone()),

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::membership::remove;
-use super::{Lead, admit, configure, keys, put_many, subscriptions, token};
+use super::{Lead, admit, configure, keys, put_many, queue_servers, subscriptions, token};
 use crate::neighbours;
 use crate::raft::ProposeError;
 use crate::rights;
@@ -70,6 +70,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         task::Kind::Configure(configure) => configure::configure(lead, configure, term).await,
         task::Kind::RemoveNode(remove) => Box::pin(remove::remove(lead, remove, term, claim.deadline)).await,
         task::Kind::RenewToken(renew) => Box::pin(token::renew(lead, renew, term)).await,
+        task::Kind::ReadQueueServers(_) => Box::pin(queue_servers::list(lead, term)).await,
         task::Kind::ChangeKey(change) => Box::pin(keys::change(lead, change, term)).await,
         task::Kind::ChangeSubscription(change) => Box::pin(subscriptions::change(lead, change, term)).await,
         task::Kind::ReadSubscriptions(_) => Box::pin(subscriptions::list(lead, claim.by)).await,
@@ -89,6 +90,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         | task::Kind::ReadSettings(_)
         | task::Kind::ReadKeys(_)
         | task::Kind::ReadNotes(_)
+        | task::Kind::ReadPublished(_)
         | task::Kind::ReadNeighbours(_) => definite(Code::Invalid, "reads belong in the read queue"),
     }
 }

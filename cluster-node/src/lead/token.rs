@@ -15,10 +15,10 @@ use gossamer_proto::token::{SECRET_BYTES, Token};
 use gossamer_proto::trust::Trust;
 use gossamer_proto::v1::{self, Code, command, outcome};
 
-use super::Lead;
 use super::level::lacks;
 use super::membership::remove::is_member;
 use super::tasks::failed;
+use super::{Lead, queue_servers};
 use crate::access::{renews_token, unrecorded_keys};
 use crate::raft::ProposeError;
 use crate::steal::answer::{Answer, TOO_OLD, definite, unavailable};
@@ -58,10 +58,13 @@ pub(super) async fn after_removal(lead: &Lead, term: u64) {
     if is_leaving(lead) || !is_exposed(lead) {
         return;
     }
-    if let Err(error) = record_heard_keys(lead, term).await {
-        return tracing::info!(%error, "the token is yet to be replaced, because the log lacks keys of machines");
-    }
-    let command = change(lead, &current, lead.config.world.random.id());
+    let secret = Bytes::copy_from_slice(&lead.config.world.random.id());
+    let command = match change(lead, &current, &v1::RenewToken { secret, ..Default::default() }, term).await {
+        Ok(command) => command,
+        Err(error) => {
+            return tracing::info!(%error, "the token is yet to be replaced, because the log lacks keys");
+        }
+    };
     match lead.proposer.propose(v1::Command { operation: None, kind: Some(command) }, term).await {
         Ok(Applied::Configured) => {
             tracing::info!("the token was replaced, because a removed machine knows it");
@@ -101,23 +104,35 @@ fn is_leaving(lead: &Lead) -> bool {
     lead.catalogue.access().is_none_or(|access| access.removed.iter().any(gets_log))
 }
 
-/// Returns the command that replaces the token's secret. `current` is used only if the log has never replaced the token.
-fn change(lead: &Lead, current: &Token, secret: [u8; SECRET_BYTES]) -> command::Kind {
+/// Records who has to get the new secret, and returns the command that replaces it. `current` is used only if the log has never replaced
+/// the token.
+async fn change(
+    lead: &Lead,
+    current: &Token,
+    task: &v1::RenewToken,
+    term: u64,
+) -> Result<command::Kind, ProposeError> {
+    record_heard_keys(lead, term).await?;
+    // An absent server cannot be told the secret, and cannot connect without it.
+    let v1::QueueServers { connected, absent: mut dropped } = queue_servers::survey(lead, term).await?;
+    dropped.extend(connected.into_iter().filter(|server| task.without.contains(&server.machine_key)));
     let latest = lead.catalogue.access().and_then(|access| access.secrets().first().cloned());
-    command::Kind::ChangeToken(v1::ChangeToken {
-        secret: Bytes::copy_from_slice(&secret),
+    Ok(command::Kind::ChangeToken(v1::ChangeToken {
+        secret: task.secret.clone(),
         replaces: latest.unwrap_or_else(|| Bytes::copy_from_slice(current.secret())),
-    })
+        leaked: task.leaked,
+        dropped,
+    }))
 }
 
 /// Replaces the token for a person, whose program has drawn the new secret.
 pub(super) async fn renew(lead: &Lead, task: v1::RenewToken, term: u64) -> Answer {
-    let Some(operation) = task.operation.filter(|operation| operation.session.len() == 16) else {
+    let Some(operation) = task.operation.clone().filter(|operation| operation.session.len() == 16) else {
         return definite(Code::Invalid, "a change needs an operation with a session of 16 bytes");
     };
-    let Ok(secret) = task.secret[..].try_into() else {
+    if task.secret.len() != SECRET_BYTES {
         return definite(Code::Invalid, format!("a secret has {SECRET_BYTES} bytes"));
-    };
+    }
     let Some(current) = token(lead) else {
         return definite(Code::Refused, "this cluster has no token");
     };
@@ -125,17 +140,18 @@ pub(super) async fn renew(lead: &Lead, task: v1::RenewToken, term: u64) -> Answe
     if let Err(error) = lead.raft.barrier(RPC).await {
         return unavailable(error.to_string());
     }
-    if let Some(answer) = lacks(lead, level::MACHINE_KEYS, "replacing the token").await {
+    let needed = if task.leaked || !task.without.is_empty() { level::LEAKS } else { level::MACHINE_KEYS };
+    if let Some(answer) = lacks(lead, needed, "replacing the token").await {
         return answer;
     }
     let _nobody_is_marked = lead.admitting.write().await;
     if is_leaving(lead) {
         return unavailable("a removed node has yet to leave the cluster");
     }
-    if let Err(error) = record_heard_keys(lead, term).await {
-        return unavailable(error.to_string());
-    }
-    let command = change(lead, &current, secret);
+    let command = match change(lead, &current, &task, term).await {
+        Ok(command) => command,
+        Err(error) => return unavailable(error),
+    };
     match lead.proposer.propose(v1::Command { operation: Some(operation), kind: Some(command) }, term).await {
         Ok(Applied::Configured) => renewed(lead).await,
         Ok(Applied::SealAgain) => unavailable("the token was replaced a moment ago"),

@@ -7,6 +7,9 @@ use gossamer_proto::v1::{self, Code, outcome};
 use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Catalogue;
 
+/// Number of records that one task searches for public objects. That takes some milliseconds.
+const SEARCHED_RECORDS: usize = 10_000;
+
 /// Returns one page of names. A `limit` of 0 or above [`LIST_PAGE`] gives a full page. Blocks.
 pub(super) fn list(catalogue: &Catalogue, by: u64, list: &v1::List) -> Answer {
     if let Err(error) =
@@ -22,6 +25,19 @@ pub(super) fn list(catalogue: &Catalogue, by: u64, list: &v1::List) -> Answer {
             Answer::Done(outcome::Kind::Listing(v1::Listing { files, more }))
         }
         // Only this node's catalogue is being replaced or has failed, so another node can answer.
+        Err(error) => unavailable(error),
+    }
+}
+
+/// Returns one page of public objects and settings of buckets. Blocks.
+pub(super) fn published(catalogue: &Catalogue, read: &v1::ReadPublished) -> Answer {
+    if let Err(error) =
+        internal::check_prefix(&read.prefix).and_then(|()| internal::check_prefix(&read.after))
+    {
+        return definite(Code::Invalid, error);
+    }
+    match catalogue.published(&read.prefix, &read.after, SEARCHED_RECORDS) {
+        Ok((found, next)) => Answer::Done(outcome::Kind::Published(v1::PublishedPage { found, next })),
         Err(error) => unavailable(error),
     }
 }

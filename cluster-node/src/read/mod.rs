@@ -122,9 +122,11 @@ async fn take<R: ReadIndex>(
 }
 
 fn looks_up(claim: &Claim) -> bool {
-    use task::Kind::{List, Read, ReadKeys, ReadMany, ReadNeighbours, ReadNotes, ReadSettings, Serve, Watch};
+    use task::Kind::{
+        List, Read, ReadKeys, ReadMany, ReadNeighbours, ReadNotes, ReadPublished, ReadSettings, Serve, Watch,
+    };
     match claim.task {
-        Read(_) | ReadMany(_) | List(_) | Watch(_) => true,
+        Read(_) | ReadMany(_) | List(_) | ReadPublished(_) | Watch(_) => true,
         ReadSettings(_) | ReadNeighbours(_) | ReadKeys(_) | ReadNotes(_) => true,
         // A node that lags behind would refuse a new key, and judge by an earlier version of the file.
         Serve(_) => claim.by != MEMBER,
@@ -225,6 +227,7 @@ impl Server {
             task::Kind::ReadMany(many) => self.read_many(by, many),
             task::Kind::Serve(serve) => self.serve(by, serve),
             task::Kind::List(list) => list::list(&self.catalogue, by, list),
+            task::Kind::ReadPublished(read) => list::published(&self.catalogue, read),
             task::Kind::Watch(watch) => self.watch(watch),
             task::Kind::ReadKeys(read) => keys::keys(&self.catalogue, by, read),
             task::Kind::ReadNotes(read) => keys::notes(&self.catalogue, read),

@@ -99,7 +99,7 @@ impl Up<'_> {
         let leases = self.shared.state().leases.live();
         (self.config.renew)();
         let report = self.config.report.borrow().clone();
-        let guests = self.config.guests.token().filter(|_| self.config.view.borrow().leading);
+        let guests = self.config.guests.token().filter(|_| report.leading);
         let guest_token = guests.map(|token| token.to_string()).unwrap_or_default();
         // The queue server accepts keys and secrets only from a node whose report says that it leads, and the report changes later than the
         // view.

@@ -39,6 +39,7 @@ const TRANSCRIPT_BYTES: usize = BINDING_BYTES + HEAD_BYTES + MAC_BYTES + SERVER_
 /// The client's part. Returns the connection within the session. The caller limits the time.
 pub(crate) async fn connect(
     stream: Stream,
+    addr: &str,
     trust: &Trust,
     credentials: &Credentials,
     protocol: Protocol,
@@ -61,7 +62,7 @@ pub(crate) async fn connect(
     let server = Server::read(&hello)?;
     transcript.put_slice(&hello);
     let has_token = proof(&token, KEY_CONTEXT, Side::Server, &transcript) == mac;
-    match (credentials.admit(peer, has_token.then_some(&own)), server.admits) {
+    match (credentials.admit_server(addr, peer, has_token.then_some(&own)), server.admits) {
         (Some(admission), Admits::Encrypted) => Ok(Box::new(Encrypted::new(stream, admission))),
         (Some(admission), Admits::Plain) => {
             Ok(Box::new(PlainReader::new(Encrypted::new(stream, admission))?))
@@ -104,7 +105,7 @@ pub(super) async fn accept(
         _ if !has_token => None,
         Mode::Client => client.and_then(|(key, client)| credentials.admit_client(key, client)),
         Mode::Open => credentials.admit(peer, Some(&token)),
-        Mode::Guest => Some(credentials.admit_guest(peer)),
+        Mode::Guest => guests.and_then(|guests| guests.admit(&token)),
     };
     let by = match client {
         Some((_, client)) => client.number,

@@ -24,7 +24,7 @@ async fn connect(mut stream: Stream, trust: &Trust, greeting: Greeting) -> Resul
         Trust::Loopback | Trust::Insecure => token("none"),
     };
     if greeting == Greeting::Bound && trust.token().is_some() {
-        return bound::connect(stream, trust, &credentials, Protocol::Read).await;
+        return bound::connect(stream, "server:1", trust, &credentials, Protocol::Read).await;
     }
     plain::connect(&mut stream, trust, plain::Encryption::Impossible, Protocol::Read, &Kernel).await?;
     Ok(stream)
@@ -265,6 +265,29 @@ async fn connections_of_a_former_token() {
         there.replace_token(lab.with_secret([secret; 16]));
         tokio::time::advance(crate::limits::FORMER_TOKEN / 2).await;
         for ((near, far), works) in open.iter_mut().zip(expected) {
+            near.write_u8(1).await.unwrap();
+            near.flush().await.unwrap();
+            assert_eq!(far.read_u8().await.is_ok(), works);
+        }
+    }
+}
+
+/// A guest keeps its connection as long as its token is valid, and no longer.
+#[tokio::test]
+async fn guests_leave_with_their_token() {
+    let lab = Token::draw("lab", &Kernel).unwrap();
+    let (first, second) = (lab.with_secret([1; 16]), lab.with_secret([2; 16]));
+    let (client, server) = (Trust::Guest(first.clone()), Trust::Cluster(lab.into()));
+    for (greeting, next) in [(Greeting::Bound, Some(second)), (Greeting::Plain, None)] {
+        let ((near, far), guests) = (duplex(1024), Guests::default());
+        guests.let_in(Some(first.clone()));
+        let (near, far) = tokio::join!(
+            connect(Box::new(near), &client, greeting),
+            accept(Box::new(far), &server, Some(&guests))
+        );
+        let (mut near, mut far) = (near.unwrap(), far.unwrap().stream);
+        for (token, works) in [(Some(first.clone()), true), (next, false)] {
+            guests.let_in(token);
             near.write_u8(1).await.unwrap();
             near.flush().await.unwrap();
             assert_eq!(far.read_u8().await.is_ok(), works);

@@ -47,6 +47,9 @@ pub const PUT_MANY: u32 = 2;
 /// The first level at which a cluster has domains below which host names stand for buckets.
 pub const S3_DOMAINS: u32 = 3;
 
+/// The first level at which the log has the keys of standalone queue servers, and says whether a token has leaked.
+pub const LEAKS: u32 = 3;
+
 /// What is new in a level, and the rules that are valid in it.
 #[derive(Debug)]
 pub struct Level {
@@ -190,7 +193,20 @@ pub const LEVELS: &[Level] = &[
         rows: b"ahjkpuv",
         rules: SECOND_RULES,
     },
-    Level { number: 3, program: "0.3.0", fields: &[], outcomes: &[], rows: b"", rules: THIRD_RULES },
+    Level {
+        number: 3,
+        program: "0.3.0",
+        fields: &[
+            ("AddQueueServer", &[1, 2]),
+            ("ChangeToken", &[3, 4]),
+            ("Command", &[19]),
+            ("QueueServer", &[1, 2]),
+            ("Retire", &[4]),
+        ],
+        outcomes: &[],
+        rows: b"",
+        rules: THIRD_RULES,
+    },
 ];
 
 /// Returns the number that stands for a level in messages between machines. It is 0 for the first level. So at that level, messages have no

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use bytes::Bytes;
+use gossamer_records::v1;
 
 use super::client_keys::ClientKeys;
 use super::rows::token::Token;
@@ -54,7 +55,22 @@ impl Access {
 
     /// Whether a machine that was expelled knows the current token.
     pub fn is_token_exposed(&self) -> bool {
-        !self.token.expelled.is_empty()
+        !self.token.expelled.is_empty() || self.token.is_stolen
+    }
+
+    /// Whether a machine that was stolen knows the current token.
+    pub fn is_token_stolen(&self) -> bool {
+        self.token.is_stolen
+    }
+
+    /// The latest secret that was replaced because it had leaked. Empty if there is none.
+    pub fn leaked_secret(&self) -> &Bytes {
+        &self.token.leaked
+    }
+
+    /// The standalone queue servers that know the current token, and may get the next one. Unlike machines, they need it to connect.
+    pub fn queue_servers(&self) -> &[v1::QueueServer] {
+        &self.token.queue_servers
     }
 }
 

@@ -6,8 +6,7 @@ use std::sync::{PoisonError, RwLockReadGuard};
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::TREE_CHILDREN;
-use gossamer_records::name;
-use gossamer_records::v1;
+use gossamer_records::{name, object, v1};
 
 use super::Catalogue;
 use super::applied::Applied;
@@ -83,6 +82,32 @@ impl Catalogue {
             }
         }
         Ok((listed, false))
+    }
+
+    /// Looks at up to `limit` names that begin with `prefix` and come after `after`, and returns a page of the public objects and settings
+    /// of buckets among them. Also returns the last name that it has looked at, if there may be more.
+    pub fn published(
+        &self,
+        prefix: &str,
+        after: &str,
+        limit: usize,
+    ) -> Result<(Vec<v1::Published>, Option<String>), BackendError> {
+        let _whole = self.whole()?;
+        let from = file::first(prefix).max(next_key(&file::key(after)));
+        let mut found = Vec::new();
+        for (seen, row) in (1..).zip(self.rows(from, prefix_end(&file::key(prefix)))) {
+            let (key, value) = row?;
+            let (name, record) = (file::name(&key)?, file::decode(value)?);
+            let is_object = !name::internal::is_internal(name) && object::is_public(&record.object);
+            if is_object || name::internal::are_settings(name) {
+                let v1::FileRecord { by, modified_ms, .. } = record;
+                found.push(v1::Published { name: name.to_owned(), by, modified_ms });
+            }
+            if seen == limit || found.len() == PAGE_ROWS {
+                return Ok((found, Some(name.to_owned())));
+            }
+        }
+        Ok((found, None))
     }
 
     /// Returns the result of a client's operation if it was applied and is still remembered.

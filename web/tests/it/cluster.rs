@@ -45,6 +45,8 @@ pub(crate) struct Cluster {
     pub(crate) client: Client,
     /// The HTTP ports of the two machines.
     pub(crate) pages: [SocketAddr; 2],
+    /// The addresses of their queue servers.
+    pub(crate) queues: Vec<String>,
     /// The clock of the pages.
     clock: Arc<Ahead>,
     shutdown: CancellationToken,
@@ -108,9 +110,9 @@ impl Cluster {
             }
         });
         tokio::spawn(node::run(config, folder, control, data, shutdown.clone()));
-        let client = Client::new(ClientConfig { trust, ..ClientConfig::new(world, queues) }).unwrap();
+        let client = Client::new(ClientConfig { trust, ..ClientConfig::new(world, queues.clone()) }).unwrap();
         tokio::time::timeout(FORMATION_TIMEOUT, formed(&client)).await.expect("the cluster has formed");
-        Cluster { token, client, pages: [pages[0], pages[1]], clock, shutdown, _dir: dir }
+        Cluster { token, client, pages: [pages[0], pages[1]], queues, clock, shutdown, _dir: dir }
     }
 
     /// Sets the clock of the pages ahead.

@@ -7,5 +7,6 @@ mod cluster;
 mod cookies;
 mod files;
 mod parsing;
+mod revoked;
 mod sessions;
 mod uploads;

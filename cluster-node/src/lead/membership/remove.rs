@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::survey;
 use super::voters::Situation;
 use crate::lead::Lead;
-use crate::lead::level::rising;
+use crate::lead::level::{lacks, rising};
 use crate::lead::tasks::failed;
 use crate::lead::token::{self, Exposure};
 use crate::raft::{ProposeError, View};
@@ -42,6 +42,14 @@ pub(in crate::lead) async fn remove(
     if let Err(error) = lead.raft.barrier(RPC).await {
         return unavailable(error.to_string());
     }
+    if task.stolen {
+        if lead.config.trust.token().is_none() {
+            return definite(Code::Refused, "this cluster has no token, so it can shut nobody out");
+        }
+        if let Some(answer) = lacks(lead, level::LEAKS, "--stolen").await {
+            return answer;
+        }
+    }
     match judge(lead, &task, &operation).await {
         Ok(NextStep::Gone { before }) => return gone(lead, before, term).await,
         Ok(NextStep::Leaving) => {}
@@ -69,8 +77,13 @@ pub(in crate::lead) async fn remove(
 
 /// Replaces the token, if need be, and answers. If this leader fails before that, the next leader replaces the token.
 async fn gone(lead: &Lead, before: bool, term: u64) -> Answer {
-    token::after_removal(lead, term).await;
+    let access = lead.catalogue.access().unwrap_or_default();
     let exposure = token::exposure(lead);
+    // After a theft, the replacement cuts off the standalone queue servers, and one of them may carry this answer. It then follows with the
+    // leader's next check.
+    if !access.is_token_stolen() || access.queue_servers().is_empty() {
+        token::after_removal(lead, term).await;
+    }
     removal(v1::NodeRemoval {
         gone: true,
         before,
@@ -107,8 +120,16 @@ async fn judge(
     });
     let (members, retired, outcome) = known.await?;
     let mark = retired.get(&task.node);
-    if mark.is_some() && has_left(&view, task.node) {
+    let reports_theft = task.stolen && outcome.is_none();
+    let is_marked = mark.is_some_and(|fewer| *fewer || !task.fewer_voters) && !reports_theft;
+    if mark.is_some() && has_left(&view, task.node) && !reports_theft {
         return Ok(NextStep::Gone { before: outcome.is_none() });
+    }
+    if task.only_asks && !is_marked {
+        let why = "the token of this connection was replaced; `gossamer token` on a machine of the cluster prints the current one";
+        // The time tells the client that a new connection may help.
+        let failure = v1::Failure::new(Code::Refused, why).retry_after(1);
+        return Ok(NextStep::Answered(Box::new(Answer::Done(outcome::Kind::Failure(failure)))));
     }
     let is_known = members.iter().any(|(node, _)| *node == task.node);
     if mark.is_none() && !is_known && is_member(&view, task.node) {
@@ -131,7 +152,6 @@ async fn judge(
             return Ok(NextStep::Answered(Box::new(refuse_fewer_voters(&now))));
         }
     }
-    let is_marked = mark.is_some_and(|fewer| *fewer || !task.fewer_voters);
     Ok(if is_marked { NextStep::Leaving } else { NextStep::Mark })
 }
 
@@ -173,7 +193,8 @@ async fn mark(lead: &Lead, task: &v1::RemoveNode, operation: v1::Operation, term
     }
     // A cluster without a token has no token to replace.
     let expelled = lead.catalogue.level() >= level::MACHINE_KEYS && lead.config.trust.token().is_some();
-    let retire = v1::Retire { node: task.node, fewer_voters: task.fewer_voters, expelled };
+    let retire =
+        v1::Retire { node: task.node, fewer_voters: task.fewer_voters, expelled, stolen: task.stolen };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Retire(retire)) };
     let _token_stays = lead.admitting.read().await;
     match lead.proposer.propose(command, term).await {

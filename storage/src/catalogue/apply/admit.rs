@@ -2,12 +2,13 @@
 //! the node takes, and the key of its machine. If it is repeated with other values, they replace the stored ones.
 
 use bytes::Bytes;
+use gossamer_records::level;
 use gossamer_records::v1::{self, command::Kind};
 use gossamer_world::known_bug::{self, KnownBug};
 
-use super::CommandContext;
 use super::draft::Draft;
 use super::note::note;
+use super::{CommandContext, change_token};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::member::{self, FOUNDER};
 use crate::catalogue::rows::{capacity, machine_key, retired};
@@ -31,7 +32,7 @@ pub(super) fn apply(
             return Ok(Applied::Retired { node });
         }
         note_capacity(draft, node, admit.capacity)?;
-        note_key(draft, node, key)?;
+        note_key(draft, context, node, key)?;
         return Ok(Applied::Admitted { node });
     }
     let mut node = if admit.founder { FOUNDER } else { context.at.index };
@@ -55,7 +56,7 @@ pub(super) fn apply(
     draft.set(member::key(node), Bytes::copy_from_slice(&admit.storage_id))?;
     draft.set(storage_key, Bytes::copy_from_slice(&node.to_be_bytes()))?;
     note_capacity(draft, node, admit.capacity)?;
-    note_key(draft, node, key)?;
+    note_key(draft, context, node, key)?;
     let noted = v1::Admit { capacity: admit.capacity, ..Default::default() };
     note(draft, context, Kind::Admit(noted), node)?;
     Ok(Applied::Admitted { node })
@@ -68,8 +69,28 @@ fn note_capacity(draft: &mut Draft<'_>, node: u64, capacity: u32) -> Result<(), 
     draft.set(capacity::key(node), capacity::value(capacity))
 }
 
-fn note_key(draft: &mut Draft<'_>, node: u64, key: &[u8]) -> Result<(), BackendError> {
+/// Stores the key of a node. If it takes the place of another one, only the token vouches for it, so the original key is remembered.
+fn note_key(
+    draft: &mut Draft<'_>,
+    context: CommandContext,
+    node: u64,
+    key: &[u8],
+) -> Result<(), BackendError> {
     let Ok(public) = key.try_into() else { return Ok(()) };
-    draft.access().keys.insert(node, public);
-    draft.set(machine_key::key(node), Bytes::copy_from_slice(key))
+    let former = draft.access().keys.insert(node, public).filter(|former| *former != public);
+    draft.set(machine_key::key(node), Bytes::copy_from_slice(key))?;
+    if draft.head.globals.level() < level::LEAKS {
+        return Ok(());
+    }
+    let token = &mut draft.access().token;
+    // The leader may have reached the machine's queue server before its node had joined.
+    token.queue_servers.retain(|server| server.machine_key != key);
+    if let Some(former) = former {
+        if *token.original_keys.entry(node).or_insert_with(|| former.to_vec()) == key {
+            token.original_keys.remove(&node);
+        }
+        let noted = v1::Admit { machine_key: Bytes::copy_from_slice(key), ..Default::default() };
+        note(draft, context, Kind::Admit(noted), node)?;
+    }
+    change_token::store(draft)
 }

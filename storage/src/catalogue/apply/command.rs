@@ -71,6 +71,7 @@ fn execute(
         Some(Kind::Retire(retire)) => retire::apply(draft, context, retire),
         Some(Kind::SetSetting(set)) => set_setting::apply(draft, context, set),
         Some(Kind::ChangeToken(change)) => change_token::apply(draft, context, change),
+        Some(Kind::AddQueueServer(add)) => change_token::add_queue_server(draft, context, add),
         Some(Kind::AddKey(add)) => client_key::add(draft, context, add),
         Some(Kind::GrantKey(grant)) => client_key::grant(draft, context, grant),
         Some(Kind::EndKey(end)) => client_key::end(draft, context, end),

@@ -3,13 +3,12 @@
 
 use bytes::Bytes;
 use gossamer_records::v1::{self, command::Kind};
-use prost::Message;
 
-use super::CommandContext;
 use super::draft::Draft;
 use super::note::note;
+use super::{CommandContext, change_token};
 use crate::catalogue::applied::Applied;
-use crate::catalogue::rows::{machine_key, member, retired, token};
+use crate::catalogue::rows::{machine_key, member, retired};
 use crate::kv::backend::BackendError;
 
 pub(super) fn apply(
@@ -31,6 +30,13 @@ pub(super) fn apply(
     if before.is_none() {
         draft.access().removed.insert(node);
         remove_machine_key(draft, node, retire.expelled)?;
+    }
+    // A machine may be stolen after its removal.
+    if retire.stolen {
+        draft.access().token.is_stolen = true;
+        change_token::store(draft)?;
+    }
+    if before.is_none() || retire.stolen {
         note(draft, context, Kind::Retire(*retire), 0)?;
     }
     Ok(Applied::Retired { node })
@@ -49,8 +55,7 @@ fn remove_machine_key(draft: &mut Draft<'_>, node: u64, expelled: bool) -> Resul
             .extend(access.keys.iter().filter(|(_, other)| Some(**other) == key).map(|(other, _)| *other));
         access.keys.retain(|other, _| !keyless_nodes.contains(other));
         access.token.expelled.push(key.map(|key| Bytes::copy_from_slice(&key)).unwrap_or_default());
-        let row = access.token.encode_to_vec();
-        draft.set(token::KEY, row.into())?;
+        change_token::store(draft)?;
     }
     keyless_nodes.into_iter().try_for_each(|node| draft.remove(machine_key::key(node)))
 }

@@ -1,7 +1,10 @@
-//! `a` -> what the log says about the token: its latest secrets, and the keys of expelled machines that know the current one. There is no
-//! row before the token is replaced or a machine is expelled.
+//! `a` -> what the log says about the token: its latest secrets, who else knows the current one, and what rests on it alone. There is no
+//! row while there is nothing to say.
+
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use gossamer_records::v1;
 use prost::Message;
 
 use crate::kv::backend::BackendError;
@@ -23,6 +26,18 @@ pub(in super::super) struct Token {
     /// Public keys of the machines that were expelled and know the current secret. Empty for a machine whose key was not known.
     #[prost(bytes = "bytes", repeated, tag = "2")]
     pub(in super::super) expelled: Vec<Bytes>,
+    /// The standalone queue servers that know the current secret.
+    #[prost(message, repeated, tag = "3")]
+    pub(in super::super) queue_servers: Vec<v1::QueueServer>,
+    /// Whether a stolen machine knows the current secret.
+    #[prost(bool, tag = "4")]
+    pub(in super::super) is_stolen: bool,
+    /// The latest secret that was replaced because it had leaked. Empty if there is none.
+    #[prost(bytes = "bytes", tag = "5")]
+    pub(in super::super) leaked: Bytes,
+    /// The original keys of the members that have got another key by showing the token, by node.
+    #[prost(btree_map = "uint64, bytes", tag = "6")]
+    pub(in super::super) original_keys: BTreeMap<u64, Vec<u8>>,
 }
 
 /// Decodes the row.

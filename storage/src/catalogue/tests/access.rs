@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use gossamer_records::object;
 use gossamer_records::rights::{GRANTS, Rights};
 use gossamer_records::v1::{self, command::Kind};
+use prost::Message;
 
 use super::fake;
 use super::keys::{Store, add, grant};
@@ -144,5 +146,77 @@ fn grants_are_bounded() {
         (grant("ben", &[("photos/", Rights::READ), one[0]], &["trips/"]), Applied::Invalid),
     ] {
         assert_eq!(store.apply(0, kind.clone()), expected, "{kind:?}");
+    }
+}
+
+/// A leak ends what only the token has vouched for: queue servers, and keys that have taken the place of a member's original one. A server
+/// that has proven the leaked secret cannot be recorded afterwards.
+#[test]
+fn after_a_leak() {
+    let backend: Arc<dyn Backend> = Arc::new(Memory::default());
+    let (catalogue, _) = fake::catalogue(&backend);
+    let raise = v1::Raise { level: 3, ..Default::default() };
+    catalogue.apply(vec![Entry { at: at(1), payload: Payload::Raise(raise) }]).unwrap();
+    let (secret, key) = (|byte: u8| Bytes::from(vec![byte; 16]), |byte: u8| Bytes::from(vec![byte; 32]));
+    let admit = |node, shown| {
+        Kind::Admit(v1::Admit { storage_id: secret(node), machine_key: key(shown), ..Default::default() })
+    };
+    let server = |shown, proven| {
+        let server = Some(v1::QueueServer { machine_key: key(shown), addr: "a:1".into() });
+        Kind::AddQueueServer(v1::AddQueueServer { server, proven: secret(proven) })
+    };
+    let change = |to: u8, leaked| {
+        Kind::ChangeToken(v1::ChangeToken {
+            secret: secret(to),
+            replaces: secret(to - 1),
+            leaked,
+            dropped: Vec::new(),
+        })
+    };
+    let steps: [(Kind, &[u8], &[u8]); 11] = [
+        (admit(1, 10), &[10], &[]),
+        (server(20, 1), &[10], &[20]),
+        (admit(2, 20), &[10, 20], &[]),
+        (server(30, 1), &[10, 20], &[30]),
+        (admit(1, 11), &[11, 20], &[30]),
+        (admit(2, 21), &[11, 21], &[30]),
+        (admit(2, 20), &[11, 20], &[30]),
+        (change(2, false), &[11, 20], &[30]),
+        (change(3, true), &[20], &[]),
+        (server(30, 2), &[20], &[]),
+        (server(30, 3), &[20], &[30]),
+    ];
+    for (index, (command, machines, servers)) in (2..).zip(steps) {
+        catalogue.apply(vec![entry(index, vec![own(command)])]).unwrap();
+        let access = catalogue.access().unwrap();
+        assert!(access.machines().iter().map(|key| &key[0]).eq(machines), "entry {index}");
+        assert!(
+            access.queue_servers().iter().map(|server| &server.machine_key[0]).eq(servers),
+            "entry {index}"
+        );
+        assert_eq!(*access, crate::catalogue::access::Access::read(&*backend).unwrap());
+    }
+}
+
+/// Pages of any length find each public object once.
+#[test]
+fn public_objects_in_pages() {
+    let (catalogue, _) = fake::catalogue(&(Arc::new(Memory::default()) as Arc<dyn Backend>));
+    let headers = vec![v1::Property { name: object::ACL.into(), value: object::PUBLIC.into() }];
+    let public = Bytes::from(v1::Object { headers, ..Default::default() }.encode_to_vec());
+    let name = |number: usize| format!("files/{number:03}");
+    let file = |number: usize| {
+        let object = if number.is_multiple_of(3) { public.clone() } else { Bytes::new() };
+        own(Kind::Put(v1::PutSmall { object, ..put(&name(number), b"") }))
+    };
+    catalogue.apply(vec![entry(2, (0..900).map(file).collect())]).unwrap();
+    for limit in [2, 900, 10_000] {
+        let (mut names, mut next) = (Vec::new(), Some(String::new()));
+        while let Some(after) = next {
+            let page = catalogue.published("", &after, limit).unwrap();
+            names.extend(page.0.into_iter().map(|found| found.name));
+            next = page.1;
+        }
+        assert!(names.into_iter().eq((0..900).step_by(3).map(name)), "{limit}");
     }
 }

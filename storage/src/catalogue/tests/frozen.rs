@@ -60,7 +60,8 @@ fn first_and_last_row() {
     catalogue.apply(vec![entry(2, vec![remembered]), expire(3, 1)]).unwrap();
     let before = rows(&backend, "a", "{");
     let mut frozen = catalogue.freeze().unwrap();
-    let token = v1::ChangeToken { secret: vec![1; 16].into(), replaces: vec![2; 16].into() };
+    let token =
+        v1::ChangeToken { secret: vec![1; 16].into(), replaces: vec![2; 16].into(), ..Default::default() };
     catalogue.apply(vec![entry(4, vec![own(Kind::ChangeToken(token))]), expire(5, 2)]).unwrap();
     let kinds = |rows: &[(Bytes, Bytes)]| rows.iter().map(|(key, _)| key[0]).collect::<Vec<u8>>();
     assert_eq!((kinds(&before), kinds(&rows(&backend, "a", "{"))), (b"fgo".to_vec(), b"afg".to_vec()));

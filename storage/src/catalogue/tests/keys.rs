@@ -251,7 +251,11 @@ fn rows() {
     assert_eq!(store.apply(0, Kind::SetSetting(secret)), Applied::Configured);
     store.apply(
         0,
-        Kind::ChangeToken(v1::ChangeToken { secret: vec![1; 16].into(), replaces: vec![2; 16].into() }),
+        Kind::ChangeToken(v1::ChangeToken {
+            secret: vec![1; 16].into(),
+            replaces: vec![2; 16].into(),
+            ..Default::default()
+        }),
     );
 
     let noted = store.catalogue.noted_changes().unwrap();

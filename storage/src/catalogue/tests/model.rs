@@ -132,8 +132,8 @@ impl Model {
                 self.settings.insert(set.key.clone(), set.value);
                 Applied::Configured
             }
-            // Keys of clients have tests of their own.
-            Kind::AddKey(_) | Kind::GrantKey(_) | Kind::EndKey(_) => {
+            // Keys of clients and queue servers have tests of their own.
+            Kind::AddQueueServer(_) | Kind::AddKey(_) | Kind::GrantKey(_) | Kind::EndKey(_) => {
                 unreachable!("no random entry has these")
             }
             // Hooks and mirrors have tests of their own.
@@ -153,7 +153,7 @@ impl Model {
     }
 
     fn retire(&mut self, retire: &v1::Retire) -> Applied {
-        let v1::Retire { node, fewer_voters, expelled } = *retire;
+        let v1::Retire { node, fewer_voters, expelled, .. } = *retire;
         if !self.nodes.values().any(|known| *known == node) {
             return Applied::NotFound;
         }

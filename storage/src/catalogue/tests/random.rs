@@ -86,6 +86,7 @@ impl Entries {
                 node: self.node(),
                 fewer_voters: self.random.random(),
                 expelled: self.random.random(),
+                stolen: false,
             }),
             14 | 15 => {
                 let from = format!("files/{}", self.random.random_range(0..12));
@@ -93,7 +94,7 @@ impl Entries {
             }
             16 => {
                 let [secret, replaces] = [(); 2].map(|()| vec![self.random.random_range(0..12); 16].into());
-                Kind::ChangeToken(v1::ChangeToken { secret, replaces })
+                Kind::ChangeToken(v1::ChangeToken { secret, replaces, ..Default::default() })
             }
             _ => return self.own_command(),
         };

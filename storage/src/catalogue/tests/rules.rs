@@ -161,7 +161,8 @@ fn retired_for_ever() {
     let (backend, catalogue, _) = fresh();
     let admit =
         |id: u8| own(Kind::Admit(v1::Admit { storage_id: vec![id; 16].into(), ..Default::default() }));
-    let retire = |node, fewer_voters| own(Kind::Retire(v1::Retire { node, fewer_voters, expelled: false }));
+    let retire =
+        |node, fewer_voters| own(Kind::Retire(v1::Retire { node, fewer_voters, ..Default::default() }));
     let set = own(Kind::SetSetting(v1::SetSetting { key: "voters".into(), value: 3, ..Default::default() }));
     let (key, text) = ("registry".to_owned(), "redis://here".to_owned());
     let text = own(Kind::SetSetting(v1::SetSetting { key, text, value: 0 }));

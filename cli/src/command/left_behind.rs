@@ -1,0 +1,156 @@
+//! Lists what stays in effect when a key or the token is revoked, so that a person can decide about it.
+
+use std::collections::BTreeSet;
+
+use gossamer_client::{AskError, Client, Kind, LastingEffect, Target, best_informed};
+use gossamer_proto::rights::{EVERYTHING, Rights};
+use gossamer_proto::setting::TextSetting;
+use gossamer_proto::v1::{NotedChange, command};
+
+use super::audit::{self, Row};
+use crate::failure::Failure;
+
+/// Number of public objects and buckets that are named.
+const MAX_NAMED_EFFECTS: usize = 50;
+
+/// The lines of a report. If a step fails, those of the earlier steps are still there.
+#[derive(Default)]
+pub(super) struct Report(Vec<String>);
+
+impl Report {
+    /// Prints the report to standard error. `gathered` says whether it is complete.
+    pub(super) fn tell(self, gathered: Result<(), Failure>) {
+        self.0.iter().for_each(|line| crate::show::tell!("{line}"));
+        if let Err(failure) = gathered {
+            crate::show::tell!(
+                "Not all that stays in effect was listed: {}. See `gossamer audit`",
+                failure.message
+            );
+        }
+    }
+
+    /// Adds what the key `ended` has left. `own` names the key of `client`, which sees only the folders that it owns.
+    pub(super) async fn add_key(
+        &mut self,
+        client: &Client,
+        own: Option<&str>,
+        ended: &str,
+    ) -> Result<(), Failure> {
+        let keys = client.keys().await.map_err(failed)?;
+        let changes = match client.noted_changes().await {
+            Err(error) if error.kind() == Kind::Refused => Vec::new(),
+            changes => changes.map_err(failed)?,
+        };
+        let valid: BTreeSet<&str> = keys.iter().map(|key| key.name.as_str()).collect();
+        let gives = |change: &NotedChange| match kind(change) {
+            Some(command::Kind::AddKey(add)) => valid.contains(&*add.name),
+            Some(command::Kind::GrantKey(grant)) => valid.contains(&*grant.name) && !grant.grants.is_empty(),
+            _ => false,
+        };
+        let given: Vec<Row> =
+            changes.into_iter().filter(|change| change.by == ended && gives(change)).map(Row::of).collect();
+        self.add(
+            &format!("{ended} has given rights to these keys and links, which stay:"),
+            audit::lines(&given),
+        );
+
+        let grants = keys.iter().filter(|key| Some(&*key.name) == own).flat_map(|key| &key.grants);
+        let owned = grants.filter(|(_, rights)| rights.has(Rights::OWN)).map(|(scope, _)| scope.as_str());
+        let mut folders: Vec<&str> = if own.is_some() { owned.collect() } else { vec![EVERYTHING] };
+        folders.retain(|scope| *scope == EVERYTHING || scope.ends_with('/'));
+        folders.dedup_by(|inner, outer| inner.starts_with(*outer));
+        let lines = effects(client, &folders, |lasting| lasting.by.as_deref() == Some(ended)).await?;
+        self.add(&format!("What {ended} has set up through S3 stays, until an S3 client changes it:"), lines);
+        Ok(())
+    }
+
+    /// Adds what a holder of the token may have set up or read. `replacements` is the number of replacements since the leak.
+    pub(super) async fn add_token(&mut self, client: &Client, replacements: usize) -> Result<(), Failure> {
+        let described = client.describe().await.map_err(|error| Failure::client(error.kind(), &error))?;
+        let members = best_informed(&described)
+            .into_iter()
+            .flat_map(|best| best.voters.iter().chain(&best.replicas).chain(&best.further));
+        let machines = members.map(|id| {
+            let report = described.nodes.iter().flat_map(|node| &node.report).find(|report| report.id == *id);
+            format!("node {id} at {}", report.map_or("an unknown address", |report| &report.control_addr))
+        });
+        self.add("Members get every new token. Remove those that are not yours with `gossamer node remove --stolen`:", machines.collect());
+
+        let changes = client.noted_changes().await.map_err(failed)?;
+        let mut periods = changes.split(|change| matches!(kind(change), Some(command::Kind::ChangeToken(_))));
+        let recent: Vec<Row> =
+            periods.by_ref().take(replacements + 1).flatten().cloned().map(Row::of).collect();
+        self.add(
+            "These changes were made while the former token was valid. Undo those that are not yours:",
+            audit::lines(&recent),
+        );
+        if periods.next().is_some() || changes.last().is_some_and(|oldest| oldest.number > 1) {
+            self.0.push(
+                "For earlier changes, see `gossamer audit`, `key ls`, `hook ls` and `mirror ls`.".to_owned(),
+            );
+        }
+        self.add(
+            "Whoever had the token or a disk may know these secrets. Replace them:",
+            secrets(client).await?,
+        );
+        self.add("These work through S3 without any key:", effects(client, &[EVERYTHING], |_| true).await?);
+        Ok(())
+    }
+
+    fn add(&mut self, heading: &str, lines: Vec<String>) {
+        if !lines.is_empty() {
+            self.0.push(heading.to_owned());
+            self.0.extend(lines.into_iter().map(|line| format!("  {line}")));
+        }
+    }
+}
+
+/// The secrets in the catalogue, other than the token.
+async fn secrets(client: &Client) -> Result<Vec<String>, Failure> {
+    let mut secrets = Vec::new();
+    for setting in client.settings().await.map_err(|error| Failure::client(error.kind(), &error))? {
+        match TextSetting::of_key(&setting.key).filter(|_| setting.is_set) {
+            Some(TextSetting::RegistryKey) => secrets
+                .push("the registry key: `gossamer config set registry-key FILE` in each cluster".to_owned()),
+            Some(TextSetting::Registry) if setting.text.contains('@') => {
+                secrets.push(format!("the password of the registry {}", setting.text))
+            }
+            _ => {}
+        }
+    }
+    for key in client.keys().await.map_err(failed)? {
+        secrets.extend(key.id.map(|id| format!("the secret of the key {} (S3 id {id})", key.name)));
+    }
+    for subscription in client.subscriptions().await.map_err(failed)? {
+        if let Target::Hook { url } = subscription.target {
+            secrets.push(format!("the secret of hook {} to {url}", subscription.number));
+        }
+    }
+    Ok(secrets)
+}
+
+async fn effects(
+    client: &Client,
+    folders: &[&str],
+    is_wanted: impl Fn(&LastingEffect) -> bool,
+) -> Result<Vec<String>, Failure> {
+    let (mut rows, mut left_out) = (Vec::new(), 0);
+    let mut keep = |lasting| match is_wanted(&lasting) {
+        true if rows.len() < MAX_NAMED_EFFECTS => rows.push(Row::of_effect(lasting)),
+        true => left_out += 1,
+        false => {}
+    };
+    for folder in folders {
+        audit::each_effect(client, folder, &mut keep).await?;
+    }
+    let more = (left_out > 0).then(|| format!("and {left_out} more: see `gossamer audit --public`"));
+    Ok(audit::lines(&rows).into_iter().chain(more).collect())
+}
+
+fn kind(change: &NotedChange) -> Option<&command::Kind> {
+    change.command.as_ref()?.kind.as_ref()
+}
+
+fn failed(error: AskError) -> Failure {
+    Failure::client(error.kind(), &error)
+}

@@ -1,0 +1,166 @@
+//! Access ends when it is revoked, and the commands name what stays in effect.
+
+use std::fs;
+
+use super::clients::Clients;
+use super::gateway::Gateway;
+use super::lab::Lab;
+use crate::cluster::wait;
+use crate::program::CommandResult;
+
+#[track_caller]
+fn assert_names(text: &str, named: &[&str], unnamed: &[&str]) {
+    named.iter().for_each(|word| assert!(text.contains(word), "no {word:?} in: {text}"));
+    unnamed.iter().for_each(|word| assert!(!text.contains(word), "{word:?} in: {text}"));
+}
+
+/// Clients with the token or key that a command has printed.
+fn printed<'lab>(lab: &'lab Lab, ran: &CommandResult) -> Clients<'lab> {
+    Clients::new(lab, ran.text().trim().to_owned())
+}
+
+/// Starts a standalone queue server, and waits until the cluster knows it.
+fn start_queue(lab: &Lab, clients: &Clients<'_>, host: &str) {
+    let dir = lab.path(host).join("data");
+    lab.spawn(
+        host,
+        "queue",
+        &["gossamer", "queue", "--dir", dir.to_str().unwrap()],
+        &[("GOSSAMER_TOKEN", &clients.token)],
+    );
+    let addr = format!("10.1.0.{}:4068  connected", &host[1..]);
+    wait("the queue server", || clients.run("h1", &["queue", "ls"]).text().contains(&addr).then_some(()));
+}
+
+/// Waits until the queue server on a host has lost its nodes, so that nobody can tell it a token any more. Returns its token.
+fn last_token(lab: &Lab, host: &str) -> String {
+    let ready = ["curl", "-sf", "--noproxy", "*", "http://127.0.0.1:4069/readyz"];
+    wait("the end of its sessions", || (lab.run(host, &ready).code == 22).then_some(()));
+    lab.token_now(host)
+}
+
+/// Standalone queue servers get each new token until they are removed or the token has leaked. A leak also ends a running watch.
+#[test]
+fn leaked_token() {
+    let Some(lab) = Lab::start(3) else { return };
+    let first = lab.found("h1", "lab");
+    first.run("h1", &["key", "add", "anna", "--read", "/"]).ok();
+    ["h2", "h3"].iter().for_each(|host| start_queue(&lab, &first, host));
+    let ran = first.run("h1", &["token", "new"]).ok();
+    assert_names(&ran.stderr, &["10.1.0.2:4068 gets", "10.1.0.3:4068 gets"], &[]);
+    let second = printed(&lab, &ran);
+    ["h2", "h3"].iter().for_each(|host| assert_eq!(first.renewed(host).token, second.token));
+
+    second.run("h1", &["queue", "remove", "10.1.0.1"]).fails(3, "queue ls");
+    let third =
+        printed(&lab, &second.run("h1", &["queue", "remove", "10.1.0.3", "--queue", "10.1.0.3"]).ok());
+    assert_eq!(second.renewed("h2").token, third.token);
+    assert_eq!(last_token(&lab, "h3"), second.token);
+
+    third.run("h1", &["key", "add", "app", "--id", "app", "--read", "/"]).ok();
+    let watch = "gossamer watch files/ --queue 10.1.0.1 --timeout 3s; echo ended $?";
+    lab.spawn("h3", "watch", &["bash", "-c", watch], &[("GOSSAMER_TOKEN", &third.token)]);
+    wait("the watch", || {
+        third.put("h1", "files/before", 1, 1);
+        lab.log("h3", "watch").contains("before").then_some(())
+    });
+    let ran = third.run("h1", &["token", "new", "--leaked", "--queue", "10.1.0.2"]).ok();
+    let named = ["10.1.0.2:4068 is shut out", "node 1 at", "key added app", "secret of the key app"];
+    assert_names(&ran.stderr, &named, &["anna", "relayed", "Not all"]);
+    let fourth = printed(&lab, &ran);
+    fourth.put("h1", "files/secret", 1, 1);
+    let watched =
+        wait("the watch to end", || Some(lab.log("h3", "watch")).filter(|log| log.contains("ended ")));
+    assert_names(&watched, &[], &["files/secret", "ended 0"]);
+    assert_eq!(last_token(&lab, "h2"), third.token);
+    assert_eq!(fourth.run("h1", &["queue", "ls"]).ok().text(), "");
+    assert_names(
+        &fourth.run("h1", &["audit"]).ok().text(),
+        &["queue server added 10.1.0.3", "after a leak"],
+        &[],
+    );
+}
+
+/// A theft counts as a leak, even if it is reported after the removal. Both commands also work if they cut off the only queue server.
+#[test]
+fn stolen_machine() {
+    let Some(lab) = Lab::start(3) else { return };
+    let first = lab.found("h1", "lab");
+    first.run("h1", &["key", "add", "app", "--id", "app", "--read", "/"]).ok();
+    first.up(&["h2"]);
+    start_queue(&lab, &first, "h3");
+    let id = first.id("h1", "h2").to_string();
+    let remove = ["node", "remove", &id, "--stolen", "--yes"];
+    let ran = first.run("h3", &remove).ok();
+    assert_names(&ran.stderr, &["10.1.0.3:4068 is shut out", "secret of the key app"], &[]);
+    let second = first.renewed("h1");
+    assert_eq!([last_token(&lab, "h3"), lab.token_now("h2")], [&*first.token; 2]);
+
+    lab.end("h1");
+    lab.call(&["kill", "h2", "h3"]);
+    let dir = lab.path("h1").join("data");
+    let node = ["gossamer", "node", "--dir", dir.to_str().unwrap(), "--queue", "10.1.0.3", "--reserve", "16"];
+    lab.spawn("h1", "node", &node, &[]);
+    start_queue(&lab, &second, "h3");
+    second.run("h2", &remove).ok();
+    let third = second.renewed("h1");
+    lab.call(&["kill", "h3"]);
+    start_queue(&lab, &third, "h3");
+    let ran = third.run("h2", &["token", "new", "--leaked"]).ok();
+    assert_eq!(third.renewed("h1").token, ran.text().trim());
+    assert_eq!(last_token(&lab, "h3"), third.token);
+}
+
+/// What a key has published or granted is shown while it lasts. The keys that it makes have its date. The server is started as in the
+/// image, and keeps the token out of its log.
+#[test]
+fn left_by_a_key() {
+    let Some(lab) = Lab::start(1) else { return };
+    let dir = lab.path("h1").join("data");
+    let up = ["gossamer", "up", "--s3", "--reserve", "16", "--dir", dir.to_str().unwrap()];
+    lab.spawn("h1", "up", &up, &[("GOSSAMER_HIDE_TOKEN", "1")]);
+    let token = wait("the token", || fs::read_to_string(dir.join("token")).ok());
+    let all = Clients::new(&lab, token.trim().to_owned());
+    let add = |maker: &Clients<'_>, name, options: &[&str]| {
+        let key = maker
+            .run("h1", &[&["key", "add", name, "--id", name, "--json"], options].concat())
+            .ok()
+            .json()
+            .remove(0);
+        let login = Some(format!("{name}:{}", key["secret"].as_str().unwrap()));
+        (
+            Clients::new(&lab, key["key"].as_str().unwrap().to_owned()),
+            Gateway { lab: &lab, host: "h1", login },
+        )
+    };
+    let (owner, owners_s3) =
+        add(&all, "owner", &["--own", "photos/", "--own", "site/", "--until", "2099-01-01"]);
+    let (_, writers_s3) = add(&owner, "writer", &["--read", "photos/", "--write", "photos/"]);
+    add(&owner, "late", &["--read", "photos/", "--until", "2100-01-01"]);
+    add(&owner, "early", &["--read", "photos/", "--until", "2098-01-01"]);
+    let keys = all.run("h1", &["key", "ls", "--json"]).ok().json();
+    let years: Vec<&str> = keys.iter().map(|key| &key["until"].as_str().unwrap()[..4]).collect();
+    assert_eq!(years, ["2099", "2099", "2099", "2098"]);
+
+    let public = ["-H", "x-amz-acl: public-read"];
+    owners_s3.request("PUT", "site", &public);
+    ["photos/old", "photos/closed", "site/index"].iter().for_each(|name| all.put("h1", name, 1, 1));
+    writers_s3.request("PUT", "photos/old?acl=", &public);
+    writers_s3.request("PUT", "photos/new", &[&public[..], &["-d", "x"]].concat());
+    for (name, is_public) in [("photos/old", true), ("photos/closed", false), ("site/index", true)] {
+        assert_eq!(
+            all.run("h1", &["stat", name, "--json"]).ok().json()[0]["public"] == true,
+            is_public,
+            "{name}"
+        );
+    }
+    let told = owner.run("h1", &["key", "end", "writer"]).ok().stderr;
+    assert_names(&told, &["photos/old", "photos/new"], &["closed", "site/", "Not all"]);
+    owner.run("h1", &["audit", "--public"]).fails(6, "may not own everything");
+    owners_s3.request("PUT", "photos/old?acl=", &["-H", "x-amz-acl: private"]);
+    let told = all.run("h1", &["key", "end", "owner"]).ok().stderr;
+    assert_names(&told, &["public bucket site/", "key added late"], &["writer"]);
+    let audit = all.run("h1", &["audit"]).ok().text();
+    assert_names(&audit, &["writer  public object photos/new", "public bucket site/"], &["photos/old"]);
+    assert_names(&lab.log("h1", "up"), &["New cluster"], &[&all.token]);
+}
