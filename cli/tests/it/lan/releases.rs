@@ -1,16 +1,18 @@
 //! Compatibility with released programs: their data folders can be opened, and their nodes run in one cluster with new ones.
 //! `GOSSAMER_RELEASES` names a folder that contains `NAME-gossamer.zst` and `NAME-folders.tar.zst` for each release. The archive has
 //! data folders `h1`, `h2`, …, the cluster's `token`, and the output of `ls -r --json` and `config --json` in `files.jsonl` and
-//! `config.jsonl`. `testbed/release` makes both files.
+//! `config.jsonl`. From level 2 on, it also has `reader-key`, `ended-key` and `s3-secret`. `testbed/release` makes both files.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use gossamer_proto::level::{self, HIGHEST, LEVELS};
 use serde_json::Value;
 
 use super::clients::Clients;
+use super::gateway::Gateway;
 use super::lab::Lab;
 use super::say;
 use crate::cluster::wait;
@@ -21,7 +23,7 @@ const CLIENT: &str = "h5";
 const MEMBERS: usize = 3;
 
 /// All files and settings are there. Then each machine in turn is downgraded to the released program and upgraded again, while clients of
-/// both versions write files and read each other's files. `status` names the client that does not encrypt.
+/// both versions write files and read each other's files. `status` names a client that does not encrypt. At last the level rises.
 #[test]
 fn opened_whole_and_side_by_side() {
     for release in Release::all() {
@@ -68,13 +70,19 @@ impl Release {
     }
 }
 
+/// The highest level of a released program.
+pub(super) fn level_of(program: &str) -> u32 {
+    let version = String::from_utf8(Command::new(program).arg("--version").output().unwrap().stdout).unwrap();
+    LEVELS.iter().find(|level| version.contains(level.program)).expect("a released version").number
+}
+
 fn open(lab: &Lab, left: &Path, released: &str) {
     let machines: Vec<String> = (1..5).map(|number| format!("h{number}")).collect();
     for machine in &machines {
         let data = lab.path(machine).join("data");
         fs::remove_dir(&data).unwrap();
         run(Command::new("mv").arg(left.join(machine)).arg(&data));
-        lab.up(machine, &[]);
+        lab.up(machine, &["--s3"]);
     }
     let token = fs::read_to_string(left.join("token")).unwrap().trim().to_owned();
     let clients = Clients::new(lab, token);
@@ -90,16 +98,24 @@ fn open(lab: &Lab, left: &Path, released: &str) {
     }
 
     // The node that was removed exits by itself.
-    let removed = |machine: &&String| lab.log(machine, "up").contains("was removed from this cluster");
+    let removed = |machine: &&String| lab.log(machine, "up").contains("was removed");
     let there: Vec<&String> = wait("the removed machine to end", || {
         let there: Vec<&String> = machines.iter().filter(|machine| !removed(machine)).collect();
         (there.len() == MEMBERS).then_some(there)
     });
+    let released_level = level_of(released);
+    let assert_kept = || {
+        if released_level >= level::OBJECTS {
+            assert_access_kept(lab, &clients, left);
+            assert_objects_kept(lab, there[0], left);
+        }
+    };
+    assert_kept();
     let ours = format!("{}/bin/gossamer", lab.path("").display());
     for (way, program) in [("back", released), ("forth", &ours)] {
         for machine in &there {
             lab.end(machine);
-            lab.up_with(program, machine, &[]);
+            lab.up_with(program, machine, if program == ours { &["--s3"] } else { &[] });
             for (writer, reader) in [(released, ours.as_str()), (&ours, released)] {
                 let name = format!("{way}/{machine}/{}", if writer == released { "old" } else { "new" });
                 let client = |program: &str, args: &[&str]| {
@@ -118,10 +134,51 @@ fn open(lab: &Lab, left: &Path, released: &str) {
     );
     lab.run(CLIENT, &[released, "--token", &clients.token, "ls"]).ok();
     let status = clients.run(CLIENT, &["status"]).ok().text();
-    assert!(
-        status.contains("1 client does not encrypt") && status.contains("upgrade gossamer at 10.1.0.5;"),
-        "{status}"
-    );
+    let is_named =
+        status.contains("1 client does not encrypt") && status.contains("upgrade gossamer at 10.1.0.5;");
+    assert_eq!(is_named, released_level < level::MACHINE_KEYS, "{status}");
+
+    let domains = ["config", "set", "s3-domains", "s3.example.org"];
+    clients.run(CLIENT, &domains).fails(6, "needs level 3");
+    clients.run(CLIENT, &["config", "set", "level", "now"]).ok();
+    clients.run(CLIENT, &domains).ok();
+    wait("the level", || clients.status(CLIENT).filter(|status| status["level"] == HIGHEST));
+    clients.verify(CLIENT, MEMBERS);
+    assert_kept();
+}
+
+/// Keys have the rights that they had. The hook, the retained message and the noted changes are there.
+fn assert_access_kept(lab: &Lab, clients: &Clients<'_>, left: &Path) {
+    let key = |file| Clients::new(lab, fs::read_to_string(left.join(file)).unwrap().trim().to_owned());
+    let reader = key("reader-key");
+    let readable = ["ls", "-r", "tree/src/docs/"];
+    assert_eq!(reader.run(CLIENT, &readable).ok().text(), clients.run(CLIENT, &readable).ok().text());
+    reader.run(CLIENT, &["cat", "objects/tagged"]).fails(6, "may not read");
+    key("ended-key").run(CLIENT, &readable).exit(6);
+    assert_eq!(reader.run(CLIENT, &["sub", "home/#", "--count", "1"]).ok().text(), "home/door  closed\n");
+    let hooks = clients.run(CLIENT, &["hook", "ls", "--json"]).ok().json();
+    assert!(hooks.len() == 1 && hooks[0]["prefix"] == "quiet/", "{hooks:?}");
+    let audit = clients.run(CLIENT, &["audit"]).ok().text();
+    for change in ["token replaced", "key ended ended", "app  public object objects/tagged"] {
+        assert!(audit.contains(change), "{audit}");
+    }
+}
+
+/// S3 clients find the settings of the bucket, the metadata of objects, and both uploads in parts.
+fn assert_objects_kept(lab: &Lab, host: &str, left: &Path) {
+    let secret = fs::read_to_string(left.join("s3-secret")).unwrap();
+    let app = Gateway { lab, host, login: Some(format!("app:{}", secret.trim())) };
+    for (gateway, path, expected) in [
+        (&app, "objects?cors=", "<AllowedOrigin>https://example.org<"),
+        (&app, "objects?lifecycle=", "<Days>30<"),
+        (&app, "objects/tagged?tagging=", "<Key>a</Key><Value>1<"),
+        (&app, "objects?prefix=joined", "-2&quot;</ETag><Size>10485760<"),
+        (&app, "objects?uploads=", "<Key>unfinished<"),
+        (&Gateway { lab, host, login: None }, "objects/tagged", "x-amz-meta-colour: red"),
+    ] {
+        let answer = gateway.request("GET", path, &[]);
+        assert!(answer.contains(expected), "{path}: {answer}");
+    }
 }
 
 fn lines(path: &Path) -> Vec<Value> {

@@ -11,7 +11,7 @@ use gossamer_proto::v1::Access;
 
 use super::clients::Clients;
 use super::lab::{Lab, RESERVE_MIB};
-use super::releases::Release;
+use super::releases::{Release, level_of};
 use super::{say, sniffed};
 use crate::cluster::wait;
 use crate::content::{self, MIB};
@@ -41,6 +41,9 @@ fn after_the_last_machine() {
         let clients = Clients::new(&lab, lab.token(NODES[0]));
         NODES[1..].iter().for_each(|node| lab.up_with(&released, node, &["--token", &clients.token]));
         clients.wait_voters(CLIENT, 3);
+        let before = wait_released_level(&clients, &released);
+        // The released leader would take this for an ordinary replacement.
+        clients.run(CLIENT, &["token", "new", "--leaked"]).fails(6, "needs level 3");
 
         let ended = AtomicBool::new(false);
         let written = thread::scope(|scope| {
@@ -49,7 +52,7 @@ fn after_the_last_machine() {
             let users = [("old", released.as_str()), ("new", CURRENT_PROGRAM)]
                 .map(|(who, program)| scope.spawn(|| write_and_read(&clients, &lab, program, who, &ended)));
             for program in [CURRENT_PROGRAM, &released, CURRENT_PROGRAM] {
-                NODES.iter().for_each(|node| replace(&clients, &lab, program, node));
+                NODES.iter().for_each(|node| replace(&clients, &lab, program, node, before));
             }
             rise(&clients, &lab, &released);
             ended.store(true, Relaxed);
@@ -58,7 +61,9 @@ fn after_the_last_machine() {
         say(&format!("{} and {} files were written meanwhile", written[0].len(), written[1].len()));
         assert_release_refused(&clients, &lab, &released);
         clients.verify(CLIENT, NODES.len());
-        assert_no_downgrade(&clients, &lab, &released);
+        if before < level::MACHINE_KEYS {
+            assert_no_downgrade(&clients, &lab, &released);
+        }
         sniffed::reveals_nothing(&lab, &clients, NODES.len());
         for node in NODES {
             let format = fs::read_to_string(lab.path(node).join("data/format")).unwrap();
@@ -70,12 +75,17 @@ fn after_the_last_machine() {
             let content = fs::read(got.join(&name["rise/".len()..])).unwrap();
             assert!(content == content::bytes(seed, length), "{name} differs");
         }
-        assert_token_stays_until_replaced(&clients, &lab, &released);
+        if before < level::MACHINE_KEYS {
+            assert_token_stays_until_replaced(&clients, &lab, &released);
+        } else {
+            clients.run(CLIENT, &["node", "remove", &clients.id(CLIENT, NODES[2]).to_string(), "--yes"]).ok();
+            lab.run(CLIENT, &[&released, "--token", &clients.renewed(NODES[0]).token, "ls"]).ok();
+        }
     }
 }
 
-/// A machine is off while the level rises and the token is replaced, so it has never seen a key in the log. It comes back untold, because
-/// the machines have learnt each other's keys from heartbeats.
+/// A machine is off while the level rises and the token is replaced. It comes back untold, even from the first level, at
+/// which the machines learn each other's keys from heartbeats.
 #[test]
 fn off_until_after_a_new_token() {
     for release in Release::all() {
@@ -86,11 +96,13 @@ fn off_until_after_a_new_token() {
         let former = Clients::new(&lab, lab.token(NODES[0]));
         NODES[1..].iter().for_each(|node| lab.up_with(&released, node, &["--token", &former.token]));
         former.wait_voters(CLIENT, 3);
-        NODES.iter().for_each(|node| replace(&former, &lab, CURRENT_PROGRAM, node));
+        let before = wait_released_level(&former, &released);
+        NODES.iter().for_each(|node| replace(&former, &lab, CURRENT_PROGRAM, node, before));
         for node in NODES {
             wait("the keys of all machines", || {
                 let access = Access::of_file(&fs::read(lab.path(node).join("data/access")).ok()?)?;
-                (access.heard_machines().len() == NODES.len() && access.machines().is_empty()).then_some(())
+                let expected = if before < level::MACHINE_KEYS { [NODES.len(), 0] } else { [0, NODES.len()] };
+                ([access.heard_machines().len(), access.machines().len()] == expected).then_some(())
             });
         }
 
@@ -106,8 +118,14 @@ fn off_until_after_a_new_token() {
     }
 }
 
-/// Restarts a node with another program.
-fn replace(clients: &Clients<'_>, lab: &Lab, program: &str, node: &str) {
+/// Waits until a new cluster has the level of its released program, and returns it.
+fn wait_released_level(clients: &Clients<'_>, released: &str) -> u32 {
+    let highest = level_of(released);
+    wait("the level of the release", || (level(clients) == u64::from(highest)).then_some(highest))
+}
+
+/// Restarts a node with another program. The cluster has to stay at the level `before`.
+fn replace(clients: &Clients<'_>, lab: &Lab, program: &str, node: &str, before: u32) {
     lab.end(node);
     if program == CURRENT_PROGRAM && node == NODES[2] {
         // The other nodes agree to the new level, but this node had the released program at its last report.
@@ -115,7 +133,7 @@ fn replace(clients: &Clients<'_>, lab: &Lab, program: &str, node: &str) {
         // Longer than the leader needs to check whether the level can rise.
         thread::sleep(Duration::from_secs(5));
     }
-    assert_eq!(level(clients), 1, "{node} has not agreed");
+    assert_eq!(level(clients), u64::from(before), "{node} has not agreed");
     lab.up_with(program, node, &[]);
     wait_equal(clients);
 }
@@ -144,7 +162,9 @@ fn assert_release_refused(clients: &Clients<'_>, lab: &Lab, released: &str) {
     let aside = lab.path(node).join("aside");
     fs::rename(&data, &aside).unwrap();
     fs::create_dir(&data).unwrap();
-    lab.up_with(released, node, &["--token", &clients.token]);
+    // As on a new machine, nothing says that there was a data folder before.
+    let join = [released, "up", "--dir", data.to_str().unwrap(), "--token", &clients.token];
+    lab.spawn(node, "up", &join, &[("GOSSAMER_KNOWN", "/dev/null")]);
     wait("the refusal", || lab.log(node, "up").contains(&refusal()).then_some(()));
     // The released program may keep retrying, because its own queue server does not refuse it.
     lab.call(&["kill", node]);
