@@ -16,7 +16,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use gossamer_proto::disk::MIN_ROOM_BYTES;
 use gossamer_proto::limits::RPC;
-use gossamer_proto::v1::StateRequest;
+use gossamer_proto::v1::{NodeReport, StateRequest};
 use gossamer_world::known_bug::{self, KnownBug};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
@@ -119,14 +119,23 @@ impl Succession {
     }
 
     async fn successors(&self, reason: Reason, view: &View, request: StateRequest) -> Vec<u64> {
-        let limit = if reason == Reason::Stopping { STOP_REPORT_TIMEOUT } else { reason.max_disk_wait() };
+        let limit =
+            if reason == Reason::Stopping { STOP_REPORT_TIMEOUT } else { reason.max_disk_wait().min(RPC) };
         let silent = self.raft.silent(RPC);
         let others = view.voters.iter().filter(|id| **id != view.id && !silent.contains(id));
-        let asked = others.map(|id| timeout(limit, self.peers.report(*id, request)));
+        let asked = others.map(|id| timeout(limit, self.report(*id, request)));
         let reports: Vec<_> = join_all(asked).await.into_iter().flatten().flatten().collect();
         let mut successors = choice::successors(reason, &view.configs, &reports);
         successors.retain(|id| !self.catalogue.has_removed(*id));
         successors
+    }
+
+    /// Asks a second time after an error: that an idle connection has broken shows only when it is used.
+    async fn report(&self, voter: u64, request: StateRequest) -> Option<NodeReport> {
+        match self.peers.report(voter, request).await {
+            None => self.peers.report(voter, request).await,
+            report => report,
+        }
     }
 
     /// Called when `bytes` did not fit on this node's disk. Hands over if they fit on a majority, and returns whether the sender should
