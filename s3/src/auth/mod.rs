@@ -282,7 +282,10 @@ fn in_query(query: &Query, now: u64) -> Result<SignatureClaim<'_>, S3Error> {
     if field("X-Amz-Algorithm")? != "AWS4-HMAC-SHA256" {
         return Err(malformed());
     }
-    if began + valid < now || began > now + MAX_SKEW_SECONDS {
+    if began > now + MAX_SKEW_SECONDS {
+        return Err(S3Error::denied("the URL is not valid yet by the clock of this machine"));
+    }
+    if began + valid < now {
         return Err(expired());
     }
     let (signed_headers, signature) = (field("X-Amz-SignedHeaders")?, field("X-Amz-Signature")?);
@@ -290,5 +293,5 @@ fn in_query(query: &Query, now: u64) -> Result<SignatureClaim<'_>, S3Error> {
 }
 
 fn expired() -> S3Error {
-    S3Error::denied("the URL has expired, or is not valid yet")
+    S3Error::denied("the URL has expired")
 }

@@ -204,8 +204,9 @@ async fn look_up_parts(call: &Call, id: &str, wanted: &[RequestedPart]) -> Resul
     let found = look_up(call.client(), &names).await?;
     let mut parts = Vec::new();
     for (wanted, part) in wanted.iter().zip(found) {
+        let fault = if part.is_some() { "has another ETag" } else { "is not there" };
         let part = part.filter(|part| etag_of(part) == wanted.etag).ok_or_else(|| {
-            let why = format!("part {} is not there, or has another ETag", wanted.number);
+            let why = format!("part {} {fault}", wanted.number);
             S3Error::new(StatusCode::BAD_REQUEST, "InvalidPart", why)
         })?;
         let known = checksum(&part.given).map(|(algorithm, value)| (algorithm.element(), value));

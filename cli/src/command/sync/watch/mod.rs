@@ -24,6 +24,7 @@ use std::time::Duration;
 use gossamer_client::{Changed, Watch, WatchError, What};
 use gossamer_proto::name;
 use gossamer_world::World;
+use rustix::io::Errno;
 use tokio::time::{Instant, sleep_until};
 
 use self::watcher::FolderWatcher;
@@ -178,9 +179,16 @@ impl Source {
             Err(error) => {
                 let here = sides.pair.here.display();
                 if !std::mem::replace(has_warned, true) {
+                    let remedy = match Errno::from_io_error(&error) {
+                        Some(Errno::NOSPC) => ". It has too many folders: raise fs.inotify.max_user_watches",
+                        Some(Errno::MFILE) => {
+                            ". Too many programs watch folders: raise fs.inotify.max_user_instances"
+                        }
+                        _ => "",
+                    };
                     tell!(
                         "gossamer: the system does not tell what changes in {here} ({error}), so everything is compared again \
-                         and again. It may have too many folders: raise fs.inotify.max_user_watches"
+                         and again{remedy}"
                     );
                 }
             }
