@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use gossamer_proto::hash::Hash;
+use gossamer_proto::limits::SEAL_PAUSE;
 use gossamer_proto::v1::{self, Code, Failure};
 
 use super::WriteContext;
 use super::answer::chunks_failed;
-use super::pin::{PinError, pin_durably};
+use super::pin::{PinError, pin, pin_durably};
 
 /// Answers within the time limit of the request.
 pub(super) async fn confirm(context: &WriteContext, request: v1::SealRequest) -> v1::SealAnswer {
@@ -22,10 +23,38 @@ pub(super) async fn confirm(context: &WriteContext, request: v1::SealRequest) ->
 async fn attempt(context: &WriteContext, request: v1::SealRequest) -> Result<v1::SealAnswer, Failure> {
     let hashes =
         Hash::list(&request.chunks).map_err(|error| Failure::new(Code::Invalid, error.to_string()))?;
+    tokio::select! {
+        biased;
+        answer = gather(context, &request, &hashes) => answer,
+        error = keep(context, &hashes, request.depth) => Err(pin_failed(error)),
+    }
+}
+
+/// Protects the chunks that have arrived again after each Collect. On a slow link, they would otherwise be freed before the last one is
+/// there. Returns only if that fails.
+async fn keep(context: &WriteContext, hashes: &[Hash], depth: u32) -> PinError {
+    let mut number = context.config.catalogue.collect_number();
+    loop {
+        tokio::time::sleep(SEAL_PAUSE).await;
+        if context.config.catalogue.collect_number() > number {
+            match pin(context, hashes.to_vec(), depth).await {
+                Ok(held) => number = held.collect_number,
+                Err(error) => return error,
+            }
+        }
+    }
+}
+
+/// Fetches missing chunks until all are durable, or none arrives any more.
+async fn gather(
+    context: &WriteContext,
+    request: &v1::SealRequest,
+    hashes: &[Hash],
+) -> Result<v1::SealAnswer, Failure> {
     let (chunks, blocking) = (&context.config.chunks, context.config.world.blocking);
     loop {
         let arrivals = chunks.arriving().watch();
-        let held = pin_durably(context, hashes.clone(), request.depth).await.map_err(pin_failed)?;
+        let held = pin_durably(context, hashes.to_vec(), request.depth).await.map_err(pin_failed)?;
         if held.missing.is_empty() {
             let collect_number = held.collect_number;
             return Ok(v1::SealAnswer { sealed: true, collect_number, ..Default::default() });
