@@ -1,4 +1,4 @@
-//! For `fuzz/` only: the proofs at the beginning of a connection, its encrypted records, and the heading before chunks.
+//! For `testing/fuzz/` only: the proofs at the beginning of a connection, its encrypted records, and the heading before chunks.
 
 use std::io;
 

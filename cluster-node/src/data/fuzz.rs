@@ -1,4 +1,4 @@
-//! For `fuzz/` and tests only: requests that arrive in arbitrary parts.
+//! For `testing/fuzz/` and tests only: requests that arrive in arbitrary parts.
 
 use std::collections::VecDeque;
 use std::io;

@@ -1,4 +1,4 @@
-//! For `fuzz/` only: passes bytes from the wire and the disk through the conversions.
+//! For `testing/fuzz/` only: passes bytes from the wire and the disk through the conversions.
 
 use bytes::Bytes;
 use gossamer_proto::v1;

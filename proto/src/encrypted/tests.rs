@@ -88,7 +88,7 @@ async fn all_arrives() {
 }
 
 /// A file on a disk arrives whole over TCP, between other answers and at a slow reader, and its end is reported. Where the kernel has
-/// TLS, it is the one that encrypts (`testbed/kernel-tls`).
+/// TLS, it is the one that encrypts (`testing/testbed/kernel-tls`).
 #[tokio::test]
 async fn files_arrive_over_tcp() {
     let sessions_of_kernel = || {

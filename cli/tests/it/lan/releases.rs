@@ -1,7 +1,7 @@
 //! Compatibility with released programs: their data folders can be opened, and their nodes run in one cluster with new ones.
 //! `GOSSAMER_RELEASES` names a folder that contains `NAME-gossamer.zst` and `NAME-folders.tar.zst` for each release. The archive has
 //! data folders `h1`, `h2`, …, the cluster's `token`, and the output of `ls -r --json` and `config --json` in `files.jsonl` and
-//! `config.jsonl`. From level 2 on, it also has `reader-key`, `ended-key` and `s3-secret`. `testbed/release` makes both files.
+//! `config.jsonl`. From level 2 on, it also has `reader-key`, `ended-key` and `s3-secret`. `testing/testbed/release` makes both files.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -44,7 +44,7 @@ impl Release {
     /// All releases. If `GOSSAMER_RELEASES` is not set, prints a line that says so and returns none.
     pub(super) fn all() -> Vec<Release> {
         let Some(folder) = std::env::var_os("GOSSAMER_RELEASES").map(PathBuf::from) else {
-            say("SKIPPED: released programs: set GOSSAMER_RELEASES to a folder from testbed/release");
+            say("SKIPPED: released programs: set GOSSAMER_RELEASES to a folder from testing/testbed/release");
             return Vec::new();
         };
         let names =

@@ -19,7 +19,7 @@ use crate::program::{CommandResult, command, finish};
 use crate::wait::WAIT_TIMEOUT;
 
 /// The path of the script.
-const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/lan-lab/lab");
+const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/lan-lab/lab");
 
 /// Timeout for a command on a host: twice the longest timeout that a test passes to a command.
 const RUN_TIMEOUT: Duration = Duration::from_secs(120);

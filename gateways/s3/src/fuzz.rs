@@ -1,4 +1,4 @@
-//! For `fuzz/` only: reads bodies, documents and texts of requests, and writes what it has read.
+//! For `testing/fuzz/` only: reads bodies, documents and texts of requests, and writes what it has read.
 
 use std::convert::Infallible;
 

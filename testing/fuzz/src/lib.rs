@@ -13,7 +13,7 @@
 //! - `corpus/`: inputs that once reached new code, and inputs that found a bug
 //!
 //! # How to run
-//! `fuzz/run 60` runs each target for a minute with libFuzzer, and `fuzz/run 60 log` only one of them. `./test -p gossamer-fuzz` replays
+//! `testing/fuzz/run 60` runs each target for a minute with libFuzzer, and `testing/fuzz/run 60 log` only one of them. `./test -p gossamer-fuzz` replays
 //! the corpus and a few thousand mutated inputs, which are the same in every run.
 //!
 //! # Invariants

@@ -1,4 +1,4 @@
-//! For `fuzz/` only: reads what a broker has saved.
+//! For `testing/fuzz/` only: reads what a broker has saved.
 
 use gossamer_proto::v1::SavedTopics;
 use tokio::time::Instant;

@@ -1,4 +1,4 @@
-//! For `fuzz/` only: any bytes, sealed with the right key.
+//! For `testing/fuzz/` only: any bytes, sealed with the right key.
 
 use bytes::Bytes;
 

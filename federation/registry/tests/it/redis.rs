@@ -13,7 +13,7 @@ use crate::server::{Server, free_port, is_installed, wait};
 
 /// The command from docs/clusters.md that creates a user, with this password.
 fn documented_user(password: &str) -> String {
-    let docs = include_str!("../../../docs/clusters.md");
+    let docs = include_str!("../../../../docs/clusters.md");
     let (_, command) = docs.split_once("ACL SETUSER ").unwrap();
     let (command, _) = command.split_once("```").unwrap();
     assert!(command.contains(">PASSWORD"));
@@ -195,7 +195,7 @@ async fn self_signed() {
         let ran = again.env_remove("SSL_CERT_DIR").output().unwrap();
         String::from_utf8([ran.stdout, ran.stderr].concat()).unwrap()
     };
-    let refused = trusting(include_str!("../../../cli/tests/it/drip/ca.pem"));
+    let refused = trusting(include_str!("../../../../cli/tests/it/drip/ca.pem"));
     assert!(refused.contains("self-signed, and not trusted"), "{refused}");
     let used = trusting(&std::fs::read_to_string(&cert).unwrap());
     assert!(used.contains("1 passed"), "{used}");

@@ -107,7 +107,7 @@ async fn drip() {
     }
     let addrs: Vec<String> = listeners.iter().map(|listener| listener.addr().to_string()).collect();
     let url = format!("drip://{}", addrs.join(","));
-    let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cli/tests/it/drip");
+    let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cli/tests/it/drip");
     let certificate = Certificate::open(&world, &files.join("node.pem"), &files.join("node.key"));
     let certificate = Arc::new(certificate.unwrap());
     let member = |(at, bound): (usize, &Arc<Bound>)| {

@@ -5,7 +5,7 @@ use gossamer_proto::channel::{Body, full};
 use hyper::Response;
 use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderValue};
 
-/// All files of `web/page/`, by name: the build script lists them.
+/// All files of `gateways/web/page/`, by name: the build script lists them.
 const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/files.rs"));
 
 /// The file with this name, if there is one.

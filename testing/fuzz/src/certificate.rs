@@ -2,7 +2,7 @@
 
 use gossamer_proto::certificate::Contents;
 
-const CERTIFICATE: &[u8] = include_bytes!("../../cli/tests/it/drip/node.pem");
+const CERTIFICATE: &[u8] = include_bytes!("../../../cli/tests/it/drip/node.pem");
 
 /// The input is read as a file, and as the rest of a file that begins with a certificate.
 pub fn run(bytes: &[u8]) {
