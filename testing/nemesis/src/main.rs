@@ -29,7 +29,7 @@ struct Arguments {
 #[derive(Args)]
 struct LabOptions {
     /// The program under test
-    #[arg(long, env = "GOSSAMER", default_value = "target/tested/gossamer", global = true)]
+    #[arg(long, env = "GOSSAMER", default_value = "target/debug/gossamer", global = true)]
     program: PathBuf,
     /// Name of the lab
     #[arg(long, default_value = "nem", global = true)]

@@ -71,7 +71,7 @@ pub fn built_program() -> PathBuf {
     let path = test.ancestors().nth(2).unwrap().join("gossamer");
     assert!(
         path.exists(),
-        "{} is missing: `cargo build --profile tested` makes it, as does `./test`; or set GOSSAMER",
+        "{} is missing: `cargo build` makes it, as does `./test`; or set GOSSAMER",
         path.display()
     );
     path

@@ -10,7 +10,7 @@ fn gossamer_sim(arguments: &[&str]) -> Output {
 /// in `0..10000`. To see what happens in a single one, run
 ///
 /// ```text
-/// RUST_LOG=info,turmoil=warn cargo run --profile tested -p gossamer-sim -- seed 7
+/// RUST_LOG=info,turmoil=warn cargo run -p gossamer-sim -- seed 7
 /// ```
 #[test]
 fn seeds_pass() {
