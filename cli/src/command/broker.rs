@@ -1,14 +1,11 @@
 //! The MQTT broker, which `up` and `dev` run beside the node.
 //!
-//! It has a thread of its own with a lower priority: however busy topics are, Raft and files do not wait for them. While file traffic needs
-//! the CPU, the thread also works in batches ([`pause`]).
-
-mod pause;
+//! It has a thread of its own with a lower priority: however busy topics are, Raft and files do not wait for them.
 
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use gossamer_broker::Broker;
 use gossamer_proto::certificate::Certificate;
@@ -21,7 +18,6 @@ use tokio::runtime::Builder;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
-use self::pause::Pauses;
 use crate::args::{Mqtt, MqttAt};
 use crate::failure::{FAILED, Failure};
 use crate::place::{self, ProgramPort};
@@ -124,14 +120,8 @@ pub(super) async fn serve(bind: BoundBroker, shutdown: CancellationToken) -> Res
 fn run(BoundBroker { broker, ports }: BoundBroker, shutdown: CancellationToken) -> io::Result<()> {
     // Threads that the runtime starts for blocking calls inherit this priority. If the system refuses it, the broker runs without it.
     let _ = rustix::process::nice(NICE_INCREMENT);
-    let pauses = Mutex::new(Pauses::default());
-    let pause = move || {
-        let pause = pauses.lock().expect("nothing panics while holding it").next();
-        std::thread::sleep(pause);
-    };
     // A message wakes a dozen short tasks. Several threads would wake each other for them, with a system call each time.
-    let runtime =
-        Builder::new_current_thread().enable_all().thread_name("mqtt").on_thread_park(pause).build()?;
+    let runtime = Builder::new_current_thread().enable_all().thread_name("mqtt").build()?;
     runtime.block_on(async {
         for (bound, certificate) in ports {
             let (broker, shutdown) = (broker.clone(), shutdown.clone());
