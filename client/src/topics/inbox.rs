@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use gossamer_broker::codec::packet::Publish;
-use gossamer_broker::{ID, LOST};
+use gossamer_mqtt_codec::packet::Publish;
+use gossamer_mqtt_codec::{ID, LOST};
 use gossamer_proto::limits::TOPIC_KEPT_BYTES;
 
 use super::message::{FROM, Message};
@@ -78,7 +78,7 @@ impl Inbox {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use gossamer_broker::codec::properties::{Key, Properties, Value};
+    use gossamer_mqtt_codec::properties::{Key, Properties, Value};
 
     use super::*;
 

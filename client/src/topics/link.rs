@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use bytes::BytesMut;
-use gossamer_broker::codec::packet::{ConnAck, Connect, Packet, Step, Version};
-use gossamer_broker::codec::{decode, encode};
+use gossamer_mqtt_codec::packet::{ConnAck, Connect, Packet, Step, Version};
+use gossamer_mqtt_codec::{decode, encode};
 use gossamer_proto::limits::TOPIC_PACKET_BYTES;
 use gossamer_world::Stream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -103,7 +103,7 @@ mod tests {
     use std::pin::Pin;
     use std::task::{Context, Poll};
 
-    use gossamer_broker::codec::packet::{Ack, Publish, Qos};
+    use gossamer_mqtt_codec::packet::{Ack, Publish, Qos};
     use gossamer_world::Connection;
     use tokio::io::{AsyncRead, AsyncWrite, ReadBuf, duplex};
     use tokio::time::sleep;

@@ -17,11 +17,12 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
-use gossamer_broker::OWN;
-use gossamer_broker::codec::packet::{
+use gossamer_mqtt_codec::OWN;
+use gossamer_mqtt_codec::packet::{
     Ack, Connect, Packet, Publish, Qos, Step, Subscribe, SubscriptionOptions, Unsubscribe, reason,
 };
-use gossamer_broker::codec::properties::{Key, Properties};
+pub use gossamer_mqtt_codec::properties;
+use gossamer_mqtt_codec::properties::{Key, Properties};
 use gossamer_proto::hex;
 use gossamer_proto::limits::TOPIC_MESSAGE_BYTES;
 use tokio::time::{Instant, sleep, timeout};
@@ -321,8 +322,8 @@ fn check(what: &'static str, topic: &str, reasons: &[u8]) -> Result<(), TopicsEr
 #[cfg(test)]
 mod tests {
     use bytes::BytesMut;
-    use gossamer_broker::codec::encode;
-    use gossamer_broker::codec::packet::{ConnAck, Version};
+    use gossamer_mqtt_codec::encode;
+    use gossamer_mqtt_codec::packet::{ConnAck, Version};
     use gossamer_world::World;
     use tokio::io::{AsyncWriteExt, duplex};
 

@@ -19,7 +19,6 @@
 pub mod account;
 mod client;
 pub mod cluster;
-pub mod codec;
 mod files;
 #[doc(hidden)]
 pub mod fuzz;
@@ -36,6 +35,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use bytes::BytesMut;
+pub use gossamer_mqtt_codec::{self as codec, ID, LOST, OWN};
 use gossamer_proto::address::is_loopback;
 use gossamer_proto::certificate::Certificate;
 use gossamer_proto::channel::Expect;
@@ -69,15 +69,6 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 const SAVE_INTERVAL: Duration = Duration::from_secs(10);
 /// How long clients may take to leave when the broker stops. Other brokers then have as long to take the remaining messages.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// The user property with which clients are told how many messages are missing.
-pub const LOST: &str = "lost";
-/// The user property that distinguishes messages, for [`OWN`] clients that were [welcomed](Broker::welcome): `SOURCE-NUMBER`, in decimal.
-/// The numbers of a source grow.
-pub const ID: &str = "id";
-/// The prefix of the ids of clients that understand [`ID`]. Other welcomed clients come through a relay, and would mistake it for a
-/// property that the publisher set.
-pub const OWN: &str = "gossamer-";
 
 /// The broker of a machine. Clones share it.
 #[derive(Clone)]

@@ -3,6 +3,7 @@
 //! # Layout
 //! - [`packet`]: what packets say; [`properties`]: what version 5 adds to them
 //! - [`decode()`], [`encode()`]: bytes to packets, and back
+//! - [`LOST`], [`ID`], [`OWN`]: what Gossamer's brokers and clients add to the standard
 //!
 //! # Invariants
 //! - Nothing is allocated before the length of a packet has been compared with the limit, and no packet takes much more memory than its
@@ -20,8 +21,16 @@ pub mod properties;
 mod tests;
 
 pub use decode::decode;
-pub(crate) use encode::encode_head;
-pub use encode::{Delivery, encode, encode_delivery};
+pub use encode::{Delivery, encode, encode_delivery, encode_head};
+
+/// The user property with which clients are told how many messages are missing.
+pub const LOST: &str = "lost";
+/// The user property that distinguishes messages, for [`OWN`] clients that have proven a token or key: `SOURCE-NUMBER`, in decimal.
+/// The numbers of a source grow.
+pub const ID: &str = "id";
+/// The prefix of the ids of clients that understand [`ID`]. Other proven clients come through a relay, and would mistake it for a
+/// property that the publisher set.
+pub const OWN: &str = "gossamer-";
 
 /// Why bytes are not a valid packet. The connection has to end after such an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -102,7 +102,7 @@ pub fn encode_delivery(delivery: &Delivery<'_>, version: Version, into: &mut Byt
 }
 
 /// Appends all of a message but its content, which has to follow.
-pub(crate) fn encode_head(delivery: &Delivery<'_>, version: Version, into: &mut BytesMut) {
+pub fn encode_head(delivery: &Delivery<'_>, version: Version, into: &mut BytesMut) {
     let Delivery { is_again, qos, retain, id, topic, properties, own, payload } = *delivery;
     let mut encoded = BytesMut::new();
     let mut length = 2 + topic.len() + payload.len() + if qos == Qos::Most { 0 } else { 2 };

@@ -1,7 +1,7 @@
 //! Bytes to packets.
 
 use bytes::{Buf, Bytes, BytesMut};
-use gossamer_proto::limits::TOPIC_FILTERS;
+use gossamer_records::limits::TOPIC_FILTERS;
 
 use super::CodecError;
 use super::packet::{

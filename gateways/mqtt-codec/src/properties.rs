@@ -88,7 +88,8 @@ const ALL: [(Key, Form); 27] = [
 pub const OF_MESSAGE: &[Key] = &[PayloadFormat, ContentType, ResponseTopic, CorrelationData, User];
 pub(super) const OF_PUBLISH: &[Key] =
     &[PayloadFormat, MessageExpiry, ContentType, ResponseTopic, CorrelationData, SubscriptionId, Alias, User];
-pub(crate) const OF_WILL: &[Key] =
+/// The properties that a will may have.
+pub const OF_WILL: &[Key] =
     &[PayloadFormat, MessageExpiry, ContentType, ResponseTopic, CorrelationData, WillDelay, User];
 pub(super) const OF_CONNECT: &[Key] = &[
     SessionExpiry,
