@@ -22,10 +22,13 @@ impl Lan for Kernel {
     fn open(&self, interface: &Interface, purpose: Purpose) -> io::Result<Opened> {
         let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
         socket.set_nonblocking(true)?;
+        #[cfg(target_os = "linux")]
         let not_device = socket.bind_device(Some(interface.name.as_bytes())).err();
+        #[cfg(not(target_os = "linux"))]
+        let not_device = Some(io::Error::from(io::ErrorKind::Unsupported));
         // Kernels before 5.7 let only root bind to a device. Other errors, such as a device that has gone, are reported.
         if let Some(error) = &not_device
-            && error.kind() != io::ErrorKind::PermissionDenied
+            && !matches!(error.kind(), io::ErrorKind::PermissionDenied | io::ErrorKind::Unsupported)
         {
             return Err(io::Error::new(error.kind(), format!("cannot bind to the device: {error}")));
         }

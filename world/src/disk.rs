@@ -12,9 +12,9 @@ use rustix::fs::{FallocateFlags, FlockOperation};
 use rustix::io::Errno;
 
 use crate::files::{File, Files, Lock, Mode, Space};
-use crate::write_back::start_write_back;
 
 /// Cached data is dropped in units of this many bytes, a multiple of every page size.
+#[cfg(target_os = "linux")]
 const DROP_UNIT_BYTES: u64 = 64 << 10;
 
 /// The kernel's file systems.
@@ -161,8 +161,15 @@ impl File for Handle {
         self.0.sync_data()
     }
 
+    #[cfg(target_os = "linux")]
     fn start_write_back(&self, offset: u64, length: u64) -> io::Result<()> {
-        start_write_back(&self.0, offset, length)
+        crate::write_back::start_write_back(&self.0, offset, length)
+    }
+
+    /// Leaves all the writing to the next sync.
+    #[cfg(not(target_os = "linux"))]
+    fn start_write_back(&self, _offset: u64, _length: u64) -> io::Result<()> {
+        Ok(())
     }
 
     fn set_len(&self, length: u64) -> io::Result<()> {
@@ -190,6 +197,11 @@ impl File for Handle {
         Some(self.0.as_fd())
     }
 
+    /// Keeps the pages, so damage on the disk is found only after the system has dropped them.
+    #[cfg(not(target_os = "linux"))]
+    fn drop_cached(&self, _offset: u64, _length: u64) {}
+
+    #[cfg(target_os = "linux")]
     fn drop_cached(&self, offset: u64, length: u64) {
         // The kernel keeps pages that are only partly in the range, so the range is extended to whole pages.
         let (from, to) =

@@ -48,6 +48,7 @@ mod send_file;
 pub mod small_file;
 #[cfg(target_os = "linux")]
 mod unconfirmed;
+#[cfg(target_os = "linux")]
 mod write_back;
 
 use std::sync::Arc;

@@ -50,9 +50,9 @@ impl FileSink {
     }
 
     /// Leaves it to the caller to make small files durable: for many files, one sync of all is much quicker. After a power failure before
-    /// that sync, a file may be too short or missing.
+    /// that sync, a file may be too short or missing. Has an effect only on Linux, see [`sync_disk`](super::sync_disk).
     pub fn without_sync(mut self) -> Self {
-        self.sync = false;
+        self.sync = cfg!(not(target_os = "linux"));
         self
     }
 

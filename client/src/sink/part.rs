@@ -235,9 +235,13 @@ impl PartFile {
 }
 
 /// Makes everything durable that was written to the file system of `file`. If the file system does not support that, logs a warning and
-/// returns no error.
+/// returns no error. Systems other than Linux have no such call: there it syncs only `file`, and every sink syncs its own file.
 pub fn sync_disk(file: &fs::File, shown: &Path) -> io::Result<()> {
-    match rustix::fs::syncfs(file).map_err(io::Error::from) {
+    #[cfg(target_os = "linux")]
+    let synced = rustix::fs::syncfs(file).map_err(io::Error::from);
+    #[cfg(not(target_os = "linux"))]
+    let synced = file.sync_all();
+    match synced {
         Err(error) if is_unsupported(&error) => {
             let path = shown.display();
             tracing::warn!(%path, %error, "this disk does not confirm that everything is written; unmount it before unplugging it");
