@@ -237,8 +237,7 @@ fn not_found_failure(
 /// Whether the refusal comes from a queue server of the cluster with this name. This machine's queue server is asked as well, and may
 /// belong to another cluster.
 fn is_of(refusal: &ConnectError, cluster: &str) -> bool {
-    use ConnectError::{Foreign, Key, Proof, Unknown};
-    matches!(refusal, Proof { name, .. } | Foreign { name, .. } | Unknown { name, .. } | Key { name, .. } if name == cluster)
+    refusal.refusing_cluster() == Some(cluster)
 }
 
 /// Each cluster once, with one of its machines.

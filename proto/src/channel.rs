@@ -40,7 +40,7 @@ pub fn full(bytes: Bytes) -> Body {
     http_body_util::Full::new(bytes).map_err(|never: Infallible| match never {}).boxed_unsync()
 }
 
-/// Why a connection cannot be made.
+/// Why a connection cannot be made. Users of the client library may match all variants, so a new cause goes into [`ConnectError::Io`].
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
     /// There is no token, and the address is not loopback.
@@ -62,16 +62,6 @@ pub enum ConnectError {
         addr: String,
         /// The name that the cluster gives itself.
         name: String,
-    },
-    /// The token or key is of another cluster than the one that answered.
-    #[error("heard cluster {name} at {addr}, its proof does not fit this {what}: that is of another cluster")]
-    Foreign {
-        /// The address that answered.
-        addr: String,
-        /// The name that the cluster gives itself.
-        name: String,
-        /// `token` or `key`.
-        what: &'static str,
     },
     /// A member of the cluster, known by its key, knows neither this machine nor its token.
     #[error(
@@ -133,8 +123,8 @@ pub enum ConnectError {
     /// There was no connection within [`CONNECT`].
     #[error("no connection to {0} within {CONNECT:?}")]
     Late(String),
-    /// The network reported an error.
-    #[error("no connection to {0}: {1}")]
+    /// The network reported an error, or the other side is of another cluster or version.
+    #[error("{}", io_message(.0, .1))]
     Io(String, io::Error),
     /// The other side broke off, or does not speak HTTP.
     #[error("the connection to {0} broke: {1}")]
@@ -142,6 +132,27 @@ pub enum ConnectError {
     /// The other side does not speak our protocol.
     #[error("{0} does not speak gossamer's protocol")]
     Stranger(String),
+}
+
+/// The token or key is of another cluster than the one that answered.
+#[derive(Debug, thiserror::Error)]
+#[error("heard cluster {name} at {addr}, its proof does not fit this {what}: that is of another cluster")]
+struct ForeignCluster {
+    addr: String,
+    name: String,
+    /// `token` or `key`.
+    what: &'static str,
+}
+
+impl ForeignCluster {
+    fn within(error: &io::Error) -> Option<&Self> {
+        error.get_ref()?.downcast_ref()
+    }
+}
+
+fn io_message(addr: &str, error: &io::Error) -> String {
+    ForeignCluster::within(error)
+        .map_or_else(|| format!("no connection to {addr}: {error}"), ToString::to_string)
 }
 
 /// Says why an address does not count as loopback. Only a resolver knows where a name leads, and that may change.
@@ -153,19 +164,27 @@ fn not_loopback(addr: &str) -> &'static str {
 impl ConnectError {
     /// Whether a later attempt cannot succeed either, as long as the other side does not change.
     pub fn is_refusal(&self) -> bool {
-        use ConnectError::{Address, Foreign, Guest, Insecure, Key, Open, Proof, TokenWanted, Unknown};
+        use ConnectError::{Address, Guest, Insecure, Key, Open, Proof, TokenWanted, Unknown};
         matches!(
             self,
             Insecure(_)
                 | Address(_)
                 | Proof { .. }
-                | Foreign { .. }
                 | Unknown { .. }
                 | Guest { .. }
                 | Key { .. }
                 | TokenWanted { .. }
                 | Open(_)
-        )
+        ) || self.refusing_cluster().is_some()
+    }
+
+    /// The name of the cluster that has answered, if it does not accept this token or key.
+    pub fn refusing_cluster(&self) -> Option<&str> {
+        match self {
+            Self::Proof { name, .. } | Self::Unknown { name, .. } | Self::Key { name, .. } => Some(name),
+            Self::Io(_, error) => ForeignCluster::within(error).map(|foreign| foreign.name.as_str()),
+            _ => None,
+        }
     }
 
     pub(crate) fn of(addr: &str, error: ProofError, trust: &Trust) -> Self {
@@ -179,7 +198,9 @@ impl ConnectError {
             (ProofError::Other(name), None) => ConnectError::Proof { addr, name },
             (ProofError::Unknown(name), None) => ConnectError::Unknown { addr, name },
             (ProofError::Foreign(name), key) => {
-                ConnectError::Foreign { addr, name, what: key.map_or("token", |_| "key") }
+                let foreign =
+                    ForeignCluster { addr: addr.clone(), name, what: key.map_or("token", |_| "key") };
+                ConnectError::Io(addr, io::Error::other(foreign))
             }
             (error @ ProofError::Version(_), _) => ConnectError::Io(addr, std::io::Error::other(error)),
             (ProofError::Wanted(name), _) => ConnectError::TokenWanted { addr, name },

@@ -200,7 +200,7 @@ async fn is_dead(peers: &Peers, leader: u64, process: &Process) -> bool {
                 }
                 break;
             }
-            Err(ConnectError::Io(..)) => sleep(PROBE_PAUSE).await,
+            Err(error @ ConnectError::Io(..)) if !error.is_refusal() => sleep(PROBE_PAUSE).await,
             _ => break,
         }
     }

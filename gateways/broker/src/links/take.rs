@@ -51,7 +51,7 @@ fn is_cut_off(why: &Status) -> bool {
         }
         match error.downcast_ref() {
             Some(ConnectError::Late(_)) => return true,
-            Some(ConnectError::Io(_, error)) => {
+            Some(failed @ ConnectError::Io(_, error)) if !failed.is_refusal() => {
                 return !matches!(error.kind(), ErrorKind::ConnectionRefused | ErrorKind::ConnectionReset);
             }
             _ => cause = error.source(),
