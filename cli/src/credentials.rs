@@ -15,7 +15,6 @@ use std::path::{Path, PathBuf};
 use gossamer_proto::hex;
 use gossamer_proto::token::{Token, TokenError};
 use gossamer_proto::trust::Trust;
-use gossamer_proto::typed::{is_blank, is_quote};
 
 use crate::args::Common;
 use crate::failure::{FAILED, Failure, REFUSED, USAGE};
@@ -65,7 +64,7 @@ pub(crate) fn given(common: &Common) -> Result<Option<Token>, Failure> {
     // An empty variable counts as not set.
     let token = common.token.as_deref().filter(|text| !text.trim().is_empty());
     let from = if common.is_token_exported { "GOSSAMER_TOKEN" } else { "--token" };
-    token.map(|text| find_token(text).map_err(|error| wrong(from, &error))).transpose()
+    token.map(|text| Token::find(text).map_err(|error| wrong(from, &error))).transpose()
 }
 
 /// Whether the user gave a token. This does not read it: standard input can be read only once.
@@ -76,32 +75,11 @@ pub(crate) fn is_given(common: &Common) -> bool {
 fn in_file(file: &Path) -> Result<Token, Failure> {
     let text = text_file::read(file);
     let text = text.map_err(|error| Failure::new(FAILED, format!("{}: {error}", file.display())))?;
-    find_token(&text).map_err(|error| wrong(file.display(), &error))
+    Token::find(&text).map_err(|error| wrong(file.display(), &error))
 }
 
 fn wrong(from: impl Display, error: &TokenError) -> Failure {
     Failure::new(USAGE, format!("{from}: {error}"))
-}
-
-/// Finds the token in text that was typed, pasted or saved: alone, in the line that `gossamer up` printed, or as the value of a variable. A
-/// terminal may have wrapped it onto two lines. Its checksum distinguishes the token from other words.
-fn find_token(text: &str) -> Result<Token, TokenError> {
-    let between = |letter: char| is_blank(letter) || is_quote(letter) || letter == '=';
-    let words: Vec<&str> = text.split(between).filter(|word| !word.is_empty()).collect();
-    let mut wrong = TokenError::Form;
-    for (at, word) in words.iter().enumerate().filter(|(_, word)| word.contains('.')) {
-        let whole = word.parse();
-        let broken = || words.get(at + 1).and_then(|rest| format!("{word}{rest}").parse().ok());
-        match whole {
-            Ok(token) => return Ok(token),
-            Err(error) => match broken() {
-                Some(token) => return Ok(token),
-                None if wrong == TokenError::Form => wrong = error,
-                None => {}
-            },
-        }
-    }
-    Err(wrong)
 }
 
 /// The path of a folder's token file.
@@ -266,27 +244,6 @@ mod tests {
         assert_eq!(found(&["--token", &text, "--token-file", path]), Some(saved));
         assert_eq!(found(&["--token", &text]), Some(typed));
         assert_eq!(found(&["--token", " "]), None);
-    }
-
-    /// A token is found in what people paste and save, and a wrong one is not reported as a missing one.
-    #[test]
-    fn within_what_was_pasted() {
-        let token = Token::draw("lab-7", &Kernel).unwrap();
-        let (text, other) = (token.to_string(), Token::draw("lab-7", &Kernel).unwrap());
-        let (begin, end) = text.split_at(40);
-        for pasted in [
-            format!("\u{feff}\n  {text}\u{a0}\n\n"),
-            format!("gossamer up --token {text}"),
-            format!("# of the lab, see docs.example.org\nexport GOSSAMER_TOKEN=\"{text}\"\n"),
-            format!("$ gossamer up --token {begin}\n{end}\n$"),
-            format!("{text}\n{other}\n"),
-            text.to_uppercase(),
-        ] {
-            assert_eq!(find_token(&pasted), Ok(token.clone()), "{pasted}");
-        }
-        assert_eq!(find_token(&text[..50]), Err(TokenError::Short));
-        assert_eq!(find_token("gossamer up --token"), Err(TokenError::Form));
-        assert_eq!(find_token(""), Err(TokenError::Form));
     }
 
     /// A token that was kept can be read again, only by its owner. A damaged file does not count as a missing one.

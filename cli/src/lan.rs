@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use gossamer_client::connect::HintFile;
 use gossamer_discovery::{self as discovery, Found, is_for_others};
 use gossamer_proto::limits::SERVED_BY_VOTERS;
 use gossamer_proto::token::Token;
@@ -14,8 +15,6 @@ use gossamer_world::World;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
-
-use crate::remembered::HintFile;
 
 /// How often the machine's own addresses are checked.
 const ADDRESS_CHECK_INTERVAL: Duration = Duration::from_secs(1);

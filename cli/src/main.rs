@@ -12,7 +12,7 @@
 //! - [`place`]: default folders and ports; [`owner_only`]: keeps data folders private
 //! - [`folders`]: detects data folders whose disk is not mounted
 //! - [`credentials`]: the token; [`text_file`]: reads text files, whichever program saved them
-//! - [`whereabouts`], [`lan`], [`remembered`]: where the cluster is
+//! - [`whereabouts`], [`lan`]: where the cluster is
 //! - [`notify`]: tells systemd when a server is ready; [`unit`]: the service of this machine
 //! - [`lookup`]: how names of machines are looked up; [`runtime`]: the threads
 //!
@@ -40,7 +40,6 @@ mod owner_only;
 mod pattern;
 mod place;
 mod question;
-mod remembered;
 mod runtime;
 mod show;
 mod text_file;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gossamer_proto::limits::CLIENT_PATIENCE;
+use gossamer_proto::token::{Token, TokenError};
 use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 
@@ -18,7 +19,7 @@ pub struct Config {
     /// Sockets, clock, randomness and threads.
     pub world: World,
     /// The queue servers, in order of preference: `host:port`, or any form that [`gossamer_proto::address::reached`] accepts. Empty means
-    /// [`Config::DEFAULT_QUEUE`].
+    /// [`Config::DEFAULT_QUEUE`] or, for [`Client::connect_with`](crate::Client::connect_with) and a token, those on the LAN.
     pub queues: Vec<String>,
     /// What a server has to prove to this client.
     pub trust: Trust,
@@ -45,6 +46,12 @@ pub struct Config {
 impl Config {
     /// Address of the queue server if none is configured.
     pub const DEFAULT_QUEUE: &str = "127.0.0.1:4068";
+
+    /// A configuration for the cluster of the token or key in this text, without addresses.
+    pub fn for_token(text: &str) -> Result<Self, TokenError> {
+        let trust = Trust::Cluster(Token::find(text)?.into());
+        Ok(Config { trust, ..Config::new(World::real(), Vec::new()) })
+    }
 
     /// A configuration for these queue servers, which must be on loopback, with the default patience of 30 s.
     pub fn new(world: World, queues: Vec<String>) -> Self {

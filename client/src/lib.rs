@@ -1,9 +1,26 @@
-//! The client library of Gossamer. Everything outside the cluster uses it, including the command line.
+//! The client library of Gossamer.
+//!
+//! ```no_run
+//! use gossamer_client::{Client, PutOptions};
+//!
+//! #[tokio::main]
+//! async fn main() -> Result<(), Box<dyn std::error::Error>> {
+//!     let client = Client::connect(&std::env::var("GOSSAMER_TOKEN")?).await?;
+//!     client.put_bytes("notes/hello.txt", "Hello".into(), PutOptions::default()).await?;
+//!     let (info, content) = client.get_bytes("notes/hello.txt", 1024).await?;
+//!     println!("version {}: {content:?}", info.version);
+//!     Ok(())
+//! }
+//! ```
+//!
+//! [`Client::connect`] finds the cluster on the LAN by its token, or by a key. A program needs only this crate and tokio; `examples/` has
+//! more of them. Everything outside the cluster uses this library, including the command line.
 //!
 //! # Layout
 //! - [`Client`], [`Config`]: the entry points. Each operation has a file: [`put`], [`get`], `stat`, `holders`, `list`, `copy`,
 //!   `delete`, `describe`, [`verify`], `settings`, `remove_node`, `renew_token`, `keys`, [`recover`]; `neighbours`, `ping` and
 //!   `send_file` deal with other clusters
+//! - [`connect`]: finds the cluster, and follows it when machines die
 //! - [`Listing`]: lists all names, page by page; [`folders`]: the folders that names form, and their sizes
 //! - [`Watch`]: follows the changes of files; [`json`]: files and changes in JSON; `subscriptions`: hooks and mirrors, which pass
 //!   changes on
@@ -29,6 +46,7 @@
 mod ask;
 mod attributes;
 mod config;
+pub mod connect;
 mod copy;
 mod delete;
 mod describe;
@@ -73,17 +91,23 @@ use std::time::Duration;
 
 use gossamer_proto::address;
 use gossamer_proto::channel::Channels;
-use gossamer_world::World;
 
 pub use attributes::{Attributes, Modified};
+pub use bytes::Bytes;
 pub use config::Config;
+pub use connect::FindError;
 pub use copy::CopyError;
 pub use delete::DeleteError;
 pub use describe::{DescribeError, Survey};
 pub use get::{GetError, Got};
 pub use gossamer_proto::channel::ConnectError;
+pub use gossamer_proto::hash::Hash;
 pub use gossamer_proto::health::{heard, is_incomplete};
 pub use gossamer_proto::outage::best_informed;
+pub use gossamer_proto::token::{Token, TokenError};
+pub use gossamer_proto::trust::Trust;
+pub use gossamer_world::World;
+pub use gossamer_world::network::BoxFuture;
 pub use holders::{Holder, Holding};
 pub use info::{Condition, Info};
 pub use keys::KeyInfo;

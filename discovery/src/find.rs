@@ -80,6 +80,14 @@ pub async fn census(config: Config, time: Duration) -> Vec<Heard> {
     found.borrow().foreign.clone()
 }
 
+/// Each cluster once, with one of its machines.
+pub fn clusters(heard: &[Heard]) -> Vec<&Heard> {
+    let mut clusters: Vec<&Heard> = heard.iter().collect();
+    clusters.sort_by_key(|heard| (&heard.name, heard.cluster));
+    clusters.dedup_by_key(|heard| heard.cluster);
+    clusters
+}
+
 fn list(heard: &[Heard]) -> String {
     heard.iter().map(Heard::to_string).collect::<Vec<_>>().join(", ")
 }

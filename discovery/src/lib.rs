@@ -56,7 +56,7 @@ pub mod socket;
 
 pub use config::Config;
 pub use event::Event;
-pub use find::{FindError, census, find};
+pub use find::{FindError, census, clusters, find};
 pub use found::{Found, Heard};
 pub use own_address::{addresses, is_for_others, own_address};
 pub use running::{Handle, Running, prepare};

@@ -22,6 +22,7 @@ use gossamer_records::name;
 use gossamer_world::Random;
 
 use crate::machine_key::MachineKey;
+use crate::typed::{is_blank, is_quote};
 
 /// Longest name of a cluster in bytes.
 pub const NAME_BYTES: usize = name::LABEL_BYTES;
@@ -81,6 +82,27 @@ impl Token {
     pub fn draw(name: &str, random: &dyn Random) -> Result<Self, NameError> {
         check_name(name)?;
         Ok(Token { name: name.to_owned(), client: None, cluster: random.id(), secret: random.id() })
+    }
+
+    /// Finds the token in text that was typed, pasted or saved: alone, in the line that `gossamer up` printed, or as the value of a variable. A
+    /// terminal may have wrapped it onto two lines. Its checksum distinguishes the token from other words.
+    pub fn find(text: &str) -> Result<Token, TokenError> {
+        let between = |letter: char| is_blank(letter) || is_quote(letter) || letter == '=';
+        let words: Vec<&str> = text.split(between).filter(|word| !word.is_empty()).collect();
+        let mut wrong = TokenError::Form;
+        for (at, word) in words.iter().enumerate().filter(|(_, word)| word.contains('.')) {
+            let whole = word.parse();
+            let broken = || words.get(at + 1).and_then(|rest| format!("{word}{rest}").parse().ok());
+            match whole {
+                Ok(token) => return Ok(token),
+                Err(error) => match broken() {
+                    Some(token) => return Ok(token),
+                    None if wrong == TokenError::Form => wrong = error,
+                    None => {}
+                },
+            }
+        }
+        Err(wrong)
     }
 
     /// Makes the key of a person or program in the cluster of this token.
@@ -283,5 +305,26 @@ mod tests {
         for bad in ["", "Lab", "-x", "a.b", "a b", "ü", "a\n", &"n".repeat(33)] {
             assert!(check_name(bad).is_err(), "{bad}");
         }
+    }
+
+    /// A token is found in what people paste and save, and a wrong one is not reported as a missing one.
+    #[test]
+    fn within_what_was_pasted() {
+        let token = Token::draw("lab-7", &Kernel).unwrap();
+        let (text, other) = (token.to_string(), Token::draw("lab-7", &Kernel).unwrap());
+        let (begin, end) = text.split_at(40);
+        for pasted in [
+            format!("\u{feff}\n  {text}\u{a0}\n\n"),
+            format!("gossamer up --token {text}"),
+            format!("# of the lab, see docs.example.org\nexport GOSSAMER_TOKEN=\"{text}\"\n"),
+            format!("$ gossamer up --token {begin}\n{end}\n$"),
+            format!("{text}\n{other}\n"),
+            text.to_uppercase(),
+        ] {
+            assert_eq!(Token::find(&pasted), Ok(token.clone()), "{pasted}");
+        }
+        assert_eq!(Token::find(&text[..50]), Err(TokenError::Short));
+        assert_eq!(Token::find("gossamer up --token"), Err(TokenError::Form));
+        assert_eq!(Token::find(""), Err(TokenError::Form));
     }
 }

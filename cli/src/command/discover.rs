@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::args::{Common, Discover};
 use crate::failure::{Failure, REFUSED};
-use crate::{credentials, place, show, whereabouts};
+use crate::{credentials, place, show};
 
 /// How many events may wait to be printed.
 const MAX_PENDING_EVENTS: usize = 4096;
@@ -63,7 +63,7 @@ pub(super) async fn run(common: &Common, discover: Discover) -> Result<(), Failu
     }
     match token {
         Some(token) if found.queue_servers.is_empty() && !found.foreign.is_empty() => {
-            let heard = whereabouts::clusters(&found.foreign).into_iter();
+            let heard = gossamer_discovery::clusters(&found.foreign).into_iter();
             let lines: Vec<String> = heard
                 .map(|heard| format!("heard {heard}, its proof does not fit this token ({})", token.name()))
                 .collect();

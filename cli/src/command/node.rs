@@ -3,6 +3,7 @@
 use std::io;
 use std::path::Path;
 
+use gossamer_client::connect::HintFile;
 use gossamer_cluster_node::config::Config;
 use gossamer_cluster_node::enter::EnterError;
 use gossamer_cluster_node::folder::{Folder, FolderError};
@@ -22,7 +23,6 @@ use crate::args::{Common, Mqtt, MqttAt, Node, Rise, Tuning};
 use crate::credentials::{self, machine, members};
 use crate::failure::{FAILED, Failure, REFUSED};
 use crate::folders::{self, Server};
-use crate::remembered::HintFile;
 use crate::show::tell;
 use crate::{here, lan, notify, owner_only, place, whereabouts};
 

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gossamer_client::connect::HintFile;
 use gossamer_cluster_node::config::Config;
 use gossamer_cluster_node::folder::Folder;
 use gossamer_proto::certificate::Certificate;
@@ -24,7 +25,6 @@ use crate::args::{Certified, Common, Up};
 use crate::credentials::{self, FolderToken, machine, members};
 use crate::failure::{FAILED, Failure, REFUSED, USAGE};
 use crate::folders::{self, Server};
-use crate::remembered::HintFile;
 use crate::show::tell;
 use crate::{lan, notify, owner_only, place, show, whereabouts};
 

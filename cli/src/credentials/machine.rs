@@ -5,6 +5,7 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use gossamer_client::connect::HintFile;
 use gossamer_proto::credentials::Credentials;
 use gossamer_proto::machine_key::MachineKey;
 use gossamer_proto::token::Token;
@@ -13,7 +14,6 @@ use gossamer_proto::trust::Trust;
 use super::{members, no_token, replace};
 use crate::args::Common;
 use crate::failure::{FAILED, Failure};
-use crate::remembered::HintFile;
 use crate::show::tell;
 
 const FILE: &str = "machine-key";

@@ -1,4 +1,4 @@
-//! Looks for other queue servers when none of the known ones answers. How to look is up to the program that uses the client.
+//! Looks for other queue servers when none of the known ones answers. [`crate::connect`] or the program says how to look.
 
 use std::sync::{Arc, OnceLock};
 

@@ -12,7 +12,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::Check;
 use crate::args::Common;
-use crate::whereabouts;
 
 /// How long to wait for answers: each sender is answered at most once a second.
 const LISTEN_TIME: Duration = Duration::from_millis(2500);
@@ -92,7 +91,7 @@ impl BroadcastResult {
         let on: Vec<String> = interfaces.iter().map(ToString::to_string).collect();
         let on = on.join(", ");
         let strangers: Vec<String> =
-            whereabouts::clusters(&found.foreign).iter().map(ToString::to_string).collect();
+            gossamer_discovery::clusters(&found.foreign).iter().map(ToString::to_string).collect();
         match (token, found.queue_servers.len()) {
             (Some(token), 1..) => {
                 let servers: Vec<String> = found.queue_servers.iter().map(ToString::to_string).collect();

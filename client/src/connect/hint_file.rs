@@ -20,11 +20,11 @@ const MAX_SINGLE_HINT_AGE: Duration = Duration::from_millis(200);
 
 /// A file of hints; None if there is no place for one.
 #[derive(Clone)]
-pub(crate) struct HintFile(Option<PathBuf>);
+pub struct HintFile(Option<PathBuf>);
 
 impl HintFile {
     /// The hints that this user's commands have for a cluster.
-    pub(crate) fn of_user(token: &Token) -> Self {
+    pub fn of_user(token: &Token) -> Self {
         let absolute = |path: std::ffi::OsString| Some(PathBuf::from(path)).filter(|path| path.is_absolute());
         let cache = std::env::var_os("XDG_CACHE_HOME").and_then(absolute);
         let home = || std::env::var_os("HOME").and_then(absolute).map(|home| home.join(".cache"));
@@ -33,12 +33,12 @@ impl HintFile {
     }
 
     /// The hints of a server, which are in its folder.
-    pub(crate) fn of_server(dir: &Path) -> Self {
+    pub fn of_server(dir: &Path) -> Self {
         HintFile(Some(dir.join("queue-servers")))
     }
 
     /// The first `most` hints.
-    pub(crate) fn read(&self, most: usize) -> Vec<String> {
+    pub fn read(&self, most: usize) -> Vec<String> {
         let text = self.0.as_ref().and_then(|path| fs::read_to_string(path).ok()).unwrap_or_default();
         let is_address = |line: &&str| match line.rsplit_once(':') {
             Some((host, port)) => !host.is_empty() && port.parse::<u16>().is_ok(),
@@ -48,7 +48,7 @@ impl HintFile {
     }
 
     /// Whether the hints were written or confirmed recently. `count` is how many there are.
-    pub(crate) fn is_fresh(&self, count: usize) -> bool {
+    pub(super) fn is_fresh(&self, count: usize) -> bool {
         let fresh = match count {
             0 => return false,
             1 => MAX_SINGLE_HINT_AGE,
@@ -60,7 +60,7 @@ impl HintFile {
 
     /// Notes that the hints are still right. This changes only the time of the file: if a new one were written, a put might have to wait
     /// for the disk.
-    pub(crate) fn confirm(&self) {
+    pub(super) fn confirm(&self) {
         let Some(path) = &self.0 else { return };
         let confirmed = fs::File::open(path).and_then(|file| file.set_modified(SystemTime::now()));
         if let Err(error) = confirmed {
@@ -69,18 +69,18 @@ impl HintFile {
     }
 
     /// The epoch of the cluster that was used last: after a recovery there may be two.
-    pub(crate) fn epoch(&self) -> Option<u64> {
+    pub(super) fn epoch(&self) -> Option<u64> {
         fs::read_to_string(self.beside("epoch")?).ok()?.trim().parse().ok()
     }
 
     /// Remembers the epoch.
-    pub(crate) fn write_epoch(&self, epoch: u64) {
+    pub(super) fn write_epoch(&self, epoch: u64) {
         write(self.beside("epoch"), &epoch.to_string());
     }
 
     /// Makes these credentials insist on encryption if those of an earlier command did. Otherwise, records it as soon as they start to
     /// insist.
-    pub(crate) fn keep_insisting(&self, credentials: &Credentials) {
+    pub fn keep_insisting(&self, credentials: &Credentials) {
         match self.beside("encrypted") {
             Some(path) if path.exists() => credentials.insist_on_encryption(),
             path => credentials.on_insisting(move || write(path.clone(), "")),
@@ -88,7 +88,7 @@ impl HintFile {
     }
 
     /// Writes the hints. If that fails, nothing is lost but time.
-    pub(crate) fn write(&self, queues: &[String]) {
+    pub fn write(&self, queues: &[String]) {
         write(self.0.clone(), &queues.join("\n"));
     }
 

@@ -1,4 +1,4 @@
-//! Searches the LAN again for a running command, when all queue servers that it knows have gone.
+//! Searches the LAN again for a running client, when all queue servers that it knows have gone.
 //!
 //! # Invariants
 //! - A refusal counts only if it comes from a queue server that has just answered a search with this token. That server knows the token,
@@ -6,20 +6,19 @@
 
 use std::time::Duration;
 
-use gossamer_client::Client;
 use gossamer_discovery as discovery;
 use gossamer_proto::channel::Channels;
 use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 
-use crate::args::Common;
+use crate::Client;
 
 /// How long one search takes if nobody answers: two broadcasts. Between two searches the client tries the queue servers that it knows.
 const SEARCH_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// Lets a client search the LAN if its queue servers have gone, unless the user has named them.
-pub(crate) fn keep_searching(common: &Common, client: &Client, trust: &Trust) {
-    if common.queue.is_empty() && matches!(trust, Trust::Cluster(_)) {
+/// Lets a client search the LAN if its queue servers have gone.
+pub fn keep_searching(client: &Client, trust: &Trust) {
+    if matches!(trust, Trust::Cluster(_)) {
         let trust = trust.clone();
         client.search_with(move || Box::pin(search(trust.clone())));
     }
