@@ -2,24 +2,26 @@
 
 use std::collections::BTreeMap;
 
-use crate::failure::{Failure, Item};
+use gossamer_sync::Error;
+
+use crate::show::escape::escaped;
 
 /// Failures that have the same cause.
 struct Cause<'a> {
-    first: &'a Failure,
+    first: &'a Error,
     more: usize,
     /// The innermost folder that contains all of them, with its slash; empty if there is none.
     folder: &'a str,
 }
 
-/// One line for each cause, in the order in which the causes first occurred.
-pub(crate) fn lines(failures: &[Failure]) -> Vec<String> {
+/// One line for each cause, in the order in which the causes first occurred. The lines are safe for a terminal.
+pub(crate) fn lines(failures: &[Error]) -> Vec<String> {
     let (mut causes, mut known) = (Vec::<Cause>::new(), BTreeMap::new());
     for failure in failures {
-        let folder = folder(&failure.item);
+        let folder = folder(failure);
         let at = match failure.cause.as_str() {
             "" => causes.len(),
-            cause => *known.entry((failure.code, cause)).or_insert(causes.len()),
+            cause => *known.entry((failure.kind.exit_code(), cause)).or_insert(causes.len()),
         };
         match causes.get_mut(at) {
             None => causes.push(Cause { first: failure, more: 0, folder }),
@@ -29,12 +31,12 @@ pub(crate) fn lines(failures: &[Failure]) -> Vec<String> {
             }
         }
     }
-    causes.iter().map(Cause::line).collect()
+    causes.iter().map(|cause| escaped(&cause.line()).into_owned()).collect()
 }
 
 impl Cause<'_> {
     fn line(&self) -> String {
-        let Cause { first: Failure { message, .. }, more, folder } = self;
+        let Cause { first: Error { message, .. }, more, folder } = self;
         let place = if folder.is_empty() { String::new() } else { format!(" in {folder}") };
         match more {
             0 => message.clone(),
@@ -44,7 +46,7 @@ impl Cause<'_> {
 }
 
 /// The folder of a failed item: of its local path if it has one, otherwise of its name in the store.
-fn folder(item: &Item) -> &str {
+fn folder(item: &Error) -> &str {
     let place = item.path.as_ref().or(item.name.as_ref()).map_or("", String::as_str);
     place.rfind('/').map_or("", |end| &place[..=end])
 }
@@ -60,6 +62,8 @@ fn common<'a>(one: &'a str, other: &str) -> &'a str {
 mod tests {
     use std::path::Path;
 
+    use gossamer_client::Kind;
+
     use super::*;
 
     /// Failures with the same cause become one line with a count and their common folder, whatever names and figures
@@ -67,24 +71,24 @@ mod tests {
     #[test]
     fn one_line_each() {
         let denied = |path: &str| {
-            Failure::because(path, "Permission denied").with(Some("store/x"), Some(Path::new(path)))
+            Error::because(path, "Permission denied").with(Some("store/x"), Some(Path::new(path)))
         };
         let full = |name: &str, free: u32| {
-            Failure::new(1, format!("{name} was not stored: {free} MiB free")).with(Some(name), None)
+            Error::new(Kind::Failed, format!("{name} was not stored: {free} MiB free")).with(Some(name), None)
         };
         let unwritable = |file: &str| {
             let (name, path) = (format!("store/x/{file}"), format!("back/x/{file}"));
             let why = format!("{name} was not read completely: cannot write {path}: Permission denied");
-            Failure::new(1, why).with(Some(&name), Some(Path::new(&path)))
+            Error::new(Kind::Failed, why).with(Some(&name), Some(Path::new(&path)))
         };
         let failures = [
             denied("out/a/1"),
             full("abc/x/1", 16),
             denied("out/a/2"),
-            Failure::new(1, "something"),
+            Error::new(Kind::Failed, "something"),
             full("abc/y/200", 15),
             denied("out/ab/3"),
-            Failure::new(1, "something"),
+            Error::new(Kind::Failed, "something"),
             unwritable("rome.jpg"),
             unwritable("oslo.jpg"),
         ];

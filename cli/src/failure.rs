@@ -6,7 +6,6 @@ use std::path::Path;
 use gossamer_client::folders::TakenError;
 use gossamer_client::topics::TopicsError;
 use gossamer_client::{Kind, ListError};
-use serde::Serialize;
 
 use crate::show::escape::escaped;
 use crate::show::tell_safe;
@@ -18,21 +17,6 @@ pub(crate) struct Failure {
     pub(crate) message: String,
     /// The exit code.
     pub(crate) code: u8,
-    /// What failed, if it is one of many items.
-    pub(crate) item: Item,
-    /// The cause, by which failures of many items are grouped; empty if it is not known.
-    pub(crate) cause: String,
-}
-
-/// One of many items.
-#[derive(Clone, Debug, Default, Serialize)]
-pub(crate) struct Item {
-    /// Its name in the store.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) name: Option<String>,
-    /// Its local path.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) path: Option<String>,
 }
 
 /// Something failed.
@@ -56,14 +40,14 @@ impl Failure {
     /// A failure with any exit code.
     pub(crate) fn new(code: u8, message: impl Display) -> Self {
         let message = escaped(&message.to_string()).into_owned();
-        Failure { message, code, item: Item::default(), cause: String::new() }
+        Failure { message, code }
     }
 
     /// A failure whose message has several lines.
     pub(crate) fn lines(code: u8, lines: impl IntoIterator<Item = impl Display>) -> Self {
         let lines: Vec<String> =
             lines.into_iter().map(|line| escaped(&line.to_string()).into_owned()).collect();
-        Failure { message: lines.join("\n"), ..Failure::new(code, "") }
+        Failure { message: lines.join("\n"), code }
     }
 
     /// A failed operation of the client library, whose errors say what was being done, and with which file.
@@ -76,39 +60,22 @@ impl Failure {
         Failure::new(kind.exit_code(), format_args!("{doing}: {error}"))
     }
 
-    /// A failure whose cause, `why`, other items may share.
-    pub(crate) fn because(doing: impl Display, why: impl Display) -> Self {
-        let cause = why.to_string();
-        Failure { cause, ..Failure::new(FAILED, format_args!("{doing}: {why}")) }
+    /// The failure of an item that was typed, and is therefore reported by itself.
+    pub(crate) fn named(self, name: Option<&str>, path: Option<&Path>) -> gossamer_sync::Error {
+        self.into_item().named(name, path)
     }
 
-    /// Records which of many items failed, by its name in the store, its local path, or both. These names are left out of the cause, so
-    /// that other items can share it.
-    pub(crate) fn with(self, name: Option<&str>, path: Option<&Path>) -> Self {
-        let here = path.map(|path| path.display().to_string());
-        // A bare name may be a single letter that occurs in every word.
-        let here = here.as_deref().filter(|here| here.contains('/'));
-        let names: Vec<&str> = here.into_iter().chain(name).collect();
-        self.apart_from(&names).named(name, path)
+    /// The failure of one of many items, which has the first of these names. Failures that differ only in their names share a line.
+    pub(crate) fn of_item(self, names: &[&str]) -> gossamer_sync::Error {
+        self.into_item()
+            .apart_from(names.iter().map(|name| escaped(name)))
+            .named(names.first().copied(), None)
     }
 
-    /// Records which item failed, but sets no cause. Items that were typed one by one are then also reported one by one.
-    pub(crate) fn named(self, name: Option<&str>, path: Option<&Path>) -> Self {
-        let item = Item {
-            name: name.map(str::to_owned),
-            path: path.map(|path| path.to_string_lossy().into_owned()),
-        };
-        Failure { item, ..self }
-    }
-
-    /// Derives the cause from the message, unless it is set already: the cause is the message without these full names and without digits.
-    pub(crate) fn apart_from(mut self, names: &[&str]) -> Self {
-        if self.cause.is_empty() {
-            let text = self.message.clone();
-            self.cause = names.iter().fold(text, |text, name| text.replace(&*escaped(name), ""));
-            self.cause.retain(|letter| !letter.is_ascii_digit());
-        }
-        self
+    fn into_item(self) -> gossamer_sync::Error {
+        let kinds = [Kind::Usage, Kind::NotFound, Kind::Condition, Kind::Unavailable, Kind::Refused];
+        let kind = kinds.into_iter().find(|kind| kind.exit_code() == self.code);
+        gossamer_sync::Error::new(kind.unwrap_or(Kind::Failed), self.message)
     }
 
     /// Prints the message to standard error.
@@ -116,6 +83,19 @@ impl Failure {
         if !self.message.is_empty() {
             tell_safe(&format!("gossamer: {}", self.message));
         }
+    }
+}
+
+impl From<&gossamer_sync::Error> for Failure {
+    fn from(error: &gossamer_sync::Error) -> Self {
+        let details = error.details.iter().map(|line| format!("  {line}"));
+        Failure::lines(error.kind.exit_code(), std::iter::once(error.message.clone()).chain(details))
+    }
+}
+
+impl From<gossamer_sync::Error> for Failure {
+    fn from(error: gossamer_sync::Error) -> Self {
+        Failure::from(&error)
     }
 }
 
@@ -138,7 +118,8 @@ impl From<TakenError> for Failure {
 }
 
 /// Prints several failures and combines them into one. Its exit code is the one that they share, or 1 if they differ.
-pub(crate) fn combine(failures: &[Failure]) -> Result<(), Failure> {
+pub(crate) fn combine(failures: impl IntoIterator<Item = impl Into<Failure>>) -> Result<(), Failure> {
+    let failures: Vec<Failure> = failures.into_iter().map(Into::into).collect();
     let Some(first) = failures.first() else { return Ok(()) };
     failures.iter().for_each(Failure::tell);
     let code = if failures.iter().all(|failure| failure.code == first.code) { first.code } else { FAILED };

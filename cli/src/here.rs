@@ -1,6 +1,6 @@
 //! Checks of local paths, as they were typed.
 
-use std::path::{Component, Path, PathBuf};
+use std::path::Path;
 
 use crate::failure::{Failure, USAGE};
 
@@ -20,18 +20,6 @@ pub(crate) fn check(path: &Path) -> Result<(), Failure> {
         return Err(Failure::new(USAGE, why));
     }
     Ok(())
-}
-
-/// Removes `.` and `..` from an absolute path without looking at the disk: `/a/../b` becomes `/b`, also if `a` is a link.
-pub(crate) fn plain(path: &Path) -> PathBuf {
-    let mut plain = PathBuf::new();
-    for part in path.components() {
-        match part {
-            Component::ParentDir => drop(plain.pop()),
-            part => plain.push(part),
-        }
-    }
-    plain
 }
 
 #[cfg(test)]

@@ -3,11 +3,10 @@
 //! # Layout
 //! - [`args`]: the arguments
 //! - [`command`]: one file per command; clients use `gossamer-client` only
-//! - [`many`]: handles many files concurrently
-//! - [`tree`]: copies whole folders in both directions
-//! - [`pattern`]: patterns for names; [`look_alike`]: names that look like a missing one
+//! - [`copier`]: runs the plans of `gossamer-sync`, and prints what happens
+//! - [`look_alike`]: names that look like a missing one
 //! - [`show`]: output for people and as JSON, with progress, sizes and times
-//! - [`failure`]: errors with their exit codes; [`cause`]: groups the errors of many files by cause
+//! - [`failure`]: errors with their exit codes; [`failures`]: those of many files, which [`cause`] groups
 //! - [`question`]: asks on a terminal; [`here`]: checks local paths, as they were typed
 //! - [`place`]: default folders and ports; [`owner_only`]: keeps data folders private
 //! - [`folders`]: detects data folders whose disk is not mounted
@@ -27,23 +26,22 @@
 mod args;
 mod cause;
 mod command;
+mod copier;
 mod credentials;
 mod failure;
+mod failures;
 mod folders;
 mod here;
 mod lan;
 mod look_alike;
 mod lookup;
-mod many;
 mod notify;
 mod owner_only;
-mod pattern;
 mod place;
 mod question;
 mod runtime;
 mod show;
 mod text_file;
-mod tree;
 mod unit;
 mod whereabouts;
 

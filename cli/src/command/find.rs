@@ -5,13 +5,13 @@ use gossamer_client::folders::{Leaves, last_part};
 use gossamer_client::json::NameKind;
 use gossamer_client::{Client, Info, Neighbour, Neighbours};
 use gossamer_proto::name;
+use gossamer_sync::Pattern;
 
 use super::clusters::reach;
 use super::{File, other_clusters, own_client};
 use crate::args::{Common, Find};
 use crate::failure::{FAILED, Failure, NOT_FOUND, USAGE};
 use crate::look_alike::{self, Sought, skeleton};
-use crate::pattern::Pattern;
 use crate::show::output::Output;
 
 /// Characters that turn a word into a pattern.

@@ -7,22 +7,20 @@ use futures_util::stream::{self, StreamExt};
 use gossamer_client::{Client, FileSink, GetError, Got, Info, Kind, StreamSink};
 use gossamer_proto::name;
 use gossamer_proto::typed::for_shell;
+use gossamer_sync::many::{Failures, LOOKUP_CONCURRENCY};
+use gossamer_sync::{Direction, Entry, Options, Pair, Plan, fit, names, survey};
 use gossamer_world::World;
 use serde::Serialize;
 
 use super::{File, client, full_entry, full_name, put};
 use crate::args::{Common, Get};
+use crate::copier::{Copier, plan_to_here, say};
 use crate::failure::{FAILED, Failure, NOT_FOUND, USAGE, combine};
 use crate::here;
 use crate::look_alike;
-use crate::many::{Failures, LOOKUP_CONCURRENCY};
 use crate::question;
 use crate::show::progress::Bar;
 use crate::show::{self, size, tell};
-use crate::tree::carry_out::Direction;
-use crate::tree::compare::Plan;
-use crate::tree::outcome::say;
-use crate::tree::{self, Entry, Options, Pair, fit, names, survey};
 
 /// A fetched file and its local path, in JSON.
 #[derive(Serialize)]
@@ -86,7 +84,7 @@ async fn one(common: &Common, name: &str, to: Option<PathBuf>, get: &Get) -> Res
     }
     let path = destination(&name, to)?;
     if let Some(why) = names::refused(&path) {
-        return Err(fit::no_place(&name, &path, &why));
+        return Err(fit::no_place(&name, &path, &why).into());
     }
     if get.tree.choice.dry_run {
         return client.stat(&name).await.map_err(|error| Failure::client(error.kind(), &error)).and_then(
@@ -158,7 +156,7 @@ async fn or_folder(client: &Client, name: &str, failure: Failure) -> Failure {
 }
 
 async fn many(common: &Common, names: &[String], to: Option<PathBuf>, get: &Get) -> Result<(), Failure> {
-    let options = Options::of(common, &get.tree.choice, false)?;
+    let copier = Copier::new(common, &get.tree.choice)?;
     if to.as_deref() == Some(Path::new("-")) {
         return Err(Failure::new(
             USAGE,
@@ -167,7 +165,7 @@ async fn many(common: &Common, names: &[String], to: Option<PathBuf>, get: &Get)
     }
     let client = client(common).await?;
     let _looking = Bar::looking(common.quiet);
-    let (client, options, to) = (&client, &options, to.as_deref());
+    let (client, options, to) = (&client, &copier.options, to.as_deref());
     let planned = names.iter().map(|given| planned(client, given, to, options, get.tree.recursive));
     let planned: Vec<_> = stream::iter(planned).buffered(LOOKUP_CONCURRENCY).collect().await;
     let (mut failures, mut plans, mut targets) = (Failures::default(), Vec::new(), Vec::new());
@@ -194,9 +192,9 @@ async fn many(common: &Common, names: &[String], to: Option<PathBuf>, get: &Get)
             *plan = Plan::default();
         }
     }
-    tree::refuse_twice(targets.into_iter())?;
+    gossamer_sync::refuse_twice(targets.into_iter())?;
     drop(_looking);
-    Direction::ToHere.carry_out(common, client, options, &plans, failures).await
+    copier.carry_out(client, Direction::ToHere, &plans, failures).await
 }
 
 /// The plan for one of several names.
@@ -246,7 +244,7 @@ async fn folder(
 ) -> Result<PlannedCopy, Failure> {
     let (target, mut problems) = (here.clone(), Failures::default());
     let pair = Pair { here, there };
-    let plan = survey::to_here(client, &pair, options, &mut problems).await?;
+    let plan = plan_to_here(client, &pair, options, &mut problems).await?;
     Ok(PlannedCopy { plan: (pair, plan), target, problems })
 }
 
@@ -308,7 +306,7 @@ pub(super) async fn cat(common: &Common, names: Vec<String>) -> Result<(), Failu
             Ok(_) => {}
         }
     }
-    combine(&failures)
+    combine(failures)
 }
 
 async fn to_standard_output(client: &Client, name: &str, common: &Common) -> Result<Got, Failure> {

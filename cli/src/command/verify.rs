@@ -132,9 +132,12 @@ fn lines(node: &Node, verbose: bool) -> Vec<String> {
     lines.extend(node.error.iter().map(|error| format!("node {}: {error}", node.node)));
     let bad = node.bad.iter().map(|bad| {
         let what = format!("node {}: chunk {}: {} ({})", node.node, bad.hash, bad.reason, bad.file);
-        Failure { cause: bad.reason.clone(), ..Failure::new(FAILED, what) }.with(Some(&bad.file), None)
+        gossamer_sync::Error {
+            cause: bad.reason.clone(),
+            ..Failure::new(FAILED, what).named(Some(&bad.file), None)
+        }
     });
-    let bad: Vec<Failure> = bad.collect();
+    let bad: Vec<_> = bad.collect();
     match verbose {
         true => lines.extend(bad.into_iter().map(|bad| bad.message)),
         // A failing disk has thousands of bad chunks.

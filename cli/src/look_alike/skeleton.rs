@@ -1,9 +1,8 @@
 //! Reduces a name to what people see of it, and says how two names that look alike differ.
 
 use gossamer_proto::typed::{for_shell, is_blank};
+use gossamer_sync::names::composed;
 use icu_normalizer::DecomposingNormalizerBorrowed;
-
-use crate::tree::names::composed;
 
 /// Cyrillic and Greek letters that look like the Latin ones in [`LATIN`], as small or as capital letters.
 const LIKE_LATIN: &str = "авекмнорстухіјѕαβεζηικμνορτυχ";

@@ -10,8 +10,9 @@ mod item;
 use std::cell::Cell;
 
 use gossamer_client::folders::{Sum, is_bucket};
-use gossamer_client::{Client, Condition, DeleteError, Kind, Listing};
+use gossamer_client::{Client, Condition, DeleteError, Kind, ListError, Listing};
 use gossamer_proto::name;
+use gossamer_sync::many::{Failures, WRITE_CONCURRENCY, many};
 use serde::Serialize;
 
 use self::item::Item;
@@ -19,7 +20,7 @@ use super::other_clusters::{self, NamedClient};
 use super::{dry_run, own_client};
 use crate::args::{Common, Cp};
 use crate::failure::{Failure, NOT_FOUND, USAGE};
-use crate::many::{Failures, WRITE_CONCURRENCY, many, say_failed};
+use crate::failures::{self, say_failed};
 use crate::show::output::Output;
 use crate::show::progress::Bar;
 use crate::show::{self, size, tell};
@@ -69,7 +70,7 @@ pub(super) async fn run(common: &Common, mut cp: Cp, remove: bool) -> Result<(),
     if let ([file @ Item::File { .. }], true) = (&items[..], typed.sources.len() == 1) {
         // Only one file was asked for, so its failure is that of the command.
         if !cp.dry_run {
-            return job.one(file.single(), true).await;
+            return job.copy(&file.single(), true).await;
         }
         let mut out = Output::new();
         job.dry_run_one(&mut out, &file.single(), None).await?;
@@ -150,13 +151,13 @@ impl CopyJob<'_> {
             if let Item::Folder { from, to } = item
                 && let Err(failure) = self.folder(from, to, failures).await
             {
-                failures.add(failure);
+                failures.add(failure.into());
             }
         }
     }
 
     /// Copies a folder page by page, the files of each page concurrently.
-    async fn folder(&self, from: &str, to: &str, failures: &mut Failures) -> Result<(), Failure> {
+    async fn folder(&self, from: &str, to: &str, failures: &mut Failures) -> Result<(), ListError> {
         let mut listing = Listing::new(self.client, from);
         while !failures.is_final() {
             let page = listing.several(NAMES_PER_BATCH).await?;
@@ -173,11 +174,9 @@ impl CopyJob<'_> {
     }
 
     /// Copies one file, or a folder's own record.
-    async fn one(&self, pair: Pair, shown: bool) -> Result<(), Failure> {
+    async fn one(&self, pair: Pair, shown: bool) -> Result<(), gossamer_sync::Error> {
         let Pair { from, to, .. } = &pair;
-        self.copy(&pair, shown)
-            .await
-            .map_err(|failure| failure.apart_from(&[from, to]).with(Some(from), None))
+        self.copy(&pair, shown).await.map_err(|failure| failure.of_item(&[from, to]))
     }
 
     async fn copy(&self, pair: &Pair, shown: bool) -> Result<(), Failure> {
@@ -272,7 +271,7 @@ impl CopyJob<'_> {
         let target = self.there.as_ref().map_or(self.client, |there| &there.client);
         match (dry_run::check(target, to, self.if_absent.then_some(Condition::IfAbsent)).await, failures) {
             (Err(failure), Some(failures)) if failure.code == Kind::Condition.exit_code() => {
-                failures.add(failure.apart_from(&[from, to]).with(Some(from), None));
+                failures.add(failure.of_item(&[from, to]));
                 return Ok(());
             }
             (checked, _) => checked?,
@@ -302,6 +301,6 @@ impl CopyJob<'_> {
             tell!("gossamer: {done}");
         }
         say_failed(common, failures.kept())?;
-        failures.end(common, &done)
+        failures::end(common, &failures, &done)
     }
 }

@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 use gossamer_client::{Client, Condition, FileSource, PutOptions};
 use gossamer_proto::limits::INLINE_BYTES;
 use gossamer_proto::typed::for_shell;
+use gossamer_sync::fit;
 use gossamer_world::{Blocking, World};
 use serde::Serialize;
 
@@ -24,12 +25,11 @@ use self::running::ChildCommand;
 use self::stream::Stream;
 use super::{client, dry_run, full_name};
 use crate::args::{Common, Put};
+use crate::copier::say;
 use crate::failure::{FAILED, Failure, USAGE};
 use crate::look_alike;
 use crate::show::progress::Bar;
 use crate::show::{self, size, tell};
-use crate::tree::fit;
-use crate::tree::outcome::say;
 
 #[derive(Serialize)]
 struct Stored {

@@ -5,17 +5,16 @@ use std::path::{Path, PathBuf};
 use futures_util::stream::{StreamExt, TryStreamExt, iter};
 use gossamer_client::Client;
 use gossamer_proto::name::DEFAULT_BUCKET;
+use gossamer_sync::many::{Failures, LOOKUP_CONCURRENCY};
+use gossamer_sync::{Direction, Entry, Options, Pair, Plan, fit, survey};
 
 use super::{file_name, is_content, is_standard_input, name, nameless, usage};
 use crate::args::{Common, Put};
 use crate::command::{client, full_name};
+use crate::copier::Copier;
 use crate::failure::{FAILED, Failure};
 use crate::look_alike;
-use crate::many::{Failures, LOOKUP_CONCURRENCY};
 use crate::show::progress::Bar;
-use crate::tree::carry_out::Direction;
-use crate::tree::compare::Plan;
-use crate::tree::{self, Entry, Options, Pair, fit, survey};
 
 /// Stores these paths in the folder `to`.
 pub(super) async fn run(
@@ -27,14 +26,14 @@ pub(super) async fn run(
     if put.if_absent || put.if_version.is_some() {
         return Err(usage("--if-absent and --if-version are for one file".to_owned()));
     }
-    let options = Options::of(common, &put.tree.choice, false)?;
+    let copier = Copier::new(common, &put.tree.choice)?;
     let mut places = Vec::new();
     for path in paths {
         places.push(place(path, to, put.tree.recursive)?);
     }
     let client = client(common).await?;
     let _looking = Bar::looking(common.quiet);
-    let (client, options) = (&client, &options);
+    let (client, options) = (&client, &copier.options);
     let recursive = put.tree.recursive;
     let planned = places.into_iter().map(|place| planned(client, place, options, recursive));
     let planned: Vec<_> = iter(planned).buffered(LOOKUP_CONCURRENCY).try_collect().await?;
@@ -44,9 +43,9 @@ pub(super) async fn run(
         targets.extend(target);
         plans.extend(plan);
     }
-    tree::refuse_twice(targets.into_iter())?;
+    gossamer_sync::refuse_twice(targets.into_iter())?;
     drop(_looking);
-    Direction::ToStore.carry_out(common, client, options, &plans, failures).await
+    copier.carry_out(client, Direction::ToStore, &plans, failures).await
 }
 
 /// The plan for one of several paths.
@@ -96,7 +95,7 @@ async fn planned(
 enum PathKind {
     Folder(Pair),
     File(Pair, Entry),
-    Nothing(Failure),
+    Nothing(gossamer_sync::Error),
 }
 
 fn place(path: &Path, to: Option<&str>, recursive: bool) -> Result<PathKind, Failure> {

@@ -15,28 +15,25 @@ use std::path::{Component, Path};
 use gossamer_client::{Attributes, Info};
 use gossamer_cluster_node::folder::FolderError;
 use gossamer_cluster_node::rescue::{self as dead, RescueError};
+use gossamer_sync::{Entry, Error, Failures, Pair, Plan, survey, there};
 use gossamer_world::World;
 
 use self::origin::Folders;
 use self::paths::Scratch;
 use crate::args::{Common, Rescue};
+use crate::copier::Copier;
 use crate::failure::{FAILED, Failure, NOT_FOUND, REFUSED};
-use crate::many::Failures;
 use crate::show::progress::Bar;
-use crate::tree::compare::Plan;
-use crate::tree::fetch::fetch;
-use crate::tree::outcome::Tally;
-use crate::tree::{self, Entry, Options, Pair, survey, there};
 
 pub(super) async fn run(common: &Common, rescue: Rescue) -> Result<(), Failure> {
-    let options = Options::of(common, &rescue.choice, false)?;
+    let copier = Copier::new(common, &rescue.choice)?;
     let (folders, out) = paths::check(&rescue.folders, &rescue.out)?;
     let scratch = Scratch::begin(&out)?;
     let world = World::real();
     let looking = Bar::looking(common.quiet);
     let opened = Box::pin(dead::Rescue::open(&world, &folders, scratch.path())).await;
     let opened = opened.map_err(|error| refused(&error))?;
-    let ended = Box::pin(write(common, &rescue, &options, &opened, &out, looking)).await;
+    let ended = Box::pin(write(&rescue, &copier, &opened, &out, looking)).await;
     // This closes the files in the scratch space before it is removed.
     world.blocking.run(move || drop(opened)).await;
     drop(scratch);
@@ -44,14 +41,13 @@ pub(super) async fn run(common: &Common, rescue: Rescue) -> Result<(), Failure> 
 }
 
 async fn write(
-    common: &Common,
     rescue: &Rescue,
-    options: &Options,
+    copier: &Copier<'_>,
     opened: &dead::Rescue,
     out: &Path,
     looking: Bar,
 ) -> Result<(), Failure> {
-    let mut failures = Failures::default();
+    let (options, mut failures) = (&copier.options, Failures::default());
     for (dir, what) in opened.problems() {
         let lost = format!("{}: {what}; what was written last may be missing", dir.display());
         failures.add(Failure::new(FAILED, lost).named(None, Some(dir)));
@@ -62,30 +58,22 @@ async fn write(
         true => there::add(&mut entries, &info.name, &info, &exclude),
         false => {
             let why = "this name leads out of the folder, and the file is not written";
-            failures.add(Failure::because(&info.name, why).with(Some(&info.name), None));
+            failures.add(Error::because(&info.name, why).with(Some(&info.name), None));
         }
     };
     let listed = opened.each(add).await;
     listed.map_err(|error| Failure::new(FAILED, error))?;
     let mut plan = survey::listed_to_here(None, &pair, entries, options, &mut failures).await?;
     keep_newer(out, &mut plan, &mut failures);
-    let tally = Tally::begin().with_missing();
-    let origin = Folders::new(opened, &tally);
-    let mut plans = [(pair, plan)];
-    if options.dry_run {
-        origin.leave_out_missing(&mut plans[0].1, &mut failures).await;
-        drop(looking);
-        tally
-            .would(common, &plans, "get", |pair, entry| pair.here.join(&entry.path).display().to_string())?;
-    } else {
-        if !rescue.yes {
-            room::check(opened, out, &plans[0].1).await?;
-        }
-        drop(looking);
-        let bar = tree::bar(&plans, common.quiet);
-        fetch(&origin, &plans, &bar, &tally, common.verbose > 0, &mut failures).await;
+    let origin = Folders::new(opened);
+    if rescue.choice.dry_run {
+        origin.leave_out_missing(&mut plan, &mut failures).await;
+    } else if !rescue.yes {
+        room::check(opened, out, &plan).await?;
     }
-    tally.end(common, options, "rescued", plans.iter().map(|(_, plan)| plan), failures)
+    drop(looking);
+    let tally = copier.fetch(&origin, &[(pair, plan)], &mut failures).await?;
+    copier.end("rescued", &tally, Some(origin.missing.get()), &failures)
 }
 
 /// Whether a name, as a path, stays within the folder that it is written to. No cluster accepts a name that leads outside, but a damaged or
@@ -103,7 +91,7 @@ fn keep_newer(out: &Path, plan: &mut Plan, failures: &mut Failures) {
         let newer = modified.zip(entry.modified).is_some_and(|(here, there)| here > there);
         if newer {
             let why = "the existing file is newer, and is kept";
-            failures.add(Failure::because(here.display(), why).with(Some(&entry.path), Some(&here)));
+            failures.add(Error::because(here.display(), why).with(Some(&entry.path), Some(&here)));
         }
         !newer
     };

@@ -1,32 +1,27 @@
 //! The data folders as the origin from which files are fetched.
 
+use std::cell::Cell;
+
 use bytes::Bytes;
-use gossamer_client::{FileSink, Got, Info, Progress};
+use gossamer_client::{FileSink, Got, Info, Kind, Progress};
 use gossamer_cluster_node::rescue::Rescue;
 use gossamer_cluster_node::rescue::content::ContentError;
-
-use crate::failure::{FAILED, Failure};
-use crate::many::Failures;
-use crate::tree::compare::Plan;
-use crate::tree::origin::Origin;
-use crate::tree::outcome::Tally;
+use gossamer_sync::{Error, Failures, Origin, Plan};
 
 /// Reads files from the data folders, and counts those of which something is missing.
 pub(super) struct Folders<'a> {
     rescue: &'a Rescue,
-    tally: &'a Tally,
+    pub(super) missing: Cell<u64>,
 }
 
 impl<'a> Folders<'a> {
-    pub(super) fn new(rescue: &'a Rescue, tally: &'a Tally) -> Self {
-        Folders { rescue, tally }
+    pub(super) fn new(rescue: &'a Rescue) -> Self {
+        Folders { rescue, missing: Cell::default() }
     }
 
-    fn failed(&self, name: &str, error: &ContentError) -> Failure {
-        if let Some(missing) = self.tally.missing.as_ref().filter(|_| error.is_missing()) {
-            missing.add(1);
-        }
-        Failure::new(FAILED, format!("{name}: {error}"))
+    fn failed(&self, name: &str, error: &ContentError) -> Error {
+        self.missing.update(|missing| missing + u64::from(error.is_missing()));
+        Error::new(Kind::Failed, format!("{name}: {error}"))
     }
 
     /// Takes files out of a plan if a part of them is known to be missing.
@@ -45,11 +40,11 @@ impl Origin for Folders<'_> {
         &self,
         names: &[String],
         _progress: &dyn Progress,
-    ) -> Result<Vec<Option<(Info, Bytes)>>, Failure> {
+    ) -> Result<Vec<Option<(Info, Bytes)>>, Error> {
         Ok(self.rescue.get_together(names).await)
     }
 
-    async fn get(&self, name: &str, sink: &mut FileSink, progress: &dyn Progress) -> Result<Got, Failure> {
+    async fn get(&self, name: &str, sink: &mut FileSink, progress: &dyn Progress) -> Result<Got, Error> {
         self.rescue.get(name, sink, progress).await.map_err(|error| self.failed(name, &error))
     }
 }

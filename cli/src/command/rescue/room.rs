@@ -6,12 +6,12 @@ use std::path::Path;
 
 use gossamer_client::FileSink;
 use gossamer_cluster_node::rescue::Rescue;
+use gossamer_sync::Plan;
 use gossamer_world::Files;
 use gossamer_world::disk::Disk;
 
 use crate::failure::{FAILED, Failure};
 use crate::show::size;
-use crate::tree::compare::Plan;
 
 /// Bytes of a block, as `stat(2)` counts them.
 const BLOCK_BYTES: u64 = 512;

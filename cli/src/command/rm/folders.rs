@@ -3,15 +3,16 @@
 use std::cell::Cell;
 
 use gossamer_client::folders::{Leaves, Sum, as_folder};
-use gossamer_client::{Client, Condition, DeleteError, Info, Listing, StatError};
+use gossamer_client::{Client, Condition, DeleteError, Info, ListError, Listing, StatError};
 use gossamer_proto::name;
+use gossamer_sync::many::{Failures, WRITE_CONCURRENCY, many};
 
 use super::say;
 use crate::args::{Common, Rm};
 use crate::command::client;
 use crate::failure::{FAILED, Failure, NOT_FOUND, USAGE, combine};
+use crate::failures::{self, say_failed};
 use crate::look_alike;
-use crate::many::{Failures, WRITE_CONCURRENCY, is_final, many, say_failed};
 use crate::question;
 use crate::show::output::Output;
 use crate::show::progress::Bar;
@@ -25,11 +26,11 @@ pub(super) async fn run(common: &Common, rm: &Rm, names: Vec<String>) -> Result<
     let looking = Bar::looking(common.quiet);
     let (mut found, mut failures) = (Vec::new(), Vec::new());
     for name in without_inner(&names) {
-        match count(&client, name).await {
+        match count(&client, name).await.map_err(|failure| failure.named(Some(name), None)) {
             Ok(counted) => found.push(counted),
             // The others would fail in the same way, and nothing has been removed yet.
-            Err(failure) if is_final(failure.code) => return Err(failure),
-            Err(failure) => failures.push(failure.named(Some(name), None)),
+            Err(failure) if failure.is_final() => return Err(failure.into()),
+            Err(failure) => failures.push(failure),
         }
     }
     drop(looking);
@@ -165,7 +166,7 @@ async fn remove(
         if let Some(folder) = &counted.folder
             && let Err(failure) = job.folder(folder, counted.newest, &mut failures).await
         {
-            failures.add(failure);
+            failures.add(failure.into());
         }
     }
     let RemoveJob { bar, done, .. } = job;
@@ -175,7 +176,7 @@ async fn remove(
         tell!("gossamer: {done}");
     }
     say_failed(common, failures.kept())?;
-    failures.end(common, &done)
+    failures::end(common, &failures, &done)
 }
 
 struct RemoveJob<'a> {
@@ -186,7 +187,7 @@ struct RemoveJob<'a> {
 }
 
 impl RemoveJob<'_> {
-    async fn folder(&self, folder: &str, newest: u64, failures: &mut Failures) -> Result<(), Failure> {
+    async fn folder(&self, folder: &str, newest: u64, failures: &mut Failures) -> Result<(), ListError> {
         let mut listing = Listing::new(self.client, folder);
         let shown = self.common.json || self.common.verbose > 0;
         while !failures.is_final() {
@@ -200,9 +201,9 @@ impl RemoveJob<'_> {
     }
 
     /// Removes exactly this version. If another client has removed it already, that counts as done.
-    async fn one(&self, info: Info, newest: u64, shown: bool) -> Result<(), Failure> {
+    async fn one(&self, info: Info, newest: u64, shown: bool) -> Result<(), gossamer_sync::Error> {
         let name = info.name.clone();
-        self.removed(info, newest, shown).await.map_err(|failure| failure.with(Some(&name), None))
+        self.removed(info, newest, shown).await.map_err(|failure| failure.of_item(&[&name]))
     }
 
     async fn removed(&self, info: Info, newest: u64, shown: bool) -> Result<(), Failure> {

@@ -8,8 +8,8 @@ use serde::Serialize;
 use super::{client, dry_run, full_entry, full_name};
 use crate::args::{Common, Rm};
 use crate::failure::{Failure, NOT_FOUND, USAGE};
+use crate::failures::one_by_one;
 use crate::look_alike;
-use crate::many::one_by_one;
 use crate::show;
 
 #[derive(Serialize)]

@@ -2,14 +2,13 @@
 
 use std::path::Path;
 
+use gossamer_sync::doubt::{Doubt, Kind};
+use gossamer_sync::{Direction, Pair, Plan};
+
 use crate::args::{Common, Sync};
 use crate::failure::{FAILED, Failure, USAGE};
 use crate::question;
 use crate::show::{size, tell};
-use crate::tree::Pair;
-use crate::tree::carry_out::Direction;
-use crate::tree::compare::Plan;
-use crate::tree::doubt::{Doubt, Kind};
 
 /// Asks before looking through `/`, which takes long. `"$FOLDER/"` gives this path when the variable is empty.
 pub(super) async fn to_all_of_this_machine(common: &Common, sync: &Sync, pair: &Pair) -> Result<(), Failure> {

@@ -4,12 +4,11 @@
 use std::path::Path;
 
 use gossamer_proto::name::DEFAULT_BUCKET;
+use gossamer_sync::{Direction, Pair};
 
 use crate::command::other_clusters;
 use crate::failure::{Failure, USAGE};
 use crate::here;
-use crate::tree::Pair;
-use crate::tree::carry_out::Direction;
 
 /// The two folders to make equal, and which of them is the source.
 #[derive(Debug, PartialEq, Eq)]

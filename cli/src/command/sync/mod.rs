@@ -2,70 +2,65 @@
 //!
 //! - [`direction`]: which side is local
 //! - [`consent`]: asks before `--delete` deletes
-//! - [`watch`]: goes on with what changes
 
 mod consent;
 mod direction;
-mod watch;
 
 use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use gossamer_client::Client;
 use gossamer_proto::typed::for_shell;
+use gossamer_sync::watch::{self, Driver, Sides};
+use gossamer_sync::{Direction, Failures, Plan, Seen, survey};
 
 use self::direction::{SyncRoute, is_marked};
 use super::client;
 use crate::args::{Common, Sync};
-use crate::failure::{FAILED, Failure, NOT_FOUND};
+use crate::copier::{Copier, plan_to_here};
+use crate::failure::{FAILED, Failure, NOT_FOUND, REFUSED};
 use crate::look_alike;
-use crate::many::Failures;
 use crate::show::progress::Bar;
-use crate::tree::carry_out::Direction;
-use crate::tree::compare::Plan;
-use crate::tree::seen::Seen;
-use crate::tree::{Options, Pair, survey};
 
-/// The two sides, and how they are made equal.
-struct Sides<'a> {
+/// Asks and prints while the two sides are made equal.
+struct SyncJob<'a> {
     common: &'a Common,
     sync: &'a Sync,
-    options: &'a Options,
-    client: Client,
-    direction: Direction,
-    pair: Pair,
+    copier: &'a Copier<'a>,
+    sides: Sides<'a>,
 }
 
 pub(super) async fn run(common: &Common, sync: Sync) -> Result<(), Failure> {
     let SyncRoute { direction, pair, cluster } = SyncRoute::new(&sync.source, &sync.target)?;
     let common = &Common { cluster, ..common.clone() };
-    let options = Options {
-        watched: sync.watch.then(Seen::default),
-        ..Options::of(common, &sync.choice, sync.delete)?
-    };
+    let mut copier = Copier::new(common, &sync.choice)?;
+    copier.options.delete = sync.delete;
+    copier.options.watched = sync.watch.then(Seen::default);
     if direction == Direction::ToStore {
         check_source(&sync.source)?;
     }
     consent::to_all_of_this_machine(common, &sync, &pair).await?;
     let client = client(common).await?;
-    let sides = Sides { common, sync: &sync, options: &options, client, direction, pair };
+    let sides = Sides { client: &client, pair: &pair, direction, options: &copier.options };
+    let job = SyncJob { common, sync: &sync, copier: &copier, sides };
     if sync.watch {
-        return Box::pin(watch::keep_equal(&sides)).await;
+        return Box::pin(watch::keep_equal(&job.sides, &job)).await;
     }
     let mut failures = Failures::default();
-    let plan = sides.compare(true, &mut failures).await?;
-    sides.carry_out(plan, failures).await
+    let plan = job.compare(true, &mut failures).await?;
+    job.carry_out(plan, failures).await
 }
 
-impl Sides<'_> {
+impl Driver for SyncJob<'_> {
+    type Error = Failure;
+
     /// Compares everything. Deletions that may not be intended need consent; the user is asked only if `may_ask`.
     async fn compare(&self, may_ask: bool, failures: &mut Failures) -> Result<Plan, Failure> {
-        let Sides { common, sync, options, client, direction, pair } = self;
+        let SyncJob { common, sync, sides: Sides { options, client, direction, pair }, .. } = self;
         let looking = Bar::looking(common.quiet);
         let plan = match direction {
             Direction::ToStore => survey::to_store(client, pair, options, failures).await?,
-            Direction::ToHere => survey::to_here(client, pair, options, failures)
+            Direction::ToHere => plan_to_here(client, pair, options, failures)
                 .await
                 .map_err(|failure| not_in_the_store(failure, &sync.source))?,
         };
@@ -75,8 +70,17 @@ impl Sides<'_> {
     }
 
     async fn carry_out(&self, plan: Plan, failures: Failures) -> Result<(), Failure> {
-        let plans = [(self.pair.clone(), plan)];
-        self.direction.carry_out(self.common, &self.client, self.options, &plans, failures).await
+        let Sides { client, direction, pair, .. } = self.sides;
+        self.copier.carry_out(client, direction, &[(pair.clone(), plan)], failures).await
+    }
+
+    /// A refusal or a closed output ends the command.
+    fn tolerate(&self, failure: Failure) -> Result<(), Failure> {
+        if matches!(failure.code, 0 | REFUSED) {
+            return Err(failure);
+        }
+        failure.tell();
+        Ok(())
     }
 }
 

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use icu_normalizer::ComposingNormalizerBorrowed;
 
-use super::Entry;
-use super::disk::{Disk, Probe};
+use crate::Entry;
+use crate::disk::{Disk, Probe};
 
 /// Bytes of a name that every disk supports. Some that encrypt names allow less than the usual 255.
 const PORTABLE_NAME_BYTES: usize = 140;
@@ -111,7 +111,7 @@ pub(crate) fn is_within(path: &str, paths: &BTreeMap<String, String>) -> bool {
 }
 
 /// Why a single file must not be written to `path`: it would replace another one, or get another name.
-pub(crate) fn refused(path: &Path) -> Option<String> {
+pub fn refused(path: &Path) -> Option<String> {
     let name = path.file_name()?.to_str()?;
     let above = path.parent().filter(|above| !above.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."));
     if fs::symlink_metadata(path).is_err() {
@@ -134,7 +134,7 @@ pub(crate) fn refused(path: &Path) -> Option<String> {
 }
 
 /// The targets whose names the disk treats as equal, each with the reason why it cannot be written.
-pub(crate) fn colliding_targets(targets: &[PathBuf]) -> BTreeMap<PathBuf, String> {
+pub fn colliding_targets(targets: &[PathBuf]) -> BTreeMap<PathBuf, String> {
     let mut alike: BTreeMap<(&Path, String), BTreeSet<&str>> = BTreeMap::new();
     for target in targets {
         let name = target.file_name().and_then(|name| name.to_str());
@@ -257,7 +257,7 @@ pub(super) fn oddity(name: &str) -> Option<String> {
 }
 
 /// The name in Unicode normalization form C: a letter and its marks become one character, if there is one for them.
-pub(crate) fn composed(name: &str) -> String {
+pub fn composed(name: &str) -> String {
     ComposingNormalizerBorrowed::new_nfc().normalize(name).into_owned()
 }
 

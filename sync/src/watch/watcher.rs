@@ -21,8 +21,7 @@ use tokio::io::unix::AsyncFd;
 use tokio::time::{Instant, timeout_at};
 
 use super::open_file::OpenFile;
-use crate::tree::exclude::Exclude;
-use crate::tree::seen::Seen;
+use crate::{Exclude, Seen};
 
 /// Changes are reported once there has been no further one for this long: many programs write a file in several steps.
 const DEBOUNCE_DELAY: Duration = Duration::from_millis(200);

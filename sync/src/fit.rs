@@ -3,19 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use gossamer_client::{Client, Modified};
+use gossamer_client::{Client, Kind, Modified};
+use gossamer_proto::size;
 use gossamer_world::World;
 
-use super::compare::Kinds;
-use super::disk::{Disk, Probe};
-use super::names::{self, NamePolicy};
-use super::{Entry, Options, Pair, checksum};
-use crate::failure::{FAILED, Failure, Item};
-use crate::many::Failures;
-use crate::show::{size, tell};
+use crate::compare::Kinds;
+use crate::disk::{Disk, Probe};
+use crate::names::{self, NamePolicy};
+use crate::{Entry, Error, Event, Failures, Options, Pair, checksum};
 
-/// How many of the names that are not deleted are printed.
-const MAX_NAMES_SHOWN: usize = 10;
 /// Precision of the times that FAT keeps, in seconds.
 const FAT_PRECISION_S: u64 = 2;
 /// Unix times, in seconds, that every disk keeps: from two days into 1980 to the beginning of 2038.
@@ -77,11 +73,10 @@ fn taken(there: &[Entry], here: &[Entry], unfit: &BTreeMap<String, String>) -> B
 }
 
 /// The failure for something in the store that the local disk cannot hold.
-pub(crate) fn no_place(name: &str, here: &Path, why: &str) -> Failure {
-    let here = here.display().to_string();
-    let failure = Failure::new(FAILED, format_args!("get {name} to {here}: {why}"));
+pub fn no_place(name: &str, here: &Path, why: &str) -> Error {
     // No cause is set, so that each of these failures is listed: the user needs the names.
-    Failure { item: Item { name: Some(name.to_owned()), path: Some(here) }, ..failure }
+    Error::new(Kind::Failed, format_args!("get {name} to {}: {why}", here.display()))
+        .named(Some(name), Some(here))
 }
 
 /// Prepares a copy into the store. Returns the stored paths that the local disk could not hold: their absence here does not mean that they
@@ -96,7 +91,7 @@ pub(crate) async fn to_store(
     let beside = remove_name_clashes(there, here);
     let policy = NamePolicy { try_names: options.delete, replace: false };
     let unfit = fit(pair, there, here, policy, options, failures).await;
-    if options.delete && !options.quiet {
+    if options.delete {
         let why = |path: &str| match path.ends_with('/') {
             true => "a file there has this name, too",
             false => "a folder there has this name, too",
@@ -106,11 +101,8 @@ pub(crate) async fn to_store(
             (path, why)
         });
         let kept: BTreeMap<String, String> = beside.chain(unfit.clone()).collect();
-        for (path, why) in kept.iter().take(MAX_NAMES_SHOWN) {
-            tell!("gossamer: {}{path} is not deleted: {why}", pair.there);
-        }
-        if kept.len() > MAX_NAMES_SHOWN {
-            tell!("gossamer: nor are {} more like these", kept.len() - MAX_NAMES_SHOWN);
+        if !kept.is_empty() {
+            (options.on_event)(Event::KeptUnfit(&kept, &pair.there));
         }
     }
     unfit.into_keys().collect()
@@ -147,7 +139,7 @@ async fn fit(
 
 /// Whether a single file that is to be stored is executable; `shown` is what the disk reports. If the disk reports all files as executable,
 /// the store's record decides.
-pub(crate) async fn is_executable(client: &Client, name: &str, path: &Path, shown: bool) -> bool {
+pub async fn is_executable(client: &Client, name: &str, path: &Path, shown: bool) -> bool {
     let above = path.parent().map(Path::to_owned).unwrap_or_default();
     let says_nothing = move || !Probe::new(&above, &[]).keeps_executable();
     if !shown || !World::real().blocking.run(says_nothing).await {

@@ -11,38 +11,32 @@ use gossamer_client::{Attributes, FileSink, Info, Progress, sync_disk};
 use gossamer_proto::limits::{INLINE_BYTES, READ_TOGETHER, READ_TOGETHER_BYTES};
 use gossamer_world::World;
 
-use super::compare::Plan;
-use super::origin::Origin;
-use super::outcome::Tally;
-use super::{Entry, Pair, blocked, kept, may_delete};
-use crate::failure::Failure;
-use crate::many::{Budget, FETCH_CONCURRENCY, Failures, is_final, many};
-use crate::show::progress::Bar;
-use crate::show::tell;
+use crate::many::{Budget, FETCH_CONCURRENCY, Failures, many};
+use crate::{
+    CopyProgress, Direction, Entry, Error, Options, Origin, Pair, Plan, Tally, blocked, kept, may_delete,
+};
 
 /// The state that all downloads of a run share.
-struct Fetch<'a, O> {
+struct Fetch<'a, O, P> {
     origin: &'a O,
     world: World,
-    bar: &'a Bar,
-    tally: &'a Tally,
+    progress: &'a P,
+    tally: Tally,
     budget: Budget,
-    verbose: bool,
     /// Folders that could not be created, and why. Files in them fail for the same reason.
     unmade: RefCell<BTreeMap<PathBuf, String>>,
 }
 
 /// Carries out plans, and adds what fails to `failures`. At the end everything is on the disk.
-pub(crate) async fn fetch(
+pub async fn fetch(
     origin: &impl Origin,
+    options: &Options,
     plans: &[(Pair, Plan)],
-    bar: &Bar,
-    tally: &Tally,
-    verbose: bool,
+    progress: &impl CopyProgress,
     failures: &mut Failures,
-) {
+) -> Tally {
     let (world, budget, unmade) = (World::real(), Budget::default(), RefCell::default());
-    let fetch = Fetch { origin, world, bar, tally, budget, verbose, unmade };
+    let fetch = Fetch { origin, world, progress, tally: Tally::begin(plans), budget, unmade };
     let before = failures.count();
     for (pair, plan) in plans {
         fetch.make_folders(pair, plan.files.iter().map(above), failures).await;
@@ -59,11 +53,11 @@ pub(crate) async fn fetch(
     if may_clear {
         fetch.files(plans, |plan| &plan.blocked, failures).await;
     } else {
-        blocked(plans, failures, |pair, entry| pair.here.join(&entry.path).display().to_string());
+        blocked(plans, failures, Direction::ToHere);
     }
     let may_delete = may_delete(plans, failures.count() - before);
     if !may_delete {
-        kept(plans, may_clear);
+        kept(options, plans, may_clear);
     }
     for (pair, plan) in plans {
         if may_delete {
@@ -73,9 +67,10 @@ pub(crate) async fn fetch(
         fetch.give_times(pair, plan, failures).await;
         fetch.sync(pair, failures).await;
     }
+    fetch.tally
 }
 
-impl<O: Origin> Fetch<'_, O> {
+impl<O: Origin, P: CopyProgress> Fetch<'_, O, P> {
     async fn files(
         &self,
         plans: &[(Pair, Plan)],
@@ -96,21 +91,21 @@ impl<O: Origin> Fetch<'_, O> {
         &self,
         group: Vec<(&'a Pair, &'a Entry)>,
         left: &RefCell<Vec<(&'a Pair, &'a Entry)>>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         if let [(pair, entry)] = group[..] {
             return self.file(pair, entry).await;
         }
         let _room = self.budget.room_together(group.iter().map(|(_, entry)| entry.size).sum()).await;
         let names: Vec<String> =
             group.iter().map(|(pair, entry)| format!("{}{}", pair.there, entry.path)).collect();
-        let found = match self.origin.get_together(&names, &self.bar.of_one()).await {
+        let found = match self.origin.get_together(&names, &self.progress.of_one()).await {
             Ok(found) => found,
             Err(failure) => {
                 let (pair, entry) = group[0];
                 let (name, here) = (&names[0], pair.here.join(&entry.path));
                 let failure = failure.with(Some(name), Some(&here));
                 // A failure that all files would share is reported for the first one.
-                let tried = usize::from(is_final(failure.code));
+                let tried = usize::from(failure.is_final());
                 left.borrow_mut().extend_from_slice(&group[tried..]);
                 return if tried == 1 { Err(failure) } else { Ok(()) };
             }
@@ -129,7 +124,7 @@ impl<O: Origin> Fetch<'_, O> {
         for ((pair, entry), written) in group.into_iter().zip(written) {
             match written {
                 Some(size) => {
-                    let progress = self.bar.of_one();
+                    let progress = self.progress.of_one();
                     progress.total(Some(size));
                     progress.moved(size);
                     self.done(&pair.here.join(&entry.path), size);
@@ -140,19 +135,19 @@ impl<O: Origin> Fetch<'_, O> {
         Ok(())
     }
 
-    async fn file(&self, pair: &Pair, entry: &Entry) -> Result<(), Failure> {
+    async fn file(&self, pair: &Pair, entry: &Entry) -> Result<(), Error> {
         let _room = self.budget.room(entry.size).await;
         let name = format!("{}{}", pair.there, entry.path);
         let here = pair.here.join(&entry.path);
-        let this = |failure: Failure| failure.with(Some(&name), Some(&here));
+        let this = |failure: Error| failure.with(Some(&name), Some(&here));
         let failed =
-            |why: String| this(Failure::because(format_args!("get {name} to {}", here.display()), why));
+            |why: String| this(Error::because(format_args!("get {name} to {}", here.display()), why));
         if let Some(why) = here.ancestors().find_map(|above| self.unmade.borrow().get(above).cloned()) {
             return Err(failed(why));
         }
         let sink = FileSink::new(&self.world, &here).map_err(|error| failed(error.to_string()))?;
         let mut sink = sink.without_sync();
-        let got = self.origin.get(&name, &mut sink, &self.bar.of_one()).await.map_err(this)?;
+        let got = self.origin.get(&name, &mut sink, &self.progress.of_one()).await.map_err(this)?;
         self.tally.resumed_bytes.add(got.resumed_bytes);
         self.done(&here, got.info.size);
         Ok(())
@@ -162,10 +157,7 @@ impl<O: Origin> Fetch<'_, O> {
     fn done(&self, here: &Path, size: u64) {
         self.tally.files.add(1);
         self.tally.bytes.add(size);
-        self.bar.file_done();
-        if self.verbose {
-            self.bar.suspend(|| tell!("{}", here.display()));
-        }
+        self.progress.copied(here.display());
     }
 
     /// Creates the folder itself and those in it, from the top down.
@@ -227,7 +219,7 @@ impl<O: Origin> Fetch<'_, O> {
         let touched: BTreeSet<&str> = touched(plan).map(above).collect();
         let same = plan.same_folders.iter().filter(|entry| touched.contains(entry.path.as_str()));
         // Setting the time fails on a folder that cannot be written. That folder has been reported already.
-        let told = |failure: &Failure| Some(Path::new(failure.item.path.as_ref()?).parent()?.to_owned());
+        let told = |failure: &Error| Some(Path::new(failure.path.as_ref()?).parent()?.to_owned());
         let told: BTreeSet<PathBuf> = failures.kept().iter().filter_map(told).collect();
         let made = plan.folders.iter().chain(&plan.blocked).filter(|entry| entry.is_folder());
         let times: Vec<_> = made
@@ -266,7 +258,7 @@ impl<O: Origin> Fetch<'_, O> {
     async fn blocking<T: Send + 'static>(
         &self,
         failures: &mut Failures,
-        work: impl FnOnce(&mut Vec<Failure>) -> T + Send + 'static,
+        work: impl FnOnce(&mut Vec<Error>) -> T + Send + 'static,
     ) -> T {
         let work = move || {
             let mut failed = Vec::new();
@@ -339,6 +331,6 @@ fn remove(path: &Path, entry: &Entry) -> io::Result<()> {
     fs::remove_file(path)
 }
 
-fn failed(path: &Path, error: &io::Error) -> Failure {
-    Failure::because(path.display(), error).with(None, Some(path))
+fn failed(path: &Path, error: &io::Error) -> Error {
+    Error::because(path.display(), error).with(None, Some(path))
 }

@@ -8,41 +8,32 @@ use gossamer_client::{Client, Kind};
 use gossamer_proto::name;
 use gossamer_world::World;
 
-use super::carry_out::Direction;
-use super::checksum;
-use super::compare::Plan;
-use super::doubt::{FileCounts, perhaps_unmounted};
-use super::exclude::Exclude;
-use super::fit;
-use super::parts;
-use super::there::there;
-use super::walk::{WalkResult, walk};
-use super::{Entry, Options, Pair};
-use crate::failure::{FAILED, Failure, NOT_FOUND, REFUSED, USAGE};
-use crate::look_alike;
+use crate::doubt::{FileCounts, perhaps_unmounted};
 use crate::many::{Failures, LOOKUP_CONCURRENCY};
-use crate::show::{size, tell};
+use crate::there::there;
+use crate::walk::{WalkResult, walk};
+use crate::{Direction, Entry, Error, Event, Exclude, Options, Pair, Plan, checksum, fit, parts};
 
 /// How many conflicting names are shown.
 const MAX_NAMES_SHOWN: usize = 10;
 
 /// Plans how to copy a local folder into the store.
-pub(crate) async fn to_store(
+pub async fn to_store(
     client: &Client,
     pair: &Pair,
     options: &Options,
     failures: &mut Failures,
-) -> Result<Plan, Failure> {
+) -> Result<Plan, Error> {
     check(pair)?;
     let exclude = &options.exclude.of(pair);
     let look = async || {
         let walked = walked(&pair.here, exclude).await;
-        walked.map_err(|error| Failure::new(FAILED, format!("{}: {error}", pair.here.display())))
+        walked.map_err(|error| Error::new(Kind::Failed, format!("{}: {error}", pair.here.display())))
     };
     let mut walked = look().await?;
     let mut there = match there(client, &pair.there, exclude).await {
         // A key that may only write there cannot list what is there, so everything is stored again.
-        Err(failure) if failure.code == REFUSED && !options.delete => Vec::new(),
+        Err(failure) if failure.kind == Kind::Refused && !options.delete => Vec::new(),
         there => there?,
     };
     client.check_free(&pair.there).await?;
@@ -84,17 +75,17 @@ pub(crate) async fn to_store(
 }
 
 /// Plans how to copy one local file into the store.
-pub(crate) async fn file_to_store(
+pub async fn file_to_store(
     client: &Client,
     pair: &Pair,
     entry: Entry,
     options: &Options,
     failures: &mut Failures,
-) -> Result<Plan, Failure> {
+) -> Result<Plan, Error> {
     let there = match client.stat(&format!("{}{}", pair.there, entry.path)).await {
         Ok(info) => vec![Entry::there(entry.path.clone(), &info)],
         Err(error) if matches!(error.kind(), Kind::NotFound | Kind::Refused) => Vec::new(),
-        Err(error) => return Err(Failure::client(error.kind(), &error)),
+        Err(error) => return Err(Error::new(error.kind(), &error)),
     };
     let (mut here, mut there) = (vec![entry], there);
     fit::to_store(pair, &mut here, &mut there, options, failures).await;
@@ -105,12 +96,12 @@ pub(crate) async fn file_to_store(
 }
 
 /// Plans how to copy one file from the store to this machine.
-pub(crate) async fn file_to_here(
+pub async fn file_to_here(
     pair: &Pair,
     entry: Entry,
     options: &Options,
     failures: &mut Failures,
-) -> Result<Plan, Failure> {
+) -> Result<Plan, Error> {
     let (path, mut there) = (entry.path.clone(), vec![entry]);
     let mut here = match std::fs::metadata(pair.here.join(&path)) {
         Ok(metadata) if metadata.is_file() => vec![Entry::here(path, &metadata, false)],
@@ -124,38 +115,33 @@ pub(crate) async fn file_to_here(
 }
 
 /// Plans how to copy a folder from the store to this machine.
-pub(crate) async fn to_here(
+pub async fn to_here(
     client: &Client,
     pair: &Pair,
     options: &Options,
     failures: &mut Failures,
-) -> Result<Plan, Failure> {
+) -> Result<Plan, Error> {
     check(pair)?;
     let there = there(client, &pair.there, &options.exclude.of(pair)).await?;
     if there.is_empty() {
         let what = format!("{}: there is nothing in it; `gossamer ls` shows what there is", pair.there);
-        return Err(look_alike::explain(
-            client,
-            pair.there.trim_end_matches('/'),
-            Failure::new(NOT_FOUND, what),
-        )
-        .await);
+        return Err(Error::new(Kind::NotFound, what));
     }
     listed_to_here(Some(client), pair, there, options, failures).await
 }
 
 /// Plans how to copy entries that were already listed to this machine. `client`: the client that listed them.
-pub(crate) async fn listed_to_here(
+pub async fn listed_to_here(
     client: Option<&Client>,
     pair: &Pair,
     mut there: Vec<Entry>,
     options: &Options,
     failures: &mut Failures,
-) -> Result<Plan, Failure> {
+) -> Result<Plan, Error> {
     let mut walked = match walked(&pair.here, &options.exclude.of(pair)).await {
         Ok(walked) => walked,
         Err(error) if error.kind() == io::ErrorKind::NotFound => WalkResult::default(),
-        Err(error) => return Err(Failure::new(FAILED, format!("{}: {error}", pair.here.display()))),
+        Err(error) => return Err(Error::new(Kind::Failed, format!("{}: {error}", pair.here.display()))),
     };
     if let Some(client) = client.filter(|_| options.delete)
         && lacks_any(&there, &walked.entries)
@@ -181,9 +167,8 @@ pub(crate) async fn listed_to_here(
     let mut unknown = options.exclude.doubtful(pair);
     if let Some(client) = client.filter(|_| options.delete) {
         let hidden = Box::pin(hidden(client, pair, &there, &walked.entries)).await?;
-        if !hidden.is_empty() && !options.quiet {
-            let files = size::files(hidden.len() as u64);
-            tell!("gossamer: kept {files} here, which this client may not read in {}", pair.there);
+        if !hidden.is_empty() {
+            (options.on_event)(Event::KeptUnreadable(hidden.len(), &pair.there));
         }
         unknown.extend(hidden);
     }
@@ -222,12 +207,7 @@ fn has(side: &[Entry], path: &str) -> bool {
 }
 
 /// The local files that may be in the store although they are not in its listing, which leaves out what this client may not read.
-async fn hidden(
-    client: &Client,
-    pair: &Pair,
-    there: &[Entry],
-    here: &[Entry],
-) -> Result<Vec<String>, Failure> {
+async fn hidden(client: &Client, pair: &Pair, there: &[Entry], here: &[Entry]) -> Result<Vec<String>, Error> {
     let files = here.iter().filter(|entry| !entry.is_folder()).map(|entry| entry.path.as_str());
     let missing: Vec<&str> = files.filter(|path| !has(there, path)).collect();
     // Most clients may read the whole folder, and so any name in it.
@@ -236,21 +216,21 @@ async fn hidden(
     }
     let asked = missing.into_iter().map(|path| async move {
         let may_read = may_read(client, format!("{}{path}", pair.there)).await?;
-        Ok::<_, Failure>((!may_read).then(|| path.to_owned()))
+        Ok::<_, Error>((!may_read).then(|| path.to_owned()))
     });
     let hidden: Vec<Option<String>> = stream::iter(asked).buffered(LOOKUP_CONCURRENCY).try_collect().await?;
     Ok(hidden.into_iter().flatten().collect())
 }
 
 /// Whether this client may read a file of this name, if there is one.
-async fn may_read(client: &Client, name: String) -> Result<bool, Failure> {
+async fn may_read(client: &Client, name: String) -> Result<bool, Error> {
     match client.stat(&name).await {
         Ok(_) => Ok(true),
         Err(error) => match error.kind() {
             Kind::Refused => Ok(false),
             // No file in the store has this name, or can have it.
             Kind::NotFound | Kind::Usage => Ok(true),
-            kind => Err(Failure::client(kind, &error)),
+            kind => Err(Error::new(kind, &error)),
         },
     }
 }
@@ -261,17 +241,17 @@ async fn walked(root: &Path, exclude: &Exclude) -> io::Result<WalkResult> {
 }
 
 /// Checks the full name of the folder, bucket included.
-fn check(pair: &Pair) -> Result<(), Failure> {
+fn check(pair: &Pair) -> Result<(), Error> {
     let within = format!("{}x", pair.there);
-    name::check(&within).map_err(|error| Failure::new(USAGE, format!("{:?}: {error}", pair.there)))
+    name::check(&within).map_err(|error| Error::new(Kind::Usage, format!("{:?}: {error}", pair.there)))
 }
 
-fn conflict(pair: &Pair, paths: &[String]) -> Failure {
+fn conflict(pair: &Pair, paths: &[String]) -> Error {
     let what = "a file and a folder would have the same name; nothing was written. Rename one of each:";
-    let names = paths.iter().take(MAX_NAMES_SHOWN).map(|path| format!("  {}{path}", pair.there));
+    let names = paths.iter().take(MAX_NAMES_SHOWN).map(|path| format!("{}{path}", pair.there));
     let more = Some(paths.len().saturating_sub(MAX_NAMES_SHOWN)).filter(|more| *more > 0);
-    let more = more.map(|more| format!("  and {more} more"));
-    Failure::lines(FAILED, std::iter::once(what.to_owned()).chain(names).chain(more))
+    let more = more.map(|more| format!("and {more} more"));
+    Error { details: names.chain(more).collect(), ..Error::new(Kind::Failed, what) }
 }
 
 #[cfg(test)]

@@ -4,32 +4,32 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::Entry;
-use super::doubt::Doubt;
+use crate::Entry;
+use crate::doubt::Doubt;
 
 /// What is to be done at the target, in this order.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Plan {
+pub struct Plan {
     /// Files to copy.
-    pub(crate) files: Vec<Entry>,
+    pub files: Vec<Entry>,
     /// Files and folders that are in the way of others, and are deleted before those are copied.
-    pub(crate) clear: Vec<Entry>,
+    pub clear: Vec<Entry>,
     /// Files and folders that can be copied only after `clear` is deleted.
-    pub(crate) blocked: Vec<Entry>,
+    pub blocked: Vec<Entry>,
     /// Folders to create, or to give the modification time of the source's.
-    pub(crate) folders: Vec<Entry>,
+    pub folders: Vec<Entry>,
     /// Files and folders that the source does not have.
-    pub(crate) delete: Vec<Entry>,
+    pub delete: Vec<Entry>,
     /// Folders that are equal, unless something is written into them.
-    pub(crate) same_folders: Vec<Entry>,
+    pub same_folders: Vec<Entry>,
     /// Partial local files that are of no use once everything is done.
-    pub(crate) parts: Vec<PathBuf>,
+    pub parts: Vec<PathBuf>,
     /// How many files are equal.
-    pub(crate) unchanged: u64,
+    pub unchanged: u64,
     /// Whether nothing may be deleted, because the listing of the source may be incomplete.
-    pub(crate) keeps_all: bool,
+    pub keeps_all: bool,
     /// Why the deletions may not be intended.
-    pub(crate) doubt: Option<Doubt>,
+    pub doubt: Option<Doubt>,
 }
 
 impl Plan {

@@ -1,16 +1,15 @@
 //! A local folder and its copy in the store, in either direction: what `put -r`, `get -r` and `sync` have in common.
 //!
 //! # How the data flows
-//! - [`survey`] looks at both sides: [`walk`] lists what is here, [`there`] what is in the store; [`exclude`] has the
-//!   patterns for what is left out
-//! - [`fit`] ignores differences that only the local disk causes: how it stores times and permissions ([`disk`]), and which names it treats
+//! - [`survey`] looks at both sides: `walk` lists what is here, [`there`] what is in the store; [`Exclude`] has the [`Pattern`]s for what
+//!   is left out
+//! - [`fit`] ignores differences that only the local disk causes: how it stores times and permissions (`disk`), and which names it treats
 //!   as equal ([`names`])
-//! - [`compare`] compares the two, with [`checksum`] by content, and makes a [`compare::Plan`] before anything is
-//!   written; [`doubt`] notices deletions that may not be intended, and [`parts`] files that were only fetched in part
-//! - [`touched`] makes a plan for only a few paths that are known to have changed
-//! - [`carry_out`] carries out the plan or prints it: [`store`] copies into the store, [`fetch`] to this machine, from
-//!   whatever [`origin`] has the content
-//! - [`outcome`] says in one line what was done
+//! - `compare` compares the two, with `checksum` by content, and makes a [`Plan`] before anything is written; [`doubt`] notices deletions
+//!   that may not be intended, and `parts` files that were only fetched in part
+//! - [`store()`] copies into the store, and [`fetch()`] to this machine from an [`Origin`], [`many`] files at a time; [`dry_run`] only counts
+//! - [`watch`] goes on with what changes, for which `touched` plans only a few paths
+//! - The caller gets [`Event`]s, [`CopyProgress`], a [`Tally`] and [`Failures`]. This crate prints nothing, and asks nobody
 //!
 //! # Invariants
 //! - Paths are relative to the folder, with `/` between parts and at the end of folders; the folder itself is the empty
@@ -23,67 +22,93 @@
 //!
 //! # What it does not guarantee
 //! - A copy is not a snapshot: a file that changes during the copy may arrive in its old or its new state.
-//! - A change that affects neither size nor time is found only with `--checksum`, or while `sync --watch` runs ([`seen`]).
+//! - A change that affects neither size nor time is found only with [`Options::checksum`], or during a [`watch`] ([`Seen`]).
 
-pub(crate) mod carry_out;
-pub(crate) mod checksum;
-pub(crate) mod compare;
-pub(crate) mod disk;
-pub(crate) mod doubt;
-pub(crate) mod exclude;
-pub(crate) mod fetch;
-pub(crate) mod fit;
+mod checksum;
+mod compare;
+mod disk;
+pub mod doubt;
+mod error;
+mod event;
+mod exclude;
+mod fetch;
+pub mod fit;
 mod growing;
-pub(crate) mod names;
-pub(crate) mod origin;
-pub(crate) mod outcome;
-pub(crate) mod parts;
-pub(crate) mod seen;
-pub(crate) mod store;
-pub(crate) mod survey;
-pub(crate) mod there;
-pub(crate) mod touched;
-pub(crate) mod walk;
+pub mod many;
+pub mod names;
+mod origin;
+mod parts;
+mod pattern;
+mod seen;
+mod store;
+pub mod survey;
+mod tally;
+pub mod there;
+mod touched;
+mod walk;
+pub mod watch;
 
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, PathBuf};
+use std::sync::Arc;
 
-use gossamer_client::{Attributes, Info, Modified};
+use gossamer_client::{Attributes, Info, Kind, Modified};
 use gossamer_proto::hash::Hash;
 
-use crate::args::{Choice, Common};
-use crate::failure::{FAILED, Failure};
-use crate::many::Failures;
-use crate::show::progress::Bar;
-use crate::show::tell;
-use compare::Plan;
-use exclude::Exclude;
-use seen::Seen;
+pub use self::compare::Plan;
+pub use self::error::Error;
+pub use self::event::{CopyProgress, Event};
+pub use self::exclude::{Exclude, ExcludeError};
+pub use self::fetch::fetch;
+pub use self::many::Failures;
+pub use self::origin::Origin;
+pub use self::pattern::Pattern;
+pub use self::seen::Seen;
+pub use self::store::store;
+pub use self::tally::{Count, Step, Tally, dry_run};
+
+/// Which side is the target.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Direction {
+    /// The folder in the store.
+    ToStore,
+    /// The local folder.
+    ToHere,
+}
+
+impl Direction {
+    /// The path or name that an entry is copied to.
+    fn target(self, pair: &Pair, entry: &Entry) -> String {
+        match self {
+            Direction::ToStore => format!("{}{}", pair.there, entry.path),
+            Direction::ToHere => pair.here.join(&entry.path).display().to_string(),
+        }
+    }
+}
 
 /// A folder here and its name in the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Pair {
+pub struct Pair {
     /// The path of the folder.
-    pub(crate) here: PathBuf,
+    pub here: PathBuf,
     /// Its full name in the store, with a slash at its end.
-    pub(crate) there: String,
+    pub there: String,
 }
 
 /// What to copy, and how.
-#[derive(Debug, Default)]
-pub(crate) struct Options {
-    pub(crate) exclude: Exclude,
+#[derive(Clone)]
+pub struct Options {
+    /// What is left out.
+    pub exclude: Exclude,
     /// Compare content, not size and time.
-    pub(crate) checksum: bool,
+    pub checksum: bool,
     /// Delete what the target has and the source does not.
-    pub(crate) delete: bool,
-    /// Only print what would be done.
-    pub(crate) dry_run: bool,
-    /// Print nothing but results and errors.
-    pub(crate) quiet: bool,
+    pub delete: bool,
+    /// Called with each event.
+    pub on_event: Arc<dyn Fn(Event) + Send + Sync>,
     /// What earlier comparisons have seen, if the source is being watched.
-    pub(crate) watched: Option<Seen>,
+    pub watched: Option<Seen>,
 }
 
 /// Tells the states of one file apart: its version in the store, or the time at which its inode last changed, which programs cannot set.
@@ -98,13 +123,15 @@ impl Stamp {
 
 /// A file or folder on either side.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Entry {
-    pub(crate) path: String,
+pub struct Entry {
+    /// Its path within the folder.
+    pub path: String,
     /// Bytes.
-    pub(crate) size: u64,
+    pub size: u64,
     /// None for a folder in the store that exists only through its content.
-    pub(crate) modified: Option<Modified>,
-    pub(crate) executable: bool,
+    pub modified: Option<Modified>,
+    /// Whether it may be run.
+    pub executable: bool,
     /// The version in the store; 0 if it is not from there or has no record.
     pub(crate) version: u64,
     /// The hash of a file; for a local one only if it was asked for.
@@ -116,18 +143,9 @@ pub(crate) struct Entry {
     pub(crate) is_link: bool,
 }
 
-impl Options {
-    /// The options as they were typed.
-    pub(crate) fn of(common: &Common, choice: &Choice, delete: bool) -> Result<Self, Failure> {
-        let exclude = Exclude::new(&choice.exclude)?;
-        let (checksum, dry_run, quiet) = (choice.checksum, choice.dry_run, common.quiet);
-        Ok(Options { exclude, checksum, delete, dry_run, quiet, watched: None })
-    }
-}
-
 impl Entry {
     /// An entry for a local file or folder.
-    pub(crate) fn here(path: String, metadata: &Metadata, is_behind_link: bool) -> Self {
+    pub fn here(path: String, metadata: &Metadata, is_behind_link: bool) -> Self {
         let Attributes { modified, executable } = Attributes::of(metadata);
         let size = if metadata.is_file() { metadata.len() } else { 0 };
         let modified = Some(modified);
@@ -145,7 +163,7 @@ impl Entry {
     }
 
     /// An entry for a file or folder in the store.
-    pub(crate) fn there(path: String, info: &Info) -> Self {
+    pub fn there(path: String, info: &Info) -> Self {
         let is_folder = info.is_folder();
         Entry {
             path,
@@ -165,17 +183,10 @@ impl Entry {
         !self.is_behind_link
     }
 
-    pub(crate) fn is_folder(&self) -> bool {
+    /// Whether it is a folder.
+    pub fn is_folder(&self) -> bool {
         self.path.is_empty() || self.path.ends_with('/')
     }
-}
-
-/// One progress bar for everything that the plans copy.
-pub(crate) fn bar(plans: &[(Pair, Plan)], quiet: bool) -> Bar {
-    let files = plans.iter().flat_map(|(_, plan)| plan.files.iter().chain(&plan.blocked));
-    let files = files.filter(|entry| !entry.is_folder());
-    let (count, bytes) = files.fold((0, 0), |(count, bytes), entry| (count + 1, bytes + entry.size));
-    Bar::of_many(count, bytes, quiet)
 }
 
 /// Whether what the source lacks may be deleted after this many failures. A file that was moved has a new name, which
@@ -185,27 +196,27 @@ fn may_delete(plans: &[(Pair, Plan)], failed: usize) -> bool {
 }
 
 /// Reports that nothing was deleted or, if `cleared`, nothing but what was in the way.
-fn kept(plans: &[(Pair, Plan)], cleared: bool) {
+fn kept(options: &Options, plans: &[(Pair, Plan)], cleared: bool) {
     let is_left = |plan: &Plan| !plan.delete.is_empty() || (!cleared && !plan.clear.is_empty());
     if plans.iter().any(|(_, plan)| is_left(plan)) {
-        let more = if cleared && plans.iter().any(|(_, plan)| !plan.clear.is_empty()) { "more " } else { "" };
-        tell!("gossamer: nothing {more}was deleted, because not everything could be copied");
+        let has_cleared = cleared && plans.iter().any(|(_, plan)| !plan.clear.is_empty());
+        (options.on_event)(if has_cleared { Event::NothingMoreDeleted } else { Event::NothingDeleted });
     }
 }
 
-/// Adds a failure for everything that was not copied because what was in its way was kept. `name` says what to call it.
-fn blocked(plans: &[(Pair, Plan)], failures: &mut Failures, name: impl Fn(&Pair, &Entry) -> String) {
+/// Adds a failure for everything that was not copied because what was in its way was kept.
+fn blocked(plans: &[(Pair, Plan)], failures: &mut Failures, direction: Direction) {
     for (pair, entry) in
         plans.iter().flat_map(|(pair, plan)| plan.blocked.iter().map(move |entry| (pair, entry)))
     {
         let why = "not copied, because something else with that name was not deleted";
         let (there, here) = (format!("{}{}", pair.there, entry.path), pair.here.join(&entry.path));
-        failures.add(Failure::because(name(pair, entry), why).with(Some(&there), Some(&here)));
+        failures.add(Error::because(direction.target(pair, entry), why).with(Some(&there), Some(&here)));
     }
 }
 
 /// Refuses targets that are equal, or nested in one another: the last one would win, or neither could be fetched.
-pub(crate) fn refuse_twice(targets: impl Iterator<Item = PathBuf>) -> Result<(), Failure> {
+pub fn refuse_twice(targets: impl Iterator<Item = PathBuf>) -> Result<(), Error> {
     let plain =
         |path: PathBuf| -> PathBuf { path.components().filter(|part| *part != Component::CurDir).collect() };
     let mut targets: Vec<PathBuf> = targets.map(plain).collect();
@@ -218,7 +229,7 @@ pub(crate) fn refuse_twice(targets: impl Iterator<Item = PathBuf>) -> Result<(),
             } else {
                 format!("the target {other} is within {one}, which is a target too")
             };
-            Err(Failure::new(FAILED, format!("{what}; nothing was written. Copy them one by one")))
+            Err(Error::new(Kind::Failed, format!("{what}; nothing was written. Copy them one by one")))
         }
         None => Ok(()),
     }

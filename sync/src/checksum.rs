@@ -9,9 +9,8 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::CHUNK_BYTES;
 use gossamer_world::World;
 
-use super::Entry;
-use crate::failure::Failure;
 use crate::many::{Failures, many};
+use crate::{Entry, Error};
 
 /// How many files are hashed at a time: the disk is the bottleneck.
 const HASH_CONCURRENCY: usize = 4;
@@ -27,7 +26,7 @@ pub(crate) async fn hash(root: &Path, here: &mut [Entry], there: &[Entry], failu
         let path = root.join(&entry.path);
         let file = path.clone();
         let hashed = blocking.run(move || hash_file(&file)).await;
-        let failed = |error| Failure::because(path.display(), error).with(None, Some(&path));
+        let failed = |error| Error::because(path.display(), error).with(None, Some(&path));
         entry.blake3 = Some(hashed.map_err(failed)?);
         Ok(())
     })

@@ -13,17 +13,13 @@ use gossamer_client::{Client, Kind, Listing, Modified};
 use gossamer_proto::name;
 use gossamer_world::World;
 
-use super::carry_out::Direction;
-use super::compare::Plan;
-use super::disk::{Disk, Probe};
-use super::doubt::{LARGE_FOLDER_FILES, is_visible};
-use super::exclude::Exclude;
-use super::fit::remove_name_clashes;
-use super::there::there;
-use super::walk::walk;
-use super::{Entry, Options, Pair, checksum};
-use crate::failure::{Failure, REFUSED};
+use crate::disk::{Disk, Probe};
+use crate::doubt::{LARGE_FOLDER_FILES, is_visible};
+use crate::fit::remove_name_clashes;
 use crate::many::{Failures, LOOKUP_CONCURRENCY};
+use crate::there::there;
+use crate::walk::walk;
+use crate::{Direction, Entry, Error, Exclude, Options, Pair, Plan, checksum};
 
 /// A disk that keeps this time exactly keeps all times exactly.
 const PROBE_TIME: Modified = Modified { seconds: 1_000_000_001, nanos: 123_456_789 };
@@ -53,7 +49,7 @@ pub(crate) async fn to_here(
     changed: BTreeMap<String, Option<Entry>>,
     options: &Options,
     failures: &mut Failures,
-) -> Result<Option<Plan>, Failure> {
+) -> Result<Option<Plan>, Error> {
     let exclude = options.exclude.of(pair);
     let mut changed: BTreeMap<_, _> = changed.into_iter().filter(|(path, _)| !exclude.fits(path)).collect();
     let mut emptied = BTreeSet::new();
@@ -107,7 +103,7 @@ pub(crate) async fn to_store(
     changed: BTreeMap<String, bool>,
     options: &Options,
     failures: &mut Failures,
-) -> Result<Option<Plan>, Failure> {
+) -> Result<Option<Plan>, Error> {
     let exclude = options.exclude.of(pair);
     let changed: BTreeMap<_, _> = changed.into_iter().filter(|(path, _)| !exclude.fits(path)).collect();
     if changed.keys().any(|path| name::check_entry(&format!("{}{path}", pair.there)).is_err()) {
@@ -173,7 +169,7 @@ fn are_many(deletions: usize) -> bool {
 }
 
 /// Whether the folder in the store still has visible files.
-async fn shows_files_there(client: &Client, pair: &Pair, exclude: &Exclude) -> Result<bool, Failure> {
+async fn shows_files_there(client: &Client, pair: &Pair, exclude: &Exclude) -> Result<bool, Error> {
     let mut listing = Listing::new(client, &pair.there);
     while let Some(info) = listing.next().await? {
         let path = info.name.strip_prefix(&pair.there).unwrap_or_default();
@@ -208,7 +204,7 @@ async fn plan(
     direction: Direction,
     options: &Options,
     failures: &mut Failures,
-) -> Result<Option<Plan>, Failure> {
+) -> Result<Option<Plan>, Error> {
     let (mut source, mut target) =
         (source.into_values().collect::<Vec<_>>(), target.into_values().collect::<Vec<_>>());
     let failed = failures.count();
@@ -232,12 +228,12 @@ enum StoreLookup {
     Taken,
 }
 
-async fn known(client: &Client, pair: &Pair, path: &str) -> Result<StoreLookup, Failure> {
+async fn known(client: &Client, pair: &Pair, path: &str) -> Result<StoreLookup, Error> {
     match stat(client, pair, path).await {
         Ok(Some(entry)) => return Ok(StoreLookup::Stored(entry)),
         Ok(None) => {}
         // A key that may only write there cannot see what is there, so it is stored again.
-        Err(failure) if failure.code == REFUSED => {}
+        Err(failure) if failure.kind == Kind::Refused => {}
         Err(failure) => return Err(failure),
     }
     match client.check_free(&format!("{}{path}", pair.there)).await {
@@ -248,7 +244,7 @@ async fn known(client: &Client, pair: &Pair, path: &str) -> Result<StoreLookup, 
 }
 
 /// The record of a name in the store, if there is one.
-async fn stat(client: &Client, pair: &Pair, path: &str) -> Result<Option<Entry>, Failure> {
+async fn stat(client: &Client, pair: &Pair, path: &str) -> Result<Option<Entry>, Error> {
     let name = format!("{}{path}", pair.there);
     // A bucket has no record.
     if name::check_entry(&name).is_err() {
@@ -257,7 +253,7 @@ async fn stat(client: &Client, pair: &Pair, path: &str) -> Result<Option<Entry>,
     match client.stat(&name).await {
         Ok(info) => Ok(Some(Entry::there(path.to_owned(), &info))),
         Err(error) if error.kind() == Kind::NotFound => Ok(None),
-        Err(error) => Err(Failure::client(error.kind(), &error)),
+        Err(error) => Err(Error::new(error.kind(), &error)),
     }
 }
 

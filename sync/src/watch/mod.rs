@@ -1,10 +1,10 @@
-//! `gossamer sync --watch`: compares the two sides, and then keeps up with what changes in the source.
+//! Compares the two sides, and then keeps up with what changes in the source.
 //!
-//! - [`watcher`]: detects changes in a local folder. Changes in the store come from its change feed
-//! - [`open_file`]: when a file that is still being written is copied
+//! - `watcher`: detects changes in a local folder. Changes in the store come from its change feed
+//! - `open_file`: when a file that is still being written is copied
 //!
 //! # Invariants
-//! - The command starts to listen for changes before it compares everything, so nothing is missed in between.
+//! - It starts to listen for changes before it compares everything, so nothing is missed in between.
 //! - After that, it checks only the paths that are reported as changed. If the reports are not enough, it does another full comparison.
 //!   Full comparisons take at most a twentieth of the time.
 //! - A file that has changed is compared by content if its size and time are as before, whichever comparison gets to it.
@@ -21,20 +21,13 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::time::Duration;
 
-use gossamer_client::{Changed, Watch, WatchError, What};
+use gossamer_client::{Changed, Client, Watch, WatchError, What};
 use gossamer_proto::name;
 use gossamer_world::World;
-use rustix::io::Errno;
 use tokio::time::{Instant, sleep_until};
 
 use self::watcher::FolderWatcher;
-use super::Sides;
-use crate::failure::{Failure, REFUSED};
-use crate::many::Failures;
-use crate::show::tell;
-use crate::tree::carry_out::Direction;
-use crate::tree::seen::Seen;
-use crate::tree::{Entry, Options, touched};
+use crate::{Direction, Entry, Error, Event, Failures, Options, Pair, Plan, Seen, touched};
 
 /// How often a full comparison runs even if nothing calls for one.
 const FULL_COMPARE_INTERVAL: Duration = Duration::from_secs(600);
@@ -46,6 +39,37 @@ const MIN_RETRY_DELAY: Duration = Duration::from_secs(1);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 /// The pause after a full comparison is at least this many times as long as the comparison took.
 const REST_FACTOR: u32 = 19;
+
+/// The two sides, and how they are made equal.
+pub struct Sides<'a> {
+    /// A client of the store.
+    pub client: &'a Client,
+    /// The two folders.
+    pub pair: &'a Pair,
+    /// Which of them is the target.
+    pub direction: Direction,
+    /// What to copy. For a watch, set [`Options::watched`].
+    pub options: &'a Options,
+}
+
+/// The steps of a watch in which the user has a say, or sees something.
+pub trait Driver {
+    /// Why a step has failed.
+    type Error: From<Error>;
+
+    /// Compares everything with [`survey`](crate::survey). Fails if the plan has a [doubt](Plan::doubt) that the user shares.
+    fn compare(
+        &self,
+        is_first: bool,
+        failures: &mut Failures,
+    ) -> impl Future<Output = Result<Plan, Self::Error>>;
+
+    /// Carries out a plan. Must fail if there are any failures, old or new: nothing is deleted then until the next comparison.
+    fn carry_out(&self, plan: Plan, failures: Failures) -> impl Future<Output = Result<(), Self::Error>>;
+
+    /// Reports a failure, after which the watch tries again. Returning it ends the watch.
+    fn tolerate(&self, error: Self::Error) -> Result<(), Self::Error>;
+}
 
 /// Where changes in the source are reported from.
 enum Source {
@@ -64,8 +88,8 @@ enum Changes {
     Unclear,
 }
 
-/// Runs until it is interrupted. Fails if the first comparison does, or if the cluster refuses this client.
-pub(super) async fn keep_equal(sides: &Sides<'_>) -> Result<(), Failure> {
+/// Runs until it is interrupted. Fails if the first comparison does, or if the driver does not tolerate a failure.
+pub async fn keep_equal<D: Driver>(sides: &Sides<'_>, driver: &D) -> Result<(), D::Error> {
     let (mut is_first, mut has_warned, mut pause) = (true, false, MIN_RETRY_DELAY);
     let seen = sides.options.watched.clone().unwrap_or_default();
     loop {
@@ -75,20 +99,20 @@ pub(super) async fn keep_equal(sides: &Sides<'_>) -> Result<(), Failure> {
         let compared = match Source::listen(sides, &seen, &mut has_warned).await {
             Ok(listening) => {
                 source = listening;
-                sides.compare(is_first, &mut failures).await
+                driver.compare(is_first, &mut failures).await
             }
-            Err(failure) => Err(failure),
+            Err(failure) => Err(failure.into()),
         };
         let rest = began.elapsed() * REST_FACTOR;
         // Nothing is deleted while a file could not be copied: a file that seems to be gone may be that file under its former name.
         let mut may_delete = match compared {
             Err(failure) if is_first => return Err(failure),
-            Err(failure) => went_well(Err(failure))?,
+            Err(failure) => went_well(driver, Err(failure))?,
             Ok(plan) if !is_first && plan.is_empty() && failures.count() == 0 => true,
             Ok(plan) => {
                 // What can never be copied, such as a socket or a broken link, is reported each time, but holds up nothing else.
                 let is_equal = plan.is_empty() && !plan.keeps_all;
-                went_well(sides.carry_out(plan, failures).await)? || is_equal
+                went_well(driver, driver.carry_out(plan, failures).await)? || is_equal
             }
         };
         let rested = Instant::now() + rest;
@@ -101,7 +125,7 @@ pub(super) async fn keep_equal(sides: &Sides<'_>) -> Result<(), Failure> {
         let mut next = rested.max(Instant::now() + wait);
         loop {
             let changes = tokio::select! {
-                changes = source.next(sides) => changes?,
+                changes = source.next(sides) => changes.or_else(|error| driver.tolerate(error.into()).map(|()| Changes::Unclear))?,
                 () = sleep_until(next) => break,
             };
             match &changes {
@@ -115,7 +139,7 @@ pub(super) async fn keep_equal(sides: &Sides<'_>) -> Result<(), Failure> {
                     source = Source::Nobody;
                     false
                 }
-                changes if is_exact => catch_up(sides, changes, may_delete).await?,
+                changes if is_exact => catch_up(sides, driver, changes, may_delete).await?,
                 _ => false,
             };
             may_delete &= is_equal;
@@ -128,11 +152,14 @@ pub(super) async fn keep_equal(sides: &Sides<'_>) -> Result<(), Failure> {
 }
 
 /// Copies only what has changed. Returns whether the two sides are equal again.
-async fn catch_up(sides: &Sides<'_>, changes: Changes, may_delete: bool) -> Result<bool, Failure> {
+async fn catch_up<D: Driver>(
+    sides: &Sides<'_>,
+    driver: &D,
+    changes: Changes,
+    may_delete: bool,
+) -> Result<bool, D::Error> {
     let (Sides { client, pair, options, .. }, mut failures) = (sides, Failures::default());
-    let delete = options.delete && may_delete;
-    let options =
-        &Options { exclude: options.exclude.clone(), watched: options.watched.clone(), delete, ..**options };
+    let options = &Options { delete: options.delete && may_delete, ..Options::clone(options) };
     let plan = match changes {
         Changes::Here(paths) => touched::to_store(client, pair, paths, options, &mut failures).await,
         Changes::There(entries) => touched::to_here(client, pair, entries, options, &mut failures).await,
@@ -140,22 +167,15 @@ async fn catch_up(sides: &Sides<'_>, changes: Changes, may_delete: bool) -> Resu
     };
     match plan {
         Ok(Some(plan)) if plan.is_empty() && failures.count() == 0 => Ok(true),
-        Ok(Some(plan)) => went_well(sides.carry_out(plan, failures).await),
+        Ok(Some(plan)) => went_well(driver, driver.carry_out(plan, failures).await),
         Ok(None) => Ok(false),
-        Err(failure) => went_well(Err(failure)),
+        Err(failure) => went_well(driver, Err(failure.into())),
     }
 }
 
-/// Returns whether a step succeeded, and prints its failure if it can be retried. A refusal or a closed output ends the command.
-fn went_well(done: Result<(), Failure>) -> Result<bool, Failure> {
-    match done {
-        Ok(()) => Ok(true),
-        Err(failure) if matches!(failure.code, 0 | REFUSED) => Err(failure),
-        Err(failure) => {
-            failure.tell();
-            Ok(false)
-        }
-    }
+/// Returns whether a step succeeded. Fails if its failure ends the watch.
+fn went_well<D: Driver>(driver: &D, done: Result<(), D::Error>) -> Result<bool, D::Error> {
+    done.map(|()| true).or_else(|error| driver.tolerate(error).map(|()| false))
 }
 
 async fn is_exact(sides: &Sides<'_>) -> bool {
@@ -165,7 +185,7 @@ async fn is_exact(sides: &Sides<'_>) -> bool {
 
 impl Source {
     /// Starts to listen for changes. `has_warned`: whether the user has already been warned that listening is not possible.
-    async fn listen(sides: &Sides<'_>, seen: &Seen, has_warned: &mut bool) -> Result<Source, Failure> {
+    async fn listen(sides: &Sides<'_>, seen: &Seen, has_warned: &mut bool) -> Result<Source, Error> {
         if sides.direction == Direction::ToHere {
             let mut watch = Watch::new(&sides.client, &sides.pair.there, None).map_err(failed)?;
             watch.next().await.map_err(failed)?;
@@ -177,19 +197,8 @@ impl Source {
             // This is reported when the folders are compared.
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             Err(error) => {
-                let here = sides.pair.here.display();
                 if !std::mem::replace(has_warned, true) {
-                    let remedy = match Errno::from_io_error(&error) {
-                        Some(Errno::NOSPC) => ". It has too many folders: raise fs.inotify.max_user_watches",
-                        Some(Errno::MFILE) => {
-                            ". Too many programs watch folders: raise fs.inotify.max_user_instances"
-                        }
-                        _ => "",
-                    };
-                    tell!(
-                        "gossamer: the system does not tell what changes in {here} ({error}), so everything is compared again \
-                         and again{remedy}"
-                    );
+                    (sides.options.on_event)(Event::Unwatched(&sides.pair.here, &error));
                 }
             }
         }
@@ -197,7 +206,7 @@ impl Source {
     }
 
     /// Waits for the next changes. If the call is cancelled, everything has to be compared again.
-    async fn next(&mut self, sides: &Sides<'_>) -> Result<Changes, Failure> {
+    async fn next(&mut self, sides: &Sides<'_>) -> Result<Changes, Error> {
         match self {
             Source::Here(watcher) => Ok(match watcher.next().await {
                 Ok(heard) if !heard.is_incomplete => Changes::Here(heard.paths),
@@ -211,7 +220,7 @@ impl Source {
                         entries => return Ok(entries.map_or(Changes::Unclear, Changes::There)),
                     },
                     Err(WatchError::Compacted { .. }) => return Ok(Changes::Unclear),
-                    Err(error) => return went_well(Err(failed(error))).map(|_| Changes::Unclear),
+                    Err(error) => return Err(failed(error)),
                 }
             },
             Source::Nobody => std::future::pending().await,
@@ -238,6 +247,6 @@ fn changes_by_path(changed: Changed, folder: &str) -> Option<BTreeMap<String, Op
     Some(entries)
 }
 
-fn failed(error: WatchError) -> Failure {
-    Failure::client(error.kind(), &error)
+fn failed(error: WatchError) -> Error {
+    Error::new(error.kind(), &error)
 }

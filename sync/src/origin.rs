@@ -3,20 +3,25 @@
 use bytes::Bytes;
 use gossamer_client::{Client, FileSink, Got, Info, Progress};
 
-use crate::failure::Failure;
+use crate::Error;
 
 /// Reads files by their names in the store.
-pub(crate) trait Origin {
+pub trait Origin {
     /// Reads small files together, in the order of their names. Returns `None` for a file that has to be read by itself; that read then
     /// reports what is wrong with it.
-    async fn get_together(
+    fn get_together(
         &self,
         names: &[String],
         progress: &dyn Progress,
-    ) -> Result<Vec<Option<(Info, Bytes)>>, Failure>;
+    ) -> impl Future<Output = Result<Vec<Option<(Info, Bytes)>>, Error>>;
 
     /// Reads one file. Nothing reaches the sink unchecked.
-    async fn get(&self, name: &str, sink: &mut FileSink, progress: &dyn Progress) -> Result<Got, Failure>;
+    fn get(
+        &self,
+        name: &str,
+        sink: &mut FileSink,
+        progress: &dyn Progress,
+    ) -> impl Future<Output = Result<Got, Error>>;
 }
 
 impl Origin for Client {
@@ -24,13 +29,13 @@ impl Origin for Client {
         &self,
         names: &[String],
         progress: &dyn Progress,
-    ) -> Result<Vec<Option<(Info, Bytes)>>, Failure> {
+    ) -> Result<Vec<Option<(Info, Bytes)>>, Error> {
         let found = Client::get_together(self, names, progress).await;
-        found.map_err(|error| Failure::client(error.kind(), &error))
+        found.map_err(|error| Error::new(error.kind(), &error))
     }
 
-    async fn get(&self, name: &str, sink: &mut FileSink, progress: &dyn Progress) -> Result<Got, Failure> {
+    async fn get(&self, name: &str, sink: &mut FileSink, progress: &dyn Progress) -> Result<Got, Error> {
         let got = Client::get(self, name, sink, progress).await;
-        got.map_err(|error| Failure::client(error.kind(), &error))
+        got.map_err(|error| Error::new(error.kind(), &error))
     }
 }

@@ -9,13 +9,14 @@ use glob::PatternError;
 
 /// A pattern with `*`, `**`, `?` and `[…]`.
 #[derive(Clone, Debug)]
-pub(crate) struct Pattern {
+pub struct Pattern {
     /// One pattern for each slash-separated part of a name. `None` stands for `**`, which matches any number of parts.
     parts: Vec<Option<glob::Pattern>>,
 }
 
 impl Pattern {
-    pub(crate) fn new(text: &str) -> Result<Self, PatternError> {
+    /// Parses a pattern.
+    pub fn new(text: &str) -> Result<Self, PatternError> {
         glob::Pattern::new(text)?;
         // A trailing `**` matches everything in a folder, but not the folder itself.
         let folder = text.strip_suffix('/').unwrap_or(text);
@@ -34,7 +35,7 @@ impl Pattern {
 
     /// Whether a whole name, or a whole part of one, matches. Every `**` matches as few parts as possible. After a mismatch, only the last
     /// `**` is extended: extending an earlier one would leave less for the rest of the pattern.
-    pub(crate) fn fits(&self, name: &str) -> bool {
+    pub fn fits(&self, name: &str) -> bool {
         let (mut patterns, mut parts) = (self.parts.iter(), name.split('/'));
         // The patterns after the last `**`, and the parts that this `**` has not consumed.
         let mut last = None;

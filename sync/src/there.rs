@@ -1,23 +1,21 @@
 //! Lists what is in the store below a name.
 
-use gossamer_client::{Client, Info, Listing};
+use gossamer_client::{Client, Info, Kind, Listing};
 use gossamer_proto::name;
 
-use super::Entry;
-use super::exclude::Exclude;
-use crate::failure::{FAILED, Failure};
+use crate::{Entry, Error, Exclude};
 
 /// Everything below `prefix`, in the order of paths, including folders that exist only through their content.
-pub(crate) async fn there(client: &Client, prefix: &str, exclude: &Exclude) -> Result<Vec<Entry>, Failure> {
+pub(crate) async fn there(client: &Client, prefix: &str, exclude: &Exclude) -> Result<Vec<Entry>, Error> {
     let mut listing = Listing::new(client, prefix);
     let mut entries = Vec::new();
     while let Some(info) = listing.next().await? {
         // Names are data: one that breaks the rules might lead out of the local folder.
         name::check_entry(&info.name)
-            .map_err(|error| Failure::new(FAILED, format!("{:?}: {error}", info.name)))?;
+            .map_err(|error| Error::new(Kind::Failed, format!("{:?}: {error}", info.name)))?;
         let path = info.name.strip_prefix(prefix).ok_or_else(|| {
-            Failure::new(
-                FAILED,
+            Error::new(
+                Kind::Failed,
                 format!("{:?} is in a listing of {prefix:?}: different versions?", info.name),
             )
         })?;
@@ -27,7 +25,7 @@ pub(crate) async fn there(client: &Client, prefix: &str, exclude: &Exclude) -> R
 }
 
 /// Adds the next entry in the order of paths, with the folders above it.
-pub(crate) fn add(entries: &mut Vec<Entry>, path: &str, info: &Info, exclude: &Exclude) {
+pub fn add(entries: &mut Vec<Entry>, path: &str, info: &Info, exclude: &Exclude) {
     add_folders(entries, path, exclude);
     if !exclude.fits(path) {
         entries.push(Entry::there(path.to_owned(), info));

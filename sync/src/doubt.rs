@@ -6,8 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gossamer_client::Modified;
 use gossamer_client::folders::Sum;
 
-use super::Entry;
-use super::compare::Plan;
+use crate::{Entry, Plan};
 
 /// From this many files on, losing most of a folder is worth a question. Fewer can be checked at a glance.
 pub(super) const LARGE_FOLDER_FILES: u64 = 20;
@@ -18,20 +17,22 @@ const SYSTEM_NAMES: [&str; 5] =
 
 /// Deletions that may not be intended.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Doubt {
-    pub(crate) kind: Kind,
+pub struct Doubt {
+    /// What looks wrong.
+    pub kind: Kind,
     /// The folder in which files would be deleted, relative to the target; empty for the target itself.
-    pub(crate) folder: String,
+    pub folder: String,
     /// How many other folders are affected in the same way.
-    pub(crate) more: usize,
+    pub more: usize,
     /// The files that would be deleted in all these folders.
-    pub(crate) deleted: Sum,
+    pub deleted: Sum,
     /// How many files these folders have.
-    pub(crate) held: u64,
+    pub held: u64,
 }
 
+/// The ways in which a source can look incomplete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub enum Kind {
     /// The source, or this folder in it, has no visible files.
     NothingThere,
     /// Most of a large folder would be deleted, although the source has that folder too.

@@ -5,21 +5,18 @@ use std::fs::{self, Metadata};
 use std::io;
 use std::os::unix::fs::FileTypeExt;
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use gossamer_client::FileSink;
 use gossamer_proto::name;
 
-use super::Entry;
-use super::exclude::Exclude;
-use crate::failure::Failure;
-use crate::here::plain;
+use crate::{Entry, Error, Exclude};
 
 /// The result of a walk: the entries, sorted by path, and the problems with everything else.
 #[derive(Default)]
 pub(crate) struct WalkResult {
     pub(crate) entries: Vec<Entry>,
-    pub(crate) problems: Vec<Failure>,
+    pub(crate) problems: Vec<Error>,
     /// Paths, without a trailing slash, of links whose targets may be missing only temporarily. What is at or below them is not known.
     pub(crate) unknown: Vec<String>,
     /// Whether some entries could not be read, or have invalid names. They may be files that were renamed.
@@ -163,7 +160,7 @@ impl Walk<'_> {
     }
 
     fn problem(&mut self, here: &Path, why: impl std::fmt::Display) {
-        self.walked.problems.push(Failure::because(here.display(), why).with(None, Some(here)));
+        self.walked.problems.push(Error::because(here.display(), why).with(None, Some(here)));
     }
 }
 
@@ -174,6 +171,18 @@ fn leads_nowhere(error: &io::Error) -> bool {
 
 fn path_of(folder: &str, name: &OsStr) -> Option<String> {
     Some(format!("{folder}{}", name.to_str()?))
+}
+
+/// Removes `.` and `..` from an absolute path without looking at the disk: `/a/../b` becomes `/b`, also if `a` is a link.
+pub(crate) fn plain(path: &Path) -> PathBuf {
+    let mut plain = PathBuf::new();
+    for part in path.components() {
+        match part {
+            Component::ParentDir => drop(plain.pop()),
+            part => plain.push(part),
+        }
+    }
+    plain
 }
 
 #[cfg(test)]

@@ -2,14 +2,12 @@
 
 use std::path::Path;
 
-use super::Pair;
-use crate::failure::{Failure, USAGE};
-use crate::here::plain;
-use crate::pattern::Pattern;
+use crate::walk::plain;
+use crate::{Pair, Pattern};
 
 /// A list of patterns. What matches one of them is treated as if it were on neither side.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Exclude {
+pub struct Exclude {
     rules: Vec<Rule>,
     /// Patterns with a slash before their end, as they were typed.
     paths: Vec<String>,
@@ -24,9 +22,20 @@ struct Rule {
     folders_only: bool,
 }
 
+/// Why a pattern is refused.
+#[derive(Debug, thiserror::Error)]
+pub enum ExcludeError {
+    /// It is empty, or only slashes.
+    #[error("an empty pattern")]
+    Empty,
+    /// Its syntax is wrong.
+    #[error("{0:?}: {1}")]
+    Pattern(String, glob::PatternError),
+}
+
 impl Exclude {
     /// Parses patterns as they were typed.
-    pub(crate) fn new(patterns: &[String]) -> Result<Self, Failure> {
+    pub fn new(patterns: &[String]) -> Result<Self, ExcludeError> {
         let rule = |text: &String| {
             // A script may add one slash to another, as in "$FOLDER/".
             let (text, folders_only) = (text.trim_end_matches('/'), text.ends_with('/'));
@@ -36,10 +45,10 @@ impl Exclude {
                 None => (text, text.contains('/')),
             };
             if text.is_empty() {
-                return Err(Failure::new(USAGE, "--exclude: an empty pattern"));
+                return Err(ExcludeError::Empty);
             }
-            let pattern = Pattern::new(text)
-                .map_err(|error| Failure::new(USAGE, format!("--exclude {text:?}: {error}")))?;
+            let pattern =
+                Pattern::new(text).map_err(|error| ExcludeError::Pattern(text.to_owned(), error))?;
             Ok(Rule { pattern, is_path, folders_only })
         };
         let paths =
@@ -49,7 +58,7 @@ impl Exclude {
 
     /// Adds rules for patterns that begin with the path of the folder itself, such as `./photos/cache`, `/srv/photos/cache` or
     /// `:trips/photos/cache`. The new rules are relative to the folder.
-    pub(crate) fn of(&self, pair: &Pair) -> Exclude {
+    pub fn of(&self, pair: &Pair) -> Exclude {
         let explicit = self.paths.iter().filter(|text| is_explicit(text));
         let more = explicit.filter_map(|text| inside(text, pair)).map(|path| format!("/{path}"));
         let more: Vec<String> = more.collect();
@@ -153,7 +162,7 @@ mod tests {
             assert_eq!(exclude.doubtful(&pair), ["static"]);
         }
         for bad in ["a[", "", "/", "a***b"] {
-            assert_eq!(Exclude::new(&[bad.to_owned()]).unwrap_err().code, USAGE, "{bad}");
+            assert!(Exclude::new(&[bad.to_owned()]).is_err(), "{bad}");
         }
     }
 }

@@ -14,8 +14,8 @@ use gossamer_world::{World, files, mounts};
 use rustix::fs::{CWD, Mode, OFlags};
 use rustix::io::Errno;
 
-use super::Entry;
-use super::names::{composed, oddity, swapped};
+use crate::Entry;
+use crate::names::{composed, oddity, swapped};
 
 /// What can be asked about a disk.
 pub(crate) trait Disk {

@@ -13,14 +13,12 @@ use std::fs;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::carry_out::Direction;
-use super::compare::is_same;
-use super::{Entry, Stamp, checksum};
-use crate::many::Failures;
+use crate::compare::is_same;
+use crate::{Direction, Entry, Failures, Stamp, checksum};
 
 /// The files of the source by their paths, from the first comparison on. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Seen(Arc<Mutex<Option<HashMap<String, SeenFile>>>>);
+pub struct Seen(Arc<Mutex<Option<HashMap<String, SeenFile>>>>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct SeenFile {

@@ -4,38 +4,36 @@ use gossamer_client::{Attributes, Client, Condition, DeleteError, FileSource, Ki
 use gossamer_proto::name;
 use gossamer_world::World;
 
-use super::compare::Plan;
-use super::growing::GrowingFile;
-use super::outcome::Tally;
-use super::{Entry, Options, Pair, blocked, kept, may_delete};
-use crate::failure::{FAILED, Failure};
+use crate::growing::GrowingFile;
 use crate::many::{Budget, Failures, WRITE_CONCURRENCY, many};
-use crate::show::progress::Bar;
-use crate::show::tell;
+use crate::{CopyProgress, Direction, Entry, Error, Options, Pair, Plan, Tally, blocked, kept, may_delete};
 
 /// The state that all uploads of a run share.
-struct Store<'a> {
+struct Store<'a, P> {
     client: &'a Client,
     options: &'a Options,
     world: World,
-    bar: &'a Bar,
-    tally: &'a Tally,
+    progress: &'a P,
+    tally: Tally,
     budget: Budget,
-    verbose: bool,
 }
 
 /// Carries out plans, and adds what fails to `failures`.
-pub(crate) async fn store(
+pub async fn store(
     client: &Client,
     options: &Options,
     plans: &[(Pair, Plan)],
-    bar: &Bar,
-    tally: &Tally,
-    verbose: bool,
+    progress: &impl CopyProgress,
     failures: &mut Failures,
-) {
-    let store =
-        Store { client, options, world: World::real(), bar, tally, budget: Budget::default(), verbose };
+) -> Tally {
+    let store = Store {
+        client,
+        options,
+        world: World::real(),
+        progress,
+        tally: Tally::begin(plans),
+        budget: Budget::default(),
+    };
     let before = failures.count();
     store.each(plans, |plan| &plan.files, failures, async |pair, entry| store.file(pair, entry).await).await;
     let may_clear = may_delete(plans, failures.count() - before);
@@ -47,7 +45,7 @@ pub(crate) async fn store(
             .each(plans, |plan| &plan.blocked, failures, async |pair, entry| store.entry(pair, entry).await)
             .await;
     } else {
-        blocked(plans, failures, |pair, entry| format!("{}{}", pair.there, entry.path));
+        blocked(plans, failures, Direction::ToStore);
     }
     store
         .each(plans, |plan| &plan.folders, failures, async |pair, entry| store.folder(pair, entry).await)
@@ -57,18 +55,19 @@ pub(crate) async fn store(
             .each(plans, |plan| &plan.delete, failures, async |pair, entry| store.delete(pair, entry).await)
             .await;
     } else {
-        kept(plans, may_clear);
+        kept(options, plans, may_clear);
     }
+    store.tally
 }
 
-impl Store<'_> {
+impl<P: CopyProgress> Store<'_, P> {
     /// Applies `work` to the entries that `of` picks from all plans.
     async fn each(
         &self,
         plans: &[(Pair, Plan)],
         of: impl Fn(&Plan) -> &Vec<Entry>,
         failures: &mut Failures,
-        work: impl AsyncFn(&Pair, &Entry) -> Result<(), Failure>,
+        work: impl AsyncFn(&Pair, &Entry) -> Result<(), Error>,
     ) {
         let entries = plans.iter().flat_map(|(pair, plan)| of(plan).iter().map(move |entry| (pair, entry)));
         let one = async |(pair, entry): (&Pair, &Entry)| {
@@ -78,22 +77,22 @@ impl Store<'_> {
         many(entries, WRITE_CONCURRENCY, failures, one).await;
     }
 
-    async fn entry(&self, pair: &Pair, entry: &Entry) -> Result<(), Failure> {
+    async fn entry(&self, pair: &Pair, entry: &Entry) -> Result<(), Error> {
         if entry.is_folder() {
             return self.folder(pair, entry).await;
         }
         // The folder that was in the way stays if it has files that may not be deleted, such as excluded ones.
         let name = format!("{}{}", pair.there, entry.path);
         if self.client.has_folder(&name).await? {
-            return Err(Failure::because(name, "not stored, because a folder of that name still has files"));
+            return Err(Error::because(name, "not stored, because a folder of that name still has files"));
         }
         self.file(pair, entry).await
     }
 
-    async fn file(&self, pair: &Pair, entry: &Entry) -> Result<(), Failure> {
+    async fn file(&self, pair: &Pair, entry: &Entry) -> Result<(), Error> {
         let _room = self.budget.room_to_store(entry.size).await;
         let (here, name) = (pair.here.join(&entry.path), format!("{}{}", pair.there, entry.path));
-        let unreadable = |error| Failure::because(format_args!("put {}", here.display()), error);
+        let unreadable = |error| Error::because(format_args!("put {}", here.display()), error);
         // Some disks show every file as executable, so the bit comes from `entry`.
         let options_with = |attributes| PutOptions {
             attributes: Some(Attributes { executable: entry.executable, ..attributes }),
@@ -101,25 +100,22 @@ impl Store<'_> {
         };
         let source = FileSource::open(&self.world, &here).await.map_err(unreadable)?;
         let options = options_with(source.attributes());
-        let mut stored = self.client.put(&name, source, options, &self.bar.of_one()).await;
+        let mut stored = self.client.put(&name, source, options, &self.progress.of_one()).await;
         if self.options.watched.is_some() && matches!(stored, Err(PutError::Changed { .. })) {
             // A busy log never rests for long enough. What is appended meanwhile will be reported as another change.
             let source = GrowingFile::open(self.world.blocking, here.clone()).await.map_err(unreadable)?;
             let options = options_with(source.attributes());
-            stored = Box::pin(self.client.put(&name, source, options, &self.bar.of_one())).await;
+            stored = Box::pin(self.client.put(&name, source, options, &self.progress.of_one())).await;
         }
-        let stored = stored.map_err(|error| Failure::client(error.kind(), &error))?;
+        let stored = stored.map_err(|error| Error::new(error.kind(), &error))?;
         self.tally.files.add(1);
         self.tally.bytes.add(stored.size);
         self.tally.resumed_bytes.add(stored.resumed_bytes);
-        self.bar.file_done();
-        if self.verbose {
-            self.bar.suspend(|| tell!("{name}"));
-        }
+        self.progress.copied(&name);
         Ok(())
     }
 
-    async fn folder(&self, pair: &Pair, entry: &Entry) -> Result<(), Failure> {
+    async fn folder(&self, pair: &Pair, entry: &Entry) -> Result<(), Error> {
         let name = format!("{}{}", pair.there, entry.path);
         // A bucket exists through its content, and has no record.
         if entry.path.is_empty() && name::check_entry(&name).is_err() {
@@ -128,10 +124,10 @@ impl Store<'_> {
         let attributes = entry.modified.map(|modified| Attributes { modified, executable: false });
         let options = PutOptions { attributes, ..PutOptions::default() };
         let stored = self.client.put_folder(&name, options).await;
-        stored.map(drop).map_err(|error| Failure::client(error.kind(), &error))
+        stored.map(drop).map_err(|error| Error::new(error.kind(), &error))
     }
 
-    async fn delete(&self, pair: &Pair, entry: &Entry) -> Result<(), Failure> {
+    async fn delete(&self, pair: &Pair, entry: &Entry) -> Result<(), Error> {
         // A folder without a record disappears with its content.
         if entry.version == 0 {
             return Ok(());
@@ -145,13 +141,13 @@ impl Store<'_> {
                 Ok(())
             }
             Err(DeleteError::NotFound(_)) => Ok(()),
-            Err(error) if error.kind() == Kind::Condition => Err(Failure::new(
-                FAILED,
+            Err(error) if error.kind() == Kind::Condition => Err(Error::new(
+                Kind::Failed,
                 format!(
                     "{name} was changed in the meantime, and not deleted; check it and run the command again"
                 ),
             )),
-            Err(error) => Err(Failure::client(error.kind(), &error)),
+            Err(error) => Err(Error::new(error.kind(), &error)),
         }
     }
 }
