@@ -10,5 +10,6 @@ mod holders;
 mod lists;
 mod queue_servers;
 mod reads;
+mod released;
 mod watches;
 mod writes;
