@@ -16,6 +16,7 @@ mod hidden;
 mod hostile;
 mod keys;
 mod lab;
+mod library;
 mod links;
 mod mqtt;
 mod new_token;

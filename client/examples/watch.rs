@@ -1,0 +1,24 @@
+//! Prints the files in `examples/`, and then every change, until Ctrl-C. It misses none when machines die.
+//!
+//! `GOSSAMER_TOKEN=… cargo run -p gossamer-client --example watch`
+
+use gossamer_client::{Client, Watch, What};
+
+#[tokio::main]
+pub(crate) async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let client = Client::connect(&std::env::var("GOSSAMER_TOKEN")?).await?;
+    let mut watch = Watch::new(&client, "examples/", None)?;
+    watch.list().await?;
+    while let Some(info) = watch.listed().await? {
+        println!("found {}", info.name);
+    }
+    loop {
+        for change in watch.next().await?.changes {
+            match change.what {
+                What::Created(info) => println!("created {}", info.name),
+                What::Replaced(info) => println!("replaced {}", info.name),
+                What::Removed { name, .. } => println!("removed {name}"),
+            }
+        }
+    }
+}
