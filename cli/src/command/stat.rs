@@ -3,12 +3,12 @@
 use gossamer_client::folders::{as_folder, is_bucket};
 use gossamer_client::{Client, DescribeError, Holder, Holding, Info, Kind};
 use gossamer_proto::typed::for_shell;
-use gossamer_sync::many::one_by_one;
 use serde::Serialize;
 
 use super::{File, client, full_entry};
 use crate::args::Common;
 use crate::failure::{Failure, NOT_FOUND, USAGE};
+use crate::failures::one_by_one;
 use crate::look_alike;
 use crate::show::{self, size, table};
 

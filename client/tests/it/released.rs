@@ -72,6 +72,7 @@ members! {
     CopyError => kind;
     DeleteError => kind;
     DescribeError => kind;
+    Exposure => Lasts None Renewed;
     FileSink => is_part new part_of remove_part without_sync write_at_once;
     FileSource => attributes open;
     GetError => kind;
@@ -127,7 +128,6 @@ variants! {
         Stranger;
     CopyError => Name NotFound Condition Ask;
     DeleteError => Name NotFound Condition Ask;
-    Exposure => None Renewed Lasts;
     GetError => Name NotFound Replaced Sink Ask;
     Holding => Whole Partly Behind Unknown Silent;
     Kind => Failed Usage NotFound Condition Unavailable Refused Unknown;
@@ -157,7 +157,7 @@ fields! {
     Holder => node holding;
     Info => name size version blake3 modified_ms attributes;
     Joined => size blake3 chunks;
-    KeyInfo => name grants until_ms id;
+    KeyInfo => name grants until_ms id | ..;
     Modified => seconds nanos;
     Neighbour => name cluster_id epoch queues age is_stale | ..;
     Neighbours => clusters registry problem;
@@ -168,7 +168,7 @@ fields! {
     Sent => version size held_bytes;
     SettingInfo => key value text is_set;
     Stored => name version size blake3 modified_ms sent_bytes resumed_bytes;
-    Subscription => number prefix target by index is_listing lag problem;
+    Subscription => number prefix target by index is_listing lag problem | ..;
     Survey => leaders_beside unencrypted_clients;
     VerifyReport => index nodes;
     folders::Sum => files bytes;

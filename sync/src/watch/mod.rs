@@ -187,12 +187,11 @@ impl Source {
     /// Starts to listen for changes. `has_warned`: whether the user has already been warned that listening is not possible.
     async fn listen(sides: &Sides<'_>, seen: &Seen, has_warned: &mut bool) -> Result<Source, Error> {
         if sides.direction == Direction::ToHere {
-            let mut watch = Watch::new(&sides.client, &sides.pair.there, None).map_err(failed)?;
+            let mut watch = Watch::new(sides.client, &sides.pair.there, None).map_err(failed)?;
             watch.next().await.map_err(failed)?;
             return Ok(Source::There(watch));
         }
-        match FolderWatcher::new(&sides.pair.here, sides.options.exclude.of(&sides.pair), seen.clone()).await
-        {
+        match FolderWatcher::new(&sides.pair.here, sides.options.exclude.of(sides.pair), seen.clone()).await {
             Ok(watcher) => return Ok(Source::Here(watcher)),
             // This is reported when the folders are compared.
             Err(error) if error.kind() == ErrorKind::NotFound => {}
