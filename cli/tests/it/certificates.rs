@@ -5,8 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use gossamer_testbed::lab::{Host, Lab, free_name, is_installed};
-use gossamer_testbed::{Turn, skip, turn};
+use gossamer_testbed::lab::{Host, Lab, free_name};
+use gossamer_testbed::{Need, Turn, lacks, turn};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -41,10 +41,7 @@ impl Setup {
     /// Starts the machine, with a certificate that `ours` has signed or without one. Where that is not possible, says so and returns None.
     #[track_caller]
     fn start(is_certified: bool) -> Option<Setup> {
-        let has_tools = || ["openssl", "mosquitto_sub"].into_iter().all(is_installed);
-        let no_tools = || (!has_tools()).then_some("needs tools: apt-get install openssl mosquitto-clients");
-        if let Some(missing) = Lab::missing_requirement().or_else(no_tools) {
-            skip(missing);
+        if lacks(&[Need::Lab, Need::Program("openssl"), Need::Program("mosquitto_sub")]) {
             return None;
         }
         let python = s3::clients()?.join("python");

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use gossamer_testbed::{Need, lacks};
 use rustls::pki_types::{CertificateDer, UnixTime};
 use tempfile::TempDir;
 
@@ -55,6 +56,9 @@ fn served(files: &[Vec<u8>; 2]) -> Result<Vec<CertificateDer<'static>>, String> 
 /// Files that different programs have saved are joined in any order, and the same chain is served.
 #[test]
 fn joined_in_any_way() {
+    if lacks(&[Need::Program("openssl")]) {
+        return;
+    }
     let folder = Folder::new();
     let expected = folder.certificates("cat leaf.pem middle.pem root.pem");
     assert_eq!(expected.len(), 3);
@@ -85,6 +89,9 @@ fn joined_in_any_way() {
 /// Other formats than plain PEM work too.
 #[test]
 fn other_formats() {
+    if lacks(&[Need::Program("openssl")]) {
+        return;
+    }
     let folder = Folder::new();
     let expected = folder.certificates("cat leaf.pem middle.pem");
     for (chain, key) in [
@@ -110,6 +117,9 @@ fn other_formats() {
 /// What cannot be used is refused with its file and its own cause.
 #[test]
 fn causes() {
+    if lacks(&[Need::Program("openssl")]) {
+        return;
+    }
     let folder = Folder::new();
     for (chain, cause) in [
         ("echo", "is empty"),
@@ -145,6 +155,9 @@ fn causes() {
 /// A self-signed certificate is accepted only if it is trusted, and then only for its host, dates and purpose.
 #[test]
 fn servers() {
+    if lacks(&[Need::Program("openssl")]) {
+        return;
+    }
     let folder = Folder::new();
     folder.output(
         "new own; mv own.pem twin.pem; new own; new named -addext subjectAltName=IP:10.0.0.1; signed unnamed

@@ -8,10 +8,9 @@ use anyhow::Context;
 use clap::{Args, Parser, Subcommand};
 use gossamer_nemesis::back;
 use gossamer_nemesis::cluster::{Cluster, Layout, Plan};
-use gossamer_nemesis::disk::Disk;
 use gossamer_nemesis::failover::{self, Fault, table};
-use gossamer_nemesis::lab::Lab;
 use gossamer_nemesis::run::{self, Settings};
+use gossamer_testbed::Need;
 
 #[derive(Parser)]
 #[command(
@@ -105,7 +104,7 @@ struct Failover {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    if let Some(missing) = Lab::missing_requirement() {
+    if let Err(missing) = Need::Lab.check() {
         eprintln!("gossamer-nemesis: {missing}");
         return ExitCode::from(2);
     }
@@ -140,7 +139,7 @@ fn run_random_faults(place: &LabOptions, what: &Run) -> anyhow::Result<()> {
     let temporary = tempfile::Builder::new().prefix("gossamer-nemesis-").tempdir()?;
     let folder = place.folder.clone().unwrap_or_else(|| temporary.path().to_owned());
     let plan = place.plan(what.layout, what.nodes, folder);
-    let missing = [Disk::possible().err(), Cluster::missing_for_clocks()];
+    let missing = [Need::Fuse, Need::ClockFaults].map(|need| need.check().err());
     for missing in missing.iter().flatten() {
         anyhow::ensure!(!what.complete, "{missing}: without it the run cannot be complete");
         eprintln!("gossamer-nemesis: {missing}: SKIPPED the faults that need it");
@@ -160,7 +159,7 @@ fn run_random_faults(place: &LabOptions, what: &Run) -> anyhow::Result<()> {
 }
 
 fn run_back(place: &LabOptions, what: &Back) -> anyhow::Result<()> {
-    Disk::possible().map_err(anyhow::Error::msg)?;
+    Need::Fuse.check()?;
     let temporary = tempfile::Builder::new().prefix("gossamer-nemesis-").tempdir()?;
     let folder = place.folder.clone().unwrap_or_else(|| temporary.path().to_owned());
     let plan = place.plan(Layout::Machines, 3, folder);

@@ -3,6 +3,7 @@
 //! # Layout
 //! - `cluster`: queue servers and nodes on loopback; `server`: one such process; `address`: ports for these processes
 //! - [`lab`]: hosts on a LAN of network namespaces, and their processes
+//! - `need`: probes what a test needs, and skips the test without it
 //! - `program`: the program under test as a command, and how it ended
 //! - `wait`: waits for what a test expects; `output`: what tests print
 //! - `written`: where the data of a file ends, for tests that damage it
@@ -19,6 +20,7 @@
 mod address;
 mod cluster;
 pub mod lab;
+mod need;
 mod output;
 mod program;
 mod server;
@@ -27,7 +29,8 @@ mod written;
 
 pub use address::address;
 pub use cluster::{Cluster, Machine, RESERVE_MIB, Who};
-pub use output::{say, skip};
+pub use need::{Need, Unmet, install, lacks};
+pub use output::say;
 pub use program::{CommandResult, built_program, command, finish};
 pub use server::Server;
 pub use wait::{Turn, WAIT_TIMEOUT, turn, wait, wait_lasting};

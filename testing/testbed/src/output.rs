@@ -9,13 +9,6 @@ pub fn say(line: &str) {
     let _ = writeln!(std::io::stderr(), "{line}");
 }
 
-/// Says that this test is skipped, and why. Fails if `CI` is set.
-#[track_caller]
-pub fn skip(missing: &str) {
-    assert!(std::env::var_os("CI").is_none(), "{missing}");
-    say(&format!("SKIPPED: {}: {missing}", std::thread::current().name().unwrap_or("a scenario")));
-}
-
 /// Prints the last lines of a log.
 pub(crate) fn print_tail(name: &str, log: &str) {
     let lines: Vec<&str> = log.lines().collect();

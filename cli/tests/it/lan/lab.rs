@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use gossamer_testbed::{Turn, lab, skip, turn};
+use gossamer_testbed::{Need, Turn, lab, lacks, turn};
 use tempfile::TempDir;
 
 use super::clients::Clients;
@@ -23,7 +23,7 @@ pub(super) struct Lab {
 
 impl Lab {
     /// Starts a lab of `hosts` hosts with the addresses 10.1.0.1, 10.1.0.2, …. Where no lab can run, says so and
-    /// returns None, or fails if `CI` is set.
+    /// returns None.
     #[track_caller]
     pub(super) fn start(hosts: u32) -> Option<Lab> {
         Lab::start_in(hosts, "10.1.0.0/24")
@@ -32,10 +32,7 @@ impl Lab {
     /// Starts a lab like [`Lab::start`], in another network.
     #[track_caller]
     pub(super) fn start_in(hosts: u32, net: &str) -> Option<Lab> {
-        let has_tools = || ["socat", "redis-server"].into_iter().all(lab::is_installed);
-        let no_tools = || (!has_tools()).then_some("needs tools: apt-get install socat redis-server");
-        if let Some(missing) = lab::Lab::missing_requirement().or_else(no_tools) {
-            skip(missing);
+        if lacks(&[Need::Lab, Need::Program("socat"), Need::Program("redis-server"), Need::Program("curl")]) {
             return None;
         }
         let turn = turn();

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use gossamer_testbed::{lab as tools, skip};
+use gossamer_testbed::{Need, lacks};
 
 use super::clients::Clients;
 use super::lab::Lab;
@@ -29,8 +29,7 @@ fn start_cluster(lab: &Lab) -> Clients<'_> {
 }
 
 fn lab(hosts: u32) -> Option<Lab> {
-    if !tools::is_installed("mosquitto_sub") {
-        skip("needs tools: apt-get install mosquitto-clients");
+    if lacks(&[Need::Lab, Need::Program("mosquitto_sub")]) {
         return None;
     }
     Lab::start(hosts)

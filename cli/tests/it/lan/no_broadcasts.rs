@@ -1,5 +1,7 @@
 //! Networks without broadcasts: each machine is given the address of one other machine, and finds the rest through it.
 
+use gossamer_testbed::{Need, lacks};
+
 use super::clients::Clients;
 use super::lab::Lab;
 use crate::cluster::wait;
@@ -24,7 +26,9 @@ fn all_serve(clients: &Clients, addresses: &[&str]) {
         wait(&format!("all members at {queue}"), || {
             let status = ask(&["status", "--json", "--timeout", "5s"]).json().into_iter().next()?;
             let fine = status["healthy"] == true && status["voters"] == 3 && status["incomplete"] == false;
-            (fine && status["concerns"].as_array().is_some_and(Vec::is_empty)).then_some(())
+            // The disk on which the tests run may be nearly full.
+            let mut concerns = status["concerns"].as_array()?.iter();
+            (fine && concerns.all(|concern| concern.to_string().contains("'s disk has only"))).then_some(())
         });
         ask(&["put", "/etc/hostname", &format!("served/{seed}"), "--timeout", "10s"]).ok();
     }
@@ -63,6 +67,9 @@ fn single_addresses() {
 /// Machines that are connected only by tunnels, as VPNs make them, form a cluster.
 #[test]
 fn tunnels() {
+    if lacks(&[Need::Lab, Need::Tunnels]) {
+        return;
+    }
     let Some(lab) = Lab::start(4) else { return };
     lab.call(&["tunnels", "10.9.0.0/24"]);
     let clients = chain(&lab, ["10.9.0.1:4068", "10.9.0.2:4068"]);
@@ -75,6 +82,9 @@ fn tunnels() {
 /// reach.
 #[test]
 fn ipv6_alone() {
+    if lacks(&[Need::Lab, Need::Ipv6]) {
+        return;
+    }
     let Some(lab) = Lab::start_in(4, "fd00:1::/64") else { return };
     let clients = chain(&lab, ["[fd00:1::1]:4068", "[fe80::2%eth0]:4068"]);
     all_serve(&clients, &["[fd00:1::1]:4068", "[fd00:1::2]:4068", "[fe80::3%eth0]:4068"]);

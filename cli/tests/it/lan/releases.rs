@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use gossamer_proto::level::{self, HIGHEST, LEVELS};
+use gossamer_testbed::{Need, lacks};
 use serde_json::Value;
 
 use super::clients::Clients;
 use super::gateway::Gateway;
 use super::lab::Lab;
-use super::say;
 use crate::cluster::wait;
 
 /// A machine without a node, for the clients.
@@ -41,12 +41,12 @@ pub(super) struct Release {
 }
 
 impl Release {
-    /// All releases. If `GOSSAMER_RELEASES` is not set, prints a line that says so and returns none.
+    /// All releases. If `GOSSAMER_RELEASES` is not set, skips the test and returns none.
     pub(super) fn all() -> Vec<Release> {
-        let Some(folder) = std::env::var_os("GOSSAMER_RELEASES").map(PathBuf::from) else {
-            say("SKIPPED: released programs: set GOSSAMER_RELEASES to a folder from testing/testbed/release");
+        if lacks(&[Need::Releases, Need::Lab, Need::Program("zstd")]) {
             return Vec::new();
-        };
+        }
+        let folder = PathBuf::from(std::env::var_os("GOSSAMER_RELEASES").unwrap());
         let names =
             fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
         let names = names.filter_map(|name| name.strip_suffix("-folders.tar.zst").map(str::to_owned));

@@ -1,5 +1,7 @@
 //! boto3 uses one machine of a cluster while another machine, the leader, is killed.
 
+use gossamer_testbed::{Need, lacks};
+
 use super::lab::Lab;
 use crate::cluster::wait_lasting;
 
@@ -13,6 +15,9 @@ const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/s3/leader_di
 /// without a right in a bucket is told how to get one.
 #[test]
 fn leaders_die() {
+    if lacks(&[Need::Lab]) {
+        return;
+    }
     let Some(programs) = crate::s3::clients() else { return };
     let Some(lab) = Lab::start(4) else { return };
     let clients = lab.found_with("h1", &["--cluster", "lab", "--s3", "--plain"]);

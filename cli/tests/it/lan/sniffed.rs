@@ -3,8 +3,7 @@
 use std::fs;
 
 use gossamer_proto::token::Token;
-use gossamer_testbed::lab::is_installed;
-use gossamer_testbed::skip;
+use gossamer_testbed::{Need, lacks};
 
 use super::clients::Clients;
 use super::lab::Lab;
@@ -28,8 +27,8 @@ const SMALL: usize = 2000;
 #[test]
 fn what_can_be_read() {
     let Some(lab) = Lab::start(2) else { return };
-    if !is_installed("tcpdump") {
-        return skip("needs tcpdump: apt-get install tcpdump");
+    if lacks(&[Need::Lab, Need::Program("tcpdump")]) {
+        return;
     }
     let clients = lab.found(MACHINE, "lab");
     let token: Token = clients.token.parse().unwrap();

@@ -1,7 +1,6 @@
 //! A machine without a battery for its clock, which starts in 1970.
 
-use gossamer_testbed::lab::is_installed;
-use gossamer_testbed::skip;
+use gossamer_testbed::{Need, lacks};
 
 use super::lab::{Lab, RESERVE_MIB};
 use crate::content::{self, MIB};
@@ -11,8 +10,8 @@ use crate::content::{self, MIB};
 #[test]
 fn joins_votes_and_serves() {
     let Some(lab) = Lab::start(4) else { return };
-    if !is_installed("faketime") {
-        return skip("needs faketime: apt-get install faketime");
+    if lacks(&[Need::Lab, Need::Program("faketime")]) {
+        return;
     }
     let clients = lab.found("h1", "lab");
     clients.up(&["h2"]);

@@ -1,11 +1,11 @@
 //! The page, used in Chromium by people at a fourth machine.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
 use gossamer_testbed::lab::{self, Host, Lab};
-use gossamer_testbed::{skip, turn};
+use gossamer_testbed::{Need, install, lacks, turn};
 
 use crate::cluster::wait_lasting;
 use crate::program::PROGRAM;
@@ -30,16 +30,6 @@ fn size(variable: &str, usual: u64) -> u64 {
     std::env::var(variable).map_or(usual, |size| size.parse().unwrap())
 }
 
-/// The folder with the Python that drives Chromium. Both are installed when they are first needed. None if the installation fails.
-fn install() -> Option<PathBuf> {
-    let output = Command::new(format!("{TEST_DIR}/install")).output().unwrap();
-    if !output.status.success() {
-        skip(&format!("Chromium: {}", String::from_utf8_lossy(&output.stderr)));
-        return None;
-    }
-    Some(PathBuf::from(String::from_utf8(output.stdout).unwrap().trim()))
-}
-
 /// Makes a certificate that no browser trusts, and its key. Returns their files.
 fn certificate(dir: &Path) -> [String; 2] {
     let files = ["machine.pem", "machine.key"].map(|name| dir.join(name).to_str().unwrap().to_owned());
@@ -55,10 +45,10 @@ fn certificate(dir: &Path) -> [String; 2] {
 /// and an upload goes on. The scripts print how long the page takes to open a large folder, and to show a dead machine.
 #[test]
 fn people() {
-    if let Some(missing) = Lab::missing_requirement() {
-        return skip(missing);
+    if lacks(&[Need::Lab]) {
+        return;
     }
-    let Some(programs) = install() else { return };
+    let Some(programs) = install("cli/tests/it/page/install") else { return };
     let _turn = turn();
     let dir = tempfile::Builder::new().prefix("gossamer-page-").tempdir().unwrap();
     let lab = Lab::start(&lab::free_name(), "10.1.0.0/24", 4, dir.path(), Path::new(PROGRAM)).unwrap();

@@ -5,6 +5,8 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
+use gossamer_testbed::{Need, lacks};
+
 use super::{command, rescue};
 use crate::cluster::{Cluster, Who};
 use crate::content::{self, MIB};
@@ -15,13 +17,13 @@ struct Mount(PathBuf);
 
 impl Mount {
     fn new(at: PathBuf, options: &[&OsStr]) -> Option<Mount> {
-        fs::create_dir(&at).unwrap();
-        let mount = Command::new("mount").args(options).arg(&at).output();
-        if mount.is_ok_and(|output| output.status.success()) {
-            return Some(Mount(at));
+        if lacks(&[Need::Mount]) {
+            return None;
         }
-        gossamer_testbed::skip("needs the right to mount a disk");
-        None
+        fs::create_dir(&at).unwrap();
+        let mounted = Command::new("mount").args(options).arg(&at).output().unwrap();
+        assert!(mounted.status.success(), "{mounted:?}");
+        Some(Mount(at))
     }
 }
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use gossamer_testbed::lab::{Host, Lab, free_name};
+use gossamer_testbed::{Need, install, lacks};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
@@ -81,17 +82,7 @@ impl Drop for Dev {
 
 /// The folder with the clients, which are installed when they are first needed. None if the installation fails.
 pub(crate) fn clients() -> Option<PathBuf> {
-    install("install")
-}
-
-/// The folder that this script prints when it has installed programs. None if it cannot install them.
-fn install(script: &str) -> Option<PathBuf> {
-    let output = Command::new(format!("{TEST_DIR}/{script}")).output().unwrap();
-    if !output.status.success() {
-        gossamer_testbed::skip(&format!("S3 clients: {}", String::from_utf8_lossy(&output.stderr)));
-        return None;
-    }
-    Some(PathBuf::from(String::from_utf8(output.stdout).unwrap().trim()))
+    install("cli/tests/it/s3/install")
 }
 
 /// boto3, aws, s5cmd and `gossamer` can each read what the others have stored. Conditions, checksums, parts, pages, signed URLs and forms
@@ -124,8 +115,7 @@ fn real_clients() {
 /// A key that may only write can store an object on the condition that there is none yet.
 #[test]
 fn write_only() {
-    if let Some(missing) = Lab::missing_requirement() {
-        gossamer_testbed::skip(missing);
+    if lacks(&[Need::Lab]) {
         return;
     }
     let Some(clients) = clients() else { return };
@@ -154,14 +144,13 @@ fn write_only() {
 /// only with `GOSSAMER_LONG`.
 #[test]
 fn programs() {
-    if std::env::var_os("GOSSAMER_LONG").is_none() {
-        gossamer_testbed::say("SKIPPED: s3::programs takes minutes: set GOSSAMER_LONG");
+    if lacks(&[Need::LongRun, Need::Fuse]) {
         return;
     }
-    let Some(programs) = install("install-programs") else { return };
+    let Some(programs) = install("cli/tests/it/s3/install-programs") else { return };
     let dev = Dev::start();
     let mut script = dev.script(&programs, "programs.py");
-    // Shows how long each program takes, and which one is skipped.
+    // Shows how long each program takes.
     script.stderr(Stdio::inherit());
     dev.run(script);
 }

@@ -150,10 +150,6 @@ def restic():
 
 
 def s3fs():
-    if not os.path.exists("/dev/fuse"):
-        assert "CI" not in os.environ, "s3fs needs /dev/fuse"
-        say("SKIPPED: s3fs needs /dev/fuse")
-        return
     run("rclone", "mkdir", "store:s3fs")
     password, mount = home / "passwd-s3fs", folder / "mount"
     password.touch(mode=0o600)

@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, SystemTime};
 
+use gossamer_testbed::{Need, lacks};
+
 use crate::usage::User;
 
 /// A mounted stick; dropping it unmounts it.
@@ -16,8 +18,8 @@ struct Stick {
 }
 
 impl Stick {
-    /// Formats a new stick of 64 MiB and mounts it at `mount_point`; None if that is impossible here.
-    fn insert(mount_point: &Path, format: &str, drivers: &[&[&str]]) -> Option<Stick> {
+    /// Formats a new stick of 64 MiB and mounts it at `mount_point`.
+    fn insert(mount_point: &Path, format: &str, drivers: &[&[&str]]) -> Stick {
         let run = |words: &[&str], more: &[&str]| {
             let output = Command::new(words[0]).args(&words[1..]).args(more).output().ok()?;
             output.status.success().then(|| String::from_utf8(output.stdout).unwrap().trim().to_owned())
@@ -26,34 +28,27 @@ impl Stick {
         File::create(&image).and_then(|file| file.set_len(64 << 20)).unwrap();
         fs::create_dir(mount_point).unwrap();
         let path = mount_point.to_str().unwrap();
-        let device = run(&["losetup", "--find", "--show"], &[image.to_str().unwrap()])?;
+        let device = run(&["losetup", "--find", "--show"], &[image.to_str().unwrap()]).unwrap();
         // Created here, so that the loop device is released if a later step fails.
         let stick = Stick { device, mount_point: mount_point.to_owned() };
-        run(&[format], &[&stick.device])?;
-        drivers.iter().find_map(|driver| run(driver, &[&stick.device, path]))?;
-        Some(stick)
+        run(&[format], &[&stick.device]).unwrap();
+        drivers.iter().find_map(|driver| run(driver, &[&stick.device, path])).unwrap();
+        stick
     }
 
     fn exfat(mount_point: &Path) -> Option<Stick> {
-        let drivers: [&[&str]; 2] = [&["mount", "-t", "exfat"], &["mount.exfat-fuse"]];
-        let stick = Stick::insert(mount_point, "mkfs.exfat", &drivers);
-        if stick.is_none() {
-            let missing = "needs root, loop devices, exfatprogs, and exfat in the kernel or exfat-fuse";
-            assert!(std::env::var_os("CI").is_none(), "{missing}");
-            eprintln!("SKIPPED: a stick with exFAT {missing}");
+        if lacks(&[Need::ExFat]) {
+            return None;
         }
-        stick
+        let drivers: [&[&str]; 2] = [&["mount", "-t", "exfat"], &["mount.exfat-fuse"]];
+        Some(Stick::insert(mount_point, "mkfs.exfat", &drivers))
     }
 
     fn fat(mount_point: &Path) -> Option<Stick> {
-        let stick = Stick::insert(mount_point, "mkfs.vfat", &[&["mount", "-t", "vfat", "-o", "utf8"]]);
-        if stick.is_none() {
-            // Never a failure, even in CI: not all kernels support FAT, and no package can replace that.
-            eprintln!(
-                "SKIPPED: a stick with FAT needs root, loop devices, dosfstools and vfat in the kernel"
-            );
+        if lacks(&[Need::Fat]) {
+            return None;
         }
-        stick
+        Some(Stick::insert(mount_point, "mkfs.vfat", &[&["mount", "-t", "vfat", "-o", "utf8"]]))
     }
 }
 

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use gossamer_testbed::{Need, lacks};
+
 use super::User;
 use crate::cluster::Cluster;
 use crate::content::{self, MIB};
@@ -17,15 +19,15 @@ struct Disks(Vec<PathBuf>);
 impl Disks {
     /// Mounts a file system of `mib` MiB at `path`. Where that is not allowed, says so and returns false.
     fn mount(&mut self, path: &Path, mib: u32) -> bool {
+        if lacks(&[Need::Mount]) {
+            return false;
+        }
         let mut mount = Command::new("mount");
         mount.args(["-t", "tmpfs", "-o", &format!("size={mib}m"), "tmpfs"]).arg(path);
-        let mounted = mount.output().is_ok_and(|output| output.status.success());
-        if mounted {
-            self.0.push(path.to_owned());
-        } else {
-            gossamer_testbed::skip("needs the right to mount a tmpfs");
-        }
-        mounted
+        let mounted = mount.output().unwrap();
+        assert!(mounted.status.success(), "{mounted:?}");
+        self.0.push(path.to_owned());
+        true
     }
 }
 

@@ -1,11 +1,9 @@
 //! Servers as services: the unit, and what they tell systemd. `deploy/check-package` tests `up --service` with the package.
 
 use std::os::unix::net::UnixDatagram;
-use std::path::Path;
 use std::process::Command;
 
-use gossamer_testbed::lab::{Lab, is_installed};
-use gossamer_testbed::{skip, turn};
+use gossamer_testbed::{Need, lacks, turn};
 
 use super::run;
 use crate::cluster::{Cluster, Who};
@@ -50,9 +48,7 @@ fn ready_when_the_cluster_works() {
 /// Where systemd does not run there can be no service. `up --service` says so, and creates nothing.
 #[test]
 fn without_systemd() {
-    if Path::new("/run/systemd/system").exists() {
-        // As root, the command would change this machine.
-        eprintln!("SKIPPED: systemd runs here");
+    if lacks(&[Need::NoSystemd]) {
         return;
     }
     let dir = tempfile::tempdir().unwrap();
@@ -64,10 +60,14 @@ fn without_systemd() {
 /// The unit of the package works under a real systemd: it logs, reloads, comes back after a crash, restarts and stops.
 #[test]
 fn under_systemd() {
-    let has_tools = ["systemctl", "openssl", "curl"].into_iter().all(is_installed);
-    let no_tools = (!has_tools).then_some("needs tools: apt-get install systemd openssl curl");
-    if let Some(missing) = Lab::missing_requirement().or(no_tools) {
-        return skip(missing);
+    if lacks(&[
+        Need::Lab,
+        Need::Container,
+        Need::Program("systemctl"),
+        Need::Program("openssl"),
+        Need::Program("curl"),
+    ]) {
+        return;
     }
     let _turn = turn();
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/check-service");

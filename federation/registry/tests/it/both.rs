@@ -8,10 +8,11 @@ use gossamer_proto::certificate::Certificate;
 use gossamer_proto::listener::Bound;
 use gossamer_proto::trust::Trust;
 use gossamer_registry::{MemberPort, PublishError, Record, Registry, RegistryContext, RegistryKey};
+use gossamer_testbed::{Need, lacks};
 use gossamer_world::World;
 
 use crate::open;
-use crate::server::{Server, is_installed};
+use crate::server::Server;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -87,7 +88,7 @@ async fn behaves(one: &dyn Registry, other: &dyn Registry) {
 
 #[tokio::test]
 async fn redis() {
-    if !is_installed() {
+    if lacks(&[Need::Program("redis-server")]) {
         return;
     }
     let server = Server::start(&[]);

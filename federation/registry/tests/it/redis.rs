@@ -6,10 +6,11 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use gossamer_registry::{PublishError, Record, Registry, RegistryKey};
+use gossamer_testbed::{Need, lacks};
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::open;
-use crate::server::{Server, free_port, is_installed, wait};
+use crate::server::{Server, free_port, wait};
 
 /// The command from docs/clusters.md that creates a user, with this password.
 fn documented_user(password: &str) -> String {
@@ -54,7 +55,7 @@ async fn names(registry: &dyn Registry) -> Vec<String> {
 /// After a wrong password, or a restart that lost the user, the registry is refused only until this is corrected.
 #[tokio::test]
 async fn user_and_password() {
-    if !is_installed() {
+    if lacks(&[Need::Program("redis-server")]) {
         return;
     }
     let mut server = Server::start(&[]);
@@ -88,7 +89,7 @@ async fn user_and_password() {
 /// After a failover the address leads to another server, while the old one lives on as its replica.
 #[tokio::test]
 async fn failover() {
-    if !is_installed() {
+    if lacks(&[Need::Program("redis-server")]) {
         return;
     }
     let (old, new) = (Server::start(&[]), Server::start(&[]));
@@ -118,7 +119,7 @@ async fn failover() {
 /// In a Redis Cluster, which shards the keys over three servers, a registry can use any server and sees the entries of all.
 #[tokio::test]
 async fn shared_out() {
-    if !is_installed() {
+    if lacks(&[Need::Program("redis-server")]) {
         return;
     }
     let servers = [(); 3].map(|()| Server::start(&["--cluster-enabled", "yes"]));
@@ -153,7 +154,7 @@ async fn self_signed() {
         publish(&*registry, "alpha").await.unwrap();
         return assert_eq!(names(&*registry).await, ["alpha"]);
     }
-    if !is_installed() {
+    if lacks(&[Need::Program("redis-server"), Need::Program("openssl")]) {
         return;
     }
     let dir = tempfile::tempdir().unwrap();

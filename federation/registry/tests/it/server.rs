@@ -15,16 +15,6 @@ pub(crate) struct Server {
     dir: tempfile::TempDir,
 }
 
-/// Whether redis-server is installed. If not, these tests are skipped with a message, or fail if CI is set.
-pub(crate) fn is_installed() -> bool {
-    let found = Command::new("redis-server").arg("--version").stdout(Stdio::null()).status().is_ok();
-    assert!(found || std::env::var_os("CI").is_none(), "redis-server is not installed");
-    if !found {
-        eprintln!("SKIPPED: redis-server is not installed");
-    }
-    found
-}
-
 impl Server {
     pub(crate) fn start(args: &[&str]) -> Server {
         let port = free_port();

@@ -250,6 +250,8 @@ impl Zip {
 mod tests {
     use std::process::Command;
 
+    use gossamer_testbed::{Need, lacks};
+
     use super::*;
 
     /// A program that reads a stream finds the end of the content by inflating it, and the right sizes after it, however the pieces fall.
@@ -286,10 +288,10 @@ while rest[:4] == b'PK\3\4' and rest[8] == 8:
     assert struct.unpack('<III', rest[4:16]) == (zlib.crc32(content), len(packed) - len(rest), len(content))
     rest, sizes = rest[16:], sizes + [len(content)]
 print(sizes)";
-        let Ok(read) = Command::new("python3").args(["-c", script]).arg(file.path()).output() else {
-            eprintln!("skipped: there is no python3");
+        if lacks(&[Need::Program("python3")]) {
             return;
-        };
+        }
+        let read = Command::new("python3").args(["-c", script]).arg(file.path()).output().unwrap();
         assert_eq!(String::from_utf8_lossy(&read.stdout).trim(), format!("{sizes:?}"), "{read:?}");
     }
 
@@ -322,10 +324,10 @@ print(sizes)";
         std::fs::write(file.path(), archive).unwrap();
         let script = "import sys, zipfile\nz = zipfile.ZipFile(sys.argv[1])\nassert z.testzip() is None\n\
                       print([(i.filename, z.read(i).decode(), i.date_time[0], oct(i.external_attr >> 16)) for i in z.infolist()])";
-        let Ok(read) = Command::new("python3").args(["-c", script]).arg(file.path()).output() else {
-            eprintln!("skipped: there is no python3");
+        if lacks(&[Need::Program("python3")]) {
             return;
-        };
+        }
+        let read = Command::new("python3").args(["-c", script]).arg(file.path()).output().unwrap();
         assert_eq!(
             String::from_utf8_lossy(&read.stdout).trim(),
             "[('a/', '', 2023, '0o40755'), ('a/漢字 \"x\"', 'small', 2023, '0o100755'), \

@@ -13,11 +13,6 @@ use crate::lab::Host;
 const LIBRARY: &str = "faketime/libfaketimeMT.so.1";
 
 impl Cluster {
-    /// The reason why clocks cannot jump on this machine, or None if they can.
-    pub fn missing_for_clocks() -> Option<&'static str> {
-        library().is_none().then_some("clocks that jump need libfaketime: apt-get install faketime")
-    }
-
     /// Whether the clocks of this cluster's nodes can jump.
     pub fn has_clocks(&self) -> bool {
         self.plan.clocks

@@ -61,7 +61,7 @@ pub struct Plan {
     pub options: Vec<String>,
     /// Whether each data folder is on a [`Disk`] of its own, whose power can fail.
     pub disks: bool,
-    /// Whether wall clocks can be made to jump; requires that [`Cluster::missing_for_clocks`] returns None.
+    /// Whether wall clocks can be made to jump; requires faketime.
     pub clocks: bool,
 }
 

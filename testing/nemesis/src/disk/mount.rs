@@ -19,7 +19,7 @@ const MOUNT_NAME_PREFIX: &str = "gossamer-disk-";
 const THREADS: usize = 4;
 
 impl Disk {
-    /// Mounts an empty disk on an empty directory. Needs root and `/dev/fuse`; see [`Disk::possible`].
+    /// Mounts an empty disk on an empty directory. Needs [`Need::Fuse`](gossamer_testbed::Need::Fuse).
     pub fn mount(at: &Path) -> io::Result<Disk> {
         unmount_leftovers();
         let memory = Memory::new();
@@ -42,17 +42,6 @@ impl Disk {
         self.adapter.forget_all();
         *self.session() = Some(start_session(&self.adapter, &self.at)?);
         Ok(())
-    }
-
-    /// Whether this process can mount a disk here; if not, what is missing.
-    pub fn possible() -> Result<(), &'static str> {
-        if !rustix::process::geteuid().is_root() {
-            return Err("needs root to mount a file system");
-        }
-        match fs::File::options().read(true).write(true).open("/dev/fuse") {
-            Ok(_) => Ok(()),
-            Err(_) => Err("needs /dev/fuse, which cannot be opened here"),
-        }
     }
 
     fn session(&self) -> MutexGuard<'_, Option<BackgroundSession>> {

@@ -47,22 +47,6 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// Returns what this machine lacks for a lab, or None if a lab can run here.
-    pub fn missing_requirement() -> Option<&'static str> {
-        if !rustix::process::geteuid().is_root() {
-            return Some("needs root for network namespaces");
-        }
-        if !["ip", "tc", "iptables-restore", "unshare"].into_iter().all(is_installed) {
-            return Some("needs tools: apt-get install iproute2 iptables util-linux");
-        }
-        let mut unshare = Command::new("unshare");
-        unshare.args(["--net", "--mount", "--uts", "true"]).stderr(Stdio::null());
-        match unshare.status() {
-            Ok(status) if status.success() => None,
-            _ => Some("needs root that may make network namespaces, which this container's may not"),
-        }
-    }
-
     /// Creates a lab with this many hosts in a network such as `10.77.0.0/24`. Their folders are created in `folder`, and `program` is the
     /// `gossamer` that they run.
     pub fn start(name: &str, net: &str, hosts: u32, folder: &Path, program: &Path) -> anyhow::Result<Lab> {
@@ -205,12 +189,6 @@ impl Drop for Lab {
 fn run(command: &mut Command) -> anyhow::Result<CommandResult> {
     let piped = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     Ok(finish(piped.spawn().with_context(|| format!("{SCRIPT} cannot be run"))?))
-}
-
-/// Whether a program is in `PATH`.
-pub fn is_installed(program: &str) -> bool {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    std::env::split_paths(&path).any(|folder| folder.join(program).exists())
 }
 
 /// Returns a unique name for the lab of a test. First removes the labs of test processes that were killed.

@@ -2,8 +2,7 @@
 
 use std::fs;
 
-use gossamer_testbed::lab::is_installed;
-use gossamer_testbed::skip;
+use gossamer_testbed::{Need, lacks};
 
 use super::super::lab::Lab;
 use super::super::sniffed::transfer_reveals_nothing;
@@ -112,8 +111,8 @@ fn over_drip() {
 #[test]
 fn links_are_encrypted() {
     let Some(lab) = Lab::start(3) else { return };
-    if !is_installed("tcpdump") {
-        return skip("needs tcpdump: apt-get install tcpdump");
+    if lacks(&[Need::Program("tcpdump")]) {
+        return;
     }
     let world = World::start(&lab, "redis", &["alpha", "beta"], 1);
     let (alpha, beta) = (0, 1);

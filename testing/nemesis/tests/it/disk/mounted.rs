@@ -4,7 +4,7 @@ use std::ops::Deref;
 use std::path::PathBuf;
 
 use gossamer_nemesis::disk::Disk;
-use gossamer_testbed::skip;
+use gossamer_testbed::{Need, lacks};
 use tempfile::TempDir;
 
 pub(super) use gossamer_testbed::say;
@@ -17,11 +17,10 @@ pub(super) struct MountedDisk {
 }
 
 impl MountedDisk {
-    /// Mounts a disk. Where that is impossible, says so and returns None, or fails if `CI` is set.
+    /// Mounts a disk. Where that is impossible, says so and returns None.
     #[track_caller]
     pub(super) fn new() -> Option<MountedDisk> {
-        if let Err(missing) = Disk::possible() {
-            skip(missing);
+        if lacks(&[Need::Fuse]) {
             return None;
         }
         let folder = tempfile::Builder::new().prefix("gossamer-disk-").tempdir().unwrap();

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use gossamer_nemesis::cluster::{Layout, WAIT_TIMEOUT};
+use gossamer_testbed::{Need, lacks};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
@@ -18,8 +19,7 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// within ten seconds, and the data of the previous cycle is there. Runs only with `GOSSAMER_LONG`.
 #[test]
 fn a_hundred_times() {
-    if std::env::var_os("GOSSAMER_LONG").is_none() {
-        super::say("SKIPPED: kill_restart::a_hundred_times takes minutes: set GOSSAMER_LONG");
+    if lacks(&[Need::LongRun]) {
         return;
     }
     let Some(scenario) = Scenario::start(Layout::Apart, 3, 0, Vec::new()) else { return };

@@ -15,10 +15,9 @@ use std::time::Duration;
 
 use gossamer_client::{Client, PutOptions};
 use gossamer_nemesis::cluster::{Cluster, Layout, Plan};
-use gossamer_nemesis::disk::Disk;
-use gossamer_nemesis::lab::{Host, HostRuntime, Lab};
+use gossamer_nemesis::lab::{Host, HostRuntime};
 use gossamer_testbed::lab::free_name;
-use gossamer_testbed::{Turn, built_program, say, skip, turn};
+use gossamer_testbed::{Need, Turn, built_program, lacks, say, turn};
 use tempfile::TempDir;
 
 /// A cluster in a lab of its own, and a runtime on its clients' host.
@@ -45,7 +44,7 @@ struct Extras {
 }
 
 impl Scenario {
-    /// Starts this many nodes, all of them voters. Where no lab can run, says so and returns None, or fails if `CI` is set.
+    /// Starts this many nodes, all of them voters. Where no lab can run, says so and returns None.
     fn start(layout: Layout, nodes: u8, spare: u8, options: Vec<String>) -> Option<Scenario> {
         Scenario::start_with(layout, nodes, spare, options, Extras::default())
     }
@@ -58,10 +57,7 @@ impl Scenario {
         options: Vec<String>,
         Extras { disks, clocks }: Extras,
     ) -> Option<Scenario> {
-        let no_disks = || Disk::possible().err().filter(|_| disks);
-        let no_clocks = || Cluster::missing_for_clocks().filter(|_| clocks);
-        if let Some(missing) = Lab::missing_requirement().or_else(no_disks).or_else(no_clocks) {
-            skip(missing);
+        if lacks(&[Need::Lab]) || disks && lacks(&[Need::Fuse]) || clocks && lacks(&[Need::ClockFaults]) {
             return None;
         }
         let turn = turn();

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use gossamer_nemesis::cluster::{Cluster, Layout};
+use gossamer_nemesis::cluster::Layout;
 use gossamer_nemesis::faults::Kind;
 use gossamer_nemesis::run::{self, Settings};
+use gossamer_testbed::{Need, lacks};
 
 use super::{Extras, Scenario};
 
@@ -13,9 +14,12 @@ use super::{Extras, Scenario};
 /// and read, and all nodes end up with the same data. `GOSSAMER_SEED` and `GOSSAMER_SECONDS` choose another run.
 #[test]
 fn random_faults() {
+    if lacks(&[Need::Lab, Need::PacketFaults]) {
+        return;
+    }
     let options = run::options();
     // Where clocks cannot jump, all other faults still happen; the test `clock_jump` reports what is missing.
-    let extras = Extras { disks: true, clocks: Cluster::missing_for_clocks().is_none() };
+    let extras = Extras { disks: true, clocks: Need::ClockFaults.check().is_ok() };
     let Some(scenario) = Scenario::start_with(Layout::Machines, 3, 1, options, extras) else { return };
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
     let seed = number("GOSSAMER_SEED").unwrap_or(1);
