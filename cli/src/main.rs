@@ -61,11 +61,11 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 /// Options for jemalloc, which looks for them under this name. There are two arenas and small caches for the dozens of
 /// threads, and while a node is busy, free memory goes back to the system within half a second. This keeps a node below
 /// 256 MiB. With the default `oversize_threshold`, free neighbours of 8 MiB would go back at once: every window of an upload would
-/// get new pages.
+/// get new pages. The caches hold whole TLS records, for each of which rustls allocates.
 #[allow(unsafe_code, reason = "nothing else has this name")]
 #[unsafe(export_name = "_rjem_malloc_conf")]
 pub static ALLOCATOR_OPTIONS: &[u8] =
-    b"narenas:2,dirty_decay_ms:500,muzzy_decay_ms:0,oversize_threshold:0,tcache_max:8192,lg_tcache_nslots_mul:-1,thp:never\0";
+    b"narenas:2,dirty_decay_ms:500,muzzy_decay_ms:0,oversize_threshold:0,tcache_max:32768,lg_tcache_nslots_mul:-1,thp:never\0";
 
 fn main() -> ExitCode {
     lookup::without_modules();

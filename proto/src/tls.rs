@@ -4,12 +4,8 @@
 //! decided afterwards, within the session, by `proof::bound`. A client that has only the token shows no key: no server would know that key,
 //! and signing with it would slow down every command.
 //!
-//! - `handshake`: runs the handshake of rustls, and passes its keys on to [`Records`]
-//!
 //! # Invariants
 //! - No session is resumed, and no tickets are sent: a ticket would outlive the removal of its machine.
-
-mod handshake;
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
@@ -28,13 +24,13 @@ use rustls::server::{ClientHello, NoServerSessionStorage, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use rustls::version::TLS13;
 use rustls::{
-    CertificateError, ClientConfig, ClientConnection, Connection, DigitallySignedStruct, DistinguishedName,
-    PeerIncompatible, ServerConfig, ServerConnection, SignatureScheme,
+    CertificateError, ClientConfig, ConnectionCommon, DigitallySignedStruct, DistinguishedName,
+    PeerIncompatible, ServerConfig, SignatureScheme,
 };
+use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
-use self::handshake::{Handshake, Secrets};
 use crate::certificate::algorithms;
-use crate::encrypted::Records;
+use crate::encrypted::{MAX_WRITE_BYTES, Wire};
 use crate::machine_key::{MachineKey, PublicKey};
 
 /// Length of a session's binding.
@@ -57,7 +53,7 @@ pub(crate) enum TlsError {
 
 /// A session whose handshake is complete.
 pub(crate) struct Session {
-    pub(crate) stream: Records,
+    pub(crate) stream: TlsStream<Wire>,
     /// The key of the other machine. A client may have shown none.
     pub(crate) peer: Option<PublicKey>,
     /// A secret that only the two ends of this session know, and that is different for every session and pair of keys.
@@ -67,9 +63,9 @@ pub(crate) struct Session {
 /// TLS with the key of this machine, as client and as server.
 pub(crate) struct Tls {
     own: Arc<OwnKey>,
-    client: ClientConfig,
+    client: TlsConnector,
     /// Created for the first incoming connection. A command accepts no connections, so it never needs this.
-    server: OnceLock<ServerConfig>,
+    server: OnceLock<TlsAcceptor>,
 }
 
 impl Tls {
@@ -85,10 +81,10 @@ impl Tls {
             .with_custom_certificate_verifier(any_key)
             .with_client_cert_resolver(own.clone());
         client.resumption = Resumption::disabled();
-        Tls { own, client, server: OnceLock::new() }
+        Tls { own, client: Arc::new(client).into(), server: OnceLock::new() }
     }
 
-    fn server(&self) -> &ServerConfig {
+    fn server(&self) -> &TlsAcceptor {
         self.server.get_or_init(|| {
             let provider = provider();
             let any_key = Arc::new(AnyKey(provider.signature_verification_algorithms));
@@ -101,7 +97,7 @@ impl Tls {
             server.session_storage = Arc::new(NoServerSessionStorage {});
             // If either side lacks AES instructions, that side's preference decides the cipher.
             server.ignore_client_order = !has_aes();
-            server
+            Arc::new(server).into()
         })
     }
 
@@ -109,43 +105,45 @@ impl Tls {
     pub(crate) async fn connect(&self, stream: Stream) -> Result<Session, TlsError> {
         // TLS wants the name of a server. An address is neither sent nor checked.
         let name = ServerName::from(IpAddr::V4(Ipv4Addr::LOCALHOST));
-        let (mut config, secrets) = (self.client.clone(), Arc::new(Secrets::default()));
-        config.key_log = secrets.clone();
-        let session = ClientConnection::new(Arc::new(config), name).map_err(io::Error::other)?;
-        let mut handshake = Handshake::new(session.into(), stream, &[]);
+        let wire = Wire::new(stream, &[]);
+        let handshake =
+            self.client.connect_with(name, wire, |session| session.set_buffer_limit(Some(MAX_WRITE_BYTES)));
         // The handshake needs the key only after the other side's answer, so the key is prepared while the client waits.
         let making = async { drop(self.own.of_client()) };
-        match join(handshake.run(), making).await.0 {
-            Err(_) if !handshake.has_heard() => return Err(TlsError::Unanswered),
-            ended => ended?,
-        }
-        let peer = peer(handshake.session()).ok_or_else(|| io::Error::from(io::ErrorKind::InvalidData))?;
+        let stream = match join(handshake.into_fallible(), making).await.0 {
+            Ok(stream) => stream,
+            Err((_, wire)) if wire.arrived() == 0 => return Err(TlsError::Unanswered),
+            Err((error, _)) => return Err(error.into()),
+        };
+        let session = stream.get_ref().1;
+        let peer = peer(session).ok_or_else(|| io::Error::from(io::ErrorKind::InvalidData))?;
         let own = self.own.is_known.then(|| self.own.key.public());
-        let binding = binding(handshake.session(), own, peer)?;
-        Ok(Session { stream: handshake.into_records(&secrets)?, peer: Some(peer), binding })
+        let binding = binding(session, own, peer)?;
+        Ok(Session { stream: stream.into(), peer: Some(peer), binding })
     }
 
     /// Begins a session as the server. `first` is what was already read from the connection.
     pub(crate) async fn accept(&self, stream: Stream, first: &[u8]) -> Result<Session, TlsError> {
-        let (mut config, secrets) = (self.server().clone(), Arc::new(Secrets::default()));
-        config.key_log = secrets.clone();
-        let session = ServerConnection::new(Arc::new(config)).map_err(io::Error::other)?;
-        let mut handshake = Handshake::new(session.into(), stream, first);
-        handshake.run().await?;
-        let peer = peer(handshake.session());
-        let binding = binding(handshake.session(), peer, self.own.key.public())?;
-        Ok(Session { stream: handshake.into_records(&secrets)?, peer, binding })
+        let wire = Wire::new(stream, first);
+        let stream = self
+            .server()
+            .accept_with(wire, |session| session.set_buffer_limit(Some(MAX_WRITE_BYTES)))
+            .await?;
+        let session = stream.get_ref().1;
+        let peer = peer(session);
+        let binding = binding(session, peer, self.own.key.public())?;
+        Ok(Session { stream: stream.into(), peer, binding })
     }
 }
 
 /// The key that the other side has proven.
-fn peer(session: &Connection) -> Option<PublicKey> {
+fn peer<Side>(session: &ConnectionCommon<Side>) -> Option<PublicKey> {
     session.peer_certificates().and_then(|keys| keys.first()).and_then(read_key)
 }
 
 /// Derives the binding. By itself TLS would leave the client's key out of it.
-fn binding(
-    session: &Connection,
+fn binding<Side>(
+    session: &ConnectionCommon<Side>,
     client: Option<PublicKey>,
     server: PublicKey,
 ) -> io::Result<[u8; BINDING_BYTES]> {
@@ -167,17 +165,17 @@ fn provider() -> Arc<CryptoProvider> {
 }
 
 #[cfg(target_arch = "x86_64")]
-pub(crate) fn has_aes() -> bool {
+fn has_aes() -> bool {
     std::arch::is_x86_feature_detected!("aes") && std::arch::is_x86_feature_detected!("pclmulqdq")
 }
 
 #[cfg(target_arch = "aarch64")]
-pub(crate) fn has_aes() -> bool {
+fn has_aes() -> bool {
     std::arch::is_aarch64_feature_detected!("aes")
 }
 
 #[cfg(not(any(target_arch = "x86_64", target_arch = "aarch64")))]
-pub(crate) fn has_aes() -> bool {
+fn has_aes() -> bool {
     false
 }
 
@@ -339,4 +337,18 @@ impl ClientCertVerifier for AnyKey {
 }
 
 #[cfg(test)]
-mod tests;
+mod tests {
+    use tokio::io::{AsyncWriteExt, duplex};
+
+    use super::*;
+
+    /// A side that sends more than any handshake needs is cut off, also if each of its records is allowed.
+    #[tokio::test]
+    async fn a_handshake_is_short() {
+        let (here, mut there) = duplex(1 << 20);
+        let beginning = [22, 3, 1, 0, 4, 1, 0, 0xf0, 0];
+        there.write_all(&[&beginning[..], &[22, 3, 1, 0, 1, 0].repeat(1000)].concat()).await.unwrap();
+        let accepted = Tls::new(&MachineKey::draw(), true).accept(Box::new(here), &[]).await;
+        assert!(matches!(accepted, Err(TlsError::Io(error)) if error.kind() == io::ErrorKind::InvalidData));
+    }
+}

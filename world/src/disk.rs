@@ -1,7 +1,7 @@
 //! The real disk: the machine's own files.
 
 use std::fs;
-use std::io::{self, IoSlice, IoSliceMut};
+use std::io::{self, IoSlice};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
@@ -119,21 +119,6 @@ impl File for Handle {
 
     fn read_new(&self, length: usize, offset: u64) -> io::Result<Vec<u8>> {
         read_new(&self.0, length, offset)
-    }
-
-    fn read_parts_at(&self, mut parts: &mut [IoSliceMut<'_>], mut offset: u64) -> io::Result<()> {
-        while parts.iter().any(|part| !part.is_empty()) {
-            match rustix::io::preadv(&self.0, parts, offset) {
-                Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
-                Ok(count) => {
-                    IoSliceMut::advance_slices(&mut parts, count);
-                    offset += count as u64;
-                }
-                Err(Errno::INTR) => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
-        Ok(())
     }
 
     fn write_all_at(&self, from: &[u8], offset: u64) -> io::Result<()> {

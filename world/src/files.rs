@@ -2,7 +2,7 @@
 //!
 //! All calls block; [`crate::Blocking`] decides where they run. Paths are absolute.
 
-use std::io::{self, IoSlice, IoSliceMut};
+use std::io::{self, IoSlice};
 use std::os::fd::BorrowedFd;
 use std::path::Path;
 use std::sync::Arc;
@@ -129,15 +129,6 @@ pub trait File: Send + Sync {
         let mut bytes = vec![0; length];
         self.read_exact_at(&mut bytes, offset)?;
         Ok(bytes)
-    }
-
-    /// Fills each of `parts` in turn from `offset`, or fails with `UnexpectedEof`.
-    fn read_parts_at(&self, parts: &mut [IoSliceMut<'_>], mut offset: u64) -> io::Result<()> {
-        for part in parts {
-            self.read_exact_at(part, offset)?;
-            offset += part.len() as u64;
-        }
-        Ok(())
     }
 
     /// Writes all of `parts`, one after the other, from `offset`, with as few writes as the system allows.

@@ -1,7 +1,7 @@
 //! The outside world behind traits, so that a simulation can run the real services.
 //!
 //! # Layout
-//! - [`network`]: TCP connections and listeners; `send_file`: lets the kernel send a file; `kernel_tls`: lets it encrypt;
+//! - [`network`]: TCP connections and listeners; `send_file`: lets the kernel send a file;
 //!   `low_water`: lets it gather bytes before it wakes a reader
 //! - [`files`]: positioned file I/O with explicit durability. [`disk`] is the real one, and [`memory`] forgets what was not
 //!   synced; [`overlay`] keeps what is written apart from the original files, which [`read_only`] reads
@@ -30,8 +30,6 @@ pub mod clock;
 pub mod disk;
 pub mod files;
 mod host_name;
-#[cfg(target_os = "linux")]
-mod kernel_tls;
 pub mod known_bug;
 pub mod local_time;
 #[cfg(target_os = "linux")]

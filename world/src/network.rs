@@ -61,22 +61,6 @@ pub trait Connection: AsyncRead + AsyncWrite + Send + Unpin + 'static {
         let _ = bytes;
         false
     }
-
-    /// Asks the kernel to encrypt everything that is written from now on, as records of TLS 1.3. Returns whether it will.
-    fn encrypt_in_kernel(&mut self, key: &SendingKey) -> bool {
-        let _ = key;
-        false
-    }
-}
-
-/// The state of one direction of a TLS 1.3 session with AES-128-GCM.
-pub struct SendingKey {
-    /// The traffic key.
-    pub key: [u8; 16],
-    /// The initialization vector, from which the nonces are derived.
-    pub iv: [u8; 12],
-    /// The number of the next record.
-    pub sequence: u64,
 }
 
 /// Size of the buffer for sending a file, if the kernel cannot send it directly.
@@ -132,11 +116,6 @@ impl Connection for TcpStream {
     #[cfg(target_os = "linux")]
     fn unconfirmed(&self) -> usize {
         crate::unconfirmed::unconfirmed(self)
-    }
-
-    #[cfg(target_os = "linux")]
-    fn encrypt_in_kernel(&mut self, key: &SendingKey) -> bool {
-        crate::kernel_tls::encrypt(self, key)
     }
 }
 

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::io::{self, IoSlice, IoSliceMut};
+use std::io::{self, IoSlice};
 use std::os::fd::BorrowedFd;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -166,10 +166,6 @@ impl File for Tracked<dyn File> {
 
     fn read_new(&self, length: usize, offset: u64) -> io::Result<Vec<u8>> {
         self.call(|inner| inner.read_new(length, offset))
-    }
-
-    fn read_parts_at(&self, parts: &mut [IoSliceMut<'_>], offset: u64) -> io::Result<()> {
-        self.call(|inner| inner.read_parts_at(parts, offset))
     }
 
     fn write_parts_at(&self, parts: &mut [IoSlice<'_>], offset: u64) -> io::Result<()> {

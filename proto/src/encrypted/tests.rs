@@ -11,7 +11,6 @@ use gossamer_world::{Files, Stream, World};
 use tokio::io::{AsyncReadExt, DuplexStream, copy_bidirectional, duplex, split};
 use tokio::net::{TcpListener, TcpStream};
 
-use super::outgoing::MAX_WRITE_BYTES;
 use super::*;
 use crate::credentials::{Client, Credentials};
 use crate::machine_key::MachineKey;
@@ -87,27 +86,14 @@ async fn all_arrives() {
     }
 }
 
-/// A file on a disk arrives whole over TCP, between other answers and at a slow reader, and its end is reported. Where the kernel has
-/// TLS, it is the one that encrypts (`testing/testbed/kernel-tls`).
+/// A file on a disk arrives whole over TCP, between other answers and at a slow reader, and its end is reported.
 #[tokio::test]
 async fn files_arrive_over_tcp() {
-    let sessions_of_kernel = || {
-        let statistics = std::fs::read_to_string("/proc/net/tls_stat").ok()?;
-        let sessions = statistics.lines().filter(|line| line.starts_with("TlsTx"));
-        Some(
-            sessions.map(|line| line.split_whitespace().last().unwrap().parse::<u64>().unwrap()).sum::<u64>(),
-        )
-    };
-    let before = sessions_of_kernel();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let here = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
     let there = listener.accept().await.unwrap().0;
     let trust = Trust::Cluster(Token::draw("lab", &Kernel).unwrap().into());
     let (mut here, mut there) = greet((here, there), &trust, &trust, &PlainChunks::default()).await;
-    if before.is_some() && crate::tls::has_aes() {
-        assert!(sessions_of_kernel() > before);
-        println!("the kernel encrypts");
-    }
 
     let (dir, content) = (tempfile::tempdir().unwrap(), content().repeat(4));
     let file = World::real().files.open(&dir.path().join("file"), Mode::Create).unwrap();
@@ -157,24 +143,6 @@ async fn what_waits_is_counted() {
         read.unwrap();
         assert!(arrived == content[..written]);
         assert_eq!(here.unconfirmed(), 0);
-    }
-}
-
-/// A reader of chunks takes hardly anything ahead of the next chunk, because those bytes have to be copied.
-#[tokio::test]
-async fn chunks_are_not_read_ahead() {
-    let (mut here, mut there) = connection(4 << 20).await;
-    let (content, before) = (content(), there.arrived());
-    here.write_all(&content).await.unwrap();
-    here.flush().await.unwrap();
-    let mut taken = 0;
-    for chunk in content.chunks(1_000_000) {
-        let mut arrived = vec![0; chunk.len()];
-        there.read_exact(&mut arrived).await.unwrap();
-        assert!(arrived == chunk);
-        taken += chunk.len() as u64;
-        let ahead = there.arrived() - before - taken;
-        assert!(ahead < 40_000, "{ahead} bytes are more than two records and all headers");
     }
 }
 

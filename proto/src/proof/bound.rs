@@ -27,7 +27,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::head::{self, Admits, HEAD_BYTES, MAC_BYTES, SERVER_BYTES, Server, Side, proof};
 use super::{Mode, ProofError, Protocol, Proven, expected_token};
 use crate::credentials::Credentials;
-use crate::encrypted::{DirectWriter, Encrypted, PlainReader};
+use crate::encrypted::{Encrypted, PlainReader, PlainWriter};
 use crate::rights::{GUESTS, MEMBER};
 use crate::tls::{BINDING_BYTES, Session};
 use crate::trust::{Guests, PlainChunks, Trust};
@@ -129,8 +129,7 @@ pub(super) async fn accept(
     let token = admission.token();
     let encrypted = Encrypted::new(stream, admission);
     let stream: Stream = match admits {
-        Admits::Plain => Box::new(DirectWriter::plain(encrypted, plain.clone())),
-        Admits::Encrypted if protocol == Protocol::Read => DirectWriter::if_kernel_encrypts(encrypted),
+        Admits::Plain => Box::new(PlainWriter::new(encrypted, plain.clone())),
         Admits::Encrypted | Admits::Not => Box::new(encrypted),
     };
     Ok(Proven { stream, by, protocol, key: peer, lacks_encryption: false, token })

@@ -2,7 +2,6 @@
 //!
 //! # Layout
 //! - [`datagram`], [`proof`], [`token`], [`ticket`]: admission; [`message`], [`request`], [`frames`], [`question`]: data on the wire
-//! - [`encrypted`]: the records of an encrypted connection
 //! - [`address`]: network addresses; [`name`]: names of files; [`apply`]: committed commands
 //! - [`record`]: what other clusters publish about themselves; [`drip`]: calls to a member of a registry without a server
 //! - [`log`], [`snapshot`], [`extent`], [`runs`]: what a disk returns; [`disk`]: a disk in memory, which the input damages
@@ -31,7 +30,6 @@ pub mod datagram;
 pub mod disk;
 pub mod document;
 pub mod drip;
-pub mod encrypted;
 pub mod extent;
 pub mod frames;
 pub mod fstab;
@@ -54,7 +52,7 @@ pub mod token;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 25] = [
+pub const TARGETS: [FuzzTarget; 24] = [
     ("address", address::run),
     ("apply", apply::run),
     ("body", body::run),
@@ -62,7 +60,6 @@ pub const TARGETS: [FuzzTarget; 25] = [
     ("datagram", datagram::run),
     ("document", document::run),
     ("drip", drip::run),
-    ("encrypted", encrypted::run),
     ("extent", extent::run),
     ("frames", frames::run),
     ("fstab", fstab::run),
