@@ -30,15 +30,13 @@ pub(crate) fn machine(scratch: &Path) -> Result<String> {
 /// The name and version of everything that ran.
 pub(crate) fn versions(arguments: &Arguments) -> Result<String> {
     let program = arguments.program.display();
-    let mut versions = vec![if arguments.encrypted {
+    let mut versions = vec![if arguments.is_self_comparison() {
         format!("{program} with a token, chunks {}", arguments.chunks)
-    } else if arguments.other.is_some() {
-        program.to_string()
     } else {
         format!("Gossamer {}", output(Command::new("git").args(["describe", "--always", "--dirty"]))?)
     }];
     versions.extend(arguments.other.iter().map(|other| format!("the other build: {}", other.display())));
-    for peer in System::PEERS.into_iter().filter(|peer| arguments.measures(*peer)) {
+    for peer in System::PEERS.into_iter().filter(|peer| arguments.names(*peer)) {
         versions.push(format!("{} {}", peer.name(), peers(&["version", peer.id()])?));
     }
     Ok(versions.join(", "))

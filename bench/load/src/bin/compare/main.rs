@@ -7,18 +7,16 @@
 //! - [`measure`]: measures one system at one kind of work; [`folder`]: measures the copying of a folder; [`cached`]: keeps
 //!   the stored files in the page cache
 //! - [`rounds`]: measures all systems at everything, in turn
-//! - [`goals`]: Gossamer's speedup over other systems, as a goal and as measured
-//! - [`page`], [`chart`], [`machine`]: what docs/benchmarks.md shows of the results
+//! - [`table`], [`page`], [`machine`]: what docs/benchmarks.md shows of the results
 
 mod cached;
-mod chart;
 mod folder;
-mod goals;
 mod machine;
 mod measure;
 mod page;
 mod rounds;
 mod system;
+mod table;
 mod work;
 
 use std::path::{Path, PathBuf};
@@ -46,14 +44,14 @@ struct Arguments {
     /// Gossamer is compared with itself
     #[arg(long, value_enum, value_delimiter = ',')]
     loads: Vec<Work>,
-    /// Compare with another build of the program, which has no token, and print the results
+    /// Compare with another build of the program, and print the results
     #[arg(long, value_name = "PROGRAM")]
     other: Option<PathBuf>,
-    /// Give the cluster a token, compare it with one without, and print the results
-    #[arg(long)]
-    encrypted: bool,
-    /// The setting `chunks` of the cluster with a token
-    #[arg(long, requires = "encrypted", value_parser = ["encrypted", "plain"], default_value = "encrypted")]
+    /// Compare with a cluster that has no token, and print the results
+    #[arg(long, alias = "encrypted")]
+    without_token: bool,
+    /// The setting `chunks` of the clusters with a token
+    #[arg(long, value_parser = ["encrypted", "plain"], default_value = "encrypted")]
     chunks: String,
     /// A tenth of the files
     #[arg(long)]
@@ -87,8 +85,8 @@ impl Arguments {
         let is_usual = |work: &Work| match work {
             Work::Million => self.memory,
             Work::Process => self.is_self_comparison(),
-            // The S3 client is not built for a comparison of Gossamer with itself.
-            work if work.is_by_s3() => !self.is_self_comparison(),
+            // The S3 client is built only together with the clients of peers.
+            work if work.is_by_s3() => !self.is_self_comparison() || !self.peers.is_empty(),
             _ => true,
         };
         Work::ALL.into_iter().filter(is_usual).collect()
@@ -96,7 +94,7 @@ impl Arguments {
 
     /// Whether Gossamer is compared with itself. Peers and the limit then take part only if peers are named.
     fn is_self_comparison(&self) -> bool {
-        self.other.is_some() || self.encrypted
+        self.other.is_some() || self.without_token
     }
 
     /// Whether a system takes part.
@@ -104,16 +102,18 @@ impl Arguments {
         match system {
             System::Gossamer => true,
             System::Other => self.other.is_some(),
-            System::Plain => self.encrypted,
-            System::HashingLimit => self.memory && self.measures(System::Limit),
-            System::EncryptedLimit => {
-                self.encrypted && self.chunks != "plain" && self.measures(System::Limit)
-            }
-            System::EncryptedEtcd => self.encrypted && self.measures(System::Etcd),
-            _ if self.peers.is_empty() => !self.is_self_comparison(),
-            System::Limit => true,
-            peer => self.peers.contains(&peer),
+            System::Plain => self.without_token,
+            System::Limit => self.without_token && self.measures(System::EncryptedLimit),
+            System::Etcd => self.without_token && self.names(System::Etcd),
+            System::EncryptedLimit => System::PEERS.into_iter().any(|peer| self.names(peer)),
+            System::EncryptedEtcd => self.names(System::Etcd),
+            System::Garage | System::Seaweedfs => self.names(system),
         }
+    }
+
+    /// Whether a peer was asked for, by name or by default.
+    fn names(&self, peer: System) -> bool {
+        if self.peers.is_empty() { !self.is_self_comparison() } else { self.peers.contains(&peer) }
     }
 
     /// The program, if the system is a build of Gossamer.
@@ -127,7 +127,7 @@ impl Arguments {
 
     /// The setting `chunks`, if the system is to have a token.
     fn chunks_of(&self, system: System) -> Option<&str> {
-        (self.encrypted && system == System::Gossamer).then_some(self.chunks.as_str())
+        matches!(system, System::Gossamer | System::Other).then_some(self.chunks.as_str())
     }
 }
 
@@ -142,15 +142,12 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: &Arguments) -> Result<()> {
-    for peer in System::PEERS.into_iter().filter(|peer| arguments.measures(*peer)) {
-        system::peers(&["install", peer.id()])?;
-    }
     let rounds = rounds::run(arguments)?;
     let results = page::results(arguments, &rounds)?;
     println!("{results}");
     if !arguments.print && !arguments.is_self_comparison() {
         let part = if arguments.memory { &page::IN_MEMORY } else { &page::ON_DISK };
-        part.write(&results, &chart::svg(&goals::comparisons(arguments.quick, arguments.memory, &rounds)))?;
+        part.write(&results)?;
     }
     Ok(())
 }

@@ -34,7 +34,7 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
     let (load, scratch) = (work.load(arguments.quick), &arguments.scratch);
     let needed = COPIES * load.size * load.count + PROCESS_BYTES;
     let warm = || arguments.memory.then(|| WarmMemory::new(scratch, needed)).transpose();
-    if matches!(system, System::Limit | System::HashingLimit | System::EncryptedLimit) {
+    if matches!(system, System::Limit | System::EncryptedLimit) {
         let _warm = warm()?;
         return figures(work, limit(system, load).current_dir(scratch));
     }
@@ -68,13 +68,7 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
 fn limit(system: System, load: Load) -> Command {
     let mut limit = Command::new("limit");
     limit.arg(format!("--count={}", load.size * load.count / PIECE_BYTES));
-    limit.args(match system {
-        System::EncryptedLimit => Some("--encrypt"),
-        // The hash of a file with one chunk is that of the chunk.
-        System::HashingLimit if load.size <= PIECE_BYTES => Some("--hash=pieces"),
-        System::HashingLimit => Some("--hash=pieces-and-whole"),
-        _ => None,
-    });
+    limit.args((system == System::EncryptedLimit).then_some("--encrypt"));
     limit
 }
 

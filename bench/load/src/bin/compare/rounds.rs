@@ -61,8 +61,8 @@ mod tests {
     fn each_begins_once() {
         let arguments = arguments("--peers=seaweedfs");
         let order = |round| in_turn(&arguments, Work::Large, round);
-        assert_eq!(order(0), [System::Limit, System::Gossamer, System::Seaweedfs]);
-        assert_eq!(order(1), [System::Gossamer, System::Seaweedfs, System::Limit]);
+        assert_eq!(order(0), [System::EncryptedLimit, System::Gossamer, System::Seaweedfs]);
+        assert_eq!(order(1), [System::Gossamer, System::Seaweedfs, System::EncryptedLimit]);
         assert_eq!(order(3), order(0));
     }
 
@@ -84,9 +84,9 @@ mod tests {
     /// Gossamer is compared with itself in every kind of work, and no other store is installed or started.
     #[test]
     fn only_itself() {
-        for (option, other) in [("--other=that", System::Other), ("--encrypted", System::Plain)] {
+        for (option, other) in [("--other=that", System::Other), ("--without-token", System::Plain)] {
             let arguments = arguments(option);
-            for work in Work::ALL {
+            for work in arguments.loads() {
                 assert_eq!(in_turn(&arguments, work, 0), [System::Gossamer, other]);
                 assert_eq!(in_turn(&arguments, work, 1), [other, System::Gossamer]);
             }

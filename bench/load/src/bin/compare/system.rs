@@ -12,9 +12,6 @@ use gossamer_load::command::output;
 pub(crate) enum System {
     #[value(skip)]
     Limit,
-    /// The limit with the hashes that Gossamer computes
-    #[value(skip)]
-    HashingLimit,
     /// The limit with a cipher on each hop
     #[value(skip)]
     EncryptedLimit,
@@ -23,7 +20,7 @@ pub(crate) enum System {
     /// Another build of Gossamer
     #[value(skip)]
     Other,
-    /// The same build without a token, where [`System::Gossamer`] has one
+    /// The same build without a token
     #[value(skip)]
     Plain,
     Garage,
@@ -35,9 +32,8 @@ pub(crate) enum System {
 }
 
 impl System {
-    pub(crate) const ALL: [System; 10] = [
+    pub(crate) const ALL: [System; 9] = [
         System::Limit,
-        System::HashingLimit,
         System::EncryptedLimit,
         System::Gossamer,
         System::Other,
@@ -52,7 +48,7 @@ impl System {
     /// The system's name for `bench/peers`.
     pub(crate) fn id(self) -> &'static str {
         match self {
-            System::Limit | System::HashingLimit | System::EncryptedLimit => "limit",
+            System::Limit | System::EncryptedLimit => "limit",
             System::Gossamer | System::Other | System::Plain => "gossamer",
             System::Garage => "garage",
             System::Seaweedfs => "seaweedfs",
@@ -64,7 +60,6 @@ impl System {
     pub(crate) fn name(self) -> &'static str {
         match self {
             System::Limit => "the limit",
-            System::HashingLimit => "the limit with hashes",
             System::EncryptedLimit => "the limit with AES",
             System::Gossamer => "Gossamer",
             System::Other => "the other build",

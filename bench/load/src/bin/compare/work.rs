@@ -68,17 +68,11 @@ impl Work {
 
     /// The systems that are made for this work. The machine's limit takes part only where bytes per second matter, not requests.
     pub(crate) fn systems(self) -> &'static [System] {
-        use System::{
-            EncryptedEtcd, EncryptedLimit, Etcd, Garage, Gossamer, HashingLimit, Limit, Other, Plain,
-            Seaweedfs,
-        };
+        use System::{EncryptedEtcd, EncryptedLimit, Etcd, Garage, Gossamer, Limit, Other, Plain, Seaweedfs};
         match self {
-            Work::Large | Work::Medium => {
-                &[Limit, HashingLimit, EncryptedLimit, Gossamer, Other, Plain, Garage, Seaweedfs]
-            }
-            Work::Folder | Work::S3Large | Work::S3Medium | Work::S3Small => {
-                &[Gossamer, Other, Plain, Garage, Seaweedfs]
-            }
+            Work::Large | Work::Medium => &[Limit, EncryptedLimit, Gossamer, Other, Plain, Garage, Seaweedfs],
+            Work::S3Large | Work::S3Medium | Work::S3Small => &[Gossamer, Other, Garage, Seaweedfs],
+            Work::Folder => &[Gossamer, Other, Plain, Garage, Seaweedfs],
             Work::Small | Work::Alone | Work::Million => &[Gossamer, Other, Plain, Etcd, EncryptedEtcd],
             Work::Process => &[Gossamer, Other, Plain],
         }

@@ -2,13 +2,9 @@
 //!
 //! Writing: data goes over loopback down a chain of processes, one MiB at a time. Each process forwards the data and writes it to a file of
 //! its own in the current folder, with fdatasync. Reading: data in the page cache goes over loopback once. With `--encrypt`, each hop
-//! also encrypts and decrypts. With `--hash`, every process of the chain and its sender compute the hashes that Gossamer needs to write,
-//! and the read is a [`checked_read`].
-
-mod checked_read;
+//! also encrypts and decrypts.
 
 use std::fs::{self, File};
-use std::hint::black_box;
 use std::io::{BufRead, BufReader, Read, Seek, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};
@@ -16,7 +12,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use clap::{Parser, ValueEnum};
+use clap::Parser;
 use gossamer_load::content::{Noise, PIECE_BYTES};
 use gossamer_load::figures::{Figures, Report};
 use gossamer_load::link::Link;
@@ -40,43 +36,30 @@ struct Arguments {
     /// Encrypt on each hop, with AES-128-GCM
     #[arg(long)]
     encrypt: bool,
-    /// Hash what is written and read, with BLAKE3
-    #[arg(long, value_enum, value_name = "WHAT", conflicts_with = "encrypt")]
-    hash: Option<Hashes>,
     /// Be one of the processes, and pass everything on to this port; 0: be the last
     #[arg(long, value_name = "PORT", hide = true)]
     pass_on: Option<u16>,
 }
 
-/// What is hashed while data is written.
-#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Hashes {
-    /// The sender and each process of the chain hash every MiB
-    Pieces,
-    /// The sender also hashes all of them as one file
-    PiecesAndWhole,
-}
-
 fn main() -> Result<()> {
-    let Arguments { nodes, count, encrypt, hash, pass_on } = Arguments::parse();
+    let Arguments { nodes, count, encrypt, pass_on } = Arguments::parse();
     if let Some(port) = pass_on {
-        return node(port, count, encrypt, hash);
+        return node(port, count, encrypt);
     }
-    let put = write(nodes, count, encrypt, hash)?;
-    let get = if hash.is_some() { checked_read::read(count)? } else { read(READ_FACTOR * count, encrypt)? };
+    let put = write(nodes, count, encrypt)?;
+    let get = read(READ_FACTOR * count, encrypt)?;
     println!("{}", serde_json::to_string(&Report { size: PIECE_BYTES, count, concurrency: 1, put, get })?);
     Ok(())
 }
 
 /// Sends everything to the first process of the chain, and ends when the last one has made it durable.
-fn write(nodes: usize, count: u64, encrypt: bool, hash: Option<Hashes>) -> Result<Figures> {
+fn write(nodes: usize, count: u64, encrypt: bool) -> Result<Figures> {
     let (mut chain, mut port): (Vec<Child>, u16) = (Vec::new(), 0);
     for _ in 0..nodes {
         let mut command = Command::new(std::env::current_exe()?);
         command
             .args(["--count", &count.to_string(), "--pass-on", &port.to_string()])
-            .args(encrypt.then_some("--encrypt"))
-            .args(hash.map(|_| "--hash=pieces"));
+            .args(encrypt.then_some("--encrypt"));
         let mut node = command.stdout(Stdio::piped()).spawn()?;
         let mut said = String::new();
         BufReader::new(node.stdout.take().context("it has no output")?).read_line(&mut said)?;
@@ -85,15 +68,11 @@ fn write(nodes: usize, count: u64, encrypt: bool, hash: Option<Hashes>) -> Resul
     }
     let mut first = Link::new(connect(port)?, encrypt);
     let mut piece = Noise::new().file(0, PIECE_BYTES).concat();
-    let (mut whole, mut took, began) = (blake3::Hasher::new(), Vec::new(), Instant::now());
+    let (mut took, began) = (Vec::new(), Instant::now());
     for number in 0..count {
         let began = Instant::now();
         // The piece is changed in place, because making a new one each time would count as work of the machine.
         piece[..8].copy_from_slice(&number.to_le_bytes());
-        black_box(hash.map(|_| blake3::hash(&piece)));
-        if hash == Some(Hashes::PiecesAndWhole) {
-            black_box(whole.update(&piece));
-        }
         first.send(&mut piece)?;
         took.push(began.elapsed());
     }
@@ -106,7 +85,7 @@ fn write(nodes: usize, count: u64, encrypt: bool, hash: Option<Hashes>) -> Resul
 }
 
 /// One process of the chain. It prints the port on which it listens.
-fn node(pass_on: u16, count: u64, encrypt: bool, hash: Option<Hashes>) -> Result<()> {
+fn node(pass_on: u16, count: u64, encrypt: bool) -> Result<()> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let port = listener.local_addr()?.port();
     println!("{port}");
@@ -116,7 +95,6 @@ fn node(pass_on: u16, count: u64, encrypt: bool, hash: Option<Hashes>) -> Result
     let mut piece = vec![0; PIECE_BYTES as usize];
     for number in 1..=count {
         before.receive(&mut piece)?;
-        black_box(hash.map(|_| blake3::hash(&piece)));
         // The file gets what the cipher has left of the piece, which takes just as long.
         next.iter_mut().try_for_each(|next| next.send(&mut piece))?;
         file.write_all(&piece)?;
