@@ -11,9 +11,8 @@ use super::WriteContext;
 use super::answer::{self, Stop};
 use super::bring;
 use super::gather::gather;
-use super::group::SHORT_UPLOAD_BYTES;
 use super::pin::{PinError, PinOutcome, pin};
-use super::seal::{self, Seal, Sealed};
+use super::seal::Seal;
 use crate::raft::View;
 use crate::storage::catalogue::Applied;
 use crate::storage::position::Position;
@@ -37,21 +36,27 @@ pub(super) async fn commit(
             return missing(context, operation, &task.name, &unsent).await;
         }
     }
-    let mut shared = None;
-    if task.size <= SHORT_UPLOAD_BYTES {
-        let seal = |all| Box::pin(seal_group(context, all, term, deadline));
-        let joined = context.groups.join(&task.upload_id, &hashes, seal);
-        shared = timeout_at(deadline, joined).await.map_err(|_| seal::late())?;
-    }
     for _ in 0..SEALS {
-        let sealed = match shared.take() {
-            Some(sealed) => sealed,
-            None => match seal_file(context, &task, &hashes, term, deadline).await? {
-                Ok(sealed) => sealed,
-                Err(gone) => return missing(context, operation, &task.name, &gone).await,
-            },
+        let (view, under) = settled(context, term, deadline).await?;
+        let holding = timeout_at(deadline, Box::pin(pin_all(context, &view, &hashes, task.depth)));
+        let held = match holding
+            .await
+            .map_err(|_| answer::unavailable("missing chunks did not arrive in time"))??
+        {
+            Ok(held) => held,
+            Err(gone) => return missing(context, operation, &task.name, &gone).await,
         };
-        let commit = command::Kind::Commit(record(&task, sealed));
+        if held.content != chunk_list::content_chunks(task.size) {
+            return Err(answer::invalid(format!("the hash lists name {} chunks", held.content)));
+        }
+        let seal = Seal { context, chunks: task.chunks.clone(), depth: task.depth, view: &view, deadline };
+        let seal_number = tokio::select! {
+            number = Box::pin(seal.run(held.collect_number)) => number?,
+            gone = keep(context, &hashes, task.depth, held.collect_number) => {
+                return missing(context, operation, &task.name, &gone?).await;
+            }
+        };
+        let commit = command::Kind::Commit(record(&task, under, seal_number));
         let command = v1::Command { operation: Some(operation.clone()), kind: Some(commit) };
         // A seal may take long, so the voters may change during it. Apply refuses a seal that a change of membership has invalidated.
         let _open = timeout_at(deadline, context.config.proposer.unpaused()).await.map_err(changing)?;
@@ -63,53 +68,6 @@ pub(super) async fn commit(
     Err(answer::unavailable(format!(
         "{SEALS} attempts were overtaken by changes of membership or collections"
     )))
-}
-
-/// Seals the chunks of one file. If no voter has some of them, returns those as the inner error.
-async fn seal_file(
-    context: &WriteContext,
-    task: &v1::CommitWrite,
-    hashes: &[Hash],
-    term: u64,
-    deadline: Instant,
-) -> Result<Result<Sealed, Vec<Hash>>, Stop> {
-    let (view, under) = settled(context, term, deadline).await?;
-    let holding = timeout_at(deadline, Box::pin(pin_all(context, &view, hashes, task.depth)));
-    let held =
-        match holding.await.map_err(|_| answer::unavailable("missing chunks did not arrive in time"))?? {
-            Ok(held) => held,
-            Err(gone) => return Ok(Err(gone)),
-        };
-    if held.content != chunk_list::content_chunks(task.size) {
-        return Err(answer::invalid(format!("the hash lists name {} chunks", held.content)));
-    }
-    let seal = Seal { context, chunks: task.chunks.clone(), depth: task.depth, view: &view, deadline };
-    let began = Instant::now();
-    let number = tokio::select! {
-        number = Box::pin(seal.run(held.collect_number)) => number?,
-        gone = keep(context, hashes, task.depth, held.collect_number) => return Ok(Err(gone?)),
-    };
-    if task.size <= SHORT_UPLOAD_BYTES {
-        context.groups.note_seal(began.elapsed());
-    }
-    Ok(Ok(Sealed { under, number }))
-}
-
-/// Seals the chunks of several files. Fetches none that is missing, because the other files would have to wait for it. After any failure,
-/// [`seal_file`] finds out which files it concerns.
-async fn seal_group(
-    context: &WriteContext,
-    hashes: Vec<Hash>,
-    term: u64,
-    deadline: Instant,
-) -> Option<Sealed> {
-    let (view, under) = settled(context, term, deadline).await.ok()?;
-    let held = pin(context, hashes.clone(), 0).await.ok().filter(|held| held.missing.is_empty())?;
-    let seal = Seal { context, chunks: Hash::join(&hashes), depth: 0, view: &view, deadline };
-    let began = Instant::now();
-    let number = seal.run(held.collect_number).await.ok()?;
-    context.groups.note_seal(began.elapsed());
-    Some(Sealed { under, number })
 }
 
 /// Protects all chunks, after fetching missing ones from other voters. If no voter has some of the chunks, returns those as the inner
@@ -167,7 +125,7 @@ async fn missing(
     }
 }
 
-fn record(task: &v1::CommitWrite, sealed: Sealed) -> v1::Commit {
+fn record(task: &v1::CommitWrite, under: Position, seal_number: u64) -> v1::Commit {
     v1::Commit {
         name: task.name.clone(),
         condition: task.condition,
@@ -175,8 +133,8 @@ fn record(task: &v1::CommitWrite, sealed: Sealed) -> v1::Commit {
         blake3: task.blake3.clone(),
         chunks: task.chunks.clone(),
         depth: task.depth,
-        sealed_under: Some(sealed.under.into()),
-        seal_number: sealed.number,
+        sealed_under: Some(under.into()),
+        seal_number,
         attributes: task.attributes,
         object: task.object.clone(),
     }

@@ -3,7 +3,7 @@
 //! # Layout
 //! - `open`: issues the ticket to upload chunks
 //! - `commit`: adds a large file, using `pin`, `gather` and `seal`; `confirm`: the voter's side of a seal; `bring`: which chunks a client
-//!   has to send itself; `group`: commits that share a seal
+//!   has to send itself
 //! - `put`, `copy`, `remove`: tasks that need no chunks; `answer`: converts the results of all
 //!
 //! # Invariants
@@ -20,7 +20,6 @@ mod commit;
 mod confirm;
 mod copy;
 mod gather;
-mod group;
 mod open;
 mod pin;
 mod put;
@@ -83,7 +82,6 @@ struct WriteContext {
     config: Config,
     /// Gets chunks that this node lacks.
     fetcher: Fetcher,
-    groups: group::CommitGroups,
     disk_threads: Arc<Semaphore>,
 }
 
@@ -93,12 +91,7 @@ impl Handle {
         let Config { world, channels, peers, chunks, .. } = config.clone();
         let fetcher = Fetcher::new(world, channels, peers, chunks);
         let disk_threads = Arc::new(Semaphore::new(MAX_DISK_THREADS));
-        Handle(Arc::new(WriteContext {
-            config,
-            fetcher,
-            disk_threads,
-            groups: group::CommitGroups::default(),
-        }))
+        Handle(Arc::new(WriteContext { config, fetcher, disk_threads }))
     }
 
     /// Issues a ticket to upload a file over 64 KiB.

@@ -7,7 +7,6 @@ use gossamer_proto::v1::{self, Code, Failure, condition, outcome::Kind};
 use super::WriteContext;
 use super::answer::{self, Stop};
 use super::bring;
-use super::group::SHORT_UPLOAD_BYTES;
 use crate::data;
 use crate::data::ticket::Grant;
 
@@ -39,9 +38,6 @@ pub(super) async fn open(
     let to_come = task.length.unwrap_or(CHUNK_BYTES as u64).saturating_sub(here);
     if let Err(refusal) = has_space(context, to_come).await {
         return Err(context.without_room(to_come, refusal).await);
-    }
-    if task.length.is_some_and(|length| length <= SHORT_UPLOAD_BYTES) {
-        context.groups.expect(upload_id);
     }
     let grant = if has_to_bring { Grant::Bring { upload_id, key: by } } else { Grant::Upload { upload_id } };
     Ok(Kind::Opened(v1::Opened {

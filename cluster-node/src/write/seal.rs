@@ -16,18 +16,8 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use super::WriteContext;
 use super::answer::{self, Stop, chunks_failed};
 use crate::raft::View;
-use crate::storage::position::Position;
 
-/// What a commit says about its seal. Apply refuses the commit if the membership or the Collects since then have invalidated the seal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Sealed {
-    /// The position of the membership whose voters have confirmed.
-    pub(super) under: Position,
-    /// The lowest Collect number among them.
-    pub(super) number: u64,
-}
-
-/// A seal of the chunks of one file, or of a [group](super::group).
+/// A seal of the chunks of one file.
 pub(super) struct Seal<'a> {
     pub(super) context: &'a WriteContext,
     pub(super) chunks: Bytes,
@@ -82,7 +72,9 @@ impl Seal<'_> {
                     }
                 },
                 () = lost.as_mut() => return Err(answer::not_leading()),
-                () = sleep_until(self.deadline) => return Err(late()),
+                () = sleep_until(self.deadline) => {
+                    return Err(answer::unavailable("a majority of the voters did not confirm the chunks in time"));
+                }
             }
             if let Some(number) = confirmations.majority() {
                 return Ok(number);
@@ -139,11 +131,6 @@ impl Seal<'_> {
             let _ = view.wait_for(|view| view.term != term || !view.leading).await;
         }
     }
-}
-
-/// The answer to a commit whose deadline has passed during its seal.
-pub(super) fn late() -> Stop {
-    answer::unavailable("a majority of the voters did not confirm the chunks in time")
 }
 
 /// Voters that have confirmed, each with its Collect number.

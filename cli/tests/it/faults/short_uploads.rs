@@ -1,4 +1,4 @@
-//! Many uploads of one chunk at a time, whose commits share seals.
+//! Many uploads of one chunk at a time.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
