@@ -17,7 +17,6 @@ use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 
-use super::apply_pace::Readers;
 use super::convert::to_position;
 use super::diverged::{Diverged, DivergenceGuard};
 use super::failover::LeaderSignals;
@@ -96,7 +95,6 @@ pub(super) struct HandleInner {
     pub(super) network: Network,
     pub(super) questions: ReadIndexStreams,
     pub(super) relay: Relay,
-    pub(super) readers: Readers,
     pub(super) confirmed: ConfirmedTracker,
     pub(super) signals: LeaderSignals,
     /// The node that this one asks for read barriers instead of the leader.
@@ -172,7 +170,6 @@ impl Handle {
 
     /// Returns once the entry at `index` is applied here. Fails if Raft has ended before.
     pub async fn applied(&self, index: u64) -> Result<(), BarrierError> {
-        self.shared.readers.note();
         let mut applied = self.shared.applied.clone();
         let is_there = applied.wait_for(|at| at.is_some_and(|at| at.index >= index)).await.is_ok();
         if is_there { Ok(()) } else { Err(BarrierError::Stopped(self.stopped().await)) }
@@ -215,18 +212,7 @@ impl Handle {
     /// The service that other nodes call, for this node's gRPC server.
     pub fn service(&self) -> Service {
         let HandleInner {
-            raft,
-            world,
-            dir,
-            snapshots,
-            refill,
-            guard,
-            peers,
-            signals,
-            readers,
-            store,
-            shutdown,
-            ..
+            raft, world, dir, snapshots, refill, guard, peers, signals, store, shutdown, ..
         } = &*self.shared;
         Service {
             raft: raft.clone(),
@@ -238,7 +224,6 @@ impl Handle {
             peers: peers.clone(),
             highest: store.highest(),
             signals: signals.clone(),
-            readers: readers.clone(),
             receiving: Arc::new(Semaphore::new(1)),
             shutdown: shutdown.clone(),
         }

@@ -6,7 +6,6 @@
 //! - [`start`]: settings and start; [`promised`]: the vote and the confirmed entries that are on disk
 //! - [`propose`]: makes log entries of commands, and pauses changes of files while the voters change
 //! - [`store`]: the storage that openraft needs; [`wire`], [`question`]: calls to other nodes, and from them
-//! - [`apply_pace`]: lets a follower without readers apply many entries at once
 //! - [`raise`]: raises the level of the cluster
 //! - [`feed`], [`relay`]: pass log and read index on to nodes that the leader does not serve itself
 //! - [`diverged`]: detects a leader that lacks committed entries, with the help of [`terms`]
@@ -26,7 +25,6 @@
 //! - A proposal that ends in `Unknown` may be applied later.
 
 pub mod alone;
-mod apply_pace;
 mod convert;
 mod diverged;
 mod election_pace;

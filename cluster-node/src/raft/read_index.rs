@@ -29,8 +29,6 @@ impl Handle {
     ///
     /// Serves only reads that were requested before this call.
     pub async fn barrier(&self, time_left: Duration) -> Result<Position, BarrierError> {
-        // Entries that were held back can be applied while the leader is asked.
-        self.shared.readers.note();
         let deadline = Instant::now() + time_left;
         let read = loop {
             match tokio::time::timeout_at(deadline, self.ask_leader()).await {

@@ -12,7 +12,6 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::apply_pace::Readers;
 use super::diverged::DivergenceGuard;
 use super::failover::{self, LeaderSignals};
 use super::handle::{Handle, HandleInner};
@@ -255,7 +254,6 @@ pub async fn start(config: Config) -> Result<Handle, StartError> {
         network,
         questions: ReadIndexStreams::default(),
         relay: Relay::default(),
-        readers: Readers::default(),
         confirmed: ConfirmedTracker::default(),
         signals,
         upstream,

@@ -20,7 +20,6 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::net::peers::Peers;
-use crate::raft::apply_pace::{ApplyPace, Readers};
 use crate::raft::convert;
 use crate::raft::diverged::DivergenceGuard;
 use crate::raft::failover::LeaderSignals;
@@ -47,7 +46,6 @@ pub struct Service {
     pub(in crate::raft) highest: u32,
     /// Receives the events that may show that the leader is dead.
     pub(in crate::raft) signals: LeaderSignals,
-    pub(in crate::raft) readers: Readers,
     /// Held while a snapshot is being received.
     pub(in crate::raft) receiving: Arc<Semaphore>,
     pub(in crate::raft) shutdown: CancellationToken,
@@ -220,8 +218,7 @@ impl v1::raft_server::Raft for Service {
             guard.append(&request).ok()?;
             Some((request, (requests, peers, guard, appends)))
         });
-        let mut pace = ApplyPace::new(self.readers.clone());
-        let answers = self.raft.stream_append(requests.map(move |request| pace.pace(request)));
+        let answers = self.raft.stream_append(requests);
         let answers = answers.map(|answer| answer.map(convert::from_appended).map_err(stopped));
         let mut answers = answers.boxed().peekable();
         let _ = tokio::time::timeout(FIRST_ANSWER_WAIT, Pin::new(&mut answers).peek()).await;
