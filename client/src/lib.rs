@@ -124,7 +124,9 @@ pub use renew_token::{Renewal, StandaloneServer};
 pub use retry::AskError;
 pub use send_file::Sent;
 pub use settings::{SettingInfo, SettingsError};
-pub use sink::{BytesSink, DirectWriter, FileSink, Held, Sink, StreamSink, sync_disk};
+#[allow(deprecated)]
+pub use sink::DirectWriter;
+pub use sink::{BytesSink, FileSink, Held, Sink, StreamSink, sync_disk};
 pub use source::{BytesSource, FileSource, Source, SourceError, StreamSource};
 pub use stat::StatError;
 pub use subscriptions::{Subscription, Target};

@@ -19,7 +19,7 @@ use super::nodes::Nodes;
 use super::part::Part;
 use crate::progress::Progress;
 use crate::retry::AskError;
-use crate::sink::{DirectWriter, Held, Sink};
+use crate::sink::{Held, Sink};
 use crate::{Client, Info};
 
 /// Parts in memory at a time, 8 MiB each: enough to keep eight nodes busy within 64 MiB.
@@ -30,7 +30,7 @@ const MAX_POSITIONED_PARTS: usize = 16;
 /// Why a version cannot be read to its end.
 pub(super) enum Interruption {
     /// Its chunks are gone, because the file was replaced or deleted. `written` says whether the sink has
-    /// received some of them by [`Sink::write`].
+    /// received some of them.
     Replaced { written: bool },
     /// The sink does not accept the content.
     Sink(io::Error),
@@ -51,7 +51,6 @@ pub(super) struct Read<'a> {
     depth: u32,
     serving: Option<Serving>,
     held: Option<Arc<dyn Held>>,
-    writer: Option<Arc<dyn DirectWriter>>,
     resumed_bytes: u64,
     nodes: Nodes,
 }
@@ -79,7 +78,6 @@ impl<'a> Read<'a> {
             depth: record.depth,
             serving,
             held: None,
-            writer: None,
             resumed_bytes: 0,
             nodes: Nodes::default(),
         })
@@ -91,7 +89,6 @@ impl<'a> Read<'a> {
         let progress = self.progress;
         let written = AtomicBool::new(false);
         let positioned = sink.is_positioned();
-        self.writer = sink.direct_writer().filter(|_| positioned);
         // A part that has begun is in this channel or being written, which limits the parts in memory.
         let (parts, begun) = mpsc::channel(MAX_ORDERED_PARTS - 1);
         let fetch = Box::pin(async {
@@ -163,7 +160,6 @@ impl<'a> Read<'a> {
     fn part(&self, hashes: &[Hash], start: u64) -> Part<'a> {
         let length = (hashes.len() * CHUNK_BYTES).min((self.info.size - start) as usize);
         Part::new(self.client, self.info, hashes.to_vec(), start, length, self.progress, &self.nodes)
-            .with_writer(self.writer.clone())
     }
 
     /// The chunks that the sink lacks, as ranges of positions in `hashes`. The first chunk is at `start` in the

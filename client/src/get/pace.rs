@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::time::{Duration, Instant};
 
 /// Shortest time after which a chunk can count as late. Most networks have transferred two chunks by then.
-pub(super) const MIN_LATE_TIME: Duration = Duration::from_millis(20);
+const MIN_LATE_TIME: Duration = Duration::from_millis(20);
 /// In a part of up to this many chunks, a chunk is late if it will take twice the usual time. In a larger part it is late at four times the
 /// usual time, because later chunks make up for the delay and a second request would take bandwidth from the others.
 const SMALL_PART_CHUNKS: usize = 2;
@@ -26,8 +26,8 @@ struct PaceState {
 }
 
 impl Pace {
-    /// Records how long a chunk took, or a batch of them. The average falls quickly and rises slowly, so that one slow node hardly changes
-    /// what counts as late.
+    /// Records how long a chunk took. The average falls quickly and rises slowly, so that one slow node hardly changes what counts as
+    /// late.
     pub(super) fn note(&self, took: Duration) {
         let mut state = self.state();
         state.average = match state.average {

@@ -16,19 +16,20 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::assemble::{Interruption, Piece};
-use super::fetch::{Batch, Fetch, FetchError, Wanted};
+use super::fetch::{Fetch, FetchError};
 use super::nodes::Nodes;
 use crate::progress::Progress;
 use crate::queue_servers::QueueServers;
 use crate::retry::RetryBudget;
-use crate::{Client, DirectWriter, Info};
+use crate::{Client, Info};
 
 /// A part of a file, with up to [`PART_CHUNKS`](gossamer_proto::limits::PART_CHUNKS) chunks.
 pub(super) struct Part<'a> {
     client: &'a Client,
     info: &'a Info,
-    wanted: Arc<Wanted>,
-    writer: Option<Arc<dyn DirectWriter>>,
+    hashes: Vec<Hash>,
+    offset: u64,
+    length: usize,
     budget: RetryBudget<'a>,
     /// Nodes that failed to deliver this part, or were slow recently.
     exclude: Vec<u64>,
@@ -55,13 +56,7 @@ impl<'a> Part<'a> {
         let budget = client.budget(progress, format!("get {}", internal::owner(&info.name)));
         let (exclude, nodes) = (client.0.pace.slow(), nodes.clone());
         let (done, is_fair, has_chunk_failed) = (0, true, false);
-        let (wanted, writer) = (Arc::new(Wanted { hashes, offset, length }), None);
-        Part { client, info, wanted, writer, budget, exclude, done, nodes, is_fair, has_chunk_failed }
-    }
-
-    /// Offers the chunks to `writer` first. [`Part::run`] then sends only those that it does not take.
-    pub(super) fn with_writer(self, writer: Option<Arc<dyn DirectWriter>>) -> Self {
-        Part { writer, ..self }
+        Part { client, info, hashes, offset, length, budget, exclude, done, nodes, is_fair, has_chunk_failed }
     }
 
     /// Sends the chunks to `out` in order. `serving` is a ticket that came with an earlier answer; it is used if it fits.
@@ -71,7 +66,7 @@ impl<'a> Part<'a> {
         out: mpsc::Sender<Piece>,
     ) -> BoxFuture<'a, Result<(), Interruption>> {
         Box::pin(async move {
-            let list = Hash::join(&self.wanted.hashes);
+            let list = Hash::join(&self.hashes);
             let mut serving =
                 serving.filter(|serving| serving.hashes == list && !self.exclude.contains(&serving.node));
             loop {
@@ -128,7 +123,7 @@ impl<'a> Part<'a> {
         // A node that is late may also be replaced by a busy one, because usually all are busy.
         let busy = if self.is_fair && not.is_none() { self.nodes.busy() } else { Vec::new() };
         let exclude: Vec<u64> = self.exclude.iter().copied().chain(not).chain(busy).collect();
-        let (name, first) = (self.info.name.clone(), self.wanted.offset / CHUNK_BYTES as u64);
+        let (name, first) = (self.info.name.clone(), self.offset / CHUNK_BYTES as u64);
         let serve = task::Kind::Serve(Serve { hashes: list.clone(), name, first });
         let task = Task { kind: Some(serve) }.encode_to_vec().into();
         // With excluded nodes the timeout is short: there may be no other node to take the task, and the excluded ones may have recovered.
@@ -156,19 +151,21 @@ impl<'a> Part<'a> {
         out: &mpsc::Sender<Piece>,
     ) -> Result<(), (u64, FetchError)> {
         let (mut fetch, mut guard) = (None, self.nodes.begin(serving.node));
-        while self.done < self.wanted.hashes.len() {
-            let (wanted, number, arrived_bytes) = (self.wanted.clone(), self.done, Arc::default());
-            let next = NextChunk { client: self.client, list, wanted, number, arrived_bytes };
-            let (batch, overtaker) = {
+        while self.done < self.hashes.len() {
+            let at = self.done * CHUNK_BYTES;
+            let length = (self.length - at).min(CHUNK_BYTES);
+            let (number, hash, arrived_bytes) = (self.done, self.hashes[self.done], Arc::default());
+            let next = NextChunk { client: self.client, list, number, hash, length, arrived_bytes };
+            let (bytes, overtaker) = {
                 let _arriving = self.client.0.combiner.expect_chunk(self.info.size);
-                let first = pin!(next.from(fetch.take(), &serving, self.writer.clone()));
-                let (batch, overtaker) = tokio::select! {
-                    batch = first => (batch, None),
-                    Some((serving, batch)) = self.ask_second_node(&next, serving.node) => (Ok(batch), Some(serving)),
+                let first = pin!(next.from(fetch.take(), &serving));
+                let (chunk, overtaker) = tokio::select! {
+                    chunk = first => (chunk, None),
+                    Some((serving, chunk)) = self.ask_second_node(&next, serving.node) => (Ok(chunk), Some(serving)),
                 };
-                let (rest, batch) = batch.map_err(|error| (serving.node, error))?;
+                let (rest, bytes) = chunk.map_err(|error| (serving.node, error))?;
                 fetch = Some(rest);
-                (batch, overtaker)
+                (bytes, overtaker)
             };
             if let Some(other) = overtaker {
                 self.client.0.pace.note_overtaken(serving.node);
@@ -176,24 +173,13 @@ impl<'a> Part<'a> {
                 serving = other;
                 guard = self.nodes.begin(serving.node);
             }
-            self.pass_on(batch, out).await;
+            self.budget.note_progress();
+            (self.done, self.has_chunk_failed) = (self.done + 1, false);
+            // If the receiver is gone, the read has failed and is being dropped.
+            let _ = out.send((self.offset + at as u64, bytes)).await;
         }
         drop(guard);
         Ok(())
-    }
-
-    /// Counts the chunks of a batch as done, and sends the one that is not written yet to `out`.
-    async fn pass_on(&mut self, batch: Batch, out: &mpsc::Sender<Piece>) {
-        let [from, to] = [self.done, self.done + batch.written].map(|number| self.wanted.offset_of(number));
-        self.budget.note_progress();
-        (self.done, self.has_chunk_failed) = (self.done + batch.chunks(), false);
-        if to > from {
-            self.budget.progress().moved(to - from);
-        }
-        if let Some(bytes) = batch.unwritten {
-            // If the receiver is gone, the read has failed and is being dropped.
-            let _ = out.send((to, bytes)).await;
-        }
     }
 
     /// Asks another node for a chunk as soon as it is late. `None` if that did not help: there is no other node, or it is late as well.
@@ -201,23 +187,16 @@ impl<'a> Part<'a> {
         &mut self,
         next: &NextChunk<'a, '_>,
         slow: u64,
-    ) -> Option<(Serving, (Fetch, Batch))> {
-        let half = self.client.0.pace.half(self.wanted.hashes.len())?;
-        let length = self.wanted.length_of(next.number);
+    ) -> Option<(Serving, (Fetch, Bytes))> {
+        let half = self.client.0.pace.half(self.hashes.len())?;
         sleep(half).await;
-        if next.arrived_bytes.load(Ordering::Relaxed) >= length / 2 {
-            sleep(half).await;
-        }
-        // No other node can help while this machine is slow to check or write chunks.
-        while next.arrived_bytes.load(Ordering::Relaxed) == length
-            || self.client.0.threads.is_any_in_slow_write()
-        {
+        if next.arrived_bytes.load(Ordering::Relaxed) >= next.length / 2 {
             sleep(half).await;
         }
         if let Ok(Ok(serving)) = self.serve(next.list, Some(slow)).await
-            && let Ok(Ok(batch)) = timeout(half * 2, next.from(None, &serving, None)).await
+            && let Ok(Ok(chunk)) = timeout(half * 2, next.from(None, &serving)).await
         {
-            return Some((serving, batch));
+            return Some((serving, chunk));
         }
         self.client.0.pace.note_no_gain();
         None
@@ -242,26 +221,20 @@ impl<'a> Part<'a> {
 struct NextChunk<'a, 'b> {
     client: &'a Client,
     list: &'b Bytes,
-    wanted: Arc<Wanted>,
     number: usize,
+    hash: Hash,
+    length: usize,
     /// Bytes of the chunk that have arrived.
     arrived_bytes: Arc<AtomicUsize>,
 }
 
 impl NextChunk<'_, '_> {
     /// Takes the chunk from an open answer that has reached it, or asks the node for this chunk and the following ones.
-    async fn from(
-        &self,
-        fetch: Option<Fetch>,
-        serving: &Serving,
-        writer: Option<Arc<dyn DirectWriter>>,
-    ) -> Result<(Fetch, Batch), FetchError> {
+    async fn from(&self, fetch: Option<Fetch>, serving: &Serving) -> Result<(Fetch, Bytes), FetchError> {
         let began = Instant::now();
-        let fetch =
-            fetch.unwrap_or_else(|| Fetch::new(self.client, serving, self.wanted.clone(), self.number));
-        let (fetch, batch) = fetch.batch(writer, self.arrived_bytes.clone()).await?;
-        // The whole batch counts, because a chunk may have to wait for the batches of other parts.
+        let fetch = fetch.unwrap_or_else(|| Fetch::new(self.client, serving, self.list, self.number));
+        let (fetch, bytes) = fetch.chunk(self.hash, self.length, self.arrived_bytes.clone()).await?;
         self.client.0.pace.note(began.elapsed());
-        Ok((fetch, batch))
+        Ok((fetch, bytes))
     }
 }

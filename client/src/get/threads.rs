@@ -7,22 +7,20 @@
 //! # Invariants
 //! - A thread is started only when all others are in use. It never ends, and all clients of the process share it.
 //! - A request that gets no answer keeps its turn for only [`TURN_TTL`].
-//! - In the long run, slow writes take at most a twentieth of a thread's time.
 //!
 //! # What it does not guarantee
 //! - That the threads are equally busy: they are chosen by the number of their requests, and not by their bytes.
-//! - That a single write ends soon. The other requests of its thread wait for it.
 
 use std::io;
 use std::pin::pin;
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
 use gossamer_proto::limits::CHUNK_BYTES;
 use gossamer_world::Blocking;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 
 /// Maximum number of threads. They receive more than a link of 100 Gbit/s carries. Each takes four file descriptors.
@@ -33,10 +31,6 @@ const TURN_BYTES: usize = 2 * CHUNK_BYTES;
 /// How long a request keeps others from asking; the timer may add a millisecond. A thread needs about as long to receive and check
 /// [`TURN_BYTES`]. So if disks or links are slow to answer, it still asks for about as much as it can take.
 const TURN_TTL: Duration = Duration::from_millis(1);
-/// A write that takes longer than this has had to wait: copying a chunk and starting its write-back take about a millisecond.
-const SLOW_WRITE_TIME: Duration = Duration::from_millis(4);
-/// After a slow write, a thread leaves writing to others for this many times as long.
-const WRITE_PAUSE_FACTOR: u32 = 20;
 
 static POOL: LazyLock<Pool> =
     LazyLock::new(|| Pool::new(std::thread::available_parallelism().map_or(1, usize::from).min(MAX_THREADS)));
@@ -61,14 +55,6 @@ pub(super) struct OwnThread {
     runtime: Handle,
     /// One permit for each of [`TURN_BYTES`].
     turns: Semaphore,
-    writes: Mutex<Writes>,
-}
-
-/// Whether a thread writes chunks to their sinks.
-#[derive(Clone, Copy)]
-enum Writes {
-    AllowedFrom(Instant),
-    RunningSince(Instant),
 }
 
 /// The threads that have been started.
@@ -79,12 +65,6 @@ struct Pool {
 }
 
 impl Threads {
-    /// Whether a thread is waiting for a disk of this machine. A chunk that seems late may have arrived then.
-    pub(super) fn is_any_in_slow_write(self) -> bool {
-        let threads = || POOL.threads.lock().unwrap_or_else(PoisonError::into_inner);
-        matches!(self, Threads::Own) && threads().iter().any(|thread| thread.is_in_slow_write())
-    }
-
     /// Chooses the thread for a request. It counts as in use until the result is dropped.
     pub(super) fn choose(self) -> Thread {
         match self {
@@ -110,22 +90,6 @@ impl Pool {
 }
 
 impl OwnThread {
-    fn new(runtime: Handle) -> Self {
-        OwnThread {
-            runtime,
-            turns: Semaphore::new(TURN_BYTES),
-            writes: Mutex::new(Writes::AllowedFrom(Instant::now())),
-        }
-    }
-
-    fn writes(&self) -> MutexGuard<'_, Writes> {
-        self.writes.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn is_in_slow_write(&self) -> bool {
-        matches!(*self.writes(), Writes::RunningSince(began) if began.elapsed() > SLOW_WRITE_TIME)
-    }
-
     fn start() -> io::Result<Self> {
         // The thread comes first: if the system refused it, the runtime would have to be dropped within a task, which panics.
         let (sender, receiver) = std::sync::mpsc::sync_channel::<Runtime>(1);
@@ -134,7 +98,7 @@ impl OwnThread {
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let handle = runtime.handle().clone();
         sender.send(runtime).expect("the thread waits for it");
-        Ok(OwnThread::new(handle))
+        Ok(OwnThread { runtime: handle, turns: Semaphore::new(TURN_BYTES) })
     }
 }
 
@@ -166,21 +130,6 @@ impl Thread {
         ask.await
     }
 
-    /// Calls `write` within [`Thread::run`] and returns its result, or false if this thread must not block now.
-    pub(super) fn try_write(&self, write: impl FnOnce() -> bool) -> bool {
-        let Thread::Own(thread) = self else { return false };
-        let began = Instant::now();
-        if matches!(*thread.writes(), Writes::AllowedFrom(from) if began < from) {
-            return false;
-        }
-        *thread.writes() = Writes::RunningSince(began);
-        let is_written = write();
-        let took = began.elapsed();
-        let pause = if took > SLOW_WRITE_TIME { took * WRITE_PAUSE_FACTOR } else { Duration::ZERO };
-        *thread.writes() = Writes::AllowedFrom(began + took + pause);
-        is_written
-    }
-
     /// Where to hash a chunk that was received within [`Thread::run`].
     pub(super) fn hashing(&self) -> Blocking {
         match self {
@@ -194,10 +143,9 @@ impl Thread {
 mod tests {
     use std::future::pending;
 
-    use futures_util::FutureExt;
     use futures_util::future::join_all;
     use tokio::sync::oneshot;
-    use tokio::time::sleep;
+    use tokio::time::{Instant, sleep};
 
     use super::*;
 
@@ -232,32 +180,10 @@ mod tests {
         assert_eq!(requests(), [3, 2, 2]);
     }
 
-    /// A thread does not write for a while after a slow write, and the caller's task never does.
-    #[tokio::test(start_paused = true)]
-    async fn pauses_after_a_slow_write() {
-        assert!(!Thread::Callers(Blocking::Threads).try_write(|| unreachable!()));
-        let own = Arc::new(OwnThread::new(Handle::current()));
-        let thread = Thread::Own(own.clone());
-        let write = |time: Duration| {
-            thread.try_write(|| {
-                // The first poll moves the clock.
-                tokio::time::advance(time).now_or_never();
-                assert_eq!(own.is_in_slow_write(), time > SLOW_WRITE_TIME);
-                true
-            })
-        };
-        let slow = 2 * SLOW_WRITE_TIME;
-        assert!(write(SLOW_WRITE_TIME) && write(slow) && !own.is_in_slow_write());
-        sleep(slow * (WRITE_PAUSE_FACTOR - 1)).await;
-        assert!(!write(Duration::ZERO));
-        sleep(slow).await;
-        assert!(write(Duration::ZERO));
-    }
-
     /// Requests ask in their order, as many at a time as their bytes allow. A late answer ends the turn, but not the request.
     #[tokio::test(start_paused = true)]
     async fn turns() {
-        let own = OwnThread::new(Handle::current());
+        let own = OwnThread { runtime: Handle::current(), turns: Semaphore::new(TURN_BYTES) };
         let thread = &Thread::Own(Arc::new(own));
         let turns_waited = async |sizes: &[usize], latency: Duration| {
             let began = Instant::now();

@@ -10,14 +10,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
+use gossamer_proto::limits::WRITE_BACK_BYTES;
 use gossamer_world::World;
 use gossamer_world::files;
 use gossamer_world::network::BoxFuture;
 
-use super::direct::PartWriter;
 use super::holes::{self, Run};
 use super::part::{PartFile, lock, name_prefix};
-use super::{DirectWriter, Held, Sink};
+use super::{Held, Sink};
 use crate::Info;
 
 /// Writes `PATH` by way of `.NAME.<hash of NAME>.part` in the same folder. Zeros become holes if the file system supports them. It is no
@@ -33,6 +33,8 @@ pub struct FileSink {
     path: PathBuf,
     sync: bool,
     part: Option<Arc<PartFile>>,
+    /// Bytes written since write-back was last started.
+    dirty: u64,
 }
 
 impl FileSink {
@@ -46,7 +48,7 @@ impl FileSink {
             let why = "it exists and is not a regular file; use another name, or `-` and redirect";
             return Err(io::Error::new(io::ErrorKind::InvalidInput, why));
         }
-        Ok(FileSink { world: world.clone(), path: path.to_owned(), sync: true, part: None })
+        Ok(FileSink { world: world.clone(), path: path.to_owned(), sync: true, part: None, dirty: 0 })
     }
 
     /// Leaves it to the caller to make small files durable: for many files, one sync of all is much quicker. After a power failure before
@@ -103,11 +105,11 @@ impl FileSink {
     }
 
     /// Adds the path to an error. If the disk is full, also says what to do, and does not keep the temporary file.
-    fn explain(&mut self, error: io::Error) -> io::Error {
+    fn explain(&self, error: io::Error) -> io::Error {
         let path = self.path.display();
         let full = files::is_full(&error);
-        if full && let Some(part) = self.part.take() {
-            part.remove();
+        if let (true, Some(part)) = (full, &self.part) {
+            part.forget();
         }
         let next =
             if full { "; free some space or choose another disk (nothing was left behind)" } else { "" };
@@ -215,7 +217,18 @@ impl Sink for FileSink {
     fn write(&mut self, offset: u64, piece: Bytes) -> BoxFuture<'_, io::Result<()>> {
         Box::pin(async move {
             let part = self.part()?;
-            let write = move || part.write(&piece, offset);
+            self.dirty += piece.len() as u64;
+            let write_back = self.dirty >= WRITE_BACK_BYTES;
+            if write_back {
+                self.dirty = 0;
+            }
+            let write = move || {
+                part.write(&piece, offset)?;
+                if write_back {
+                    part.start_write_back();
+                }
+                Ok(())
+            };
             self.world.blocking.run(write).await.map_err(|error| self.explain(error))
         })
     }
@@ -245,9 +258,5 @@ impl Sink for FileSink {
     fn held(&self) -> Option<Arc<dyn Held>> {
         let part = self.part.clone().filter(|part| part.resumed())?;
         Some(part)
-    }
-
-    fn direct_writer(&self) -> Option<Arc<dyn DirectWriter>> {
-        Some(Arc::new(PartWriter(Arc::downgrade(self.part.as_ref()?))))
     }
 }

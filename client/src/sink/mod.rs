@@ -1,6 +1,5 @@
 //! Sinks: where the content of a get goes.
 
-mod direct;
 mod file;
 mod holes;
 mod memory;
@@ -25,8 +24,7 @@ pub use stream::StreamSink;
 /// # Order
 /// - [`Sink::begin`] comes first. It comes again if the read starts over with another version, and what was written before is
 ///   then discarded. For a sink that takes its content in order, that happens only before the first write.
-/// - [`Sink::write`] gets all bytes one after the other; a positioned sink gets them in any order, each once. It need not get
-///   those that its [`DirectWriter`] has taken.
+/// - [`Sink::write`] gets all bytes one after the other; a positioned sink gets them in any order, each once.
 /// - [`Sink::finish`] comes last, when every byte has been written and its hash checked. Without it the content is incomplete
 ///   and must not be shown as if it were complete.
 pub trait Sink: Send {
@@ -54,21 +52,18 @@ pub trait Sink: Send {
         None
     }
 
-    /// A shorter way into a positioned sink, for the version that [`Sink::begin`] has just begun. Only a client with
-    /// [`own_threads`](crate::Config::own_threads) uses it.
+    /// Is never called.
+    #[deprecated(note = "every piece goes to `Sink::write`")]
+    #[allow(deprecated)]
     fn direct_writer(&self) -> Option<Arc<dyn DirectWriter>> {
         None
     }
 }
 
-/// Takes pieces on the threads that have just checked them, while they are in the processor's cache.
-///
-/// # Order
-/// - Calls may overlap each other and those of the [`Sink`].
-/// - If two nodes were asked for a piece, it may come twice.
-/// - A piece may come after the sink has finished, begun again or been dropped. The writer must then leave the content as it is.
+/// A second way into a sink, which the client does not take.
+#[deprecated(note = "every piece goes to `Sink::write`")]
 pub trait DirectWriter: Send + Sync {
-    /// Writes a piece, or returns false to get it by [`Sink::write`], which can wait and report errors. May block for a moment.
+    /// Writes a piece, or returns false to get it by [`Sink::write`].
     fn try_write(&self, offset: u64, piece: &[u8]) -> bool;
 }
 

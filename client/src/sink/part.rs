@@ -5,11 +5,11 @@ use std::fs::{self, OpenOptions, TryLockError};
 use std::io::{self, Seek, SeekFrom};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use gossamer_proto::limits::{CHUNK_BYTES, WRITE_BACK_BYTES};
+use gossamer_proto::limits::CHUNK_BYTES;
 use gossamer_world::files::Mode;
 use gossamer_world::{File, World};
 
@@ -34,27 +34,16 @@ pub(super) struct PartFile {
     has_length: bool,
     /// The next sink for the same path will find this file.
     is_known: bool,
-    /// Dropping this value removes nothing, because the file was renamed or removed, or is worth continuing.
+    /// The file stays when this value is dropped, because it was renamed or is worth continuing.
     stays: AtomicBool,
-    /// Held during a write: a file system allows one write into a file at a time, and threads that wait for it would spin.
-    writing: Mutex<Writing>,
-}
-
-#[derive(Default)]
-struct Writing {
-    /// Bytes written since write-back was last started.
-    dirty_bytes: u64,
-    /// The content is complete. Writing a piece again would change the modification time.
-    has_ended: bool,
-    /// The error of a [`PartFile::try_write`], for the sink to report. Writing again would not do: a network file system may report the
-    /// loss of an earlier piece this way, and only once.
-    failed: Option<io::Error>,
 }
 
 impl Drop for PartFile {
     fn drop(&mut self) {
-        if !self.stays.load(Ordering::Relaxed) {
-            self.remove();
+        if !self.stays.load(Ordering::Relaxed)
+            && let Err(error) = self.world.files.remove(&self.path)
+        {
+            tracing::warn!(path = %self.path.display(), %error, "an unfinished file could not be removed");
         }
     }
 }
@@ -120,8 +109,8 @@ impl PartFile {
     }
 
     fn of(world: &World, path: PathBuf, locked: fs::File, file: Arc<dyn File>) -> PartFile {
-        let (world, stays, writing) = (world.clone(), AtomicBool::new(false), Mutex::default());
-        PartFile { world, path, locked, file, before: 0, has_length: false, is_known: false, stays, writing }
+        let (world, stays) = (world.clone(), AtomicBool::new(false));
+        PartFile { world, path, locked, file, before: 0, has_length: false, is_known: false, stays }
     }
 
     /// Prepares the file for `size` bytes.
@@ -148,48 +137,19 @@ impl PartFile {
         self.before > 0
     }
 
-    /// Removes the file now, although another thread may still be writing to it.
-    pub(super) fn remove(&self) {
-        self.stays.store(true, Ordering::Relaxed);
-        if let Err(error) = self.world.files.remove(&self.path) {
-            tracing::warn!(path = %self.path.display(), %error, "an unfinished file could not be removed");
-        }
+    /// Lets the file be removed when this value is dropped.
+    pub(super) fn forget(&self) {
+        self.stays.store(false, Ordering::Relaxed);
     }
 
     /// Writes a piece, except for zeros that the file already has, or will have when it gets its length.
     pub(super) fn write(&self, piece: &[u8], offset: u64) -> io::Result<()> {
-        self.write_locked(&mut *self.writing()?, piece, offset)
-    }
-
-    /// Writes like [`PartFile::write`]. Returns false if another thread is writing, the content is complete, or a write has failed.
-    pub(super) fn try_write(&self, piece: &[u8], offset: u64) -> bool {
-        let Ok(mut writing) = self.writing.try_lock() else { return false };
-        if writing.has_ended || writing.failed.is_some() {
-            return false;
-        }
-        writing.failed = self.write_locked(&mut writing, piece, offset).err();
-        writing.failed.is_none()
-    }
-
-    /// Waits for the write in progress. Returns the error of a [`PartFile::try_write`] that was not reported yet.
-    fn writing(&self) -> io::Result<MutexGuard<'_, Writing>> {
-        let mut writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
-        writing.failed.take().map_or(Ok(writing), Err)
-    }
-
-    fn write_locked(&self, writing: &mut Writing, piece: &[u8], offset: u64) -> io::Result<()> {
         for run in holes::runs(piece, offset) {
             let (Run::Data(range) | Run::Zeros(range)) = &run;
             let at = offset + range.start as u64;
             if matches!(run, Run::Data(_)) || !self.has_zeros(at, range.len())? {
                 self.file.write_all_at(&piece[range.clone()], at)?;
             }
-        }
-        writing.dirty_bytes += piece.len() as u64;
-        if writing.dirty_bytes >= WRITE_BACK_BYTES {
-            writing.dirty_bytes = 0;
-            // This keeps the last sync short, and is only a hint.
-            let _ = self.file.start_write_back(0, 0);
         }
         Ok(())
     }
@@ -200,9 +160,13 @@ impl PartFile {
         Ok(written == 0 || holes::is_zero(&self.file.read_new(written, offset)?))
     }
 
+    /// Starts to write back all dirty data of the file, so that the last sync is short. This is only a hint.
+    pub(super) fn start_write_back(&self) {
+        let _ = self.file.start_write_back(0, 0);
+    }
+
     /// Completes the file, sets its attributes and gives it its name.
     pub(super) fn finish(&self, target: &Path, info: &Info, sync: bool) -> io::Result<()> {
-        self.writing()?.has_ended = true;
         // Zeros at the end were not written.
         if self.file.len()? != info.size {
             self.file.set_len(info.size)?;
@@ -294,38 +258,5 @@ fn is_same(file: &fs::File, path: &Path) -> io::Result<bool> {
         Ok(there) => Ok((mine.dev(), mine.ino()) == (there.dev(), there.ino())),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
         Err(error) => Err(error),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use gossamer_proto::v1::FileRecord;
-
-    use super::*;
-
-    /// After a direct write has failed, so does the next call of the sink. A file that is busy or finished declines direct writes.
-    #[test]
-    fn direct_writes() {
-        let folder = tempfile::tempdir().unwrap();
-        let target = folder.path().join("a");
-        let record = FileRecord { size: 1, blake3: vec![0; 32].into(), ..FileRecord::default() };
-        let info = Info::of_record("files/a", &record).unwrap();
-        let open = || PartFile::open(&World::real(), &target).unwrap();
-        let failed = || {
-            let part = open();
-            assert!(!part.try_write(b"x", 1 << 63) && !part.try_write(b"x", 0));
-            part
-        };
-        assert!(failed().write(b"x", 0).is_err());
-        assert!(failed().finish(&target, &info, false).is_err() && !target.exists());
-
-        let part = open();
-        let busy = part.writing().unwrap();
-        assert!(!part.try_write(b"x", 0));
-        drop(busy);
-        assert!(part.try_write(b"y", 0));
-        part.finish(&target, &info, false).unwrap();
-        assert!(!part.try_write(b"z", 0));
-        assert_eq!(fs::read(&target).unwrap(), b"y");
     }
 }

@@ -22,7 +22,7 @@ use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
 use prost::Message;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::AsyncWriteExt;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Response, Status, Streaming};
@@ -119,11 +119,8 @@ impl Fake {
             let (answer, is_whole) = self.state().read(node, &hashes[question.wanted]);
             // The client disconnects once it has what it needs.
             if stream.write_all(&answer).await.is_err() || !is_whole {
-                break;
+                return;
             }
-        }
-        if self.state().hangs_after_cut {
-            let _ = stream.read_u8().await;
         }
     }
 

@@ -3,7 +3,6 @@
 #![allow(clippy::unwrap_used, reason = "a test that unwraps an error has failed")]
 
 mod combined_puts;
-mod direct_writes;
 mod fake;
 mod files;
 mod holders;

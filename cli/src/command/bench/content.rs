@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use gossamer_client::{DirectWriter, Info, Sink, Source, SourceError};
+use gossamer_client::{Info, Sink, Source, SourceError};
 use gossamer_proto::limits::CHUNK_BYTES;
 use gossamer_world::network::BoxFuture;
 
@@ -77,15 +77,5 @@ impl Sink for DiscardSink {
 
     fn finish(&mut self, _info: &Info) -> BoxFuture<'_, io::Result<()>> {
         Box::pin(std::future::ready(Ok(())))
-    }
-
-    fn direct_writer(&self) -> Option<Arc<dyn DirectWriter>> {
-        Some(Arc::new(DiscardSink))
-    }
-}
-
-impl DirectWriter for DiscardSink {
-    fn try_write(&self, _offset: u64, _piece: &[u8]) -> bool {
-        true
     }
 }

@@ -48,8 +48,6 @@ pub(crate) struct ClusterState {
     pub(crate) flipped: Option<(u64, Hash)>,
     /// Reads from node 1 break off in the middle of the body.
     pub(crate) cut_reads: bool,
-    /// After such a read, the connection stays open and silent.
-    pub(crate) hangs_after_cut: bool,
     /// This node never answers a read of chunks.
     pub(crate) stands_still: Option<u64>,
     /// At the next read of chunks, the file has been replaced by this content, and its chunks have been
