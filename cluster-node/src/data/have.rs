@@ -1,12 +1,10 @@
 //! `POST /have`: tells a client which chunks it need not send.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::HAVE_HASHES;
-use gossamer_world::Blocking;
 
 use super::Port;
 use super::http::Http;
@@ -22,32 +20,24 @@ pub(super) async fn handle(port: &Port, ticket: &str, http: &mut Http) -> Result
     }
     let body = http.read_body(HAVE_HASHES * Hash::BYTES).await?;
     let hashes = Hash::list(&body)?;
-    let tickets = &port.config.tickets;
+    let tickets = port.config.tickets.clone();
     let may_know = move |hash: &Hash| match grant {
         Grant::Bring { upload_id, key } => tickets.was_sent(key, upload_id, hash),
         _ => true,
     };
-    Ok(held(&port.config.chunks, port.config.world.blocking, &hashes, may_know).await?)
+    Ok(port.chunks(move |chunks| held(chunks, &hashes, may_know)).await?)
 }
 
 /// Returns one byte for each hash: 1 if this node holds the chunk and the client may know that. Such a chunk is protected from the next two
-/// Collects.
-pub(crate) async fn held(
-    chunks: &Arc<Chunks>,
-    blocking: Blocking,
+/// Collects. Blocks.
+pub(crate) fn held(
+    chunks: &Chunks,
     hashes: &[Hash],
     may_know: impl Fn(&Hash) -> bool,
 ) -> Result<Bytes, ChunkError> {
     let known: Vec<Hash> = hashes.iter().copied().filter(may_know).collect();
     let mut held: BTreeSet<Hash> = known.iter().copied().collect();
-    let missing = match chunks.pin_now(&known) {
-        Some(missing) => missing,
-        None => {
-            let chunks = chunks.clone();
-            blocking.run(move || chunks.pin(&known)).await?
-        }
-    };
-    for missing in missing {
+    for missing in chunks.pin(&known)? {
         held.remove(&missing);
     }
     Ok(hashes.iter().map(|hash| u8::from(held.contains(hash))).collect())

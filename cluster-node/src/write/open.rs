@@ -31,9 +31,9 @@ pub(super) async fn open(
     if let Some(condition) = task.condition.and_then(|condition| condition.kind) {
         may_hold(context, task.name, condition).await?;
     }
-    let (tickets, has_to_bring) = (&context.config.tickets, bring::must_send_chunks(context, by));
+    let (tickets, has_to_bring) = (context.config.tickets.clone(), bring::must_send_chunks(context, by));
     let may_know = move |hash: &Hash| !has_to_bring || tickets.was_sent(by, upload_id, hash);
-    let held = data::held(&context.config.chunks, context.config.world.blocking, &known, may_know).await?;
+    let held = context.chunks(move |chunks| data::held(chunks, &known, may_know)).await?;
     let here = held.iter().map(|held| u64::from(*held)).sum::<u64>() * CHUNK_BYTES as u64;
     let to_come = task.length.unwrap_or(CHUNK_BYTES as u64).saturating_sub(here);
     if let Err(refusal) = has_space(context, to_come).await {

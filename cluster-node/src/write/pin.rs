@@ -36,9 +36,6 @@ pub(super) async fn pin(
     hashes: Vec<Hash>,
     depth: u32,
 ) -> Result<PinOutcome, PinError> {
-    if let Some(held) = look_now(context, &hashes, depth) {
-        return Ok(held);
-    }
     let (catalogue, chunks) = (context.config.catalogue.clone(), context.config.chunks.clone());
     let call = move || look(&chunks, catalogue.collect_number(), &hashes, depth);
     context.blocking(call).await
@@ -50,9 +47,6 @@ pub(super) async fn pin_durably(
     hashes: Vec<Hash>,
     depth: u32,
 ) -> Result<PinOutcome, PinError> {
-    if let Some(held) = look_now(context, &hashes, depth).filter(|held| !held.missing.is_empty()) {
-        return Ok(held);
-    }
     let (catalogue, chunks) = (context.config.catalogue.clone(), context.config.chunks.clone());
     let call = move || {
         let held = look(&chunks, catalogue.collect_number(), &hashes, depth)?;
@@ -63,16 +57,6 @@ pub(super) async fn pin_durably(
         Ok(held)
     };
     context.blocking(call).await
-}
-
-/// Returns what [`look`] would, if that needs no blocking call.
-fn look_now(context: &WriteContext, hashes: &[Hash], depth: u32) -> Option<PinOutcome> {
-    if depth > 0 {
-        return None;
-    }
-    let collect_number = context.config.catalogue.collect_number();
-    let missing: BTreeSet<Hash> = context.config.chunks.pin_now(hashes)?.into_iter().collect();
-    Some(PinOutcome { collect_number, missing: missing.into_iter().collect(), content: hashes.len() as u64 })
 }
 
 fn look(chunks: &Chunks, collect_number: u64, hashes: &[Hash], depth: u32) -> Result<PinOutcome, PinError> {

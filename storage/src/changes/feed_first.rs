@@ -25,10 +25,6 @@ impl Backend for FeedFirst {
         self.below.get(key)
     }
 
-    fn get_now(&self, key: &[u8]) -> Option<Option<Bytes>> {
-        self.below.get_now(key)
-    }
-
     fn write(&self, batch: Batch) -> Result<(), BackendError> {
         self.changes.write();
         self.below.write(batch)

@@ -13,9 +13,6 @@ use super::rows::Missing;
 use super::{ChunkError, Chunks, Payload, Purpose, locked, rows};
 use crate::kv::backend::{BackendError, Batch, Row};
 
-/// Maximum number of chunks for [`Chunks::pin_now`]. Looking them up takes about as long as waking a thread.
-const MAX_PINS_IN_PLACE: usize = 64;
-
 /// Why a record is missing although the index points to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Loss {
@@ -120,31 +117,6 @@ impl Chunks {
             self.backend.write(batch)?;
         }
         Ok(absent)
-    }
-
-    /// Does what [`Chunks::pin`] does, without blocking. That is usually possible for chunks that are new or have just arrived. `None` if
-    /// the caller has to use `pin`, which also reports errors.
-    pub fn pin_now(&self, hashes: &[Hash]) -> Option<Vec<Hash>> {
-        if hashes.len() > MAX_PINS_IN_PLACE {
-            return None;
-        }
-        self.check().ok()?;
-        let _guard = self.index.try_take()?;
-        let (now, mut absent) = (rows::number(self.collect_number()), Vec::new());
-        for hash in hashes {
-            let Some(location) = self.backend.get_now(&rows::key(b'L', hash))? else {
-                absent.push(*hash);
-                continue;
-            };
-            rows::read_location(&location).ok()?;
-            // An older tag has to be replaced, and a write may wait for room.
-            match self.backend.get_now(&rows::key(b'U', hash))? {
-                Some(tag) if tag != now => return None,
-                Some(_) => locked(&self.unreferenced).protect(),
-                None => {}
-            }
-        }
-        Some(absent)
     }
 
     /// Returns the row that protects a held chunk until the second Collect after `now`, if it needs one. Called under the index lock.

@@ -33,10 +33,6 @@ impl IndexLock {
     pub(super) fn take(&self) -> IndexGuard<'_> {
         IndexGuard { index: self, _held: locked(&self.lock) }
     }
-
-    pub(super) fn try_take(&self) -> Option<IndexGuard<'_>> {
-        Some(IndexGuard { index: self, _held: self.lock.try_lock().ok()? })
-    }
 }
 
 impl Drop for IndexGuard<'_> {

@@ -27,7 +27,7 @@ pub type Row = (Bytes, Option<Bytes>);
 /// Changes that are made together or not at all.
 pub type Batch = Vec<Row>;
 
-/// An ordered map from byte keys to values. All methods but [`Backend::get_now`] block.
+/// An ordered map from byte keys to values. All methods block.
 ///
 /// # Contract
 /// - A batch is applied completely or not at all, even if the process is killed.
@@ -37,10 +37,6 @@ pub type Batch = Vec<Row>;
 pub trait Backend: Send + Sync {
     /// Returns the value of `key`.
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError>;
-    /// Returns what [`Backend::get`] would, unless that could wait for the disk or for a lock.
-    fn get_now(&self, _key: &[u8]) -> Option<Option<Bytes>> {
-        None
-    }
     /// Applies a batch.
     fn write(&self, batch: Batch) -> Result<(), BackendError>;
     /// Returns at most `limit` rows with from <= key < to, in order. Returns none if `to` does not lie after `from`.
@@ -124,16 +120,6 @@ mod tests {
             assert_eq!(backend.settled().unwrap(), Some(key("far")));
             assert_eq!(backend.write_activity(), None);
         });
-    }
-
-    /// The layers of a node know without blocking that a key is new, but not the value of a row that has reached the store.
-    #[test]
-    fn what_is_known_without_blocking() {
-        let runs = Arc::new(Runs::open(Arc::new(Memory::default())).unwrap());
-        let backend = Gate::new(Arc::new(FeedFirst::new(Changes::in_memory(), runs)));
-        assert_eq!(backend.get_now(b"a"), Some(None));
-        backend.write(vec![(key("a"), Some(key("stored")))]).unwrap();
-        assert_eq!(backend.get_now(b"a"), None);
     }
 
     /// A trailing 0xff cannot be incremented, so it is skipped to find the end of a prefix.

@@ -35,10 +35,6 @@ impl Backend for Gate {
         self.inner.get(key)
     }
 
-    fn get_now(&self, key: &[u8]) -> Option<Option<Bytes>> {
-        self.inner.get_now(key)
-    }
-
     fn write(&self, batch: Batch) -> Result<(), BackendError> {
         let _open = self.pass()?;
         self.inner.write(batch)

@@ -26,10 +26,6 @@ impl Backend for Memory {
         Ok(self.rows().get(key).cloned())
     }
 
-    fn get_now(&self, key: &[u8]) -> Option<Option<Bytes>> {
-        Some(self.rows.try_lock().ok()?.get(key).cloned())
-    }
-
     fn write(&self, batch: Batch) -> Result<(), BackendError> {
         let mut rows = self.rows();
         for (key, value) in batch {

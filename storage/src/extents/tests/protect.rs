@@ -40,24 +40,6 @@ fn a_confirmed_chunk_survives_exactly_one_collect() {
     assert!(!chunks.has(&last).unwrap());
 }
 
-/// `pin_now` answers only for chunks that are protected already, and does not wait for the index lock.
-#[test]
-fn pins_without_blocking() {
-    let fixture = Fixture::new();
-    let chunks = fixture.open();
-    chunks.replayed();
-    let ([tagged, named], absent) = ([1, 2].map(|seed| put(&chunks, seed, 100)), chunk(3, 100).0);
-    fixture.reference(&chunks, 1, &[named], 0);
-    assert_eq!(chunks.pin_now(&[tagged, absent, named]), Some(vec![absent]));
-    fixture.collect(&chunks, 1);
-    assert_eq!(chunks.pin_now(&[named]), Some(vec![]));
-    assert_eq!(chunks.pin_now(&[tagged]), None, "the next Collect would free it");
-    chunks.pin(&[tagged]).unwrap();
-    assert_eq!(chunks.pin_now(&[tagged]), Some(vec![]));
-    let _held = chunks.lock();
-    assert_eq!(chunks.pin_now(&[tagged]), None);
-}
-
 /// Nothing is freed before the log that existed at startup is replayed. Afterwards every tag is treated as the Collect number at the end of
 /// the replay.
 #[test]

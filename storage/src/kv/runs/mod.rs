@@ -280,11 +280,6 @@ impl Backend for Runs {
         Ok(None)
     }
 
-    fn get_now(&self, key: &[u8]) -> Option<Option<Bytes>> {
-        let (hash, runs) = (self.hasher.hash_one(key), self.runs.try_read().ok()?);
-        runs.iter().all(|run| !run.filter.may_have(hash)).then_some(None)
-    }
-
     fn write(&self, batch: Batch) -> Result<(), BackendError> {
         let rows = sorted(batch);
         if rows.is_empty() {

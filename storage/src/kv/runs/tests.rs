@@ -50,7 +50,6 @@ fn reads_as_one() {
         let (of_hash, end) = (&from[..PREFIX_BYTES], [&from[..PREFIX_BYTES], b"\xff"].concat());
         assert_eq!(runs.scan(of_hash, &end, limit).unwrap(), model.scan(of_hash, &end, limit).unwrap());
         assert_eq!(runs.get(from).unwrap(), model.get(from).unwrap());
-        assert!(runs.get_now(from).is_none_or(|now| now == model.get(from).unwrap()));
         if random.random_ratio(1, 50) {
             runs = open(below.clone());
         }

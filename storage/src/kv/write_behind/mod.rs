@@ -235,11 +235,6 @@ impl Backend for WriteBehind {
         self.shared.below.get(key)
     }
 
-    fn get_now(&self, key: &[u8]) -> Option<Option<Bytes>> {
-        let recent = self.shared.state.try_lock().ok()?.recent.get(key);
-        recent.or_else(|| self.shared.below.get_now(key))
-    }
-
     fn write(&self, batch: Batch) -> Result<(), BackendError> {
         let batch = Packed::new(&batch);
         let full =

@@ -42,7 +42,6 @@ fn reads_as_one_and_leaves_a_prefix() {
         let limit = random.random_range(1..20);
         assert_eq!(front.scan(&from, &to, limit).unwrap(), model.scan(&from, &to, limit).unwrap());
         assert_eq!(front.get(&from).unwrap(), model.get(&from).unwrap());
-        assert!(front.get_now(&from).is_none_or(|now| now == model.get(&from).unwrap()));
         if round % 50 == 0 {
             front.shared.write_back().unwrap();
         }
