@@ -1,7 +1,6 @@
 //! The queue servers. Requests go to the first one that works and stay with it until it fails, or until another is much quicker.
 //! Queue servers that the cluster reports are used when the configured ones fail. If those fail too, the client may search for others.
 
-mod coalesce;
 mod quicker;
 mod search;
 mod server;

@@ -12,9 +12,9 @@ use gossamer_proto::v1::door_client::DoorClient;
 use gossamer_proto::v1::{Answer, Code, Failure, Request};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
+use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
-use super::coalesce::CoalescedRequests;
 use super::{TargetedChannel, Unanswered};
 
 /// Maximum number of requests that wait for the socket. Each has at most 80 KiB and a header.
@@ -86,7 +86,7 @@ impl Server {
     async fn open(&self) -> Result<Arc<Stream>, String> {
         let (requests, queued) = mpsc::channel(MAX_QUEUED_REQUESTS);
         let mut client = self.client.clone();
-        let answers = timeout(CONNECT + RPC, client.submit(CoalescedRequests::new(queued)))
+        let answers = timeout(CONNECT + RPC, client.submit(ReceiverStream::new(queued)))
             .await
             .map_err(|_| format!("the queue server at {} does not answer", self.addr))?
             .map_err(|status| format!("no queue server at {} ({})", self.addr, status.message()))?;
