@@ -1,7 +1,6 @@
 //! The command-line arguments. This file has the options that all commands share, and [`command`] lists the commands with their help. The
-//! options of individual commands are in one file per subject. [`alone`] parses the most frequent commands without defining the others.
+//! options of individual commands are in one file per subject.
 
-mod alone;
 mod cluster;
 mod command;
 mod drip;
@@ -49,11 +48,7 @@ pub(crate) struct Arguments {
 impl Arguments {
     /// Parses the arguments of this process. Fails if they are invalid, or ask for help.
     pub(crate) fn typed() -> Result<Self, clap::Error> {
-        let words = secret::arguments();
-        let matches = match alone::matches(&words) {
-            Some(matches) => matches,
-            None => Arguments::command().try_get_matches_from(words)?,
-        };
+        let matches = Arguments::command().try_get_matches_from(secret::arguments())?;
         let mut typed =
             Arguments::from_arg_matches(&matches).map_err(|error| error.format(&mut Arguments::command()))?;
         let common = &mut typed.common;
