@@ -49,11 +49,6 @@ impl<T> NextRequest<T> {
 }
 
 impl<T> OpenRequest<T> {
-    /// Whether it has as many operations as it may have.
-    pub(crate) fn is_full(&self) -> bool {
-        self.others.capacity() == 0
-    }
-
     /// Lets the tasks that are ready to run join, and returns all operations.
     pub(crate) async fn close(mut self) -> Vec<T> {
         // Operations whose answers arrived together are ready to run now, and each may begin the next one.

@@ -157,7 +157,6 @@ impl<'a> Part<'a> {
             let (number, hash, arrived_bytes) = (self.done, self.hashes[self.done], Arc::default());
             let next = NextChunk { client: self.client, list, number, hash, length, arrived_bytes };
             let (bytes, overtaker) = {
-                let _arriving = self.client.0.combiner.expect_chunk(self.info.size);
                 let first = pin!(next.from(fetch.take(), &serving));
                 let (chunk, overtaker) = tokio::select! {
                     chunk = first => (chunk, None),

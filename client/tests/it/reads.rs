@@ -86,25 +86,6 @@ async fn combined() {
     assert_eq!(requests_for(&small).await, 32);
 }
 
-/// Reads of medium files share the request after the one in flight. Each fetches its chunks with the ticket from that request.
-#[tokio::test]
-async fn combined_with_tickets() {
-    let fake = Fake::start().await;
-    let client = fake.client();
-    let sizes = 100_000..100_017;
-    for size in sizes.clone() {
-        client.put_bytes(&size.to_string(), content(size), PutOptions::default()).await.unwrap();
-    }
-    let read = async |size: usize| {
-        assert!(client.get_bytes(&size.to_string(), 1 << 20).await.unwrap().1 == content(size));
-    };
-    for requests in [17, 3] {
-        fake.state().look_ups = 0;
-        join_all(sizes.clone().map(read)).await;
-        assert_eq!(fake.state().look_ups, requests);
-    }
-}
-
 /// If a node breaks off every answer, the rest of each part comes from the other node.
 #[tokio::test(flavor = "multi_thread")]
 async fn broken_off() {
