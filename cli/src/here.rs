@@ -1,8 +1,8 @@
 //! Checks of local paths, as they were typed.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use crate::failure::{Failure, USAGE};
+use crate::failure::{FAILED, Failure, USAGE};
 
 /// Refuses what only a mistake in a script gives: an empty path, which would mean the current folder, and a `~` that
 /// the shell did not expand, which would become a new folder of that name.
@@ -22,9 +22,34 @@ pub(crate) fn check(path: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Makes a path absolute, relative to the current folder. Refuses a new folder whose path looks like a mistake: in `--dir=~/data`, no shell
+/// expands the `~`. An existing folder is always accepted, because a server may already have its data there.
+pub(crate) fn absolute(dir: PathBuf) -> Result<PathBuf, Failure> {
+    if !dir.exists() {
+        check(&dir)?;
+    }
+    std::path::absolute(&dir).map_err(|error| Failure::new(FAILED, format!("{}: {error}", dir.display())))
+}
+
+/// The data folder that was typed, or else the default one.
+pub(crate) fn data_folder(typed: Option<PathBuf>) -> Result<PathBuf, Failure> {
+    typed.map_or_else(|| Ok(gossamer_machine::place::base()?), absolute)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Paths that look like mistakes are refused, and all others are accepted.
+    #[test]
+    fn folders() {
+        for dir in ["", "~/not/there"] {
+            assert!(absolute(dir.into()).is_err_and(|failure| failure.code == USAGE), "{dir}");
+        }
+        for dir in ["not/there", "/not/there/~"] {
+            assert!(absolute(dir.into()).is_ok_and(|dir| dir.is_absolute()), "{dir}");
+        }
+    }
 
     /// Empty paths, blank ones and an unexpanded `~` are refused; paths that only look similar are not.
     #[test]

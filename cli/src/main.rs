@@ -2,17 +2,13 @@
 //!
 //! # Layout
 //! - [`args`]: the arguments
-//! - [`command`]: one file per command; clients use `gossamer-client` only
+//! - [`command`]: one file per command; clients use `gossamer-client`, servers `gossamer-machine`
 //! - [`copier`]: runs the plans of `gossamer-sync`, and prints what happens
 //! - [`look_alike`]: names that look like a missing one
 //! - [`show`]: output for people and as JSON, with progress, sizes and times
 //! - [`failure`]: errors with their exit codes; [`failures`]: those of many files, which [`cause`] groups
 //! - [`question`]: asks on a terminal; [`here`]: checks local paths, as they were typed
-//! - [`place`]: default folders and ports; [`owner_only`]: keeps data folders private
-//! - [`folders`]: detects data folders whose disk is not mounted
-//! - [`credentials`]: the token; [`text_file`]: reads text files, whichever program saved them
-//! - [`whereabouts`], [`lan`]: where the cluster is
-//! - [`notify`]: tells systemd when a server is ready; [`unit`]: the service of this machine
+//! - [`whereabouts`]: where the cluster is; [`unit`]: the service of this machine
 //! - [`lookup`]: how names of machines are looked up; [`runtime`]: the threads
 //!
 //! # Invariants
@@ -27,21 +23,14 @@ mod args;
 mod cause;
 mod command;
 mod copier;
-mod credentials;
 mod failure;
 mod failures;
-mod folders;
 mod here;
-mod lan;
 mod look_alike;
 mod lookup;
-mod notify;
-mod owner_only;
-mod place;
 mod question;
 mod runtime;
 mod show;
-mod text_file;
 mod unit;
 mod whereabouts;
 

@@ -1,8 +1,4 @@
 //! Finds the cluster: by what the user says, by this machine's data folder, and by the search of the client library.
-//!
-//! - [`wrong_cluster`]: checks that keep this machine from joining or founding the wrong cluster
-
-mod wrong_cluster;
 
 use std::path::Path;
 use std::time::Duration;
@@ -10,18 +6,17 @@ use std::time::Duration;
 use gossamer_client::connect::{self, Addresses, FindError, Wanted};
 use gossamer_client::{Client, Config, ConnectError};
 use gossamer_discovery::{self as discovery, clusters};
+use gossamer_machine::credentials::{self, key};
+use gossamer_machine::place;
+use gossamer_machine::wrong_cluster::refusals;
 use gossamer_proto::channel::Channels;
 use gossamer_proto::credentials::Credentials;
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 
-use self::wrong_cluster::refusals;
-pub(crate) use self::wrong_cluster::{check, may_found, of_cluster, refused, warn_of_late_cluster};
 use crate::args::Common;
-use crate::credentials::{self, machine};
 use crate::failure::{Failure, REFUSED, UNAVAILABLE, USAGE};
-use crate::place;
 use crate::show::progress::WaitReporter;
 
 /// How long clusters may take to answer a broadcast: each sender is answered only once a second.
@@ -44,16 +39,16 @@ pub(crate) async fn cluster(common: &Common) -> Result<ClusterAccess, Failure> {
 
 /// As [`cluster`], but the token in the data folder `dir` takes precedence over that in the default folder.
 pub(crate) async fn cluster_of_folder(common: &Common, dir: Option<&Path>) -> Result<ClusterAccess, Failure> {
-    let given = credentials::given(common)?;
+    let given = common.given_token()?;
     // A user who can read the folder of this machine's `gossamer up` belongs to its cluster.
     let kept = || dir.and_then(kept_in).or_else(|| kept_in(&place::base().ok()?));
     match (common.queue.is_empty(), given) {
         (false, Some(token)) => {
-            let trust = Trust::Cluster(machine::of_client(common, token));
+            let trust = Trust::Cluster(key::of_client(token, common.token_file.as_deref()));
             Ok(ClusterAccess { queues: common.queue.clone(), trust })
         }
         (false, None) => at_given_address(common, kept()).await,
-        (true, Some(token)) => by_token(machine::of_client(common, token), common).await,
+        (true, Some(token)) => by_token(key::of_client(token, common.token_file.as_deref()), common).await,
         (true, None) => match kept() {
             Some(credentials) => by_token(credentials, common).await,
             None => on_this_machine(common).await,
@@ -64,7 +59,7 @@ pub(crate) async fn cluster_of_folder(common: &Common, dir: Option<&Path>) -> Re
 /// The token and the key in a data folder, if it has a token that this user can read.
 fn kept_in(dir: &Path) -> Option<Credentials> {
     let kept = credentials::kept(dir).ok().flatten()?;
-    Some(machine::credentials(dir, kept.token))
+    Some(key::credentials(dir, kept.token))
 }
 
 /// The cluster at an address that was given without a token. If the cluster requires a token, this machine's token and key are used, if
@@ -84,7 +79,7 @@ async fn at_given_address(common: &Common, kept: Option<Credentials>) -> Result<
             return Ok(ClusterAccess { queues, trust });
         }
     }
-    Ok(ClusterAccess { queues, trust: credentials::no_token(common) })
+    Ok(ClusterAccess { queues, trust: credentials::no_token(common.insecure) })
 }
 
 /// Waits until no queue server refuses a new token or key, because the next command may use it at once.
@@ -102,7 +97,7 @@ pub(crate) async fn until_accepted(queues: &[String], token: &Token) {
 /// there, fails with a list of the clusters on the LAN, if there are any.
 async fn on_this_machine(common: &Common) -> Result<ClusterAccess, Failure> {
     let queue = Config::DEFAULT_QUEUE.to_owned();
-    let trust = credentials::no_token(common);
+    let trust = credentials::no_token(common.insecure);
     let channels = Channels::new(&World::real(), trust.clone());
     let refusal = match channels.probe(&queue).await {
         Ok(()) => return Ok(ClusterAccess { queues: vec![queue], trust }),

@@ -5,7 +5,7 @@
 //!   `low_water`: lets it gather bytes before it wakes a reader
 //! - [`files`]: positioned file I/O with explicit durability. [`disk`] is the real one, and [`memory`] forgets what was not
 //!   synced; [`overlay`] keeps what is written apart from the original files, which [`read_only`] reads
-//! - [`small_file`]: files that are read and replaced as a whole
+//! - [`small_file`]: files that are read and replaced as a whole; [`text_file`]: text that people have saved, in any encoding
 //! - [`pending`]: file calls that have not returned
 //! - [`mounts`]: what is mounted where, according to the system
 //! - [`clock`]: the wall clock; monotonic time is `tokio::time`, which a simulation already controls
@@ -44,6 +44,7 @@ pub mod read_only;
 #[cfg(target_os = "linux")]
 mod send_file;
 pub mod small_file;
+pub mod text_file;
 #[cfg(target_os = "linux")]
 mod unconfirmed;
 #[cfg(target_os = "linux")]

@@ -5,6 +5,7 @@ mod cluster;
 mod command;
 mod drip;
 mod files;
+mod given;
 pub(crate) mod number;
 pub(crate) mod secret;
 mod servers;
@@ -27,10 +28,10 @@ pub(crate) use command::Command;
 pub(crate) use drip::{Drip, DripAccess, DripAction, DripAt, DripServe};
 pub(crate) use files::{Choice, Cp, Du, Find, Get, Ls, Put, Rescue, Rm, Stat, Sync, Watch};
 pub(crate) use servers::{
-    Certified, Dev, Node, NodeAction, Queue, QueueAction, RegistryArgs, RemoveNode, Rise, Tuning, Up,
+    Certified, Dev, Node, NodeAction, Queue, QueueAction, RegistryArgs, RemoveNode, Tuning, Up,
 };
 pub(crate) use subscriptions::{Hook, HookAction, Mirror, MirrorAction};
-pub(crate) use topics::{Chat, Mqtt, MqttAt, Pub, Relay, Sub};
+pub(crate) use topics::{Chat, Mqtt, Pub, Relay, Sub};
 
 /// A replicated file store for a few machines on one LAN.
 #[derive(Parser, Debug)]

@@ -1,10 +1,10 @@
 //! Commands about topics, and the options of the MQTT broker.
 
 use std::ffi::OsString;
-use std::str::FromStr;
 
 use clap::Args;
-use gossamer_proto::address::{AddressError, Listen};
+use gossamer_machine::config::MqttAt;
+use gossamer_proto::address::Listen;
 
 /// How MQTT clients reach this machine.
 #[derive(Args, Debug, Clone, Default)]
@@ -55,21 +55,4 @@ pub(crate) struct Relay {
     /// Address for MQTT clients; default: port 1883, for this machine alone
     #[arg(long, value_name = "ADDR")]
     pub(crate) listen: Option<Listen>,
-}
-
-/// Where MQTT clients are served.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum MqttAt {
-    /// Nowhere.
-    Off,
-    /// At this address.
-    At(Listen),
-}
-
-impl FromStr for MqttAt {
-    type Err = AddressError;
-
-    fn from_str(typed: &str) -> Result<Self, AddressError> {
-        if typed.trim().eq_ignore_ascii_case("off") { Ok(MqttAt::Off) } else { typed.parse().map(MqttAt::At) }
-    }
 }

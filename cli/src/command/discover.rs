@@ -1,6 +1,7 @@
 //! `gossamer discover`: lists the queue servers on this LAN.
 
 use gossamer_discovery::{self as discovery, Found};
+use gossamer_machine::{credentials, place};
 use gossamer_proto::hex;
 use gossamer_world::World;
 use serde::Serialize;
@@ -9,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::args::{Common, Discover};
 use crate::failure::{Failure, REFUSED};
-use crate::{credentials, place, show};
+use crate::show;
 
 /// How many events may wait to be printed.
 const MAX_PENDING_EVENTS: usize = 4096;
@@ -25,7 +26,7 @@ struct Server<'a> {
 }
 
 pub(super) async fn run(common: &Common, discover: Discover) -> Result<(), Failure> {
-    let token = match credentials::given(common)? {
+    let token = match common.given_token()? {
         Some(token) => Some(token),
         None => credentials::kept(&place::base()?)?.map(|kept| kept.token),
     };

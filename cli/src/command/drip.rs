@@ -10,20 +10,20 @@ use gossamer_drip::client::{Client, ClientError, Method};
 use gossamer_drip::entry::{If, Key, Value};
 use gossamer_drip::node::{Config, Node};
 use gossamer_drip::tls::Tls;
-use gossamer_proto::address::{Listen, is_loopback};
+use gossamer_machine::{hangup, place};
+use gossamer_proto::address::is_loopback;
 use gossamer_proto::certificate::{self, Certificate, Connector, Contents};
 use gossamer_proto::trust::Trust;
-use gossamer_registry::{MemberPort, RegistryKey};
-use gossamer_world::World;
+use gossamer_registry::RegistryKey;
+use gossamer_world::{World, text_file};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
-use super::node::absolute;
-use super::signals::{self, until_signal};
+use super::signals::until_signal;
 use crate::args::{Common, DripAccess, DripAction, DripAt, DripServe};
 use crate::failure::{FAILED, Failure, NOT_FOUND, REFUSED, USAGE};
+use crate::here::absolute;
 use crate::show::{self, table, tell};
-use crate::{place, text_file};
 
 /// The key and the certificates that were given.
 struct Secrets {
@@ -119,7 +119,7 @@ pub(super) async fn serve(common: &Common, args: DripServe) -> Result<(), Failur
     }
     let bound = place::bind(&world, listen, &trust).await?;
     let (key, tls) = (secrets.key(), secrets.tls);
-    signals::reload_at_hangup(tls.certificate())?;
+    hangup::reload(tls.certificate())?;
     let scheme = if args.cert.is_some() { "https" } else { "http" };
     let node = Node::open(Config { world, dir: dir.clone(), key, tls }).await;
     let node = node.map_err(|error| Failure::new(FAILED, error))?;
@@ -130,21 +130,6 @@ pub(super) async fn serve(common: &Common, args: DripServe) -> Result<(), Failur
     let running = node.run(Arc::new(bound), shutdown.clone());
     let serving = async { running.await.map_err(|error| Failure::new(FAILED, error)) };
     until_signal(serving, shutdown).await
-}
-
-/// Binds the address for the registry, if this machine of a cluster is to be a member of it. With a certificate, it answers TLS, too.
-pub(super) async fn member(
-    world: &World,
-    listen: Option<Listen>,
-    certificate: Option<Arc<Certificate>>,
-    trust: &Trust,
-) -> Result<Option<MemberPort>, Failure> {
-    let Some(listen) = listen else { return Ok(None) };
-    // Clusters with a token need a registry key, which authenticates each call instead of the connection.
-    let trust = if trust.token().is_some() { &Trust::Insecure } else { trust };
-    let bound = place::bind(world, listen.or(SocketAddr::new(place::host(trust), PORT)), trust).await?;
-    tell!("member of a registry without a server on {}", bound.addr());
-    Ok(Some(MemberPort { bound: Arc::new(bound), certificate }))
 }
 
 /// What was written, in JSON.

@@ -9,6 +9,7 @@ use gossamer_proto::rights::{self, EVERYTHING, GRANTS_AT_ONCE, GUESTS_NAME, Righ
 use gossamer_proto::typed;
 use gossamer_proto::{hex, name};
 use gossamer_world::World;
+use gossamer_world::text_file;
 use serde::Serialize;
 
 use super::left_behind::Report;
@@ -16,7 +17,6 @@ use super::{bad_name, client_of, own_client};
 use crate::args::{Common, Grants, KeyAction, Login};
 use crate::failure::{Failure, REFUSED, USAGE};
 use crate::show::{self, size, table, tell};
-use crate::text_file;
 use crate::whereabouts::{self, ClusterAccess};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;

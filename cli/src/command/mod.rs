@@ -3,7 +3,6 @@
 
 mod audit;
 mod bench;
-mod broker;
 mod chat;
 mod clusters;
 mod config;
@@ -24,7 +23,6 @@ mod lines;
 mod ls;
 mod manual;
 mod mirror;
-mod node;
 mod nodes;
 mod noise;
 mod other_clusters;
@@ -33,14 +31,13 @@ mod ping;
 mod prefix;
 mod publish;
 mod put;
-mod queue;
 mod recover;
 mod registry;
 mod relay;
 mod remove_node;
 mod rescue;
 mod rm;
-mod s3;
+mod servers;
 mod service;
 mod shut_out;
 mod signals;
@@ -65,6 +62,7 @@ use gossamer_client::folders::is_bucket;
 use gossamer_client::json::File;
 use gossamer_client::topics::{Brokers, Topics};
 use gossamer_client::{Client, Config};
+use gossamer_machine::{hangup, owner_only, wrong_cluster};
 use gossamer_proto::name::{self, NameError};
 use gossamer_proto::trust::Trust;
 use gossamer_world::World;
@@ -75,7 +73,7 @@ use tokio_util::sync::CancellationToken;
 use crate::args::{Arguments, Command, Common, Drip, DripAction, Node, NodeAction};
 use crate::failure::{FAILED, Failure, INTERRUPTED, TERMINATED, USAGE};
 use crate::show::progress::WaitReporter;
-use crate::{args, owner_only, show, whereabouts};
+use crate::{args, show, whereabouts};
 
 /// How long a command may take to clean up after SIGTERM.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -92,7 +90,7 @@ pub(crate) fn is_brief(command: &Command) -> bool {
 pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
     let Arguments { common, command } = arguments;
     if is_server(&command) {
-        signals::begin()?;
+        hangup::begin()?;
     }
     if creates_data_folders(&command) {
         owner_only::begin();
@@ -100,9 +98,9 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
     match command {
         Command::Up(up) => Box::pin(up::run(&common, *up)).await,
         Command::Queue(queue @ args::Queue { action: None, .. }) => {
-            Box::pin(queue::run(&common, queue)).await
+            Box::pin(servers::queue(&common, queue)).await
         }
-        Command::Node(node @ Node { action: None, .. }) => Box::pin(node::run(&common, node)).await,
+        Command::Node(node @ Node { action: None, .. }) => Box::pin(servers::node(&common, node)).await,
         Command::Dev(dev) => Box::pin(dev::run(&common, dev)).await,
         Command::Drip(Drip { action: DripAction::Serve(serve) }) => {
             Box::pin(drip::serve(&common, serve)).await
@@ -293,7 +291,7 @@ fn client_of(common: &Common, queues: Vec<String>, trust: Trust) -> Result<Clien
     let progress = Arc::new(WaitReporter::new(common.quiet));
     let config = Config { trust, own_threads: true, ..Config::new(World::real(), queues) };
     let config = Config { patience: common.timeout, progress, ..config };
-    Client::new(config).map_err(|error| whereabouts::refused(common, &error))
+    Client::new(config).map_err(|error| wrong_cluster::refused(&common.given_queues(), error).into())
 }
 
 /// A client for the topics of the cluster.

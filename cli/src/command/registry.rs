@@ -1,75 +1,38 @@
 //! Where clusters find each other: turns what was typed into settings of the whole cluster.
 
 use std::path::Path;
-use std::time::Duration;
+use std::sync::Arc;
 
-use gossamer_client::{Client, SettingsError};
+use gossamer_machine::config::RegistrySettings;
 use gossamer_proto::networks::Networks;
 use gossamer_proto::setting::TextSetting;
 use gossamer_proto::typed;
-use gossamer_registry::{RegistryKey, address, check, without_password};
-use tokio_util::sync::CancellationToken;
+use gossamer_registry::{RegistryKey, address, check};
+use gossamer_world::text_file;
 
-use crate::args::RegistryArgs;
+use crate::args::{Common, RegistryArgs};
 use crate::failure::{Failure, USAGE};
-use crate::text_file;
+use crate::show::progress::WaitReporter;
 
 /// Longest DNS name.
 const MAX_DOMAIN_BYTES: usize = 253;
 /// Longest part of a DNS name between two dots.
 const MAX_LABEL_BYTES: usize = 63;
 
-/// How long a server waits before it tries again to set the registry's settings.
-const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-
-/// Settings in the form in which the cluster keeps them.
-#[derive(Default)]
-pub(super) struct RegistrySettings(Vec<(TextSetting, String)>);
-
-impl RegistrySettings {
-    /// Checks what was typed, before anything is started.
-    pub(super) fn of(registry_args: &RegistryArgs) -> Result<RegistrySettings, Failure> {
-        let mut told = Vec::new();
-        if let Some(url) = &registry_args.registry {
-            told.push((TextSetting::Registry, text(TextSetting::Registry, url)?));
-        }
-        if let Some(file) = &registry_args.registry_key {
-            told.push((TextSetting::RegistryKey, key(file)?));
-        }
-        Ok(RegistrySettings(told))
+/// Checks what was typed, before anything is started.
+pub(super) fn settings(common: &Common, typed: &RegistryArgs) -> Result<RegistrySettings, Failure> {
+    let mut values = Vec::new();
+    if let Some(url) = &typed.registry {
+        values.push((TextSetting::Registry, text(TextSetting::Registry, url)?));
     }
-
-    /// Sets the settings in the cluster, as soon as the cluster answers.
-    pub(super) async fn tell(self, client: Client, shutdown: CancellationToken) {
-        for (setting, text) in self.0 {
-            while let Err(error) = tell(&client, setting, &text).await {
-                tracing::warn!("--{} is not set yet: {error}", setting.key());
-                tokio::select! {
-                    () = shutdown.cancelled() => return,
-                    () = tokio::time::sleep(RETRY_INTERVAL) => {}
-                }
-            }
-        }
+    if let Some(file) = &typed.registry_key {
+        values.push((TextSetting::RegistryKey, key(file)?));
     }
-}
-
-/// Sets the value only if the cluster has none: an option given when a machine starts must not undo what was configured
-/// since.
-async fn tell(client: &Client, setting: TextSetting, text: &str) -> Result<(), SettingsError> {
-    let known = client.settings().await?;
-    match known.iter().find(|known| known.key == setting.key() && known.is_set) {
-        None => client.configure_text(setting, text).await,
-        Some(known) => {
-            if !known.text.is_empty() && known.text != without_password(text) {
-                let key = setting.key();
-                tracing::warn!(
-                    "--{key} is not used: the cluster has {}; `gossamer config set {key}` changes it",
-                    known.text
-                );
-            }
-            Ok(())
-        }
-    }
+    Ok(RegistrySettings {
+        values,
+        timeout: common.timeout,
+        progress: Arc::new(WaitReporter::new(common.quiet)),
+    })
 }
 
 /// Converts a typed value into the form in which the cluster stores it.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use gossamer_client::{Client, Exposure, Removal};
+use gossamer_machine::{credentials, place};
 use gossamer_proto::setting::TextSetting;
 use gossamer_proto::token::Token;
 use serde::Serialize;
@@ -11,8 +12,8 @@ use super::shut_out::Plan;
 use super::{client, token};
 use crate::args::{Common, RemoveNode};
 use crate::failure::{FAILED, Failure, USAGE};
+use crate::question;
 use crate::show::{self, tell};
-use crate::{credentials, place, question};
 
 /// How long to wait until this machine has the new token in its folder.
 const NEW_TOKEN_TIMEOUT: Duration = Duration::from_secs(5);

@@ -10,18 +10,17 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use gossamer_machine::credentials::{self, FolderToken, key};
+use gossamer_machine::{Config, folders, join, owner_only, place, wrong_cluster};
 use gossamer_world::World;
 use tokio::process::Command;
 
-use super::node::absolute;
-use super::token;
-use super::up::{certificate, membership};
+use super::{token, up};
 use crate::args::{Common, Up, secret};
-use crate::credentials::{self, FolderToken, machine};
 use crate::failure::{FAILED, Failure, USAGE};
-use crate::show::tell;
+use crate::here::absolute;
+use crate::show::{self, tell};
 use crate::unit::{self, NAME, Unit, systemctl};
-use crate::{folders, owner_only, place, show, whereabouts};
 
 /// A file with settings that systemd adds to those of the unit.
 const DROP_IN_FILE: &str = "/etc/systemd/system/gossamer.service.d/up.conf";
@@ -45,7 +44,7 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         check_right("--cert and --key", &unit, ("read", "-r"), file).await?;
     }
     // The service would name a fault of these files only in its log, and after it has stopped.
-    certificate(&World::real(), &up.certified)?;
+    let config = up::config(common, &up, dir.clone())?;
     if up.dir.is_some() {
         let real = folders::resolved(&dir);
         let above: BTreeSet<&Path> =
@@ -73,7 +72,7 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         let text = format!("{} is in use by another process; stop that one first", dir.display());
         return Err(Failure::new(FAILED, text));
     }
-    let found = cluster(common, &up, &dir).await;
+    let found = cluster(&config).await;
     if found.is_err() && is_stopped {
         // The stopped service would not restart by itself. If starting it fails too, the first error is reported.
         let _ = systemctl(&["--no-block", "start", NAME]).await;
@@ -83,7 +82,7 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         // If this process created the parent folder, the service's user could not enter it.
         return Err(Failure::new(USAGE, format!("--dir: {} does not exist", above.display())));
     }
-    owner_only::close(&dir);
+    owner_only::close(&dir, &config.events);
     if !kept.is_kept {
         credentials::keep(&dir, &kept)?;
     }
@@ -129,14 +128,14 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
 }
 
 /// The token of this machine, and the queue servers that the service is to use.
-async fn cluster(common: &Common, up: &Up, dir: &Path) -> Result<(FolderToken, String), Failure> {
-    let kept = membership(common, up, dir).await?;
+async fn cluster(config: &Config) -> Result<(FolderToken, String), Failure> {
+    let kept = join::token(config).await?;
     // As for `up`: a variable that was exported for other commands does not keep a machine from its cluster.
-    if common.is_queue_exported && (kept.is_kept || kept.is_new) {
+    if config.queues.is_exported && (kept.is_kept || kept.is_new) {
         return Ok((kept, String::new()));
     }
-    whereabouts::check(common, &machine::trust(dir, Some(kept.token.clone()), common)).await?;
-    Ok((kept, common.queue.join(",")))
+    wrong_cluster::check(&config.queues, &key::trust(config, Some(kept.token.clone()))).await?;
+    Ok((kept, config.queues.addresses.join(",")))
 }
 
 /// The package's unit and its data folder, if this user may start it.

@@ -5,19 +5,19 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use gossamer_client::{AskError, Client, Kind, StandaloneServer};
+use gossamer_machine::{credentials, folders, place};
 use gossamer_proto::channel::Channels;
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 
-use super::node::absolute;
 use super::{client_of, shut_out};
 use crate::args::{self, Common, TokenAction};
-use crate::credentials;
 use crate::failure::{FAILED, Failure, REFUSED};
+use crate::here;
+use crate::show;
 use crate::show::tell;
 use crate::whereabouts::{self, ClusterAccess};
-use crate::{folders, place, show};
 
 /// How long the list of queue servers may take. It only decides on a warning, which must not delay a replacement.
 const LIST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -33,7 +33,7 @@ pub(super) async fn run(common: &Common, token: args::Token) -> Result<(), Failu
 
 fn kept(dir: Option<PathBuf>) -> Result<Token, Failure> {
     let is_usual = dir.is_none();
-    let dir = dir.map_or_else(place::base, absolute)?;
+    let dir = here::data_folder(dir)?;
     if let Some(kept) = credentials::kept(&dir)? {
         return Ok(kept.token);
     }

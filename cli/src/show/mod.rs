@@ -6,6 +6,7 @@
 pub(crate) mod colour;
 pub(crate) mod escape;
 pub(crate) mod log;
+pub(crate) mod machine;
 pub(crate) mod output;
 pub(crate) mod progress;
 pub(crate) mod size;

@@ -9,12 +9,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use gossamer_client::Progress;
+use gossamer_machine::folders;
 use indicatif::{HumanBytes, HumanDuration, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 use tokio::task::JoinHandle;
 
 use super::escape::escaped;
-use super::{tell, tell_safe};
-use crate::folders;
+use super::tell;
 
 /// How long something must take for the bar to be drawn.
 const SHOW_DELAY: Duration = Duration::from_secs(1);
@@ -181,7 +181,7 @@ impl Progress for WaitReporter {
         {
             if said.is_empty() {
                 // An unmounted disk may be the reason for the wait.
-                folders::unmounted().iter().for_each(|line| tell_safe(&format!("gossamer: {line}")));
+                folders::unmounted().iter().for_each(|line| tell!("gossamer: {line}"));
             }
             why.clone_into(&mut said);
             tell!("gossamer: waiting: {why}");

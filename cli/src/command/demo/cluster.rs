@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use gossamer_client::{Client, Config};
+use gossamer_machine::place;
 use gossamer_world::World;
 
 use super::{NODES, Narrator, broken};
 use crate::args::Common;
 use crate::failure::{FAILED, Failure};
-use crate::place;
 use crate::show::tell;
 
 /// MiB to keep free: less than on a real machine, as the demo's files take only a few hundred MiB.

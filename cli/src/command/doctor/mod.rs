@@ -20,16 +20,17 @@ mod view;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use gossamer_machine::place;
 use gossamer_world::World;
 use serde::Serialize;
 
-use super::node::absolute;
 use crate::args::{Common, Doctor};
 use crate::failure::{FAILED, Failure};
+use crate::here::absolute;
+use crate::show;
 use crate::show::colour::{Tone, paint};
 use crate::show::width::wrap;
 use crate::unit::Unit;
-use crate::{place, show};
 
 /// How long the checks of the folder and its disk may take: a disk that hangs is a finding, too.
 const DISK_TIMEOUT: Duration = Duration::from_secs(3);

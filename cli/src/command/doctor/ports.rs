@@ -7,6 +7,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use futures_util::future::join_all;
 use gossamer_discovery as discovery;
 use gossamer_discovery::lan::Purpose;
+use gossamer_machine::place::{NODE_PORT, QUEUE_PORT};
 use gossamer_proto::channel::Channels;
 use gossamer_proto::limits::DISCOVERY_PORT;
 use gossamer_proto::v1::NodeReport;
@@ -15,7 +16,6 @@ use gossamer_world::World;
 use super::Check;
 use super::broadcast::is_loopback;
 use super::view::ClusterView;
-use crate::place::{NODE_PORT, QUEUE_PORT};
 
 /// How many unreachable addresses are named.
 const MAX_ADDRESSES_SHOWN: usize = 4;

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use gossamer_machine::credentials;
+
 use super::Check;
-use crate::credentials;
 use crate::unit::{NAME, Unit};
 
 /// The package's unit. One in `/etc` takes precedence.

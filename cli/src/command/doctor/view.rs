@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use gossamer_client::{Client, Kind};
+use gossamer_machine::credentials;
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
 use gossamer_proto::v1::Description;
@@ -12,7 +13,6 @@ use tokio::time::Instant;
 
 use crate::args::Common;
 use crate::command::client_of;
-use crate::credentials;
 use crate::failure::Failure;
 use crate::whereabouts::{self, ClusterAccess};
 
@@ -40,7 +40,7 @@ pub(super) struct NoClusterView {
 
 /// The token given, or else the one kept in the folder. If the kept one is damaged, the folder's check says so.
 pub(super) fn token(common: &Common, dir: &Path) -> Result<Option<Token>, Failure> {
-    match credentials::given(common)? {
+    match common.given_token()? {
         None if common.queue.is_empty() => Ok(credentials::kept(dir).ok().flatten().map(|kept| kept.token)),
         given => Ok(given),
     }

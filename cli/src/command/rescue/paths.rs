@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 
 use gossamer_client::FileSink;
 use gossamer_cluster_node::folder::FORMAT_PREFIX;
+use gossamer_machine::folders::resolved;
 
-use crate::command::node::absolute;
 use crate::failure::{FAILED, Failure, REFUSED, USAGE};
-use crate::folders::resolved;
 use crate::here;
+use crate::here::absolute;
 
 /// The data folders and the output folder, as absolute paths. Fails if one contains the other, as data folders must not
 /// change.

@@ -8,6 +8,7 @@ mod tests;
 mod wait;
 
 use gossamer_client::{Client, best_informed};
+use gossamer_machine::folders;
 use gossamer_proto::health::{Concern, Health, cluster_level, connected_reports};
 use gossamer_proto::hex;
 use gossamer_proto::outage::{Outage, replicas};
@@ -21,7 +22,7 @@ pub(super) use wait::{wait_for, wait_until_caught_up};
 use super::{client, nodes};
 use crate::args::{self, Common};
 use crate::failure::{Failure, UNAVAILABLE};
-use crate::{folders, show};
+use crate::show;
 
 /// The status in JSON. Fields are only ever added.
 #[derive(Serialize)]
@@ -206,7 +207,7 @@ impl Status {
 pub(super) async fn run(common: &Common, args: args::Status) -> Result<(), Failure> {
     if !common.json {
         // This comes first, even if no cluster answers: it may be the reason.
-        folders::unmounted().iter().try_for_each(|line| show::safe_line(line))?;
+        folders::unmounted().iter().try_for_each(|line| show::safe_line(&show::escape::escaped(line)))?;
     }
     let client = client(common).await?;
     let status = match args.wait {

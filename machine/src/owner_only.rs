@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::Mode;
 
-use crate::show::tell;
+use crate::{Event, Events};
 
 /// The permissions of everybody but the owner.
 const NON_OWNER_BITS: u32 = 0o077;
@@ -55,12 +55,12 @@ const OWN_NAME_PREFIXES: [&str; 6] =
     ["node-", ".doctor-", "damaged-", "diverged-", "log-before-", "queue-servers"];
 
 /// Makes everything that this process creates from now on unreadable for others.
-pub(crate) fn begin() {
+pub fn begin() {
     rustix::process::umask(Mode::from_raw_mode(NON_OWNER_BITS));
 }
 
 /// An entry of the folder that no server has created, if there is one.
-pub(crate) fn other_than_ours(dir: &Path) -> Option<PathBuf> {
+pub fn other_than_ours(dir: &Path) -> Option<PathBuf> {
     let mut paths = fs::read_dir(dir).ok()?.flatten().map(|entry| entry.path());
     paths.find(|path| !path.file_name().and_then(OsStr::to_str).is_some_and(is_ours))
 }
@@ -72,7 +72,7 @@ fn is_ours(name: &str) -> bool {
 
 /// Removes other users' permissions from an existing data folder, and reports that. If the folder also contains entries that are not
 /// gossamer's, the folder keeps its permissions, and only gossamer's entries are made private.
-pub(crate) fn close(dir: &Path) {
+pub fn close(dir: &Path, events: &Events) {
     // If the folder does not exist or cannot be read, the server itself says so when it opens it.
     let Ok(entries) = fs::read_dir(dir) else { return };
     let names: Vec<_> = entries.flatten().map(|entry| entry.file_name()).collect();
@@ -89,15 +89,12 @@ pub(crate) fn close(dir: &Path) {
         ours.into_iter().map(|name| dir.join(name)).collect()
     };
     let closed: io::Result<Vec<bool>> = closed.iter().map(|path| close_one(path)).collect();
-    let shown = dir.display();
     match closed {
         Ok(closed) if closed.contains(&true) && !names.is_empty() => {
-            tell!(
-                "{shown}: other users of this machine could read what is stored there; now only its owner can"
-            );
+            events.send(Event::MadePrivate(dir));
         }
         Ok(_) => {}
-        Err(error) => tell!("{shown}: other users of this machine can read what is stored there: {error}"),
+        Err(error) => events.send(Event::NotPrivate(dir, error)),
     }
 }
 
@@ -132,17 +129,17 @@ mod tests {
         fs::create_dir(at("log")).unwrap();
         fs::write(at("identity"), "").unwrap();
         [dir.path(), &at("log"), &at("identity")].into_iter().for_each(open);
-        close(dir.path());
+        close(dir.path(), &Events::default());
         assert_eq!((rights(dir.path()), rights(&at("log"))), (0o700, 0o755));
         assert_eq!(other_than_ours(dir.path()), None);
 
         fs::create_dir(at("www")).unwrap();
         assert_eq!(other_than_ours(dir.path()), Some(at("www")));
         [dir.path(), &at("www")].into_iter().for_each(open);
-        close(dir.path());
+        close(dir.path(), &Events::default());
         let found = ["", "www", "log", "identity"].map(|name| rights(&at(name)));
         assert_eq!(found, [0o755, 0o755, 0o700, 0o700]);
-        close(&at("nothing"));
+        close(&at("nothing"), &Events::default());
         assert!(!at("nothing").exists());
     }
 }

@@ -6,16 +6,16 @@ use std::io::{self, Read};
 use std::path::Path;
 
 /// Longest file that is read, bytes: what people write by hand, or paste, is shorter.
-pub(crate) const MAX_FILE_BYTES: usize = 64 << 10;
+pub const MAX_FILE_BYTES: usize = 64 << 10;
 
 /// The text of a file or, for `-`, of standard input. If it has a byte order mark or is in UTF-16, lines end with `\n`
 /// alone afterwards.
-pub(crate) fn read(path: &Path) -> io::Result<String> {
+pub fn read(path: &Path) -> io::Result<String> {
     text(&bytes(path, MAX_FILE_BYTES)?)
 }
 
 /// The bytes of a file or, for `-`, of standard input. More than `limit` are an error.
-pub(crate) fn bytes(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
+pub fn bytes(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     if path == Path::new("-") {
         io::stdin().lock().take(limit as u64 + 1).read_to_end(&mut bytes)?;
@@ -32,7 +32,7 @@ pub(crate) fn bytes(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
 }
 
 /// The text in the bytes of a file.
-pub(crate) fn text(bytes: &[u8]) -> io::Result<String> {
+pub fn text(bytes: &[u8]) -> io::Result<String> {
     decoded(bytes)
         .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "this is not text in UTF-8 or UTF-16"))
 }

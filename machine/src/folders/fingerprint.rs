@@ -138,7 +138,7 @@ fn boot() -> String {
 
 /// The absolute path without symbolic links, `.` and `..`. Parts that do not exist are kept, as a link may lead to a
 /// disk that is not mounted.
-pub(crate) fn resolved(path: &Path) -> PathBuf {
+pub fn resolved(path: &Path) -> PathBuf {
     let mut whole = PathBuf::from("/");
     let mut rest: Vec<PathBuf> = parts(path);
     let mut links = 0;

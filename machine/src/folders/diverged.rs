@@ -1,6 +1,7 @@
 //! `--new` in a folder whose node has diverged from its cluster.
 
 use std::fs;
+use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
@@ -8,24 +9,19 @@ use gossamer_cluster_node::barred::{self, State};
 use gossamer_cluster_node::folder::Folder;
 use gossamer_world::World;
 
-use crate::failure::{FAILED, Failure};
-use crate::show::{size, tell};
+use crate::{Error, Event, Events};
 
 /// Moves the data of a diverged node out of the way, and returns whether it did. The folder of any other node stays as it is.
-pub(crate) fn replace_diverged(world: &World, dir: &Path) -> Result<bool, Failure> {
-    let failed = |error: &dyn std::fmt::Display| Failure::new(FAILED, format!("{}: {error}", dir.display()));
+pub(crate) fn replace_diverged(world: &World, dir: &Path, events: &Events) -> Result<bool, Error> {
+    let failed =
+        |error: &dyn std::fmt::Display| Error::File(dir.to_owned(), io::Error::other(error.to_string()));
     let barred = barred::find(world, dir).map_err(|error| failed(&error))?;
     if barred.is_none_or(|barred| barred.state != State::Diverged) {
         return Ok(false);
     }
     let mut folder = Folder::open(world, dir).map_err(|error| failed(&error))?;
     let moved = folder.replace_diverged().map_err(|error| failed(&error))?;
-    tell!(
-        "This machine joins as a new node. Its old files, {}, are in {}: `gossamer rescue` recovers them from there; \
-         delete that folder when it is no longer needed.",
-        size::bytes(size_on_disk(&moved)),
-        moved.display()
-    );
+    events.send(Event::DivergedMoved(&moved, size_on_disk(&moved)));
     Ok(true)
 }
 

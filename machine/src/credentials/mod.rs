@@ -1,25 +1,22 @@
 //! The token: where it comes from, and where it is kept.
 //!
 //! # Layout
-//! - [`machine`]: the key of this machine; [`members`]: the keys and tokens by which a server recognizes the other members
+//! - [`key`]: the key of this machine; `members`: the keys and tokens by which a server recognizes the other members
 
-pub(crate) mod machine;
+pub mod key;
 pub(crate) mod members;
 
-use std::fmt::Display;
 use std::fs;
 use std::io::{self, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use gossamer_proto::hex;
-use gossamer_proto::token::{Token, TokenError};
+use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
+use gossamer_world::text_file;
 
-use crate::args::Common;
-use crate::failure::{FAILED, Failure, REFUSED, USAGE};
-use crate::show::tell;
-use crate::text_file;
+use crate::{Config, Error, Event};
 
 /// The file with the token.
 const TOKEN_FILE: &str = "token";
@@ -27,14 +24,15 @@ const TOKEN_FILE: &str = "token";
 const FOUNDER_FILE: &str = "founder";
 
 /// The token of a data folder, and where it came from.
-pub(crate) struct FolderToken {
-    pub(crate) token: Token,
+pub struct FolderToken {
+    /// The latest token that is known.
+    pub token: Token,
     /// Whether the machine of this folder has founded the cluster, or is to found it.
-    pub(crate) founder: bool,
+    pub founder: bool,
     /// Whether this process generated the token.
-    pub(crate) is_new: bool,
+    pub is_new: bool,
     /// Whether the token is already saved in the folder.
-    pub(crate) is_kept: bool,
+    pub is_kept: bool,
 }
 
 impl FolderToken {
@@ -44,51 +42,28 @@ impl FolderToken {
     }
 
     /// Fails if `given` is a token of another cluster.
-    fn check(&self, given: &Token, dir: &Path) -> Result<(), Failure> {
+    fn check(&self, given: &Token, dir: &Path) -> Result<(), Error> {
         if self.token.cluster() == given.cluster() {
             return Ok(());
         }
-        let (dir, name) = (dir.display(), self.token.name());
-        let text = format!(
-            "{dir} belongs to cluster {name}, but the token is of a different one; leave it out, or use another --dir"
-        );
-        Err(Failure::new(REFUSED, text))
+        let advice = "leave it out, or use another --dir";
+        Err(Error::OtherCluster { dir: dir.to_owned(), name: self.token.name().to_owned(), advice })
     }
 }
 
-/// The token that the user gave. A file takes precedence, since GOSSAMER_TOKEN may be set permanently.
-pub(crate) fn given(common: &Common) -> Result<Option<Token>, Failure> {
-    if let Some(file) = &common.token_file {
-        return in_file(file).map(Some);
-    }
-    // An empty variable counts as not set.
-    let token = common.token.as_deref().filter(|text| !text.trim().is_empty());
-    let from = if common.is_token_exported { "GOSSAMER_TOKEN" } else { "--token" };
-    token.map(|text| Token::find(text).map_err(|error| wrong(from, &error))).transpose()
-}
-
-/// Whether the user gave a token. This does not read it: standard input can be read only once.
-pub(crate) fn is_given(common: &Common) -> bool {
-    common.token_file.is_some() || common.token.as_deref().is_some_and(|text| !text.trim().is_empty())
-}
-
-fn in_file(file: &Path) -> Result<Token, Failure> {
-    let text = text_file::read(file);
-    let text = text.map_err(|error| Failure::new(FAILED, format!("{}: {error}", file.display())))?;
-    Token::find(&text).map_err(|error| wrong(file.display(), &error))
-}
-
-fn wrong(from: impl Display, error: &TokenError) -> Failure {
-    Failure::new(USAGE, format!("{from}: {error}"))
+/// Reads the token in a file or, for `-`, on standard input.
+pub fn in_file(file: &Path) -> Result<Token, Error> {
+    let text = text_file::read(file).map_err(|error| Error::File(file.to_owned(), error))?;
+    Token::find(&text).map_err(|error| Error::TokenFile(file.to_owned(), error))
 }
 
 /// The path of a folder's token file.
-pub(crate) fn file(dir: &Path) -> PathBuf {
+pub fn file(dir: &Path) -> PathBuf {
     dir.join(TOKEN_FILE)
 }
 
 /// The token that is saved in the folder, if there is one.
-pub(crate) fn kept(dir: &Path) -> Result<Option<FolderToken>, Failure> {
+pub fn kept(dir: &Path) -> Result<Option<FolderToken>, Error> {
     let path = file(dir);
     if let Err(error) = fs::metadata(&path)
         && matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
@@ -102,16 +77,15 @@ pub(crate) fn kept(dir: &Path) -> Result<Option<FolderToken>, Failure> {
 }
 
 /// Reads the folder's token. A damaged one counts as missing, because a given token replaces it.
-fn kept_unless_damaged(dir: &Path) -> Result<Option<FolderToken>, Failure> {
+fn kept_unless_damaged(dir: &Path) -> Result<Option<FolderToken>, Error> {
     match kept(dir) {
-        Err(failure) if failure.code == USAGE => Ok(None),
+        Err(Error::TokenFile(..)) => Ok(None),
         kept => kept,
     }
 }
 
 /// Saves a token in a folder, durably and readable only by its owner.
-pub(crate) fn keep(dir: &Path, kept: &FolderToken) -> Result<(), Failure> {
-    let failed = |error| Failure::new(FAILED, format!("{}: {error}", file(dir).display()));
+pub fn keep(dir: &Path, kept: &FolderToken) -> Result<(), Error> {
     let write = || {
         fs::create_dir_all(dir)?;
         if kept.founder {
@@ -122,7 +96,7 @@ pub(crate) fn keep(dir: &Path, kept: &FolderToken) -> Result<(), Failure> {
         }
         replace(dir, TOKEN_FILE, format!("{}\n", kept.token).as_bytes())
     };
-    write().map_err(failed)
+    write().map_err(|error| Error::File(file(dir), error))
 }
 
 /// Replaces a file in a folder, durably. Only its owner can read it.
@@ -137,31 +111,19 @@ fn replace(dir: &Path, name: &str, content: &[u8]) -> io::Result<()> {
     fs::File::open(dir)?.sync_all()
 }
 
-/// The token for a server in `dir`: the one that the user gave, or else the saved one. The caller saves a given token once it is known to
+/// The token for a server: the one that the user gave, or else the saved one. The caller saves a given token once it is known to
 /// be right. `is_member`: the folder is part of a cluster, so a token of another cluster is refused.
 ///
 /// A token in a script or a systemd unit may have been replaced since it was written there. It is ignored if the folder has a later one.
-pub(crate) fn of_server(
-    common: &Common,
-    dir: &Path,
-    is_member: bool,
-) -> Result<Option<FolderToken>, Failure> {
-    let given = given(common)?;
+pub(crate) fn of_server(config: &Config, is_member: bool) -> Result<Option<FolderToken>, Error> {
+    let (dir, given) = (&config.dir, config.token.get().cloned());
     if let Some(key) = given.as_ref().and_then(Token::client) {
-        let text = format!(
-            "the key {key} is for commands and programs that use the cluster. A machine needs the cluster's token: leave the key \
-             out if this one has it, or let `gossamer token` on another machine print it"
-        );
-        return Err(Failure::new(REFUSED, text));
+        return Err(Error::ClientKey(key.to_owned()));
     }
     let kept = if given.is_some() { kept_unless_damaged(dir)? } else { kept(dir)? };
     match (given, kept) {
         (Some(given), Some(kept)) if kept.is_later_than(&given, dir) => {
-            tell!(
-                "This token of cluster {} was replaced: {} has a later one, which is used",
-                given.name(),
-                file(dir).display()
-            );
+            config.events.send(Event::TokenReplaced(given.name(), &file(dir)));
             Ok(Some(kept))
         }
         (Some(given), Some(kept)) if is_member || kept.founder => {
@@ -181,23 +143,23 @@ pub(crate) fn of_server(
 }
 
 /// Fails if the token saved in the folder belongs to a different cluster than `token`.
-pub(crate) fn check(dir: &Path, token: &Token) -> Result<(), Failure> {
+pub(crate) fn check(dir: &Path, token: &Token) -> Result<(), Error> {
     kept_unless_damaged(dir)?.map_or(Ok(()), |kept| kept.check(token, dir))
 }
 
 /// Returns which machines a process without a token trusts.
-pub(crate) fn no_token(common: &Common) -> Trust {
-    if common.insecure { Trust::Insecure } else { Trust::Loopback }
+pub fn no_token(is_insecure: bool) -> Trust {
+    if is_insecure { Trust::Insecure } else { Trust::Loopback }
 }
 
 #[cfg(test)]
 mod tests {
-    use clap::Parser;
+    use gossamer_client::Kind;
     use gossamer_proto::v1::Access;
     use gossamer_world::random::Kernel;
 
     use super::*;
-    use crate::args::Arguments;
+    use crate::config::GivenToken;
 
     /// A member starts with the latest token that it knows, whichever it was given. A token of another cluster is refused.
     #[test]
@@ -215,35 +177,18 @@ mod tests {
         let access = Access { secrets, cluster_id, ..Access::default() };
         fs::write(dir.path().join("access"), access.to_file()).unwrap();
         let started = |given: &Token| {
-            let typed = Arguments::try_parse_from(["gossamer", "up", "--token", &given.to_string()]).unwrap();
-            of_server(&typed.common, dir.path(), true).map(|kept| kept.map(|kept| (kept.token, kept.is_kept)))
+            let token = GivenToken::Token(given.clone());
+            let config = Config { dir: dir.path().to_owned(), token, ..Config::default() };
+            of_server(&config, true).map(|kept| kept.map(|kept| (kept.token, kept.is_kept)))
         };
         assert_eq!(started(&first).unwrap(), Some((second.clone(), true)));
         assert_eq!(started(&second).unwrap(), Some((second.clone(), true)));
         assert_eq!(started(&third).unwrap(), Some((third.clone(), false)));
-        assert_eq!(started(&Token::draw("lab", &Kernel).unwrap()).unwrap_err().code, REFUSED);
-        assert_eq!(started(&first.for_client("anna", &Kernel).unwrap()).unwrap_err().code, REFUSED);
+        assert_eq!(started(&Token::draw("lab", &Kernel).unwrap()).unwrap_err().kind(), Kind::Refused);
+        assert_eq!(started(&first.for_client("anna", &Kernel).unwrap()).unwrap_err().kind(), Kind::Refused);
         fs::write(file(dir.path()), "damaged").unwrap();
         assert_eq!(started(&third).unwrap(), Some((third, false)), "it replaces the damaged one");
         assert_eq!(started(&first).unwrap(), Some((second, false)), "a former one does not");
-    }
-
-    /// `--token-file` takes precedence over a token, which may be set permanently in the environment. An empty token counts as none.
-    #[test]
-    fn the_first_of_several() {
-        let dir = tempfile::tempdir().unwrap();
-        let [saved, typed] = ["saved", "typed"].map(|name| Token::draw(name, &Kernel).unwrap());
-        let (path, text) = (file(dir.path()), typed.to_string());
-        fs::write(&path, saved.to_string()).unwrap();
-        let path = path.to_str().unwrap();
-        let found = |options: &[&str]| {
-            let parsed = Arguments::try_parse_from([&["gossamer", "ls"][..], options].concat()).unwrap();
-            assert_eq!(is_given(&parsed.common), given(&parsed.common).unwrap().is_some());
-            given(&parsed.common).unwrap()
-        };
-        assert_eq!(found(&["--token", &text, "--token-file", path]), Some(saved));
-        assert_eq!(found(&["--token", &text]), Some(typed));
-        assert_eq!(found(&["--token", " "]), None);
     }
 
     /// A token that was kept can be read again, only by its owner. A damaged file does not count as a missing one.
@@ -261,6 +206,6 @@ mod tests {
         let rights = fs::metadata(file(dir.path())).unwrap().permissions().mode();
         assert_eq!(rights & 0o777, 0o600);
         fs::write(file(dir.path()), "lab.abc").unwrap();
-        assert_eq!(kept(dir.path()).err().unwrap().code, USAGE);
+        assert_eq!(kept(dir.path()).err().unwrap().kind(), Kind::Usage);
     }
 }

@@ -12,15 +12,13 @@ use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
 
 use super::{members, no_token, replace};
-use crate::args::Common;
-use crate::failure::{FAILED, Failure};
-use crate::show::tell;
+use crate::{Config, Error, Event, Events};
 
 const FILE: &str = "machine-key";
 
 /// The credentials of a process with this folder: its token, its key, and the keys of other machines and clients. If the folder has no key,
-/// a new one is generated, which [`keep`] stores.
-pub(crate) fn credentials(dir: &Path, token: Token) -> Credentials {
+/// a new one is generated, which a server stores.
+pub fn credentials(dir: &Path, token: Token) -> Credentials {
     let known = members::kept(dir, &token);
     let credentials = Credentials::new(token, key(dir).unwrap_or_else(MachineKey::draw));
     credentials.know(known.machines());
@@ -30,8 +28,8 @@ pub(crate) fn credentials(dir: &Path, token: Token) -> Credentials {
 }
 
 /// The credentials of a client that was given this token. If the token's file is in a data folder, the client also uses the key there.
-pub(crate) fn of_client(common: &Common, token: Token) -> Credentials {
-    let dir = common.token_file.as_deref().and_then(Path::parent).filter(|dir| dir.join(FILE).exists());
+pub fn of_client(token: Token, token_file: Option<&Path>) -> Credentials {
+    let dir = token_file.and_then(Path::parent).filter(|dir| dir.join(FILE).exists());
     let remembered = HintFile::of_user(&token);
     let credentials = match dir {
         Some(dir) => credentials(dir, token),
@@ -41,9 +39,9 @@ pub(crate) fn of_client(common: &Common, token: Token) -> Credentials {
     credentials
 }
 
-/// Which machines a server with this folder trusts.
-pub(crate) fn trust(dir: &Path, token: Option<Token>, common: &Common) -> Trust {
-    token.map_or_else(|| no_token(common), |token| Trust::Cluster(credentials(dir, token)))
+/// Which machines a server trusts.
+pub fn trust(config: &Config, token: Option<Token>) -> Trust {
+    token.map_or_else(|| no_token(config.insecure), |token| Trust::Cluster(credentials(&config.dir, token)))
 }
 
 fn key(dir: &Path) -> Option<MachineKey> {
@@ -51,22 +49,16 @@ fn key(dir: &Path) -> Option<MachineKey> {
 }
 
 /// Stores the key of a server in its folder, unless it is there.
-pub(crate) fn keep(dir: &Path, trust: &Trust) -> Result<(), Failure> {
+pub(crate) fn keep(dir: &Path, trust: &Trust, events: &Events) -> Result<(), Error> {
     let Trust::Cluster(credentials) = trust else { return Ok(()) };
     let (path, key) = (dir.join(FILE), credentials.key().pkcs8());
-    let failed = |error: io::Error| Failure::new(FAILED, format!("{}: {error}", path.display()));
-    let lost = match fs::read(&path) {
+    let failed = |error| Error::File(path.clone(), error);
+    match fs::read(&path) {
         Ok(kept) if kept == key => return Ok(()),
-        Ok(_) => Some("is damaged"),
+        Ok(_) => events.send(Event::KeyDamaged(&path)),
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
-        Err(_) => members::is_there(dir).then_some("is gone"),
-    };
-    if let Some(lost) = lost {
-        tell!(
-            "{} {lost}: this machine gets another key. If the cluster refuses it, start it once with --token-file FILE; \
-             `gossamer token` on another machine prints the token",
-            path.display()
-        );
+        Err(_) if members::is_there(dir) => events.send(Event::KeyGone(&path)),
+        Err(_) => {}
     }
     replace(dir, FILE, key).map_err(failed)
 }
@@ -85,7 +77,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let start = || {
             let credentials = credentials(dir.path(), Token::draw("lab", &Kernel).unwrap());
-            keep(dir.path(), &Trust::Cluster(credentials.clone())).unwrap();
+            keep(dir.path(), &Trust::Cluster(credentials.clone()), &Events::default()).unwrap();
             credentials.key().public()
         };
         let first = start();

@@ -16,8 +16,6 @@ use gossamer_proto::standing::Standing;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::show::escape::escaped;
-
 /// After this time without any leader a server counts as ready: machines that boot together must not wait for one another.
 const LEADERLESS_READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// After this time a server counts as ready whatever it lacks: a machine that boots must not hang.
@@ -54,7 +52,7 @@ pub(crate) async fn follow(mut standing: watch::Receiver<Standing>) {
 }
 
 /// Says that the server has begun to stop.
-pub(crate) fn stopping() {
+pub fn stopping() {
     send("STOPPING=1");
 }
 
@@ -71,7 +69,10 @@ fn status(standing: &Standing) -> String {
     match standing {
         Standing::Leaderless(what) | Standing::Behind(what) => {
             // A line break would begin another message.
-            format!("STATUS=waiting for {}", escaped(what))
+            let escaped = |letter: char| {
+                if letter.is_control() { letter.escape_default().to_string() } else { letter.into() }
+            };
+            format!("STATUS=waiting for {}", what.chars().map(escaped).collect::<String>())
         }
         Standing::Whole => "STATUS=running".to_owned(),
     }

@@ -11,10 +11,9 @@ use gossamer_proto::channel::Channels;
 use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 
-use super::clusters;
-use crate::args::Common;
-use crate::failure::{Failure, REFUSED, USAGE};
-use crate::show::tell;
+use crate::config::GivenQueues;
+use crate::join::FoundingError;
+use crate::{Error, Event, Events};
 
 /// How long clusters may take to answer before this machine founds one. Each machine can answer twice in this time, because an answer may
 /// be lost or late.
@@ -25,16 +24,16 @@ const LATE_ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 const MAX_ADDRESS_CHARS: usize = 60;
 
 /// Checks that the queue servers that a server was told to use belong to its cluster, as far as they answer.
-pub(crate) async fn check(common: &Common, trust: &Trust) -> Result<(), Failure> {
-    match refusals(&common.queue, trust).await.into_iter().next() {
-        Some((_, error @ ConnectError::Address(_))) => Err(refused(common, &error)),
-        Some((_, error)) => Err(Failure::new(REFUSED, error)),
+pub async fn check(given: &GivenQueues, trust: &Trust) -> Result<(), Error> {
+    match refusals(&given.addresses, trust).await.into_iter().next() {
+        Some((_, error @ ConnectError::Address(_))) => Err(refused(given, error)),
+        Some((_, error)) => Err(Error::GivenQueue { from: "", error }),
         None => Ok(()),
     }
 }
 
 /// The queue servers that can never be used, and why. One that does not answer may still come up.
-pub(super) async fn refusals(queues: &[String], trust: &Trust) -> Vec<(String, ConnectError)> {
+pub async fn refusals(queues: &[String], trust: &Trust) -> Vec<(String, ConnectError)> {
     let channels = Channels::new(&World::real(), trust.clone());
     let mut refusals = Vec::new();
     for queue in queues {
@@ -50,10 +49,9 @@ pub(super) async fn refusals(queues: &[String], trust: &Trust) -> Vec<(String, C
 /// Checks whether a machine without a token may found a cluster. It may not if there is one that it could have been
 /// meant to join: the one that GOSSAMER_QUEUE names, which is exported for other commands, or any on the LAN. If the
 /// new cluster was given a name, only those of that name count on the LAN.
-pub(crate) async fn may_found(common: &Common, name: Option<&str>) -> Result<(), Failure> {
-    if let Some((_, error)) = refusals(&common.queue, &Trust::Insecure).await.into_iter().next() {
-        let text = format!("GOSSAMER_QUEUE: {error}. To create another cluster here, unset GOSSAMER_QUEUE");
-        return Err(Failure::new(USAGE, text));
+pub(crate) async fn may_found(given: &GivenQueues, name: Option<&str>) -> Result<(), FoundingError> {
+    if let Some((_, error)) = refusals(&given.addresses, &Trust::Insecure).await.into_iter().next() {
+        return Err(FoundingError::ExportedQueue(error));
     }
     let mut heard =
         discovery::census(discovery::Config::new(World::real(), None), FOUNDING_CENSUS_TIMEOUT).await;
@@ -61,13 +59,7 @@ pub(crate) async fn may_found(common: &Common, name: Option<&str>) -> Result<(),
     if heard.is_empty() {
         return Ok(());
     }
-    let mut lines = vec!["on this network there is already".to_owned()];
-    lines.extend(clusters(&heard).iter().map(|heard| format!("  {heard}")));
-    let other = if name.is_some() { "another NAME" } else { "NAME" };
-    lines.push(format!(
-        "To join it, give its token: `gossamer token` on one of its machines prints it. To create another: --cluster {other}"
-    ));
-    Err(Failure::lines(REFUSED, lines))
+    Err(FoundingError::ClusterExists { heard, is_named: name.is_some() })
 }
 
 /// Whether the user may have wanted a machine without a token to join this cluster. `name` is the name that was given for a new cluster.
@@ -77,7 +69,12 @@ fn may_be_meant(heard: &discovery::Heard, name: Option<&str>) -> bool {
 
 /// Tells the user of a cluster that answers only after [`may_found`] has let this machine found another one in `dir`. Stops listening once
 /// other machines have joined the new cluster, because then it is wanted.
-pub(crate) async fn warn_of_late_cluster(known: discovery::Handle, name: Option<String>, dir: PathBuf) {
+pub(crate) async fn warn_of_late_cluster(
+    known: discovery::Handle,
+    name: Option<String>,
+    dir: PathBuf,
+    events: Events,
+) {
     let mut found = known.found();
     let late = |found: &discovery::Found| {
         found.foreign.iter().find(|heard| may_be_meant(heard, name.as_deref())).cloned()
@@ -86,38 +83,34 @@ pub(crate) async fn warn_of_late_cluster(known: discovery::Handle, name: Option<
     let _ = tokio::time::timeout(LATE_ANSWER_TIMEOUT, found.wait_for(is_decided)).await;
     let late = late(&found.borrow());
     if let Some(late) = late {
-        tell!(
-            "On this network there is also {late}, which answered late. If this machine was to join it, and nothing is stored here \
-             yet: stop this process, delete everything in {}, and give the token when you start it again. `gossamer token` on a \
-             machine of that cluster prints it",
-            dir.display()
-        );
+        events.send(Event::LateCluster(late, &dir));
     }
 }
 
 /// The queue servers that GOSSAMER_QUEUE names, without those of other clusters.
-pub(crate) async fn of_cluster(common: &Common, trust: &Trust) -> Vec<String> {
-    let refusals = refusals(&common.queue, trust).await;
-    for (_, error) in &refusals {
-        tell!("queue servers of other clusters are ignored: {}", refused(common, error).message);
+pub(crate) async fn of_cluster(given: &GivenQueues, trust: &Trust, events: &Events) -> Vec<String> {
+    let mut queues = given.addresses.clone();
+    for (queue, error) in refusals(&given.addresses, trust).await {
+        queues.retain(|other| *other != queue);
+        events.send(Event::QueueIgnored(refused(given, error)));
     }
-    let is_refused = |queue: &String| refusals.iter().any(|(refused, _)| refused == queue);
-    common.queue.iter().filter(|queue| !is_refused(queue)).cloned().collect()
+    queues
 }
 
-/// The failure for an address that cannot be used. It begins with the option or variable that gave the address.
-pub(crate) fn refused(common: &Common, error: &ConnectError) -> Failure {
-    let from = match common.queue[..] {
+/// The error for an address that cannot be used. It begins with the option or variable that gave the address.
+pub fn refused(given: &GivenQueues, error: ConnectError) -> Error {
+    let from = match given.addresses[..] {
         [] => "",
-        _ if common.is_queue_exported => "GOSSAMER_QUEUE: ",
+        _ if given.is_exported => "GOSSAMER_QUEUE: ",
         _ => "--queue: ",
     };
-    match error {
-        ConnectError::Address(typed) => {
-            let why = address::reached(typed).err().map_or_else(|| error.to_string(), |why| why.to_string());
-            let typed: String = typed.chars().take(MAX_ADDRESS_CHARS).collect();
-            Failure::new(USAGE, format!("{from}{typed:?}: {why}"))
-        }
-        error => Failure::new(REFUSED, format!("{from}{error}")),
-    }
+    Error::GivenQueue { from, error }
+}
+
+/// Why an address cannot be used.
+pub(crate) fn reason(error: &ConnectError) -> String {
+    let ConnectError::Address(typed) = error else { return error.to_string() };
+    let why = address::reached(typed).err().map_or_else(|| error.to_string(), |why| why.to_string());
+    let typed: String = typed.chars().take(MAX_ADDRESS_CHARS).collect();
+    format!("{typed:?}: {why}")
 }

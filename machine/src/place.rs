@@ -2,7 +2,7 @@
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use gossamer_cluster_node::folder::Folder;
 use gossamer_proto::address::Listen;
@@ -10,14 +10,16 @@ use gossamer_proto::listener::{BindError, Bound};
 use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 
-use crate::failure::{FAILED, Failure, REFUSED};
+use crate::Error;
 
 /// The gRPC port of a queue server; the next one is for HTTP.
-pub(crate) use gossamer_proto::address::QUEUE_PORT;
+pub use gossamer_proto::address::QUEUE_PORT;
 /// The first port of a node; it also uses the next one.
-pub(crate) const NODE_PORT: u16 = 4168;
+pub const NODE_PORT: u16 = 4168;
 /// The default data folder of root and of the service.
-pub(crate) const ROOT_DATA_DIR: &str = "/var/lib/gossamer";
+pub const ROOT_DATA_DIR: &str = "/var/lib/gossamer";
+/// The folder of a queue server within the data folder.
+pub const QUEUE_SERVER_DIR: &str = "queue-server";
 /// How many pairs of ports are tried before giving up.
 const MAX_PORT_PAIRS: u16 = 200;
 
@@ -38,40 +40,41 @@ impl ProgramPort {
         typed: Option<Listen>,
         is_open: bool,
         trust: &Trust,
-    ) -> Result<SocketAddr, Failure> {
+    ) -> Result<SocketAddr, Error> {
         let host = if is_open { host(trust) } else { Ipv4Addr::LOCALHOST.into() };
         let at = typed.unwrap_or_default().or(SocketAddr::new(host, self.port));
         if is_open || at.ip().to_canonical().is_loopback() {
             return Ok(at);
         }
-        let text = format!(
-            "{} {at}: connections of other machines would not be encrypted; give {}, or --plain if the network is safe",
-            self.option, self.encrypted_by
-        );
-        Err(Failure::new(REFUSED, text))
+        Err(Error::Unencrypted { option: self.option, at, encrypted_by: self.encrypted_by })
     }
 }
 
 /// The default data folder: `/var/lib/gossamer` as root, else `~/.local/share/gossamer`.
-pub(crate) fn base() -> Result<PathBuf, Failure> {
+pub fn base() -> Result<PathBuf, Error> {
     if rustix::process::geteuid().is_root() {
         return Ok(PathBuf::from(ROOT_DATA_DIR));
     }
     match std::env::var_os("HOME") {
         Some(home) if !home.is_empty() => Ok(PathBuf::from(home).join(".local/share/gossamer")),
-        _ => Err(Failure::new(FAILED, "HOME is not set; use --dir")),
+        _ => Err(Error::NoHome),
     }
 }
 
 /// The path of a new folder for a cluster that is removed at the end. The name is random, not the process id: a killed process leaves its
 /// folder behind, and in a container the next process often has the same id.
-pub(crate) fn temporary(command: &str) -> PathBuf {
+pub fn temporary(command: &str) -> PathBuf {
     std::env::temp_dir().join(format!("gossamer-{command}-{:016x}", World::real().random.number()))
+}
+
+/// The folder of a node of [`Role::Dev`](crate::config::Role::Dev). Numbers begin with 1.
+pub fn dev_node(dir: &Path, number: u16) -> PathBuf {
+    dir.join(format!("node-{number}"))
 }
 
 /// The default address to listen on: all addresses if that is allowed, else loopback. The one for all IPv6 addresses
 /// includes IPv4, but not every kernel has IPv6.
-pub(crate) fn host(trust: &Trust) -> IpAddr {
+pub fn host(trust: &Trust) -> IpAddr {
     match trust {
         Trust::Loopback => Ipv4Addr::LOCALHOST.into(),
         // Clients are not authenticated in this mode, and IPv6 addresses are often reachable from the whole Internet.
@@ -86,24 +89,23 @@ pub(crate) fn host(trust: &Trust) -> IpAddr {
 }
 
 /// Binds exactly this address.
-pub(crate) async fn bind(world: &World, addr: SocketAddr, trust: &Trust) -> Result<Bound, Failure> {
-    Bound::bind(world, addr, trust).await.map_err(|error| bind_failure(&error))
+pub async fn bind(world: &World, addr: SocketAddr, trust: &Trust) -> Result<Bound, Error> {
+    Ok(Bound::bind(world, addr, trust).await?)
 }
 
-/// The failure for an address at which this process cannot listen. It says what to do.
-pub(crate) fn bind_failure(error: &BindError) -> Failure {
-    let BindError::Io(addr, why) = error else { return Failure::new(REFUSED, error) };
-    let next = match why.kind() {
-        io::ErrorKind::AddrInUse => {
-            "; is another gossamer running here? `ss -lntp` shows which program has this port"
-        }
-        io::ErrorKind::AddrNotAvailable => "; `ip -brief address` shows which addresses this machine has now",
-        io::ErrorKind::PermissionDenied if (1..1024).contains(&addr.port()) => {
-            "; ports below 1024 are for root, so take a higher one"
-        }
-        _ => "",
-    };
-    Failure::new(FAILED, format!("{error}{next}"))
+/// Binds this port on loopback or, if it is taken, any other.
+pub(crate) async fn bind_loopback(world: &World, port: u16) -> Result<Bound, Error> {
+    let at = |port| bind(world, SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port), &Trust::Loopback);
+    match at(port).await {
+        Ok(bound) => Ok(bound),
+        Err(_) => at(0).await,
+    }
+}
+
+/// The address at which this machine reaches its own listener.
+pub(crate) fn reached_locally(listens: SocketAddr) -> SocketAddr {
+    let host = if listens.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { listens.ip() };
+    SocketAddr::new(host, listens.port())
 }
 
 /// Whether the error is specific to the port, so that another port of the same host may work.
@@ -120,7 +122,7 @@ pub(crate) async fn bind_node(
     listen: Option<Listen>,
     data: Option<Listen>,
     trust: &Trust,
-) -> Result<(Bound, Bound), Failure> {
+) -> Result<(Bound, Bound), Error> {
     let (listen, data) = (listen.unwrap_or_default(), data.unwrap_or_default());
     // A host that was given for one of them applies to both.
     let host = listen.or(data.or(SocketAddr::new(host(trust), NODE_PORT)));
@@ -139,9 +141,7 @@ pub(crate) async fn bind_node(
         let pairs = pairs.map(|(control, other)| (listen.or(at(control)), data.or(at(other))));
         bind_free(world, first, pairs, trust).await?
     };
-    folder
-        .keep_ports(bound.0.addr().port(), bound.1.addr().port())
-        .map_err(|error| Failure::new(FAILED, error))?;
+    folder.keep_ports(bound.0.addr().port(), bound.1.addr().port()).map_err(Error::part)?;
     Ok(bound)
 }
 
@@ -151,22 +151,24 @@ async fn bind_free(
     first: u16,
     pairs: impl Iterator<Item = (SocketAddr, SocketAddr)>,
     trust: &Trust,
-) -> Result<(Bound, Bound), Failure> {
+) -> Result<(Bound, Bound), Error> {
     let mut last = String::new();
     for (control, data) in pairs {
         match (Bound::bind(world, control, trust).await, Bound::bind(world, data, trust).await) {
             (Ok(control), Ok(data)) => return Ok((control, data)),
             (Err(error), _) | (_, Err(error)) if !is_port_specific(&error) => {
-                return Err(bind_failure(&error));
+                return Err(error.into());
             }
             (Err(error), _) | (_, Err(error)) => last = error.to_string(),
         }
     }
-    Err(Failure::new(FAILED, format!("no free ports from {first} on: {last}")))
+    Err(Error::NoFreePorts { first, last })
 }
 
 #[cfg(test)]
 mod tests {
+    use gossamer_client::Kind;
+
     use super::*;
 
     /// No process gets the folder of another one.
@@ -187,11 +189,11 @@ mod tests {
             (4068, io::ErrorKind::AddrNotAvailable, "which addresses", false),
             (443, io::ErrorKind::PermissionDenied, "below 1024", true),
         ] {
-            let (error, failure) = (error(port, kind), bind_failure(&error(port, kind)));
-            assert!(failure.code == FAILED && failure.message.contains(next), "{failure:?}");
+            let (error, failure) = (error(port, kind), Error::from(error(port, kind)));
+            assert!(failure.kind() == Kind::Failed && failure.to_string().contains(next), "{failure:?}");
             assert_eq!(is_port_specific(&error), helps, "{error}");
         }
-        assert!(!bind_failure(&error(4068, io::ErrorKind::PermissionDenied)).message.contains(';'));
+        assert!(!Error::from(error(4068, io::ErrorKind::PermissionDenied)).to_string().contains(';'));
     }
 
     /// Other machines are served only if the port is open to them, whatever address was typed.
@@ -203,7 +205,9 @@ mod tests {
             assert_eq!(at(typed, false).unwrap().to_string(), here);
         }
         let refused = at("0.0.0.0", false).unwrap_err();
-        assert!(refused.code == REFUSED && refused.message.contains("--cert and --key, or --plain"));
+        assert!(
+            refused.kind() == Kind::Refused && refused.to_string().contains("--cert and --key, or --plain")
+        );
         assert_eq!(at("0.0.0.0", true).unwrap().to_string(), "0.0.0.0:4070");
     }
 }

@@ -1,4 +1,4 @@
-//! The MQTT broker, which `up` and `dev` run beside the node.
+//! The MQTT broker, which runs beside each node.
 //!
 //! It has a thread of its own with a lower priority: however busy topics are, Raft and files do not wait for them.
 
@@ -18,10 +18,9 @@ use tokio::runtime::Builder;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
-use crate::args::{Mqtt, MqttAt};
-use crate::failure::{FAILED, Failure};
+use crate::config::MqttAt;
 use crate::place::{self, ProgramPort};
-use crate::show::tell;
+use crate::{Config, Error, Event};
 
 /// The port of MQTT without encryption.
 const PLAIN_PORT: ProgramPort =
@@ -32,18 +31,14 @@ const TLS_PORT: u16 = 8883;
 const NICE_INCREMENT: i32 = 10;
 
 /// A broker whose ports are bound.
-pub(super) struct BoundBroker {
-    pub(super) broker: Broker,
+pub(crate) struct BoundBroker {
+    pub(crate) broker: Broker,
     ports: Vec<(Bound, Option<Arc<Certificate>>)>,
 }
 
 impl BoundBroker {
-    /// Tells the user where MQTT clients are served.
-    pub(super) fn tell(&self) {
-        let at: Vec<String> = self.ports.iter().map(|(bound, _)| bound.addr().to_string()).collect();
-        if !at.is_empty() {
-            tell!("MQTT on {}", at.join(" and "));
-        }
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = SocketAddr> {
+        self.ports.iter().map(|(bound, _)| bound.addr())
     }
 }
 
@@ -51,43 +46,28 @@ impl BoundBroker {
 pub(super) async fn bind(
     world: &World,
     dir: &Path,
-    mqtt: &Mqtt,
-    certificate: Option<Arc<Certificate>>,
+    at: Option<MqttAt>,
+    machine: &Config,
     trust: &Trust,
-) -> Result<BoundBroker, Failure> {
-    let mut ports = Vec::new();
-    if !matches!(mqtt.mqtt, Some(MqttAt::Off)) {
-        ports.extend(open_port(world, mqtt, trust).await?.map(|bound| (bound, None)));
-        if certificate.is_some() {
-            let at = SocketAddr::new(place::host(trust), TLS_PORT);
-            match port(world, at, false, trust).await? {
-                Some(bound) => ports.push((bound, certificate)),
-                None => {
-                    tell!(
-                        "MQTT is not served on port {TLS_PORT}, which another program has: `ss -lntp` shows which"
-                    );
-                }
-            }
+) -> Result<BoundBroker, Error> {
+    let (broker, mut ports) = (Broker::new(world, dir.to_owned()), Vec::new());
+    let typed = match at {
+        Some(MqttAt::Off) => return Ok(BoundBroker { broker, ports }),
+        Some(MqttAt::At(listen)) => Some(listen),
+        None => None,
+    };
+    let plain = port(world, PLAIN_PORT.at(typed, machine.plain, trust)?, typed.is_some(), trust).await?;
+    ports.extend(plain.map(|bound| (bound, None)));
+    if machine.certificate.is_some() {
+        match port(world, SocketAddr::new(place::host(trust), TLS_PORT), false, trust).await? {
+            Some(bound) => ports.push((bound, machine.certificate.clone())),
+            None => machine.events.send(Event::MqttPortTaken(TLS_PORT)),
         }
     }
-    Ok(BoundBroker { broker: Broker::new(world, dir.to_owned()), ports })
+    Ok(BoundBroker { broker, ports })
 }
 
-/// The port for clients that do not encrypt.
-async fn open_port(world: &World, mqtt: &Mqtt, trust: &Trust) -> Result<Option<Bound>, Failure> {
-    let typed = match mqtt.mqtt {
-        Some(MqttAt::At(listen)) => Some(listen),
-        _ => None,
-    };
-    port(world, PLAIN_PORT.at(typed, mqtt.plain, trust)?, typed.is_some(), trust).await
-}
-
-async fn port(
-    world: &World,
-    at: SocketAddr,
-    is_wanted: bool,
-    trust: &Trust,
-) -> Result<Option<Bound>, Failure> {
+async fn port(world: &World, at: SocketAddr, is_wanted: bool, trust: &Trust) -> Result<Option<Bound>, Error> {
     match Bound::bind(world, at, trust).await {
         Ok(bound) => Ok(Some(bound)),
         Err(error @ BindError::Io(..)) if !is_wanted => {
@@ -97,24 +77,20 @@ async fn port(
             world.alerts.raise(&what, Alert::warning(About::Port, &what, next));
             Ok(None)
         }
-        Err(error) => Err(place::bind_failure(&error)),
+        Err(error) => Err(error.into()),
     }
 }
 
 /// Runs the broker until shutdown.
-pub(super) async fn serve(bind: BoundBroker, shutdown: CancellationToken) -> Result<(), Failure> {
+pub(super) async fn serve(bind: BoundBroker, shutdown: CancellationToken) -> Result<(), Error> {
     let (ended, end) = oneshot::channel();
     let run = move || {
         let ran = run(bind, shutdown);
         // If the receiver is gone, the process is ending, and the result does not matter.
         let _ = ended.send(ran);
     };
-    let failed = |error: io::Error| Failure::new(FAILED, format!("the MQTT broker cannot run: {error}"));
-    std::thread::Builder::new().name("mqtt".to_owned()).spawn(run).map_err(failed)?;
-    match end.await {
-        Ok(ran) => ran.map_err(failed),
-        Err(_) => Err(Failure::new(FAILED, "the MQTT broker has ended by itself")),
-    }
+    std::thread::Builder::new().name("mqtt".to_owned()).spawn(run).map_err(Error::Broker)?;
+    end.await.map_err(|_| Error::BrokerEnded)?.map_err(Error::Broker)
 }
 
 fn run(BoundBroker { broker, ports }: BoundBroker, shutdown: CancellationToken) -> io::Result<()> {

@@ -2,8 +2,8 @@
 //! server that started anyway would write to the disk below, and its files would be hidden once the disk is mounted.
 //!
 //! # Layout
-//! - [`diverged`]: moves away what a diverged node left; [`fingerprint`]: which directory is at a path; [`note`]: what is noted
-//!   about a folder; [`notes`]: the file with these notes
+//! - `diverged`: moves away what a diverged node left; `fingerprint`: which directory is at a path; `note`: what is noted
+//!   about a folder; `notes`: the file with these notes
 //!
 //! # Invariants
 //! - A folder is checked before anything is created in it. A node starts even if the notes cannot be read or written.
@@ -32,9 +32,9 @@ use gossamer_proto::token::Token;
 use gossamer_queue_server as queue_server;
 use gossamer_world::{World, mounts};
 
-use crate::failure::{Failure, REFUSED, USAGE};
+use crate::{Error, config};
 pub(crate) use diverged::replace_diverged;
-pub(crate) use fingerprint::resolved;
+pub use fingerprint::resolved;
 use fingerprint::{Fingerprint, FolderChange};
 use note::{Note, Role};
 
@@ -45,25 +45,14 @@ const ADVICE_IF_COVERED: &str = "Another disk is mounted there. To start over on
 /// How long the search for unmounted disks may take: a file server that hangs would block it for ever.
 const MOUNT_CHECK_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The server that is about to start in a folder.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Server {
-    /// Queue server and node.
-    Up,
-    Node,
-    Queue,
-    /// A cluster for trying things out, whose folder may be recreated at any time.
-    Dev,
-}
-
-impl Server {
+impl config::Role {
     /// Files that show that this server was there before, apart from the node's identity.
     fn traces(self) -> &'static [&'static str] {
         match self {
-            Server::Up => &["token", "queue-server/cluster"],
-            Server::Node => &["token"],
-            Server::Queue => &["token", "cluster"],
-            Server::Dev => &["queue-server/cluster"],
+            Self::Up => &["token", "queue-server/cluster"],
+            Self::Node => &["token"],
+            Self::Queue => &["token", "cluster"],
+            Self::Dev { .. } => &["queue-server/cluster"],
         }
     }
 }
@@ -81,10 +70,10 @@ pub(crate) struct FolderState {
 /// there. `has_token`: the server is to join the cluster of a token that was given now.
 pub(crate) fn look(
     dir: &Path,
-    server: Server,
+    server: config::Role,
     has_token: bool,
     is_new: bool,
-) -> Result<FolderState, Failure> {
+) -> Result<FolderState, Error> {
     // If the folder cannot be read, the server itself says so when it opens it.
     let Ok(member) = folder::member(&World::real(), dir) else { return Ok(FolderState::default()) };
     let is_used = member.is_some() || server.traces().iter().any(|trace| dir.join(trace).exists());
@@ -102,15 +91,15 @@ pub(crate) fn look(
         Some(member) => format!("is node {} of {}", member.node_id, member.cluster_name),
         None => emptiness(dir).to_owned(),
     };
-    let refused = |why: &str, next: &str| {
-        let next = if server == Server::Dev { "If it is gone, use another --dir" } else { next };
-        let text = format!("{} {is} and {why}: is its disk mounted? {next}", dir.display());
-        Err(Failure::new(REFUSED, text))
+    let is_dev = matches!(server, config::Role::Dev { .. });
+    let refused = |why: &str, advice: &'static str| {
+        let advice = if is_dev { "If it is gone, use another --dir" } else { advice };
+        Err(Error::Unmounted { dir: dir.to_owned(), found: format!("{is} and {why}"), advice })
     };
     if let (Some(note), Some(now)) = (&was, now) {
         let is_its_cluster = member.is_some_and(|member| hex(&member.cluster_id) == note.cluster_id);
         // A node that was never admitted has lost nothing.
-        let is_free = server == Server::Dev || has_token && note.role == Role::Waiting;
+        let is_free = is_dev || has_token && note.role == Role::Waiting;
         let was = format!("was {note}");
         match now {
             // A server that skipped this check may have started below the mount point while the disk was unmounted. It is refused unless it
@@ -135,13 +124,18 @@ pub(crate) fn look(
     }
 }
 
+/// Fails if the disk of a machine's data folder seems not to be mounted.
+pub fn check_mounted(dir: &Path) -> Result<(), Error> {
+    look(dir, config::Role::Up, true, false).map(drop)
+}
+
 /// Whether a node has used the folder.
-pub(crate) fn has_node(dir: &Path) -> bool {
+pub fn has_node(dir: &Path) -> bool {
     names::FIRST_FILES.iter().any(|name| dir.join(name).exists())
 }
 
 /// Fails if no node has used the folder yet, and a node would take some of the user's files there for its own.
-pub(crate) fn check_names(dir: &Path) -> Result<(), Failure> {
+pub(crate) fn check_names(dir: &Path) -> Result<(), Error> {
     if has_node(dir) {
         return Ok(());
     }
@@ -157,27 +151,18 @@ pub(crate) fn check_names(dir: &Path) -> Result<(), Failure> {
     let Some(taken) = entries.find(is_in_the_way) else {
         return Ok(());
     };
-    let text = format!(
-        "{} has no node in it, and a new one would delete or replace {}; move that away, or use another --dir",
-        dir.display(),
-        taken.path().display()
-    );
-    Err(Failure::new(USAGE, text))
+    Err(Error::InTheWay { dir: dir.to_owned(), entry: taken.path() })
 }
 
 /// Fails if the folder's node is a member of another cluster than that of `token`. This is known even if the folder has lost its token.
-pub(crate) fn check_cluster(dir: &Path, token: &Token) -> Result<(), Failure> {
+pub(crate) fn check_cluster(dir: &Path, token: &Token) -> Result<(), Error> {
     // If the folder cannot be read, the server itself says so when it opens it.
     let Ok(Some(member)) = folder::member(&World::real(), dir) else { return Ok(()) };
     if member.cluster_id[..] == token.cluster()[..] {
         return Ok(());
     }
-    let text = format!(
-        "{} belongs to cluster {}, but the token is of a different one; give the right token or another --dir",
-        dir.display(),
-        member.cluster_name
-    );
-    Err(Failure::new(REFUSED, text))
+    let advice = "give the right token or another --dir";
+    Err(Error::OtherCluster { dir: dir.to_owned(), name: member.cluster_name, advice })
 }
 
 /// Describes a folder without a node, for messages.
@@ -216,7 +201,7 @@ fn missing(at: &Path) -> Option<PathBuf> {
 }
 
 /// Notes that a folder has a token and is to become a member soon.
-pub(crate) fn note_token(dir: &Path, token: &Token) {
+pub fn note_token(dir: &Path, token: &Token) {
     note(dir, token.name(), &hex(token.cluster()), Role::Waiting);
 }
 
@@ -245,7 +230,7 @@ pub(crate) fn note_queue(config: &queue_server::Config) {
 }
 
 /// Notes the folder of `gossamer dev`, if it is on a disk that may be missing at the next start.
-pub(crate) fn note_dev(dir: &Path) {
+pub fn note_dev(dir: &Path) {
     let at = resolved(dir);
     if Fingerprint::of(&at).is_ok_and(|fingerprint| !fingerprint.is_on_root(&at)) {
         note(dir, "dev", "", Role::Waiting);
@@ -280,8 +265,8 @@ fn machine() -> String {
 }
 
 /// Messages about nodes of this machine whose disks are not mounted now, except for nodes that a later one has replaced. Empty if the
-/// search takes longer than [`MOUNT_CHECK_TIMEOUT`].
-pub(crate) fn unmounted() -> Vec<String> {
+/// search takes longer than a few seconds.
+pub fn unmounted() -> Vec<String> {
     run_with_timeout(MOUNT_CHECK_TIMEOUT, look_for_unmounted).unwrap_or_default()
 }
 
@@ -304,8 +289,8 @@ fn look_for_unmounted() -> Vec<String> {
             && note.fingerprint.now(&note.at) == FolderChange::Unmounted
     };
     let away = notes.iter().enumerate().filter(is_away);
-    away.filter_map(|(_, note)| look(&note.folder, Server::Up, true, false).err())
-        .map(|refused| refused.message)
+    away.filter_map(|(_, note)| check_mounted(&note.folder).err())
+        .map(|refused| refused.to_string())
         .collect()
 }
 

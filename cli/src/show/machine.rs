@@ -1,0 +1,70 @@
+//! What the servers of this machine tell the user.
+
+use std::path::Path;
+
+use gossamer_machine::{Event, Machine};
+
+use super::{size, tell};
+
+/// Prints an event to standard error.
+pub(crate) fn event(event: Event<'_>) {
+    match event {
+        Event::MadePrivate(dir) => tell!(
+            "{}: other users of this machine could read what is stored there; now only its owner can",
+            dir.display()
+        ),
+        Event::NotPrivate(dir, error) => {
+            tell!("{}: other users of this machine can read what is stored there: {error}", dir.display())
+        }
+        Event::DivergedMoved(to, bytes) => tell!(
+            "This machine joins as a new node. Its old files, {}, are in {}: `gossamer rescue` recovers them \
+             from there; delete that folder when it is no longer needed.",
+            size::bytes(bytes),
+            to.display()
+        ),
+        Event::TokenReplaced(cluster, file) => tell!(
+            "This token of cluster {cluster} was replaced: {} has a later one, which is used",
+            file.display()
+        ),
+        Event::KeyDamaged(file) => lost_key(file, "is damaged"),
+        Event::KeyGone(file) => lost_key(file, "is gone"),
+        Event::QueueIgnored(error) => tell!("queue servers of other clusters are ignored: {error}"),
+        Event::RegistryMember(addr) => tell!("member of a registry without a server on {addr}"),
+        Event::MqttPortTaken(port) => {
+            tell!("MQTT is not served on port {port}, which another program has: `ss -lntp` shows which")
+        }
+        Event::LateCluster(late, dir) => tell!(
+            "On this network there is also {late}, which answered late. If this machine was to join it, and \
+             nothing is stored here yet: stop this process, delete everything in {}, and give the token when \
+             you start it again. `gossamer token` on a machine of that cluster prints it",
+            dir.display()
+        ),
+    }
+}
+
+fn lost_key(file: &Path, how: &str) {
+    tell!(
+        "{} {how}: this machine gets another key. If the cluster refuses it, start it once with \
+         --token-file FILE; `gossamer token` on another machine prints the token",
+        file.display()
+    );
+}
+
+/// Prints where the queue server and the node listen, after `heading`.
+pub(crate) fn addresses(heading: &str, machine: &Machine, dir: &Path) {
+    let queue = machine.queue_server();
+    let parts = [
+        queue.map(|queue| format!("queue server on {}, ", queue.grpc)),
+        machine.node().map(|node| format!("node on {} (gRPC) and {} (data), ", node.grpc, node.http)),
+        queue.map(|queue| format!("http://{}/metrics, ", queue.http)),
+    ];
+    tell!("{heading}{}folder {}", parts.into_iter().flatten().collect::<String>(), dir.display());
+}
+
+/// Prints where MQTT clients are served, if anywhere.
+pub(crate) fn mqtt(machine: &Machine) {
+    let at: Vec<String> = machine.mqtt().map(|addr| addr.to_string()).collect();
+    if !at.is_empty() {
+        tell!("MQTT on {}", at.join(" and "));
+    }
+}

@@ -1,0 +1,131 @@
+//! The steps before a machine serves, for each role. Their order decides what a refused start leaves behind.
+
+use std::time::Duration;
+
+use gossamer_client::Client;
+use gossamer_proto::trust::Trust;
+use gossamer_queue_server::Cluster;
+use gossamer_world::World;
+
+use crate::config::Role;
+use crate::credentials::{self, key};
+use crate::servers::client_config;
+use crate::servers::node::{self, Node};
+use crate::servers::queue::QueueServer;
+use crate::servers::s3::Gateway;
+use crate::{Config, Error, Machine, folders, join, owner_only, place, wrong_cluster};
+
+impl Machine {
+    /// Checks the data folder, settles the token and binds all ports. Nothing is served yet.
+    pub async fn bind(config: Config) -> Result<Machine, Error> {
+        let world = &World::real();
+        match config.role {
+            Role::Up => up(world, config).await,
+            Role::Node => only_node(world, config).await,
+            Role::Queue => only_queue_server(world, config).await,
+            Role::Dev { nodes } => dev(world, config, nodes).await,
+        }
+    }
+}
+
+async fn up(world: &World, config: Config) -> Result<Machine, Error> {
+    let Config { dir, events, .. } = &config;
+    let kept = join::token(&config).await?;
+    owner_only::close(dir, events);
+    let folder = node::open(world, &config)?;
+    let is_member = folder.identity().member.is_some();
+    if kept.is_new && (is_member || credentials::file(dir).exists()) {
+        return Err(Error::Overtaken(config.dir));
+    }
+    let trust = key::trust(&config, Some(kept.token.clone()));
+    key::keep(dir, &trust, events)?;
+    let is_given_now = !kept.is_kept && !kept.is_new;
+    let mut queues = if config.queues.is_exported && !is_given_now {
+        wrong_cluster::of_cluster(&config.queues, &trust, events).await
+    } else {
+        wrong_cluster::check(&config.queues, &trust).await?;
+        config.queues.addresses.clone()
+    };
+    if is_given_now {
+        // The token has to be given only once: the next start needs none, even if this one fails.
+        credentials::keep(dir, &kept)?;
+    }
+
+    let mut queue = QueueServer::bind(world, &config, &trust).await?;
+    let node = Node::bind(world, &config, folder, &trust).await?;
+    let s3 = Gateway::bind(world, &config, &trust).await?;
+    queues.insert(0, queue.local_address());
+
+    if kept.is_new {
+        // The token is saved only now, because the cluster could not start if an address were taken.
+        credentials::keep(dir, &kept)?;
+        // There are no members to wait for.
+        queue.config.grace = Duration::ZERO;
+    }
+    if !is_member {
+        folders::note_token(dir, &kept.token);
+        if kept.founder {
+            let name = kept.token.name().to_owned();
+            queue.config.cluster = Cluster::Found { name, id: Some(*kept.token.cluster()) };
+        }
+    }
+    let new_token = kept.is_new.then_some(kept.token);
+    Ok(Machine { config, trust, new_token, queues, queue: Some(queue), nodes: vec![node], s3 })
+}
+
+async fn only_node(world: &World, config: Config) -> Result<Machine, Error> {
+    let Config { dir, events, .. } = &config;
+    let kept = credentials::of_server(&config, false)?;
+    let trust = key::trust(&config, kept.as_ref().map(|kept| kept.token.clone()));
+    let queues = match (&config.queues.addresses[..], trust.token()) {
+        ([], None) => vec![gossamer_client::Config::DEFAULT_QUEUE.to_owned()],
+        (given, _) => given.to_vec(),
+    };
+    // This comes before the folder is created, so that a refused address leaves nothing behind.
+    Client::new(client_config(world, queues.clone(), &trust))
+        .map_err(|error| wrong_cluster::refused(&config.queues, error))?;
+    join::prepare_node_folder(&config)?;
+    wrong_cluster::check(&config.queues, &trust).await?;
+    owner_only::close(dir, events);
+    let folder = node::open(world, &config)?;
+    if let Some(kept) = kept.filter(|kept| !kept.is_kept) {
+        if folder.identity().member.is_some() {
+            credentials::check(dir, &kept.token)?;
+            folders::check_cluster(dir, &kept.token)?;
+        }
+        credentials::keep(dir, &kept)?;
+    }
+    key::keep(dir, &trust, events)?;
+    let nodes = vec![Node::bind(world, &config, folder, &trust).await?];
+    Ok(Machine { config, trust, new_token: None, queues, queue: None, nodes, s3: None })
+}
+
+async fn only_queue_server(world: &World, config: Config) -> Result<Machine, Error> {
+    let Config { dir, events, .. } = &config;
+    folders::look(dir, config.role, config.token.get().is_some(), config.start_over)?;
+    owner_only::close(dir, events);
+    let kept = credentials::of_server(&config, dir.join("cluster").exists())?;
+    if let Some(kept) = kept.as_ref().filter(|kept| !kept.is_kept) {
+        // The folder may be that of a node, whose token this would replace.
+        folders::check_cluster(dir, &kept.token)?;
+        credentials::keep(dir, kept)?;
+    }
+    let trust = key::trust(&config, kept.map(|kept| kept.token));
+    key::keep(dir, &trust, events)?;
+    let queue = Some(QueueServer::bind(world, &config, &trust).await?);
+    Ok(Machine { config, trust, new_token: None, queues: Vec::new(), queue, nodes: Vec::new(), s3: None })
+}
+
+async fn dev(world: &World, config: Config, count: u16) -> Result<Machine, Error> {
+    folders::look(&config.dir, config.role, false, config.start_over)?;
+    (1..=count).try_for_each(|number| folders::check_names(&place::dev_node(&config.dir, number)))?;
+    owner_only::close(&config.dir, &config.events);
+    let queue = QueueServer::bind_loopback(world, &config).await?;
+    let s3 = Some(Gateway(place::bind_loopback(world, gossamer_s3::PORT).await?));
+    let queues = vec![queue.local_address()];
+    let mut nodes = Vec::new();
+    for number in 1..=count {
+        nodes.push(Node::bind_loopback(world, &config, number, &queues).await?);
+    }
+    Ok(Machine { config, trust: Trust::Loopback, new_token: None, queues, queue: Some(queue), nodes, s3 })
+}

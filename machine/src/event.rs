@@ -1,0 +1,56 @@
+//! What the user should know, although the machine goes on.
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+
+use gossamer_discovery::Heard;
+
+use crate::Error;
+
+/// Something that a machine has found or done.
+#[derive(Debug)]
+pub enum Event<'a> {
+    /// Other users could read this folder, and now cannot.
+    MadePrivate(&'a Path),
+    /// Other users can read this folder, and that could not be changed.
+    NotPrivate(&'a Path, io::Error),
+    /// The files of a diverged node were moved to this folder, where they take so many bytes.
+    DivergedMoved(&'a Path, u64),
+    /// The given token of the cluster with this name is outdated, and the one in this file is used.
+    TokenReplaced(&'a str, &'a Path),
+    /// This key file is damaged, so the machine gets another key.
+    KeyDamaged(&'a Path),
+    /// This key file is gone, so the machine gets another key.
+    KeyGone(&'a Path),
+    /// A queue server that the environment names is not used.
+    QueueIgnored(Error),
+    /// The machine is a member of a registry without a server, at this address.
+    RegistryMember(SocketAddr),
+    /// Another program has this port for MQTT within TLS.
+    MqttPortTaken(u16),
+    /// A cluster answered only after the machine had founded its own in this folder.
+    LateCluster(Heard, &'a Path),
+}
+
+/// The receiver of events. By default they are dropped.
+#[derive(Clone)]
+pub struct Events(Arc<dyn Fn(Event<'_>) + Send + Sync>);
+
+impl Events {
+    /// Passes each event to `receive`, which must not block.
+    pub fn to(receive: impl Fn(Event<'_>) + Send + Sync + 'static) -> Self {
+        Events(Arc::new(receive))
+    }
+
+    pub(crate) fn send(&self, event: Event<'_>) {
+        (self.0)(event);
+    }
+}
+
+impl Default for Events {
+    fn default() -> Self {
+        Events::to(|_| ())
+    }
+}

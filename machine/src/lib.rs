@@ -1,0 +1,113 @@
+//! Assembles and runs the servers of one machine: queue server, node, MQTT broker, S3 gateway and page.
+//!
+//! [`Machine::bind`] checks the data folder, settles the token and binds the ports. [`Machine::run`] then
+//! serves until shutdown.
+//!
+//! # Layout
+//! - [`config`], [`Error`], [`Event`]: what goes in and comes out
+//! - `bind`: the steps before serving; `run`: connects the servers; `servers`: one file for each
+//! - [`join`]: which cluster a machine joins or founds; [`wrong_cluster`]: keeps it out of others
+//! - [`credentials`]: the token and the keys in the data folder
+//! - [`folders`]: detects disks that are not mounted; [`owner_only`]: keeps data folders private
+//! - [`place`]: default folders and ports; `lan`: tracks queue servers and this machine's address
+//! - [`notify`]: reports to systemd; [`hangup`]: reloads certificates
+//! - [`relay`]: forwards MQTT clients from a machine that stores no files
+//!
+//! # Invariants
+//! - Nothing is printed. What the user should know is an [`Event`]; diagnostics go to `tracing`.
+//! - The token of a new cluster is saved only after all ports are bound.
+//!
+//! # What it does not guarantee
+//! - That messages are safe for a terminal: they repeat paths and names as they are.
+
+mod bind;
+pub mod config;
+pub mod credentials;
+mod error;
+mod event;
+pub mod folders;
+pub mod hangup;
+pub mod join;
+mod lan;
+pub mod notify;
+pub mod owner_only;
+pub mod place;
+pub mod relay;
+mod run;
+mod servers;
+pub mod wrong_cluster;
+
+use std::net::SocketAddr;
+
+use gossamer_proto::token::Token;
+use gossamer_proto::trust::Trust;
+
+pub use self::config::Config;
+pub use self::error::Error;
+pub use self::event::{Event, Events};
+use self::servers::node::Node;
+use self::servers::queue::QueueServer;
+use self::servers::s3::Gateway;
+
+/// The servers of one machine, with their ports bound.
+pub struct Machine {
+    config: Config,
+    trust: Trust,
+    new_token: Option<Token>,
+    /// Queue servers that the nodes always use.
+    queues: Vec<String>,
+    queue: Option<QueueServer>,
+    nodes: Vec<Node>,
+    s3: Option<Gateway>,
+}
+
+/// The two addresses of a queue server or a node.
+#[derive(Clone, Copy, Debug)]
+pub struct Addresses {
+    /// For gRPC.
+    pub grpc: SocketAddr,
+    /// For HTTP: the page and monitors of a queue server, the chunks of a node.
+    pub http: SocketAddr,
+}
+
+impl Machine {
+    /// The token of the cluster, if it has one.
+    pub fn token(&self) -> Option<Token> {
+        self.trust.token()
+    }
+
+    /// The token, if this start has generated it for a new cluster.
+    pub fn new_token(&self) -> Option<&Token> {
+        self.new_token.as_ref()
+    }
+
+    /// Where the queue server listens, if there is one.
+    pub fn queue_server(&self) -> Option<Addresses> {
+        self.queue.as_ref().map(QueueServer::addresses)
+    }
+
+    /// Where the first node listens, if there is one.
+    pub fn node(&self) -> Option<Addresses> {
+        self.nodes.first().map(Node::addresses)
+    }
+
+    /// Where MQTT clients are served.
+    pub fn mqtt(&self) -> impl Iterator<Item = SocketAddr> {
+        self.nodes.iter().flat_map(|node| node.mqtt.addresses())
+    }
+
+    /// Where a browser on this machine finds the page.
+    pub fn page_url(&self) -> Option<String> {
+        self.queue_server().map(|queue| self.url(place::reached_locally(queue.http)))
+    }
+
+    /// Where S3 is served.
+    pub fn s3_url(&self) -> Option<String> {
+        self.s3.as_ref().map(|gateway| self.url(gateway.0.addr()))
+    }
+
+    fn url(&self, addr: SocketAddr) -> String {
+        let scheme = if self.config.certificate.is_some() { "https" } else { "http" };
+        format!("{scheme}://{addr}")
+    }
+}

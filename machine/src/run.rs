@@ -1,0 +1,117 @@
+//! Connects the servers of a machine to each other and to the network, and runs them.
+
+use std::sync::Arc;
+
+use gossamer_client::connect::HintFile;
+use gossamer_discovery as discovery;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio_util::sync::CancellationToken;
+
+use crate::config::Role;
+use crate::credentials::members;
+use crate::servers::{client_config, s3};
+use crate::{Error, Machine, folders, lan, notify, wrong_cluster};
+
+impl Machine {
+    /// Serves until `shutdown` is cancelled. If one server ends, this cancels it and waits for the others.
+    pub async fn run(mut self, shutdown: CancellationToken) -> Result<(), Error> {
+        let _stop_tasks = shutdown.clone().drop_guard();
+        let discovery = match self.config.role {
+            Role::Up | Role::Node => self.follow_node(&shutdown).await,
+            Role::Queue => self.follow_queue_server(&shutdown).await,
+            Role::Dev { .. } => None,
+        };
+        if let Some(handle) = discovery.clone().filter(|_| self.new_token.is_some()) {
+            let (name, dir) = (self.config.cluster_name.clone(), self.config.dir.clone());
+            tokio::spawn(wrong_cluster::warn_of_late_cluster(handle, name, dir, self.config.events.clone()));
+        }
+        if let Some(certificate) = self.config.certificate.clone() {
+            tokio::spawn(shutdown.clone().run_until_cancelled_owned(certificate.monitor()));
+        }
+        let mut servers = self.start(discovery, &shutdown)?;
+        let mut ended = Ok(());
+        while let Some(server) = servers.join_next().await {
+            shutdown.cancel();
+            ended = ended.and_then(|()| server.map_err(Error::part)?);
+        }
+        ended
+    }
+
+    /// Keeps the node informed of the network, and its folder and systemd of the node.
+    async fn follow_node(&mut self, shutdown: &CancellationToken) -> Option<discovery::Handle> {
+        let announce = self.queue_server().map(|queue| queue.grpc);
+        let listens = Some(self.node()?.grpc.ip()).filter(|ip| !ip.is_unspecified());
+        let (config, node) = (&self.config, &mut self.nodes.first_mut()?.config);
+        let has_token = self.trust.token().is_some();
+        let options = lan::SearchOptions {
+            trust: self.trust.clone(),
+            tokens: members::follow(&config.dir, &self.trust, &node.access),
+            announce,
+            fixed: self.queues.clone(),
+            // Without a token, nothing proves that what other nodes report belongs to the same cluster.
+            told: if has_token { node.told.subscribe() } else { watch::Sender::default().subscribe() },
+            advertise: config.advertise.clone().or_else(|| listens.map(|ip| ip.to_string())),
+            search: announce.is_some() || config.queues.addresses.is_empty(),
+            remembered: has_token.then(|| HintFile::of_server(&config.dir)),
+        };
+        let network = lan::search(options, shutdown).await;
+        node.own_queues.clone_from(&self.queues);
+        node.queues = network.queues;
+        node.advertise = network.host;
+        folders::note_member(node, &config.dir);
+        tokio::spawn(notify::follow(node.standing.subscribe()));
+        network.counters
+    }
+
+    /// Announces a queue server without a node, and keeps its folder and systemd informed.
+    async fn follow_queue_server(&self, shutdown: &CancellationToken) -> Option<discovery::Handle> {
+        let queue = self.queue.as_ref()?;
+        folders::note_queue(&queue.config);
+        tokio::spawn(notify::follow(queue.config.standing.subscribe()));
+        // Discovery needs a token.
+        self.trust.token()?;
+        let options = lan::SearchOptions {
+            trust: self.trust.clone(),
+            tokens: members::follow(&self.config.dir, &self.trust, &queue.config.access),
+            announce: Some(queue.addresses().grpc),
+            fixed: Vec::new(),
+            told: watch::Sender::default().subscribe(),
+            advertise: None,
+            search: true,
+            remembered: None,
+        };
+        lan::search(options, shutdown).await.counters
+    }
+
+    fn start(
+        self,
+        discovery: Option<discovery::Handle>,
+        shutdown: &CancellationToken,
+    ) -> Result<JoinSet<Result<(), Error>>, Error> {
+        let Machine { config, trust, queue, mut nodes, s3, .. } = self;
+        let mut servers = JoinSet::new();
+        if let Some(mut queue) = queue {
+            for node in &mut nodes {
+                node.config.page = Some((queue.addresses().http.port(), config.certificate.is_some()));
+            }
+            // Of the nodes of `dev`, none is nearer than the others.
+            let own_node = nodes.first().filter(|_| config.role == Role::Up);
+            let client = || client_config(&queue.config.world, vec![queue.local_address()], &trust);
+            if let Some(gateway) = s3 {
+                let near = own_node.map_or_else(Arc::default, |node| s3::node_of(&node.config));
+                servers.spawn(gateway.serve(client(), near, config.certificate.clone(), shutdown.clone()));
+            }
+            if let Some(registry) = &config.registry {
+                registry.start(client(), shutdown)?;
+            }
+            queue.add_page(client(), &config, shutdown)?;
+            queue.add_metrics(discovery, own_node.map(|node| &node.mqtt.broker));
+            servers.spawn(queue.serve(shutdown.clone()));
+        }
+        for node in nodes {
+            node.start(&mut servers, shutdown);
+        }
+        Ok(servers)
+    }
+}

@@ -1,0 +1,111 @@
+//! A queue server, with the page and the metrics on its HTTP port.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use gossamer_broker::Broker;
+use gossamer_proto::listener::Bound;
+use gossamer_proto::trust::Trust;
+use gossamer_queue_server::{self as queue_server, Cluster};
+use gossamer_web::Page;
+use gossamer_world::World;
+use tokio_util::sync::CancellationToken;
+
+use super::broker;
+use crate::config::{DEFAULT_CLUSTER_NAME, Role};
+use crate::place::{self, QUEUE_PORT, QUEUE_SERVER_DIR};
+use crate::{Addresses, Config, Error};
+
+/// A queue server whose ports are bound.
+pub(crate) struct QueueServer {
+    pub(crate) config: queue_server::Config,
+    grpc: Bound,
+    http: Bound,
+}
+
+impl QueueServer {
+    pub(crate) async fn bind(world: &World, machine: &Config, trust: &Trust) -> Result<Self, Error> {
+        let listen =
+            machine.ports.queue.unwrap_or_default().or(SocketAddr::new(place::host(trust), QUEUE_PORT));
+        let grpc = place::bind(world, listen, trust).await?;
+        let http =
+            place::bind(world, machine.ports.http.unwrap_or_default().or(http_beside(listen)), trust).await?;
+        Ok(QueueServer { config: config(world, machine, trust), grpc, http })
+    }
+
+    /// Binds the usual ports on loopback, or any free ones.
+    pub(crate) async fn bind_loopback(world: &World, machine: &Config) -> Result<Self, Error> {
+        let grpc = place::bind_loopback(world, QUEUE_PORT).await?;
+        let http = place::bind_loopback(world, QUEUE_PORT + 1).await?;
+        Ok(QueueServer { config: config(world, machine, &Trust::Loopback), grpc, http })
+    }
+
+    pub(crate) fn addresses(&self) -> Addresses {
+        Addresses { grpc: self.grpc.addr(), http: self.http.addr() }
+    }
+
+    /// Where the other servers of this machine reach it.
+    pub(crate) fn local_address(&self) -> String {
+        place::reached_locally(self.grpc.addr()).to_string()
+    }
+
+    /// Lets it serve the page, which reaches the cluster as `client`.
+    pub(crate) fn add_page(
+        &mut self,
+        client: gossamer_client::Config,
+        machine: &Config,
+        shutdown: &CancellationToken,
+    ) -> Result<(), Error> {
+        let Some(words) = machine.words.clone() else { return Ok(()) };
+        let page = Page::new(gossamer_web::Config {
+            client,
+            words,
+            names: machine.advertise.iter().cloned().collect(),
+            is_plain_allowed: machine.plain,
+            has_certificate: machine.certificate.is_some(),
+        });
+        let page = Arc::new(page.map_err(Error::part)?);
+        self.config.pages = Some(page.clone());
+        tokio::spawn(shutdown.clone().run_until_cancelled_owned(async move { Box::pin(page.run()).await }));
+        Ok(())
+    }
+
+    /// Adds the figures of other parts of the machine to `/metrics`.
+    pub(crate) fn add_metrics(
+        &mut self,
+        discovery: Option<gossamer_discovery::Handle>,
+        broker: Option<&Broker>,
+    ) {
+        if let Some(discovery) = discovery {
+            self.config.metrics = Some(Arc::new(move || discovery.counters().render()));
+        }
+        if let Some(broker) = broker {
+            self.config.metrics = Some(broker::metrics(broker, self.config.metrics.take()));
+        }
+    }
+
+    pub(crate) async fn serve(self, shutdown: CancellationToken) -> Result<(), Error> {
+        Ok(queue_server::run(self.config, self.grpc, Some(self.http), shutdown).await?)
+    }
+}
+
+fn config(world: &World, machine: &Config, trust: &Trust) -> queue_server::Config {
+    let dir =
+        if machine.role == Role::Queue { machine.dir.clone() } else { machine.dir.join(QUEUE_SERVER_DIR) };
+    let name = machine.cluster_name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME);
+    let mut config = queue_server::Config::new(world.clone(), dir, name);
+    config.insecure = trust.is_insecure();
+    config.certificate.clone_from(&machine.certificate);
+    if let Some(token) = trust.token() {
+        // Only the machine that has generated a token founds its cluster.
+        config.cluster = Cluster::Join { name: token.name().to_owned(), id: *token.cluster() };
+    }
+    config
+}
+
+/// The default address for health and metrics: the next port. If the kernel chooses the first port, it chooses this one
+/// as well.
+fn http_beside(grpc: SocketAddr) -> SocketAddr {
+    let next = if grpc.port() == 0 { 0 } else { grpc.port().saturating_add(1) };
+    SocketAddr::new(grpc.ip(), next)
+}

@@ -1,0 +1,67 @@
+//! The S3 gateway.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use gossamer_client::Config as ClientConfig;
+use gossamer_proto::certificate::Certificate;
+use gossamer_proto::listener::Bound;
+use gossamer_proto::trust::Trust;
+use gossamer_s3::{CLUSTER_TIMEOUT, DAY, PORT};
+use gossamer_world::World;
+use tokio_util::sync::CancellationToken;
+
+use crate::place::{self, ProgramPort};
+use crate::{Config, Error};
+
+/// The port of S3, with and without encryption.
+const S3: ProgramPort = ProgramPort { option: "--s3", port: PORT, encrypted_by: "--cert and --key" };
+
+/// A gateway that is about to serve.
+pub(crate) struct Gateway(pub(crate) Bound);
+
+impl Gateway {
+    /// Binds the address of the gateway, if it is wanted.
+    pub(crate) async fn bind(world: &World, machine: &Config, trust: &Trust) -> Result<Option<Self>, Error> {
+        if machine.ports.s3.is_none() {
+            return Ok(None);
+        }
+        let at = S3.at(machine.ports.s3, machine.plain || machine.certificate.is_some(), trust)?;
+        Ok(Some(Gateway(place::bind(world, at, trust).await?)))
+    }
+
+    /// Serves until shutdown. Content is read from the node `near` if possible.
+    pub(crate) async fn serve(
+        self,
+        client: ClientConfig,
+        near: Arc<AtomicU64>,
+        certificate: Option<Arc<Certificate>>,
+        shutdown: CancellationToken,
+    ) -> Result<(), Error> {
+        let client = ClientConfig { near, patience: CLUSTER_TIMEOUT, ..client };
+        gossamer_s3::serve(client, self.0, certificate, day(), shutdown).await.map_err(Error::part)
+    }
+}
+
+/// The number of the node in this process, once it is known.
+pub(crate) fn node_of(config: &gossamer_cluster_node::config::Config) -> Arc<AtomicU64> {
+    let (near, mut member) = (Arc::new(AtomicU64::new(0)), config.member.subscribe());
+    let known = near.clone();
+    tokio::spawn(async move {
+        loop {
+            let node = member.borrow_and_update().as_ref().map_or(0, |member| member.node_id);
+            known.store(node, Ordering::Relaxed);
+            if member.changed().await.is_err() {
+                return;
+            }
+        }
+    });
+    near
+}
+
+/// How long a day of lifecycle rules is. Tests cannot wait for a real one.
+fn day() -> Duration {
+    let seconds = std::env::var("GOSSAMER_S3_DAY").ok().and_then(|seconds| seconds.parse::<u64>().ok());
+    seconds.filter(|seconds| *seconds > 0).map_or(DAY, Duration::from_secs)
+}
