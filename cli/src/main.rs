@@ -40,6 +40,7 @@ use clap::error::ErrorKind;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use args::Arguments;
+use failure::Failure;
 use show::tell;
 
 /// Nodes pass memory from thread to thread all the time. With other allocators, a leader used two to three times as much memory for the
@@ -91,13 +92,9 @@ fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    match ended {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(failure) => {
-            failure.tell();
-            ExitCode::from(failure.code)
-        }
-    }
+    let code = ended.inspect_err(Failure::tell).map_or_else(|failure| failure.code, |()| 0);
+    show::flush();
+    ExitCode::from(code)
 }
 
 /// Raises the limit of open files to the highest that the system allows; by default it is often 1024. A node has a file

@@ -91,6 +91,7 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
     let Arguments { common, command } = arguments;
     if is_server(&command) {
         hangup::begin()?;
+        show::never_block().map_err(|error| Failure::new(FAILED, format!("cannot start: {error}")))?;
     }
     if creates_data_folders(&command) {
         owner_only::begin();
@@ -133,7 +134,8 @@ fn is_server(command: &Command) -> bool {
         Command::Up(up) => !up.service,
         Command::Node(node) => node.action.is_none(),
         Command::Drip(drip) => matches!(drip.action, DripAction::Serve(_)),
-        other => matches!(other, Command::Queue(_) | Command::Dev(_) | Command::Relay(_)),
+        Command::Queue(queue) => queue.action.is_none(),
+        other => matches!(other, Command::Dev(_) | Command::Relay(_)),
     }
 }
 

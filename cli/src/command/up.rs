@@ -85,6 +85,8 @@ fn tell_token(token: &Token, dir: &Path) -> Result<(), Failure> {
         credentials::file(dir).display(),
         token::command(dir)
     );
+    // On a terminal, the line has to appear below its explanation.
+    show::flush();
     show::line(&format!("gossamer up --token {token}"))
 }
 

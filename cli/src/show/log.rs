@@ -4,8 +4,8 @@ use std::io::{self, Write};
 
 use tracing_subscriber::EnvFilter;
 
-use super::colour;
 use super::escape::escaped;
+use super::{colour, tell_safe};
 
 /// Starts logging: warnings by default, what happens with `-v`, everything with `-vv`. `GOSSAMER_LOG` takes precedence.
 pub(crate) fn start(verbose: u8, quiet: bool) {
@@ -44,8 +44,7 @@ struct Lines {
 impl Write for Lines {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
         let text = String::from_utf8_lossy(event);
-        let line = safe(text.trim_end_matches('\n'), self.colours) + "\n";
-        io::stderr().write_all(line.as_bytes())?;
+        tell_safe(&safe(text.trim_end_matches('\n'), self.colours));
         Ok(event.len())
     }
 

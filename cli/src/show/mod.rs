@@ -3,6 +3,7 @@
 //! # Invariants
 //! - Names and messages reach a terminal without control sequences, see [`escape`]. Programs get them unchanged.
 
+mod backlog;
 pub(crate) mod colour;
 pub(crate) mod escape;
 pub(crate) mod log;
@@ -18,7 +19,7 @@ use std::io::{self, Write};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde::Serialize;
-pub(crate) use tell::{tell, tell_safe};
+pub(crate) use tell::{flush, never_block, tell, tell_safe};
 
 use crate::failure::{FAILED, Failure};
 

@@ -14,6 +14,7 @@ mod gets;
 mod interrupt;
 mod json;
 mod listing;
+mod log;
 mod manual;
 mod names;
 mod not_utf8;
