@@ -95,6 +95,9 @@ impl Machine {
             for node in &mut nodes {
                 node.config.page = Some((queue.addresses().http.port(), config.certificate.is_some()));
             }
+            if let Some(node) = nodes.first() {
+                queue.expect_node(&node.config);
+            }
             // Of the nodes of `dev`, none is nearer than the others.
             let own_node = nodes.first().filter(|_| config.role == Role::Up);
             let client = || client_config(&queue.config.world, vec![queue.local_address()], &trust);
@@ -113,5 +116,44 @@ impl Machine {
             node.start(&mut servers, shutdown);
         }
         Ok(servers)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use gossamer_client::Client;
+    use gossamer_proto::outage::Outage;
+    use gossamer_proto::trust::Trust;
+
+    use super::*;
+    use crate::Config;
+
+    /// From its first answer until it has a leader, a machine never asks for a node to be started.
+    #[tokio::test]
+    async fn from_bind_to_shutdown() {
+        let dir = tempfile::tempdir().unwrap();
+        let config = Config { role: Role::Dev { nodes: 1 }, dir: dir.path().to_owned(), ..Config::default() };
+        let mut machine = Machine::bind(config).await.unwrap();
+        // The node cannot found the cluster before the first answer.
+        machine.queue.as_mut().unwrap().config.grace = Duration::from_secs(3);
+        let client = Client::new(client_config(
+            &gossamer_world::World::real(),
+            machine.queues.clone(),
+            &Trust::Loopback,
+        ))
+        .unwrap();
+        let shutdown = CancellationToken::new();
+        let running = tokio::spawn(machine.run(shutdown.clone()));
+        let mut seen = Vec::new();
+        while let Some(outage) = Outage::of(&client.describe().await.unwrap()) {
+            assert!(!matches!(outage, Outage::NotFounded | Outage::NoNode) && seen.len() < 6000, "{outage}");
+            seen.push(outage);
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        assert_eq!(seen.first(), Some(&Outage::Starting));
+        shutdown.cancel();
+        running.await.unwrap().unwrap();
     }
 }

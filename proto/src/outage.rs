@@ -23,6 +23,8 @@ const DETECTION_TIME: Duration = Duration::from_secs(3);
 pub enum Outage {
     /// The cluster has not been founded.
     NotFounded,
+    /// The node beside the queue server is still starting, and no other has connected.
+    Starting,
     /// No node has connected to the queue server.
     NoNode,
     /// So many voters are silent that the others are no majority.
@@ -56,6 +58,9 @@ pub struct SilentVoter {
 impl Outage {
     /// What keeps the cluster from working, if anything does.
     pub fn of(description: &Description) -> Option<Outage> {
+        if description.node_starting && description.nodes.is_empty() {
+            return Some(Outage::Starting);
+        }
         if description.cluster_id.is_empty() && description.nodes.is_empty() {
             return Some(Outage::NotFounded);
         }

@@ -34,6 +34,8 @@ pub struct Config {
     pub access: watch::Sender<Option<Access>>,
     /// Whether the cluster admits any client on the network. `status` reports this.
     pub insecure: bool,
+    /// Whether a node in the same process is starting, and needs no other machine for that. `status` reports this.
+    pub is_node_starting: Arc<dyn Fn() -> bool + Send + Sync>,
     /// How long a queue server without a cluster waits for members of one before it lets a node found a new one.
     pub grace: Duration,
     /// How long the cluster must have had no leader before this queue server follows a recovery.
@@ -65,6 +67,7 @@ impl Config {
             standing: watch::Sender::default(),
             access: watch::Sender::default(),
             insecure: false,
+            is_node_starting: Arc::new(|| false),
             metrics: None,
             pages: None,
             certificate: None,

@@ -152,6 +152,7 @@ async fn open_and_serve(
         recoveries,
         refused_members: RefusedMembers::new(),
         unencrypted: RecentAddresses::new(UNENCRYPTED_WARNING_TIME),
+        is_node_starting: config.is_node_starting,
         insecure: config.insecure,
         metrics: config.metrics,
         pages: config.pages,

@@ -43,6 +43,8 @@ pub(crate) struct Server {
     pub(crate) trust: Trust,
     /// Clients that have a token, but do not encrypt.
     pub(crate) unencrypted: RecentAddresses,
+    /// Whether a node in the same process is starting.
+    pub(crate) is_node_starting: Arc<dyn Fn() -> bool + Send + Sync>,
     /// Whether the cluster admits any client on the network.
     pub(crate) insecure: bool,
     /// More lines for `/metrics`.
@@ -78,10 +80,12 @@ impl Server {
         let queue = self.queue_state();
         let state = self.dispatcher.lock();
         let epoch = cluster.as_ref().map_or(0, |cluster| cluster.epoch);
+        let nodes = state.nodes.states(Instant::now());
         Description {
             cluster_id: cluster.as_ref().map(|cluster| cluster.id.clone()).unwrap_or_default(),
             cluster_name: cluster.map(|cluster| cluster.name).unwrap_or_default(),
-            nodes: state.nodes.states(Instant::now()),
+            node_starting: nodes.is_empty() && (self.is_node_starting)(),
+            nodes,
             queue: Some(queue),
             known_index: state.nodes.known_index(),
             insecure: self.insecure,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use gossamer_broker::Broker;
 use gossamer_proto::listener::Bound;
+use gossamer_proto::standing::Standing;
 use gossamer_proto::trust::Trust;
 use gossamer_queue_server::{self as queue_server, Cluster};
 use gossamer_web::Page;
@@ -47,6 +48,16 @@ impl QueueServer {
     /// Where the other servers of this machine reach it.
     pub(crate) fn local_address(&self) -> String {
         place::reached_locally(self.grpc.addr()).to_string()
+    }
+
+    /// Lets it say that this node is starting. That is not said of one that waits to be admitted by others.
+    pub(crate) fn expect_node(&mut self, node: &gossamer_cluster_node::config::Config) {
+        let may_found = matches!(self.config.cluster, Cluster::Found { .. });
+        let (standing, member) = (node.standing.subscribe(), node.member.subscribe());
+        self.config.is_node_starting = Arc::new(move || {
+            let is_opening_folder = *standing.borrow() == Standing::default();
+            may_found || is_opening_folder || member.borrow().is_some()
+        });
     }
 
     /// Lets it serve the page, which reaches the cluster as `client`.

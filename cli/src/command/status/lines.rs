@@ -19,7 +19,7 @@ const MIN_NAME_CHARS: usize = 8;
 pub(super) fn lines(status: &Status, exact: bool) -> Vec<String> {
     let (summary, tone) = summary(status);
     let mut lines = vec![paint(&summary, tone)];
-    if status.cluster_id.is_empty() {
+    if status.cluster_id.is_empty() || status.state == Some(Outage::Starting) {
         return lines;
     }
     let waiting = waiting(status);
@@ -31,6 +31,9 @@ pub(super) fn lines(status: &Status, exact: bool) -> Vec<String> {
 
 /// The first line: is everything fine, and what may fail next?
 pub(in crate::command) fn summary(status: &Status) -> (String, Tone) {
+    if let Some(starting @ Outage::Starting) = &status.state {
+        return (format!("{starting}; `gossamer status --wait 1` waits for it"), Tone::Warning);
+    }
     if status.cluster_id.is_empty() {
         return ("no cluster yet: start a node, `gossamer node`".to_owned(), Tone::Warning);
     }

@@ -100,6 +100,8 @@ fn first_lines() {
     first(&lab, "lab: DEGRADED, 1 chunk has too few copies; can lose 1 more machine");
     first(&cluster(1), "lab: fine; can lose 0 more machines");
     first(&Description::default(), "no cluster yet: start a node, `gossamer node`");
+    let starting = Description { node_starting: true, ..Description::default() };
+    first(&starting, "the node is still starting; `gossamer status --wait 1` waits for it");
 }
 
 /// After a kill, the status stays the same whether or not the remaining nodes have noticed. It says what to do, and fits on a screen.
