@@ -18,6 +18,8 @@ const MIN_NAME_CHARS: usize = 8;
 /// The whole status; sizes in bytes if `exact`.
 pub(super) fn lines(status: &Status, exact: bool) -> Vec<String> {
     let (summary, tone) = summary(status);
+    // What there is to check follows in full. Other first lines end with something that is said only there.
+    let summary = if status.healthy { cut(&summary, COLUMNS) } else { summary };
     let mut lines = vec![paint(&summary, tone)];
     if status.cluster_id.is_empty() || status.state == Some(Outage::Starting) {
         return lines;

@@ -75,6 +75,15 @@ fn on_the_page() {
     assert!(of(&cluster(1)).contains("Files are on one machine only"), "{}", of(&cluster(1)));
 }
 
+/// A long warning does not make the first line wider than the screen.
+#[test]
+fn full_disks_fit() {
+    let mut lab = cluster(3);
+    (1..=3).for_each(|id| report(&mut lab, id).disk_free_bytes = 70 * GIB);
+    let first = &lines(&Status::of(&lab, false), false)[0];
+    assert!(first.contains("check: node 1's disk has only 7 % free and …"), "{first}");
+}
+
 /// The first line names what is most urgent, whatever else is wrong.
 #[test]
 fn first_lines() {
