@@ -1,7 +1,7 @@
-//! Reads files: first the record ([`read`]), then the [`part`]s, from several nodes in parallel. Each part is [`fetch`]ed, optionally on
-//! several [`threads`], and [`assemble`]d in the sink. The client tracks the [`pace`] of the nodes and replaces a slow one. Gateways read a
-//! [`range`], and [`answer`] HTTP requests with it. Many small files are read [`together`], with one request, and the client
-//! [`combine`]s concurrent reads in the same way.
+//! Reads files: first the record (`read`), then the `part`s, from several nodes in parallel. Each part is `fetch`ed, optionally on
+//! several `threads`, and `assemble`d in the sink. The client tracks the `pace` of the nodes and replaces a slow one. Gateways read a
+//! `range`, and `answer` HTTP requests with it. Many small files are read `together`, with one request, and the client
+//! `combine`s concurrent reads in the same way.
 
 pub mod answer;
 mod assemble;

@@ -1,6 +1,6 @@
-//! Stores files. A file of up to 64 KiB goes through the queue ([`inline`]), where concurrent puts [`combine`] their requests. The chunks of
-//! a larger one go directly to the leader ([`upload`], in [`window`]s, each [`send`] over HTTP). The client makes the leader [`keep`] them
-//! until a [`commit`] turns them into the file. A file can also be [`joined`] from chunks that the cluster has already.
+//! Stores files. A file of up to 64 KiB goes through the queue (`inline`), where concurrent puts `combine` their requests. The chunks of
+//! a larger one go directly to the leader (`upload`, in `window`s, each `send` over HTTP). The client makes the leader `keep` them
+//! until a `commit` turns them into the file. A file can also be `joined` from chunks that the cluster has already.
 
 mod combine;
 mod commit;
