@@ -1,17 +1,15 @@
 //! Files and their changes in JSON, as the command line prints them and hooks post them. Fields are only ever added.
 
-use std::time::{Duration, UNIX_EPOCH};
-
-use gossamer_proto::typed::digits;
+use gossamer_proto::date;
 use serde::Serialize;
 
 use crate::folders::is_bucket;
 use crate::{Change, Info, Modified, What};
 
+pub use date::read_rfc3339 as read_time;
+
 /// The first time that can no longer be printed, in seconds since 1970.
 pub const YEAR_10000: u64 = 253_402_300_800;
-/// The calendar repeats every 400 years; this is five times that, in seconds.
-const SECONDS_IN_2000_YEARS: i64 = 5 * 146_097 * 86_400;
 
 /// A file.
 #[derive(Serialize)]
@@ -130,54 +128,28 @@ impl<'a> Subject<'a> {
 
 /// A time in UTC by RFC 3339, with milliseconds. Times after the year 9999 are shown as its end.
 pub fn time(unix_ms: u64) -> String {
-    let unix_ms = unix_ms.min(YEAR_10000 * 1000 - 1);
-    humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(unix_ms)).to_string()
-}
-
-/// Reads a time by RFC 3339 as Unix time in milliseconds, also with a blank for the T. Without a time zone it is in UTC.
-pub fn read_time(text: &str) -> Option<u64> {
-    let (there, ahead_ms) = split_zone(text).unwrap_or((text, 0));
-    // The parser accepts some zones but ignores them, so a text that still has one is refused.
-    let time = humantime::parse_rfc3339_weak(there).ok().filter(|_| !there.contains('+'))?;
-    let unix_ms = time.duration_since(UNIX_EPOCH).ok()?.as_millis() as u64;
-    unix_ms.checked_add_signed(-ahead_ms)
-}
-
-/// Splits `18:00:00+02:00` into the local time and the milliseconds that it is ahead of UTC. `None` if there is no zone.
-fn split_zone(text: &str) -> Option<(&str, i64)> {
-    let (there, zone) = text.split_at_checked(text.len().checked_sub("+02:00".len())?)?;
-    let (sign, zone) = match zone.split_at_checked(1)? {
-        ("+", zone) => (1, zone),
-        ("-", zone) => (-1, zone),
-        _ => return None,
-    };
-    let (hours, minutes) = zone.split_once(':').filter(|(hours, _)| hours.len() == 2)?;
-    let hours = digits::<i64>(hours).filter(|hours| *hours < 24)?;
-    let minutes = digits::<i64>(minutes).filter(|minutes| *minutes < 60)?;
-    // A time with a Z has a zone already.
-    Some((there, sign * (60 * hours + minutes) * 60_000)).filter(|_| !there.ends_with('Z'))
+    format!("{:.3}Z", date::of_ms(unix_ms))
 }
 
 /// A modification time in UTC by RFC 3339, with milliseconds. If the year does not have four digits, it is `@` and the
 /// seconds since 1970, as `date -d` takes them.
 pub fn modified(modified: Modified) -> String {
-    any_time(modified.seconds, |seconds| time(seconds * 1000 + u64::from(modified.nanos / 1_000_000)))
+    match date::of_seconds(modified.seconds) {
+        Some(date) => format!("{date}.{:03}Z", modified.nanos / 1_000_000),
+        None => format!("@{}", modified.seconds),
+    }
 }
 
-/// Prints a time in seconds since 1970 with `print`, which supports only times from 1970 on.
+/// Prints a time in seconds since 1970 with `print`, which supports only times from 1970 on, and begins with the year.
 pub fn any_time(seconds: i64, print: impl Fn(u64) -> String) -> String {
-    if let Ok(seconds) = u64::try_from(seconds)
-        && seconds < YEAR_10000
-    {
-        return print(seconds);
-    }
-    let later = seconds.checked_add(SECONDS_IN_2000_YEARS).and_then(|later| u64::try_from(later).ok());
-    let printed = later.filter(|_| seconds < 0).map(print);
-    let year = printed.as_ref().and_then(|time| time.get(..4)?.parse::<u32>().ok()?.checked_sub(2000));
-    match (year, printed) {
-        (Some(year), Some(time)) => format!("{year:04}{}", &time[4..]),
-        _ => format!("@{seconds}"),
-    }
+    let printed = date::of_seconds(seconds).and_then(|date| {
+        u64::try_from(seconds).ok().map(&print).or_else(|| {
+            // The calendar repeats every 400 years.
+            let later_ms = date::unix_ms(date.with().year(date.year() + 2000).build().ok()?)?;
+            Some(format!("{:04}{}", date.year(), print(later_ms / 1000).get(4..)?))
+        })
+    });
+    printed.unwrap_or_else(|| format!("@{seconds}"))
 }
 
 #[cfg(test)]
@@ -224,6 +196,7 @@ mod tests {
             (-62_167_219_201, "@-62167219201"),
         ] {
             assert_eq!(at(seconds, 7_000_000), time);
+            assert_eq!(any_time(seconds, |seconds| super::time(seconds * 1000 + 7)), time);
         }
         at(i64::MAX, 999_999_999);
         at(i64::MIN, 0);

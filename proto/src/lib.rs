@@ -5,7 +5,7 @@
 //! - [`limits`], [`name`], [`hash`], [`chunk_list`], [`hex()`], [`unhex`], [`setting`], [`rights`], [`subscription`], [`level`]: from
 //!   the crate `records`, which needs no network
 //! - [`address`]: network addresses as people type them; [`networks`]: several of them together; [`typed`]: strips stray blanks and quotes
-//!   from input, quotes text for a shell, parses numbers
+//!   from input, quotes text for a shell, parses numbers; [`date`]: reads and prints dates
 //! - [`token`]: what makes a machine part of a cluster; [`machine_key`]: the key that identifies a machine after it has joined;
 //!   [`credentials`]: both, as a member holds them
 //! - [`task`]: decodes what a client asks for; [`operation`]: the id that makes a repeated change apply once
@@ -40,6 +40,7 @@ pub mod changes;
 pub mod channel;
 mod codec;
 pub mod credentials;
+pub mod date;
 mod dial;
 pub mod disk;
 mod encrypted;

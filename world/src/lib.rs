@@ -9,7 +9,6 @@
 //! - [`pending`]: file calls that have not returned
 //! - [`mounts`]: what is mounted where, according to the system
 //! - [`clock`]: the wall clock; monotonic time is `tokio::time`, which a simulation already controls
-//! - [`local_time`]: the time of day where the user is
 //! - `host_name`: the name of the machine
 //! - [`random`]: unpredictable bytes
 //! - [`blocking`]: where blocking calls run
@@ -31,7 +30,6 @@ pub mod disk;
 pub mod files;
 mod host_name;
 pub mod known_bug;
-pub mod local_time;
 #[cfg(target_os = "linux")]
 mod low_water;
 pub mod memory;

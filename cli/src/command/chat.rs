@@ -9,8 +9,9 @@ use bytes::Bytes;
 use gossamer_broker::codec::properties::{Key, Properties};
 use gossamer_broker::topic::is_topic;
 use gossamer_client::topics::{Message, Topics};
+use gossamer_proto::date::local_time;
 use gossamer_proto::hex;
-use gossamer_world::{World, local_time};
+use gossamer_world::World;
 use serde::{Deserialize, Serialize};
 
 use super::lines::Lines;
@@ -251,10 +252,9 @@ impl Chat {
             return show::json(&event);
         }
         // Messages are at most some minutes old, so the day is left out.
-        let unix_s = event.timestamp.unwrap_or_default() / 1000;
-        let (hour, minute) = local_time::hour_and_minute(unix_s).unwrap_or_default();
+        let time = local_time(event.timestamp.unwrap_or_default()).unwrap_or_default().strftime("%R");
         let [room, name, text] = [event.topic, event.username, event.message].map(Option::unwrap_or_default);
-        show::line(&format!("{hour:02}:{minute:02}  {room}  {name}: {text}"))
+        show::line(&format!("{time}  {room}  {name}: {text}"))
     }
 }
 

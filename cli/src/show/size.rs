@@ -1,11 +1,9 @@
 //! Sizes and times for people.
 
-use std::time::{Duration, UNIX_EPOCH};
-
 use gossamer_client::Modified;
 use gossamer_client::folders::Sum;
-use gossamer_client::json::{YEAR_10000, any_time};
 pub(crate) use gossamer_client::json::{modified, time};
+use gossamer_proto::date;
 pub(crate) use gossamer_proto::size::bytes;
 use indicatif::HumanCount;
 
@@ -36,13 +34,7 @@ pub(crate) fn width(exact: bool) -> usize {
 
 /// A time without seconds, such as `2026-11-20 03:12Z`. It is in UTC and says so, like the times in listings.
 pub(crate) fn minute(unix_ms: u64) -> String {
-    let short: String = time_short(unix_ms.min(YEAR_10000 * 1000 - 1)).chars().take(16).collect();
-    short.replace('T', " ") + "Z"
-}
-
-/// A time in UTC by RFC 3339, in whole seconds, for listings.
-pub(crate) fn time_short(unix_ms: u64) -> String {
-    humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(unix_ms)).to_string()
+    date::of_ms(unix_ms).strftime("%F %RZ").to_string()
 }
 
 /// A number of files, such as `1 file` or `20,000 files`.
@@ -58,7 +50,8 @@ pub(crate) fn sum(sum: Sum) -> String {
 
 /// A modification time in whole seconds, for listings.
 pub(crate) fn modified_short(modified: Modified) -> String {
-    any_time(modified.seconds, |seconds| time_short(seconds * 1000))
+    date::of_seconds(modified.seconds)
+        .map_or_else(|| format!("@{}", modified.seconds), |date| format!("{date}Z"))
 }
 
 #[cfg(test)]

@@ -1,36 +1,21 @@
 //! Keys in paths and queries: percent-encoded, as in RFC 3986.
 
-use std::fmt::Write;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'/');
 
 /// Percent-encodes a text for use in a path. Slashes are kept.
 pub fn encoded(text: &str) -> String {
-    text.bytes().fold(String::with_capacity(text.len()), |mut path, byte| {
-        if byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte) {
-            path.push(char::from(byte));
-        } else {
-            write!(path, "%{byte:02X}").expect("a text takes everything");
-        }
-        path
-    })
+    utf8_percent_encode(text, ENCODED).to_string()
 }
 
 /// Decodes a percent-encoded part of a path or query.
 pub fn decoded(part: &str) -> Result<String, String> {
-    let mut bytes = Vec::with_capacity(part.len());
-    let mut rest = part.as_bytes();
-    while let [byte, after @ ..] = rest {
-        rest = after;
-        if *byte != b'%' {
-            bytes.push(*byte);
-            continue;
-        }
-        let digits = rest.get(..2).and_then(|digits| std::str::from_utf8(digits).ok());
-        let digits = digits.filter(|digits| digits.bytes().all(|digit| digit.is_ascii_hexdigit()));
-        let byte = digits.and_then(|digits| u8::from_str_radix(digits, 16).ok());
-        bytes.push(byte.ok_or_else(|| format!("{part:?}: after a % come two hexadecimal digits"))?);
-        rest = &rest[2..];
+    // The library would keep such a % as it is.
+    if part.split('%').skip(1).any(|after| after.bytes().take_while(u8::is_ascii_hexdigit).count() < 2) {
+        return Err(format!("{part:?}: after a % come two hexadecimal digits"));
     }
-    String::from_utf8(bytes).map_err(|_| format!("{part:?} is not UTF-8"))
+    percent_decode_str(part).decode_utf8().map(String::from).map_err(|_| format!("{part:?} is not UTF-8"))
 }
 
 /// The value of a parameter in a query; empty if it is missing.

@@ -16,7 +16,7 @@ use crate::object::properties::MAX_BUCKET_TAGS;
 use crate::object::tags;
 use crate::operation::{self, Operation};
 use crate::rights::Need;
-use crate::text::{Query, encode, encode_path, http_date, signed_time, signing_time, time};
+use crate::text::{Query, encode, encode_path, read_http_date, signed_time, signing_time};
 use crate::upload::complete;
 use crate::xml::{self, Xml};
 use crate::{acl, lifecycle};
@@ -120,9 +120,9 @@ pub fn is_text_kept(text: &str) -> bool {
             pairs.iter().map(|(name, value)| format!("{}={}", encode(name), encode(value))).collect();
         Query::parse(&written.join("&")).is_ok_and(|again| again.0 == pairs)
     });
-    let date = http_date(text).is_none_or(|date| {
+    let date = read_http_date(text).is_none_or(|date| {
         let seconds = signing_time(text).and_then(|signed| signed_time(&signed));
-        seconds.is_some_and(|seconds| time(1000 * seconds) == date)
+        seconds.is_some_and(|seconds| 1000 * seconds == date)
     });
     path && query && date
 }

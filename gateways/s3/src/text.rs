@@ -1,8 +1,7 @@
 //! Percent encoding, headers, queries and times, as S3 writes them.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
-
 use gossamer_client::json::{YEAR_10000, read_time};
+use gossamer_proto::date::{self, DateTime};
 use gossamer_proto::typed::digits;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
@@ -10,6 +9,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 use crate::error::S3Error;
 
 pub(crate) use gossamer_client::json::time as iso_time;
+pub(crate) use gossamer_proto::date::read_http as read_http_date;
 
 /// The characters that signatures percent-encode in queries.
 const QUERY: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
@@ -91,8 +91,8 @@ impl Query {
     }
 }
 
-pub(crate) fn time(unix_ms: u64) -> SystemTime {
-    UNIX_EPOCH + Duration::from_millis(unix_ms)
+pub(crate) fn http_date(unix_ms: u64) -> String {
+    date::http(date::of_ms(unix_ms))
 }
 
 /// Reads a time in an XML document as Unix time in milliseconds. Without a time zone it is in UTC.
@@ -100,42 +100,15 @@ pub(crate) fn read_iso_time(text: &str) -> Option<u64> {
     read_time(text).filter(|unix_ms| *unix_ms < YEAR_10000_MS)
 }
 
-/// Reads a date of HTTP, also with the zone `UTC` or a numeric one, as s3cmd writes it.
-pub(crate) fn http_date(date: &str) -> Option<SystemTime> {
-    date_in_gmt(date).or_else(|| {
-        let (there, zone) = date.rsplit_once(' ')?;
-        let there = humantime::format_rfc3339_seconds(date_in_gmt(&format!("{there} GMT"))?).to_string();
-        let zone = if zone == "UTC" { "+0000" } else { zone };
-        let (hours, minutes) =
-            zone.split_at_checked(3).filter(|_| zone.len() == 5 && zone.starts_with(['+', '-']))?;
-        read_iso_time(&format!("{}{hours}:{minutes}", there.trim_end_matches('Z'))).map(time)
-    })
-}
-
-/// The weekday does not count: programs that write dates themselves often have a wrong one.
-fn date_in_gmt(date: &str) -> Option<SystemTime> {
-    let with = |day: &str| {
-        let (_, rest) = date.split_once(", ")?;
-        httpdate::parse_http_date(&format!("{day}, {rest}")).ok()
-    };
-    let days = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
-    httpdate::parse_http_date(date).ok().or_else(|| days.into_iter().find_map(with))
-}
-
 /// A date of HTTP in the form that signatures have: 20261222T054000Z.
-pub(crate) fn signing_time(date: &str) -> Option<String> {
-    let time = http_date(date)?;
-    Some(humantime::format_rfc3339_seconds(time).to_string().replace(['-', ':'], ""))
+pub(crate) fn signing_time(text: &str) -> Option<String> {
+    Some(date::of_ms(read_http_date(text)?).strftime("%Y%m%dT%H%M%SZ").to_string())
 }
 
 /// The Unix time in seconds of a text like 20261222T054000Z.
 pub(crate) fn signed_time(text: &str) -> Option<u64> {
-    let part = |from: usize, until: usize| text.get(from..until);
-    let (year, month, day) = (part(0, 4)?, part(4, 6)?, part(6, 8)?);
-    let (hour, minute, second) = (part(9, 11)?, part(11, 13)?, part(13, 15)?);
-    let time = format!("{year}-{month}-{day}T{hour}:{minute}:{second}Z");
-    let time = humantime::parse_rfc3339(&time).ok()?;
-    Some(time.duration_since(UNIX_EPOCH).ok()?.as_secs())
+    let date = DateTime::strptime("%Y%m%dT%H%M%S", text.get(.."20261222T054000".len())?).ok()?;
+    Some(date::unix_ms(date)? / 1000)
 }
 
 #[cfg(test)]
@@ -145,11 +118,11 @@ mod tests {
     /// A date is accepted with any weekday and zone, and an invalid date is refused.
     #[test]
     fn weekdays() {
-        let right = http_date("Wed, 07 Jul 2010 21:53:04 GMT");
-        assert!(right.is_some() && right == http_date("Tue, 07 Jul 2010 21:53:04 GMT"));
+        let right = read_http_date("Wed, 07 Jul 2010 21:53:04 GMT");
+        assert!(right.is_some() && right == read_http_date("Tue, 07 Jul 2010 21:53:04 GMT"));
         assert_eq!(signing_time("Tue, 07 Jul 2010 21:53:04 GMT").as_deref(), Some("20100707T215304Z"));
         for same in ["21:53:04 +0000", "21:53:04 UTC", "23:53:04 +0200", "20:23:04 -0130"] {
-            assert_eq!(http_date(&format!("Wed, 07 Jul 2010 {same}")), right, "{same}");
+            assert_eq!(read_http_date(&format!("Wed, 07 Jul 2010 {same}")), right, "{same}");
         }
         for bad in [
             "",
@@ -158,7 +131,7 @@ mod tests {
             "Bad Date",
             "Tue, 07 Jul 1950 21:53:04 GMT",
         ] {
-            assert_eq!(http_date(bad), None, "{bad}");
+            assert_eq!(read_http_date(bad), None, "{bad}");
         }
     }
 }

@@ -12,7 +12,6 @@ mod signature;
 mod url_headers;
 
 use std::sync::Arc;
-use std::time::UNIX_EPOCH;
 
 use gossamer_client::Client;
 use hyper::StatusCode;
@@ -24,7 +23,7 @@ pub(crate) use signature::Signer;
 
 use crate::address::{Address, Style};
 use crate::error::S3Error;
-use crate::text::{Query, header, http_date, signed_time, signing_time, value};
+use crate::text::{Query, header, read_http_date, signed_time, signing_time, value};
 
 /// Largest difference between the clocks of client and gateway, in seconds.
 const MAX_SKEW_SECONDS: u64 = 15 * 60;
@@ -237,9 +236,9 @@ async fn check_v2_header(
     let (id, signature) = credential.split_once(':').ok_or_else(malformed)?;
     let (own, date) =
         (header(&parts.headers, "x-amz-date"), header(&parts.headers, "date").unwrap_or_default());
-    let time = http_date(own.unwrap_or(date)).and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+    let time = read_http_date(own.unwrap_or(date));
     let time = time.ok_or_else(|| S3Error::denied("the request has no valid date"))?;
-    check_clock(Some(time.as_secs()), now)?;
+    check_clock(Some(time / 1000), now)?;
     let account = accounts.get(id).await?;
     // If the request has `x-amz-date`, which is signed as a header, `Date` is left out of the signature.
     let date = if own.is_some() { "" } else { date };

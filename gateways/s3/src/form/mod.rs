@@ -20,7 +20,7 @@ use crate::gateway::Gateway;
 use crate::object::{properties, tags};
 use crate::operation;
 use crate::rights::{self, Need, OWNER_HEADER};
-use crate::text::{Query, as_header, encode, encode_path, time};
+use crate::text::{Query, as_header, encode, encode_path};
 use crate::xml::Xml;
 
 /// The placeholder in fields for the name of the uploaded file.
@@ -43,7 +43,7 @@ pub(crate) async fn post(
     let fields = Query(fields);
     let account = authenticate_form(&gateway.accounts, &fields).await?;
     rights::check_key(&account, Need::WriteInBucket, call).await?;
-    let (bucket, now) = (call.bucket.clone(), time(gateway.world.clock.unix_ms()));
+    let (bucket, now) = (call.bucket.clone(), gateway.world.clock.unix_ms());
     let read = move || {
         let fields = with_filename(fields, &filename)?;
         let lengths = policy::check(fields.get("policy").unwrap_or_default(), &bucket, &fields.0, now)?;

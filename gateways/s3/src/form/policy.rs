@@ -1,7 +1,6 @@
 //! The policy of a form.
 
 use std::ops::RangeInclusive;
-use std::time::SystemTime;
 
 use data_encoding::BASE64;
 use gossamer_proto::typed::digits;
@@ -9,6 +8,7 @@ use hyper::StatusCode;
 use serde_json::Value;
 
 use crate::error::S3Error;
+use crate::text::read_iso_time;
 
 /// Fields that no policy has to name.
 const EXEMPT_FIELDS: [&str; 6] =
@@ -21,14 +21,15 @@ pub(super) fn check(
     policy: &str,
     bucket: &str,
     fields: &[(String, String)],
-    now: SystemTime,
+    now_ms: u64,
 ) -> Result<RangeInclusive<u64>, S3Error> {
     let malformed =
         || S3Error::new(StatusCode::BAD_REQUEST, "InvalidPolicyDocument", "the policy cannot be read");
     let decoded = BASE64.decode(policy.as_bytes()).map_err(|_| malformed())?;
     let policy: Value = serde_json::from_slice(&decoded).map_err(|_| malformed())?;
     let expires = policy.get("expiration").and_then(Value::as_str).ok_or_else(malformed)?;
-    if humantime::parse_rfc3339(expires).map_err(|_| malformed())? < now {
+    let is_utc = expires.contains('T') && (expires.ends_with('Z') || expires.ends_with("+00:00"));
+    if read_iso_time(expires).filter(|_| is_utc).ok_or_else(malformed)? < now_ms {
         return Err(S3Error::denied("the policy of the form has expired"));
     }
     let mut lengths = 0..=u64::MAX;
@@ -102,8 +103,6 @@ pub(super) fn check(
 
 #[cfg(test)]
 mod tests {
-    use std::time::{Duration, UNIX_EPOCH};
-
     use super::*;
 
     /// A form has to meet every condition of its policy, and may have no fields that the policy does not name.
@@ -114,8 +113,7 @@ mod tests {
                 ["starts-with", "$key", "anna/"], ["eq", "$Content-Type", "image/png"], ["content-length-range", 1, 9]]}"#;
             let fields: Vec<_> =
                 fields.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-            let now = UNIX_EPOCH + Duration::from_secs(seconds);
-            super::check(&BASE64.encode(policy.as_bytes()), "photos", &fields, now)
+            super::check(&BASE64.encode(policy.as_bytes()), "photos", &fields, seconds * 1000)
                 .map_err(|error| error.code)
         };
         let (key, kind) = (("key", "anna/a.png"), ("content-type", "image/png"));

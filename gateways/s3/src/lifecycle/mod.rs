@@ -29,7 +29,7 @@ use crate::bucket::Settings;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
-use crate::text::{YEAR_10000_MS, encode, time};
+use crate::text::{YEAR_10000_MS, encode, http_date};
 use crate::xml::{self, Xml};
 use rule::Rule;
 
@@ -40,7 +40,7 @@ const MAX_RULES: usize = 1000;
 pub(crate) fn announce(rules: &[Rule], object: &Listed, tags: &[Property], headers: &mut HeaderMap) {
     let ends = rules.iter().filter_map(|rule| Some((rule.removes_ms(object, tags)?, &rule.id)));
     let Some((end_ms, id)) = ends.min().filter(|(end_ms, _)| *end_ms < YEAR_10000_MS) else { return };
-    let date = httpdate::fmt_http_date(time(end_ms));
+    let date = http_date(end_ms);
     let text = format!("expiry-date=\"{date}\", rule-id=\"{}\"", encode(id));
     if let Ok(text) = HeaderValue::from_str(&text) {
         headers.insert("x-amz-expiration", text);

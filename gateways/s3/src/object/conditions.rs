@@ -1,13 +1,11 @@
 //! Preconditions of a request on the current object: `If-Match` and the like.
 
-use std::time::{Duration, SystemTime};
-
 use gossamer_client::{Client, Condition, Kind, Object};
 use hyper::{HeaderMap, StatusCode};
 
 use super::properties::etag_of;
 use crate::error::S3Error;
-use crate::text::{http_date, time};
+use crate::text::read_http_date;
 
 /// The value of a header with a condition. One that is not ASCII counts as empty, so it matches no object and the condition stays in force.
 fn condition<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
@@ -17,11 +15,11 @@ fn condition<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
 /// Checks the conditions of a read, or those on the source of a copy. `prefix` comes before the usual header names.
 pub(crate) fn check_read(headers: &HeaderMap, prefix: &str, object: &Object) -> Result<(), S3Error> {
     let text = |name: &str| condition(headers, &format!("{prefix}{name}"));
-    let date = |name: &str| text(name).and_then(http_date);
+    let date = |name: &str| text(name).and_then(read_http_date);
     // Dates in headers have no fractions.
-    let modified = time(object.info.modified_ms / 1000 * 1000);
+    let modified = object.info.modified_ms / 1000 * 1000;
     let etag = etag_of(object);
-    let is_since = |date: SystemTime| modified >= date + Duration::from_secs(1);
+    let is_since = |date: u64| modified > date;
     match text("if-match") {
         Some(wanted) if !matches_etag(wanted, &etag) => return Err(S3Error::condition()),
         None if date("if-unmodified-since").is_some_and(is_since) => return Err(S3Error::condition()),
@@ -45,8 +43,8 @@ pub(crate) fn is_range_usable(headers: &HeaderMap, object: &Object) -> bool {
 
 /// Whether an ETag or a date names exactly this version. A weak ETag never does.
 fn is_version(known: &str, etag: &str, modified_ms: u64) -> bool {
-    match http_date(known) {
-        Some(date) => date == time(modified_ms / 1000 * 1000),
+    match read_http_date(known) {
+        Some(date) => date == modified_ms / 1000 * 1000,
         None => known.trim_matches('"') == etag,
     }
 }
@@ -134,10 +132,10 @@ impl DeleteConditions {
     fn check(&self, found: Option<&Object>) -> Result<Condition, S3Error> {
         // An object that is created in the meantime stays, because the conditions were not checked for it.
         let Some(found) = found else { return Ok(Condition::IfAbsent) };
-        let seconds = time(found.info.modified_ms / 1000 * 1000);
+        let modified = found.info.modified_ms / 1000 * 1000;
         let is_right = self.etag.as_ref().is_none_or(|etag| matches_etag(etag, &etag_of(found)))
             && self.size.as_ref().is_none_or(|size| size.parse::<u64>().ok() == Some(found.info.size))
-            && self.modified.as_ref().is_none_or(|date| http_date(date) == Some(seconds));
+            && self.modified.as_ref().is_none_or(|date| read_http_date(date) == Some(modified));
         if is_right { Ok(Condition::IfVersion(found.info.version)) } else { Err(S3Error::condition()) }
     }
 }

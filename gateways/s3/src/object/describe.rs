@@ -9,7 +9,7 @@ use crate::bucket::list::limit;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
-use crate::text::{header, number, time};
+use crate::text::{header, http_date, number};
 use crate::xml::Xml;
 
 const ATTRIBUTES: [&str; 5] = ["Checksum", "ETag", "ObjectParts", "ObjectSize", "StorageClass"];
@@ -66,7 +66,7 @@ pub(crate) async fn describe(gateway: &Gateway, call: &Call) -> Result<Response<
         }
     });
     let mut response = Response::new(full(xml.into()));
-    let modified = httpdate::fmt_http_date(time(object.info.modified_ms));
+    let modified = http_date(object.info.modified_ms);
     response.headers_mut().extend(HeaderValue::from_str(&modified).ok().map(|date| (LAST_MODIFIED, date)));
     Ok(response)
 }

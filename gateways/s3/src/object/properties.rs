@@ -15,7 +15,7 @@ use super::class;
 use crate::acl;
 use crate::body::checksum::Algorithm;
 use crate::error::S3Error;
-use crate::text::{Query, time};
+use crate::text::{Query, http_date};
 
 /// Headers that are stored and returned.
 pub(crate) const STORED_HEADERS: [&str; 7] = [
@@ -238,7 +238,7 @@ pub(crate) fn show(object: &Object, with_checksum: bool, headers: &mut HeaderMap
     add(hyper::header::CONTENT_TYPE, "binary/octet-stream");
     add(hyper::header::ACCEPT_RANGES, "bytes");
     add(ETAG, &format!("\"{}\"", etag_of(object)));
-    add(LAST_MODIFIED, &httpdate::fmt_http_date(time(object.info.modified_ms)));
+    add(LAST_MODIFIED, &http_date(object.info.modified_ms));
     if let Some(mtime) = mtime(&object.info) {
         add(HeaderName::from_static(MTIME), &mtime);
     }

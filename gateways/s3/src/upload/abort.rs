@@ -9,13 +9,13 @@ use crate::call::Call;
 use crate::error::S3Error;
 use crate::object::delete::remove_once;
 use crate::object::properties::etag;
-use crate::text::{http_date, time};
+use crate::text::read_http_date;
 
 pub(crate) async fn abort(call: &Call) -> Result<(), S3Error> {
     let (name, id) = (call.name(), call.query.get("uploadId").unwrap_or_default());
     let found = super::look_up(call).await;
     if let (Ok((_, upload)), Some(wanted)) = (&found, call.parts.headers.get("x-amz-if-match-initiated-time"))
-        && wanted.to_str().ok().and_then(http_date) != Some(time(upload.info.modified_ms / 1000 * 1000))
+        && wanted.to_str().ok().and_then(read_http_date) != Some(upload.info.modified_ms / 1000 * 1000)
     {
         return Err(S3Error::condition());
     }

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::time::SystemTime;
 
 use data_encoding::{BASE64, HEXLOWER};
+use gossamer_proto::date;
+use gossamer_world::World;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use ring::{digest, hmac};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -52,7 +53,7 @@ impl Program {
         let (method, target) = line.split_once(' ').unwrap();
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let pairs = query.split_terminator('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
-        let time = humantime::format_rfc3339_seconds(SystemTime::now()).to_string().replace(['-', ':'], "");
+        let time = date::of_ms(World::real().clock.unix_ms()).strftime("%Y%m%dT%H%M%SZ").to_string();
         Request {
             by: self,
             method: method.to_owned(),

@@ -1,6 +1,7 @@
 //! Signatures as clients and proxies leave them.
 
-use std::time::SystemTime;
+use gossamer_proto::date;
+use gossamer_world::World;
 
 use crate::cluster::Cluster;
 use crate::program::sign_v2;
@@ -27,7 +28,7 @@ async fn version_4() {
 async fn version_2() {
     let (cluster, main) = Cluster::start().await;
     main.ask("PUT /trips").gets(200).await;
-    let date = httpdate::fmt_http_date(SystemTime::now()).replace("GMT", "+0000");
+    let date = date::http(date::of_ms(World::real().clock.unix_ms())).replace("GMT", "+0000");
     let signature = sign_v2(&format!("PUT\n\n\n\nx-amz-date:{date}\nx-amz-meta-a:b  c\n/photos/a"));
     for (line, host, status) in [
         ("PUT /photos/a", "localhost", 200),

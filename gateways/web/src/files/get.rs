@@ -3,7 +3,7 @@
 use gossamer_client::get::answer::{body, wanted};
 use gossamer_client::{Client, Object};
 use gossamer_proto::channel::{Body, full};
-use gossamer_proto::name;
+use gossamer_proto::{date, name};
 use hyper::header::{
     ACCEPT_RANGES, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_RANGE,
     CONTENT_SECURITY_POLICY, CONTENT_TYPE, ETAG, HeaderValue, IF_NONE_MATCH, IF_RANGE, LAST_MODIFIED, RANGE,
@@ -130,10 +130,9 @@ fn describe(call: &Call, object: &Object, etag: &str, is_saved: bool, headers: &
         (CACHE_CONTROL, "private, no-cache".to_owned()),
         (CONTENT_SECURITY_POLICY, if is_shown { INLINE_POLICY } else { ATTACHMENT_POLICY }.to_owned()),
     ];
-    let modified = object.info.modified().system_time();
-    // Dates in headers begin with 1970 and have four digits for the year.
-    let modified =
-        modified.filter(|time| is_date(*time)).map(|time| (LAST_MODIFIED, httpdate::fmt_http_date(time)));
+    // Dates in headers begin with 1970.
+    let modified = date::of_seconds(object.info.modified().seconds).filter(|date| date.year() >= 1970);
+    let modified = modified.map(|modified| (LAST_MODIFIED, date::http(modified)));
     let saved =
         (!is_shown).then(|| (CONTENT_DISPOSITION, attachment(&object.info.name, &call.parts.headers)));
     for (name, value) in pairs.into_iter().chain(modified).chain(saved) {
@@ -143,11 +142,6 @@ fn describe(call: &Call, object: &Object, etag: &str, is_saved: bool, headers: &
     }
     // If an S3 client has stored an invalid type, the default is used.
     headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static(OCTET_STREAM));
-}
-
-fn is_date(time: std::time::SystemTime) -> bool {
-    let since = time.duration_since(std::time::UNIX_EPOCH);
-    since.is_ok_and(|since| since.as_secs() < gossamer_client::json::YEAR_10000)
 }
 
 /// Makes the client save a file under the last part of its name. Browsers read `filename*`. `curl -OJ` reads only `filename`, and takes its

@@ -5,11 +5,13 @@
 //! stream can then find the end of the content only if it is deflated, so it is cut into the uncompressed [`Blocks`] of that format. Sizes
 //! and offsets that need more than 32 bits are written as ZIP64 says.
 
-use std::time::{Duration, UNIX_EPOCH};
-
 use bytes::Bytes;
 use gossamer_client::Modified;
+use gossamer_proto::date::{self, DateTime};
 
+/// The first and the last date that MS-DOS has.
+const DOS_DATES: (DateTime, DateTime) =
+    (DateTime::constant(1980, 1, 1, 0, 0, 0, 0), DateTime::constant(2107, 12, 31, 23, 59, 59, 0));
 /// The flag that says that an entry's name is UTF-8.
 const UTF8_FLAG: u16 = 1 << 11;
 /// The flag that says that the checksum follows the content.
@@ -127,19 +129,12 @@ impl Entry {
 
     /// Time and date as MS-DOS had them, in UTC. The extra field is exact.
     fn dos_time(&self) -> (u16, u16) {
-        let first = UNIX_EPOCH + Duration::from_secs(315_532_800);
-        let time = self.modified.system_time().unwrap_or(first).max(first);
-        // Such as 2026-12-22T05:40:00Z. MS-DOS has no year after 2107.
-        let text =
-            humantime::format_rfc3339_seconds(time.min(first + Duration::from_secs(127 * 365 * 86_400)));
-        let text = text.to_string();
-        let part =
-            |from: usize, until: usize| text.get(from..until).and_then(|part| part.parse::<u16>().ok());
-        let [year, month, day] =
-            [(0, 4), (5, 7), (8, 10)].map(|(from, until)| part(from, until).unwrap_or(1));
-        let [hour, minute, second] =
-            [(11, 13), (14, 16), (17, 19)].map(|(from, until)| part(from, until).unwrap_or(0));
-        let date = (year.saturating_sub(1980) << 9) | (month << 5) | day;
+        let (first, last) = DOS_DATES;
+        let at = date::of_ms(u64::try_from(self.modified.seconds).unwrap_or(0).saturating_mul(1000))
+            .clamp(first, last);
+        let [month, day, hour, minute, second] =
+            [at.month(), at.day(), at.hour(), at.minute(), at.second()].map(|part| part as u16);
+        let date = (((at.year() - first.year()) as u16) << 9) | (month << 5) | day;
         ((hour << 11) | (minute << 5) | (second / 2), date)
     }
 
