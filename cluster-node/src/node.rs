@@ -87,7 +87,7 @@ async fn live(
     shutdown: CancellationToken,
 ) -> Result<RunEnd, RunError> {
     let calls = PendingCalls::default();
-    config.world.files = calls.track(config.world.files);
+    config.world.files = calls.track(config.world.files, &config.world.metrics);
     let channels = Channels::new(&config.world, config.trust.clone());
     let own_address = OwnAddress::new(config.advertise.clone(), control.addr().port(), data.addr().port())
         .with_queues(config.own_queues.clone());

@@ -1,7 +1,8 @@
 //! Counts of what has happened.
 
-use std::fmt::Write;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use gossamer_world::metrics::Scrape;
 
 macro_rules! counts {
     ($($variant:ident $name:literal $help:literal,)*) => {
@@ -51,14 +52,9 @@ impl Counters {
         self.0[count as usize].fetch_add(1, Relaxed);
     }
 
-    /// The counts as Prometheus text: `gossamer_discovery_sent_total 5` and so on.
-    pub fn render(&self) -> String {
-        let mut text = String::new();
+    pub(crate) fn add_to(&self, scrape: &mut Scrape) {
         for ((name, help), value) in TABLE.iter().zip(&self.0) {
-            let name = format!("gossamer_discovery_{name}_total");
-            let value = value.load(Relaxed);
-            let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} counter\n{name} {value}");
+            scrape.number(&format!("discovery_{name}_total"), help, value.load(Relaxed));
         }
-        text
     }
 }

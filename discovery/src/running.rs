@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use gossamer_proto::limits::DISCOVERY_REFRESH;
 use gossamer_proto::token::Token;
+use gossamer_world::Metrics;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use crate::config::Config;
-use crate::counters::{Count, Counters};
+use crate::counters::Count;
 use crate::found::Found;
 use crate::links::Links;
 use crate::schedule::Schedule;
@@ -54,9 +55,10 @@ impl Handle {
         self.shared.counters.get(count)
     }
 
-    /// All counts.
-    pub fn counters(&self) -> &Counters {
-        &self.shared.counters
+    /// Shows all counts in these metrics.
+    pub fn publish(&self, metrics: &Metrics) {
+        let counters = self.shared.counters.clone();
+        metrics.publish("discovery", move |scrape| counters.add_to(scrape));
     }
 }
 

@@ -109,7 +109,9 @@ impl Machine {
                 registry.start(client(), shutdown)?;
             }
             queue.add_page(client(), &config, shutdown)?;
-            queue.add_metrics(discovery, own_node.map(|node| &node.mqtt.broker));
+            if let Some(discovery) = discovery {
+                discovery.publish(&queue.config.world.metrics);
+            }
             servers.spawn(queue.serve(shutdown.clone()));
         }
         for node in nodes {

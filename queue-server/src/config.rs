@@ -42,8 +42,6 @@ pub struct Config {
     pub leaderless: Duration,
     /// How long reads or writes may fail, without one success, before this queue server says that it is not ready.
     pub patience: Duration,
-    /// Additional lines for `/metrics`, from other components in the same process.
-    pub metrics: Option<Metrics>,
     /// Answers the HTTP requests that are not for monitors.
     pub pages: Option<Arc<dyn Pages>>,
     /// With a certificate, the HTTP port also speaks TLS.
@@ -68,7 +66,6 @@ impl Config {
             access: watch::Sender::default(),
             insecure: false,
             is_node_starting: Arc::new(|| false),
-            metrics: None,
             pages: None,
             certificate: None,
             grace: Duration::from_secs(1),
@@ -91,9 +88,6 @@ pub trait Witness: Send + Sync {
     /// A node's session has ended, and with it all its leases.
     fn session_over(&self, session: SessionId);
 }
-
-/// Renders metrics in Prometheus text format.
-pub type Metrics = Arc<dyn Fn() -> String + Send + Sync>;
 
 /// The cluster that a queue server serves, unless its folder or a member specifies another one.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -54,7 +54,7 @@ mod voters;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use config::{Cluster, Config, Metrics, Witness};
+pub use config::{Cluster, Config, Witness};
 pub use folder::FolderError;
 use gossamer_proto::limits::{QUEUE_CONNECTIONS, QUEUE_CONNECTIONS_OF_ONE, STANDING_KEEP_ALIVE};
 use gossamer_proto::listener::{Bound, ConnectionSlots, server as grpc_server};
@@ -154,7 +154,6 @@ async fn open_and_serve(
         unencrypted: RecentAddresses::new(UNENCRYPTED_WARNING_TIME),
         is_node_starting: config.is_node_starting,
         insecure: config.insecure,
-        metrics: config.metrics,
         pages: config.pages,
         certificate: config.certificate,
         started: now,

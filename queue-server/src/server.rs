@@ -19,7 +19,6 @@ use tokio_util::sync::CancellationToken;
 use tonic::Status;
 use tonic::metadata::MetadataMap;
 
-use crate::config::Metrics;
 use crate::dispatcher::Dispatcher;
 use crate::founding::Founding;
 use crate::http::Pages;
@@ -47,8 +46,6 @@ pub(crate) struct Server {
     pub(crate) is_node_starting: Arc<dyn Fn() -> bool + Send + Sync>,
     /// Whether the cluster admits any client on the network.
     pub(crate) insecure: bool,
-    /// More lines for `/metrics`.
-    pub(crate) metrics: Option<Metrics>,
     /// Answers the HTTP requests that are not for monitors.
     pub(crate) pages: Option<Arc<dyn Pages>>,
     /// Lets the HTTP port speak TLS.

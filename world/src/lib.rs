@@ -12,7 +12,7 @@
 //! - `host_name`: the name of the machine
 //! - [`random`]: unpredictable bytes
 //! - [`blocking`]: where blocking calls run
-//! - [`alerts`]: what the operator is shown
+//! - [`alerts`]: what the operator is shown; [`metrics`]: what Prometheus is shown
 //! - [`known_bug`]: bugs that are put back on purpose, in the simulation only
 //!
 //! # Invariants
@@ -33,6 +33,7 @@ pub mod known_bug;
 #[cfg(target_os = "linux")]
 mod low_water;
 pub mod memory;
+pub mod metrics;
 pub mod mounts;
 pub mod network;
 pub mod overlay;
@@ -54,6 +55,7 @@ pub use alerts::Alerts;
 pub use blocking::Blocking;
 pub use clock::Clock;
 pub use files::{File, Files};
+pub use metrics::Metrics;
 pub use network::{Connection, Listener, Network, Stream};
 pub use random::Random;
 
@@ -72,6 +74,8 @@ pub struct World {
     pub blocking: Blocking,
     /// Problems and warnings for the operator.
     pub alerts: Alerts,
+    /// Figures for Prometheus. Only clones of this world share them.
+    pub metrics: Metrics,
 }
 
 impl World {
@@ -84,6 +88,7 @@ impl World {
             random: Arc::new(random::Kernel),
             blocking: Blocking::Threads,
             alerts: Alerts::of_process(),
+            metrics: Metrics::default(),
         }
     }
 }

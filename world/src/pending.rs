@@ -1,4 +1,4 @@
-//! Keeps track of unfinished file calls, which are the only sign of a disk that hangs.
+//! Keeps track of unfinished file calls, which are the only sign of a disk that hangs, and times each fsync.
 //!
 //! Their age is counted in ticks of the observer, so the time during which the process was suspended does not count.
 //!
@@ -12,7 +12,10 @@ use std::os::fd::BorrowedFd;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use tokio::time::Instant;
+
 use crate::files::{File, Files, Lock, Mode, Space};
+use crate::metrics::{Histogram, Metrics};
 
 /// The calls that have begun and not returned. Clones share them.
 #[derive(Clone, Default)]
@@ -32,8 +35,8 @@ pub struct PendingCall<'a> {
 
 impl PendingCalls {
     /// Returns the same files, with each call to them counted here.
-    pub fn track(&self, files: Arc<dyn Files>) -> Arc<dyn Files> {
-        Arc::new(Tracked { inner: files, calls: self.clone() })
+    pub fn track(&self, files: Arc<dyn Files>, metrics: &Metrics) -> Arc<dyn Files> {
+        Arc::new(Tracked { inner: files, calls: self.clone(), syncs: metrics.syncs.clone() })
     }
 
     /// Notes that a call begins.
@@ -71,6 +74,7 @@ impl Drop for PendingCall<'_> {
 struct Tracked<T: ?Sized> {
     inner: Arc<T>,
     calls: PendingCalls,
+    syncs: Histogram,
 }
 
 impl<T: ?Sized> Tracked<T> {
@@ -78,12 +82,19 @@ impl<T: ?Sized> Tracked<T> {
         let _pending = self.calls.begin();
         call(&self.inner)
     }
+
+    fn sync(&self, sync: impl FnOnce(&T) -> io::Result<()>) -> io::Result<()> {
+        let began = Instant::now();
+        let synced = self.call(sync);
+        self.syncs.observe(began.elapsed().as_secs_f64());
+        synced
+    }
 }
 
 impl Files for Tracked<dyn Files> {
     fn open(&self, path: &Path, mode: Mode) -> io::Result<Arc<dyn File>> {
         let inner = self.call(|inner| inner.open(path, mode))?;
-        Ok(Arc::new(Tracked { inner, calls: self.calls.clone() }))
+        Ok(Arc::new(Tracked { inner, calls: self.calls.clone(), syncs: self.syncs.clone() }))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -107,7 +118,7 @@ impl Files for Tracked<dyn Files> {
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        self.call(|inner| inner.sync_dir(path))
+        self.sync(|inner| inner.sync_dir(path))
     }
 
     fn list(&self, path: &Path) -> io::Result<Vec<String>> {
@@ -141,7 +152,7 @@ impl File for Tracked<dyn File> {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.call(|inner| inner.sync_data())
+        self.sync(|inner| inner.sync_data())
     }
 
     fn start_write_back(&self, offset: u64, length: u64) -> io::Result<()> {

@@ -10,6 +10,7 @@ mod faults;
 mod hooks;
 mod lan;
 mod membership;
+mod monitoring;
 mod page;
 mod program;
 mod random;

@@ -65,6 +65,8 @@ async fn processes_of_one_machine() {
     }
     assert_eq!(found, [addr(7001), addr(7002)]);
     assert!(one.count(Count::Malformed) > 0 && one.count(Count::Own) > 0);
-    let text = one.counters().render();
+    let metrics = gossamer_world::Metrics::default();
+    one.publish(&metrics);
+    let text = metrics.scrape().to_string();
     assert!(text.contains("\ngossamer_discovery_answered_total "), "{text}");
 }

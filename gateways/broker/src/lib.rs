@@ -116,7 +116,20 @@ impl Broker {
         let address_slots =
             ConnectionSlots::new(usize::MAX, TOPIC_CLIENTS_OF_ONE).with_alerts(&world.alerts, "MQTT");
         let (world, runtime) = (world.clone(), OnceLock::new());
-        let (cluster, ready, stopping, counts_snapshot, served) = Default::default();
+        let (cluster, ready, stopping, served) = Default::default();
+        let (counts_snapshot, counts) = watch::channel(Counts::default());
+        world.metrics.publish("mqtt", move |scrape| {
+            let Counts { clients, brokers, published, delivered, lost, .. } = *counts.borrow();
+            scrape.number("mqtt_clients", "MQTT clients that are connected.", clients);
+            scrape.number("mqtt_brokers", "Brokers of other machines that answer.", brokers);
+            scrape.number(
+                "mqtt_published_total",
+                "Messages that MQTT clients have published here.",
+                published,
+            );
+            scrape.number("mqtt_delivered_total", "Messages that were sent to MQTT clients.", delivered);
+            scrape.number("mqtt_lost_total", "Messages that slow MQTT clients have not got.", lost);
+        });
         let large_packet_slots = Semaphore::new(TOPIC_ARRIVING);
         Broker(Arc::new(BrokerContext {
             world,

@@ -15,6 +15,7 @@ use crate::auth::Accounts;
 use crate::bucket::Buckets;
 use crate::call::Call;
 use crate::error::S3Error;
+use crate::metrics::RequestMetrics;
 use crate::object::properties;
 use crate::text::header;
 use crate::upload::whole::RechunkJobs;
@@ -40,6 +41,7 @@ pub(crate) struct Gateway {
     /// The host of the latest warning.
     pub(crate) ambiguous_host: watch::Sender<String>,
     pub(crate) rechunk_jobs: RechunkJobs,
+    pub(crate) metrics: RequestMetrics,
     memory: Memory,
     documents: Semaphore,
     parsers: Arc<Semaphore>,
@@ -57,6 +59,7 @@ impl Gateway {
         let hosts = KnownHosts::new(accounts.member().clone(), &world.host_name());
         let parsers = Arc::new(Semaphore::new(MAX_PARSERS));
         Ok(Gateway {
+            metrics: RequestMetrics::published_in(&world.metrics),
             world,
             is_encrypted,
             accounts,

@@ -4,7 +4,7 @@
 //! - this file: accepts connections; `request`: the way of a request, through the next five
 //! - `address`: its bucket and key; `operation`: what it asks for; `auth`: who sent it; `rights`: whether they may; `route`: its handler
 //! - `call`: a parsed request; `gateway`: what all requests share; `acl`: what everybody may read; `late`: answers that take long
-//! - `skew`: warns of wrong clocks
+//! - `skew`: warns of wrong clocks; `metrics`: counts and times requests
 //! - `body`: the content of a request, and the checks of its length, signatures and checksums
 //! - `object`, `form`, `upload`, `bucket`: carry out requests; `lifecycle`: removes expired objects
 //! - `answer`, `error`, `xml`, `text`: the formats of S3
@@ -31,6 +31,7 @@ pub mod fuzz;
 mod gateway;
 mod late;
 mod lifecycle;
+mod metrics;
 mod object;
 mod operation;
 mod request;
@@ -170,9 +171,11 @@ mod tests {
             drop(client);
             asked
         };
-        let served = timeout(Duration::from_secs(5), requests(gateway, stream));
+        let served = timeout(Duration::from_secs(5), requests(gateway.clone(), stream));
         let (served, _asked) = tokio::join!(served, leave);
         served.unwrap();
+        let metrics = gateway.world.metrics.scrape().to_string();
+        assert!(metrics.contains(r#"requests_total{operation="ListObjects",status="499"} 1"#), "{metrics}");
     }
 
     /// A client that sends everything before it reads the answer learns why it was refused.

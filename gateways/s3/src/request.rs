@@ -19,6 +19,7 @@ use crate::bucket::cors;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
+use crate::metrics::Measurement;
 use crate::operation::{self, Operation};
 use crate::text::{Query, header};
 use crate::{form, late, rights, route, skew};
@@ -52,14 +53,17 @@ pub(crate) async fn answer(gateway: &Arc<Gateway>, request: Request<Incoming>) -
         operation = field::Empty,
         by = field::Empty
     );
-    let receipt = Receipt { id, path, arrived: Instant::now() };
+    let mut measurement = gateway.metrics.begin();
+    let receipt = Receipt { id, path, arrived: measurement.arrived };
     let answered = async {
-        let response =
-            handle(gateway, parts, body, &receipt).await.unwrap_or_else(|error| receipt.refuse(&error));
+        let response = handle(gateway, parts, body, &receipt, &mut measurement)
+            .await
+            .unwrap_or_else(|error| receipt.refuse(&error));
         tracing::debug!(status = response.status().as_u16(), took = ?receipt.arrived.elapsed(), "answered");
         response
     };
     let mut response = answered.instrument(span).await;
+    measurement.status = Some(response.status());
     if is_head {
         *response.body_mut() = full(Default::default());
     }
@@ -74,14 +78,18 @@ async fn handle(
     parts: Parts,
     body: Sent,
     receipt: &Receipt,
+    measurement: &mut Measurement<'_>,
 ) -> Result<Response<Body>, S3Error> {
     let query = Query::parse(parts.uri.query().unwrap_or_default())?;
     let address = address::of(gateway, &parts, &query).await?;
     Span::current().record("bucket", address.bucket.as_str());
+    let parsed = operation::parse(&parts, &address, &query);
+    measurement.operation = parsed.as_ref().ok().copied();
+    Span::current().record("operation", measurement.operation.map(field::display));
     // The answer to a preflight request has its CORS headers already.
     let of_page = (parts.method != Method::OPTIONS && parts.headers.contains_key(ORIGIN))
         .then(|| (address.bucket.clone(), parts.method.clone(), parts.headers.clone()));
-    let mut response = match admit(gateway, parts, query, address).await {
+    let mut response = match admit(gateway, parts, query, address, parsed).await {
         Ok(call) => carry_out(gateway.clone(), call, body, receipt.clone()).await,
         Err(error) => receipt.refuse(&error),
     };
@@ -94,9 +102,13 @@ async fn handle(
 }
 
 /// Checks all that can be checked without the body.
-async fn admit(gateway: &Gateway, mut parts: Parts, query: Query, address: Address) -> Result<Call, S3Error> {
-    let parsed = operation::parse(&parts, &address, &query);
-    Span::current().record("operation", parsed.as_ref().ok().map(field::debug));
+async fn admit(
+    gateway: &Gateway,
+    mut parts: Parts,
+    query: Query,
+    address: Address,
+    parsed: Result<Operation, S3Error>,
+) -> Result<Call, S3Error> {
     let requester = match parsed {
         Ok(Operation::Preflight | Operation::PostObject) => Requester::anonymous(&gateway.accounts),
         _ => {

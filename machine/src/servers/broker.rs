@@ -11,7 +11,6 @@ use gossamer_broker::Broker;
 use gossamer_proto::certificate::Certificate;
 use gossamer_proto::listener::{BindError, Bound};
 use gossamer_proto::trust::Trust;
-use gossamer_queue_server::Metrics;
 use gossamer_world::World;
 use gossamer_world::alerts::{About, Alert};
 use tokio::runtime::Builder;
@@ -106,30 +105,4 @@ fn run(BoundBroker { broker, ports }: BoundBroker, shutdown: CancellationToken) 
         broker.run(shutdown).await;
     });
     Ok(())
-}
-
-/// Adds the broker's figures to those of `/metrics`.
-pub(super) fn metrics(broker: &Broker, others: Option<Metrics>) -> Metrics {
-    let broker = broker.clone();
-    Arc::new(move || {
-        let others = others.as_ref().map_or_else(String::new, |others| others());
-        let counts = broker.counts();
-        let rows = [
-            ("clients", "gauge", "MQTT clients that are connected.", counts.clients),
-            ("brokers", "gauge", "Brokers of other machines that answer.", counts.brokers),
-            (
-                "published_total",
-                "counter",
-                "Messages that MQTT clients have published here.",
-                counts.published,
-            ),
-            ("delivered_total", "counter", "Messages that were sent to MQTT clients.", counts.delivered),
-            ("lost_total", "counter", "Messages that slow MQTT clients have not got.", counts.lost),
-        ];
-        let row = |(name, kind, help, value): (&str, &str, &str, u64)| {
-            let name = format!("gossamer_mqtt_{name}");
-            format!("# HELP {name} {help}\n# TYPE {name} {kind}\n{name} {value}\n")
-        };
-        others + &rows.map(row).concat()
-    })
 }

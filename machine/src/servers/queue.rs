@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use gossamer_broker::Broker;
 use gossamer_proto::listener::Bound;
 use gossamer_proto::standing::Standing;
 use gossamer_proto::trust::Trust;
@@ -12,7 +11,6 @@ use gossamer_web::Page;
 use gossamer_world::World;
 use tokio_util::sync::CancellationToken;
 
-use super::broker;
 use crate::config::{DEFAULT_CLUSTER_NAME, Role};
 use crate::place::{self, QUEUE_PORT, QUEUE_SERVER_DIR};
 use crate::{Addresses, Config, Error};
@@ -79,20 +77,6 @@ impl QueueServer {
         self.config.pages = Some(page.clone());
         tokio::spawn(shutdown.clone().run_until_cancelled_owned(async move { Box::pin(page.run()).await }));
         Ok(())
-    }
-
-    /// Adds the figures of other parts of the machine to `/metrics`.
-    pub(crate) fn add_metrics(
-        &mut self,
-        discovery: Option<gossamer_discovery::Handle>,
-        broker: Option<&Broker>,
-    ) {
-        if let Some(discovery) = discovery {
-            self.config.metrics = Some(Arc::new(move || discovery.counters().render()));
-        }
-        if let Some(broker) = broker {
-            self.config.metrics = Some(broker::metrics(broker, self.config.metrics.take()));
-        }
     }
 
     pub(crate) async fn serve(self, shutdown: CancellationToken) -> Result<(), Error> {

@@ -75,6 +75,7 @@ impl Queues {
             }
             None => return,
         }
+        self.note_duration(id, now);
         self.counts.outcome_bytes += outcome.len() as u64;
         self.end(lease);
         self.remove(id, Some(Ok(outcome)));

@@ -32,6 +32,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use bytes::Bytes;
 use gossamer_proto::limits::{LEADER_CREDITS, QUEUE_BYTES, QUEUE_ITEMS, READ_CREDITS};
 use gossamer_proto::v1::Failure;
+use gossamer_world::metrics::{Histogram, latencies};
 use tokio::time::{Duration, Instant};
 
 pub(crate) use heartbeat::HeartbeatInterval;
@@ -185,6 +186,8 @@ pub struct Queues {
     counts: Counts,
     /// Indexed by [`Queue`].
     progress: [Progress; 2],
+    /// Indexed by [`Queue`].
+    durations: [Histogram; 2],
     parked: VecDeque<String>,
     effects: Vec<Effect>,
 }
@@ -214,6 +217,7 @@ impl Queues {
             next_turn: 0,
             counts: Counts::default(),
             progress: Default::default(),
+            durations: [latencies(), latencies()],
             parked: VecDeque::new(),
             effects: Vec::new(),
         }
@@ -312,6 +316,17 @@ impl Queues {
     /// Returns the counters since the start.
     pub fn counts(&self) -> Counts {
         self.counts
+    }
+
+    /// Returns how long tasks were in a queue until a node answered them, or their time ran out.
+    pub(crate) fn durations(&self, queue: Queue) -> &Histogram {
+        &self.durations[queue as usize]
+    }
+
+    fn note_duration(&self, id: TaskId, now: Instant) {
+        if let Some(task) = self.tasks.get(&id) {
+            self.durations(task.submission.queue).observe((now - task.arrived).as_secs_f64());
+        }
     }
 
     /// Returns the current state of a queue.

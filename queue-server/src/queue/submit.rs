@@ -30,7 +30,7 @@ impl Queues {
         self.requests.insert((client, submission.request), id);
         self.deadlines.insert((submission.deadline, id));
         self.line_mut(submission.queue).add(id, &submission);
-        self.tasks.insert(id, Task::new(client, submission));
+        self.tasks.insert(id, Task::new(client, submission, now));
         self.deliver(now);
     }
 

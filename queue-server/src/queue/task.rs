@@ -33,6 +33,7 @@ pub struct Submission {
 pub(super) struct Task {
     pub(super) client: ClientId,
     pub(super) submission: Submission,
+    pub(super) arrived: Instant,
     /// Number of leases that ended without an answer or a refusal.
     pub(super) lost: u32,
     pub(super) refusals: u32,
@@ -45,8 +46,17 @@ pub(super) struct Task {
 }
 
 impl Task {
-    pub(super) fn new(client: ClientId, submission: Submission) -> Self {
-        Task { client, submission, lost: 0, refusals: 0, refused_by: None, aside: None, leases: Vec::new() }
+    pub(super) fn new(client: ClientId, submission: Submission, arrived: Instant) -> Self {
+        Task {
+            client,
+            submission,
+            arrived,
+            lost: 0,
+            refusals: 0,
+            refused_by: None,
+            aside: None,
+            leases: Vec::new(),
+        }
     }
 
     /// Returns whether a node may have started a change whose outcome is unknown.

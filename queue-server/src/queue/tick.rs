@@ -37,6 +37,7 @@ impl Queues {
             Failure::new(Code::Deadline, "the time ran out before a node answered")
         };
         self.counts.expired += 1;
+        self.note_duration(id, now);
         self.fail(id, failure);
         true
     }

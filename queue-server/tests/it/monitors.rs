@@ -33,7 +33,7 @@ fn voter(id: u64) -> NodeReport {
 fn samples(answer: &str) -> BTreeMap<String, f64> {
     let (_, page) = answer.split_once("\r\n\r\n").unwrap();
     let (mut families, mut samples) = (BTreeSet::new(), BTreeMap::new());
-    let (mut helped, mut family) = (String::new(), String::new());
+    let (mut helped, mut family, mut is_histogram) = (String::new(), String::new(), false);
     for line in page.lines() {
         if let Some(help) = line.strip_prefix("# HELP ") {
             helped = help.split_once(' ').expect("a help text").0.to_owned();
@@ -42,11 +42,12 @@ fn samples(answer: &str) -> BTreeMap<String, f64> {
             assert_eq!(name, helped, "help and type are of one family");
             assert_eq!(kind == "counter", name.ends_with("_total"), "{line}");
             assert!(families.insert(name.to_owned()), "{name} comes twice");
-            name.clone_into(&mut family);
+            (family, is_histogram) = (name.to_owned(), kind == "histogram");
         } else {
             let (sample, value) = line.rsplit_once(' ').expect(line);
             let (name, labels) = sample.split_once('{').unwrap_or((sample, "}"));
-            assert_eq!(name, family, "{line}");
+            let suffixes: &[&str] = if is_histogram { &["_bucket", "_count", "_sum"] } else { &[""] };
+            assert!(suffixes.contains(&name.strip_prefix(&family).expect(line)), "{line}");
             assert!(labels.ends_with('}'), "{line}");
             assert!(
                 samples.insert(sample.to_owned(), value.parse().expect(line)).is_none(),

@@ -31,6 +31,10 @@ async fn relays() {
     let metrics = server.http_get("/metrics").await;
     assert!(metrics.starts_with("HTTP/1.1 200"), "{metrics}");
     assert!(metrics.contains("gossamer_queue_answered_total{queue=\"leader\"} 1"), "{metrics}");
+    for queue in ["leader", "read"] {
+        let timed = format!("gossamer_queue_task_duration_seconds_count{{queue=\"{queue}\"}} 1\n");
+        assert!(metrics.contains(&timed), "{metrics}");
+    }
     assert!(metrics.contains("gossamer_queue_connected_nodes 1"), "{metrics}");
     assert!(server.http_get("/healthz").await.starts_with("HTTP/1.1 200"));
     server.stop().await;

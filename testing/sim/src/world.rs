@@ -24,6 +24,7 @@ pub fn of_host(host: &str, disk: &Memory, connections: &Connections, seed: u64) 
         random: Arc::new(SeededRandom(Mutex::new(SmallRng::seed_from_u64(seed)))),
         blocking: Blocking::Inline,
         alerts: gossamer_world::Alerts::default(),
+        metrics: gossamer_world::Metrics::default(),
     }
 }
 

@@ -16,14 +16,14 @@ use crate::program::{PROGRAM, gossamer};
 const TEST_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/s3");
 
 /// A running `gossamer dev`, with its startup output.
-struct Dev {
+pub(crate) struct Dev {
     process: Child,
     dir: TempDir,
     said: String,
 }
 
 impl Dev {
-    fn start() -> Dev {
+    pub(crate) fn start() -> Dev {
         let dir = tempfile::tempdir().unwrap();
         let log = dir.path().join("log");
         let mut dev = gossamer();
@@ -41,7 +41,7 @@ impl Dev {
     }
 
     /// The word between these texts, as a person would copy it.
-    fn word(&self, before: &str, after: char) -> &str {
+    pub(crate) fn word(&self, before: &str, after: char) -> &str {
         self.said.split_once(before).unwrap().1.split(after).next().unwrap().trim()
     }
 
@@ -58,7 +58,7 @@ impl Dev {
         command
     }
 
-    fn gossamer(&self, args: &[&str]) {
+    pub(crate) fn gossamer(&self, args: &[&str]) {
         self.run(self.command(args));
     }
 

@@ -67,7 +67,7 @@ fn check_condition(operation: Operation, name: &str) -> Result<(), S3Error> {
         "if-modified-since" | "if-unmodified-since" | "x-amz-object-if-match" => false,
         _ => !name.starts_with("x-amz-if-"),
     };
-    if is_obeyed { Ok(()) } else { Err(S3Error::unsupported(&format!("condition {name} for {operation:?}"))) }
+    if is_obeyed { Ok(()) } else { Err(S3Error::unsupported(&format!("condition {name} for {operation}"))) }
 }
 
 fn check_encryption(operation: Operation, name: &str) -> Result<(), S3Error> {
@@ -114,7 +114,7 @@ fn check_value(operation: Operation, name: &str, value: &str) -> Result<(), S3Er
             Err(S3Error::invalid("only a part of an upload can be copied from a range"))
         }
         (PutObject | PostObject | UploadPart | CreateBucket, _) if name.starts_with("x-amz-copy-source") => {
-            Err(S3Error::invalid(format!("{name} belongs to a copy, but the request is {operation:?}")))
+            Err(S3Error::invalid(format!("{name} belongs to a copy, but the request is {operation}")))
         }
         (CopyObject, "x-amz-metadata-directive" | "x-amz-tagging-directive") => one_of(&["COPY", "REPLACE"]),
         (CopyObject, "x-amz-object-annotation-directive") => one_of(&["COPY", "EXCLUDE"]),

@@ -1,4 +1,4 @@
-//! What a request asks for. Its rights, its handler and its name in the log follow from the [`Operation`].
+//! What a request asks for. Its rights, its handler and its name in log and metrics follow from the [`Operation`].
 //!
 //! # Layout
 //! - `parse`: the operation, by method, path and subresource
@@ -15,6 +15,8 @@ mod parameters;
 mod parse;
 #[cfg(test)]
 mod tests;
+
+use std::fmt;
 
 pub(crate) use parameters::is_version;
 pub(crate) use parse::parse;
@@ -104,5 +106,19 @@ impl Operation {
     pub(crate) fn may_be_late(self) -> bool {
         use Operation::*;
         matches!(self, CompleteMultipartUpload | UploadPartCopy | CopyObject)
+    }
+}
+
+impl fmt::Display for Operation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Operation::ListObjects(ListApi::V1) => "ListObjects",
+            Operation::ListObjects(ListApi::V2) => "ListObjectsV2",
+            Operation::ListObjects(ListApi::Versions) => "ListObjectVersions",
+            Operation::GetUnset(_) => "GetBucketSetting",
+            Operation::PutUnset(_) => "PutBucketSetting",
+            Operation::DeleteUnset(_) => "DeleteBucketSetting",
+            _ => return fmt::Debug::fmt(self, f),
+        })
     }
 }

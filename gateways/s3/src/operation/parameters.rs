@@ -135,7 +135,7 @@ fn check_name(operation: Operation, named: &str) -> Result<(), S3Error> {
         _ => false,
     };
     if is_mistaken {
-        return Err(S3Error::request(format!("x-id says {named}, but the request is {operation:?}")));
+        return Err(S3Error::request(format!("x-id says {named}, but the request is {operation}")));
     }
     Ok(())
 }
@@ -159,7 +159,7 @@ fn check_of_list(operation: Operation, method: &Method, name: &str, value: &str)
         _ => !method.is_safe() && name != "encoding-type",
     };
     if is_misplaced {
-        return Err(S3Error::invalid(format!("{operation:?} has no parameter {name}")));
+        return Err(S3Error::invalid(format!("{operation} has no parameter {name}")));
     }
     Ok(())
 }
