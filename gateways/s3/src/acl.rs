@@ -4,13 +4,17 @@
 //! An object without a list of its own inherits that of its bucket.
 
 use gossamer_proto::object;
-use hyper::HeaderMap;
+use hyper::{HeaderMap, StatusCode};
 
 use crate::error::S3Error;
+use crate::gateway::Gateway;
 use crate::xml::{self, Xml};
 
 /// The header that names a list. For an object, its value is stored under the same name.
 pub(crate) const HEADER: &str = object::ACL;
+/// The header by which a new bucket forbids lists, if it has the value [`OWNER_ENFORCED`].
+pub(crate) const OWNERSHIP_HEADER: &str = "x-amz-object-ownership";
+pub(crate) const OWNER_ENFORCED: &str = "BucketOwnerEnforced";
 /// The names of the two lists that the gateway has.
 const ACL_NAMES: [&str; 2] = ["private", object::PUBLIC];
 /// The group of all users, as XML documents name it.
@@ -32,6 +36,19 @@ pub(crate) fn is_public(headers: &HeaderMap) -> Result<Option<bool>, S3Error> {
         }
         Some(_) => Err(S3Error::invalid("there is no access control list with this name")),
     }
+}
+
+/// Refuses to make something public in a bucket that forbids lists. `named` is the name of the list that a request sets.
+pub(crate) async fn check_allowed(
+    gateway: &Gateway,
+    bucket: &str,
+    named: Option<&str>,
+) -> Result<(), S3Error> {
+    if named == Some(object::PUBLIC) && gateway.buckets.settings(bucket).await?.forbids_acls {
+        let why = "the bucket was created with BucketOwnerEnforced; DeleteBucketOwnershipControls ends that";
+        return Err(S3Error::new(StatusCode::BAD_REQUEST, "AccessControlListNotSupported", why));
+    }
+    Ok(())
 }
 
 fn unsupported() -> S3Error {

@@ -22,7 +22,7 @@ use crate::gateway::Gateway;
 use crate::metrics::Measurement;
 use crate::operation::{self, Operation};
 use crate::text::{Query, header};
-use crate::{form, late, rights, route, skew};
+use crate::{acl, form, late, rights, route, skew};
 
 /// What an answer needs to know about its request.
 #[derive(Clone)]
@@ -110,14 +110,24 @@ async fn admit(
     parsed: Result<Operation, S3Error>,
 ) -> Result<Call, S3Error> {
     let requester = match parsed {
-        Ok(Operation::Preflight | Operation::PostObject) => Requester::anonymous(&gateway.accounts),
+        Ok(Operation::Preflight | Operation::PostObject) => Ok(Requester::anonymous(&gateway.accounts)),
         _ => {
             let now = gateway.world.clock.unix_ms() / 1000;
             auth::authenticate(&gateway.accounts, &mut parts, &query, &address, now)
                 .await
-                .inspect_err(|error| skew::note(&gateway.world, error))?
+                .inspect_err(|error| skew::note(&gateway.world, error))
         }
     };
+    if let Style::Refused(ambiguity) = &address.style {
+        // A stranger who would be refused anyway cannot put a warning into `status`.
+        if requester.is_ok_and(|requester| requester.account.is_some())
+            || gateway.buckets.settings(&address.bucket).await.is_ok_and(|settings| settings.is_public)
+        {
+            ambiguity.warn(gateway, "S3 refuses requests to an ambiguous host");
+        }
+        return Err(ambiguity.refusal());
+    }
+    let requester = requester?;
     Span::current().record("by", requester.account.as_ref().map(|account| account.name.as_str()));
     let lacks_key =
         requester.account.is_none() && !parts.method.is_safe() && form::boundary(&parts).is_none();
@@ -126,6 +136,9 @@ async fn admit(
     let call = Call { operation, parts, query, bucket, key, style, requester };
     rights::check(gateway, &call).await?;
     operation::headers::check(operation, &call.parts.method, &call.parts.headers)?;
+    if matches!(operation, Operation::PutObject | Operation::CopyObject | Operation::CreateMultipartUpload) {
+        acl::check_allowed(gateway, &call.bucket, header(&call.parts.headers, acl::HEADER)).await?;
+    }
     Ok(call)
 }
 
@@ -138,7 +151,7 @@ async fn carry_out(gateway: Arc<Gateway>, mut call: Call, body: Sent, receipt: R
         if let Style::Ambiguous(ambiguity) = &call.style
             && (call.requester.account.is_some() || (done.is_ok() && !call.bucket.is_empty()))
         {
-            ambiguity.warn(&gateway);
+            ambiguity.warn(&gateway, "S3 clients use an ambiguous host");
         }
         done.unwrap_or_else(|error| receipt.refuse(&error))
     };

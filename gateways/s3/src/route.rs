@@ -33,6 +33,8 @@ pub(crate) async fn carry_out(
         GetBucketPolicy => policy::show(gateway, call).await,
         GetBucketPolicyStatus => policy::status(gateway, call).await.map(document),
         DeleteBucketPolicy => policy::delete(gateway, call).await.map(no_content),
+        GetBucketOwnershipControls => settings::ownership(gateway, call).await.map(document),
+        DeleteBucketOwnershipControls => settings::delete_ownership(gateway, call).await.map(no_content),
         GetBucketCors => cors::show(gateway, call).await.map(document),
         PutBucketCors => cors::put(gateway, call, content).await.map(ok),
         DeleteBucketCors => cors::delete(gateway, call).await.map(no_content),

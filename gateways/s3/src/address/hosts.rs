@@ -8,6 +8,8 @@ const MAX_HOST_BYTES: usize = 253;
 const LOCALHOST: &str = "localhost";
 /// Domains that mDNS and routers append to the name of a machine.
 const LAN_DOMAINS: [&str; 7] = ["fritz.box", "home", "home.arpa", "internal", "lan", "local", "localdomain"];
+/// What people call the gateway itself, as in `s3.localhost`.
+const GATEWAY_LABELS: [&str; 5] = ["files", "gossamer", "minio", "s3", "storage"];
 
 /// The names of a cluster, in lower case.
 #[derive(Default)]
@@ -71,6 +73,11 @@ pub(crate) fn dotted_name(header: &str) -> Option<String> {
     let is_name =
         name.len() <= MAX_HOST_BYTES && name.parse::<Ipv4Addr>().is_err() && name.split('.').all(is_label);
     (is_name && name.contains('.')).then(|| name.to_ascii_lowercase())
+}
+
+/// Whether a host begins with a usual name of the gateway.
+pub(super) fn is_usual_name(host: &str) -> bool {
+    host.split_once('.').is_some_and(|(first, _)| GATEWAY_LABELS.contains(&first))
 }
 
 /// All ways to split a host into a bucket and a domain, with the shortest bucket first.

@@ -5,7 +5,7 @@
 //! - `warning`: shows ambiguous hosts in `status`
 //!
 //! # What it does not guarantee
-//! - Outside the domains of the setting `s3-domains`, a host whose bucket does not exist looks like any other name of this machine.
+//! - Below a domain that is neither set nor the name of a machine, a host whose bucket does not exist looks like any other name of this machine.
 
 pub(crate) mod hosts;
 mod known;
@@ -22,7 +22,7 @@ use crate::gateway::Gateway;
 use crate::operation::{self, Operation};
 use crate::text::{Query, decode, header};
 use hosts::{Host, Hosts};
-use warning::Ambiguity;
+use warning::{Ambiguity, Cause};
 
 /// What a request is for.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -40,8 +40,10 @@ pub(crate) enum Style {
     #[default]
     Path,
     VirtualHosted,
-    /// In the path, although the host begins with the name of a bucket.
+    /// In the path, although the host may name a bucket.
     Ambiguous(Ambiguity),
+    /// In either place. The request is refused once its sender is known.
+    Refused(Ambiguity),
 }
 
 impl Address {
@@ -72,11 +74,12 @@ pub(crate) async fn of(gateway: &Gateway, parts: &Parts, query: &Query) -> Resul
 async fn of_name(gateway: &Gateway, host: &str, parts: &Parts, query: &Query) -> Result<Address, S3Error> {
     let is_bucket_missing = parts.uri.path() == "/"
         && operation::parse(parts, &Address::default(), query).ok() != Some(Operation::ListBuckets);
-    let asked = Asked { host, parts, is_bucket_missing };
+    let asked = Asked { host, parts, query, is_bucket_missing };
     if let Some(hosts) = gateway.hosts.recent() {
         match asked.read(gateway, &hosts).await {
             // Before a request is refused, the cluster is asked whether the domain has just been set.
             Ok(address) if address.bucket.is_empty() && asked.is_bucket_missing => {}
+            Ok(Address { style: Style::Refused(_), .. }) => {}
             Err(error) if error.status.is_client_error() => {}
             read => return read,
         }
@@ -88,6 +91,7 @@ async fn of_name(gateway: &Gateway, host: &str, parts: &Parts, query: &Query) ->
 struct Asked<'a> {
     host: &'a str,
     parts: &'a Parts,
+    query: &'a Query,
     /// Whether it needs a bucket, and has none in its path.
     is_bucket_missing: bool,
 }
@@ -95,7 +99,7 @@ struct Asked<'a> {
 impl Asked<'_> {
     async fn read(&self, gateway: &Gateway, hosts: &Hosts) -> Result<Address, S3Error> {
         let (host, path) = (self.host, self.parts.uri.path());
-        match hosts.classify(host) {
+        let missing = match hosts.classify(host) {
             Host::Own => return Address::in_path(path),
             Host::Bucket(bucket) => return Address::in_host(bucket, path),
             Host::BucketIfExists(bucket) => {
@@ -107,16 +111,33 @@ impl Asked<'_> {
                 {
                     return Address::in_host(bucket, path);
                 }
+                Some(bucket).filter(|_| !hosts::is_usual_name(host))
             }
-            Host::Unlisted => {}
+            Host::Unlisted => None,
+        };
+        let in_path = Address::in_path(path)?;
+        let cause = match (self.after_bucket(gateway).await?, missing) {
+            (Some(domain), _) => Cause::UnlistedDomain(domain.to_owned()),
+            (None, Some(bucket)) => Cause::MissingBucket(bucket.to_owned()),
+            (None, None) => return Ok(in_path),
+        };
+        // Such as `GET /photos?list-type=2`, which is no operation on an object.
+        let is_operation = |address: &Address| operation::parse(self.parts, address, self.query).is_ok();
+        if is_operation(&in_path) && !is_operation(&Address::in_host(host, path)?) {
+            return Ok(in_path);
         }
-        let Some(domain) = self.after_bucket(gateway).await? else { return Address::in_path(path) };
-        let ambiguity = Ambiguity { host: host.to_owned(), domain: domain.to_owned() };
         // The programs of an upgraded cluster may depend on such a host.
-        if self.is_bucket_missing || gateway.hosts.is_new_cluster().await? {
-            return Err(S3Error::request(ambiguity.advice()));
+        let is_refused = self.is_bucket_missing || gateway.hosts.is_new_cluster().await?;
+        // If neither bucket exists, there is nothing to warn of.
+        if let Cause::MissingBucket(bucket) = &cause
+            && is_refused
+            && !in_path.key.is_empty()
+            && !gateway.buckets.exists(&in_path.bucket).await?
+        {
+            return Address::in_host(bucket, path);
         }
-        Ok(Address { style: Style::Ambiguous(ambiguity), ..Address::in_path(path)? })
+        let style = if is_refused { Style::Refused } else { Style::Ambiguous };
+        Ok(Address { style: style(Ambiguity { host: host.to_owned(), cause }), ..in_path })
     }
 
     /// If the host begins with an existing bucket, the domain after it.

@@ -18,6 +18,7 @@ use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::object::properties::MAX_BUCKET_TAGS;
 use crate::object::tags;
+use crate::text::header;
 use crate::xml;
 
 /// Creates a bucket, for a key that owns its name.
@@ -34,16 +35,22 @@ pub(crate) async fn create(
     }
     let owner = call.requester.account.as_ref().map(|account| account.name.clone()).unwrap_or_default();
     let is_public = acl::is_public(&call.parts.headers)?.unwrap_or_default();
+    let forbids_acls = header(&call.parts.headers, acl::OWNERSHIP_HEADER) == Some(acl::OWNER_ENFORCED);
+    if forbids_acls && is_public {
+        let why = "a bucket with BucketOwnerEnforced cannot be public";
+        return Err(S3Error::new(StatusCode::BAD_REQUEST, "InvalidBucketAclWithObjectOwnership", why));
+    }
     let made_ms = gateway.world.clock.unix_ms();
     let asked = document(gateway, call, content, requested_settings).await?;
-    let settings = Settings { made_ms, owner, is_public, ..asked };
+    let settings = Settings { made_ms, owner, is_public, forbids_acls, ..asked };
     let created = || with_header(empty(StatusCode::OK), "location", &format!("/{bucket}"));
     loop {
         if let Some((_, there)) = gateway.buckets.stored(bucket).await? {
             // Programs create a bucket again to make sure that it exists. They accept both answers, but success would say that the bucket
             // is as they have described it.
             let has_tags = settings.tags.is_empty() || settings.tags == there.tags;
-            if there.owner == settings.owner && there.is_public == is_public && has_tags {
+            let has_access = there.is_public == is_public && (there.forbids_acls || !forbids_acls);
+            if there.owner == settings.owner && has_access && has_tags {
                 return Ok(created());
             }
             let why = "the bucket exists, and this key owns it; its settings stay as they are";

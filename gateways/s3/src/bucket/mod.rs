@@ -50,6 +50,9 @@ pub(crate) struct Settings {
     pub(crate) owner: String,
     /// Everybody may read and list its objects, without any signature.
     pub(crate) is_public: bool,
+    /// Neither the bucket nor an object in it can be made public.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) forbids_acls: bool,
     /// The region that was asked for when the bucket was created.
     pub(crate) location: String,
     pub(crate) tags: Vec<(String, String)>,

@@ -39,7 +39,9 @@ pub(crate) async fn requested_acl(gateway: &Gateway, call: &Call, content: Conte
         }
         (_, sent) => sent,
     };
-    document(gateway, call, content, read).await
+    let is_public = document(gateway, call, content, read).await?;
+    acl::check_allowed(gateway, &call.bucket, Some(acl::name(is_public))).await?;
+    Ok(is_public)
 }
 
 pub(crate) async fn put_acl(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
@@ -52,6 +54,22 @@ pub(crate) async fn put_acl(gateway: &Gateway, call: &Call, content: Content) ->
 pub(crate) async fn acl(gateway: &Gateway, call: &Call, is_public: Option<bool>) -> Result<String, S3Error> {
     let settings = gateway.buckets.settings(&call.bucket).await?;
     Ok(acl::to_xml(display_name(&settings.owner), is_public.unwrap_or(settings.is_public)))
+}
+
+pub(crate) async fn ownership(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
+    if !gateway.buckets.settings(&call.bucket).await?.forbids_acls {
+        let why = "the bucket has no ownershipControls";
+        return Err(S3Error::new(StatusCode::NOT_FOUND, "OwnershipControlsNotFoundError", why));
+    }
+    Ok(Xml::document("OwnershipControls", true, |xml| {
+        xml.within("Rule", |xml| {
+            xml.text("ObjectOwnership", acl::OWNER_ENFORCED);
+        });
+    }))
+}
+
+pub(crate) async fn delete_ownership(gateway: &Gateway, call: &Call) -> Result<(), S3Error> {
+    gateway.buckets.change(call.client(), &call.bucket, |settings| settings.forbids_acls = false).await
 }
 
 /// Refuses a request if `header` names an expected owner, and the bucket belongs to somebody else.

@@ -37,7 +37,6 @@ const ALL: &[(&str, Absence)] = &[
     ("metrics", Absence::List("ListMetricsConfigurationsResult")),
     ("notification", Absence::Document("NotificationConfiguration", &[])),
     ("object-lock", Absence::Error("ObjectLockConfigurationNotFoundError")),
-    ("ownershipControls", Absence::Error("OwnershipControlsNotFoundError")),
     ("publicAccessBlock", Absence::Error("NoSuchPublicAccessBlockConfiguration")),
     ("replication", Absence::Error("ReplicationConfigurationNotFoundError")),
     ("requestPayment", Absence::Document("RequestPaymentConfiguration", &[("Payer", "BucketOwner")])),

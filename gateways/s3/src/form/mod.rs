@@ -18,10 +18,10 @@ use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::object::{properties, tags};
-use crate::operation;
 use crate::rights::{self, Need, OWNER_HEADER};
-use crate::text::{Query, as_header, encode, encode_path};
+use crate::text::{Query, as_header, encode, encode_path, header};
 use crate::xml::Xml;
+use crate::{acl, operation};
 
 /// The placeholder in fields for the name of the uploaded file.
 const FILENAME_PLACEHOLDER: &str = "${filename}";
@@ -60,6 +60,7 @@ pub(crate) async fn post(
     let headers = headers(&fields)?;
     operation::headers::check(call.operation, &call.parts.method, &headers)?;
     check_owner(gateway, &headers, OWNER_HEADER, &call.bucket).await?;
+    acl::check_allowed(gateway, &call.bucket, header(&headers, acl::HEADER)).await?;
     let mut given = properties::given(&headers)?;
     given.tags = tags.unwrap_or(given.tags);
     let (name, expected) = (format!("{}/{key}", call.bucket), ExpectedContent::of_form(&headers, lengths)?);

@@ -88,7 +88,7 @@ pub(crate) async fn of_write(
             }
             // If the first attempt has succeeded, the cluster answers with its outcome, whatever the condition is.
             _ if !is_first => Ok(Some(Condition::IfVersion(0))),
-            None if wanted != "*" => Err(S3Error::no_key()),
+            None => Err(S3Error::no_key()),
             _ => Err(S3Error::condition()),
         },
         (None, Some(known)) => match client.find_object(name).await? {
@@ -130,6 +130,9 @@ impl DeleteConditions {
     }
 
     fn check(&self, found: Option<&Object>) -> Result<Condition, S3Error> {
+        if found.is_none() && self.etag.is_some() {
+            return Err(S3Error::no_key());
+        }
         // An object that is created in the meantime stays, because the conditions were not checked for it.
         let Some(found) = found else { return Ok(Condition::IfAbsent) };
         let modified = found.info.modified_ms / 1000 * 1000;
@@ -155,7 +158,7 @@ mod tests {
     /// A conditional delete that finds no object does not delete one that is created before the delete is carried out.
     #[test]
     fn appears_meanwhile() {
-        let wanted = DeleteConditions { etag: Some("*".to_owned()), ..DeleteConditions::default() };
+        let wanted = DeleteConditions { size: Some("1".to_owned()), ..DeleteConditions::default() };
         assert_eq!(wanted.check(None).map_err(|error| error.code), Ok(Condition::IfAbsent));
     }
 }

@@ -11,7 +11,7 @@ use crate::bucket::settings;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
-use crate::operation::is_version;
+use crate::operation::check_version;
 use crate::text::iso_time;
 use crate::xml::Xml;
 
@@ -100,9 +100,7 @@ pub(crate) async fn source(gateway: &Gateway, call: &Call) -> Result<Object, S3E
     let source = headers.get(SOURCE_HEADER).map_or(Ok(""), |source| std::str::from_utf8(source.as_bytes()));
     let source = source.map_err(|_| S3Error::invalid("the header x-amz-copy-source is not UTF-8"))?;
     let (path, version) = source.split_once("?versionId=").unwrap_or((source, "null"));
-    if is_version(version) {
-        return Err(S3Error::no_versions());
-    }
+    check_version(version)?;
     let Address { bucket, key, .. } = Address::in_path(path)?;
     if key.is_empty() {
         return Err(S3Error::invalid("x-amz-copy-source has to be BUCKET/KEY"));

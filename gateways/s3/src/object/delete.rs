@@ -10,7 +10,7 @@ use crate::body::{Content, document};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
-use crate::operation::is_version;
+use crate::operation::check_version;
 use crate::xml::{self, Xml};
 
 /// How many objects a request deletes at a time. The leader writes these deletes together.
@@ -58,7 +58,7 @@ fn removed(deleted: Result<u64, DeleteError>) -> Result<(), S3Error> {
 struct Requested {
     key: String,
     wanted: DeleteConditions,
-    is_version: bool,
+    version: Option<String>,
 }
 
 /// The objects, and whether the answer leaves out those that were deleted.
@@ -79,7 +79,7 @@ fn read_list(root: Node<'_, '_>) -> Result<(Vec<Requested>, bool), S3Error> {
                 size: text("Size"),
                 modified: text("LastModifiedTime"),
             },
-            is_version: text("VersionId").is_some_and(|id| is_version(&id)),
+            version: text("VersionId"),
         })
     };
     let quiet = xml::text(root, "Quiet").unwrap_or_default().to_ascii_lowercase();
@@ -94,12 +94,12 @@ pub(crate) async fn many(gateway: &Gateway, call: &Call, content: Content) -> Re
     let (keys, is_quiet) =
         document(gateway, call, content, |document| xml::read(document, "Delete", read_list)).await?;
     let no_bucket = bucket.as_ref().err();
-    let delete = |Requested { key, wanted, is_version }| async move {
+    let delete = |Requested { key, wanted, version }| async move {
         let name = format!("{}/{key}", call.bucket);
-        let condition = match no_bucket {
-            Some(error) => Err(error.clone()),
-            None if is_version => Err(S3Error::no_versions()),
-            None => wanted.version(call.client(), &name).await,
+        let condition = match (no_bucket, version.as_deref().map(check_version)) {
+            (Some(error), _) => Err(error.clone()),
+            (_, Some(Err(error))) => Err(error),
+            _ => wanted.version(call.client(), &name).await,
         };
         let deleted = remove_once(call, &name, condition).await;
         (key, deleted)

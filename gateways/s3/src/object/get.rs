@@ -29,7 +29,7 @@ pub(crate) async fn get(gateway: &Gateway, call: &Call) -> Result<Response<Body>
     let headers = &call.parts.headers;
     let is_head = call.parts.method == Method::HEAD;
     let object = look_up(gateway, call, !is_head).await?;
-    let replaced = replaced_headers(call)?;
+    let replaced = replaced_headers(call, &object)?;
     if call.query.has("partNumber") && headers.contains_key(RANGE) {
         return Err(S3Error::request("a request can have a range or partNumber, not both"));
     }
@@ -128,12 +128,22 @@ pub(crate) async fn look_up_at(
 }
 
 /// The headers that the request wants in the answer.
-fn replaced_headers(call: &Call) -> Result<HeaderMap, S3Error> {
+fn replaced_headers(call: &Call, object: &Object) -> Result<HeaderMap, S3Error> {
     let replaced = |name: &str| Some(as_header(name, call.query.value(&format!("response-{name}"))?));
     let headers = REPLACEABLE_HEADERS.into_iter().filter_map(replaced).collect::<Result<HeaderMap, _>>()?;
-    // The signature proves that the URL's author wants this.
-    if call.requester.account.is_none() && !headers.is_empty() {
-        return Err(S3Error::request("only a signed request can have response- parameters"));
+    // Without a signature, anybody could write a link that makes browsers run a public object as a page.
+    for (name, value) in headers.iter().filter(|_| call.requester.account.is_none()) {
+        let stored = object.given.headers.iter().find(|stored| stored.name == name.as_str());
+        let is_harmless = match name.as_str() {
+            "content-type" => value == "application/octet-stream",
+            "content-disposition" => {
+                stored.is_none() || value == "attachment" || value.as_bytes().starts_with(b"attachment;")
+            }
+            name => name != "content-encoding",
+        };
+        if !is_harmless && stored.is_none_or(|stored| stored.value != *value) {
+            return Err(S3Error::request(format!("only a signed request can have this response-{name}")));
+        }
     }
     Ok(headers)
 }

@@ -6,7 +6,7 @@ pub(crate) mod copy;
 pub(crate) mod delete;
 pub(crate) mod describe;
 pub(crate) mod get;
-mod part;
+pub(crate) mod part;
 pub(crate) mod properties;
 pub(crate) mod put;
 pub(crate) mod stored;

@@ -4,6 +4,7 @@
 use hyper::{HeaderMap, Method};
 
 use super::Operation::{self, *};
+use crate::acl;
 use crate::error::S3Error;
 
 /// Beginnings of headers by which a change asks for a feature that the gateway lacks, and the name of the feature.
@@ -25,6 +26,15 @@ const SINGLE_VALUED: &[&str] = &[
     "x-amz-storage-class",
     "x-amz-trailer",
 ];
+/// Headers that a change must not send empty: without them, it would do more than was meant.
+const NEVER_EMPTY: &[&str] = &[
+    "content-range",
+    "x-amz-copy-source-range",
+    "x-amz-expected-bucket-owner",
+    "x-amz-rename-source",
+    "x-amz-source-expected-bucket-owner",
+    "x-amz-write-offset-bytes",
+];
 
 /// Refuses headers that the operation would not obey.
 pub(crate) fn check(operation: Operation, method: &Method, headers: &HeaderMap) -> Result<(), S3Error> {
@@ -42,8 +52,12 @@ pub(crate) fn check(operation: Operation, method: &Method, headers: &HeaderMap) 
                 return Err(S3Error::invalid(format!("the header {name} has two values")));
             }
         }
+        let needs_value = is_change && NEVER_EMPTY.contains(&name);
+        if needs_value && value.is_empty() {
+            return Err(S3Error::invalid(format!("the header {name} is empty")));
+        }
         // Clients also send the options that are turned off.
-        if value.is_empty() || value.eq_ignore_ascii_case("false") {
+        if !needs_value && (value.is_empty() || value.eq_ignore_ascii_case("false")) {
             continue;
         }
         check_encryption(operation, name)?;
@@ -58,7 +72,10 @@ pub(crate) fn check(operation: Operation, method: &Method, headers: &HeaderMap) 
 
 /// Refuses a change with a condition that it would not check.
 fn check_condition(operation: Operation, name: &str) -> Result<(), S3Error> {
-    let writes = matches!(operation, PutObject | CopyObject | CompleteMultipartUpload);
+    let writes = matches!(
+        operation,
+        PutObject | CopyObject | CreateMultipartUpload | UploadPart | CompleteMultipartUpload
+    );
     let is_obeyed = match name {
         "if-match" => writes || operation == DeleteObject,
         "if-none-match" => writes,
@@ -119,10 +136,9 @@ fn check_value(operation: Operation, name: &str, value: &str) -> Result<(), S3Er
         (CopyObject, "x-amz-metadata-directive" | "x-amz-tagging-directive") => one_of(&["COPY", "REPLACE"]),
         (CopyObject, "x-amz-object-annotation-directive") => one_of(&["COPY", "EXCLUDE"]),
         (_, "x-amz-checksum-type") => one_of(&["COMPOSITE", "FULL_OBJECT"]),
-        (CreateBucket, "x-amz-object-ownership") if value == "BucketOwnerEnforced" => {
-            Err(S3Error::unsupported("buckets that forbid access control lists"))
+        (CreateBucket, acl::OWNERSHIP_HEADER) => {
+            one_of(&[acl::OWNER_ENFORCED, "BucketOwnerPreferred", "ObjectWriter"])
         }
-        (CreateBucket, "x-amz-object-ownership") => one_of(&["BucketOwnerPreferred", "ObjectWriter"]),
         (CreateBucket, "x-amz-bucket-namespace") if value != "global" => {
             Err(S3Error::unsupported("namespaces of buckets"))
         }

@@ -18,7 +18,7 @@ mod tests;
 
 use std::fmt;
 
-pub(crate) use parameters::is_version;
+pub(crate) use parameters::check_version;
 pub(crate) use parse::parse;
 
 use crate::bucket::list::ListApi;
@@ -42,6 +42,8 @@ pub(crate) enum Operation {
     GetBucketPolicy,
     GetBucketPolicyStatus,
     DeleteBucketPolicy,
+    GetBucketOwnershipControls,
+    DeleteBucketOwnershipControls,
     GetBucketCors,
     PutBucketCors,
     DeleteBucketCors,
@@ -93,12 +95,14 @@ impl Operation {
             CreateMultipartUpload | UploadPart | AbortMultipartUpload | ListParts => Need::Key,
             GetBucketAcl | GetBucketPolicy | GetBucketPolicyStatus | GetBucketCors => Need::AnyRight,
             GetBucketLifecycle | GetBucketTagging | GetUnset(_) | ListMultipartUploads => Need::AnyRight,
+            GetBucketOwnershipControls => Need::AnyRight,
             CopyObject | PutObjectAcl | PutObjectTagging => Need::WriteObject,
             UploadPartCopy | CompleteMultipartUpload => Need::WriteObject,
             DeleteObjects => Need::WriteInBucket,
             CreateBucket | DeleteBucket | PutBucketAcl | DeleteBucketPolicy => Need::OwnBucket,
             PutBucketCors | DeleteBucketCors | PutBucketLifecycle | DeleteBucketLifecycle => Need::OwnBucket,
             PutBucketTagging | DeleteBucketTagging | PutUnset(_) | DeleteUnset(_) => Need::OwnBucket,
+            DeleteBucketOwnershipControls => Need::OwnBucket,
         }
     }
 

@@ -1,6 +1,7 @@
 //! The parameters of a query.
 
 use hyper::Method;
+use hyper::http::request::Parts;
 
 use super::Operation::{self, *};
 use crate::bucket::list::ListApi;
@@ -17,6 +18,7 @@ const SUBRESOURCES: &[&str] = &[
     "legal-hold",
     "lifecycle",
     "location",
+    "ownershipControls",
     "partNumber",
     "policy",
     "policyStatus",
@@ -80,9 +82,13 @@ const OF_LISTS: &[&str] = &[
 const HEADER_PREFIXES: &[&str] = &["x-", "response-", "content-", "cache-control"];
 const VERSION: &str = "versionId";
 
-/// Whether an id names another version than the only one that an object has.
-pub(crate) fn is_version(id: &str) -> bool {
-    !matches!(id, "" | "null")
+/// Refuses any version but the only one that an object has.
+pub(crate) fn check_version(id: &str) -> Result<(), S3Error> {
+    match id {
+        "null" => Ok(()),
+        "" => Err(S3Error::invalid("the id of the version is empty")),
+        _ => Err(S3Error::no_versions()),
+    }
 }
 
 /// The subresources that a query names, sorted.
@@ -105,33 +111,39 @@ fn is_subresource(name: &str) -> bool {
 }
 
 /// Refuses parameters which show that the sender means something else than the operation will do.
-pub(super) fn check(operation: Operation, method: &Method, query: &Query) -> Result<(), S3Error> {
+pub(super) fn check(operation: Operation, parts: &Parts, query: &Query) -> Result<(), S3Error> {
+    let method = &parts.method;
+    let is_bare = |name| parts.uri.query().unwrap_or_default().split('&').any(|sent| sent == name);
     for (name, value) in query.pairs() {
         let is_known = name == VERSION || is_subresource(name) || OF_LISTS.contains(&name);
         if is_known && query.get(name) != Some(value) {
             return Err(S3Error::invalid(format!("the parameter {name} has two values")));
         }
         match name {
-            VERSION | "version-id-marker" if is_version(value) => return Err(S3Error::no_versions()),
+            // Some clients send it with every read. In a change, a script may have lost the id of an old version.
+            VERSION | "version-id-marker" if value.is_empty() && method.is_safe() => {}
+            VERSION | "version-id-marker" => check_version(value)?,
             "x-id" => check_name(operation, value)?,
             _ if OF_LISTS.contains(&name) => check_of_list(operation, method, name, value)?,
             _ if is_known => {}
             // Links to objects have all kinds of parameters, to get past caches or to be counted.
             _ if matches!(operation, GetObject | HeadObject) => {}
+            // A change is refused even so, because some clients write each subresource with an equals sign.
+            _ if method.is_safe() && value.is_empty() && !is_bare(name) => {}
             _ => check_unknown(name, value)?,
         }
     }
     Ok(())
 }
 
-/// Some SDKs name the operation. It is another one if the request has lost its bucket, or the source of its copy.
+/// Some SDKs name the operation. It is another one if the request has lost its bucket, an empty `uploadId`, or the source of its copy.
 fn check_name(operation: Operation, named: &str) -> Result<(), S3Error> {
     let is_mistaken = match operation {
-        ListBuckets => named != "ListBuckets",
-        CreateBucket => named != "CreateBucket",
-        DeleteBucket => named != "DeleteBucket",
-        ListObjects(_) => named == "GetObject",
-        PutObject | UploadPart => named.contains("Copy"),
+        ListBuckets | CreateBucket | DeleteBucket | DeleteObject => named != operation.to_string(),
+        ListObjects(_) => matches!(named, "GetObject" | "ListBuckets"),
+        GetObject => named == "ListParts",
+        PutObject => matches!(named, "CopyObject" | "UploadPart" | "UploadPartCopy"),
+        UploadPart => named.contains("Copy"),
         _ => false,
     };
     if is_mistaken {

@@ -26,7 +26,7 @@ pub(crate) fn parse(parts: &Parts, address: &Address, query: &Query) -> Result<O
         (_, "") => of_bucket(parts, &subresources, query)?,
         _ => of_object(parts, &subresources, query)?,
     };
-    parameters::check(operation, &parts.method, query)?;
+    parameters::check(operation, parts, query)?;
     Ok(operation)
 }
 
@@ -53,6 +53,9 @@ fn of_bucket(parts: &Parts, subresources: &[&str], query: &Query) -> Result<Oper
         }
         ("DELETE", ["policy"]) => DeleteBucketPolicy,
         ("GET", ["policyStatus"]) => GetBucketPolicyStatus,
+        ("GET", ["ownershipControls"]) => GetBucketOwnershipControls,
+        ("PUT", ["ownershipControls"]) => return Err(S3Error::unsupported("changes of ownershipControls")),
+        ("DELETE", ["ownershipControls"]) => DeleteBucketOwnershipControls,
         ("GET", ["cors"]) => GetBucketCors,
         ("PUT", ["cors"]) => PutBucketCors,
         ("DELETE", ["cors"]) => DeleteBucketCors,

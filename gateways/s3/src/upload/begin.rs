@@ -7,10 +7,11 @@ use gossamer_proto::hex;
 use gossamer_proto::name::internal;
 use hyper::Response;
 
-use super::checksums;
+use super::{checksums, conditions};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
+use crate::object::conditions::of_write;
 use crate::object::properties::given;
 use crate::xml::Xml;
 
@@ -32,6 +33,9 @@ pub(crate) async fn begin(gateway: &Gateway, call: &Call) -> Result<String, S3Er
     let headers = &call.parts.headers;
     let mut given = given(headers)?;
     given.headers.extend(checksums::requested(headers)?);
+    // No attempt of this request changes the object, so each counts as the first.
+    of_write(call.client(), &call.name(), headers, true).await?;
+    given.headers.extend(conditions::requested(headers));
     let id = hex(&gateway.world.random.id());
     let nothing = StoredSource::new(call.client(), Vec::new(), &given, gateway.room().await?);
     let name = internal::upload(&call.name(), &id);

@@ -5,11 +5,11 @@ use gossamer_client::parts::{are_whole, join, look_up};
 use gossamer_client::{Object, ObjectOptions};
 use gossamer_proto::name::internal;
 use gossamer_proto::v1;
-use hyper::StatusCode;
+use hyper::{HeaderMap, StatusCode};
 use md5::{Digest, Md5};
 use roxmltree::Node;
 
-use super::{checksums, whole};
+use super::{checksums, conditions, whole};
 use crate::body::{Content, document};
 use crate::call::{Call, operation};
 use crate::error::S3Error;
@@ -69,20 +69,19 @@ async fn assemble(
     }
     let mut names: Vec<String> = parts.iter().map(|part| part.info.name.clone()).collect();
     let mut given = given(upload.given, &parts, etag);
+    let conditions = conditions::take(&mut given, &call.parts.headers)?;
     checksums::complete(&mut given, &parts, &call.parts.headers)?;
     note_parts(&mut given, parts.iter().map(|part| part.info.size));
     fit(&mut given);
     if !are_whole(&parts) {
         // The conditions are checked first, so that a request that would be refused anyway does not start the slow work.
-        of_write(call.client(), &name, &call.parts.headers, call.is_first()).await?;
+        of_write(call.client(), &name, &conditions, call.is_first()).await?;
         parts = vec![whole::of(gateway, call, &id, parts).await?];
         names.push(parts[0].info.name.clone());
     }
-    let has_condition =
-        ["if-match", "if-none-match"].into_iter().any(|name| call.parts.headers.contains_key(name));
-    match store(gateway, call, parts.clone(), &given, Some(operation)).await {
+    match store(gateway, call, parts.clone(), &given, &conditions, Some(operation)).await {
         // A request without conditions can fail this way only because the upload has ended.
-        Err(error) if error.code == S3Error::condition().code && !has_condition => {
+        Err(error) if error.code == S3Error::condition().code && conditions.is_empty() => {
             return Err(S3Error::no_upload());
         }
         // The cluster may remember that an earlier request with this operation id was refused, for a reason that no longer holds. So the
@@ -90,7 +89,7 @@ async fn assemble(
         Err(error) if error.code == S3Error::condition().code => {
             // If the upload is gone, another attempt may have told the client that nothing is stored.
             super::look_up(call).await?;
-            store(gateway, call, parts, &given, call.operation_id(&name)).await?;
+            store(gateway, call, parts, &given, &conditions, call.operation_id(&name)).await?;
         }
         stored => stored?,
     }
@@ -100,16 +99,17 @@ async fn assemble(
     Ok(result(gateway, call, &given))
 }
 
-/// Stores the object, if the conditions of the request hold. `operation` is the id of the write.
+/// Stores the object, if the conditions hold. `operation` is the id of the write.
 async fn store(
     gateway: &Gateway,
     call: &Call,
     parts: Vec<Object>,
     given: &v1::Object,
+    conditions: &HeaderMap,
     operation: Option<[u8; 16]>,
 ) -> Result<(), S3Error> {
     let (client, name) = (call.client(), call.name());
-    let condition = of_write(client, &name, &call.parts.headers, call.is_first()).await?;
+    let condition = of_write(client, &name, conditions, call.is_first()).await?;
     let options = ObjectOptions { condition, attributes: attributes(given), operation };
     Box::pin(join(client, &name, parts, given, options, gateway.room().await?)).await?;
     Ok(())

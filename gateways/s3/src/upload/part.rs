@@ -15,24 +15,22 @@ use crate::body::{BodySource, Content, ExpectedContent};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
+use crate::object::conditions::of_write;
 use crate::object::copy::{result, source};
 use crate::object::delete::remove;
+use crate::object::part::read_number;
 use crate::object::properties::{etag, own_acl, set_acl};
 use crate::object::put::show_sums;
 use crate::object::stored;
 
-/// Highest number of a part.
-const MAX_PART_NUMBER: u32 = 10_000;
-
 fn number(call: &Call) -> Result<u32, S3Error> {
-    let number = call.query.get("partNumber").and_then(digits);
-    let is_valid = |number: &u32| (1..=MAX_PART_NUMBER).contains(number);
-    number.filter(is_valid).ok_or_else(|| S3Error::invalid("parts have numbers from 1 to 10000"))
+    read_number(call.query.get("partNumber").unwrap_or_default())
 }
 
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<Response<Body>, S3Error> {
     let number = number(call)?;
     let (id, upload) = super::look_up(call).await?;
+    of_write(call.client(), &call.name(), &call.parts.headers, true).await?;
     let mut expected = ExpectedContent::read(&call.parts.headers)?;
     if let Some(algorithm) = checksums::algorithm(&upload.given) {
         expected.require(algorithm)?;

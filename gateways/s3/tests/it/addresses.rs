@@ -5,6 +5,13 @@ use gossamer_proto::setting::TextSetting;
 
 use crate::cluster::{Cluster, wait};
 
+/// Whether the cluster is healthy, and has a warning about S3 with this text.
+async fn warns(cluster: &Cluster, text: &str) -> bool {
+    let health = Health::of(&cluster.client.describe().await.unwrap());
+    health.is_healthy
+        && health.concerns.iter().any(|it| it.about == About::S3 && format!("{it:?}").contains(text))
+}
+
 /// A bucket lives its whole life in a host name, and no request reaches the bucket with which its key begins.
 #[tokio::test]
 async fn virtual_hosted() {
@@ -42,9 +49,13 @@ async fn ambiguous() {
     let (cluster, main) = Cluster::start().await;
     let set = async |domains| cluster.client.configure_text(TextSetting::S3Domains, domains).await.unwrap();
     let ask = |line: &str| main.ask(line).with("host", "photos.other.test");
+    cluster.stranger().ask("GET /photos/a").with("host", "photos.other.test").gets(400).await;
+    assert_eq!(ask("GET /photos?list-type=2").gets(200).await.all("Key"), ["a"]);
+    assert!(!warns(&cluster, "").await);
     for line in ["GET /?list-type=2", "PUT /photos/a"] {
         assert!(ask(line).gets(400).await.body.contains("s3-domains"));
     }
+    wait("a warning", async || warns(&cluster, "Add other.test to the setting s3-domains").await).await;
     main.ask("PUT /photos/a").with("host", "photos.s3.localhost").gets(400).await;
 
     set("other.test").await;
@@ -55,15 +66,28 @@ async fn ambiguous() {
 #[tokio::test]
 async fn ambiguous_after_upgrade() {
     let (cluster, main) = Cluster::start_upgraded().await;
-    let health = async || Health::of(&cluster.client.describe().await.unwrap());
-    let warns = |health: &Health| health.concerns.iter().any(|concern| concern.about == About::S3);
+    main.ask("GET /photos/a").with("host", "invented.localhost").gets(200).await;
     let ask = |line: &str| main.ask(line).with("host", "photos.other.test");
     ask("GET /?list-type=2").gets(400).await;
     assert_eq!(ask("GET /photos/a").gets(200).await.body, "first");
-    wait("a mere warning", async || matches!(health().await, health if warns(&health) && health.is_healthy))
-        .await;
+    wait("a mere warning", async || warns(&cluster, "clients use an ambiguous host").await).await;
 
     cluster.client.configure_text(TextSetting::S3Domains, "photos.other.test").await.unwrap();
-    wait("the end of the warning", async || !warns(&health().await)).await;
+    wait("the end of the warning", async || !warns(&cluster, "").await).await;
     assert_eq!(ask("GET /photos/a").gets(200).await.body, "first");
+}
+
+/// A mistyped bucket before the name of a machine does not turn the beginning of the key into a bucket.
+#[tokio::test]
+async fn mistyped_bucket() {
+    let (cluster, main) = Cluster::start().await;
+    for host in ["typo.lab", "typo.s3.localhost", "typo.localhost"] {
+        for line in ["PUT /photos/a", "DELETE /photos/a", "PUT /trips", "GET /trips/a", "GET /"] {
+            main.ask(line).with("host", host).fails(404, "NoSuchBucket").await;
+        }
+    }
+    assert_eq!(main.read("photos/a").await, "first");
+    wait("a warning", async || warns(&cluster, "typo.localhost").await).await;
+    main.ask("PUT /typo").gets(200).await;
+    wait("the end of the warning", async || !warns(&cluster, "").await).await;
 }

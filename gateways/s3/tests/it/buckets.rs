@@ -21,6 +21,8 @@ async fn public_and_private() {
         assert!(main.read("photos?policy").await.contains("arn:aws:s3:::photos/*"));
         assert_eq!(cluster.stranger().read("photos/a").await, "first");
         cluster.stranger().ask("GET /photos/a?response-content-type=text/html").gets(400).await;
+        let link = cluster.stranger().ask("GET /photos/a?response-content-disposition=attachment");
+        assert_eq!(link.gets(200).await.header("content-disposition"), "attachment");
         cluster.stranger().ask("DELETE /photos/a").gets(403).await;
         second.ask(close).gets(status).await;
         cluster.stranger().ask("GET /photos/a").gets(403).await;
@@ -37,11 +39,7 @@ async fn missing_features() {
         main.ask(&put).body(&off).gets(200).await;
         main.ask(&put).body(&off.replacen("\">", "\"><Status>Enabled</Status>", 1)).gets(501).await;
     }
-    for (name, value) in
-        [("x-amz-bucket-object-lock-enabled", "True"), ("x-amz-object-ownership", "BucketOwnerEnforced")]
-    {
-        main.ask("PUT /trips").with(name, value).gets(501).await;
-    }
+    main.ask("PUT /trips").with("x-amz-bucket-object-lock-enabled", "True").gets(501).await;
     assert_eq!(main.ask("GET /?bucket-region=us-east-1").gets(200).await.all("Name"), ["photos"]);
     assert!(main.ask("GET /?bucket-region=eu-west-1").gets(200).await.all("Name").is_empty());
     for line in ["GET /?max-buckets=a", "GET /?max-buckets=0", "GET /photos?encoding-type=base64"] {
@@ -63,4 +61,21 @@ async fn names_outside_xml() {
         marker = page.all("NextMarker").pop().unwrap_or_else(|| shown.to_owned());
     }
     assert_eq!(main.ask("GET /photos?encoding-type=url").gets(200).await.all("Key")[2], "b%EF%BF%BF2");
+}
+
+/// Nothing becomes public in a bucket that forbids access control lists, until its owner allows them.
+#[tokio::test]
+async fn owner_enforced() {
+    let (_cluster, main) = Cluster::start().await;
+    let create = || main.ask("PUT /trips").with("x-amz-object-ownership", "BucketOwnerEnforced");
+    let publish = |line| main.ask(line).with("x-amz-acl", "public-read");
+    create().with("x-amz-acl", "public-read").gets(400).await;
+    create().gets(200).await;
+    assert!(main.read("trips?ownershipControls").await.contains("BucketOwnerEnforced"));
+    main.ask("PUT /trips/a").with("x-amz-acl", "private").gets(200).await;
+    for line in ["PUT /trips?acl", "PUT /trips/a?acl", "PUT /trips/b", "POST /trips/b?uploads"] {
+        publish(line).fails(400, "AccessControlListNotSupported").await;
+    }
+    main.ask("DELETE /trips?ownershipControls").gets(204).await;
+    publish("PUT /trips/b").gets(200).await;
 }

@@ -33,7 +33,14 @@ async fn refused_options() {
         (COPY, "x-amz-metadata-directive", "MERGE", 400),
         (COPY, "x-amz-copy-source-server-side-encryption-customer-key", "1", 400),
         ("PUT /photos/a?tagging", "if-match", "other", 501),
-        ("POST /photos/a?uploads", "if-none-match", "*", 501),
+        ("POST /photos/a?uploads", "if-none-match", "*", 412),
+        (PUT, "x-amz-write-offset-bytes", "", 400),
+        (PUT, "x-amz-rename-source", "", 400),
+        (PUT, "x-amz-copy-source", "photos/b?versionId=", 400),
+        ("DELETE /photos/a", "x-amz-expected-bucket-owner", "", 400),
+        ("PUT /photos/missing", "if-match", "*", 404),
+        ("DELETE /photos/missing", "if-match", "*", 404),
+        ("DELETE /photos/missing", "x-amz-if-match-size", "1", 204),
         ("DELETE /photos/a", "if-match", &weak, 412),
         ("DELETE /photos/a", "x-minio-force-delete", "true", 501),
         ("GET /photos/a", "if-none-match", &weak, 304),
@@ -51,6 +58,10 @@ async fn refused_options() {
         let list = format!("<Delete><Object>{object}</Object></Delete>");
         main.ask("POST /photos?delete").body(&list).fails(400, "MalformedXML").await;
     }
+    let list = "<Delete><Object><Key>a</Key><VersionId/></Object></Delete>";
+    assert_eq!(main.ask("POST /photos?delete").body(list).gets(200).await.all("Code"), ["InvalidArgument"]);
+    main.ask("DELETE /photos/a?uploadId=").fails(404, "NoSuchUpload").await;
+    main.ask("GET /photos/a?partNumber=2").fails(416, "InvalidPartNumber").await;
     assert_eq!(main.read("photos/a").await, "first");
 }
 

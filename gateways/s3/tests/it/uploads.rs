@@ -80,3 +80,24 @@ async fn listed_by_folder() {
     }
     assert_eq!(key, "");
 }
+
+/// Of two uploads that begin with the same condition, only the first to be completed is stored.
+#[tokio::test]
+async fn condition_at_the_beginning() {
+    let (_cluster, main) = Cluster::start().await;
+    let old = main.ask("HEAD /photos/a").gets(200).await;
+    for (name, header, value) in
+        [("photos/a", "if-match", old.header("etag")), ("photos/b", "if-none-match", "*")]
+    {
+        let prepare = async |content| {
+            let id = begin(main.ask(&format!("POST /{name}?uploads")).with(header, value)).await;
+            let part = main.ask(&format!("PUT /{name}?uploadId={id}&partNumber=1")).with(header, value);
+            let part = part.body(content).gets(200).await;
+            main.ask(&format!("POST /{name}?uploadId={id}")).body(&one_part(part.header("etag"), ""))
+        };
+        let (winner, loser) = (prepare("winner").await, prepare("loser").await);
+        winner.gets(200).await;
+        loser.fails(412, "PreconditionFailed").await;
+        assert_eq!(main.read(name).await, "winner");
+    }
+}
