@@ -2,12 +2,14 @@
 //!
 //! # Invariants
 //! - Reading the status never waits for the disk, and observing a disk that hangs takes only one thread.
-//! - Nothing is written unless a write has failed or the leader asks, so an idle disk may sleep.
+//! - Nothing is written unless a write has failed, no inode is free or the leader asks, so an idle disk may sleep.
 
+use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::Duration;
 
 use gossamer_proto::disk::{HANG_TIMEOUT, MIN_ROOM_BYTES};
+use gossamer_proto::v1::DiskCause;
 use gossamer_world::Blocking;
 use gossamer_world::files::Space;
 use gossamer_world::pending::PendingCalls;
@@ -28,14 +30,23 @@ const HAND_OVER_MEMORY: Duration = Duration::from_secs(600);
 pub struct DiskStatus {
     /// Of the file system with the extents.
     pub space: Space,
+    /// The free space below which uploads are refused.
+    pub reserve_bytes: u64,
     /// How long the oldest unfinished call has been waiting.
     pub waiting: Duration,
     /// Why the disk takes no file although it has room.
     pub error: Option<String>,
+    /// The kind of that error.
+    pub cause: DiskCause,
     handed_over_at: Option<Instant>,
 }
 
 impl DiskStatus {
+    /// Whether a chunk fits above the reserve.
+    pub fn has_room(&self) -> bool {
+        self.space.free.saturating_sub(self.reserve_bytes) >= MIN_ROOM_BYTES
+    }
+
     /// Whether a call has been waiting for [`HANG_TIMEOUT`].
     pub fn hangs(&self) -> bool {
         self.waiting >= HANG_TIMEOUT
@@ -60,17 +71,20 @@ pub struct DiskMonitor {
     blocking: Blocking,
     chunks: Arc<Chunks>,
     calls: PendingCalls,
-    reserve_bytes: u64,
     checking: Arc<Mutex<()>>,
     status: watch::Sender<DiskStatus>,
 }
 
 impl DiskMonitor {
     /// Reads the free space for the first time. `calls` has to track the files of all stores. Blocking.
-    pub fn new(blocking: Blocking, chunks: Arc<Chunks>, calls: PendingCalls, reserve_bytes: u64) -> Self {
-        let space = chunks.disk_space().unwrap_or_default();
-        let status = watch::Sender::new(DiskStatus { space, ..DiskStatus::default() });
-        DiskMonitor { blocking, chunks, calls, reserve_bytes, checking: Arc::default(), status }
+    pub fn new(blocking: Blocking, chunks: Arc<Chunks>, calls: PendingCalls) -> Self {
+        let space = chunks.space().unwrap_or_default();
+        let status = watch::Sender::new(DiskStatus {
+            space,
+            reserve_bytes: chunks.min_free(),
+            ..DiskStatus::default()
+        });
+        DiskMonitor { blocking, chunks, calls, checking: Arc::default(), status }
     }
 
     /// The status as it is and as it changes.
@@ -124,12 +138,21 @@ impl DiskMonitor {
     }
 
     fn check_blocking(&self, probe: Probe) {
-        let checked = self.chunks.disk_space().and_then(|space| {
-            self.status.send_modify(|status| status.space = space);
-            let has_room = space.free.saturating_sub(self.reserve_bytes) >= MIN_ROOM_BYTES;
-            let is_due = probe == Probe::Always || self.chunks.needs_probe();
+        let checked = self.chunks.space().and_then(|space| {
+            self.status
+                .send_modify(|status| (status.space, status.reserve_bytes) = (space, self.chunks.min_free()));
+            let has_room = self.status.borrow().has_room();
+            let is_due = probe == Probe::Always || space.lacks_inodes || self.chunks.needs_probe();
             if has_room && is_due { self.chunks.probe() } else { Ok(()) }
         });
-        self.status.send_modify(|status| status.error = checked.err().map(|error| error.to_string()));
+        self.status.send_modify(|status| {
+            status.cause = match checked.as_ref().map_err(io::Error::kind) {
+                Err(ErrorKind::StorageFull) if status.space.lacks_inodes => DiskCause::NoInodes,
+                Err(ErrorKind::QuotaExceeded) => DiskCause::OverQuota,
+                Err(ErrorKind::PermissionDenied) => DiskCause::NoPermission,
+                _ => DiskCause::OtherCause,
+            };
+            status.error = checked.err().map(|error| error.to_string());
+        });
     }
 }

@@ -269,6 +269,8 @@ impl Sources {
             disk_total_bytes: disk.space.total,
             disk_waiting_ms: disk.waiting.as_millis() as u64,
             disk_handed_over: disk.has_handed_over(),
+            reserve_bytes: disk.reserve_bytes,
+            disk_cause: disk.cause.into(),
             disk_error: disk.error.unwrap_or_default(),
             unix_ms: self.world.clock.unix_ms(),
             missing_bytes: healing.missing_bytes,

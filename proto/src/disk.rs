@@ -52,3 +52,10 @@ pub fn is_room_coming(report: &NodeReport) -> bool {
     let free = report.disk_free_bytes.saturating_add(report.freeing_bytes);
     free.saturating_sub(report.reserve_bytes) >= MIN_ROOM_BYTES
 }
+
+/// Whether a chunk would fit if all files were deleted.
+pub fn would_deleting_help(report: &NodeReport) -> bool {
+    let free =
+        report.disk_free_bytes.saturating_add(report.freeing_bytes).saturating_add(report.stored_bytes);
+    free.saturating_sub(report.reserve_bytes) >= MIN_ROOM_BYTES
+}

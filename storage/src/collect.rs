@@ -66,7 +66,8 @@ pub(super) async fn sweep(world: &World, chunks: &Arc<Chunks>, pause: Duration) 
 }
 
 async fn between_collects(world: &World, chunks: &Arc<Chunks>) -> Result<(), ChunkError> {
-    if step(world, chunks, |chunks| chunks.free().map(|free| chunks.review(free))).await? != Urgency::Relaxed
+    if step(world, chunks, |chunks| chunks.space().map(|space| chunks.review(space.free))).await?
+        != Urgency::Relaxed
     {
         compact(world, chunks, STEP_PAUSE).await?;
     }

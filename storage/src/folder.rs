@@ -46,6 +46,7 @@ pub use self::format::{FORMAT, FORMAT_PREFIX, Format};
 use self::identity::{Identity, Member, decode, encode};
 use self::names::damaged_number;
 pub use self::program::Program;
+use crate::ballast;
 
 /// Name of the file that exists while the node has not joined a cluster, so that its log has never been used.
 const ENTERING_FILE: &str = "entering";
@@ -104,6 +105,7 @@ impl Folder {
             io::ErrorKind::WouldBlock => FolderError::Locked(dir.to_owned()),
             _ => failed(error),
         })?;
+        ballast::make_room(&*world.files, &dir.join("catalogue"), 0);
         let barred = barred::find(world, dir).map_err(failed)?;
         let format = Format::new(world, dir, highest);
         format.set_barred(barred.is_some(), barred.is_some())?;

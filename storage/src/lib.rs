@@ -11,7 +11,7 @@
 //! - [`snapshot`]: the catalogue as one file
 //! - [`repair`]: gets missing chunks from other nodes; [`refill`]: copies chunks from the log that did not fit on the disk before
 //! - [`collect`]: frees unreferenced chunks; [`verify`]: reads every chunk; [`scrub`]: re-reads everything, slowly
-//! - [`trim_log`]: shortens the log on a nearly full disk
+//! - [`trim_log`]: shortens the log on a nearly full disk; `ballast`: space for a disk that another program has filled
 //! - [`watchdog`]: notices a store that hangs; `fatal`: why a store has failed
 //!
 //! # Invariants
@@ -21,6 +21,7 @@
 //! # What it does not guarantee
 //! - Chunks are durable only after a sync.
 
+mod ballast;
 pub mod catalogue;
 pub mod changes;
 pub mod collect;

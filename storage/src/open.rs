@@ -9,6 +9,7 @@ use gossamer_records::limits;
 use gossamer_world::World;
 use gossamer_world::files::Mode;
 
+use super::ballast::Ballasted;
 use super::catalogue::Catalogue;
 use super::changes::Changes;
 use super::changes::feed_first::FeedFirst;
@@ -184,16 +185,17 @@ async fn open(config: &Config, folder: &Folder) -> Result<Storage, OpenError> {
     let log_config =
         log::Config { segment_bytes: config.segment_bytes, cache_bytes: limits::LOG_CACHE_BYTES };
     let log = Log::open(&config.world, &log_dir, log_config).await?;
-    let (world, backend, trusted) = (config.world.clone(), config.backend, folder.is_trusted());
-    let (reserve_bytes, after_crash) = (config.reserve_bytes, !folder.ended_well());
+    let (config, world) = (config.clone(), config.world.clone());
+    let (trusted, after_crash) = (folder.is_trusted(), !folder.ended_well());
     let (purged, log_end) = (log.indexes().start, log.indexes().end);
-    let rest = config.world.blocking.run(move || -> Result<_, OpenError> {
+    let blocking = world.blocking;
+    let rest = blocking.run(move || -> Result<_, OpenError> {
         if !trusted {
             can_rebuild(&world, &dir.join("snapshots"), purged)?;
         }
-        let settings = extents::Config::new(reserve_bytes, after_crash);
+        let settings = extents::Config::new(config.reserve_bytes, after_crash);
         let (gate, chunks, catalogue, changes) = without_panic(|| -> Result<_, OpenError> {
-            let (store, changes) = open_backend(&world, backend, &dir.join("catalogue"), trusted, log_end)?;
+            let (store, changes) = open_backend(&config, &dir.join("catalogue"), trusted, log_end)?;
             let gate = Gate::new(store);
             let chunks = Chunks::open(&world, &dir.join("extents"), gate.clone(), settings)?;
             let catalogue = Catalogue::open(gate.clone(), chunks.clone())?.with_changes(changes.clone());
@@ -205,6 +207,8 @@ async fn open(config: &Config, folder: &Folder) -> Result<Storage, OpenError> {
         })?;
         // This may replace all rows, and then sled may fail, too.
         let snapshots = without_panic(|| open_snapshots(&world, &dir.join("snapshots"), &catalogue, purged))?;
+        let rows = dir.join("catalogue").join(on_disk::ROWS_DIR);
+        chunks.charge_to_reserve(vec![rows, dir.join("catalogue/changes"), dir.join("snapshots")]);
         Ok((snapshots, chunks, catalogue, changes, gate))
     });
     match rest.await {
@@ -279,13 +283,13 @@ fn without_panic<T>(call: impl FnOnce() -> Result<T, OpenError>) -> Result<T, Op
 /// Opens the catalogue's store, and the feed of changes in the same folder. Removes both first if they are not trusted, because log,
 /// snapshot and extents can restore everything in the store. The log lacks the entries from `log_end` on.
 fn open_backend(
-    world: &World,
-    kind: BackendKind,
+    config: &Config,
     dir: &Path,
     trusted: bool,
     log_end: u64,
 ) -> Result<(Arc<dyn Backend>, Arc<Changes>), BackendError> {
-    if kind == BackendKind::Memory {
+    let world = &config.world;
+    if config.backend == BackendKind::Memory {
         let store: Arc<dyn Backend> = Arc::new(Memory::default());
         return Ok((store, Changes::in_memory()));
     }
@@ -301,6 +305,7 @@ fn open_backend(
     let store = Arc::new(on_disk::open(world, dir)?);
     let changes = Changes::open(world, &dir.join("changes"), log_end);
     let store = Arc::new(FeedFirst::new(changes.clone(), store));
+    let store = Arc::new(Ballasted::new(store, world.files.clone(), dir, config.reserve_bytes));
     let store: Arc<dyn Backend> = Arc::new(WriteBehind::new(store)?);
     Ok((store, changes))
 }
@@ -308,13 +313,13 @@ fn open_backend(
 /// Returns whether no other node has the log. In that case an administrator should examine a damaged log, instead of the node
 /// starting without it.
 async fn only_voter(config: &Config, folder: &Folder, node: u64) -> bool {
-    let (world, dir, kind) = (config.world.clone(), folder.dir().to_owned(), config.backend);
-    let voters = config.world.blocking.run(move || {
-        let snapshots = Snapshots::open(&world, &dir.join("snapshots")).ok();
+    let (blocking, config, dir) = (config.world.blocking, config.clone(), folder.dir().to_owned());
+    let voters = blocking.run(move || {
+        let snapshots = Snapshots::open(&config.world, &dir.join("snapshots")).ok();
         let snapshot = snapshots.and_then(|snapshots| snapshots.current());
         let of_snapshot = snapshot.map(|snapshot| (snapshot.meta.at, snapshot.meta.membership));
         let of_catalogue = without_panic(|| {
-            let (backend, _) = open_backend(&world, kind, &dir.join("catalogue"), true, u64::MAX)?;
+            let (backend, _) = open_backend(&config, &dir.join("catalogue"), true, u64::MAX)?;
             let applied = super::catalogue::applied_to(backend.as_ref())?;
             Ok((applied.at, applied.membership))
         });

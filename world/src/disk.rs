@@ -73,7 +73,9 @@ impl Files for Disk {
 
     fn space(&self, path: &Path) -> io::Result<Space> {
         let stat = rustix::fs::statvfs(path)?;
-        Ok(Space { free: stat.f_bavail * stat.f_frsize, total: stat.f_blocks * stat.f_frsize })
+        // A file system without a limit reports no inodes at all.
+        let lacks_inodes = stat.f_files > 0 && stat.f_favail == 0;
+        Ok(Space { free: stat.f_bavail * stat.f_frsize, total: stat.f_blocks * stat.f_frsize, lacks_inodes })
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Lock>> {

@@ -27,6 +27,8 @@ pub struct Space {
     pub free: u64,
     /// Size of the file system in bytes.
     pub total: u64,
+    /// Whether it has as many files as it can have.
+    pub lacks_inodes: bool,
 }
 
 /// Whether the disk cannot read or write a sector. This is EIO, for which std has no error kind.

@@ -337,7 +337,7 @@ impl Files for Memory {
                 bound
             }
         };
-        Ok(Space { free: total.saturating_sub(self.used()), total })
+        Ok(Space { free: total.saturating_sub(self.used()), total, lacks_inodes: false })
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Lock>> {

@@ -61,13 +61,11 @@ pub enum PutError {
         why: String,
     },
     /// The nodes' disks are full.
-    #[error(
-        "{name} was not stored, there is no space: {why}; delete files (this still works) or use larger disks, then put it again"
-    )]
+    #[error("{name} was not stored, there is no space: {why}; put it again when there is room")]
     NoSpace {
         /// Full name.
         name: String,
-        /// Which node is full, and how full it is.
+        /// Which node is full, how full it is, and what would help.
         why: String,
     },
     /// The cluster did not answer, or answered with a failure.

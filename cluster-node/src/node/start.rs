@@ -72,15 +72,9 @@ impl Node {
             peers: peers.clone(),
             capacity: config.children,
         });
-        let disk =
-            DiskMonitor::new(config.world.blocking, storage.chunks.clone(), calls, config.reserve_bytes);
-        let succession = Succession::new(
-            raft.clone(),
-            peers.clone(),
-            storage.catalogue.clone(),
-            disk.clone(),
-            config.reserve_bytes,
-        );
+        let disk = DiskMonitor::new(config.world.blocking, storage.chunks.clone(), calls);
+        let succession =
+            Succession::new(raft.clone(), peers.clone(), storage.catalogue.clone(), disk.clone());
         let tickets = Arc::new(Tickets::new(&config.world));
         let proposer = raft::Proposer::new(config.world.clone(), Arc::new(raft.clone()));
         let write = write::Handle::new(write::Config {
@@ -94,7 +88,6 @@ impl Node {
             tickets: tickets.clone(),
             succession: succession.clone(),
             own_address: own_address.clone(),
-            reserve_bytes: config.reserve_bytes,
         });
         let (served, led) = (Arc::<AtomicU64>::default(), Arc::<AtomicU64>::default());
         let reported = ReportedQueues::new(config.told.clone());
@@ -120,7 +113,6 @@ impl Node {
                 replaces: folder.identity().replaces.iter().map(Former::report).collect(),
                 run: folder.identity().run,
                 process: admission.process.clone(),
-                reserve_bytes: config.reserve_bytes,
                 knows: level::in_message(folder.format().highest()),
                 page_port: config.page.map_or(0, |(port, _)| port.into()),
                 page_encrypted: config.page.is_some_and(|(_, is_encrypted)| is_encrypted),

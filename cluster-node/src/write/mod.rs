@@ -70,8 +70,6 @@ pub struct Config {
     pub tickets: Arc<Tickets>,
     /// Address of this node's data port.
     pub own_address: crate::net::own_address::OwnAddress,
-    /// Reserved disk space in bytes.
-    pub reserve_bytes: u64,
 }
 
 /// Handle to the write tasks. Cheap to clone.

@@ -74,7 +74,7 @@ async fn version(context: &WriteContext, name: &str) -> Result<Option<u64>, Stop
 
 /// Refuses an upload early that would fill the disk. The final check is made when chunks are stored.
 async fn has_space(context: &WriteContext, to_come: u64) -> Result<(), Stop> {
-    let reserve = context.config.reserve_bytes;
+    let reserve = context.config.chunks.min_free();
     let is_enough = |free: u64| free.saturating_sub(reserve) >= to_come;
     // Only the file system itself may cause a refusal, because space may have been freed a moment ago.
     if context.config.chunks.free_now().is_some_and(is_enough) {

@@ -81,6 +81,20 @@ fn disks() {
     assert_eq!(Health::of(&lab).reads, Ok(()));
 }
 
+/// A small disk is not judged in percent, and nobody is told to remove files from an empty store.
+#[test]
+fn small_disks() {
+    let mut lab = cluster();
+    let small = node(&mut lab, 2);
+    (small.reserve_bytes, small.disk_free_bytes, small.disk_total_bytes) = (512 << 20, 830 << 20, 1000 << 20);
+    says(&lab, "healthy: node 2's disk has room for only 318.0 MiB");
+    node(&mut lab, 2).disk_free_bytes = 480 << 20;
+    for (stored_bytes, advice) in [(0, "less than is lacking"), (40 << 20, "remove files")] {
+        node(&mut lab, 2).stored_bytes = stored_bytes;
+        assert!(Health::of(&lab).concerns[0].next.contains(advice), "{advice}");
+    }
+}
+
 /// Failing requests count although all heartbeats are fine. Those of another queue server do not make this one unready.
 #[test]
 fn failing_requests() {

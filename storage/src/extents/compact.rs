@@ -51,7 +51,7 @@ impl Chunks {
     /// have left. Its chunks stay readable all the time. Returns `None` if there is nothing to do.
     pub(crate) fn compact_one(&self) -> Result<Option<Vacated>, ChunkError> {
         locked(&self.pressure).copied_bytes = 0;
-        let free = self.free()?;
+        let free = self.space()?.free;
         let (urgency, budget) = (self.review(free), self.copy_budget(free));
         let Some((number, extent)) = self.choose(urgency, budget) else { return Ok(None) };
         let mut records = self.live_records(number, extent.live)?;

@@ -2,8 +2,8 @@
 //!
 //! # Layout
 //! - [`record`]: the format of an extent; [`scan`]: finds records without an index; [`recover`]: opens the extents
-//! - [`append`]: writes records; [`small`]: stores many small chunks with one write; [`sync`]: makes them durable; [`space`]: the reserve;
-//!   [`handles`]: open files
+//! - [`append`]: writes records; [`small`]: stores many small chunks with one write; [`sync`]: makes them durable; [`handles`]: open files
+//! - [`space`]: whether a write fits; [`reserve`]: how much has to stay free
 //! - [`index`]: put, get, pin, forget; [`rows`]: keys and values; [`lock`]: serializes changes of rows
 //! - [`references`]: which records name which chunks; [`lists`]: references from hash lists; [`reset`]: removes all references
 //! - [`refused`]: log entries whose bytes did not fit on the disk
@@ -42,6 +42,7 @@ mod record;
 mod recover;
 mod references;
 mod refused;
+mod reserve;
 mod reset;
 mod rows;
 mod scan;
@@ -71,17 +72,22 @@ pub use index::is_damage;
 pub use lock::IndexGuard;
 pub use pressure::Outlook;
 pub(crate) use pressure::Urgency;
+pub use space::Remedy;
 
 /// Why a chunk could not be stored, read or made durable.
 #[derive(Debug, thiserror::Error)]
 pub enum ChunkError {
     /// The free space is below the reserve, or the disk reported that it is full.
-    #[error("the disk has {free} bytes free, {reserve} are kept for the log, the catalogue and deletes")]
+    #[error(
+        "the disk has {free} bytes free, {reserve} are kept for the log, the catalogue and deletes; {remedy}"
+    )]
     NoSpace {
         /// Free space in bytes.
         free: u64,
         /// Reserved space in bytes.
         reserve: u64,
+        /// What would make room.
+        remedy: Remedy,
     },
     /// There is no room now, but there will be soon.
     #[error("the disk is full, but space is being freed ({bytes} bytes), so there will be room soon")]
@@ -146,7 +152,7 @@ pub struct Owner {
 pub struct Config {
     /// Maximum size of an extent in bytes.
     pub extent_bytes: u64,
-    /// Free space in bytes below which uploads and repair are refused.
+    /// Disk space in bytes that uploads and repair leave to log, catalogue and deletes.
     pub reserve_bytes: u64,
     /// Whether the last run ended without a clean stop. Chunks that it may not have made durable are then read and written again, whatever
     /// the index says.
@@ -196,6 +202,7 @@ pub struct Chunks {
     syncing: sync::SyncTracker,
     handles: handles::Handles,
     space: space::SpaceAccount,
+    reserve_use: reserve::ReserveUse,
     pressure: Mutex<pressure::Pressure>,
     unreferenced: Mutex<unreferenced::Unreferenced>,
     refused: refused::RefusedEntries,
@@ -240,6 +247,7 @@ impl Chunks {
             syncing: sync::SyncTracker::default(),
             handles: handles::Handles::default(),
             space: space::SpaceAccount::default(),
+            reserve_use: reserve::ReserveUse::default(),
             pressure: Mutex::default(),
             unreferenced: Mutex::default(),
             refused: refused::RefusedEntries::default(),

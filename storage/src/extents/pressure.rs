@@ -14,7 +14,7 @@ use gossamer_records::limits::RESERVE_BYTES;
 use tokio::time::Instant;
 
 use super::append::Extent;
-use super::{ChunkError, Chunks, locked};
+use super::{ChunkError, Chunks, Remedy, locked};
 use crate::trim_log::LogSurplus;
 
 /// How long a shortage is remembered: time for a person to choose files and delete them.
@@ -110,8 +110,8 @@ impl Chunks {
 
     /// Returns the error for a write of `bytes` that does not fit, and starts to make room for it.
     pub(super) fn refusal(&self, free: u64, bytes: u64) -> ChunkError {
-        let (Reclaimable { dead, garbage, uploading }, reserve) =
-            (self.reclaimable(free), self.config.reserve_bytes);
+        let (Reclaimable { dead, garbage, uploading }, reserve) = (self.reclaimable(free), self.min_free());
+        let stored = self.stored_bytes().saturating_sub(garbage);
         let log = locked(&self.pressure).log.upgrade();
         let of_log = log.map_or(0, |log| log.coming(free, free.saturating_sub(reserve)));
         let mut pressure = locked(&self.pressure);
@@ -124,14 +124,15 @@ impl Chunks {
         } else if lacking <= coming + uploading {
             ChunkError::FilledByUploads { free, reserve, uploading }
         } else {
-            ChunkError::NoSpace { free, reserve }
+            let remedy =
+                if lacking <= coming + stored { Remedy::DeleteFiles } else { Remedy::FreeOtherSpace };
+            ChunkError::NoSpace { free, reserve, remedy }
         }
     }
 
     /// Judges the urgency for a disk with `free` bytes, and renews the [`Outlook`].
     pub(crate) fn review(&self, free: u64) -> Urgency {
-        let (Reclaimable { dead, garbage, uploading }, reserve) =
-            (self.reclaimable(free), self.config.reserve_bytes);
+        let (Reclaimable { dead, garbage, uploading }, reserve) = (self.reclaimable(free), self.min_free());
         let room = free.saturating_sub(reserve);
         let mut pressure = locked(&self.pressure);
         if pressure.short_at.take_if(|at| at.elapsed() >= SHORTAGE_MEMORY).is_some() {

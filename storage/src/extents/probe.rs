@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::atomic::Ordering;
 
-use gossamer_world::files::{Mode, Space};
+use gossamer_world::files::Mode;
 
 use super::Chunks;
 
@@ -12,11 +12,6 @@ const PROBE_NAME: &str = "probe";
 const PROBE_BYTES: usize = 128 << 10;
 
 impl Chunks {
-    /// Asks the file system of the extents for its space.
-    pub fn disk_space(&self) -> io::Result<Space> {
-        self.files.space(&self.dir)
-    }
-
     /// Whether the file system has refused a file or a write since the last probe that succeeded. Does not block.
     pub fn needs_probe(&self) -> bool {
         self.needs_probe.load(Ordering::Relaxed)

@@ -1,16 +1,33 @@
-//! The disk space reserved for log, catalogue and deletes.
+//! Decides whether a write fits above the reserve.
 
 use std::io;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use gossamer_world::files;
+use gossamer_world::files::{self, Space};
 use tokio::time::Instant;
 
 use super::{ChunkError, Chunks, Purpose, locked};
 
 /// How long the free space that the file system reported is cached. Bytes that this process writes meanwhile are subtracted.
 const FREE_SPACE_TTL: Duration = Duration::from_millis(100);
+
+/// What would make room for a write that was refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Remedy {
+    /// Stored files take the space.
+    #[error("delete files (this still works) or use larger disks")]
+    DeleteFiles,
+    /// Even an empty store would have no room.
+    #[error("all stored files take less than is lacking, so free other space there or use larger disks")]
+    FreeOtherSpace,
+    /// The file system has as many files as it can have.
+    #[error("it has no free inodes, so remove files of other programs there")]
+    FreeInodes,
+    /// The node's user may store no more.
+    #[error("the disk quota is used up, so raise it")]
+    RaiseQuota,
+}
 
 /// The free space that the file system reported last, minus what was written since.
 #[derive(Default)]
@@ -43,22 +60,18 @@ impl Chunks {
 
     /// Returns an error if the file system has no room for `bytes` right now. Claims nothing.
     pub fn would_fit(&self, bytes: u64) -> Result<(), ChunkError> {
-        let free = self.free()?;
-        if free.saturating_sub(self.config.reserve_bytes) >= bytes {
-            Ok(())
-        } else {
-            Err(self.refusal(free, bytes))
-        }
+        let free = self.space()?.free;
+        if free.saturating_sub(self.min_free()) >= bytes { Ok(()) } else { Err(self.refusal(free, bytes)) }
     }
 
-    /// Asks the file system for its free space in bytes.
-    pub(crate) fn free(&self) -> io::Result<u64> {
-        Ok(self.files.space(&self.dir)?.free)
+    /// Asks the file system for its space, and renews [`Chunks::min_free`].
+    pub fn space(&self) -> io::Result<Space> {
+        self.files.space(&self.dir).inspect(|space| self.measure_reserve(space.free))
     }
 
     /// Asks the file system for the free space above the reserve, in bytes.
     pub(crate) fn room(&self) -> io::Result<u64> {
-        Ok(self.free()?.saturating_sub(self.config.reserve_bytes))
+        Ok(self.space()?.free.saturating_sub(self.min_free()))
     }
 
     /// Returns the free space of a moment ago in bytes, without blocking. `None` if the file system has to be asked first, or another
@@ -72,7 +85,7 @@ impl Chunks {
         let mut account = locked(&self.space.0);
         let space_left = match account.filter(FreeSpace::is_fresh) {
             Some(space_left) => space_left,
-            None => FreeSpace { at: Instant::now(), free: self.free()? },
+            None => FreeSpace { at: Instant::now(), free: self.space()?.free },
         };
         if self.take(account.insert(space_left), bytes, purpose) {
             return Ok(());
@@ -83,7 +96,7 @@ impl Chunks {
 
     /// Subtracts `bytes` if the purpose may have them, and returns whether it did.
     fn take(&self, left: &mut FreeSpace, bytes: u64, purpose: Purpose) -> bool {
-        let fits = purpose == Purpose::Apply || left.free >= self.config.reserve_bytes.saturating_add(bytes);
+        let fits = purpose == Purpose::Apply || left.free >= self.min_free().saturating_add(bytes);
         if fits {
             left.free = left.free.saturating_sub(bytes);
         }
@@ -96,8 +109,13 @@ impl Chunks {
         if !files::is_full(&error) {
             return error.into();
         }
-        let free = self.files.space(&self.dir).map_or(0, |space| space.free);
-        ChunkError::NoSpace { free, reserve: self.config.reserve_bytes }
+        let (Space { free, lacks_inodes, .. }, reserve) = (self.space().unwrap_or_default(), self.min_free());
+        let remedy = match error.kind() {
+            io::ErrorKind::QuotaExceeded => Remedy::RaiseQuota,
+            _ if lacks_inodes && free > reserve => Remedy::FreeInodes,
+            _ => Remedy::DeleteFiles,
+        };
+        ChunkError::NoSpace { free, reserve, remedy }
     }
 
     /// Converts the error of a failed write to an open file. Unless the disk was full, the disk has failed, and the node stops, so that

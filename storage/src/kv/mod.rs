@@ -14,7 +14,7 @@ pub mod backend;
 pub mod gate;
 pub mod memory;
 mod overlay;
-mod packed;
+pub(crate) mod packed;
 pub mod runs;
 pub mod sled_backend;
 pub mod transaction;

@@ -100,7 +100,7 @@ impl Packed {
 }
 
 /// Returns the number of bytes that a row takes.
-pub(super) fn length((key, value): &Row) -> usize {
+pub(crate) fn length((key, value): &Row) -> usize {
     HEADER_BYTES + key.len() + value.as_ref().map_or(0, Bytes::len)
 }
 

@@ -67,7 +67,7 @@ impl DiskSpace {
 
     /// Judges the free space against the node's reserve: the one that the cluster reports, or else the default.
     pub(super) fn check(&self, description: Option<&Description>) -> Check {
-        let (Space { free, total }, reserve) = (self.space, self.reserve(description));
+        let (Space { free, total, .. }, reserve) = (self.space, self.reserve(description));
         let found = format!("{} of {} free", size::bytes(free), size::bytes(total));
         let refused = format!("below {} uploads are refused", size::bytes(reserve));
         if free < reserve {
@@ -159,7 +159,7 @@ mod tests {
             founder: false,
             epoch: 0,
         };
-        let space = Space { free: 3 * RESERVE_BYTES, total: 4 * RESERVE_BYTES };
+        let space = Space { free: 3 * RESERVE_BYTES, total: 4 * RESERVE_BYTES, lacks_inodes: false };
         let room = DiskSpace { space, is_there: true, member: Some(member) };
         for (description, expected) in [
             (None, Verdict::Ok),

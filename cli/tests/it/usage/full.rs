@@ -1,16 +1,19 @@
 //! Full disks, of the user and of the nodes. Small file systems in memory stand in for them, which needs root.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use gossamer_testbed::{Need, lacks};
 
 use super::User;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, wait};
 use crate::content::{self, MIB};
 
 /// Size of a node's disk. The first two segments of the log take 128 MiB of it.
 const NODE_MIB: u32 = 256;
+/// Number of files that a disk can have.
+const INODES: usize = 1000;
 
 /// Mounted file systems; dropping them unmounts them.
 #[derive(Default)]
@@ -23,7 +26,7 @@ impl Disks {
             return false;
         }
         let mut mount = Command::new("mount");
-        mount.args(["-t", "tmpfs", "-o", &format!("size={mib}m"), "tmpfs"]).arg(path);
+        mount.args(["-t", "tmpfs", "-o", &format!("size={mib}m,nr_inodes={INODES}"), "tmpfs"]).arg(path);
         let mounted = mount.output().unwrap();
         assert!(mounted.status.success(), "{mounted:?}");
         self.0.push(path.to_owned());
@@ -56,7 +59,7 @@ fn of_the_user() {
     assert!(ran.stderr.contains("small/file") && ran.stderr.contains("free some space"), "{}", ran.stderr);
     assert_eq!(std::fs::read(user.path("small/file")).unwrap(), b"old");
     assert_eq!(std::fs::read_dir(user.path("small")).unwrap().count(), 1);
-    let out = std::fs::File::create("/dev/full").unwrap();
+    let out = File::create("/dev/full").unwrap();
     let output = user.command(&["cat", "full/file"]).stdout(out).output().unwrap();
     assert_eq!(output.status.code(), Some(1));
     assert!(String::from_utf8_lossy(&output.stderr).contains("standard output"), "{output:?}");
@@ -149,5 +152,36 @@ fn by_the_log() {
         content::write(&small.join(number.to_string()), 10_000 + number, MIB / 16);
     }
     cluster.run(&["put", "-r", "small", "full/"]).ok();
+    cluster.verify();
+}
+
+/// Another program takes all inodes, which is named before any upload fails. Then it takes all bytes, and files can still be deleted.
+#[test]
+fn by_another_program() {
+    let mut cluster = Cluster::empty(1, &["--collect-every", "1s"]);
+    let mut disks = Disks::default();
+    let folder = cluster.dir().join("node-0");
+    std::fs::create_dir(&folder).unwrap();
+    if !disks.mount(&folder, NODE_MIB) {
+        return;
+    }
+    cluster.add_node();
+    cluster.wait_voters(1);
+    content::write(&cluster.dir().join("file"), 7_300, 30 * MIB);
+    cluster.run(&["put", "file", "full/large"]).ok();
+
+    let other = folder.join("other");
+    std::fs::create_dir(&other).unwrap();
+    let mut names = (0..).map(|number: u32| other.join(number.to_string()));
+    wait("the cause", || {
+        names.by_ref().take(INODES).find(|name| File::create(name).is_err());
+        cluster.run(&["status"]).text().contains("has no free inodes").then_some(())
+    });
+    std::fs::remove_dir_all(&other).unwrap();
+
+    std::io::copy(&mut std::io::repeat(1), &mut File::create(&other).unwrap()).unwrap_err();
+    cluster.run(&["rm", "full/large"]).ok();
+    content::write(&cluster.dir().join("file"), 7_301, 2 * MIB);
+    wait("room", || (cluster.run(&["put", "file", "full/again"]).code == 0).then_some(()));
     cluster.verify();
 }

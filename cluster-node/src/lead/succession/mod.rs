@@ -47,7 +47,6 @@ pub struct Succession {
     peers: Peers,
     catalogue: Arc<Catalogue>,
     disk: DiskMonitor,
-    reserve_bytes: u64,
     /// Locked during a search for room.
     failed_search: Arc<Mutex<Option<FailedSearch>>>,
 }
@@ -85,9 +84,8 @@ impl Succession {
         peers: Peers,
         catalogue: Arc<Catalogue>,
         disk: DiskMonitor,
-        reserve_bytes: u64,
     ) -> Self {
-        Succession { raft, peers, catalogue, disk, reserve_bytes, failed_search: Arc::default() }
+        Succession { raft, peers, catalogue, disk, failed_search: Arc::default() }
     }
 
     /// Hands over if this node leads and others would do better. Returns whether one was told to take over.
@@ -187,7 +185,7 @@ impl Succession {
             self.hand_over(Reason::SlowDisk(disk.waiting)).await;
         } else if disk.error.is_some() {
             self.hand_over(Reason::FailingDisk).await;
-        } else if disk.space.free.saturating_sub(self.reserve_bytes) < MIN_ROOM_BYTES {
+        } else if !disk.has_room() {
             self.find_room(MIN_ROOM_BYTES).await;
         }
     }

@@ -4,10 +4,10 @@ use gossamer_world::alerts::one_line;
 
 use super::service::machine;
 use super::{About, ClusterState, Concern, age, nodes};
-use crate::disk::{DiskState, is_room_coming};
+use crate::disk::{DiskState, is_room_coming, would_deleting_help};
 use crate::limits::RESERVE_BYTES;
 use crate::size;
-use crate::v1::NodeReport;
+use crate::v1::{DiskCause, NodeReport};
 
 /// Healing that has fetched nothing for this long is stuck: repair retries at least every ten seconds.
 const HEALING_STUCK_MS: u64 = 60_000;
@@ -27,9 +27,17 @@ pub(in crate::health) fn disk_fault(report: &NodeReport) -> Option<DiskFault> {
         DiskState::Full if is_room_coming(report) => {
             ("is full", "wait: the space of deleted files is being freed")
         }
-        DiskState::Full => ("is full", "make room there, or remove files"),
+        DiskState::Full if would_deleting_help(report) => ("is full", "make room there, or remove files"),
+        DiskState::Full => ("is full", "make room there: all stored files take less than is lacking"),
         DiskState::Hanging => ("hangs", "see `dmesg` there, and check the disk and its connection"),
-        DiskState::Failing => ("fails", "see `dmesg` and `smartctl` there"),
+        DiskState::Failing => match report.disk_cause() {
+            DiskCause::NoInodes => {
+                ("has no free inodes", "remove files of other programs there; see `df -i`")
+            }
+            DiskCause::OverQuota => ("has reached a quota", "raise the quota there"),
+            DiskCause::NoPermission => ("denies access", "let the node's user write to its data folder"),
+            DiskCause::OtherCause => ("fails", "see `dmesg` and `smartctl` there"),
+        },
     };
     Some(DiskFault { verb, advice })
 }
@@ -155,14 +163,17 @@ fn disks(live: &[&NodeReport]) -> Vec<Concern> {
     fullest.sort_by_key(|report| (report.disk_free_bytes, report.id));
     let filling = |report: &&NodeReport| {
         let (id, free, total) = (report.id, report.disk_free_bytes, report.disk_total_bytes);
-        let percent = u128::from(free) * 100 / u128::from(total);
+        let left = match u128::from(free) * 100 / u128::from(total) {
+            percent @ ..10 => format!("only {percent} % free"),
+            _ => format!("room for only {}", size::bytes(free.saturating_sub(reserve(report)))),
+        };
         let next = format!(
             "{} of {} free; below {} it takes no files: make room there, remove files, or give it a larger disk",
             size::bytes(free),
             size::bytes(total),
             size::bytes(reserve(report)),
         );
-        Concern::warning(About::Disk, format!("node {id}'s disk has only {percent} % free"), next)
+        Concern::warning(About::Disk, format!("node {id}'s disk has {left}"), next)
     };
     fullest.into_iter().map(filling).collect()
 }

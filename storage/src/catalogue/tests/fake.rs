@@ -44,7 +44,11 @@ impl ChunkRefs for FakeChunks {
     fn put(&self, _: &mut Transaction<'_>, chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
         assert!(chunks.iter().all(|(hash, data)| Hash::of(data) == *hash));
         if self.full.load(Ordering::Relaxed) {
-            return Err(ChunkError::NoSpace { free: 0, reserve: 1 });
+            return Err(ChunkError::NoSpace {
+                free: 0,
+                reserve: 1,
+                remedy: crate::extents::Remedy::DeleteFiles,
+            });
         }
         assert!(self.lock.try_lock().is_err(), "the index is locked");
         self.held.lock().unwrap().extend(chunks.iter().map(|(hash, _)| *hash));

@@ -81,7 +81,7 @@ impl Files for FaultyFiles {
             0 => 1 << 40,
             free => free,
         };
-        Ok(Space { free, total: 1 << 41 })
+        Ok(Space { free, total: 1 << 41, lacks_inodes: false })
     }
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Lock>> {
         Disk.lock(path)

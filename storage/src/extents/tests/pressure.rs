@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gossamer_world::memory::Memory as MemoryDisk;
 
-use super::super::ChunkError;
+use super::super::{ChunkError, Remedy};
 use super::*;
 use crate::collect::sweep;
 
@@ -48,7 +48,7 @@ impl Full {
     }
 
     fn needs_collect(&self) -> bool {
-        self.chunks.review(self.chunks.free().unwrap());
+        self.chunks.review(self.chunks.space().unwrap().free);
         self.chunks.outlook().needs_collect
     }
 
@@ -87,6 +87,47 @@ async fn the_space_returns() {
         full.chunks.would_fit(2 * chunk).unwrap();
         assert!(!full.needs_collect() && full.disk.events().full == 0, "{case}");
         full.check(&full.chunks);
+    }
+}
+
+/// The catalogue grows by more than deleting frees. The room returns all the same, also after a restart, until half of the reserve is used.
+#[tokio::test(start_paused = true)]
+async fn the_reserve_pays_for_the_catalogue() {
+    let reserve_bytes = 512 * MIB;
+    let mut full = Full::new(256 * KIB, reserve_bytes, MIB, KIB);
+    full.disk.create_dir_all(Path::new("/rows")).unwrap();
+    let rows = full.disk.open(Path::new("/rows/db"), Mode::Create).unwrap();
+    full.chunks.charge_to_reserve(vec!["/rows".into()]);
+    let wanted = full.delete(3) * KIB * 9 / 10;
+    rows.set_len(40 * MIB).unwrap();
+    assert!(matches!(full.chunks.would_fit(wanted), Err(ChunkError::Freeing { .. })));
+    full.collect_twice().await.unwrap();
+    full.chunks.would_fit(wanted).unwrap();
+
+    let chunks = full.fixture.open_with(Config::new(reserve_bytes, false));
+    chunks.charge_to_reserve(vec!["/rows".into()]);
+    chunks.would_fit(wanted).unwrap();
+    rows.set_len(300 * MIB).unwrap();
+    assert_eq!((chunks.room().unwrap(), chunks.min_free()), (0, reserve_bytes / 2));
+
+    // After a time with room, only new growth counts, however large the catalogue is.
+    for room in [100 * MIB, MIB] {
+        full.disk.set_capacity(full.disk.used() + reserve_bytes + room);
+        assert_eq!(chunks.room().unwrap(), room);
+    }
+    rows.set_len(400 * MIB).unwrap();
+    assert_eq!(chunks.room().unwrap(), MIB);
+}
+
+/// Deleting is advised only if it can be enough.
+#[tokio::test(start_paused = true)]
+async fn the_remedy() {
+    let full = Full::new(256 * KIB, MIB, MIB, 16 * KIB);
+    full.fixture.reference(&full.chunks, 1, &full.hashes, 0);
+    for (bytes, expected) in [(MIB / 2, Remedy::DeleteFiles), (2 * MIB, Remedy::FreeOtherSpace)] {
+        assert!(
+            matches!(full.chunks.would_fit(bytes), Err(ChunkError::NoSpace { remedy, .. }) if remedy == expected)
+        );
     }
 }
 

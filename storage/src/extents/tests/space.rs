@@ -138,7 +138,7 @@ async fn room_is_counted() {
     fixture.faults.free.store(10_300, Ordering::Relaxed);
     let chunks = fixture.open();
     assert!(!chunks.has_room_now(0), "this needs an answer of the disk");
-    assert!(matches!(chunks.has_room(301), Err(ChunkError::NoSpace { free: 10_300, reserve: 10_000 })));
+    assert!(matches!(chunks.has_room(301), Err(ChunkError::NoSpace { free: 10_300, reserve: 10_000, .. })));
     chunks.has_room(200).unwrap();
     assert!(!chunks.has_room_now(101));
     assert!(chunks.has_room_now(100));
