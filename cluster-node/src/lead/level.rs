@@ -101,7 +101,8 @@ pub(super) async fn lacks(lead: &Lead, needed: u32, what: &str) -> Option<Answer
         return Some(answer);
     }
     let why = format!(
-        "{what} needs level {needed}, to which the cluster has yet to rise: `gossamer status` says what it waits for"
+        "{what} needs level {needed}, to which the cluster has yet to rise: `gossamer status` says what it waits for. \
+         After an upgrade that takes a day, or `gossamer config set level now`, which rules out a downgrade"
     );
     (lead.catalogue.level() < needed).then(|| definite(Code::Refused, why))
 }

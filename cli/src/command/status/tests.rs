@@ -189,6 +189,9 @@ fn waits_for_the_end_of_a_change() {
 fn levels() {
     let mut lab = cluster(3);
     assert_eq!(Status::of(&lab, false).level, 1);
+    (1..=3).for_each(|id| report(&mut lab, id).knows = 2);
+    first(&lab, "lab: fine; can lose 1 more machine; check: level 2 waits for nodes 1 2 3 (0.1.0)");
+    assert!(Status::of(&lab, false).concerns[0].next.contains("config set level now"));
     let rises = |lab: &mut Description, id| {
         let report = report(lab, id);
         (report.level, report.agrees) = (1, 2);

@@ -19,7 +19,12 @@ pub(super) fn waits(description: &Description, state: &ClusterState<'_>) -> Vec<
     let holds = |id: &u64| reports.get(id).is_some_and(|report| report.holds_level);
     let members = state.best.voters.iter().chain(&state.replicas).copied();
     let (holding, others): (Vec<u64>, Vec<u64>) = members.partition(holds);
-    let waits = [held(&holding, state), not_agreed(&others, &reports, state), not_known(state)];
+    // On the first day after an upgrade, no node agrees yet. That is worth saying unless a person holds the level anyway.
+    let offered = |report: &&NodeReport| {
+        if holding.is_empty() { report.agrees.max(report.knows) } else { report.agrees }
+    };
+    let next = state.live.iter().map(offered).fold(level::FIRST, u32::max);
+    let waits = [held(&holding, state), not_agreed(next, &others, &reports, state), not_known(state)];
     waits.into_iter().flatten().collect()
 }
 
@@ -33,13 +38,13 @@ fn held(holding: &[u64], state: &ClusterState<'_>) -> Option<Concern> {
     Some(Concern::warning(About::Version, what, "`gossamer config set level auto` ends that"))
 }
 
-/// Reports members that have not yet agreed to the next level, although others have.
+/// Reports members that have not yet agreed to the level `next`.
 fn not_agreed(
+    next: u32,
     members: &[u64],
     reports: &BTreeMap<u64, &NodeReport>,
     state: &ClusterState<'_>,
 ) -> Option<Concern> {
-    let next = state.live.iter().map(|report| report.agrees).max()?;
     if next <= cluster_level(&state.live) {
         return None;
     }
