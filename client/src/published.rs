@@ -29,8 +29,10 @@ pub struct LastingEffect {
     pub effect: Effect,
     /// `bucket/key` or `bucket/`.
     pub name: String,
-    /// The key that last changed the object, or the settings of the bucket. `None` for the token.
+    /// The key that has set it up, if the settings of the bucket name one; otherwise `changed_by`. `None` for the token.
     pub by: Option<String>,
+    /// The key that last changed the object, or the settings of the bucket. The cluster records it, so no owner can forge it.
+    pub changed_by: Option<String>,
     /// When the content or the settings were stored, as Unix time in milliseconds.
     pub stored_ms: u64,
 }
@@ -41,6 +43,8 @@ pub struct LastingEffect {
 struct BucketSettings {
     is_public: bool,
     lifecycle: Vec<IgnoredAny>,
+    public_by: Option<String>,
+    lifecycle_by: Option<String>,
 }
 
 impl Client {
@@ -61,12 +65,13 @@ impl Client {
                     return Err(StatError::Ask(budget.nonsense("no objects in the answer")));
                 };
                 for Published { name, by, modified_ms: stored_ms } in page.found {
-                    for effect in self.effects(&name).await? {
-                        let by = Some(by.clone()).filter(|key| !key.is_empty());
+                    for (effect, author) in self.effects(&name).await? {
+                        let named = |key: &String| (!key.is_empty()).then(|| key.clone());
                         found(LastingEffect {
                             effect,
                             name: internal::owner(&name).to_owned(),
-                            by,
+                            by: named(author.as_ref().unwrap_or(&by)),
+                            changed_by: named(&by),
                             stored_ms,
                         });
                     }
@@ -84,16 +89,16 @@ impl Client {
         }
         let bucket = object.info.name.split('/').next().unwrap_or_default();
         match self.effects(&internal::settings(bucket)).await {
-            Ok(effects) => Ok(Some(effects.contains(&Effect::PublicBucket))),
+            Ok(effects) => Ok(Some(effects.iter().any(|(effect, _)| *effect == Effect::PublicBucket))),
             Err(error) if error.kind() == Kind::Refused => Ok(None),
             Err(error) => Err(error),
         }
     }
 
-    /// The effects of a public object, or of the settings of a bucket.
-    async fn effects(&self, name: &str) -> Result<Vec<Effect>, StatError> {
+    /// The effects of a public object, or of the settings of a bucket, with their authors where these are recorded.
+    async fn effects(&self, name: &str) -> Result<Vec<(Effect, Option<String>)>, StatError> {
         if !internal::are_settings(name) {
-            return Ok(vec![Effect::PublicObject]);
+            return Ok(vec![(Effect::PublicObject, None)]);
         }
         let stored = match self.object(name, true).await {
             Ok(object) => object.data().unwrap_or_default(),
@@ -103,10 +108,12 @@ impl Client {
         };
         // The gateway, too, takes the defaults for what it cannot read.
         let settings: BucketSettings = serde_json::from_slice(&stored).unwrap_or_default();
-        let public = settings.is_public.then_some(Effect::PublicBucket);
+        let public = settings.is_public.then_some((Effect::PublicBucket, settings.public_by));
         Ok(public
             .into_iter()
-            .chain((!settings.lifecycle.is_empty()).then_some(Effect::LifecycleRules))
+            .chain(
+                (!settings.lifecycle.is_empty()).then_some((Effect::LifecycleRules, settings.lifecycle_by)),
+            )
             .collect())
     }
 }

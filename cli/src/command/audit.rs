@@ -110,13 +110,17 @@ pub(super) fn lines(rows: &[Row]) -> Vec<String> {
 
 impl Row {
     pub(super) fn of_effect(lasting: LastingEffect) -> Row {
-        let LastingEffect { effect, name: object, by, stored_ms: unix_ms, .. } = lasting;
+        let LastingEffect { effect, name: object, by, changed_by, stored_ms: unix_ms, .. } = lasting;
+        let details = match changed_by == by {
+            true => String::new(),
+            false => format!("last changed by {}", changed_by.as_deref().unwrap_or("the token")),
+        };
         let change = match effect {
             Effect::PublicObject => "public object",
             Effect::PublicBucket => "public bucket",
             Effect::LifecycleRules => "lifecycle rules",
         };
-        Row { number: 0, time: size::time(unix_ms), unix_ms, by, change, object, details: String::new() }
+        Row { number: 0, time: size::time(unix_ms), unix_ms, by, change, object, details }
     }
 
     pub(super) fn of(change: NotedChange) -> Row {

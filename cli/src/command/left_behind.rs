@@ -59,18 +59,27 @@ impl Report {
         let mut folders: Vec<&str> = if own.is_some() { owned.collect() } else { vec![EVERYTHING] };
         folders.retain(|scope| *scope == EVERYTHING || scope.ends_with('/'));
         folders.dedup_by(|inner, outer| inner.starts_with(*outer));
-        let lines = effects(client, &folders, |lasting| lasting.by.as_deref() == Some(ended)).await?;
+        let is_involved = |lasting: &LastingEffect| {
+            [&lasting.by, &lasting.changed_by].into_iter().flatten().any(|key| key == ended)
+        };
+        let lines = effects(client, &folders, is_involved).await?;
         self.add(&format!("What {ended} has set up through S3 stays, until an S3 client changes it:"), lines);
         Ok(())
     }
 
-    /// Adds what a holder of the token may have set up or read. `replacements` is the number of replacements since the leak.
-    pub(super) async fn add_token(&mut self, client: &Client, replacements: usize) -> Result<(), Failure> {
+    /// Adds what a holder of the token may have set up or read. `replacements` is the number of replacements since the leak. The node
+    /// `leaving` will be no member when the report is printed.
+    pub(super) async fn add_token(
+        &mut self,
+        client: &Client,
+        replacements: usize,
+        leaving: Option<u64>,
+    ) -> Result<(), Failure> {
         let described = client.describe().await.map_err(|error| Failure::client(error.kind(), &error))?;
         let members = best_informed(&described)
             .into_iter()
             .flat_map(|best| best.voters.iter().chain(&best.replicas).chain(&best.further));
-        let machines = members.map(|id| {
+        let machines = members.filter(|id| Some(**id) != leaving).map(|id| {
             let report = described.nodes.iter().flat_map(|node| &node.report).find(|report| report.id == *id);
             format!("node {id} at {}", report.map_or("an unknown address", |report| &report.control_addr))
         });

@@ -46,7 +46,7 @@ pub(super) async fn run(common: &Common, args: RemoveNode) -> Result<(), Failure
 /// Removes a node whose disk somebody else has. Returns whether it had been removed before.
 async fn stolen(common: &Common, args: &RemoveNode) -> Result<bool, Failure> {
     let (plan, former) = (Plan::make(common, |_| true).await?, kept());
-    let (report, gathered) = plan.early_report().await;
+    let (report, gathered) = plan.early_report(Some(args.id)).await;
     let (before, _) = remove_confirmed(&plan.client, args).await?;
     plan.until_replaced(common).await?;
     tell_of_new_token(former).await;

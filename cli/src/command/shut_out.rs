@@ -72,9 +72,9 @@ impl Plan {
     }
 
     /// Gathers the report before the replacement, for a command that cannot ask afterwards.
-    pub(super) async fn early_report(&self) -> (Report, Result<(), Failure>) {
+    pub(super) async fn early_report(&self, leaving: Option<u64>) -> (Report, Result<(), Failure>) {
         let mut report = Report::default();
-        let gathered = timeout(REPORT_TIMEOUT, report.add_token(&self.client, 0)).await;
+        let gathered = timeout(REPORT_TIMEOUT, report.add_token(&self.client, 0, leaving)).await;
         (
             report,
             gathered.unwrap_or_else(|_| {
@@ -121,7 +121,7 @@ impl Plan {
 pub(super) async fn leaked_token(common: &Common) -> Result<(), Failure> {
     let plan = Plan::make(common, |_| true).await?;
     if plan.remaining.is_empty() {
-        let (report, gathered) = plan.early_report().await;
+        let (report, gathered) = plan.early_report(None).await;
         plan.renew(&Renewal::Leaked).await?;
         tell!(
             "No other queue server answers, so one of these has relayed the new token. If any is not yours, repeat this command"
@@ -132,7 +132,7 @@ pub(super) async fn leaked_token(common: &Common) -> Result<(), Failure> {
     let next = plan.renew(&Renewal::Leaked).await?;
     let (client, mut report) =
         (client_of(common, plan.remaining, Trust::Cluster(credentials(&next)))?, Report::default());
-    let gathered = report.add_token(&client, 1).await;
+    let gathered = report.add_token(&client, 1, None).await;
     report.tell(gathered);
     Ok(())
 }

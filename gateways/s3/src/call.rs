@@ -35,6 +35,11 @@ impl Call {
         &self.requester.client
     }
 
+    /// The name of the requester's key; empty if it has none.
+    pub(crate) fn key_name(&self) -> &str {
+        self.requester.account.as_ref().map_or("", |account| account.name.as_str())
+    }
+
     /// The name of the file.
     pub(crate) fn name(&self) -> String {
         format!("{}/{}", self.bucket, self.key)
@@ -50,8 +55,7 @@ impl Call {
     pub(crate) fn operation_id(&self, name: &str) -> Option<[u8; 16]> {
         let invocation =
             INVOCATION_HEADERS.iter().find_map(|name| text::header(&self.parts.headers, name))?;
-        let by = self.requester.account.as_ref().map_or("", |account| account.name.as_str());
-        Some(operation(&[by, invocation, self.parts.method.as_str(), name]))
+        Some(operation(&[self.key_name(), invocation, self.parts.method.as_str(), name]))
     }
 
     /// For a retry that would be refused with `error`: what an earlier attempt did to the file `name`. Fails with `error` if no earlier

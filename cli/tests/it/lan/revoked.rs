@@ -92,7 +92,11 @@ fn stolen_machine() {
     let id = first.id("h1", "h2").to_string();
     let remove = ["node", "remove", &id, "--stolen", "--yes"];
     let ran = first.run("h3", &remove).ok();
-    assert_names(&ran.stderr, &["10.1.0.3:4068 is shut out", "secret of the key app"], &[]);
+    assert_names(
+        &ran.stderr,
+        &["10.1.0.3:4068 is shut out", "secret of the key app", "node 1 at"],
+        &[&format!("  node {id} at")],
+    );
     let second = first.renewed("h1");
     assert_eq!([last_token(&lab, "h3"), lab.token_now("h2")], [&*first.token; 2]);
 
@@ -158,9 +162,22 @@ fn left_by_a_key() {
     assert_names(&told, &["photos/old", "photos/new"], &["closed", "site/", "Not all"]);
     owner.run("h1", &["audit", "--public"]).fails(6, "may not own everything");
     owners_s3.request("PUT", "photos/old?acl=", &["-H", "x-amz-acl: private"]);
+    let rules = "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/>\
+                 <Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>";
+    owners_s3.request("PUT", "site?lifecycle=", &["-d", rules]);
+    let (_, taggers_s3) = add(&all, "tagger", &["--own", "site/"]);
+    taggers_s3.request("DELETE", "site?tagging=", &[]);
     let told = all.run("h1", &["key", "end", "owner"]).ok().stderr;
-    assert_names(&told, &["public bucket site/", "key added late"], &["writer"]);
+    assert_names(
+        &told,
+        &["public bucket site/", "lifecycle", "last changed by tagger", "key added late"],
+        &["writer"],
+    );
     let audit = all.run("h1", &["audit"]).ok().text();
-    assert_names(&audit, &["writer  public object photos/new", "public bucket site/"], &["photos/old"]);
+    assert_names(
+        &audit,
+        &["writer  public object photos/new", "owner   public bucket site/"],
+        &["photos/old"],
+    );
     assert_names(&lab.log("h1", "up"), &["New cluster"], &[&all.token]);
 }

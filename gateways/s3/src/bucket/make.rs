@@ -33,7 +33,7 @@ pub(crate) async fn create(
     if bucket.parse::<Ipv4Addr>().is_ok() || bucket.contains(".-") || bucket.contains("-.") {
         return Err(invalid("a bucket name is no IP address, and has no dot beside a dash".to_owned()));
     }
-    let owner = call.requester.account.as_ref().map(|account| account.name.clone()).unwrap_or_default();
+    let owner = call.key_name().to_owned();
     let is_public = acl::is_public(&call.parts.headers)?.unwrap_or_default();
     let forbids_acls = header(&call.parts.headers, acl::OWNERSHIP_HEADER) == Some(acl::OWNER_ENFORCED);
     if forbids_acls && is_public {
@@ -42,7 +42,8 @@ pub(crate) async fn create(
     }
     let made_ms = gateway.world.clock.unix_ms();
     let asked = document(gateway, call, content, requested_settings).await?;
-    let settings = Settings { made_ms, owner, is_public, forbids_acls, ..asked };
+    let public_by = is_public.then(|| owner.clone());
+    let settings = Settings { made_ms, owner, is_public, public_by, forbids_acls, ..asked };
     let created = || with_header(empty(StatusCode::OK), "location", &format!("/{bucket}"));
     loop {
         if let Some((_, there)) = gateway.buckets.stored(bucket).await? {

@@ -58,6 +58,10 @@ pub(crate) struct Settings {
     pub(crate) tags: Vec<(String, String)>,
     pub(crate) cors: Vec<cors::Rule>,
     pub(crate) lifecycle: Vec<Rule>,
+    /// The key that has made it public; empty for the token. Gateways up to 0.2.0 drop this field and the next.
+    pub(crate) public_by: Option<String>,
+    /// The key that has set the lifecycle rules.
+    pub(crate) lifecycle_by: Option<String>,
 }
 
 impl Settings {

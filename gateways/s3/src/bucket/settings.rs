@@ -46,7 +46,12 @@ pub(crate) async fn requested_acl(gateway: &Gateway, call: &Call, content: Conte
 
 pub(crate) async fn put_acl(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
     let is_public = requested_acl(gateway, call, content).await?;
-    let change = |settings: &mut Settings| settings.is_public = is_public;
+    let change = |settings: &mut Settings| {
+        if is_public && !settings.is_public {
+            settings.public_by = Some(call.key_name().to_owned());
+        }
+        settings.is_public = is_public;
+    };
     gateway.buckets.change(call.client(), &call.bucket, change).await
 }
 

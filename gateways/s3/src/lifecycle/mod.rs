@@ -77,7 +77,10 @@ pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Res
             return Err(S3Error::invalid("two rules have the same ID"));
         }
     }
-    let change = |settings: &mut Settings| settings.lifecycle.clone_from(&rules);
+    let change = |settings: &mut Settings| {
+        settings.lifecycle.clone_from(&rules);
+        settings.lifecycle_by = Some(call.key_name().to_owned());
+    };
     gateway.buckets.change(call.client(), &call.bucket, change).await
 }
 
