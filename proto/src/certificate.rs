@@ -128,7 +128,7 @@ impl Certificate {
     /// Reads the files. The first one has the certificate and those that have signed it, in any order.
     pub fn open(world: &World, chain: &Path, key: &Path) -> Result<Self, CertificateError> {
         let content = [read(world, chain)?, read(world, key)?];
-        let (acceptor, validity) = acceptor(&content, chain, key)?;
+        let (acceptor, validity) = acceptor(world, &content, chain, key)?;
         let (warned_at, read_at) = (None, Instant::now());
         let current =
             LoadedCertificate { found: Ok(content), is_usable: true, acceptor, validity, warned_at, read_at };
@@ -206,7 +206,9 @@ impl Certificate {
             return;
         }
         let made = match &found {
-            Ok(content) => acceptor(content, &self.chain, &self.key).map_err(|error| error.to_string()),
+            Ok(content) => {
+                acceptor(&self.world, content, &self.chain, &self.key).map_err(|error| error.to_string())
+            }
             Err(error) => Err(error.clone()),
         };
         let mut current = self.current();
@@ -262,11 +264,12 @@ fn read(world: &World, path: &Path) -> Result<Vec<u8>, CertificateError> {
 
 /// The acceptor for the content of the two files, and the validity of its certificate.
 fn acceptor(
+    world: &World,
     content: &[Vec<u8>; 2],
     chain: &Path,
     key: &Path,
 ) -> Result<(TlsAcceptor, Option<Validity>), CertificateError> {
-    let certified = chain::certified_key(content, chain, key)?;
+    let certified = chain::certified_key(content, chain, key, world.clock.unix_ms() / 1000)?;
     let fields = Fields::of(certified.end_entity_cert()?);
     if fields.as_ref().is_some_and(|fields| !fields.has_alternative_names) {
         tracing::warn!(
@@ -304,8 +307,10 @@ mod tests {
             include_str!("../../cli/tests/it/drip/node.pem"),
             include_str!("../../cli/tests/it/drip/node.key")
         );
-        let validity =
-            acceptor(&[both.into(), both.into()], Path::new(""), Path::new("")).unwrap().1.unwrap();
+        let validity = acceptor(&World::real(), &[both.into(), both.into()], Path::new(""), Path::new(""))
+            .unwrap()
+            .1
+            .unwrap();
         assert_eq!(*validity.valid_s.end(), 4_951_477_144);
     }
 }

@@ -49,7 +49,7 @@ impl Folder {
 }
 
 fn served(files: &[Vec<u8>; 2]) -> Result<Vec<CertificateDer<'static>>, String> {
-    let certified = certified_key(files, Path::new("CHAIN"), Path::new("KEY"));
+    let certified = certified_key(files, Path::new("CHAIN"), Path::new("KEY"), UnixTime::now().as_secs());
     certified.map(|certified| certified.cert).map_err(|error| error.to_string())
 }
 
@@ -83,6 +83,23 @@ fn joined_in_any_way() {
         let all: Vec<u8> =
             files.iter().zip(random).flat_map(|(file, way)| ways[way % ways.len()](file)).collect();
         assert_eq!(served(&[all.clone(), all]).as_ref(), Ok(&expected), "seed {seed}");
+    }
+}
+
+/// Renewals were appended to the file. They are served once the former certificates have expired, and the server's own at once.
+#[test]
+fn appended_renewals() {
+    let folder = Folder::new();
+    folder.output(
+        "openssl req -x509 -key leaf.key -subj /CN=leaf -CA middle.pem -CAkey middle.key -days 90 -out leaf2.pem
+         openssl req -x509 -key middle.key -subj /CN=middle -CA root.pem -CAkey root.key -days 90 -out middle2.pem",
+    );
+    let files =
+        ["cat leaf.pem middle.pem leaf2.pem middle2.pem", "cat leaf.key"].map(|script| folder.output(script));
+    for (day, expected) in [(1, "cat leaf2.pem middle.pem"), (60, "cat leaf2.pem middle2.pem")] {
+        let now_s = UnixTime::now().as_secs() + day * 86_400;
+        let served = certified_key(&files, Path::new("CHAIN"), Path::new("KEY"), now_s).unwrap();
+        assert_eq!(served.cert[..2], folder.certificates(expected), "day {day}");
     }
 }
 

@@ -48,6 +48,11 @@ impl Fields {
         })
     }
 
+    pub(super) fn renews(&self, other: &Fields) -> bool {
+        (&self.public_key, &self.subject, &self.issuer) == (&other.public_key, &other.subject, &other.issuer)
+            && self.valid_s.end() > other.valid_s.end()
+    }
+
     pub(super) fn is_self_issued(&self) -> bool {
         self.subject == self.issuer
     }
