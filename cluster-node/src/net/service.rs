@@ -206,7 +206,7 @@ impl Service {
     async fn go_on_alone(&self, last: u64) -> Result<u64, Status> {
         // A node that lags has a leader, too.
         match self.raft.barrier(LEADER_SEARCH_TIMEOUT).await {
-            Err(BarrierError::NoLeader) => {}
+            Err(BarrierError::NoLeader(_)) => {}
             Err(error @ BarrierError::Stopped(_)) => return Err(internal(error)),
             Ok(_) | Err(BarrierError::Late) => {
                 let why = "this node follows a leader that has a majority";

@@ -155,7 +155,7 @@ impl Node {
             let Expulsion::LaterEpoch(epoch) = expelled else { return expelled };
             // The queue servers that were asked may know only the recovered nodes.
             match self.raft.barrier(limits::RPC).await {
-                Err(BarrierError::NoLeader) => return expelled,
+                Err(BarrierError::NoLeader(_)) => return expelled,
                 // Raft has stopped, and another branch of `serve` ends the node for that reason.
                 Err(BarrierError::Stopped(_)) => return std::future::pending().await,
                 // A node that lags has a leader, too.

@@ -26,7 +26,7 @@ pub(super) async fn run(
 async fn follow(raft: &raft::Handle, storage: &Storage, into: &watch::Sender<Standing>) {
     while let Err(error) = raft.barrier(RPC).await {
         into.send_replace(match error {
-            BarrierError::NoLeader => Standing::Leaderless("a leader".to_owned()),
+            BarrierError::NoLeader(_) => Standing::Leaderless("a leader".to_owned()),
             BarrierError::Late | BarrierError::Stopped(_) => {
                 Standing::Behind("the latest changes".to_owned())
             }

@@ -63,9 +63,12 @@ pub enum ProposeError {
 /// Why a read barrier did not succeed. Nothing was changed.
 #[derive(Debug, thiserror::Error, Clone, PartialEq, Eq)]
 pub enum BarrierError {
-    /// No leader could be asked for the read index in time.
-    #[error("no leader is known, or it has no quorum")]
-    NoLeader,
+    /// No leader could be asked for the read index in time. Holds the node that was taken for the leader.
+    #[error("{}", match .0 {
+        Some(node) => format!("node {node} has not confirmed that it still leads"),
+        None => "no leader is known".to_owned(),
+    })]
+    NoLeader(Option<u64>),
     /// This node lags behind.
     #[error("the read index was not applied in time")]
     Late,

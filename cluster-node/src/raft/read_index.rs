@@ -32,18 +32,22 @@ impl Handle {
         let deadline = Instant::now() + time_left;
         let read = loop {
             match tokio::time::timeout_at(deadline, self.ask_leader()).await {
-                Ok(Err(BarrierError::NoLeader)) => {}
+                Ok(Err(BarrierError::NoLeader(_))) => {}
                 Ok(other) => break other?,
-                Err(_) => return Err(BarrierError::NoLeader),
+                Err(_) => return Err(self.no_leader()),
             }
             let pause = Instant::now() + Duration::from_millis(HEARTBEAT_MS);
             if pause >= deadline {
-                return Err(BarrierError::NoLeader);
+                return Err(self.no_leader());
             }
             tokio::time::sleep_until(pause).await;
         };
         let applied = tokio::time::timeout_at(deadline, self.applied(read.index)).await;
         applied.unwrap_or(Err(BarrierError::Late)).map(|()| read)
+    }
+
+    fn no_leader(&self) -> BarrierError {
+        BarrierError::NoLeader(self.view().borrow().leader)
     }
 
     /// Answers the requests of one node, `Peer.ReadIndex`. Ends with Raft.
@@ -107,7 +111,7 @@ impl Handle {
     async fn read_index(&self, policy: ReadPolicy) -> Result<Position, BarrierError> {
         match self.shared.raft.get_read_linearizer(policy).await {
             Ok(linearizer) => Ok(to_position(*linearizer.read_log_id().log_id())),
-            Err(RaftError::APIError(_)) => Err(BarrierError::NoLeader),
+            Err(RaftError::APIError(_)) => Err(self.no_leader()),
             Err(RaftError::Fatal(fatal)) => Err(BarrierError::Stopped(fatal.to_string())),
         }
     }
@@ -124,7 +128,7 @@ impl Handle {
         let mut view = self.view();
         let (leader, term) = {
             let now = view.borrow_and_update();
-            (now.leader.ok_or(BarrierError::NoLeader)?, now.term)
+            (now.leader.ok_or(BarrierError::NoLeader(None))?, now.term)
         };
         let replaced = async {
             // Also resolves when Raft ends. The next attempt of the caller reports that.
@@ -132,7 +136,7 @@ impl Handle {
         };
         tokio::select! {
             answer = self.ask(leader, false) => answer,
-            () = replaced => Err(BarrierError::NoLeader),
+            () = replaced => Err(BarrierError::NoLeader(Some(leader))),
         }
     }
 
@@ -145,6 +149,6 @@ impl Handle {
         let question = ReadIndexRequest { node: self.id(), vote, relay };
         // A read changes nothing, so after any failure the caller can simply ask again.
         let answer = self.shared.questions.ask(&self.shared.peers, node, question).await;
-        answer.and_then(|answer| answer.read).map(Position::from).ok_or(BarrierError::NoLeader)
+        answer.and_then(|answer| answer.read).map(Position::from).ok_or(BarrierError::NoLeader(Some(node)))
     }
 }

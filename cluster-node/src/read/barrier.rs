@@ -212,7 +212,7 @@ mod tests {
     async fn failed_and_unfinished_barriers_give_back() {
         let mut fixture = Fixture::start();
         fixture.read(&[1]);
-        fixture.asked().await.send(Err(BarrierError::NoLeader)).unwrap();
+        fixture.asked().await.send(Err(BarrierError::NoLeader(None))).unwrap();
         let failure = fixture.refused(1).await;
         assert_eq!(failure.code(), Code::Unavailable);
 

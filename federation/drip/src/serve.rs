@@ -275,10 +275,12 @@ async fn client(node: &Node, method: &Method, key: Key, body: &[u8]) -> Answered
             Ok((StatusCode::CONFLICT, json(&Refused { error, version: Some(version) })))
         }
         Outcome::Busy => refused(StatusCode::TOO_MANY_REQUESTS, "too many writes are waiting"),
-        Outcome::NotActive => refused(
-            StatusCode::SERVICE_UNAVAILABLE,
-            "this node is not active: no peer answers, or not all entries have come yet",
-        ),
+        Outcome::Alone => {
+            refused(StatusCode::SERVICE_UNAVAILABLE, "this node is not active: no peer answers")
+        }
+        Outcome::Syncing => {
+            refused(StatusCode::SERVICE_UNAVAILABLE, "this node is not active: not all entries have come yet")
+        }
         Outcome::Late => refused(StatusCode::SERVICE_UNAVAILABLE, "others were first; nothing was written"),
         Outcome::Unknown => refused(
             StatusCode::GATEWAY_TIMEOUT,

@@ -184,7 +184,7 @@ async fn a_leader_without_quorum() {
     third.stop().await;
     first.until(|view| !view.leading).await;
     assert!(matches!(first.raft.propose(put(1), term).await, Err(ProposeError::NotLeader { .. })));
-    assert_eq!(first.raft.barrier(Duration::from_millis(600)).await, Err(BarrierError::NoLeader));
+    assert_eq!(first.raft.barrier(Duration::from_millis(600)).await, Err(BarrierError::NoLeader(Some(1))));
     assert!(first.catalogue.file(&name(1)).unwrap().is_none());
 }
 
@@ -232,7 +232,7 @@ async fn leadership_is_handed_over() {
 #[tokio::test]
 async fn one_node() {
     let node = Node::start(1, RARE_COMPACTION).await;
-    assert_eq!(node.raft.barrier(Duration::from_millis(1)).await, Err(BarrierError::NoLeader));
+    assert_eq!(node.raft.barrier(Duration::from_millis(1)).await, Err(BarrierError::NoLeader(None)));
     node.raft.initialize().await.unwrap();
     let view = node.until(|view| view.leading).await;
     node.raft.initialize().await.unwrap();

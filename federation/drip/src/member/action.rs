@@ -53,8 +53,10 @@ pub enum Outcome {
     Differs(Option<Version>),
     /// 429: too many writes are waiting.
     Busy,
-    /// 503: this node is not active. Nothing was written.
-    NotActive,
+    /// 503: no peer answers. Nothing was written.
+    Alone,
+    /// 503: this node is still fetching entries. Nothing was written.
+    Syncing,
     /// 503: nothing was written within [`super::REQUEST_TIMEOUT_MS`].
     Late,
     /// 504: the commit was sent, but no other node has confirmed it. It may or may not have been stored.

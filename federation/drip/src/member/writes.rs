@@ -49,7 +49,13 @@ impl Member {
         let (key, request) = (write.key.clone(), write.request);
         let waiting: usize = self.write_queues.values().map(|queue| queue.waiting.len()).sum();
         if !self.is_active || waiting >= MAX_WAITING_WRITES {
-            let outcome = if self.is_active { Outcome::Busy } else { Outcome::NotActive };
+            let outcome = if self.is_active {
+                Outcome::Busy
+            } else if self.peers.is_empty() {
+                Outcome::Alone
+            } else {
+                Outcome::Syncing
+            };
             return out.push(Action::Answer { request, outcome });
         }
         let timer = Timer::RequestEnds(key.clone(), request);

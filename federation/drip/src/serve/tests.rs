@@ -183,7 +183,7 @@ async fn two_nodes() {
     other.shutdown.cancel();
     wait("the other node to take leave", || one.node.here().status.state == State::Inactive).await;
     let alone = client.put(&key, value, None, If::Any).await.unwrap_err().to_string();
-    assert!(alone.contains("503") && alone.contains("not active"), "{alone}");
+    assert!(alone.contains("503") && alone.contains("not active: no peer answers"), "{alone}");
 }
 
 /// A client switches from an isolated node to an active one. If no node is active, it uses one that answers.

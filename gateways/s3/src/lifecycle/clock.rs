@@ -6,16 +6,30 @@ use gossamer_proto::v1::Description;
 /// Clocks that differ by more than this are far apart: some machine does not follow a time server.
 const MAX_CLOCK_SPREAD_MS: u64 = 60_000;
 
-/// The median of the voters' clocks, as Unix time in milliseconds. None if they are far apart, or if those of a majority are not known.
-pub(super) fn agreed_time_ms(description: &Description) -> Option<u64> {
-    let voters = &best_informed(description)?.voters;
+/// Why the voters' clocks give no time.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum NoAgreedTime {
+    #[error("no majority of the voters reports its time")]
+    NoMajority,
+    #[error("the clocks of the voters are {seconds} s apart")]
+    Apart { seconds: u64 },
+}
+
+/// The median of the voters' clocks, as Unix time in milliseconds.
+pub(super) fn agreed_time_ms(description: &Description) -> Result<u64, NoAgreedTime> {
+    let voters = &best_informed(description).ok_or(NoAgreedTime::NoMajority)?.voters;
     let there = description.nodes.iter().filter(|node| node.connected);
     let told = there.filter_map(|node| Some((node.report.as_ref()?, node.age_ms)));
     let told = told.filter(|(report, _)| report.unix_ms > 0 && voters.contains(&report.id));
     let mut clocks: Vec<u64> = told.map(|(report, age_ms)| report.unix_ms.saturating_add(age_ms)).collect();
     clocks.sort_unstable();
-    let apart_ms = clocks.last()? - clocks.first()?;
-    (clocks.len() > voters.len() / 2 && apart_ms <= MAX_CLOCK_SPREAD_MS).then(|| clocks[clocks.len() / 2])
+    if clocks.len() <= voters.len() / 2 {
+        return Err(NoAgreedTime::NoMajority);
+    }
+    match clocks[clocks.len() - 1] - clocks[0] {
+        ..=MAX_CLOCK_SPREAD_MS => Ok(clocks[clocks.len() / 2]),
+        apart_ms => Err(NoAgreedTime::Apart { seconds: apart_ms / 1000 }),
+    }
 }
 
 #[cfg(test)]
@@ -36,9 +50,12 @@ mod tests {
             let nodes = (1..).zip(clocks).map(node).collect();
             super::agreed_time_ms(&Description { nodes, ..Description::default() })
         };
-        assert_eq!(agreed_time_ms(&[1_000_000, 1_000_500, 1_000_200]), Some(1_000_201));
-        assert_eq!(agreed_time_ms(&[1_000_000, 1_000_500, 1_000_200, 9_000_000]), Some(1_000_201));
-        assert_eq!(agreed_time_ms(&[1_000_000, 1_000_500, 9_000_000]), None);
-        assert_eq!(agreed_time_ms(&[1_000_000]), None);
+        assert_eq!(agreed_time_ms(&[1_000_000, 1_000_500, 1_000_200]), Ok(1_000_201));
+        assert_eq!(agreed_time_ms(&[1_000_000, 1_000_500, 1_000_200, 9_000_000]), Ok(1_000_201));
+        assert_eq!(
+            agreed_time_ms(&[1_000_000, 1_000_500, 9_000_000]),
+            Err(NoAgreedTime::Apart { seconds: 8000 })
+        );
+        assert_eq!(agreed_time_ms(&[1_000_000]), Err(NoAgreedTime::NoMajority));
     }
 }

@@ -82,8 +82,9 @@ async fn round(gateway: &Gateway, day: Duration) -> Result<(), S3Error> {
             }
             // Checked for each rule: a large bucket takes a while, and a clock may go wrong meanwhile.
             let described = member.describe().await.map_err(|error| S3Error::slow_down(error.to_string()))?;
-            let Some(now_ms) = agreed_time_ms(&described) else {
-                tracing::warn!("lifecycle rules wait: the clocks of the voters are far apart, or not known");
+            let agreed =
+                agreed_time_ms(&described).inspect_err(|why| tracing::warn!("lifecycle rules wait: {why}"));
+            let Ok(now_ms) = agreed else {
                 return Ok(());
             };
             if rule.is_for_objects() {
