@@ -18,7 +18,9 @@ pub enum GetError {
     NotFound(String),
     /// The file was replaced or deleted while it was read, and a part of the old version had already gone to a
     /// stream.
-    #[error("{0} was replaced or deleted while it was read, after a part of it was written; read it again")]
+    #[error(
+        "{0} was not read completely: the version that was being read is gone; `gossamer stat` shows what is there now"
+    )]
     Replaced(String),
     /// The sink did not accept the content.
     #[error("{name} was not read completely: {error}")]
