@@ -47,7 +47,13 @@ pub fn read_rfc3339(text: &str) -> Option<u64> {
     // jiff reads more kinds of zones than RFC 3339 has, and fewer digits of a fraction.
     let is_zone = matches!(zone.as_bytes(), [] | [b'Z'] | [b'+' | b'-', _, _, b':', _, _]);
     let text = is_zone.then(|| format!("{whole}.{fraction:0<3.3}{zone}"))?;
-    let pieces = Pieces::parse(&text).ok()?;
+    read_iso8601(&text)
+}
+
+/// Reads a time as people type it, as Unix time in milliseconds: seconds are optional, and so is the colon of
+/// an offset. Without an offset it is in UTC. Names of zones are refused.
+pub fn read_iso8601(text: &str) -> Option<u64> {
+    let pieces = Pieces::parse(text).ok().filter(|pieces| pieces.time_zone_annotation().is_none())?;
     unix_ms_at(
         DateTime::from_parts(pieces.date(), pieces.time()?),
         pieces.to_numeric_offset().unwrap_or(Offset::UTC),
@@ -60,7 +66,8 @@ pub fn http(date: DateTime) -> String {
 }
 
 /// Reads any of HTTP's three forms as Unix time in milliseconds, also with the zone `UTC` or a numeric one, as s3cmd writes it. The weekday
-/// does not count: programs that write dates themselves often have a wrong one.
+/// does not count: programs that write dates themselves often have a wrong one. Dates before 1970 are 0, so that a condition with one
+/// stays in force.
 pub fn read_http(text: &str) -> Option<u64> {
     let (_weekday, text) = text.split_once(", ").or_else(|| text.trim().split_once(' '))?;
     let text = text.trim().replace(" GMT", " +0000").replace(" UTC", " +0000");
@@ -71,7 +78,9 @@ pub fn read_http(text: &str) -> Option<u64> {
         read.set_year(read.year().map(|year| if year == 1969 { 2069 } else { year })).ok()?;
         Some(read)
     })?;
-    let read_ms = unix_ms_at(read.to_datetime().ok()?, read.offset().unwrap_or(Offset::UTC));
+    let local = read.to_datetime().ok()?;
+    let read_ms =
+        unix_ms_at(local, read.offset().unwrap_or(Offset::UTC)).or_else(|| (local < EPOCH).then_some(0));
     read_ms.filter(|_| read_ms <= unix_ms(DateTime::MAX))
 }
 
@@ -96,9 +105,13 @@ mod tests {
             ("Sunday, 06-Nov-94 08:49:37 GMT", "1994-11-06T08:49:37.Z"),
             ("Tuesday, 01-Jan-69 00:00:00 GMT", "2069-01-01 00:00:00.000999999999"),
             (" Sun Nov  6 08:49:37 1994 ", "1994-11-06T09:49:37+01:00"),
+            ("Wed, 31 Dec 1969 23:59:59 GMT", "1970-01-01T00:00:00Z"),
             ("Sa., 31 Dec 2016 23:59:59 UTC", "2016-12-31T23:59:60-00:00"),
         ] {
             assert_eq!(read_http(http), Some(read_rfc3339(same).expect(same)), "{http}");
+        }
+        for typed in ["1970-01-02 00:00Z", "1970-01-02T00:00", "1970-01-02T02:00:00+0200"] {
+            assert_eq!(read_iso8601(typed), Some(86_400_000), "{typed}");
         }
         for bad in [
             "2027-03-31",
@@ -106,7 +119,7 @@ mod tests {
             "2027-03-31T18:00:00[Asia/Tokyo]",
             "2027-03-31T18:00:00+24:00",
         ] {
-            assert_eq!(read_rfc3339(bad), None, "{bad}");
+            assert_eq!((read_rfc3339(bad), read_iso8601(bad)), (None, None), "{bad}");
         }
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use gossamer_broker::topic;
 use gossamer_client::json::read_time;
 use gossamer_client::{AskError, Client, KeyInfo};
+use gossamer_proto::date::read_iso8601;
 use gossamer_proto::rights::{self, EVERYTHING, GRANTS_AT_ONCE, GUESTS_NAME, Rights, TOPICS, is_login};
 use gossamer_proto::typed;
 use gossamer_proto::{hex, name};
@@ -305,7 +306,11 @@ fn check_count(count: usize) -> Result<(), Failure> {
 pub(super) fn date(given: &str) -> Result<u64, Failure> {
     let given = typed::bare(given);
     let is_day = !given.contains(['T', 't', ' ']);
-    let unix_ms = if is_day { read_time(&format!("{given}T00:00:00Z")) } else { read_time(given) };
+    let unix_ms = if is_day {
+        read_time(&format!("{given}T00:00:00Z"))
+    } else {
+        read_time(given).or_else(|| read_iso8601(given))
+    };
     let unix_ms = unix_ms.ok_or_else(|| {
         usage(format!("--until {given}: write a day such as 2027-03-31, or 2027-03-31T18:00:00Z"))
     })?;
@@ -371,6 +376,7 @@ mod tests {
         for time in [
             "1970-01-02T00:00:01Z",
             "1970-01-02 00:00:01",
+            "1970-01-02T02:00:01+0200",
             "1970-01-02 02:00:01+02:00",
             "1970-01-02T05:30:01.000+05:30",
             "1970-01-01T19:00:01-05:00",

@@ -124,13 +124,8 @@ mod tests {
         for same in ["21:53:04 +0000", "21:53:04 UTC", "23:53:04 +0200", "20:23:04 -0130"] {
             assert_eq!(read_http_date(&format!("Wed, 07 Jul 2010 {same}")), right, "{same}");
         }
-        for bad in [
-            "",
-            "Wed, 07 Jul 2010 21:53:04 -9900",
-            "Fri, 31 Dec 9999 23:00:00 -0200",
-            "Bad Date",
-            "Tue, 07 Jul 1950 21:53:04 GMT",
-        ] {
+        assert_eq!(read_http_date("Tue, 07 Jul 1950 21:53:04 GMT"), Some(0));
+        for bad in ["", "Wed, 07 Jul 2010 21:53:04 -9900", "Fri, 31 Dec 9999 23:00:00 -0200", "Bad Date"] {
             assert_eq!(read_http_date(bad), None, "{bad}");
         }
     }
