@@ -2,14 +2,16 @@
 //!
 //! `GOSSAMER_TOKEN=… cargo run -p gossamer-client --example conditional_writes`
 
+use anyhow::Context;
 use gossamer_client::{Client, Condition, Kind, PutOptions};
 
 const COUNTER: &str = "examples/counter";
 const MAX_ATTEMPTS: usize = 100;
 
 #[tokio::main]
-pub(crate) async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let client = Client::connect(&std::env::var("GOSSAMER_TOKEN")?).await?;
+pub(crate) async fn main() -> anyhow::Result<()> {
+    let token = std::env::var("GOSSAMER_TOKEN").context("set GOSSAMER_TOKEN to a token or a key")?;
+    let client = Client::connect(&token).await?;
     for _ in 0..MAX_ATTEMPTS {
         let (next, condition) = match client.get_bytes(COUNTER, 20).await {
             Ok((info, text)) => {
@@ -30,5 +32,5 @@ pub(crate) async fn main() -> Result<(), Box<dyn std::error::Error>> {
             Err(error) => return Err(error.into()),
         }
     }
-    Err("others were quicker each time".into())
+    anyhow::bail!("others were quicker each time")
 }

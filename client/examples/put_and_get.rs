@@ -4,11 +4,13 @@
 
 use std::path::Path;
 
+use anyhow::Context;
 use gossamer_client::{Client, FileSink, FileSource, PutOptions, Silent, World};
 
 #[tokio::main]
-pub(crate) async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let client = Client::connect(&std::env::var("GOSSAMER_TOKEN")?).await?;
+pub(crate) async fn main() -> anyhow::Result<()> {
+    let token = std::env::var("GOSSAMER_TOKEN").context("set GOSSAMER_TOKEN to a token or a key")?;
+    let client = Client::connect(&token).await?;
 
     let stored = client.put_bytes("examples/hello.txt", "Hello".into(), PutOptions::default()).await?;
     println!("stored {} as version {}", stored.name, stored.version);

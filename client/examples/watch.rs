@@ -2,11 +2,13 @@
 //!
 //! `GOSSAMER_TOKEN=… cargo run -p gossamer-client --example watch`
 
+use anyhow::Context;
 use gossamer_client::{Client, Watch, What};
 
 #[tokio::main]
-pub(crate) async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let client = Client::connect(&std::env::var("GOSSAMER_TOKEN")?).await?;
+pub(crate) async fn main() -> anyhow::Result<()> {
+    let token = std::env::var("GOSSAMER_TOKEN").context("set GOSSAMER_TOKEN to a token or a key")?;
+    let client = Client::connect(&token).await?;
     let mut watch = Watch::new(&client, "examples/", None)?;
     watch.list().await?;
     while let Some(info) = watch.listed().await? {
