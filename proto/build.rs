@@ -3,6 +3,7 @@
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let files = [
         "types.proto",
+        "address.proto",
         "task.proto",
         "queue.proto",
         "node.proto",

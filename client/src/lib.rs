@@ -28,7 +28,7 @@
 //! - `ask`, `retry`, `queue_servers`, `operation`: send a task through a queue server, repeat it if necessary, and have it done once
 //! - `next_request`: lets concurrent operations share a request
 //! - `object`: files with their S3 metadata; [`parts`]: uploads in parts; [`memory`]: limits the memory of concurrent operations
-//! - [`topics`]: a client of the MQTT brokers
+//! - [`topics`]: a client of the MQTT brokers; [`endpoints`]: where browsers and other programs reach the cluster
 //! - `http`: the code that uploads and reports of corrupt chunks share
 //! - [`kind`]: what an error means to a program
 //!
@@ -50,6 +50,7 @@ pub mod connect;
 mod copy;
 mod delete;
 mod describe;
+pub mod endpoints;
 pub mod folders;
 pub mod get;
 mod holders;

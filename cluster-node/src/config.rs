@@ -12,6 +12,7 @@ use gossamer_registry::MemberPort;
 use gossamer_world::World;
 use tokio::sync::watch;
 
+use crate::exposure;
 use crate::identity::Member;
 use crate::raft::Compaction;
 use crate::storage::open;
@@ -66,6 +67,8 @@ pub struct Config {
     pub broker: Option<Broker>,
     /// The port of the page on this machine, if it has one, and whether it speaks TLS.
     pub page: Option<(u16, bool)>,
+    /// The connection to the listeners of this machine. Without it, a leader makes no authorities and names no address owner.
+    pub exposure: Option<exposure::Link>,
     /// Observer that is told what the node does.
     pub witness: Option<Arc<dyn Witness>>,
 }
@@ -95,6 +98,7 @@ impl Config {
             drip: None,
             broker: None,
             page: None,
+            exposure: None,
             witness: None,
         }
     }

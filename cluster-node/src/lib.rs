@@ -11,7 +11,7 @@
 //! - [`raft`]: consensus, the only module that imports openraft; [`tree`]: passes the log on to nodes that the leader does
 //!   not serve itself
 //! - [`neighbours`]: other clusters, found through a registry; pings and copies of files to them
-//! - `topics`: what the MQTT broker of this machine needs of the cluster
+//! - `topics`: what the MQTT broker of this machine needs of the cluster; [`exposure`]: what its listeners need
 //! - [`storage`]: the crate with the node's stores, its [`folder`], its [`identity`], and why it may be [`barred`] from its
 //!   cluster
 //! - [`agreement`]: the level of log entries to which the nodes agree; [`access`]: the keys by which they recognize each other; `rights`:
@@ -34,6 +34,7 @@ pub mod config;
 pub mod data;
 pub mod disk;
 pub mod enter;
+pub mod exposure;
 pub mod fetch;
 pub mod lead;
 pub mod neighbours;

@@ -17,7 +17,7 @@ use gossamer_proto::known_voters::vote_order;
 use gossamer_proto::level;
 use gossamer_proto::limits::{BEAT, SILENCE};
 use gossamer_proto::setting::Setting;
-use gossamer_proto::v1::{ClosedPort, NodeReport, Role};
+use gossamer_proto::v1::{ClosedPort, NodeReport, Role, Services};
 use gossamer_world::World;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -61,6 +61,8 @@ pub struct Sources {
     pub served: Arc<AtomicU64>,
     /// Number of tasks of the leader queue that this node has answered.
     pub led: Arc<AtomicU64>,
+    /// What this machine serves to third-party clients.
+    pub services: Option<watch::Receiver<Services>>,
     /// Progress of scrubbing.
     pub scrub: Arc<scrub::Progress>,
     /// This node's place in the tree.
@@ -238,6 +240,7 @@ impl Sources {
         let counts = self.broker.as_ref().map(Broker::counts).unwrap_or_default();
         let host = control_addr.rsplit_once(':').map_or("", |(host, _)| host);
         let mqtt_addr = self.broker.as_ref().and_then(|broker| broker.address(host)).unwrap_or_default();
+        let access = self.catalogue.access();
         let outlook = self.chunks.outlook();
         let (healing, scrub) = (self.chunks.healing(), self.scrub.standing());
         let (vote, confirmed) = (self.raft.saved_vote(), self.raft.confirmed());
@@ -298,6 +301,9 @@ impl Sources {
             agrees,
             holds_level: self.agreement.holds(),
             token_exposed: self.has_exposed_token(),
+            roots_exposed: access.as_ref().is_some_and(|access| access.authorities.is_exposed),
+            roots_waiting: access.is_some_and(|access| !access.authorities.next.is_empty()),
+            services: self.services.as_ref().map(|services| services.borrow().clone()),
             first_program: self.agreement.is_first_program(),
             founded_at: level::in_message(founded_at),
             older_queue_servers,

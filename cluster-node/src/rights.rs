@@ -44,6 +44,7 @@ pub(crate) fn judge(clients: &ClientKeys, by: u64, task: &Kind) -> Result<(), Mi
         Kind::PutMany(_) => Ok(()),
         Kind::ReadMany(_)
         | Kind::Serve(_)
+        | Kind::ReadRoots(_)
         | Kind::ReadKeys(_)
         | Kind::ReadSubscriptions(_)
         | Kind::Ping(_) => Ok(()),
@@ -61,6 +62,7 @@ pub(crate) fn judge(clients: &ClientKeys, by: u64, task: &Kind) -> Result<(), Mi
         Kind::Mark(_)
         | Kind::Join(_)
         | Kind::Configure(_)
+        | Kind::ChangeRoots(_)
         | Kind::RemoveNode(_)
         | Kind::RenewToken(_)
         | Kind::ReadQueueServers(_)

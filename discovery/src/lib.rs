@@ -8,6 +8,7 @@
 //! - [`find()`], [`census`]: for commands that ask once
 //! - `found`: what is known; [`own_address()`]: the address at which others reach this machine; [`event`]: what happens, for the user;
 //!   [`counters`]: how often
+//! - [`neighbour`]: the packets by which a floating address is claimed
 //!
 //! # Protocol
 //! ```text
@@ -46,6 +47,7 @@ mod find;
 mod found;
 pub mod lan;
 mod links;
+pub mod neighbour;
 mod own_address;
 pub mod packet;
 mod recent;

@@ -5,15 +5,21 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 
+use if_addrs::IfAddr;
+
 /// The addresses at which others may reach this machine, IPv4 first. Loopback addresses are left out, and so are link-local IPv6 addresses,
 /// which may belong to another machine on another link. Empty if there is no network.
 pub fn addresses() -> Vec<IpAddr> {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
     let up = interfaces.iter().filter(|interface| interface.is_oper_up());
-    let mut here: Vec<IpAddr> = up.map(if_addrs::Interface::ip).filter(is_for_others).collect();
+    let mut here: Vec<_> = up.filter(|interface| is_for_others(&interface.ip())).collect();
     // The sort is stable: within a family, the first interface stays the first.
-    here.sort_by_key(IpAddr::is_ipv6);
-    here
+    // An address without a subnet comes last, because it may be a floating one.
+    here.sort_by_key(|interface| match &interface.addr {
+        IfAddr::V4(own) => (false, own.prefixlen == 32),
+        IfAddr::V6(own) => (true, own.prefixlen == 128),
+    });
+    here.into_iter().map(if_addrs::Interface::ip).collect()
 }
 
 /// Chooses this machine's own address. `sources` are the addresses from which the kernel reaches the queue servers on other

@@ -53,7 +53,7 @@ async fn up(world: &World, config: Config) -> Result<Machine, Error> {
 
     let mut queue = QueueServer::bind(world, &config, &trust).await?;
     let node = Node::bind(world, &config, folder, &trust).await?;
-    let s3 = Gateway::bind(world, &config, &trust).await?;
+    let s3 = Some(Gateway::bind(world, &config, &trust).await?);
     queues.insert(0, queue.local_address());
 
     if kept.is_new {
@@ -121,7 +121,7 @@ async fn dev(world: &World, config: Config, count: u16) -> Result<Machine, Error
     (1..=count).try_for_each(|number| folders::check_names(&place::dev_node(&config.dir, number)))?;
     owner_only::close(&config.dir, &config.events);
     let queue = QueueServer::bind_loopback(world, &config).await?;
-    let s3 = Some(Gateway(place::bind_loopback(world, gossamer_s3::PORT).await?));
+    let s3 = Some(Gateway::bind_loopback(world).await?);
     let queues = vec![queue.local_address()];
     let mut nodes = Vec::new();
     for number in 1..=count {

@@ -110,7 +110,7 @@ pub struct Ports {
     pub data: Option<Listen>,
     /// MQTT without encryption.
     pub mqtt: Option<MqttAt>,
-    /// S3, which is off by default.
+    /// S3. Without it, the cluster's settings decide.
     pub s3: Option<Listen>,
     /// A registry without a server, of which the machine is no member by default.
     pub drip: Option<Listen>,

@@ -53,8 +53,8 @@ pub enum Error {
     #[error("no free ports from {first} on: {last}")]
     NoFreePorts { first: u16, last: String },
     #[error(
-        "{option} {at}: connections of other machines would not be encrypted; give {encrypted_by}, or \
-         --plain if the network is safe"
+        "{option} {at}: connections of other machines might not be encrypted; give {encrypted_by}, or \
+         --plain if the network is safe. With only a port, the cluster's setting `lan` decides"
     )]
     Unencrypted { option: &'static str, at: SocketAddr, encrypted_by: &'static str },
     #[error("signals: {0}")]

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
+use gossamer_client::endpoints::Endpoints;
 use gossamer_discovery::Heard;
 
 use crate::Error;
@@ -30,6 +31,8 @@ pub enum Event<'a> {
     RegistryMember(SocketAddr),
     /// Another program has this port for MQTT within TLS.
     MqttPortTaken(u16),
+    /// The machine has caught up with its cluster, which other machines reach here.
+    Reachable(&'a Endpoints),
     /// A cluster answered only after the machine had founded its own in this folder.
     LateCluster(Heard, &'a Path),
 }

@@ -16,6 +16,8 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
+use crate::exposure::Status;
+
 /// How often the machine's own addresses are checked.
 const ADDRESS_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the kernel is asked for its routes to the queue servers while neither the servers nor this machine's addresses change. For
@@ -42,6 +44,8 @@ pub(crate) struct SearchOptions {
     pub(crate) told: watch::Receiver<Vec<String>>,
     /// The host at which others reach this machine, if the user gave one.
     pub(crate) advertise: Option<String>,
+    /// Says which addresses float, and so are not this machine's own.
+    pub(crate) floating: watch::Receiver<Status>,
     /// Whether to search the LAN. There is no need if the user named the queue servers.
     pub(crate) search: bool,
     /// Remembers the queue servers for the next start.
@@ -157,7 +161,8 @@ struct NetworkWatcher {
 
 impl NetworkWatcher {
     async fn look(&mut self, found: &Found) {
-        let here = discovery::addresses();
+        let mut here = discovery::addresses();
+        here.retain(|ip| !self.options.floating.borrow().holds(ip));
         if self.here != here {
             self.named.clear();
             (self.here, self.addresses_changed_at, self.asked) = (here, Instant::now(), None);
@@ -226,7 +231,8 @@ impl NetworkWatcher {
             if to.is_none() {
                 self.named.insert(queue.clone(), source);
             }
-            if is_for_others(&source) && to != Some(source) {
+            if is_for_others(&source) && to != Some(source) && !self.options.floating.borrow().holds(&source)
+            {
                 sources.push(source);
             }
         }

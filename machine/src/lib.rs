@@ -10,6 +10,7 @@
 //! - [`credentials`]: the token and the keys in the data folder
 //! - [`folders`]: detects disks that are not mounted; [`owner_only`]: keeps data folders private
 //! - [`place`]: default folders and ports; `lan`: tracks queue servers and this machine's address
+//! - `exposure`: ports, certificates, name and floating address for browsers and clients of S3 and MQTT
 //! - [`notify`]: reports to systemd; [`hangup`]: reloads certificates
 //! - [`relay`]: forwards MQTT clients from a machine that stores no files
 //!
@@ -25,6 +26,7 @@ pub mod config;
 pub mod credentials;
 mod error;
 mod event;
+mod exposure;
 pub mod folders;
 pub mod hangup;
 pub mod join;
@@ -91,7 +93,7 @@ impl Machine {
         self.nodes.first().map(Node::addresses)
     }
 
-    /// Where MQTT clients are served.
+    /// Where MQTT clients are served from the start.
     pub fn mqtt(&self) -> impl Iterator<Item = SocketAddr> {
         self.nodes.iter().flat_map(|node| node.mqtt.addresses())
     }
@@ -101,9 +103,9 @@ impl Machine {
         self.queue_server().map(|queue| self.url(place::reached_locally(queue.http)))
     }
 
-    /// Where S3 is served.
+    /// Where S3 is served from the start.
     pub fn s3_url(&self) -> Option<String> {
-        self.s3.as_ref().map(|gateway| self.url(gateway.0.addr()))
+        self.s3.as_ref()?.0.addr().map(|addr| self.url(addr))
     }
 
     fn url(&self, addr: SocketAddr) -> String {

@@ -2,23 +2,27 @@
 
 use std::sync::Arc;
 
+use gossamer_client::Client;
 use gossamer_client::connect::HintFile;
 use gossamer_discovery as discovery;
+use gossamer_proto::standing::Standing;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::Role;
 use crate::credentials::members;
+use crate::exposure::Context;
 use crate::servers::{client_config, s3};
-use crate::{Error, Machine, folders, lan, notify, wrong_cluster};
+use crate::{Error, Event, Events, Machine, folders, lan, notify, wrong_cluster};
 
 impl Machine {
     /// Serves until `shutdown` is cancelled. If one server ends, this cancels it and waits for the others.
     pub async fn run(mut self, shutdown: CancellationToken) -> Result<(), Error> {
         let _stop_tasks = shutdown.clone().drop_guard();
+        let context = Context::new(&self.config, &self.trust, self.queue_server().map(|queue| queue.http));
         let discovery = match self.config.role {
-            Role::Up | Role::Node => self.follow_node(&shutdown).await,
+            Role::Up | Role::Node => self.follow_node(&context, &shutdown).await,
             Role::Queue => self.follow_queue_server(&shutdown).await,
             Role::Dev { .. } => None,
         };
@@ -29,7 +33,7 @@ impl Machine {
         if let Some(certificate) = self.config.certificate.clone() {
             tokio::spawn(shutdown.clone().run_until_cancelled_owned(certificate.monitor()));
         }
-        let mut servers = self.start(discovery, &shutdown)?;
+        let mut servers = self.start(discovery, &context, &shutdown)?;
         let mut ended = Ok(());
         while let Some(server) = servers.join_next().await {
             shutdown.cancel();
@@ -39,7 +43,11 @@ impl Machine {
     }
 
     /// Keeps the node informed of the network, and its folder and systemd of the node.
-    async fn follow_node(&mut self, shutdown: &CancellationToken) -> Option<discovery::Handle> {
+    async fn follow_node(
+        &mut self,
+        context: &Context,
+        shutdown: &CancellationToken,
+    ) -> Option<discovery::Handle> {
         let announce = self.queue_server().map(|queue| queue.grpc);
         let listens = Some(self.node()?.grpc.ip()).filter(|ip| !ip.is_unspecified());
         let (config, node) = (&self.config, &mut self.nodes.first_mut()?.config);
@@ -52,6 +60,7 @@ impl Machine {
             // Without a token, nothing proves that what other nodes report belongs to the same cluster.
             told: if has_token { node.told.subscribe() } else { watch::Sender::default().subscribe() },
             advertise: config.advertise.clone().or_else(|| listens.map(|ip| ip.to_string())),
+            floating: context.status.subscribe(),
             search: announce.is_some() || config.queues.addresses.is_empty(),
             remembered: has_token.then(|| HintFile::of_server(&config.dir)),
         };
@@ -78,6 +87,7 @@ impl Machine {
             fixed: Vec::new(),
             told: watch::Sender::default().subscribe(),
             advertise: None,
+            floating: watch::Sender::default().subscribe(),
             search: true,
             remembered: None,
         };
@@ -87,11 +97,18 @@ impl Machine {
     fn start(
         self,
         discovery: Option<discovery::Handle>,
+        context: &Arc<Context>,
         shutdown: &CancellationToken,
     ) -> Result<JoinSet<Result<(), Error>>, Error> {
         let Machine { config, trust, queue, mut nodes, s3, .. } = self;
         let mut servers = JoinSet::new();
+        if let Some(node) = nodes.first_mut() {
+            node.config.exposure = Some(context.link());
+            context.start(&config, node.config.advertise.clone(), &mut servers, shutdown);
+        }
         if let Some(mut queue) = queue {
+            queue.config.certificate = Some(context.certificate.clone());
+            queue.config.leaders_beside = context.leaders_beside.clone();
             for node in &mut nodes {
                 node.config.page = Some((queue.addresses().http.port(), config.certificate.is_some()));
             }
@@ -103,21 +120,42 @@ impl Machine {
             let client = || client_config(&queue.config.world, vec![queue.local_address()], &trust);
             if let Some(gateway) = s3 {
                 let near = own_node.map_or_else(Arc::default, |node| s3::node_of(&node.config));
-                servers.spawn(gateway.serve(client(), near, config.certificate.clone(), shutdown.clone()));
+                servers.spawn(gateway.serve(client(), near, context.clone(), shutdown.clone()));
+            }
+            if let Some(node) = own_node {
+                let telling =
+                    tell_endpoints(client(), node.config.standing.subscribe(), config.events.clone());
+                tokio::spawn(shutdown.clone().run_until_cancelled_owned(Box::pin(telling)));
             }
             if let Some(registry) = &config.registry {
                 registry.start(client(), shutdown)?;
             }
-            queue.add_page(client(), &config, shutdown)?;
+            queue.add_page(client(), &config, context, shutdown)?;
             if let Some(discovery) = discovery {
                 discovery.publish(&queue.config.world.metrics);
             }
             servers.spawn(queue.serve(shutdown.clone()));
         }
         for node in nodes {
-            node.start(&mut servers, shutdown);
+            node.start(context, &mut servers, shutdown);
         }
         Ok(servers)
+    }
+}
+
+/// Tells the user where the cluster is reached, once the node has caught up.
+async fn tell_endpoints(
+    client: gossamer_client::Config,
+    mut standing: watch::Receiver<Standing>,
+    events: Events,
+) {
+    if standing.wait_for(|standing| *standing == Standing::Whole).await.is_err() {
+        return;
+    }
+    let Ok(client) = Client::new(client) else { return };
+    match Box::pin(client.endpoints()).await {
+        Ok(endpoints) => events.send(Event::Reachable(&endpoints)),
+        Err(error) => tracing::info!(%error, "it is not known where other machines reach the cluster"),
     }
 }
 
@@ -125,7 +163,6 @@ impl Machine {
 mod tests {
     use std::time::Duration;
 
-    use gossamer_client::Client;
     use gossamer_proto::outage::Outage;
     use gossamer_proto::trust::Trust;
 

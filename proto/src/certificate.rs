@@ -1,22 +1,20 @@
 //! The certificate by which browsers and clients of S3, MQTT and DRiP recognize this machine, because they do not know Gossamer's keys.
 //!
-//! The certificate and its key are in two files that may be replaced at any time. Soon afterwards, new connections get the new certificate.
-//!
 //! # Layout
+//! - `files`: a certificate that the user gave; `leaves`: those from the cluster's authorities; [`Root`], [`Constraints`]: what clients trust
 //! - `pem`, [`Contents`]: what is in a file; `x509`: what is in a certificate; `chain`: what a server shows; `validity`: its expiry
 //! - [`Connector`], `verifier`: the certificates of other servers
-//!
-//! # Invariants
-//! - If what is in the files cannot be used, the former certificate stays. This is logged once for each change of the files.
-//! - A certificate that nobody has renewed in time is logged once a day. Clients would only report that they do not trust this machine.
-//! - Both are alerts for as long as they last.
 
 mod chain;
 mod connector;
+mod constraints;
 mod contents;
+mod files;
 #[cfg(test)]
 mod forms;
+mod leaves;
 mod pem;
+mod root;
 mod validity;
 mod verifier;
 mod x509;
@@ -24,36 +22,28 @@ mod x509;
 use std::io;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::sync::Arc;
 
-use gossamer_world::alerts::{About, Alert};
-use gossamer_world::{World, small_file};
+use gossamer_world::{Stream, World, small_file};
 use rustls::ServerConfig;
 use rustls::crypto::{CryptoProvider, ring};
-use rustls::sign::SingleCertAndKey;
+use rustls::server::ResolvesServerCert;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::time::{Instant, sleep};
+use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
 pub use self::connector::{Connector, reload_trusted};
+pub use self::constraints::{Constraints, PLACEHOLDER_NAME};
 pub use self::contents::{ContentError, Contents};
+use self::files::Files;
+pub use self::leaves::Leaves;
 pub use self::pem::PemError;
-use self::validity::Validity;
-use self::x509::Fields;
+pub use self::root::{Root, Scope};
 use crate::listener::HandshakeTurns;
 
 /// Longest file that is read, in bytes. A certificate with those that have signed it takes some KiB, all public authorities 200.
 pub const MAX_FILE_BYTES: usize = 1 << 20;
-/// The files are read at most this often.
-const READ_INTERVAL: Duration = Duration::from_secs(1);
-/// How often files and expiry are checked while no client connects.
-const IDLE_READ_INTERVAL: Duration = Duration::from_secs(5);
-const VALIDITY_ALERT: &str = "certificate";
-const RELOAD_ALERT: &str = "the certificate cannot be reloaded";
-/// Time between two warnings that the certificate expires.
-const WARN_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 
 /// Why a certificate cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -101,155 +91,79 @@ pub enum CertificateError {
     Rustls(#[from] rustls::Error),
 }
 
-/// A certificate and its key, which are reloaded when their files change.
+/// A connection that a server has accepted.
+pub trait Inbound: AsyncRead + AsyncWrite + Unpin {
+    /// The address that the client has connected to, if it is known.
+    fn destination(&self) -> Option<IpAddr>;
+}
+
+impl Inbound for Stream {
+    fn destination(&self) -> Option<IpAddr> {
+        self.local_ip()
+    }
+}
+
+/// What a server shows its clients. It may change at any time.
 pub struct Certificate {
-    world: World,
-    chain: PathBuf,
-    key: PathBuf,
-    current: Mutex<LoadedCertificate>,
+    source: Source,
     turns: HandshakeTurns,
 }
 
-struct LoadedCertificate {
-    /// What was in the files, or why they could not be read.
-    found: Result<[Vec<u8>; 2], String>,
-    /// Whether `acceptor` was made from `found`, and not from earlier files.
-    is_usable: bool,
-    acceptor: TlsAcceptor,
-    /// The validity of the certificate in use; `None` if that is not known.
-    validity: Option<Validity>,
-    /// When the last warning about the expiry was logged.
-    warned_at: Option<Instant>,
-    /// When the files were last read.
-    read_at: Instant,
+enum Source {
+    Files(Arc<Files>),
+    Cluster(watch::Receiver<Leaves>),
 }
 
 impl Certificate {
     /// Reads the files. The first one has the certificate and those that have signed it, in any order.
     pub fn open(world: &World, chain: &Path, key: &Path) -> Result<Self, CertificateError> {
-        let content = [read(world, chain)?, read(world, key)?];
-        let (acceptor, validity) = acceptor(world, &content, chain, key)?;
-        let (warned_at, read_at) = (None, Instant::now());
-        let current =
-            LoadedCertificate { found: Ok(content), is_usable: true, acceptor, validity, warned_at, read_at };
-        let (world, chain, key) = (world.clone(), chain.to_owned(), key.to_owned());
-        let certificate =
-            Certificate { world, chain, key, current: Mutex::new(current), turns: HandshakeTurns::default() };
-        certificate.check_validity();
-        Ok(certificate)
+        let source = Source::Files(Arc::new(Files::open(world, chain, key)?));
+        Ok(Certificate { source, turns: HandshakeTurns::default() })
+    }
+
+    /// Serves the current leaves. While there are none, handshakes fail.
+    pub fn of_cluster(leaves: watch::Receiver<Leaves>) -> Self {
+        Certificate { source: Source::Cluster(leaves), turns: HandshakeTurns::default() }
     }
 
     /// Performs the TLS handshake with a client at this address, in turns with others. The caller limits the time.
-    pub async fn accept<S>(self: &Arc<Self>, from: IpAddr, stream: S) -> io::Result<TlsStream<S>>
-    where
-        S: AsyncRead + AsyncWrite + Unpin,
-    {
+    pub async fn accept<S: Inbound>(&self, from: IpAddr, stream: S) -> io::Result<TlsStream<S>> {
+        let acceptor = match &self.source {
+            Source::Files(files) => Some(files.acceptor().await),
+            Source::Cluster(leaves) => leaves.borrow().acceptor(stream.destination()),
+        };
+        let acceptor = acceptor.ok_or_else(|| io::Error::other("this machine has no certificate"))?;
         // Boxed, because the future of a handshake is large.
-        let handshake = Box::pin(self.acceptor().await.accept(stream));
+        let handshake = Box::pin(acceptor.accept(stream));
         Box::pin(self.turns.run(from, handshake)).await
     }
 
-    /// Reads the files at once, and logs the outcome.
-    pub async fn reload(self: &Arc<Self>) {
-        let certificate = self.clone();
-        self.world.blocking.run(move || certificate.refresh()).await;
-        let file = self.chain.display();
-        match self.current().is_usable {
-            true => tracing::info!("reloaded the certificate in {file}"),
-            false => tracing::warn!("the certificate in {file} was not reloaded"),
+    /// Resolves when the machine no longer speaks TLS.
+    pub async fn withdrawn(&self) {
+        match &self.source {
+            Source::Files(_) => std::future::pending().await,
+            // An error means that the machine stops.
+            Source::Cluster(leaves) => _ = leaves.clone().wait_for(Leaves::is_empty).await,
         }
-        self.check_validity();
     }
 
-    /// Keeps the alerts up to date while no client connects. Never returns.
+    /// The names and addresses in a certificate that comes from files.
+    pub fn given_hosts(&self) -> Vec<String> {
+        if let Source::Files(files) = &self.source { files.hosts() } else { Vec::new() }
+    }
+
+    /// Reads the files at once, if there are any, and logs the outcome.
+    pub async fn reload(&self) {
+        if let Source::Files(files) = &self.source {
+            files.reload().await;
+        }
+    }
+
+    /// Keeps the alerts about the files up to date while no client connects.
     pub async fn monitor(self: Arc<Self>) {
-        loop {
-            sleep(IDLE_READ_INTERVAL).await;
-            let certificate = self.clone();
-            let found = self.world.blocking.run(move || certificate.read()).await;
-            if found.map_err(|error| error.to_string()) != self.current().found {
-                // The other file may be about to change, too.
-                sleep(READ_INTERVAL).await;
-                self.acceptor().await;
-            }
-            self.check_validity();
+        if let Source::Files(files) = &self.source {
+            files.clone().monitor().await;
         }
-    }
-
-    /// Returns the TLS acceptor for a new connection.
-    async fn acceptor(self: &Arc<Self>) -> TlsAcceptor {
-        if self.is_due() {
-            let certificate = self.clone();
-            let renew = move || {
-                certificate.refresh();
-                certificate.check_validity();
-            };
-            self.world.blocking.run(renew).await;
-        }
-        self.current().acceptor.clone()
-    }
-
-    /// Whether the caller has to read the files. Only one caller in each interval gets `true`.
-    fn is_due(&self) -> bool {
-        let mut current = self.current();
-        let is_due = current.read_at.elapsed() >= READ_INTERVAL;
-        if is_due {
-            current.read_at = Instant::now();
-        }
-        is_due
-    }
-
-    /// Takes over what is in the files, if it has changed and can be used.
-    fn refresh(&self) {
-        let found = self.read().map_err(|error| error.to_string());
-        if self.current().found == found {
-            return;
-        }
-        let made = match &found {
-            Ok(content) => {
-                acceptor(&self.world, content, &self.chain, &self.key).map_err(|error| error.to_string())
-            }
-            Err(error) => Err(error.clone()),
-        };
-        let mut current = self.current();
-        let was_usable = std::mem::replace(&mut current.is_usable, made.is_ok());
-        current.found = found;
-        match made {
-            Ok((acceptor, validity)) => {
-                (current.acceptor, current.validity, current.warned_at) = (acceptor, validity, None);
-                if !was_usable {
-                    self.world.alerts.clear(RELOAD_ALERT);
-                    tracing::info!("certificate and key can be used again");
-                }
-            }
-            Err(error) => {
-                tracing::warn!(%error, "the former certificate stays");
-                let next = format!("{error}; the former one stays in use, but the next start would fail");
-                self.world.alerts.raise(RELOAD_ALERT, Alert::warning(About::Certificate, RELOAD_ALERT, next));
-            }
-        }
-    }
-
-    /// Tells the operator if clients refuse the certificate in use, or soon will.
-    fn check_validity(&self) {
-        let now_s = self.world.clock.unix_ms() / 1000;
-        let mut current = self.current();
-        let alert = current.validity.as_ref().and_then(|validity| validity.alert(&self.chain, now_s));
-        let Some(alert) = alert else { return self.world.alerts.clear(VALIDITY_ALERT) };
-        if current.warned_at.is_none_or(|at| at.elapsed() >= WARN_INTERVAL) {
-            current.warned_at = Some(Instant::now());
-            tracing::warn!("{}", alert.next);
-        }
-        self.world.alerts.raise(VALIDITY_ALERT, alert);
-    }
-
-    fn read(&self) -> Result<[Vec<u8>; 2], CertificateError> {
-        Ok([read(&self.world, &self.chain)?, read(&self.world, &self.key)?])
-    }
-
-    fn current(&self) -> MutexGuard<'_, LoadedCertificate> {
-        // A poisoned lock is harmless: every change leaves the value valid.
-        self.current.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -262,29 +176,12 @@ fn read(world: &World, path: &Path) -> Result<Vec<u8>, CertificateError> {
     }
 }
 
-/// The acceptor for the content of the two files, and the validity of its certificate.
-fn acceptor(
-    world: &World,
-    content: &[Vec<u8>; 2],
-    chain: &Path,
-    key: &Path,
-) -> Result<(TlsAcceptor, Option<Validity>), CertificateError> {
-    let certified = chain::certified_key(content, chain, key, world.clock.unix_ms() / 1000)?;
-    let fields = Fields::of(certified.end_entity_cert()?);
-    if fields.as_ref().is_some_and(|fields| !fields.has_alternative_names) {
-        tracing::warn!(
-            "the certificate in {} has no subjectAltName, so browsers and many programs refuse it; make it with `openssl req -x509 \
-             -addext subjectAltName=DNS:NAME,IP:ADDRESS`",
-            chain.display()
-        );
-    }
+fn acceptor_with(resolver: Arc<dyn ResolvesServerCert>) -> Result<TlsAcceptor, rustls::Error> {
     let config = ServerConfig::builder_with_provider(Arc::new(algorithms()))
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
-        .with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)));
-    let validity = fields
-        .map(|Fields { valid_s, has_alternative_names, .. }| Validity { valid_s, has_alternative_names });
-    Ok((TlsAcceptor::from(Arc::new(config)), validity))
+        .with_cert_resolver(resolver);
+    Ok(TlsAcceptor::from(Arc::new(config)))
 }
 
 /// The algorithms of ring.
@@ -294,23 +191,4 @@ fn acceptor(
 )]
 pub(crate) fn algorithms() -> CryptoProvider {
     ring::default_provider()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The expiry is read from a certificate.
-    #[test]
-    fn ends() {
-        let both = concat!(
-            include_str!("../../cli/tests/it/drip/node.pem"),
-            include_str!("../../cli/tests/it/drip/node.key")
-        );
-        let validity = acceptor(&World::real(), &[both.into(), both.into()], Path::new(""), Path::new(""))
-            .unwrap()
-            .1
-            .unwrap();
-        assert_eq!(*validity.valid_s.end(), 4_951_477_144);
-    }
 }

@@ -24,7 +24,8 @@
 //! - [`source`]: where a connection or a request comes from, so that limited slots are shared fairly
 //! - [`read`]: the protocol for reading chunks; [`changes`]: the protocol for following the changes of files; `topics`: connections to MQTT
 //!   brokers; [`announced`]: receives a chunk with few wake-ups
-//! - [`webhook`]: signs what is posted to a hook; [`certificate`], [`outside`], [`sent`]: for clients of other protocols
+//! - [`webhook`]: signs what is posted to a hook; [`certificate`], [`outside`], [`sent`]: for clients of other protocols;
+//!   [`exposure`]: how those are served; [`domain`]: DNS names
 //!
 //! # Invariants
 //! - The number of a field is never reused for another field.
@@ -43,8 +44,10 @@ pub mod credentials;
 pub mod date;
 mod dial;
 pub mod disk;
+pub mod domain;
 mod encrypted;
 pub mod epoch;
+pub mod exposure;
 mod founding;
 #[doc(hidden)]
 pub mod fuzz;

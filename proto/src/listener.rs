@@ -1,6 +1,7 @@
 //! The only place that accepts connections.
 
 mod connection_slots;
+mod expiring;
 mod handshake_turns;
 mod pending_slots;
 
@@ -89,6 +90,14 @@ impl Bound {
     /// Sends chunks to members without encryption, as long as `plain` allows it.
     pub fn with_plain_chunks(self, plain: PlainChunks) -> Self {
         Bound { plain, ..self }
+    }
+
+    /// Closes each connection when the future resolves that `end` has returned for the client's address.
+    pub fn with_end(
+        self,
+        end: impl Fn(SocketAddr) -> BoxFuture<'static, ()> + Send + Sync + 'static,
+    ) -> Self {
+        Bound { listener: Box::new(expiring::Expiring { listener: self.listener, end }), ..self }
     }
 
     /// The bound address, with the real port.

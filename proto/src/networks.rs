@@ -20,7 +20,7 @@ pub struct Networks(Vec<Network>);
 
 /// The addresses that have the first `bits` bits in common with `ip`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Network {
+pub struct Network {
     ip: IpAddr,
     bits: u32,
 }
@@ -33,7 +33,23 @@ impl Networks {
 }
 
 impl Network {
-    fn contains(self, ip: IpAddr) -> bool {
+    /// The network of the first `bits` bits of `ip`, or of all that it has.
+    pub fn of(ip: IpAddr, bits: u32) -> Network {
+        let bits = bits.min(if ip.is_ipv4() { 32 } else { 128 });
+        let ip = match ip {
+            IpAddr::V4(ip) => IpAddr::V4((ip.to_bits() & u32::MAX.unbounded_shl(32 - bits)).into()),
+            IpAddr::V6(ip) => IpAddr::V6((ip.to_bits() & u128::MAX.unbounded_shl(128 - bits)).into()),
+        };
+        Network { ip, bits }
+    }
+
+    /// Its address, and the length of its prefix.
+    pub fn prefix(self) -> (IpAddr, u32) {
+        (self.ip, self.bits)
+    }
+
+    /// Whether it has this address.
+    pub fn contains(self, ip: IpAddr) -> bool {
         match (self.ip, ip) {
             (IpAddr::V4(own), IpAddr::V4(ip)) => {
                 // A shift by all bits would overflow. That is a prefix of length 0, which matches every address.

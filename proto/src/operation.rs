@@ -10,6 +10,7 @@ pub fn of(task: &mut Kind) -> Option<&mut Operation> {
         Kind::CommitWrite(task) => &mut task.operation,
         Kind::Copy(task) => &mut task.operation,
         Kind::Delete(task) => &mut task.operation,
+        Kind::ChangeRoots(task) => &mut task.operation,
         Kind::Configure(task) => &mut task.operation,
         Kind::RemoveNode(task) => &mut task.operation,
         Kind::RenewToken(task) => &mut task.operation,

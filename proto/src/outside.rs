@@ -2,6 +2,7 @@
 //! download that nobody reads must not last for ever.
 
 use std::io;
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
@@ -9,6 +10,7 @@ use gossamer_world::Stream;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
+use crate::certificate::Inbound;
 use crate::limits::PAGE_STALL;
 use crate::proof::TLS_HANDSHAKE;
 
@@ -41,6 +43,12 @@ impl Outside {
         }
         let late = self.late.get_or_insert_with(|| Box::pin(sleep(PAGE_STALL)));
         late.as_mut().poll(cx).map(|()| Err(io::ErrorKind::TimedOut.into()))
+    }
+}
+
+impl Inbound for Outside {
+    fn destination(&self) -> Option<IpAddr> {
+        self.stream.local_ip()
     }
 }
 

@@ -9,7 +9,7 @@ use gossamer_proto::certificate::Certificate;
 use gossamer_proto::level;
 use gossamer_proto::limits::LEADERLESS;
 use gossamer_proto::standing::Standing;
-use gossamer_proto::v1::Access;
+use gossamer_proto::v1::{Access, NodeReport};
 use gossamer_world::World;
 use tokio::sync::watch;
 
@@ -46,6 +46,8 @@ pub struct Config {
     pub pages: Option<Arc<dyn Pages>>,
     /// With a certificate, the HTTP port also speaks TLS.
     pub certificate: Option<Arc<Certificate>>,
+    /// Receives the leaders of other clusters with the same token, which a recovery has split off.
+    pub leaders_beside: watch::Sender<Vec<NodeReport>>,
     /// Limits of each queue.
     pub bounds: Bounds,
     /// The highest [`level`] that this queue server announces to nodes.
@@ -68,6 +70,7 @@ impl Config {
             is_node_starting: Arc::new(|| false),
             pages: None,
             certificate: None,
+            leaders_beside: watch::Sender::default(),
             grace: Duration::from_secs(1),
             leaderless: LEADERLESS,
             patience: Duration::from_secs(8),

@@ -28,11 +28,8 @@ pub(crate) struct RefusedMembers {
 }
 
 impl RefusedMembers {
-    pub(crate) fn new() -> Self {
-        RefusedMembers {
-            queue_servers: RecentAddresses::new(RETENTION_TIME),
-            leaders: watch::Sender::default(),
-        }
+    pub(crate) fn new(leaders: watch::Sender<Vec<NodeReport>>) -> Self {
+        RefusedMembers { queue_servers: RecentAddresses::new(RETENTION_TIME), leaders }
     }
 
     /// Remembers the queue servers that this member reports.

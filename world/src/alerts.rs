@@ -53,6 +53,7 @@ subjects! {
     Uploads "uploads" "Writes of large files that keep failing.",
     Port "port" "A port that is not served, or takes no connections.",
     Certificate "certificate" "The certificate for browsers and other programs.",
+    Address "address" "A name or the floating address of the cluster.",
     S3 "s3" "The S3 gateway.",
     Mqtt "mqtt" "The MQTT broker.",
     Subscription "subscription" "A hook or a mirror.",

@@ -34,6 +34,11 @@ pub trait Connection: AsyncRead + AsyncWrite + Send + Unpin + 'static {
         Box::pin(copy_file(self, file, offset, length, blocking))
     }
 
+    /// The address of this machine to which the other side is connected, if it is known.
+    fn local_ip(&self) -> Option<IpAddr> {
+        None
+    }
+
     /// Bytes that were written and that the other machine has not acknowledged yet, as far as the system reports it.
     fn unconfirmed(&self) -> usize {
         0
@@ -80,6 +85,10 @@ async fn copy_file<S: AsyncWrite + Unpin + ?Sized>(
 }
 
 impl Connection for TcpStream {
+    fn local_ip(&self) -> Option<IpAddr> {
+        self.local_addr().ok().map(|addr| addr.ip().to_canonical())
+    }
+
     /// Needs another file descriptor for a moment. If none is free, the connection stays where it is, and works while that runtime lasts.
     fn change_runtime(&mut self) {
         let socket = self.as_fd().try_clone_to_owned();

@@ -258,6 +258,16 @@ pub(crate) enum Command {
         gossamer up --token-file lab.token    (there)\n  gossamer token new"
     )]
     Token(Token),
+    /// Print or install the root certificates for HTTPS; or replace them
+    #[command(
+        disable_help_subcommand = true,
+        args_conflicts_with_subcommands = true,
+        override_usage = "gossamer trust [OPTIONS]\n       gossamer trust new|switch|keep",
+        after_help = "Examples:\n  gossamer trust --install\n  gossamer trust > lab.pem    (for a single program)\n\n\
+        The installed root vouches only for the names of the cluster. The printed bundle also vouches for all private \
+        addresses, so do not install that."
+    )]
+    Trust(super::Trust),
     /// Give people and programs keys of their own, with rights
     #[command(
         disable_help_subcommand = true,

@@ -11,6 +11,7 @@ pub(crate) mod secret;
 mod servers;
 mod subscriptions;
 mod topics;
+mod trust;
 
 use std::convert::Infallible;
 use std::path::PathBuf;
@@ -32,6 +33,7 @@ pub(crate) use servers::{
 };
 pub(crate) use subscriptions::{Hook, HookAction, Mirror, MirrorAction};
 pub(crate) use topics::{Chat, Mqtt, Pub, Relay, Sub};
+pub(crate) use trust::{Trust, TrustAction};
 
 /// A replicated file store for a few machines on one LAN.
 #[derive(Parser, Debug)]

@@ -15,6 +15,9 @@ pub(crate) struct Up {
     /// Let systemd run it, now and at every boot; as root, with the Debian package
     #[arg(long, conflicts_with_all = ["registry", "registry_key"])]
     pub(crate) service: bool,
+    /// Give the service the right to hold the cluster's floating address
+    #[arg(long, requires = "service")]
+    pub(crate) floating: bool,
     /// The options that a service needs at every start.
     #[arg(skip)]
     pub(crate) lasting: Vec<String>,
@@ -43,8 +46,7 @@ pub(crate) struct Up {
     pub(crate) advertise: Option<String>,
     #[command(flatten)]
     pub(crate) rise: Rise,
-    /// Let programs use the cluster by S3; default: port 4070, for this machine alone unless --cert or --plain is given. See
-    /// `gossamer key add --id`
+    /// Serve S3 whatever the setting `s3` says; default: port 4070, for other machines as the setting `lan`, --cert or --plain allow
     #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = ":4070")]
     pub(crate) s3: Option<Listen>,
     #[command(flatten)]
@@ -62,7 +64,7 @@ pub(crate) struct Up {
 /// The certificate with which all clients are served that know no keys of ours.
 #[derive(Args, Debug, Clone, Default)]
 pub(crate) struct Certified {
-    /// Certificate of this machine in PEM: serves the page, S3 and --drip-listen by HTTPS, and MQTT clients on port 8883, too
+    /// Certificate in PEM, instead of the cluster's own: serves the page, S3 and --drip-listen by HTTPS, and MQTT clients on port 8883, too
     #[arg(long, value_name = "FILE", requires = "key")]
     pub(crate) cert: Option<PathBuf>,
     /// Private key of the certificate, in PEM
@@ -71,7 +73,8 @@ pub(crate) struct Certified {
 }
 
 /// Options of `up` that are not passed on to a service: they act only once, or the service gets them in another way.
-const NOT_FOR_SERVICE: [&str; 6] = ["service", "dir", "cluster", "new", "registry", "registry_key"];
+const NOT_FOR_SERVICE: [&str; 7] =
+    ["service", "floating", "dir", "cluster", "new", "registry", "registry_key"];
 
 /// The options of `up` that were typed and apply to every start, each as a single argument.
 pub(super) fn lasting(up: &ArgMatches) -> Vec<String> {

@@ -9,7 +9,7 @@ use gossamer_proto::address::Listen;
 /// How MQTT clients reach this machine.
 #[derive(Args, Debug, Clone, Default)]
 pub(crate) struct Mqtt {
-    /// Address for MQTT clients, or off; default: port 1883, for this machine alone unless --plain is given
+    /// Address for MQTT clients, or off; default: port 1883, for this machine alone unless --plain is given or `lan` is plain
     #[arg(long, value_name = "ADDR")]
     pub(crate) mqtt: Option<MqttAt>,
     /// Let S3 and MQTT clients and browsers of other machines sign in without encryption, so that their network sees passwords, keys and

@@ -3,7 +3,7 @@
 use gossamer_client::{Client, Effect, Kind as ErrorKind, LastingEffect};
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::setting::Setting;
-use gossamer_proto::v1::{Grant, NotedChange, command::Kind, subscription::Target};
+use gossamer_proto::v1::{AuthorityStep, Grant, NotedChange, command::Kind, subscription::Target};
 use serde::Serialize;
 
 use super::key::shown;
@@ -133,6 +133,14 @@ impl Row {
                 ("key changed", grant.name, revoked.chain(granted).collect::<Vec<_>>().join(", "))
             }
             Some(Kind::EndKey(end)) => ("key ended", end.name, String::new()),
+            Some(Kind::ChangeAuthorities(change)) => {
+                let what = match change.step() {
+                    AuthorityStep::Switch => "root certificates replaced",
+                    AuthorityStep::Keep => "root certificates kept",
+                    _ => "root certificates made",
+                };
+                (what, String::new(), String::new())
+            }
             Some(Kind::AddQueueServer(add)) => {
                 ("queue server added", add.server.unwrap_or_default().addr, String::new())
             }

@@ -5,14 +5,15 @@ use std::time::Duration;
 use gossamer_client::{SettingInfo, SettingsError};
 use gossamer_proto::level::{self, Wish};
 use gossamer_proto::setting::{
-    ENCRYPTED_CHUNKS, KEYS_FOR_TOPICS, OPEN_TOPICS, PLAIN_CHUNKS, Setting, TextSetting,
+    ENCRYPTED_CHUNKS, KEYS_FOR_TOPICS, OFF, ON, OPEN_TOPICS, PLAIN_CHUNKS, PLAIN_LAN, Setting, TLS_LAN,
+    TextSetting,
 };
 use gossamer_proto::typed;
 use gossamer_registry::without_password;
 use gossamer_web::Change;
 use serde::Serialize;
 
-use super::{client, own_client, registry};
+use super::{client, exposure, own_client, registry};
 use crate::args::{Common, Config, ConfigAction, number};
 use crate::failure::{Failure, USAGE};
 use crate::show::{self, size, table};
@@ -41,6 +42,12 @@ impl Row {
                 | TextSetting::Registry
                 | TextSetting::S3Domains
                 | TextSetting::Topics => info.text,
+                TextSetting::Lan
+                | TextSetting::S3
+                | TextSetting::Mqtt
+                | TextSetting::Mdns
+                | TextSetting::Names
+                | TextSetting::Address => info.text,
                 TextSetting::RegistryKey => if info.is_set { "(secret)" } else { "" }.to_owned(),
             };
             let explanation = text_explanation(setting);
@@ -120,7 +127,9 @@ async fn set(common: &Common, key: &str, value: &str) -> Result<(), Failure> {
 
 async fn set_text(common: &Common, setting: TextSetting, value: &str) -> Result<(), Failure> {
     let text = registry::text(setting, value)?;
-    own_client(common).await?.configure_text(setting, &text).await.map_err(failed)?;
+    let client = own_client(common).await?;
+    client.configure_text(setting, &text).await.map_err(failed)?;
+    Box::pin(exposure::tell_effect(&client, setting)).await;
     let (key, is_set) = (setting.key().to_owned(), !text.is_empty());
     let row = Row::of(SettingInfo { key, value: 0, text: without_password(&text), is_set });
     if common.json { show::json(&row) } else { show::line(&format!("{} {}", row.key, row.value)) }
@@ -152,6 +161,8 @@ pub(super) fn on_page(info: SettingInfo) -> gossamer_web::Setting {
     let values = match (text, number) {
         (Some(TextSetting::Chunks), _) => vec![ENCRYPTED_CHUNKS, PLAIN_CHUNKS],
         (Some(TextSetting::Topics), _) => vec![KEYS_FOR_TOPICS, OPEN_TOPICS],
+        (Some(TextSetting::Lan), _) => vec![OFF, TLS_LAN, PLAIN_LAN],
+        (Some(TextSetting::S3 | TextSetting::Mqtt | TextSetting::Mdns), _) => vec![ON, OFF],
         (_, Some(Setting::Voters)) => vec!["1", "3", "5", "7"],
         _ => Vec::new(),
     };
@@ -194,6 +205,14 @@ fn text_explanation(setting: TextSetting) -> &'static str {
         TextSetting::Chunks => {
             "how file content travels when it is read: encrypted, or plain on a trusted network"
         }
+        TextSetting::Lan => {
+            "whether other machines may use page, S3 and MQTT: off, tls, or plain on a trusted network"
+        }
+        TextSetting::S3 => "whether the machines serve S3: on or off",
+        TextSetting::Mqtt => "whether the machines serve MQTT: on or off",
+        TextSetting::Mdns => "whether the cluster answers to its names that end in .local: on or off",
+        TextSetting::Names => "the DNS names of the cluster, for which it makes certificates",
+        TextSetting::Address => "a free IP address that moves to a machine that works: IPv4, IPv6 or both",
         TextSetting::HookTargets => {
             "networks in which hooks may reach what they otherwise may not, such as this machine: 127.0.0.1"
         }

@@ -117,6 +117,9 @@ impl Report {
 /// The secrets in the catalogue, other than the token.
 async fn secrets(client: &Client) -> Result<Vec<String>, Failure> {
     let mut secrets = Vec::new();
+    if !client.roots().await.map_err(failed)?.is_empty() {
+        secrets.push("the keys of the cluster's certificate authorities: `gossamer trust new`".to_owned());
+    }
     for setting in client.settings().await.map_err(|error| Failure::client(error.kind(), &error))? {
         match TextSetting::of_key(&setting.key).filter(|_| setting.is_set) {
             Some(TextSetting::RegistryKey) => secrets

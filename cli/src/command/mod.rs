@@ -14,6 +14,7 @@ mod doctor;
 mod drip;
 mod dry_run;
 mod du;
+mod exposure;
 mod find;
 mod get;
 mod hook;
@@ -49,6 +50,7 @@ mod subscriptions;
 mod sync;
 mod token;
 mod tree;
+mod trust;
 mod up;
 mod verify;
 mod watch;
@@ -257,6 +259,7 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Bench(bench) => bench::run(common, bench).await,
         Command::Verify => verify::run(common).await,
         Command::Demo { file } => demo::run(common, file).await,
+        Command::Trust(trust) => Box::pin(trust::run(common, trust)).await,
         Command::Token(token) => token::run(common, token).await,
         Command::Key(key) => key::run(common, key.action).await,
         Command::Audit { public } => {

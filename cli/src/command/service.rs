@@ -9,7 +9,9 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::time::Duration;
 
+use gossamer_client::endpoints::Endpoints;
 use gossamer_machine::credentials::{self, FolderToken, key};
 use gossamer_machine::{Config, folders, join, owner_only, place, wrong_cluster};
 use gossamer_world::World;
@@ -24,6 +26,11 @@ use crate::unit::{self, NAME, Unit, systemctl};
 
 /// A file with settings that systemd adds to those of the unit.
 const DROP_IN_FILE: &str = "/etc/systemd/system/gossamer.service.d/up.conf";
+/// A second such file, which later options leave alone, and its content.
+const FLOATING_FILE: &str = "/etc/systemd/system/gossamer.service.d/floating.conf";
+const FLOATING_SETTINGS: &str = include_str!("../../../deploy/debian/floating.conf");
+/// How long the cluster may take to say where it is reached.
+const ENDPOINTS_TIMEOUT: Duration = Duration::from_secs(12);
 /// Folders that the unit hides from the service, unless it needs something there.
 const HIDDEN_FOLDERS: [&str; 5] = ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"];
 /// Folders in which the unit does not let the service write, with all disks that are mounted below them.
@@ -95,11 +102,14 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     let is_changed = (needs_settings || up.dir.is_some() || !up.lasting.is_empty() || !queues.is_empty())
         && write(Path::new(DROP_IN_FILE), &settings(&dir, &up.lasting, &queues))
             .map_err(|error| Failure::new(FAILED, format!("{DROP_IN_FILE}: {error}")))?;
+    let has_new_rights = up.floating
+        && write(Path::new(FLOATING_FILE), FLOATING_SETTINGS)
+            .map_err(|error| Failure::new(FAILED, format!("{FLOATING_FILE}: {error}")))?;
     systemctl(&["daemon-reload"]).await?;
     systemctl(&["--quiet", "enable", NAME]).await?;
     tell!("{NAME} starts: this takes until the machine holds every file, but five minutes at most");
     // A service that runs already has read the token that was there before.
-    let verb = if is_changed || !kept.is_kept { "restart" } else { "start" };
+    let verb = if is_changed || has_new_rights || !kept.is_kept { "restart" } else { "start" };
     let started = systemctl(&[verb, NAME]).await;
     // An error is explained in the log only.
     started.map_err(|failure| {
@@ -111,6 +121,11 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     let is_waiting = status.starts_with("waiting");
     if is_waiting {
         tell!("{NAME} runs, now and after every boot, but is still {status}; `gossamer doctor` says more");
+    } else {
+        match tokio::time::timeout(ENDPOINTS_TIMEOUT, Box::pin(endpoints(common, &dir))).await {
+            Ok(Some(endpoints)) => show::machine::first_steps(&endpoints),
+            _ => tell!("`gossamer status` shows where the cluster is reached"),
+        }
     }
     if !kept.founder {
         if !is_waiting {
@@ -125,6 +140,13 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         token::command(&dir)
     );
     show::line(&format!("gossamer up --service --token {}", kept.token))
+}
+
+/// Asks the cluster of the service's folder, whichever one the options and the environment name.
+async fn endpoints(common: &Common, dir: &Path) -> Option<Endpoints> {
+    let common = Common { token: None, token_file: None, queue: Vec::new(), quiet: true, ..common.clone() };
+    let cluster = crate::whereabouts::cluster_of_folder(&common, Some(dir)).await.ok()?;
+    super::client_of(&common, cluster.queues, cluster.trust).ok()?.endpoints().await.ok()
 }
 
 /// The token of this machine, and the queue servers that the service is to use.
@@ -198,7 +220,7 @@ async fn check_right(
     path: &Path,
 ) -> Result<(), Failure> {
     // `runuser` would not apply the rights that an administrator has added to the unit.
-    if EXTRA_RIGHTS_PROPERTIES.iter().any(|property| !unit.get(property).is_empty()) {
+    if has_extra_file_rights(unit) {
         return Ok(());
     }
     let user = unit.get("User");
@@ -215,6 +237,12 @@ async fn check_right(
         "{option}: the service runs as user {user}, who may not {what} {shown}; change its rights first"
     );
     Err(Failure::new(USAGE, text))
+}
+
+fn has_extra_file_rights(unit: &Unit) -> bool {
+    let mut rights =
+        EXTRA_RIGHTS_PROPERTIES.iter().flat_map(|property| unit.get(property).split_whitespace());
+    rights.any(|right| !right.starts_with("cap_net_"))
 }
 
 /// Whether a process uses the folder.
@@ -299,6 +327,13 @@ mod tests {
         assert!(!is_refused("ProtectSystem=full", "/usr-data/gossamer"));
         assert!(!is_refused("ProtectSystem=no", "/usr/not-there/gossamer"));
         assert!(!is_refused("ProtectSystem=full\nReadWritePaths=/usr/not-there", "/usr/not-there/gossamer"));
+    }
+
+    /// The rights for a floating address open no file.
+    #[test]
+    fn extra_rights() {
+        assert!(!has_extra_file_rights(&Unit::of("AmbientCapabilities=cap_net_admin cap_net_raw")));
+        assert!(has_extra_file_rights(&Unit::of("AmbientCapabilities=cap_dac_read_search cap_net_raw")));
     }
 
     /// Everybody can read what `systemctl cat` shows, and the same settings once more change nothing.

@@ -31,7 +31,7 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     if let Some(token) = machine.new_token() {
         tell_token(token, &dir)?;
     }
-    tell_addresses(&machine, &up, &dir);
+    tell_addresses(&machine, &dir);
     servers::run(machine).await
 }
 
@@ -90,7 +90,7 @@ fn tell_token(token: &Token, dir: &Path) -> Result<(), Failure> {
     show::line(&format!("gossamer up --token {token}"))
 }
 
-fn tell_addresses(machine: &Machine, up: &Up, dir: &Path) {
+fn tell_addresses(machine: &Machine, dir: &Path) {
     let cluster = machine.token().map(|token| format!("cluster {}: ", token.name()));
     show::machine::addresses(&cluster.unwrap_or_default(), machine, dir);
     if let Some(url) = machine.page_url() {
@@ -99,10 +99,5 @@ fn tell_addresses(machine: &Machine, up: &Up, dir: &Path) {
     show::machine::mqtt(machine);
     if let Some(url) = machine.s3_url() {
         tell!("S3 is at {url}; `gossamer key add NAME --id ID` makes a key for it");
-    }
-    if up.certified.cert.is_none() && !up.mqtt.plain {
-        tell!(
-            "Other machines can sign in to none of these: give --cert and --key, or --plain if the network is safe"
-        );
     }
 }

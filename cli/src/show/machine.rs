@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use gossamer_client::endpoints::{Endpoint, Endpoints, Reach};
 use gossamer_machine::{Event, Machine};
 
 use super::{size, tell};
@@ -33,12 +34,44 @@ pub(crate) fn event(event: Event<'_>) {
         Event::MqttPortTaken(port) => {
             tell!("MQTT is not served on port {port}, which another program has: `ss -lntp` shows which")
         }
+        Event::Reachable(endpoints) => first_steps(endpoints),
         Event::LateCluster(late, dir) => tell!(
             "On this network there is also {late}, which answered late. If this machine was to join it, and \
              nothing is stored here yet: stop this process, delete everything in {}, and give the token when \
              you start it again. `gossamer token` on a machine of that cluster prints it",
             dir.display()
         ),
+    }
+}
+
+/// Prints where other machines reach the cluster, and what a newcomer types there.
+pub(crate) fn first_steps(endpoints: &Endpoints) {
+    let Some(page) = endpoints.for_browsers() else {
+        return tell!(
+            "Other machines can sign in to none of these: `gossamer config set lan tls` lets them, unless the page listens on loopback. \
+             Or give --cert and --key, or --plain if the network is safe"
+        );
+    };
+    tell!("Cluster {} is at {}", endpoints.cluster, page.url());
+    let others = [
+        ("S3", endpoints.s3.first().map(Endpoint::url)),
+        ("MQTT", endpoints.mqtt.first().map(Endpoint::mqtt_url)),
+    ];
+    for (service, url) in others {
+        url.inspect(|url| tell!("  {service:<4}  {url}"));
+    }
+    let needs_root = page.is_encrypted && page.reach == Reach::Name && !endpoints.roots.is_empty();
+    tell!("On a laptop:");
+    tell!("  gossamer login                  # asks for the token");
+    if needs_root {
+        tell!("  gossamer trust --install        # browsers then open the page without a warning");
+    }
+    if !endpoints.s3.is_empty() {
+        tell!("  gossamer connect aws --own /");
+        tell!("  aws s3 ls");
+    }
+    if needs_root {
+        tell!("On a phone, begin at http://{}/trust", page.authority());
     }
 }
 

@@ -164,6 +164,8 @@ fn renewed() {
     let Some(setup) = Setup::start(true) else { return };
     wait("all to be served", || (setup.ask("ours") == [SERVED; 4]).then_some(()));
     assert_eq!(setup.ask("theirs"), [UNTRUSTED; 4]);
+    setup.python(MACHINE, "s3", "http://127.0.0.1:4070", "ours").ok();
+    assert!(setup.gossamer(&["status", "--json"]).text().contains("--cert lacks gossamer.local"));
     let plain = format!("http://{ADDRESS}:4069");
     wait("the monitors", || (setup.python(DEVICE, "monitors", &plain, "ours").code == 0).then_some(()));
     setup.gossamer(&["drip", "ls", "--key", &setup.file("registry.key"), "--at", ADDRESS]).ok();
@@ -209,11 +211,15 @@ fn renewed() {
     }
 }
 
-/// Without a certificate, the page, S3 and topics let people sign in on the machine itself only, and the program says what other machines
-/// would need.
+/// With `lan off` and no certificate, the page, S3 and topics let people sign in on the machine itself only, and the program says what
+/// other machines would need.
 #[test]
 fn missing() {
     let Some(setup) = Setup::start(false) else { return };
+    setup.gossamer(&["config", "set", "lan", "off"]).ok();
+    setup.lab.process(MACHINE, "up").unwrap().stop().unwrap();
+    setup.lab.call(&["up", &MACHINE.to_string(), "--reserve", "16", "--s3"]).unwrap();
+    wait("the advice", || setup.lab.log(MACHINE, "up").contains("config set lan tls").then_some(()));
     let page = |host: Host, at: &str| setup.python(host, "page", &format!("http://{at}:4069"), "ours");
     page(MACHINE, "127.0.0.1").ok();
     let refused = page(DEVICE, ADDRESS).exit(1);

@@ -1,12 +1,14 @@
 //! Changes a setting of the whole cluster.
 
-use gossamer_proto::level;
+use gossamer_proto::exposure::floating_addresses;
 use gossamer_proto::setting::{Rules, Setting, SettingError, TextSetting};
 use gossamer_proto::v1::{self, Code, command, outcome};
+use gossamer_proto::{domain, level};
 
 use super::Lead;
 use super::level::lacks;
 use super::tasks::failed;
+use crate::exposure::probe;
 use crate::raft::ProposeError;
 use crate::steal::answer::{Answer, TOO_OLD, definite};
 use crate::storage::catalogue::Applied;
@@ -21,11 +23,14 @@ pub(super) async fn configure(lead: &Lead, task: v1::Configure, term: u64) -> An
     }
     let allows = level::LEVELS.iter().find(|level| check(&level.rules.settings, &task).is_ok());
     let needed = allows.map_or(level::HIGHEST, |level| level.number);
-    let Some(operation) = task.operation.filter(|operation| operation.session.len() == 16) else {
+    let Some(operation) = task.operation.clone().filter(|operation| operation.session.len() == 16) else {
         return definite(Code::Invalid, "a change needs an operation with a session of 16 bytes");
     };
     if let Some(answer) = lacks(lead, needed, &format!("this value of {}", task.key)).await {
         return answer;
+    }
+    if let Err(refusal) = Box::pin(check_hosts(lead, &task)).await {
+        return refusal;
     }
     let set = v1::SetSetting { key: task.key.clone(), value: task.value, text: task.text };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::SetSetting(set)) };
@@ -37,6 +42,24 @@ pub(super) async fn configure(lead: &Lead, task: v1::Configure, term: u64) -> An
         }
         other => failed(other),
     }
+}
+
+/// Checks names and floating addresses, of which apply knows only the length.
+async fn check_hosts(lead: &Lead, task: &v1::Configure) -> Result<(), Answer> {
+    match TextSetting::of_key(&task.key) {
+        Some(TextSetting::Names) => {
+            domain::cluster_names(&task.text).map_err(|error| definite(Code::Invalid, error))?;
+        }
+        Some(TextSetting::Address) => {
+            let wanted = floating_addresses(&task.text).map_err(|error| definite(Code::Invalid, error))?;
+            let present = lead.exposure.settings().addresses();
+            for ip in wanted.into_iter().filter(|ip| !present.contains(ip)) {
+                probe::check(lead, ip).await.map_err(|error| definite(Code::Refused, error))?;
+            }
+        }
+        _ => {}
+    }
+    Ok(())
 }
 
 fn check(rules: &Rules, task: &v1::Configure) -> Result<(), SettingError> {

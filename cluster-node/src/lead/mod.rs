@@ -5,12 +5,15 @@
 //! - [`membership`]: decides which nodes vote, and removes nodes
 //! - [`upkeep`]: proposes the entries that let old operations be forgotten and chunks be freed
 //! - `level`: raises the level of the cluster; `token`: replaces the token; `keys`: changes and ends keys of people and programs
+//! - `address`: names the address owner; `authorities`: makes and replaces certificate authorities
 //! - `stuck_uploads`: notices that uploads are not committed any more
 //! - `revoke`: checks whether a key or the token has to end; `queue_servers`: records who else gets the next token
 //! - `subscriptions`: passes changes of files on to hooks and mirrors
 //! - `links`: finds out whether the leader's link is slow; [`succession`]: hands over leadership
 
+mod address;
 mod admit;
+mod authorities;
 mod configure;
 mod keys;
 mod level;
@@ -48,7 +51,7 @@ use crate::storage::catalogue::Catalogue;
 use crate::storage::changes::Changes;
 use crate::storage::extents::Chunks;
 use crate::tree::Tree;
-use crate::write;
+use crate::{exposure, write};
 pub use stuck_uploads::StuckUploads;
 pub use subscriptions::ProgressTable;
 
@@ -75,6 +78,8 @@ pub struct Lead {
     pub stuck_uploads: Arc<StuckUploads>,
     /// The catalogue as applied on this node.
     pub catalogue: Arc<Catalogue>,
+    /// Its settings for third-party clients.
+    pub exposure: exposure::Reader,
     /// Chunks of this node.
     pub chunks: Arc<Chunks>,
     /// The feed of changes.
@@ -109,6 +114,12 @@ impl Lead {
         view.leading.then_some(view.term)
     }
 
+    /// The voters, and the replicas that the leader serves itself.
+    pub(crate) fn nearest_nodes(&self) -> Vec<u64> {
+        let view = self.view.borrow();
+        view.voters.iter().chain(&view.replicas).copied().collect()
+    }
+
     /// Waits until this node leads, and then for `pause`.
     async fn pause(&self, pause: Duration) {
         let mut view = self.view.clone();
@@ -137,6 +148,7 @@ pub async fn run(lead: Lead, claims: mpsc::Receiver<Claim>, shutdown: Cancellati
         revoke::run(lead.clone(), shutdown.clone()),
         subscriptions::run(lead.clone(), shutdown.clone()),
         lead.succession.clone().run(shutdown.clone()),
+        Box::pin(address::run(lead.clone(), shutdown.clone())),
         links::run(lead, shutdown),
     );
 }

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::membership::remove;
-use super::{Lead, admit, configure, keys, put_many, queue_servers, subscriptions, token};
+use super::{Lead, admit, authorities, configure, keys, put_many, queue_servers, subscriptions, token};
 use crate::neighbours;
 use crate::raft::ProposeError;
 use crate::rights;
@@ -68,6 +68,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         task::Kind::Mark(_) => mark(lead, term).await,
         task::Kind::Join(join) => Box::pin(admit::admit(lead, join, term)).await,
         task::Kind::Configure(configure) => configure::configure(lead, configure, term).await,
+        task::Kind::ChangeRoots(change) => Box::pin(authorities::change(lead, change, term)).await,
         task::Kind::RemoveNode(remove) => Box::pin(remove::remove(lead, remove, term, claim.deadline)).await,
         task::Kind::RenewToken(renew) => Box::pin(token::renew(lead, renew, term)).await,
         task::Kind::ReadQueueServers(_) => Box::pin(queue_servers::list(lead, term)).await,
@@ -88,6 +89,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         | task::Kind::List(_)
         | task::Kind::Watch(_)
         | task::Kind::ReadSettings(_)
+        | task::Kind::ReadRoots(_)
         | task::Kind::ReadKeys(_)
         | task::Kind::ReadNotes(_)
         | task::Kind::ReadPublished(_)

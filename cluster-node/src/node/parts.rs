@@ -9,12 +9,13 @@ use tokio::sync::mpsc;
 use super::Node;
 use crate::net::service;
 use crate::topics::Topics;
-use crate::{access, data, lead, read, steal};
+use crate::{access, data, exposure, lead, read, steal};
 
 impl Node {
     pub(super) fn lead(&self) -> lead::Lead {
         lead::Lead {
             config: self.config.clone(),
+            exposure: self.exposure(),
             cluster_id: self.member.cluster_id.clone(),
             cluster_name: self.member.cluster_name.clone(),
             epoch: self.member.epoch,
@@ -37,6 +38,10 @@ impl Node {
             tree: self.tree.clone(),
             succession: self.succession.clone(),
         }
+    }
+
+    pub(super) fn exposure(&self) -> exposure::Reader {
+        exposure::Reader::new(self.storage.catalogue.clone(), &self.member.cluster_name, &self.config.trust)
     }
 
     pub(super) fn access_config(&self) -> access::Config {
@@ -85,6 +90,7 @@ impl Node {
             tickets: self.tickets.clone(),
             own_address: self.own_address.clone(),
             node: self.member.node_id,
+            exposure: self.exposure(),
             served: self.served.clone(),
             neighbours: self.neighbours.clone(),
         }

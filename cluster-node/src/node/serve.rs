@@ -7,6 +7,7 @@ use gossamer_proto::Protocol;
 use gossamer_proto::channel::Expect;
 use gossamer_proto::limits;
 use gossamer_proto::listener::{self, Bound};
+use gossamer_proto::v1::floating_address_server::FloatingAddressServer;
 use gossamer_proto::v1::peer_server::PeerServer;
 use gossamer_proto::v1::tree_server::TreeServer;
 use tokio::sync::mpsc;
@@ -105,6 +106,10 @@ impl Node {
         work.spawn(self.agreement.clone().count(stop.clone()));
         work.spawn(data_ports::run(self.peers.clone(), self.reporter.clone(), stop.clone()));
         work.spawn(access::run(self.access_config(), stop.clone()));
+        if let Some(link) = self.config.exposure.clone() {
+            let (tree, peers) = (self.tree.clone(), self.peers.clone());
+            work.spawn(link.run(self.member.node_id, self.exposure(), tree, peers, stop.clone()));
+        }
         if self.config.neighbours {
             work.spawn(self.neighbours.clone().run(stop.clone()));
         }
@@ -142,6 +147,7 @@ impl Node {
             .layer(tonic::service::InterceptorLayer::new(expect))
             .add_service(raft)
             .add_service(peer)
+            .add_optional_service(self.config.exposure.clone().map(FloatingAddressServer::new))
             .add_service(TreeServer::new(self.tree.clone()))
             .serve_with_incoming_shutdown(incoming, stopped.cancelled_owned())
     }

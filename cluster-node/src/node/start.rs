@@ -126,6 +126,7 @@ impl Node {
             chunks: storage.chunks.clone(),
             served: served.clone(),
             led: led.clone(),
+            services: config.exposure.as_ref().map(|link| link.services.clone()),
             scrub: scrub.progress.clone(),
             tree: tree.clone(),
             peers: peers.clone(),

@@ -79,6 +79,8 @@ pub struct Config {
     pub node: u64,
     /// Counts the reads that were answered, for `reads` in the node's report.
     pub served: Arc<AtomicU64>,
+    /// Settings and root certificates.
+    pub exposure: crate::exposure::Reader,
     /// Other clusters.
     pub neighbours: Neighbours,
 }
@@ -123,11 +125,12 @@ async fn take<R: ReadIndex>(
 
 fn looks_up(claim: &Claim) -> bool {
     use task::Kind::{
-        List, Read, ReadKeys, ReadMany, ReadNeighbours, ReadNotes, ReadPublished, ReadSettings, Serve, Watch,
+        List, Read, ReadKeys, ReadMany, ReadNeighbours, ReadNotes, ReadPublished, ReadRoots, ReadSettings,
+        Serve, Watch,
     };
     match claim.task {
         Read(_) | ReadMany(_) | List(_) | ReadPublished(_) | Watch(_) => true,
-        ReadSettings(_) | ReadNeighbours(_) | ReadKeys(_) | ReadNotes(_) => true,
+        ReadSettings(_) | ReadRoots(_) | ReadNeighbours(_) | ReadKeys(_) | ReadNotes(_) => true,
         // A node that lags behind would refuse a new key, and judge by an earlier version of the file.
         Serve(_) => claim.by != MEMBER,
         _ => false,
@@ -231,7 +234,8 @@ impl Server {
             task::Kind::Watch(watch) => self.watch(watch),
             task::Kind::ReadKeys(read) => keys::keys(&self.catalogue, by, read),
             task::Kind::ReadNotes(read) => keys::notes(&self.catalogue, read),
-            task::Kind::ReadSettings(_) => settings::settings(&self.catalogue),
+            task::Kind::ReadSettings(_) => settings::settings(&self.catalogue, &self.exposure.settings()),
+            task::Kind::ReadRoots(_) => settings::roots(&self.exposure),
             task::Kind::ReadNeighbours(_) => self.neighbours.list().map_or_else(
                 || unavailable("this node has not read the registry yet"),
                 |known| Answer::Done(v1::outcome::Kind::Neighbours(known)),

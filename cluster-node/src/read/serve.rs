@@ -30,15 +30,26 @@ pub(super) struct Server {
     pub(super) tickets: Arc<Tickets>,
     pub(super) own_address: OwnAddress,
     node: u64,
+    pub(super) exposure: crate::exposure::Reader,
     pub(super) neighbours: Neighbours,
 }
 
 impl Server {
     pub(super) fn new(config: Config) -> Self {
         let Config {
-            world, catalogue, chunks, changes, tickets, own_address, node, served, neighbours, ..
+            world,
+            catalogue,
+            chunks,
+            changes,
+            tickets,
+            own_address,
+            node,
+            served,
+            exposure,
+            neighbours,
+            ..
         } = config;
-        Server { world, catalogue, served, chunks, changes, tickets, own_address, node, neighbours }
+        Server { world, catalogue, served, chunks, changes, tickets, own_address, node, exposure, neighbours }
     }
 
     /// Looks up a name. The caller has passed a read barrier.

@@ -1,14 +1,16 @@
-//! Reads the settings of the cluster.
+//! Reads the settings and the root certificates of the cluster.
 
+use gossamer_proto::exposure::Settings;
 use gossamer_proto::setting::{Setting, TextSetting};
 use gossamer_proto::v1::{self, outcome};
 use gossamer_registry::without_password;
 
-use crate::steal::Answer;
+use crate::exposure::Reader;
+use crate::steal::answer::{Answer, unavailable};
 use crate::storage::catalogue::Catalogue;
 
 /// Returns all settings with their current values. The caller has passed a read barrier.
-pub(super) fn settings(catalogue: &Catalogue) -> Answer {
+pub(super) fn settings(catalogue: &Catalogue, in_effect: &Settings) -> Answer {
     let number = |setting: Setting| v1::SettingValue {
         key: setting.key().to_owned(),
         value: catalogue.setting(setting),
@@ -22,6 +24,12 @@ pub(super) fn settings(catalogue: &Catalogue) -> Answer {
             TextSetting::Chunks | TextSetting::HookTargets | TextSetting::Topics | TextSetting::S3Domains => {
                 text
             }
+            TextSetting::Lan
+            | TextSetting::S3
+            | TextSetting::Mqtt
+            | TextSetting::Mdns
+            | TextSetting::Names
+            | TextSetting::Address => in_effect.get(setting).to_owned(),
             TextSetting::Registry => without_password(&text),
             TextSetting::RegistryKey => String::new(),
         };
@@ -29,4 +37,12 @@ pub(super) fn settings(catalogue: &Catalogue) -> Answer {
     };
     let settings = Setting::ALL.into_iter().map(number).chain(TextSetting::ALL.into_iter().map(text));
     Answer::Done(outcome::Kind::Settings(v1::SettingValues { settings: settings.collect() }))
+}
+
+/// Returns the root certificates. The caller has passed a read barrier.
+pub(super) fn roots(reader: &Reader) -> Answer {
+    match reader.stored() {
+        Some(stored) => Answer::Done(outcome::Kind::Roots(stored.roots)),
+        None => unavailable("this node is about to get the catalogue"),
+    }
 }

@@ -35,7 +35,7 @@ use gossamer_proto::limits::{TREE_ANSWER, TREE_BEAT};
 use gossamer_proto::v1::tree_client::TreeClient;
 use gossamer_proto::v1::{JoinParentRequest, TreePulse, Whereabouts};
 use gossamer_world::World;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
@@ -45,7 +45,7 @@ use crate::raft;
 use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::nodes::Nodes;
 use crate::storage::position::Position;
-use position::{Call, TreePosition};
+use position::{Call, Notice, TreePosition};
 
 /// What the tree needs from its node.
 #[derive(Clone)]
@@ -72,6 +72,8 @@ struct TreeInner {
     /// Signals that calls have to be made.
     calls: Notify,
     began: Instant,
+    /// Receives the notice of each pulse.
+    notices: watch::Sender<Notice>,
 }
 
 /// Result of a call.
@@ -93,7 +95,13 @@ impl Tree {
     /// Creates the tree for a node that has no place yet.
     pub fn new(config: Config) -> Self {
         let position = Mutex::new(TreePosition::new(config.raft.id(), config.capacity, TREE_BEAT));
-        Tree(Arc::new(TreeInner { config, position, calls: Notify::new(), began: Instant::now() }))
+        Tree(Arc::new(TreeInner {
+            config,
+            position,
+            calls: Notify::new(),
+            began: Instant::now(),
+            notices: watch::Sender::default(),
+        }))
     }
 
     /// Maintains the node's place until shutdown.
@@ -146,6 +154,17 @@ impl Tree {
     /// On the leader, returns all nodes that have a place. Empty until every node has been tried.
     pub fn present(&self) -> Vec<u64> {
         self.position().present()
+    }
+
+    /// Returns a channel with the leader's notice, which signals each pulse.
+    pub fn notices(&self) -> watch::Receiver<Notice> {
+        self.0.notices.subscribe()
+    }
+
+    /// On the leader, sets the notice of the next pulses.
+    pub fn announce(&self, notice: Notice) {
+        self.position().announce(notice);
+        self.0.notices.send_replace(notice);
     }
 
     fn position(&self) -> MutexGuard<'_, TreePosition> {
@@ -215,6 +234,9 @@ impl Tree {
     fn pulsed(&self, pulse: TreePulse) -> Whereabouts {
         let whereabouts = self.position().pulsed(pulse, self.now());
         self.0.calls.notify_one();
+        if !whereabouts.elsewhere {
+            self.0.notices.send_replace(self.position().notice());
+        }
         let applied = self.0.config.raft.view().borrow().applied;
         Whereabouts { applied: applied.map(Into::into), ..whereabouts }
     }

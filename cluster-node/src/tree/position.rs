@@ -21,6 +21,15 @@ pub enum Call {
     JoinParent,
 }
 
+/// What the leader tells all nodes with its pulses.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Notice {
+    /// The node that answers to the cluster's names and floating address.
+    pub address_owner: Option<u64>,
+    /// Unix time by the voters' clocks, a moment ago.
+    pub agreed_ms: Option<u64>,
+}
+
 /// The position of a node: its parent and the nodes below it. Time is counted from any fixed moment.
 #[derive(Debug)]
 pub struct TreePosition {
@@ -82,6 +91,18 @@ impl TreePosition {
         self.children().flat_map(below).collect()
     }
 
+    /// Returns the notice of the newest pulse.
+    pub fn notice(&self) -> Notice {
+        let known = |number| (number > 0).then_some(number);
+        Notice { address_owner: known(self.newest.address_owner), agreed_ms: known(self.newest.agreed_ms) }
+    }
+
+    /// On the leader, sets the notice of the next pulses. Until then, it repeats that of its predecessor.
+    pub fn announce(&mut self, notice: Notice) {
+        self.newest.address_owner = notice.address_owner.unwrap_or_default();
+        self.newest.agreed_ms = notice.agreed_ms.unwrap_or_default();
+    }
+
     /// Takes the messages that have to be sent now.
     pub fn calls(&mut self) -> Vec<(u64, Call)> {
         std::mem::take(&mut self.calls)
@@ -115,7 +136,19 @@ impl TreePosition {
         }
         let number = if begins { 1 } else { self.newest.number + 1 };
         self.parent = None;
-        self.take(TreePulse { term, number, leader: self.id, below: members, ..TreePulse::default() }, now);
+        let TreePulse { address_owner, agreed_ms, .. } = self.newest;
+        self.take(
+            TreePulse {
+                term,
+                number,
+                leader: self.id,
+                below: members,
+                address_owner,
+                agreed_ms,
+                ..TreePulse::default()
+            },
+            now,
+        );
     }
 
     /// Returns when this node has to ask for a place if it does not lead and hears no pulse until then.

@@ -161,7 +161,10 @@ impl Broker {
     pub fn address(&self, host: &str) -> Option<String> {
         let served = self.0.served.lock().unwrap_or_else(PoisonError::into_inner);
         let is_here = is_loopback(host);
-        let reached = served.iter().find(|at| is_here || !at.ip().to_canonical().is_loopback())?;
+        let reached = served
+            .iter()
+            .filter(|at| is_here || !at.ip().to_canonical().is_loopback())
+            .min_by_key(|at| at.port())?;
         Some(format!("{host}:{}", reached.port()))
     }
 
@@ -207,10 +210,11 @@ impl Broker {
                 slots.room().await;
                 bound.accept_plain().await
             };
-            let Some(accepted) = shutdown.run_until_cancelled(next).await else { return };
+            let Some(accepted) = shutdown.run_until_cancelled(next).await else { break };
             let Some(slot) = slots.take(accepted.from().ip(), Instant::now()) else { continue };
             tokio::spawn(receive(self.0.clone(), accepted, certificate.clone(), slot));
         }
+        self.0.served.lock().unwrap_or_else(PoisonError::into_inner).retain(|at| *at != bound.addr());
     }
 
     /// Serves the broker of another node, which has proven that it belongs to the cluster. `expect` refuses calls that are meant for

@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use gossamer_client::memory::{Memory, Room};
 use gossamer_client::{Client, Config, ConnectError, Object};
+use gossamer_proto::exposure::Exposure;
 use gossamer_world::World;
-use hyper::HeaderMap;
+use hyper::http::request::Parts;
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
 use tokio::time::timeout;
 
+use crate::Transport;
 use crate::address::KnownHosts;
 use crate::auth::Accounts;
 use crate::bucket::Buckets;
@@ -33,8 +35,7 @@ const MEMORY_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Gateway {
     pub(crate) world: World,
-    /// Whether clients use HTTPS.
-    pub(crate) is_encrypted: bool,
+    pub(crate) exposure: watch::Receiver<Exposure>,
     pub(crate) accounts: Accounts,
     pub(crate) buckets: Buckets,
     pub(crate) hosts: KnownHosts,
@@ -55,13 +56,13 @@ impl Gateway {
         let buckets = Buckets::new(accounts.member().clone());
         let (memory, documents) =
             (Memory::new(MAX_TRANSFERS, SPARE_CHUNKS), Semaphore::new(MAX_CONCURRENT_DOCUMENTS));
-        let (is_encrypted, rechunk_jobs) = (false, RechunkJobs::default());
+        let (exposure, rechunk_jobs) = (watch::Sender::default().subscribe(), RechunkJobs::default());
         let hosts = KnownHosts::new(accounts.member().clone(), &world.host_name());
         let parsers = Arc::new(Semaphore::new(MAX_PARSERS));
         Ok(Gateway {
             metrics: RequestMetrics::published_in(&world.metrics),
             world,
-            is_encrypted,
+            exposure,
             accounts,
             buckets,
             hosts,
@@ -73,10 +74,12 @@ impl Gateway {
         })
     }
 
-    /// The URL of a path, as the client that has sent `headers` can use it.
-    pub(crate) fn url(&self, headers: &HeaderMap, path: &str) -> String {
+    /// The URL of a path, as the client that has sent this request can use it.
+    pub(crate) fn url(&self, request: &Parts, path: &str) -> String {
+        let headers = &request.headers;
         // A proxy in front of the gateway says what its clients use.
-        let is_encrypted = self.is_encrypted || header(headers, "x-forwarded-proto") == Some("https");
+        let is_encrypted = request.extensions.get() == Some(&Transport::Tls)
+            || header(headers, "x-forwarded-proto") == Some("https");
         let scheme = if is_encrypted { "https" } else { "http" };
         header(headers, "host").map_or_else(|| path.to_owned(), |host| format!("{scheme}://{host}{path}"))
     }

@@ -49,13 +49,14 @@ use std::time::Duration;
 
 use gossamer_client::{Config, ConnectError};
 use gossamer_proto::certificate::Certificate;
+use gossamer_proto::exposure::Exposure;
 use gossamer_proto::listener::{Bound, ConnectionSlots};
 use gossamer_proto::outside::Outside;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -78,61 +79,94 @@ const MAX_HEAD_BYTES: usize = 64 << 10;
 /// How long a client may take to send the head of a request, and for the handshake of TLS.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Serves requests until shutdown. `config` must have the credentials of a cluster member. Without a certificate, requests come by plain
-/// HTTP. `day` is how long a day of lifecycle rules is.
-pub async fn serve(
+/// The gateway of a machine. Its listener may be closed and replaced, while its connections and limits stay.
+pub struct Server {
+    gateway: Arc<Gateway>,
     config: Config,
-    bound: Bound,
     certificate: Option<Arc<Certificate>>,
     day: Duration,
-    shutdown: CancellationToken,
-) -> Result<(), ConnectError> {
-    let mut gateway = Gateway::new(config.clone())?;
-    gateway.is_encrypted = certificate.is_some();
-    let gateway = Arc::new(gateway);
-    let rules = lifecycle::work::run(config, day);
-    tokio::spawn(shutdown.clone().run_until_cancelled_owned(rules));
-    let warnings = address::warning::end_when_settled(gateway.clone());
-    tokio::spawn(shutdown.clone().run_until_cancelled_owned(warnings));
-    let (permits, slots) = (
-        Arc::new(Semaphore::new(MAX_CONNECTIONS)),
-        ConnectionSlots::new(MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS)
-            .with_alerts(&gateway.world.alerts, "S3"),
-    );
-    loop {
-        let next = async {
-            let permit = permits.clone().acquire_owned().await;
-            (permit, bound.accept_plain().await)
-        };
-        let Some((permit, accepted)) = shutdown.run_until_cancelled(next).await else { return Ok(()) };
-        let from = accepted.from().ip();
-        let Some(slot) = slots.take(from) else { continue };
-        let stream = Outside::new(accepted.into_stream());
-        let served = connection(gateway.clone(), from, stream, certificate.clone());
-        let served = shutdown.clone().run_until_cancelled_owned(served);
-        tokio::spawn(async move {
-            served.await;
-            // The count for the address is released first, so that the next connection is not refused when it gets the permit.
-            drop((slot, permit));
-        });
+    permits: Arc<Semaphore>,
+    slots: ConnectionSlots,
+}
+
+/// How the requests of a connection travel. Each has it among its extensions.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Transport {
+    Tls,
+    PlainLoopback,
+    PlainNetwork,
+}
+
+impl Server {
+    /// `config` must have the credentials of a cluster member. With a certificate, the port also speaks TLS. `day` is how long a day of
+    /// lifecycle rules is.
+    pub fn new(
+        config: Config,
+        certificate: Option<Arc<Certificate>>,
+        exposure: watch::Receiver<Exposure>,
+        day: Duration,
+    ) -> Result<Server, ConnectError> {
+        let mut gateway = Gateway::new(config.clone())?;
+        gateway.exposure = exposure;
+        let slots = ConnectionSlots::new(MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS)
+            .with_alerts(&gateway.world.alerts, "S3");
+        let permits = Arc::new(Semaphore::new(MAX_CONNECTIONS));
+        Ok(Server { gateway: Arc::new(gateway), config, certificate, day, permits, slots })
+    }
+
+    /// Accepts connections, and carries out lifecycle rules, until `stop`. [`Bound::with_end`] ends the connections.
+    pub async fn serve(&self, bound: Bound, stop: CancellationToken) {
+        let rules = lifecycle::work::run(self.config.clone(), self.day);
+        tokio::spawn(stop.clone().run_until_cancelled_owned(rules));
+        let warnings = address::warning::end_when_settled(self.gateway.clone());
+        tokio::spawn(stop.clone().run_until_cancelled_owned(warnings));
+        loop {
+            let next = async {
+                let permit = self.permits.clone().acquire_owned().await;
+                (permit, bound.accept_plain().await)
+            };
+            let Some((permit, accepted)) = stop.run_until_cancelled(next).await else { return };
+            let from = accepted.from().ip();
+            let Some(slot) = self.slots.take(from) else { continue };
+            let stream = Outside::new(accepted.into_stream());
+            let served = connection(self.gateway.clone(), from, stream, self.certificate.clone());
+            tokio::spawn(async move {
+                served.await;
+                // The count for the address is released first, so that the next connection is not refused when it gets the permit.
+                drop((slot, permit));
+            });
+        }
     }
 }
 
 async fn connection(
     gateway: Arc<Gateway>,
     from: IpAddr,
-    stream: Outside,
+    mut stream: Outside,
     certificate: Option<Arc<Certificate>>,
 ) {
-    let Some(certificate) = certificate else { return requests(gateway, stream).await };
+    let Ok(Ok(is_tls)) = timeout(HEAD_TIMEOUT, stream.begins_with_tls()).await else { return };
+    let Some(certificate) = certificate.filter(|_| is_tls) else {
+        let transport = if from.to_canonical().is_loopback() {
+            Transport::PlainLoopback
+        } else {
+            Transport::PlainNetwork
+        };
+        return requests(gateway, stream, transport).await;
+    };
     let accepting = certificate.accept(from, stream);
     if let Ok(Ok(stream)) = timeout(HEAD_TIMEOUT, Box::pin(accepting)).await {
-        requests(gateway, stream).await;
+        requests(gateway, stream, Transport::Tls).await;
     }
 }
 
-async fn requests(gateway: Arc<Gateway>, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) {
-    let service = service_fn(move |request| {
+async fn requests(
+    gateway: Arc<Gateway>,
+    stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
+    transport: Transport,
+) {
+    let service = service_fn(move |mut request: hyper::Request<_>| {
+        request.extensions_mut().insert(transport);
         let gateway = gateway.clone();
         async move { Ok::<_, Infallible>(Box::pin(request::answer(&gateway, request)).await) }
     });
@@ -171,7 +205,7 @@ mod tests {
             drop(client);
             asked
         };
-        let served = timeout(Duration::from_secs(5), requests(gateway.clone(), stream));
+        let served = timeout(Duration::from_secs(5), requests(gateway.clone(), stream, Transport::Tls));
         let (served, _asked) = tokio::join!(served, leave);
         served.unwrap();
         let metrics = gateway.world.metrics.scrape().to_string();
@@ -190,7 +224,7 @@ mod tests {
             client.read_exact(&mut status).await.unwrap();
             status
         };
-        let served = timeout(Duration::from_secs(5), requests(gateway, stream));
+        let served = timeout(Duration::from_secs(5), requests(gateway, stream, Transport::Tls));
         let (served, status) = tokio::join!(served, send);
         served.unwrap();
         assert_eq!(&status, b"HTTP/1.1 403");
@@ -204,7 +238,7 @@ mod tests {
         let head = b"PUT / HTTP/1.1\r\nhost: s3\r\nexpect: 100-continue\r\ncontent-length: 9\r\n\r\n";
         client.write_all(head).await.unwrap();
         let mut answer = String::new();
-        let served = timeout(Duration::from_secs(5), requests(gateway, stream));
+        let served = timeout(Duration::from_secs(5), requests(gateway, stream, Transport::Tls));
         let (served, read) = tokio::join!(served, client.read_to_string(&mut answer));
         served.unwrap();
         read.unwrap();

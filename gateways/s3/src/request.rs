@@ -22,7 +22,7 @@ use crate::gateway::Gateway;
 use crate::metrics::Measurement;
 use crate::operation::{self, Operation};
 use crate::text::{Query, header};
-use crate::{acl, form, late, rights, route, skew};
+use crate::{Transport, acl, form, late, rights, route, skew};
 
 /// What an answer needs to know about its request.
 #[derive(Clone)]
@@ -80,6 +80,13 @@ async fn handle(
     receipt: &Receipt,
     measurement: &mut Measurement<'_>,
 ) -> Result<Response<Body>, S3Error> {
+    if parts.extensions.get() == Some(&Transport::PlainNetwork)
+        && !gateway.exposure.borrow().is_plain_s3_allowed
+    {
+        return Err(S3Error::request(
+            "this connection is not encrypted: use https://, or `gossamer config set lan plain` if the network is safe",
+        ));
+    }
     let query = Query::parse(parts.uri.query().unwrap_or_default())?;
     let address = address::of(gateway, &parts, &query).await?;
     Span::current().record("bucket", address.bucket.as_str());

@@ -73,6 +73,14 @@ function name(machines) {
   }
 }
 
+/**
+ * Whether the page was opened by a name or the floating address of the cluster, which moves to another machine by itself.
+ * @returns {boolean}
+ */
+export function isAtCluster() {
+  return (now.cluster?.urls ?? []).some((url) => new URL(url).host === location.host);
+}
+
 function byAddress(cluster) {
   return cluster.machines.find((machine) => machine.http && new URL(machine.http).host === location.host)?.id ?? null;
 }

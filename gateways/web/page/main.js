@@ -7,7 +7,7 @@ import { signedOut } from './api.js';
 import * as cluster from './cluster.js';
 import { open } from './dialog.js';
 import { coded, el, say } from './elements.js';
-import { follow, now, start } from './health.js';
+import { follow, isAtCluster, now, start } from './health.js';
 import { CHANGED, mayAnywhere, refresh, signInPanel, session, signOut } from './session.js';
 
 const $ = (id) => document.getElementById(id);
@@ -155,6 +155,7 @@ function away(answer, base, home) {
  * their pages.
  */
 function hidden(answer, home) {
+  if (isAtCluster()) return [`If other machines are running, one of them takes over ${location.hostname}, and this page goes on by itself.`];
   const others = (answer?.machines ?? []).filter((machine) => machine.http && machine.id !== home);
   if (location.protocol !== 'https:' || !others.length) return [];
   return ['From here, the browser asks only machines whose certificate it trusts. Others may answer at ', others.map(({ http }, index) => [index > 0 && ', ', pageAt(http)]), '.'];

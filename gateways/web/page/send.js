@@ -5,7 +5,7 @@
 
 import { ask, Problem, problem, unreachable, usualHeaders } from './api.js';
 import { encoded } from './format.js';
-import { follow, now } from './health.js';
+import { follow, isAtCluster, now } from './health.js';
 
 /** Files up to this size are sent in one request. */
 const WHOLE_BYTES = 8 * 1024 * 1024;
@@ -30,7 +30,7 @@ const MOVING_MS = 2000;
  * Aborts requests to a machine that no longer answers, if another one can take them. Otherwise they would hang until `STALLED_MS` is over.
  */
 follow(() => {
-  if (now.base === null || !now.cluster.takes_uploads) return;
+  if (now.base === null ? !isAtCluster() : !now.cluster.takes_uploads) return;
   const since = performance.now() - MOVING_MS;
   for (const request of running) if (request.base !== now.base && request.moved < since) request.abort();
 });

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use gossamer_client::best_informed;
+use gossamer_client::endpoints::{Endpoint, Endpoints, Reach, machine_host};
 use gossamer_proto::channel::Body;
 use gossamer_proto::outage::{is_heard, replicas};
 use gossamer_proto::v1::{Description, NodeReport, NodeState};
@@ -31,6 +32,8 @@ struct ClusterResponse<'a> {
     version: &'a str,
     health: Health,
     machines: Vec<Machine<'a>>,
+    /// The URLs of the page that outlive each machine, the best one first.
+    urls: Vec<String>,
     files: Files,
     can_lose: usize,
     /// Whether this connection may carry uploads: nobody else can read it, or `--plain` says that this does not matter.
@@ -104,7 +107,8 @@ impl Page {
             version: env!("CARGO_PKG_VERSION"),
             can_lose: health.can_lose,
             health,
-            machines: machines(&description),
+            machines: machines(&description, peer),
+            urls: cluster_urls(&description),
             files: Files { count: best.map_or(0, |report| report.files), bytes: stored.unwrap_or_default() },
             takes_uploads: self.check_private(peer).is_ok(),
         }))
@@ -117,14 +121,15 @@ pub(crate) fn reports(description: &Description) -> impl Iterator<Item = &NodeRe
 }
 
 /// All members, and any other nodes that are connected.
-fn machines(description: &Description) -> Vec<Machine<'_>> {
+fn machines(description: &Description, peer: Peer) -> Vec<Machine<'_>> {
     let voters = best_informed(description).map(|best| &best.voters[..]).unwrap_or_default();
     let members: Vec<u64> = voters.iter().copied().chain(replicas(description)).collect();
     let last = reports(description).map(|report| report.last_log_index).max().unwrap_or_default();
     let heard = description.nodes.iter().filter_map(|node| Some((node, node.report.as_ref()?)));
     // A machine that was replaced or removed is not shown as missing.
     let heard = heard.filter(|(node, report)| node.connected || members.contains(&report.id));
-    let mut all: Vec<Machine<'_>> = heard.map(|(node, report)| machine(node, report, voters, last)).collect();
+    let mut all: Vec<Machine<'_>> =
+        heard.map(|(node, report)| machine(node, report, voters, last, peer)).collect();
     for id in members {
         if all.iter().all(|machine| machine.id != id) {
             all.push(silent(id, voters));
@@ -132,6 +137,22 @@ fn machines(description: &Description) -> Vec<Machine<'_>> {
     }
     all.sort_by_key(|machine| machine.id);
     all
+}
+
+fn cluster_urls(description: &Description) -> Vec<String> {
+    let page = Endpoints::of(description).page;
+    let with = |reach| page.iter().filter(move |endpoint| endpoint.reach == reach);
+    with(Reach::Name).chain(with(Reach::Floating)).map(Endpoint::url).collect()
+}
+
+/// Where the browser at `peer` finds the page of a machine. It hardly trusts the cluster's root for addresses, so that is only used where
+/// an encrypted page could not reach an unencrypted one anyway.
+fn page_url(report: &NodeReport, peer: Peer) -> Option<String> {
+    let port = u16::try_from(report.page_port).ok().filter(|port| *port > 0)?;
+    let speaks_tls =
+        report.services.as_ref().and_then(|services| services.page).is_some_and(|page| page.encrypted);
+    let is_encrypted = report.page_encrypted || (speaks_tls && peer.is_encrypted);
+    Some(Endpoint { host: machine_host(report).to_owned(), port, is_encrypted, reach: Reach::Machine }.url())
 }
 
 fn role(id: u64, voters: &[u64]) -> &'static str {
@@ -143,9 +164,13 @@ fn silent(id: u64, voters: &[u64]) -> Machine<'static> {
     Machine { id, role: role(id, voters), ..Machine::default() }
 }
 
-fn machine<'a>(node: &NodeState, report: &'a NodeReport, voters: &[u64], last: u64) -> Machine<'a> {
-    let host = report.control_addr.rsplit_once(':').map_or("", |(host, _)| host);
-    let scheme = if report.page_encrypted { "https" } else { "http" };
+fn machine<'a>(
+    node: &NodeState,
+    report: &'a NodeReport,
+    voters: &[u64],
+    last: u64,
+    peer: Peer,
+) -> Machine<'a> {
     let leads = report.leading && node.connected;
     // The leader serves the voters and some others itself.
     let parent = if report.parent > 0 { report.parent } else { report.leader };
@@ -154,7 +179,7 @@ fn machine<'a>(node: &NodeState, report: &'a NodeReport, voters: &[u64], last: u
         id: report.id,
         address: Some(&report.control_addr),
         name: Some(report.host_name.as_str()).filter(|name| !name.is_empty()),
-        http: (report.page_port > 0).then(|| format!("{scheme}://{host}:{}", report.page_port)),
+        http: page_url(report, peer),
         role: if leads { "leader" } else { role(report.id, voters) },
         alive: node.connected,
         age_ms: Some(node.age_ms),

@@ -1,6 +1,7 @@
 //! Refuses requests that other websites make a browser send.
 //!
-//! - `Host` has to be an address or a name of this machine. Otherwise a website could point its own name at this machine (DNS rebinding),
+//! - `Host` has to be an address or a name of this machine or its cluster.
+//!   Otherwise a website could point its own name at this machine (DNS rebinding),
 //!   and count as the same origin. Over TLS, the certificate rules that out.
 //! - Requests that change something come from this page: `Origin` is `Host`, and a header is set that other pages may not set.
 //! - Other machines of the cluster serve the same page. What such a page may read here is named in [`Cors`].
@@ -8,9 +9,11 @@
 use std::net::IpAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use gossamer_client::endpoints::machine_host;
+use gossamer_proto::domain;
+use gossamer_proto::exposure::Exposure;
 use gossamer_proto::v1::Description;
 use gossamer_queue_server::Peer;
-use gossamer_world::World;
 use hyper::header::{
     ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIGIN,
     ACCESS_CONTROL_MAX_AGE, HOST, HeaderName, HeaderValue, ORIGIN, VARY,
@@ -18,6 +21,7 @@ use hyper::header::{
 use hyper::http::request::Parts;
 use hyper::http::uri::Authority;
 use hyper::{HeaderMap, StatusCode};
+use tokio::sync::watch;
 
 use crate::refusal::Refusal;
 
@@ -40,16 +44,25 @@ pub(crate) enum Cors {
 
 /// Knows the names of this machine, and those of the others.
 pub(crate) struct Guard {
-    names: Vec<String>,
+    exposure: watch::Receiver<Exposure>,
     /// The names of all machines, as they were last reported.
     reported: Mutex<Vec<String>>,
 }
 
 impl Guard {
-    /// `names` are those under which others reach this machine. Blocks for a moment.
-    pub(crate) fn new(world: &World, names: Vec<String>) -> Self {
-        let names = names.into_iter().chain([world.host_name()]).filter(|name| !name.is_empty());
-        Guard { names: names.map(|name| name.to_ascii_lowercase()).collect(), reported: Mutex::default() }
+    pub(crate) fn new(exposure: watch::Receiver<Exposure>) -> Self {
+        Guard { exposure, reported: Mutex::default() }
+    }
+
+    fn is_own(&self, host: &str) -> bool {
+        is_machine(host, &self.exposure.borrow().names)
+    }
+
+    /// Whether a host may stand for a bucket. S3 serves uploaded HTML there, which must not share a host with the page.
+    fn is_for_buckets(&self, host: &str) -> bool {
+        let (host, exposure) = (host.trim_end_matches('.').to_ascii_lowercase(), self.exposure.borrow());
+        !exposure.names.contains(&host)
+            && exposure.settings.names().iter().any(|name| domain::is_below(&host, name))
     }
 
     /// Learns under which names browsers reach the machines of the cluster.
@@ -57,7 +70,7 @@ impl Guard {
         let reports = description.nodes.iter().filter_map(|node| node.report.as_ref());
         let names = reports.flat_map(|report| {
             let host = report.control_addr.rsplit_once(':').map_or("", |(host, _)| host);
-            [host, &report.host_name].map(str::to_ascii_lowercase)
+            [host, machine_host(report), &report.host_name].map(str::to_ascii_lowercase)
         });
         let names = names.filter(|name| !name.is_empty()).collect();
         *self.reported() = names;
@@ -73,11 +86,16 @@ impl Guard {
         let host =
             host(parts).and_then(|authority| Some(authority.parse::<Authority>().ok()?.host().to_owned()));
         match host {
+            Some(host) if self.is_for_buckets(&host) => {
+                let why =
+                    "hosts below the name of the cluster are for S3; open the page with that name itself";
+                Err(Refusal::denied(why).with_status(StatusCode::MISDIRECTED_REQUEST))
+            }
             Some(_) if peer.is_encrypted => Ok(()),
-            Some(host) if is_machine(&host, &self.names) => Ok(()),
+            Some(host) if self.is_own(&host) => Ok(()),
             _ => {
-                let why = "this machine answers only to its address, to localhost and to its own name; open the page with one of them. If \
-                           the machine was renamed, restart gossamer there";
+                let why = "this machine answers only to its address, to localhost and to its own and the cluster's names; open the page \
+                           with one of them, or add this one with `gossamer config set names`";
                 Err(Refusal::denied(why).with_status(StatusCode::MISDIRECTED_REQUEST))
             }
         }
@@ -115,7 +133,7 @@ impl Guard {
                 let authority = origin.split_once("://").and_then(|(_, host)| host.parse::<Authority>().ok());
                 authority.is_some_and(|authority| {
                     let host = authority.host();
-                    is_machine(host, &self.names) || is_machine(host, &self.reported())
+                    self.is_own(host) || is_machine(host, &self.reported())
                 })
             }),
         };
@@ -143,7 +161,7 @@ fn is_machine(host: &str, names: &[String]) -> bool {
     let bare = host.strip_suffix(".local").unwrap_or(&host);
     host.parse::<IpAddr>().is_ok()
         || host == "localhost"
-        || names.iter().any(|name| *name == host || name == bare)
+        || names.iter().any(|name| domain::matches(name, &host) || name == bare)
 }
 
 /// Whether a connection is encrypted, or stays on this machine.
@@ -174,11 +192,17 @@ mod tests {
         request.body(()).unwrap().into_parts().0
     }
 
+    fn guard(names: &[&str]) -> Guard {
+        let mut exposure =
+            Exposure { names: names.iter().map(ToString::to_string).collect(), ..Exposure::default() };
+        exposure.settings.default_name = "lab.local".to_owned();
+        Guard::new(watch::channel(exposure).1)
+    }
+
     /// Addresses and own names are this machine. A name on the web is not, whatever it resolves to and however it looks.
     #[test]
     fn hosts() {
-        let names = vec!["lab-1".to_owned(), "nas.example".to_owned()];
-        let guard = Guard { names, reported: Mutex::default() };
+        let guard = guard(&["lab-1", "nas.example"]);
         let peer = |is_encrypted| Peer { addr: ([10, 0, 0, 2], 5).into(), is_encrypted };
         for good in [
             "10.0.0.1:4069",
@@ -201,6 +225,7 @@ mod tests {
         ] {
             assert!(guard.check_host(&parts(&[("host", bad)]), peer(false)).is_err(), "{bad}");
         }
+        assert!(guard.check_host(&parts(&[("host", "Photos.lab.local.:4069")]), peer(true)).is_err());
         assert!(guard.check_host(&parts(&[]), peer(true)).is_err());
         assert!(guard.check_host(&parts(&[("host", "files.example.org")]), peer(true)).is_ok());
     }
@@ -208,7 +233,7 @@ mod tests {
     /// The page of another machine may read the state of the cluster, also if it was opened by the name of that machine.
     #[test]
     fn pages_of_machines() {
-        let guard = Guard { names: vec!["lab-1".to_owned()], reported: Mutex::default() };
+        let guard = guard(&["lab-1"]);
         let (control_addr, host_name) = ("nas.example:4168".to_owned(), "Lab-2".to_owned());
         let report = Some(NodeReport { control_addr, host_name, ..NodeReport::default() });
         let nodes = vec![NodeState { report, ..NodeState::default() }];

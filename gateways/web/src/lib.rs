@@ -6,7 +6,7 @@
 //!   cluster for each key
 //! - `second_secret`: keeps other servers on the same host out; `sign_outs`: sessions that have ended
 //! - `revocable`: ends the requests that have begun under a former token
-//! - `cluster`, `history`: the current and past state of the cluster, for everybody
+//! - `cluster`, `history`: the current and past state of the cluster, for everybody; `trust`: its root certificates
 //! - `files`: lists, reads, stores, moves and removes files; `uploads`: large ones in parts; `tickets`: one
 //!   file at any machine; `links`: one file for somebody without a key
 //! - `topics`, `settings`, `keys`, `join`: the rest
@@ -29,6 +29,7 @@ mod cluster;
 mod files;
 mod guard;
 mod history;
+mod html;
 mod join;
 mod keys;
 mod links;
@@ -43,6 +44,7 @@ mod settings;
 mod sign_outs;
 mod tickets;
 mod topics;
+mod trust;
 mod uploads;
 mod words;
 

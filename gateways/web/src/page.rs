@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use gossamer_client::memory::{Memory, Room};
 use gossamer_client::{ConnectError, parts};
+use gossamer_proto::exposure::Exposure;
 use gossamer_world::World;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::timeout;
 
 use crate::clients::Clients;
@@ -37,12 +38,8 @@ pub struct Config {
     pub client: gossamer_client::Config,
     /// What the command line provides.
     pub words: Arc<dyn Words>,
-    /// Names under which browsers reach this machine, beside its own.
-    pub names: Vec<String>,
-    /// Whether people may sign in from other machines without encryption.
-    pub is_plain_allowed: bool,
-    /// Whether browsers reach the page by HTTPS, too.
-    pub has_certificate: bool,
+    /// Under which names and with what encryption browsers reach this machine.
+    pub exposure: watch::Receiver<Exposure>,
 }
 
 /// The web page of a machine, with everything that its requests share.
@@ -55,8 +52,7 @@ pub struct Page {
     pub(crate) words: Arc<dyn Words>,
     pub(crate) cluster: DescriptionCache,
     pub(crate) history: History,
-    pub(crate) is_plain_allowed: bool,
-    pub(crate) has_certificate: bool,
+    pub(crate) exposure: watch::Receiver<Exposure>,
     memory: Memory,
     readers: Arc<Semaphore>,
     followers: Arc<Semaphore>,
@@ -65,7 +61,7 @@ pub struct Page {
 impl Page {
     /// Makes the page, which is served by a queue server. Must be called within a tokio runtime.
     pub fn new(config: Config) -> Result<Self, ConnectError> {
-        let Config { client, words, names, is_plain_allowed, has_certificate } = config;
+        let Config { client, words, exposure } = config;
         let world = client.world.clone();
         let client = gossamer_client::Config { patience: CLUSTER_TIMEOUT, ..client };
         let clients = Clients::new(client)?;
@@ -73,12 +69,11 @@ impl Page {
             sign_outs: SignOuts::new(&world, clients.member()),
             clients,
             seals: Seals::new(&world),
-            guard: Guard::new(&world, names),
+            guard: Guard::new(exposure.clone()),
             words,
             cluster: DescriptionCache::default(),
             history: History::default(),
-            is_plain_allowed,
-            has_certificate,
+            exposure,
             memory: Memory::new(MAX_TRANSFERS, SPARE_CHUNKS),
             readers: Arc::new(Semaphore::new(MAX_READERS)),
             followers: Arc::new(Semaphore::new(MAX_FOLLOWERS)),

@@ -91,8 +91,8 @@ fn cors(parts: &Parts) -> Cors {
 /// Whether there is anything at or below this path. Other paths get 404 whatever their `Host` is, because monitoring tools may use any name
 /// for this machine.
 fn is_known(path: &str) -> bool {
-    let folders = ["/api/", "/files/", "/page/", "/share/"];
-    matches!(path, "/" | "/tree") || folders.iter().any(|folder| path.starts_with(folder))
+    let folders = ["/api/", "/files/", "/page/", "/share/", "/trust/"];
+    matches!(path, "/" | "/tree" | "/trust") || folders.iter().any(|folder| path.starts_with(folder))
 }
 
 pub(crate) fn decoded(text: &str) -> Result<Cow<'_, str>, Refusal> {
@@ -121,6 +121,8 @@ impl Page {
         }
         match (method, path) {
             ("GET" | "HEAD", "/" | "/tree") => assets::get("index.html").ok_or_else(nothing_here),
+            ("GET" | "HEAD", "/trust") => self.show_trust().await,
+            ("GET" | "HEAD", _) if path.starts_with("/trust/") => self.root_file(path),
             ("GET", "/api/cluster") => self.show_cluster(call.peer).await,
             ("GET", "/api/history") => Ok(self.show_history()),
             ("GET", "/api/session") => self.show_session(call).await,

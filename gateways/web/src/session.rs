@@ -139,14 +139,16 @@ impl Session {
 impl Page {
     /// Whether keys may be used on this connection.
     fn may_sign_in(&self, peer: Peer) -> bool {
-        self.is_plain_allowed || is_private(peer)
+        self.exposure.borrow().is_plain_allowed || is_private(peer)
     }
 
     /// How to get a connection on which keys may be used.
     fn remedy(&self) -> &'static str {
-        match self.has_certificate {
+        match self.exposure.borrow().has_certificate {
             true => "use https://",
-            false => "give the machine a certificate with --cert and --key, or allow this with --plain",
+            false => {
+                "`gossamer config set lan tls` turns HTTPS on; or give the machine --cert and --key, or --plain"
+            }
         }
     }
 
@@ -237,7 +239,7 @@ impl Page {
             Err(refusal) if refusal.why == RefusalKind::SignedOut => {
                 let needs = match self.may_sign_in(call.peer) {
                     true => "key",
-                    false if self.has_certificate => "https",
+                    false if self.exposure.borrow().has_certificate => "https",
                     false => "tls",
                 };
                 SessionResponse { needs: Some(needs), ..SessionResponse::default() }

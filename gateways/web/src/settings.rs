@@ -1,6 +1,7 @@
 //! Settings of the whole cluster, as `gossamer config` has them. For owners of the token.
 
 use gossamer_proto::channel::Body;
+use gossamer_proto::setting::TextSetting;
 use hyper::{Response, StatusCode};
 use serde::Deserialize;
 
@@ -21,7 +22,13 @@ impl Page {
     pub(crate) async fn settings(&self, session: &Session) -> Result<Response<Body>, Refusal> {
         session.check_owner()?;
         let settings = session.client.settings().await?;
-        let shown: Vec<Setting> = settings.into_iter().map(|info| self.words.setting(info)).collect();
+        let mut shown: Vec<Setting> = settings.into_iter().map(|info| self.words.setting(info)).collect();
+        // Some defaults depend on the cluster.
+        for setting in shown.iter_mut().filter(|setting| setting.default.is_empty()) {
+            if let Some(text) = TextSetting::of_key(&setting.name) {
+                self.exposure.borrow().settings.default_of(text).clone_into(&mut setting.default);
+            }
+        }
         Ok(json(&shown))
     }
 

@@ -1,5 +1,7 @@
 //! A node, with its MQTT broker.
 
+use std::sync::Arc;
+
 use gossamer_cluster_node::config::Config as NodeConfig;
 use gossamer_cluster_node::enter::EnterError;
 use gossamer_cluster_node::folder::Folder;
@@ -14,6 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::broker::{self, BoundBroker};
 use super::registry;
 use crate::config::{MqttAt, Role, Tuning};
+use crate::exposure::Context;
 use crate::{Addresses, Config, Error, place};
 
 /// A node whose ports are bound.
@@ -74,10 +77,15 @@ impl Node {
     }
 
     /// Adds the node and its broker to `servers`, where they run until shutdown.
-    pub(crate) fn start(self, servers: &mut JoinSet<Result<(), Error>>, shutdown: &CancellationToken) {
+    pub(crate) fn start(
+        self,
+        context: &Arc<Context>,
+        servers: &mut JoinSet<Result<(), Error>>,
+        shutdown: &CancellationToken,
+    ) {
         let Node { mut config, mqtt, folder, control, data } = self;
         config.broker = Some(mqtt.broker.clone());
-        servers.spawn(broker::serve(mqtt, shutdown.clone()));
+        servers.spawn(broker::serve(mqtt, context.clone(), shutdown.clone()));
         let (dir, shutdown) = (folder.dir().to_owned(), shutdown.clone());
         servers.spawn(async move {
             match node::run(config, folder, control, data, shutdown).await {

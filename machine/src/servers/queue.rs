@@ -12,6 +12,7 @@ use gossamer_world::World;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::{DEFAULT_CLUSTER_NAME, Role};
+use crate::exposure::Context;
 use crate::place::{self, QUEUE_PORT, QUEUE_SERVER_DIR};
 use crate::{Addresses, Config, Error};
 
@@ -63,16 +64,11 @@ impl QueueServer {
         &mut self,
         client: gossamer_client::Config,
         machine: &Config,
+        context: &Context,
         shutdown: &CancellationToken,
     ) -> Result<(), Error> {
         let Some(words) = machine.words.clone() else { return Ok(()) };
-        let page = Page::new(gossamer_web::Config {
-            client,
-            words,
-            names: machine.advertise.iter().cloned().collect(),
-            is_plain_allowed: machine.plain,
-            has_certificate: machine.certificate.is_some(),
-        });
+        let page = Page::new(gossamer_web::Config { client, words, exposure: context.exposure.subscribe() });
         let page = Arc::new(page.map_err(Error::part)?);
         self.config.pages = Some(page.clone());
         tokio::spawn(shutdown.clone().run_until_cancelled_owned(async move { Box::pin(page.run()).await }));
@@ -90,7 +86,6 @@ fn config(world: &World, machine: &Config, trust: &Trust) -> queue_server::Confi
     let name = machine.cluster_name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME);
     let mut config = queue_server::Config::new(world.clone(), dir, name);
     config.insecure = trust.is_insecure();
-    config.certificate.clone_from(&machine.certificate);
     if let Some(token) = trust.token() {
         // Only the machine that has generated a token founds its cluster.
         config.cluster = Cluster::Join { name: token.name().to_owned(), id: *token.cluster() };

@@ -5,13 +5,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use gossamer_client::Config as ClientConfig;
-use gossamer_proto::certificate::Certificate;
-use gossamer_proto::listener::Bound;
 use gossamer_proto::trust::Trust;
-use gossamer_s3::{CLUSTER_TIMEOUT, DAY, PORT};
+use gossamer_s3::{CLUSTER_TIMEOUT, DAY, PORT, Server};
 use gossamer_world::World;
 use tokio_util::sync::CancellationToken;
 
+use crate::exposure::{Context, Listener, Port};
 use crate::place::{self, ProgramPort};
 use crate::{Config, Error};
 
@@ -19,28 +18,38 @@ use crate::{Config, Error};
 const S3: ProgramPort = ProgramPort { option: "--s3", port: PORT, encrypted_by: "--cert and --key" };
 
 /// A gateway that is about to serve.
-pub(crate) struct Gateway(pub(crate) Bound);
+pub(crate) struct Gateway(pub(crate) Listener);
 
 impl Gateway {
-    /// Binds the address of the gateway, if it is wanted.
-    pub(crate) async fn bind(world: &World, machine: &Config, trust: &Trust) -> Result<Option<Self>, Error> {
+    /// Binds the address of the gateway, if the user has asked for it.
+    pub(crate) async fn bind(world: &World, machine: &Config, trust: &Trust) -> Result<Self, Error> {
         if machine.ports.s3.is_none() {
-            return Ok(None);
+            return Ok(Gateway(Listener::closed(Port::S3)));
         }
         let at = S3.at(machine.ports.s3, machine.plain || machine.certificate.is_some(), trust)?;
-        Ok(Some(Gateway(place::bind(world, at, trust).await?)))
+        Ok(Gateway(Listener::open(Port::S3, at, place::bind(world, at, trust).await?)))
     }
 
-    /// Serves until shutdown. Content is read from the node `near` if possible.
+    /// Binds the usual port on loopback, or any free one.
+    pub(crate) async fn bind_loopback(world: &World) -> Result<Self, Error> {
+        let at = S3.at(None, false, &Trust::Loopback)?;
+        Ok(Gateway(Listener::open(Port::S3, at, place::bind_loopback(world, PORT).await?)))
+    }
+
+    /// Serves until shutdown, whenever S3 is on. Content is read from the node `near` if possible.
     pub(crate) async fn serve(
         self,
         client: ClientConfig,
         near: Arc<AtomicU64>,
-        certificate: Option<Arc<Certificate>>,
+        context: Arc<Context>,
         shutdown: CancellationToken,
     ) -> Result<(), Error> {
         let client = ClientConfig { near, patience: CLUSTER_TIMEOUT, ..client };
-        gossamer_s3::serve(client, self.0, certificate, day(), shutdown).await.map_err(Error::part)
+        let certificate = Some(context.certificate.clone());
+        let server =
+            Server::new(client, certificate, context.exposure.subscribe(), day()).map_err(Error::part)?;
+        self.0.run(context, |bound, stop| Box::pin(server.serve(bound, stop)), shutdown).await;
+        Ok(())
     }
 }
 

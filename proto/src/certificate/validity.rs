@@ -15,7 +15,7 @@ const MAX_NOTICE_S: u64 = 14 * DAY_S;
 pub(super) struct Validity {
     /// Unix time in seconds.
     pub(super) valid_s: RangeInclusive<u64>,
-    pub(super) has_alternative_names: bool,
+    pub(super) hosts: Vec<String>,
 }
 
 impl Validity {
@@ -40,7 +40,7 @@ impl Validity {
         } else if ends_s - now_s < notice_s {
             let fault = format!("ends in {}", span(ends_s - now_s));
             Some(Alert::warning(About::Certificate, "the certificate expires soon", next(&fault)))
-        } else if !self.has_alternative_names {
+        } else if self.hosts.is_empty() {
             let fault = "has no subjectAltName, so browsers and many programs refuse it";
             Some(Alert::warning(About::Certificate, "the certificate names no host", next(fault)))
         } else {
@@ -66,7 +66,7 @@ mod tests {
     /// A certificate is a problem outside its time, and a warning shortly before its end.
     #[test]
     fn through_its_life() {
-        let validity = Validity { valid_s: 10 * DAY_S..=100 * DAY_S, has_alternative_names: true };
+        let validity = Validity { valid_s: 10 * DAY_S..=100 * DAY_S, hosts: vec!["nas".to_owned()] };
         let at = |day| validity.alert(Path::new("a.pem"), day * DAY_S);
         assert_eq!((at(10), at(86)), (None, None));
         for (day, severity, text) in [

@@ -1,5 +1,6 @@
 //! What certificates and keys say about themselves. Nothing here checks a signature.
 
+use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
 use rustls::pki_types::PrivateKeyDer;
@@ -12,7 +13,8 @@ use x509_cert::der::oid::db::rfc5912::{
 };
 use x509_cert::der::oid::db::rfc8410::ID_ED_448;
 use x509_cert::der::{Decode, Encode, SliceReader};
-use x509_cert::ext::pkix::{BasicConstraints, ExtendedKeyUsage};
+use x509_cert::ext::pkix::name::GeneralName;
+use x509_cert::ext::pkix::{BasicConstraints, ExtendedKeyUsage, NameConstraints, SubjectAltName};
 use x509_cert::name::Name;
 
 /// The fields of a certificate of any version; rustls reads only version 3, and shows few of them.
@@ -27,6 +29,9 @@ pub(super) struct Fields {
     pub(super) is_authority: bool,
     pub(super) is_for_servers: bool,
     pub(super) has_alternative_names: bool,
+    /// The DNS names and IP addresses among them.
+    pub(super) hosts: Vec<String>,
+    pub(super) constraints: Option<NameConstraints>,
 }
 
 impl Fields {
@@ -36,7 +41,10 @@ impl Fields {
         let [from, until] = [signed.validity().not_before, signed.validity().not_after];
         let usages = signed.get_extension::<ExtendedKeyUsage>().ok()?;
         let mut extensions = signed.extensions().into_iter().flatten();
+        let alternatives = signed.get_extension::<SubjectAltName>().ok().flatten();
         Some(Fields {
+            hosts: alternatives.iter().flat_map(|(_, names)| &names.0).filter_map(host).collect(),
+            constraints: signed.get_extension().ok().flatten().map(|(_, constraints)| constraints),
             subject: signed.subject().clone(),
             issuer: signed.issuer().clone(),
             public_key: signed.subject_public_key_info().to_der().ok()?,
@@ -60,6 +68,21 @@ impl Fields {
     pub(super) fn common_name(&self) -> Option<String> {
         self.subject.common_name().ok().flatten().map(String::from)
     }
+}
+
+fn host(name: &GeneralName) -> Option<String> {
+    match name {
+        GeneralName::DnsName(name) => Some(name.as_str().to_ascii_lowercase()),
+        GeneralName::IpAddress(octets) => ip_address(octets.as_bytes()).map(|ip| ip.to_string()),
+        _ => None,
+    }
+}
+
+pub(super) fn ip_address(octets: &[u8]) -> Option<IpAddr> {
+    <[u8; 4]>::try_from(octets)
+        .map(IpAddr::from)
+        .or_else(|_| <[u8; 16]>::try_from(octets).map(IpAddr::from))
+        .ok()
 }
 
 /// The values that follow one another in DER, up to the first that is damaged.

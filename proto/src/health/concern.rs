@@ -119,6 +119,7 @@ pub(super) fn of_service(description: &Description, obstacles: Vec<Concern>) -> 
     concerns.extend(clocks_apart(description));
     concerns.extend(versions(&state.live));
     concerns.extend(level::waits(description, &state));
+    concerns.extend(trust::roots(state.best));
     concerns.extend(trust::unencrypted(&description.unencrypted_clients));
     concerns.extend(alerts);
     concerns.extend(spare(&state));

@@ -13,6 +13,7 @@ mod sample;
 
 use std::convert::Infallible;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use gossamer_proto::channel::{Body, full};
 use gossamer_proto::health::Health;
@@ -27,7 +28,7 @@ use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Notify;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::server::Server;
 use crate::{metrics, ready, supervisor};
@@ -42,6 +43,8 @@ const MAX_CONNECTIONS: usize = 64;
 const MAX_CONNECTIONS_PER_ADDRESS: usize = 48;
 /// Maximum size of a request's head in bytes. Content of files is read in pieces of this size, too.
 const MAX_HEAD_BYTES: usize = 64 << 10;
+/// How long encrypted connections outlast the certificate, so that the request that has switched it off gets its answer.
+const WITHDRAWAL_DELAY: Duration = Duration::from_secs(1);
 
 /// What the requests of one connection share.
 struct ConnectionContext<'a> {
@@ -111,7 +114,16 @@ async fn requests(server: &Server, accepted: Accepted, page_slots: &ConnectionSl
     }
     let Some(certificate) = &server.certificate else { return };
     match Box::pin(certificate.accept(addr.ip(), stream)).await {
-        Ok(stream) => Box::pin(serve_on(&context, stream)).await,
+        Ok(stream) => {
+            let withdrawn = async {
+                certificate.withdrawn().await;
+                sleep(WITHDRAWAL_DELAY).await;
+            };
+            tokio::select! {
+                () = Box::pin(serve_on(&context, stream)) => {}
+                () = withdrawn => {}
+            }
+        }
         Err(error) => tracing::debug!(%addr, %error, "a browser or monitor did not get through TLS"),
     }
 }

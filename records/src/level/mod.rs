@@ -47,6 +47,9 @@ pub const PUT_MANY: u32 = 2;
 /// The first level at which a cluster has domains below which host names stand for buckets.
 pub const S3_DOMAINS: u32 = 3;
 
+/// The first level at which a cluster has names, a floating address and certificate authorities.
+pub const ADDRESS: u32 = 3;
+
 /// The first level at which the log has the keys of standalone queue servers, and says whether a token has leaked.
 pub const LEAKS: u32 = 3;
 
@@ -117,7 +120,7 @@ const SECOND_RULES: Rules = Rules {
     ..FIRST_RULES
 };
 
-/// The rules of the third level, which has one more setting.
+/// The rules of the third level, which has more settings.
 const THIRD_RULES: Rules = Rules {
     settings: setting::Rules {
         texts: &[
@@ -127,6 +130,12 @@ const THIRD_RULES: Rules = Rules {
             TextSetting::RegistryKey,
             TextSetting::Topics,
             TextSetting::S3Domains,
+            TextSetting::Lan,
+            TextSetting::S3,
+            TextSetting::Mqtt,
+            TextSetting::Mdns,
+            TextSetting::Names,
+            TextSetting::Address,
         ],
         ..SECOND_RULES.settings
     },
@@ -198,13 +207,15 @@ pub const LEVELS: &[Level] = &[
         program: "0.3.0",
         fields: &[
             ("AddQueueServer", &[1, 2]),
+            ("Authority", &[1, 2, 3, 4]),
+            ("ChangeAuthorities", &[1, 2]),
             ("ChangeToken", &[3, 4]),
-            ("Command", &[19]),
+            ("Command", &[19, 40]),
             ("QueueServer", &[1, 2]),
             ("Retire", &[4]),
         ],
         outcomes: &[],
-        rows: b"",
+        rows: b"i",
         rules: THIRD_RULES,
     },
 ];

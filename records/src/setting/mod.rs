@@ -4,7 +4,9 @@ mod text;
 
 use std::ops::RangeInclusive;
 
-pub use text::{ENCRYPTED_CHUNKS, KEYS_FOR_TOPICS, OPEN_TOPICS, PLAIN_CHUNKS, TextSetting};
+pub use text::{
+    ENCRYPTED_CHUNKS, KEYS_FOR_TOPICS, OFF, ON, OPEN_TOPICS, PLAIN_CHUNKS, PLAIN_LAN, TLS_LAN, TextSetting,
+};
 
 use crate::{level, limits};
 
@@ -54,6 +56,12 @@ pub enum SettingError {
     /// The value is not one of those for `topics`.
     #[error("this is either {KEYS_FOR_TOPICS} or {OPEN_TOPICS}")]
     Topics,
+    /// The value is not one of those for `lan`.
+    #[error("this is {OFF}, {TLS_LAN} or {PLAIN_LAN}")]
+    Lan,
+    /// The value is not one of those for a switch.
+    #[error("this is either {ON} or {OFF}")]
+    Switch,
     /// The rate is so low that a pass would never end.
     #[error("scrub-rate must be at least 1MiB, or a large disk would take weeks")]
     TooSlow,
@@ -104,8 +112,20 @@ impl Rules {
                 "" | KEYS_FOR_TOPICS | OPEN_TOPICS => true,
                 _ => return Err(SettingError::Topics),
             },
+            TextSetting::Lan => match text {
+                "" | OFF | TLS_LAN | PLAIN_LAN => true,
+                _ => return Err(SettingError::Lan),
+            },
+            TextSetting::S3 | TextSetting::Mqtt | TextSetting::Mdns => match text {
+                "" | ON | OFF => true,
+                _ => return Err(SettingError::Switch),
+            },
             // Whether these are networks or names depends on the standard library, which nodes need not have in the same version.
-            TextSetting::HookTargets | TextSetting::Registry | TextSetting::S3Domains => {
+            TextSetting::HookTargets
+            | TextSetting::Registry
+            | TextSetting::S3Domains
+            | TextSetting::Names
+            | TextSetting::Address => {
                 if text.len() > self.text_bytes {
                     return Err(SettingError::TooLong(self.text_bytes));
                 }

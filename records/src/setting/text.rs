@@ -13,6 +13,15 @@ pub const KEYS_FOR_TOPICS: &str = "keys";
 /// The value of [`TextSetting::Topics`] that opens topics to clients without a key.
 pub const OPEN_TOPICS: &str = "open";
 
+/// The value that switches something on.
+pub const ON: &str = "on";
+/// The value that switches something off.
+pub const OFF: &str = "off";
+/// The value of [`TextSetting::Lan`] that admits other machines with TLS.
+pub const TLS_LAN: &str = "tls";
+/// The value of [`TextSetting::Lan`] that admits other machines with and without TLS.
+pub const PLAIN_LAN: &str = "plain";
+
 /// The settings that are texts. An empty text means that the setting is not set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TextSetting {
@@ -28,17 +37,35 @@ pub enum TextSetting {
     Topics,
     /// Domains below which a host name stands for a bucket: in lower case, without a final dot, and separated by commas.
     S3Domains,
+    /// How browsers and clients of S3 and MQTT on other machines are served: [`OFF`], [`TLS_LAN`] or [`PLAIN_LAN`].
+    Lan,
+    /// Whether machines serve S3: [`ON`] or [`OFF`].
+    S3,
+    /// Whether machines serve MQTT: [`ON`] or [`OFF`].
+    Mqtt,
+    /// Whether the cluster answers to its names below `.local`: [`ON`] or [`OFF`].
+    Mdns,
+    /// The DNS names of the cluster, in the form of [`TextSetting::S3Domains`].
+    Names,
+    /// The floating addresses: at most one of IPv4 and one of IPv6, separated by a comma.
+    Address,
 }
 
 impl TextSetting {
     /// All settings that are texts, in the order in which they are shown.
-    pub const ALL: [TextSetting; 6] = [
+    pub const ALL: [TextSetting; 12] = [
         TextSetting::Chunks,
         TextSetting::HookTargets,
         TextSetting::Registry,
         TextSetting::RegistryKey,
         TextSetting::Topics,
         TextSetting::S3Domains,
+        TextSetting::Lan,
+        TextSetting::S3,
+        TextSetting::Mqtt,
+        TextSetting::Mdns,
+        TextSetting::Names,
+        TextSetting::Address,
     ];
 
     /// The name in commands and messages.
@@ -50,6 +77,12 @@ impl TextSetting {
             TextSetting::RegistryKey => "registry-key",
             TextSetting::Topics => "topics",
             TextSetting::S3Domains => "s3-domains",
+            TextSetting::Lan => "lan",
+            TextSetting::S3 => "s3",
+            TextSetting::Mqtt => "mqtt",
+            TextSetting::Mdns => "mdns",
+            TextSetting::Names => "names",
+            TextSetting::Address => "address",
         }
     }
 

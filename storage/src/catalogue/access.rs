@@ -8,8 +8,9 @@ use bytes::Bytes;
 use gossamer_records::v1;
 
 use super::client_keys::ClientKeys;
+pub use super::rows::authorities::Authorities;
 use super::rows::token::Token;
-use super::rows::{machine_key, retired, token};
+use super::rows::{authorities, machine_key, retired, token};
 use crate::kv::backend::{Backend, BackendError, prefix_end};
 
 /// The public key of a machine.
@@ -22,6 +23,8 @@ pub struct Access {
     pub keys: BTreeMap<u64, PublicKey>,
     /// All nodes that were ever removed.
     pub removed: BTreeSet<u64>,
+    /// By these, browsers and other programs recognize the cluster.
+    pub authorities: Authorities,
     /// The keys of people and programs.
     pub clients: ClientKeys,
     pub(super) token: Token,
@@ -34,6 +37,7 @@ impl Access {
         let keys = rows(machine_key::KIND)?.into_iter().map(|(key, value)| machine_key::decode(&key, &value));
         let removed = rows(retired::KIND)?.into_iter().map(|(key, value)| retired::decode(&key, &value));
         Ok(Access {
+            authorities: authorities::decode(backend.get(&authorities::KEY)?)?,
             keys: keys.collect::<Result<_, _>>()?,
             removed: removed.map(|row| row.map(|(node, _)| node)).collect::<Result<_, _>>()?,
             clients: ClientKeys::read(backend)?,

@@ -153,6 +153,7 @@ impl ClientKeys {
             Kind::Unsubscribe(end) => owns(subscription::scope(&end.prefix)),
             Kind::NoteProgress(_)
             | Kind::AddQueueServer(_)
+            | Kind::ChangeAuthorities(_)
             | Kind::Admit(_)
             | Kind::Retire(_)
             | Kind::SetSetting(_)

@@ -7,10 +7,11 @@
 pub const FIRST_FILES: [&str; 2] = ["format", "identity"];
 
 /// Entries that a node deletes, moves or replaces when it starts. It creates none of them before its [`FIRST_FILES`].
-const TAKEN_OVER: [&str; 13] = [
+const TAKEN_OVER: [&str; 14] = [
     "catalogue",
     "entering",
     "extents",
+    "leaves",
     "log",
     "neighbours",
     "ports",

@@ -4,12 +4,15 @@
 use std::net::{IpAddr, SocketAddr};
 
 use gossamer_proto::address::{Listen, each, host, is_loopback, reached};
+use gossamer_proto::domain::cluster_names;
+use gossamer_proto::exposure::floating_addresses;
 use gossamer_proto::networks::Networks;
 use gossamer_registry::address::normalize;
 use gossamer_registry::without_password;
 
 /// The input is the typed text.
 pub fn run(bytes: &[u8]) {
+    settings(&String::from_utf8_lossy(bytes));
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     for typed in each(text).chain([text]) {
         match reached(typed) {
@@ -44,4 +47,15 @@ pub fn run(bytes: &[u8]) {
     }
     let shown = without_password(text);
     assert_eq!(without_password(&shown), shown, "{text:?}");
+}
+
+/// Machines read the stored form of `names` and `address` as the command has read the typed one.
+fn settings(typed: &str) {
+    if let Ok(names) = cluster_names(typed) {
+        assert_eq!(cluster_names(&names.join(",")), Ok(names));
+    }
+    if let Ok(addresses) = floating_addresses(typed) {
+        let stored: Vec<String> = addresses.iter().map(ToString::to_string).collect();
+        assert_eq!(floating_addresses(&stored.join(",")), Ok(addresses));
+    }
 }

@@ -8,6 +8,7 @@
 //! - [`mqtt`]: packets of MQTT clients; [`saved`]: what their broker has saved
 //! - [`body`], [`document`], [`header`]: requests of S3 clients and browsers
 //! - [`fstab`]: what a machine reports about its mounts; [`certificate`]: files with certificates and keys
+//! - [`neighbour`]: ARP and neighbour discovery
 //! - `libfuzzer/`: one program for each target, which only cargo-fuzz builds; the script `run` runs them
 //! - `corpus/`: inputs that once reached new code, and inputs that found a bug
 //!
@@ -38,6 +39,7 @@ pub mod log;
 pub mod message;
 pub mod mqtt;
 pub mod name;
+pub mod neighbour;
 pub mod proof;
 pub mod question;
 pub mod record;
@@ -52,7 +54,7 @@ pub mod token;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 24] = [
+pub const TARGETS: [FuzzTarget; 25] = [
     ("address", address::run),
     ("apply", apply::run),
     ("body", body::run),
@@ -68,6 +70,7 @@ pub const TARGETS: [FuzzTarget; 24] = [
     ("message", message::run),
     ("mqtt", mqtt::run),
     ("name", name::run),
+    ("neighbour", neighbour::run),
     ("proof", proof::run),
     ("question", question::run),
     ("record", record::run),

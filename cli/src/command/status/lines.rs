@@ -27,6 +27,9 @@ pub(super) fn lines(status: &Status, exact: bool) -> Vec<String> {
     let waiting = waiting(status);
     lines.extend(concerns(&status.concerns, MAX_CONCERN_LINES.saturating_sub(waiting.len())));
     lines.splice(1..1, waiting);
+    // What is wrong matters more than where the cluster is.
+    let room = (MAX_CONCERN_LINES + 1).saturating_sub(lines.len());
+    lines.extend(status.endpoints.lines().iter().take(room).map(|line| cut(line, COLUMNS)));
     lines.extend(facts(status, exact).iter().map(|line| cut(line, COLUMNS)));
     lines
 }

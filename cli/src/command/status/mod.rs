@@ -3,6 +3,7 @@
 
 mod lines;
 mod page;
+mod reached;
 #[cfg(test)]
 mod tests;
 mod wait;
@@ -17,6 +18,7 @@ use serde::{Serialize, Serializer};
 
 pub(super) use lines::summary;
 pub(super) use page::health;
+use reached::Reached;
 pub(super) use wait::{wait_for, wait_until_caught_up};
 
 use super::{client, nodes};
@@ -68,6 +70,8 @@ pub(in crate::command) struct Status {
     incomplete: bool,
     /// The level of the cluster's log entries. It rises once all nodes run a program that knows the next one.
     level: u32,
+    /// Where other machines reach page, S3 and MQTT.
+    endpoints: Reached,
     /// Why nothing can be read or written now, if so.
     outage: Option<String>,
     /// What should be looked at, the most pressing first.
@@ -196,6 +200,7 @@ impl Status {
             reads: live.iter().map(|report| Reads { id: report.id, reads: report.reads_served }).collect(),
             insecure,
             incomplete: health.is_incomplete,
+            endpoints: Reached::of(description),
             level: cluster_level(&live),
             concerns: health.concerns,
             here: health.voters_heard,

@@ -2,6 +2,7 @@
 //! recovers, and what it does when the LAN changes or a machine on it is hostile. They need root, `iproute2`, `iptables` and
 //! `socat`, and one of them `tcpdump`.
 
+mod address;
 mod clients;
 mod clusters;
 mod cold_start;

@@ -138,12 +138,19 @@ fn open(lab: &Lab, left: &Path, released: &str) {
         status.contains("1 client does not encrypt") && status.contains("upgrade gossamer at 10.1.0.5;");
     assert_eq!(is_named, released_level < level::MACHINE_KEYS, "{status}");
 
+    let sockets = || {
+        let listed = lab.run(there[0], &["ss", "-Hlntu"]).ok().text();
+        listed.lines().map(|line| line.split_whitespace().nth(4).unwrap().to_owned()).collect::<BTreeSet<_>>()
+    };
+    let before = sockets();
     let domains = ["config", "set", "s3-domains", "s3.example.org"];
     clients.run(CLIENT, &domains).fails(6, "needs level 3");
     clients.run(CLIENT, &["config", "set", "level", "now"]).ok();
     clients.run(CLIENT, &domains).ok();
     wait("the level", || clients.status(CLIENT).filter(|status| status["level"] == HIGHEST));
     clients.verify(CLIENT, MEMBERS);
+    clients.run(CLIENT, &["trust"]).fails(3, "config set lan tls");
+    assert_eq!(sockets(), before, "an upgrade opens no port");
     assert_kept();
 }
 

@@ -36,6 +36,9 @@ fn survive_everything() {
         (["set", "s3-domains", "*.a.org"], "wildcard"),
         (["set", "s3-domains", "10.0.0.1"], "is an address"),
         (["set", "s3-domains", "a..org"], "no DNS name"),
+        (["set", "names", "lan"], "other machines below it"),
+        (["set", "address", "10.0.0.5/24"], "no IP address"),
+        (["set", "lan", "on"], "off, tls or plain"),
         (["set", "colour", "red"], "voters, replace-after"),
     ] {
         let ran = cluster.run(&[&["config"], &args[..]].concat()).exit(2);
@@ -61,10 +64,16 @@ fn survive_everything() {
         ("registry-key", None),
         ("topics", None),
         ("s3-domains", None),
+        ("lan", None),
+        ("s3", None),
+        ("mqtt", None),
+        ("mdns", None),
+        ("names", None),
+        ("address", None),
     ];
     assert_eq!(short, expected.map(|(key, number)| (Some(key), number)));
     let set: Vec<bool> = json.iter().map(|row| row["is_default"] == false).collect();
-    assert_eq!(set, [true, true, false, false, false, false, false, false, false, false]);
+    assert!(set[..2] == [true; 2] && !set[2..].contains(&true), "{set:?}");
     assert!(json.iter().all(|row| row["explanation"].is_string()), "{json:?}");
     cluster.wait_caught_up();
     cluster.verify();

@@ -55,9 +55,13 @@ impl KnownHosts {
             self.learn_machines().await;
         }
         let settings = self.member.settings().await?;
-        let domains = settings.iter().find(|setting| setting.key == TextSetting::S3Domains.key());
+        let text = |of: TextSetting| settings.iter().find(|it| it.key == of.key()).map_or("", |it| &it.text);
         let mut known = self.known();
-        let hosts = Arc::new(Hosts::new(domains.map_or("", |set| &set.text), known.machines.clone()));
+        let names = text(TextSetting::Names).split_terminator(',').map(str::to_owned);
+        let hosts = Arc::new(Hosts::new(
+            text(TextSetting::S3Domains),
+            known.machines.iter().cloned().chain(names).collect(),
+        ));
         known.hosts = Some((Instant::now(), hosts.clone()));
         Ok(hosts)
     }

@@ -66,7 +66,7 @@ pub(crate) async fn post(
     let (name, expected) = (format!("{}/{key}", call.bucket), ExpectedContent::of_form(&headers, lengths)?);
     let etag = format!("\"{}\"", store(gateway, &account.client, &name, content, given, expected).await?);
     let path = encode_path(if call.style == Style::VirtualHosted { key } else { &name });
-    let location = gateway.url(&call.parts.headers, &format!("/{path}"));
+    let location = gateway.url(&call.parts, &format!("/{path}"));
     Ok(with_header(answer(&fields, &call.bucket, key, &etag, &location), "etag", &etag))
 }
 

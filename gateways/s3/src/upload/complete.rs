@@ -141,7 +141,7 @@ async fn earlier_completion(
 }
 
 fn result(gateway: &Gateway, call: &Call, given: &v1::Object) -> String {
-    let location = gateway.url(&call.parts.headers, call.parts.uri.path());
+    let location = gateway.url(&call.parts, call.parts.uri.path());
     Xml::document("CompleteMultipartUploadResult", true, |xml| {
         xml.text("Location", &location).text("Bucket", &call.bucket).text("Key", &call.key);
         xml.text("ETag", format!("\"{}\"", given.etag));

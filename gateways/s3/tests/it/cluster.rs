@@ -83,7 +83,9 @@ impl Cluster {
 
         let config = ClientConfig { trust, ..ClientConfig::new(world, queues) };
         let client = Client::new(config.clone()).unwrap();
-        tokio::spawn(gossamer_s3::serve(config, s3, None, gossamer_s3::DAY, shutdown.clone()));
+        let (exposure, stop) = (tokio::sync::watch::Sender::default().subscribe(), shutdown.clone());
+        let server = gossamer_s3::Server::new(config, None, exposure, gossamer_s3::DAY).unwrap();
+        tokio::spawn(async move { server.serve(s3, stop).await });
         client.configure_level(level::Wish::Now).await.unwrap();
         wait("the highest level", async || {
             let nodes = client.describe().await.map(|all| all.nodes).unwrap_or_default();

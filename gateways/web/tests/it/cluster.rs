@@ -84,9 +84,7 @@ impl Cluster {
                     ..ClientConfig::new(page_world.clone(), vec![queue.clone()])
                 },
                 words: Arc::new(StubWords),
-                names: Vec::new(),
-                is_plain_allowed: false,
-                has_certificate: false,
+                exposure: tokio::sync::watch::Sender::default().subscribe(),
             });
             config.pages = Some(Arc::new(page.unwrap()));
             queues.push(queue);

@@ -15,6 +15,21 @@ pub(super) fn broken(state: &ClusterState<'_>, insecure: bool) -> Option<Concern
     is_exposed.then(|| Concern::warning(About::Trust, "a removed machine knows the token", next))
 }
 
+/// Asks for a decision about the certificate authorities.
+pub(super) fn roots(best: &crate::v1::NodeReport) -> Option<Concern> {
+    let (what, next) = if best.roots_exposed {
+        (
+            "a removed machine can pose as the cluster",
+            "`gossamer trust new` replaces the root certificates; `gossamer trust keep` if no stranger has its disk or had the token",
+        )
+    } else if best.roots_waiting {
+        ("new root certificates are not used yet", "`gossamer trust switch`, once all devices have them")
+    } else {
+        return None;
+    };
+    Some(Concern::warning(About::Certificate, what, next))
+}
+
 /// Names the clients that connect without encryption.
 pub(super) fn unencrypted(clients: &[String]) -> Option<Concern> {
     let what = match clients.len() {

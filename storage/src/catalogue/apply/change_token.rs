@@ -4,9 +4,9 @@ use bytes::Bytes;
 use gossamer_records::v1::{self, command::Kind};
 use prost::Message;
 
-use super::CommandContext;
 use super::draft::Draft;
 use super::note::note;
+use super::{CommandContext, authorities};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::machine_key;
 use crate::catalogue::rows::token::{self, MAX_SECRETS, SECRET_BYTES};
@@ -55,6 +55,7 @@ pub(super) fn apply(
             draft.access().keys.remove(&node);
             draft.remove(machine_key::key(node))?;
         }
+        authorities::expose(draft)?;
     }
     store(draft)?;
     note(draft, context, Kind::ChangeToken(v1::ChangeToken { leaked, dropped, ..Default::default() }), 0)?;

@@ -4,8 +4,8 @@ use gossamer_records::v1::{self, command::Kind};
 
 use super::draft::Draft;
 use super::{
-    CommandContext, admit, change_token, client_key, collect, commit, copy_file, expire, put, remove, retire,
-    set_setting, subscription,
+    CommandContext, admit, authorities, change_token, client_key, collect, commit, copy_file, expire, put,
+    remove, retire, set_setting, subscription,
 };
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::operation;
@@ -70,6 +70,7 @@ fn execute(
         Some(Kind::Admit(admit)) => admit::apply(draft, context, admit),
         Some(Kind::Retire(retire)) => retire::apply(draft, context, retire),
         Some(Kind::SetSetting(set)) => set_setting::apply(draft, context, set),
+        Some(Kind::ChangeAuthorities(change)) => authorities::apply(draft, context, change),
         Some(Kind::ChangeToken(change)) => change_token::apply(draft, context, change),
         Some(Kind::AddQueueServer(add)) => change_token::add_queue_server(draft, context, add),
         Some(Kind::AddKey(add)) => client_key::add(draft, context, add),

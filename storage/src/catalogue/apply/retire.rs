@@ -6,7 +6,7 @@ use gossamer_records::v1::{self, command::Kind};
 
 use super::draft::Draft;
 use super::note::note;
-use super::{CommandContext, change_token};
+use super::{CommandContext, authorities, change_token};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::{machine_key, member, retired};
 use crate::kv::backend::BackendError;
@@ -35,6 +35,9 @@ pub(super) fn apply(
     if retire.stolen {
         draft.access().token.is_stolen = true;
         change_token::store(draft)?;
+    }
+    if (before.is_none() && retire.expelled) || retire.stolen {
+        authorities::expose(draft)?;
     }
     if before.is_none() || retire.stolen {
         note(draft, context, Kind::Retire(*retire), 0)?;

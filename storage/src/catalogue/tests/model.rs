@@ -133,7 +133,11 @@ impl Model {
                 Applied::Configured
             }
             // Keys of clients and queue servers have tests of their own.
-            Kind::AddQueueServer(_) | Kind::AddKey(_) | Kind::GrantKey(_) | Kind::EndKey(_) => {
+            Kind::AddQueueServer(_)
+            | Kind::ChangeAuthorities(_)
+            | Kind::AddKey(_)
+            | Kind::GrantKey(_)
+            | Kind::EndKey(_) => {
                 unreachable!("no random entry has these")
             }
             // Hooks and mirrors have tests of their own.

@@ -1,0 +1,38 @@
+//! Where other machines reach the cluster.
+
+use gossamer_client::endpoints::{Endpoint, Endpoints, address_owner};
+use gossamer_proto::v1::Description;
+use serde::Serialize;
+
+/// The best URL of each service, in JSON. Fields are only ever added.
+#[derive(Serialize)]
+pub(super) struct Reached {
+    page: Option<String>,
+    s3: Option<String>,
+    mqtt: Option<String>,
+    /// The node that answers to the cluster's names and floating address.
+    owner: Option<u64>,
+    #[serde(skip)]
+    owner_in_words: String,
+}
+
+impl Reached {
+    pub(super) fn of(description: &Description) -> Reached {
+        let (endpoints, owner) =
+            (Endpoints::of(description), address_owner(description).map(|report| report.id));
+        Reached {
+            page: endpoints.for_browsers().map(Endpoint::url),
+            s3: endpoints.s3.first().map(Endpoint::url),
+            mqtt: endpoints.mqtt.first().map(Endpoint::mqtt_url),
+            owner,
+            owner_in_words: owner.map(|id| format!(", served by node {id}")).unwrap_or_default(),
+        }
+    }
+
+    pub(super) fn lines(&self) -> Vec<String> {
+        let page = self.page.as_ref().map(|url| format!("  page      {url}{}", self.owner_in_words));
+        let others = [("S3", &self.s3), ("MQTT", &self.mqtt)]
+            .map(|(name, url)| url.as_ref().map(|url| format!("  {name:<10}{url}")));
+        page.into_iter().chain(others.into_iter().flatten()).collect()
+    }
+}

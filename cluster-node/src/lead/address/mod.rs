@@ -1,0 +1,95 @@
+//! Names the address owner: the one machine that answers to the cluster's names and floating address (ADR 61). The pulse carries that
+//! choice, and the time by which machines date their certificates.
+//!
+//! # Layout
+//! - this file: asks the nodes; `choice`: chooses among them; `clock`: the agreed time
+//!
+//! # What it does not guarantee
+//! - That only one machine takes itself for the owner. Machines settle that on the wire, and no file depends on it.
+
+mod choice;
+mod clock;
+
+use std::time::Duration;
+
+use futures_util::future::{join, join_all};
+use gossamer_proto::exposure::Lan;
+use gossamer_proto::setting::TextSetting;
+use gossamer_proto::v1::{NodeReport, StateRequest};
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout, timeout_at};
+use tokio_util::sync::CancellationToken;
+
+use self::choice::Choice;
+use super::{Lead, authorities};
+use crate::tree::position::Notice;
+
+/// How often the nodes are asked, and how long they have to answer.
+const SURVEY_INTERVAL: Duration = Duration::from_millis(750);
+
+/// Works until shutdown, whenever this node leads.
+pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
+    if lead.config.exposure.is_none() {
+        return;
+    }
+    let needs_authority = Notify::new();
+    let surveying = async {
+        loop {
+            lead.pause(Duration::from_millis(1)).await;
+            lead_one_term(&lead, &needs_authority).await;
+        }
+    };
+    // A write may take long, and must not hold up the move of the address.
+    let completing = async {
+        loop {
+            needs_authority.notified().await;
+            if let Some(term) = lead.leading_term() {
+                authorities::complete(&lead, term).await;
+            }
+        }
+    };
+    shutdown.run_until_cancelled(join(surveying, completing)).await;
+}
+
+async fn lead_one_term(lead: &Lead, needs_authority: &Notify) {
+    let Some(term) = lead.leading_term() else { return };
+    let mut choice = Choice::new(lead.tree.notices().borrow().address_owner, Instant::now());
+    let mut changes = lead.catalogue.access_changes();
+    while lead.leading_term() == Some(term) {
+        let (began, settings) = (Instant::now(), lead.exposure.settings());
+        if settings.lan() != Lan::Off
+            || settings.is_on(TextSetting::Mdns)
+            || settings.is_set(TextSetting::Address)
+        {
+            let reports = survey(lead).await;
+            if lead.leading_term() != Some(term) {
+                return;
+            }
+            let agreed_ms = clock::agreed_ms(&lead.view.borrow().voters, &reports);
+            lead.tree.announce(Notice {
+                address_owner: choice.review(&reports, agreed_ms, Instant::now()),
+                agreed_ms,
+            });
+            if settings.lan() != Lan::Off
+                && reports.iter().flat_map(|it| &it.services).any(|it| it.needs_authority)
+            {
+                needs_authority.notify_one();
+            }
+        } else {
+            lead.tree.announce(Notice::default());
+        }
+        let _ = timeout_at(began + SURVEY_INTERVAL, changes.changed()).await;
+    }
+}
+
+/// The reports of the nodes that answer in time.
+async fn survey(lead: &Lead) -> Vec<NodeReport> {
+    let ask = |node: u64| async move {
+        if node == lead.raft.id() {
+            return Some(lead.report.borrow().clone());
+        }
+        timeout(SURVEY_INTERVAL, lead.peers.report(node, StateRequest::default())).await.ok()?
+    };
+    let members = lead.nearest_nodes().into_iter().filter(|node| !lead.catalogue.has_removed(*node));
+    join_all(members.map(ask)).await.into_iter().flatten().collect()
+}

@@ -1,0 +1,27 @@
+//! Finds the interface on which a floating address belongs.
+
+use std::net::IpAddr;
+
+use gossamer_proto::networks::Network;
+use if_addrs::{IfAddr, get_if_addrs};
+
+/// The index of a connected interface in whose subnet a host may have this address.
+pub(super) fn interface_for(ip: IpAddr) -> Option<u32> {
+    let mut interfaces = get_if_addrs().ok()?.into_iter().filter(|it| it.is_oper_up() && !it.is_p2p());
+    interfaces.find(|interface| has_host(&interface.addr, ip))?.index
+}
+
+/// Whether an interface has this address. No probe would show that.
+pub(super) fn is_own(ip: IpAddr) -> bool {
+    get_if_addrs().is_ok_and(|all| all.iter().any(|interface| interface.ip() == ip))
+}
+
+fn has_host(own: &IfAddr, ip: IpAddr) -> bool {
+    let (bits, is_broadcast) = match own {
+        IfAddr::V4(own) => (own.prefixlen, ip == own.ip | !own.netmask),
+        IfAddr::V6(own) => (own.prefixlen, false),
+    };
+    // The first address is that of the subnet. This also leaves out the floating address itself, which is alone in its subnet.
+    let subnet = Network::of(own.ip(), bits.into());
+    subnet.contains(ip) && subnet.prefix().0 != ip && !is_broadcast
+}
