@@ -5,7 +5,7 @@ use std::path::Path;
 
 use gossamer_client::folders::TakenError;
 use gossamer_client::topics::TopicsError;
-use gossamer_client::{Kind, ListError};
+use gossamer_client::{AskError, Kind, ListError};
 use gossamer_machine::join::FoundingError;
 
 use crate::show::escape::escaped;
@@ -109,6 +109,12 @@ impl From<gossamer_machine::Error> for Failure {
             }
             _ => Failure::new(code, error),
         }
+    }
+}
+
+impl From<AskError> for Failure {
+    fn from(error: AskError) -> Self {
+        Failure::client(error.kind(), &error)
     }
 }
 

@@ -8,8 +8,8 @@
 //! - [`show`]: output for people and as JSON, with progress, sizes and times
 //! - [`failure`]: errors with their exit codes; [`failures`]: those of many files, which [`cause`] groups
 //! - [`question`]: asks on a terminal; [`here`]: checks local paths, as they were typed
-//! - [`whereabouts`]: where the cluster is; [`unit`]: the service of this machine
-//! - [`lookup`]: how names of machines are looked up; [`runtime`]: the threads
+//! - [`whereabouts`]: where the cluster is; [`saved_login`]: what `login` keeps; [`unit`]: the service of this machine
+//! - [`lookup`]: how names of machines are looked up; [`runtime`]: the threads; [`user_files`]: settings in the home folder
 //!
 //! # Invariants
 //! - Standard output is for data, standard error for everything else.
@@ -30,8 +30,10 @@ mod look_alike;
 mod lookup;
 mod question;
 mod runtime;
+mod saved_login;
 mod show;
 mod unit;
+mod user_files;
 mod whereabouts;
 
 use std::process::ExitCode;

@@ -1,10 +1,15 @@
-//! Asks before something is done that the user may not intend.
+//! Asks before something is done that the user may not intend, and for secrets.
 
-use std::io::{IsTerminal, Write};
+use std::io::{BufRead, IsTerminal, Read, Write};
 
+use gossamer_world::World;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
+use crate::failure::{FAILED, Failure};
 use crate::show::escape::escaped;
+
+/// Longest line that is read as a secret.
+const MAX_SECRET_BYTES: u64 = 4096;
 
 /// Whether a user would see a question and could answer it. A `y` from a pipe does not count as an answer.
 pub(crate) fn can_be_asked() -> bool {
@@ -18,4 +23,21 @@ pub(crate) async fn is_yes(question: &str) -> bool {
     // The end of input or an error counts as no.
     let _ = BufReader::new(tokio::io::stdin()).read_line(&mut answer).await;
     matches!(answer.trim().to_ascii_lowercase().as_str(), "y" | "yes")
+}
+
+/// Asks on the terminal, without showing the answer. Without a terminal, reads the next line of standard input.
+pub(crate) async fn secret(question: String) -> Result<String, Failure> {
+    let read = move || {
+        if std::io::stdin().is_terminal() {
+            return rpassword::prompt_password(format!("{question}: "));
+        }
+        let mut line = String::new();
+        std::io::stdin().lock().take(MAX_SECRET_BYTES).read_line(&mut line)?;
+        Ok(line.trim_end_matches(['\r', '\n']).to_owned())
+    };
+    World::real()
+        .blocking
+        .run(read)
+        .await
+        .map_err(|error| Failure::new(FAILED, format!("cannot read the answer: {error}")))
 }

@@ -1,9 +1,9 @@
-//! Finds the cluster: by what the user says, by this machine's data folder, and by the search of the client library.
+//! Finds the cluster: by what the user says, by this machine's data folder, by a saved login, and by the search of the client library.
 
 use std::path::Path;
 use std::time::Duration;
 
-use gossamer_client::connect::{self, Addresses, FindError, Wanted};
+use gossamer_client::connect::{self, Addresses, FindError, HintFile, Wanted};
 use gossamer_client::{Client, Config, ConnectError};
 use gossamer_discovery::{self as discovery, clusters};
 use gossamer_machine::credentials::{self, key};
@@ -17,6 +17,7 @@ use gossamer_world::World;
 
 use crate::args::Common;
 use crate::failure::{Failure, REFUSED, UNAVAILABLE, USAGE};
+use crate::saved_login::SavedLogin;
 use crate::show::progress::WaitReporter;
 
 /// How long clusters may take to answer a broadcast: each sender is answered only once a second.
@@ -25,6 +26,8 @@ const CENSUS_TIMEOUT: Duration = Duration::from_millis(1200);
 const ACCEPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause between two attempts with a new token or key.
 const ACCEPT_RETRY_INTERVAL: Duration = Duration::from_millis(100);
+/// Remembered queue servers that are tried beside those of a login.
+const MAX_HINTS: usize = 4;
 
 /// The cluster's queue servers, and the credentials to present to them.
 pub(crate) struct ClusterAccess {
@@ -47,13 +50,34 @@ pub(crate) async fn cluster_of_folder(common: &Common, dir: Option<&Path>) -> Re
             let trust = Trust::Cluster(key::of_client(token, common.token_file.as_deref()));
             Ok(ClusterAccess { queues: common.queue.clone(), trust })
         }
-        (false, None) => at_given_address(common, kept()).await,
+        (false, None) => {
+            let credentials = match kept() {
+                None => SavedLogin::read()?.map(|saved| key::of_client(saved.credential, None)),
+                kept => kept,
+            };
+            at_given_address(common, credentials).await
+        }
         (true, Some(token)) => by_token(key::of_client(token, common.token_file.as_deref()), common).await,
         (true, None) => match kept() {
             Some(credentials) => by_token(credentials, common).await,
-            None => on_this_machine(common).await,
+            None => match SavedLogin::read()? {
+                Some(saved) => of_login(common, &saved).await,
+                None => on_this_machine(common).await,
+            },
         },
     }
+}
+
+/// The cluster of a login.
+pub(crate) async fn of_login(common: &Common, login: &SavedLogin) -> Result<ClusterAccess, Failure> {
+    let credentials = key::of_client(login.credential.clone(), None);
+    if login.queues.is_empty() {
+        return by_token(credentials, common).await;
+    }
+    // The machines that were named may be off by now.
+    let mut others = HintFile::of_user(&login.credential).read(MAX_HINTS);
+    others.retain(|hint| !login.queues.contains(hint));
+    Ok(ClusterAccess { queues: [login.queues.clone(), others].concat(), trust: Trust::Cluster(credentials) })
 }
 
 /// The token and the key in a data folder, if it has a token that this user can read.
@@ -108,7 +132,7 @@ async fn on_this_machine(common: &Common) -> Result<ClusterAccess, Failure> {
         let mut lines = vec!["on this network there are".to_owned()];
         lines.extend(clusters(&heard).iter().map(|heard| format!("  {heard}")));
         lines.push(
-            "Choose one by its token: --token-file FILE or GOSSAMER_TOKEN; `gossamer token` on one of its machines prints it"
+            "Choose one by its token: `gossamer login`, --token-file FILE or GOSSAMER_TOKEN; `gossamer token` on one of its machines prints it"
                 .to_owned(),
         );
         return Err(Failure::lines(USAGE, lines));

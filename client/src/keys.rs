@@ -92,7 +92,7 @@ impl Client {
         self.change_key(format!("end the key {name}"), Change::End(end)).await
     }
 
-    async fn change_key(&self, doing: String, change: Change) -> Result<(), AskError> {
+    pub(crate) async fn change_key(&self, doing: String, change: Change) -> Result<(), AskError> {
         let mut budget = self.budget(&*self.0.progress, doing);
         let operation = Some(self.operation(&mut budget).await?);
         let change = task::Kind::ChangeKey(ChangeKey { operation, change: Some(change) });

@@ -21,6 +21,7 @@
 //!   `delete`, `describe`, [`verify`], `settings`, `remove_node`, `renew_token`, `keys`, [`recover`]; `neighbours`, `ping` and
 //!   `send_file` deal with other clusters
 //! - [`connect`]: finds the cluster, and follows it when machines die
+//! - [`logins`]: invitations, passwords and login sessions; [`programs`]: keys and settings for `aws`, rclone and others
 //! - [`Listing`]: lists all names, page by page; [`folders`]: the folders that names form, and their sizes
 //! - [`Watch`]: follows the changes of files; [`json`]: files and changes in JSON; `subscriptions`: hooks and mirrors, which pass
 //!   changes on
@@ -61,6 +62,7 @@ mod keys;
 pub mod kind;
 mod list;
 mod listing;
+pub mod logins;
 pub mod memory;
 mod neighbours;
 mod next_request;
@@ -68,6 +70,7 @@ mod object;
 mod operation;
 pub mod parts;
 mod ping;
+pub mod programs;
 pub mod progress;
 mod published;
 pub mod put;

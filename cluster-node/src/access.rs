@@ -185,10 +185,15 @@ fn to_wire(access: &Access, cluster: &[u8]) -> v1::Access {
     let machines = access.machines().into_iter().map(|key| Bytes::copy_from_slice(&key));
     // A record for guests has no key.
     let clients = access.clients.keys.iter().filter(|(number, _)| **number != GUESTS);
-    let clients = clients.map(|(number, key)| v1::ClientKey {
-        number: *number,
-        public_key: key.record.public_key.clone(),
-        greeting: key.record.greeting.clone(),
+    let clients = clients.flat_map(|(number, key)| {
+        let children = key.logins.children.iter();
+        let children = children.map(|child| (child.requester(*number), &child.public_key, &child.greeting));
+        children.chain([(*number, &key.record.public_key, &key.record.greeting)])
+    });
+    let clients = clients.map(|(number, public_key, greeting)| v1::ClientKey {
+        number,
+        public_key: public_key.clone(),
+        greeting: greeting.clone(),
     });
     v1::Access {
         secrets: access.secrets().to_vec(),

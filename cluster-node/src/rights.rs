@@ -3,6 +3,7 @@
 //! # What it does not guarantee
 //! - The rights may be gone by the time a write is applied. Apply checks them again, and makes the final decision.
 
+use gossamer_proto::login::is_invited;
 use gossamer_proto::name::internal;
 use gossamer_proto::rights::{EVERYTHING, GUESTS_NAME, MEMBER, Rights, to_write, topics_of};
 use gossamer_proto::subscription::scope as folder_of;
@@ -31,6 +32,9 @@ pub(crate) fn refusal(catalogue: &Catalogue, by: u64, task: &Kind) -> Option<Ans
 
 /// Checks that the requester `by` may do this.
 pub(crate) fn judge(clients: &ClientKeys, by: u64, task: &Kind) -> Result<(), Missing> {
+    if is_invited(by) && !matches!(task, Kind::ChangeKey(_)) {
+        return Err(Missing::Token);
+    }
     match task {
         Kind::OpenWrite(open) => clients.check(by, to_write(&open.name), &open.name),
         Kind::Put(put) => clients.check(by, to_write(&put.name), &put.name),
@@ -46,6 +50,7 @@ pub(crate) fn judge(clients: &ClientKeys, by: u64, task: &Kind) -> Result<(), Mi
         | Kind::Serve(_)
         | Kind::ReadRoots(_)
         | Kind::ReadKeys(_)
+        | Kind::ReadLogins(_)
         | Kind::ReadSubscriptions(_)
         | Kind::Ping(_) => Ok(()),
         Kind::ChangeKey(change) => command(change).map_or(Ok(()), |kind| clients.judge(by, &kind)),
@@ -76,6 +81,9 @@ pub(crate) fn command(task: &v1::ChangeKey) -> Option<command::Kind> {
         change_key::Change::Add(add) => command::Kind::AddKey(add),
         change_key::Change::Grant(grant) => command::Kind::GrantKey(grant),
         change_key::Change::End(end) => command::Kind::EndKey(end),
+        change_key::Change::Login(change) | change_key::Change::CheckLogin(change) => {
+            command::Kind::ChangeLogin(change)
+        }
     })
 }
 
@@ -116,6 +124,10 @@ pub(crate) fn refused(clients: &ClientKeys, by: u64, missing: &Missing) -> Answe
 pub(crate) fn text(clients: &ClientKeys, by: u64, missing: &Missing) -> String {
     let name = clients.name(by);
     let who = match name {
+        "" if is_invited(by) => {
+            return "this is an invitation: open its link, or give all of that to `gossamer login`"
+                .to_owned();
+        }
         "" => return "this key has ended; `gossamer key add` makes another one".to_owned(),
         GUESTS_NAME => "guests".to_owned(),
         key => format!("the key {key}"),
@@ -173,7 +185,11 @@ mod tests {
     fn messages() {
         let key = |name: &str, scope: &str, rights| {
             let record = v1::AddKey { name: name.to_owned(), ..Default::default() };
-            Arc::new(ClientKey { record, grants: BTreeMap::from([(scope.to_owned(), rights)]) })
+            Arc::new(ClientKey {
+                record,
+                grants: BTreeMap::from([(scope.to_owned(), rights)]),
+                ..Default::default()
+            })
         };
         let keys = [(7, key("anna", "trips/", Rights::READ)), (8, key("ben", "photos/", Rights::OWN))];
         let clients = ClientKeys { keys: BTreeMap::from(keys) };

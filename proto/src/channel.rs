@@ -77,7 +77,7 @@ pub enum ConnectError {
     /// The cluster does not know this key of a person or program.
     #[error(
         "cluster {name} at {addr} does not know the key {key}: it has ended; \
-         `gossamer key add` makes another key, for those who may"
+         `gossamer key add` makes another key, for those who may. If only a login session has ended, sign in again with `gossamer login`"
     )]
     Key {
         /// The address that answered.

@@ -2,10 +2,11 @@
 //!
 //! # Layout
 //! - [`v1`]: messages and services, which protox generates from `wire/*.proto`
-//! - [`limits`], [`name`], [`hash`], [`chunk_list`], [`hex()`], [`unhex`], [`setting`], [`rights`], [`subscription`], [`level`]: from
+//! - [`limits`], [`name`], [`hash`], [`chunk_list`], [`hex()`], [`unhex`], [`setting`], [`rights`], [`login`], [`subscription`], [`level`]: from
 //!   the crate `records`, which needs no network
 //! - [`address`]: network addresses as people type them; [`networks`]: several of them together; [`typed`]: strips stray blanks and quotes
 //!   from input, quotes text for a shell, parses numbers; [`date`]: reads and prints dates
+//! - [`public_url`]: the address of the page behind a reverse proxy
 //! - [`token`]: what makes a machine part of a cluster; [`machine_key`]: the key that identifies a machine after it has joined;
 //!   [`credentials`]: both, as a member holds them
 //! - [`task`]: decodes what a client asks for; [`operation`]: the id that makes a repeated change apply once
@@ -62,6 +63,7 @@ pub mod operation;
 pub mod outage;
 pub mod outside;
 mod proof;
+pub mod public_url;
 pub mod read;
 pub mod sent;
 pub mod size;
@@ -77,7 +79,7 @@ pub mod typed;
 pub mod webhook;
 
 pub use gossamer_records::{
-    chunk_list, hash, hex, level, limits, name, object, rights, setting, subscription, unhex,
+    chunk_list, hash, hex, level, limits, login, name, object, rights, setting, subscription, unhex,
 };
 pub use proof::Protocol;
 

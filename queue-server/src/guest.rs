@@ -15,9 +15,9 @@ pub(crate) fn requester<T>(request: &tonic::Request<T>) -> u64 {
 pub(crate) fn check(task: &[u8]) -> Result<(), Failure> {
     use task::Kind::{
         ChangeKey, ChangeRoots, ChangeSubscription, CommitWrite, Configure, Copy, Delete, Join, List, Mark,
-        OpenWrite, Ping, Put, PutMany, Read, ReadKeys, ReadMany, ReadNeighbours, ReadNotes, ReadPublished,
-        ReadQueueServers, ReadRoots, ReadSettings, ReadSubscriptions, RemoveNode, RenewToken, SendFile,
-        Serve, Watch,
+        OpenWrite, Ping, Put, PutMany, Read, ReadKeys, ReadLogins, ReadMany, ReadNeighbours, ReadNotes,
+        ReadPublished, ReadQueueServers, ReadRoots, ReadSettings, ReadSubscriptions, RemoveNode, RenewToken,
+        SendFile, Serve, Watch,
     };
     let decoded = gossamer_proto::task::decode(task);
     if let Err(error @ TaskError::TooLong(_)) = decoded {
@@ -29,7 +29,7 @@ pub(crate) fn check(task: &[u8]) -> Result<(), Failure> {
         Some(ReadSubscriptions(_)) => Ok(()),
         Some(Mark(_) | Join(_) | Configure(_) | RemoveNode(_) | RenewToken(_) | ChangeSubscription(_))
         | Some(ReadSettings(_) | ReadNeighbours(_) | ChangeKey(_) | ReadKeys(_) | ReadNotes(_))
-        | Some(ReadPublished(_) | ReadQueueServers(_) | ReadRoots(_) | ChangeRoots(_))
+        | Some(ReadLogins(_) | ReadPublished(_) | ReadQueueServers(_) | ReadRoots(_) | ChangeRoots(_))
         | None => Err(Failure::new(
             Code::Refused,
             "this is not for guests; ask for it with the cluster's own token",

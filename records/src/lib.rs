@@ -8,7 +8,7 @@
 //! - [`hash`]: the name of a chunk; [`hex()`], [`unhex`]: bytes in readable form, and back
 //! - [`object`]: single fields of the metadata that S3 clients gave a file
 //! - [`setting`]: settings of the whole cluster
-//! - [`rights`]: what a key may do with which files
+//! - [`rights`]: what a key may do with which files; [`login`]: its login sessions, invitation and S3 keys
 //! - [`subscription`]: hooks and mirrors, to which changes of files are passed on
 //! - [`level`]: what nodes of different releases may store in one cluster, and how they apply it
 //!
@@ -21,6 +21,7 @@ pub mod hash;
 mod hex;
 pub mod level;
 pub mod limits;
+pub mod login;
 pub mod name;
 pub mod object;
 pub mod rights;

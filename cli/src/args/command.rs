@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use clap_complete::Shell;
 
+use super::people::{Connect, Invite, SessionAction};
 use super::{
     Bench, Chat, Config, Cp, Dev, Discover, Doctor, Drip, Du, Find, Get, Hook, Key, Ls, Mirror, Node, Nodes,
     Ping, Pub, Put, Queue, Recover, Relay, Rescue, Rm, Stat, Status, Sub, Sync, Token, Up, Watch,
@@ -277,6 +278,39 @@ pub(crate) enum Command {
         GOSSAMER_TOKEN."
     )]
     Key(Key),
+    /// Use a cluster from this computer, by token, key or invitation
+    #[command(
+        after_help = "Examples:\n  gossamer login                     (asks)\n  gossamer login < lab.token\n  \
+        gossamer login --queue 10.1.0.7    (across routers)\n\n\
+        It is saved in ~/.config/gossamer, for commands that are given no token. An invitation asks for a new password; without a \
+        terminal, that is the next line of the input."
+    )]
+    Login {
+        /// The token, a key, or the link of an invitation; if you leave it out, it stays out of the shell's history
+        credential: Option<String>,
+    },
+    /// Forget what `login` has saved, and end its session
+    #[command(after_help = "Example:\n  gossamer logout")]
+    Logout,
+    /// Set up aws, rclone, restic or Home Assistant, with a new key
+    #[command(after_help = "Examples:\n  gossamer connect aws\n  gossamer connect rclone --read photos/\n  \
+        eval \"$(gossamer connect restic --own backups/)\"\n  gossamer connect home-assistant\n\n\
+        It prints the settings, and for aws and rclone also adds them to their files. Settings of your own stay as they are.\n\
+        Without rights, an S3 program may do what you may, and Home Assistant may use all topics. With the token, restic gets only \
+        the bucket restic/.")]
+    Connect(Connect),
+    /// Print a link with which a person chooses a password
+    #[command(after_help = "Examples:\n  gossamer invite anna --read photos/ --write photos/\n  \
+        gossamer invite anna       (she has forgotten her password)\n\n\
+        The link works once, within 7 days, in a browser or with `gossamer login`. It takes the token, or a key that owns everything.")]
+    Invite(Invite),
+    /// Show who is signed in, and sign devices out
+    #[command(
+        subcommand,
+        disable_help_subcommand = true,
+        after_help = "Examples:\n  gossamer session ls\n  gossamer session end anna"
+    )]
+    Session(SessionAction),
     /// Show who changed keys, machines and settings
     #[command(
         after_help = "Example:\n  gossamer audit\n\nIt shows the last 1,000 changes, the latest one first, and then \

@@ -7,6 +7,7 @@ mod drip;
 mod files;
 mod given;
 pub(crate) mod number;
+mod people;
 pub(crate) mod secret;
 mod servers;
 mod subscriptions;
@@ -28,6 +29,7 @@ pub(crate) use cluster::{
 pub(crate) use command::Command;
 pub(crate) use drip::{Drip, DripAccess, DripAction, DripAt, DripServe};
 pub(crate) use files::{Choice, Cp, Du, Find, Get, Ls, Put, Rescue, Rm, Stat, Sync, Watch};
+pub(crate) use people::{Connect, Invite, SessionAction};
 pub(crate) use servers::{
     Certified, Dev, Node, NodeAction, Queue, QueueAction, RegistryArgs, RemoveNode, Tuning, Up,
 };

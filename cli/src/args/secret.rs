@@ -12,6 +12,8 @@ use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
 
+use gossamer_client::Token;
+use gossamer_client::logins::INVITATION_FRAGMENT;
 use gossamer_registry::without_password;
 
 use crate::show::tell;
@@ -62,6 +64,9 @@ fn hide(before: &OsStr, argument: &OsStr) -> OsString {
     let Some(text) = argument.to_str().filter(|text| !text.is_empty()) else { return argument.to_owned() };
     match (before.to_str(), text.split_once('=')) {
         (Some("--token"), _) => TOKEN_PLACEHOLDER.into(),
+        (Some("login"), _) if text.contains(INVITATION_FRAGMENT) || Token::find(text).is_ok() => {
+            TOKEN_PLACEHOLDER.into()
+        }
         (Some("--registry" | "registry"), _) => without_password(text).into(),
         (_, Some(("--token", _))) => format!("--token={TOKEN_PLACEHOLDER}").into(),
         (_, Some(("--registry", url))) => format!("--registry={}", without_password(url)).into(),
@@ -96,6 +101,7 @@ mod tests {
             ("registry", "rediss://:secret@h", "rediss://:***@h"),
             ("up", "--registry=redis://me:a/secret@h", "--registry=redis://me:***@h"),
             ("--registry", "redis://h", "redis://h"),
+            ("login", "https://lab.local/#/invitation/secret", "***"),
             ("put", "a=b", "a=b"),
             ("--token", "", ""),
         ] {

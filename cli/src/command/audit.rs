@@ -1,9 +1,12 @@
 //! `gossamer audit`: who changed keys, machines, settings and the token, and who has made files public.
 
 use gossamer_client::{Client, Effect, Kind as ErrorKind, LastingEffect};
+use gossamer_proto::login::ChildId;
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::setting::Setting;
-use gossamer_proto::v1::{AuthorityStep, Grant, NotedChange, command::Kind, subscription::Target};
+use gossamer_proto::v1::{
+    AuthorityStep, ChildKey, Grant, NotedChange, change_login::Change, command::Kind, subscription::Target,
+};
 use serde::Serialize;
 
 use super::key::shown;
@@ -132,6 +135,10 @@ impl Row {
                 let granted = Some(granted(&grant.grants)).filter(|granted| !granted.is_empty());
                 ("key changed", grant.name, revoked.chain(granted).collect::<Vec<_>>().join(", "))
             }
+            Some(Kind::ChangeLogin(login)) => {
+                let (what, details) = login_change(login.change);
+                (what, login.name, details)
+            }
             Some(Kind::EndKey(end)) => ("key ended", end.name, String::new()),
             Some(Kind::ChangeAuthorities(change)) => {
                 let what = match change.step() {
@@ -199,6 +206,22 @@ impl Row {
         };
         let parts = [self.change, self.object.as_str(), details.as_str()];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
+    }
+}
+
+fn login_change(change: Option<Change>) -> (&'static str, String) {
+    let shown = |child: ChildKey| format!("{} {}", child.id(), child.device).trim_end().to_owned();
+    match change {
+        Some(Change::Invite(invitation)) => ("invited", shown(invitation)),
+        Some(Change::Accept(accept)) => ("invitation accepted", shown(accept.session.unwrap_or_default())),
+        Some(Change::Begin(begin)) => ("signed in", shown(begin.session.unwrap_or_default())),
+        Some(Change::Password(_)) => ("password changed", String::new()),
+        Some(Change::AddS3(key)) => ("S3 key added", shown(key)),
+        Some(Change::End(end)) => (
+            "session ended",
+            end.ids.iter().map(|id| ChildId(*id).to_string()).collect::<Vec<_>>().join(", "),
+        ),
+        None => ("unknown to this version", String::new()),
     }
 }
 

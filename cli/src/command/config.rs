@@ -47,7 +47,9 @@ impl Row {
                 | TextSetting::Mqtt
                 | TextSetting::Mdns
                 | TextSetting::Names
-                | TextSetting::Address => info.text,
+                | TextSetting::Address
+                | TextSetting::Proxies
+                | TextSetting::PublicUrl => info.text,
                 TextSetting::RegistryKey => if info.is_set { "(secret)" } else { "" }.to_owned(),
             };
             let explanation = text_explanation(setting);
@@ -213,6 +215,8 @@ fn text_explanation(setting: TextSetting) -> &'static str {
         TextSetting::Mdns => "whether the cluster answers to its names that end in .local: on or off",
         TextSetting::Names => "the DNS names of the cluster, for which it makes certificates",
         TextSetting::Address => "a free IP address that moves to a machine that works: IPv4, IPv6 or both",
+        TextSetting::Proxies => "addresses or networks of the reverse proxies in front of the page",
+        TextSetting::PublicUrl => "where a reverse proxy offers the page: https://files.lan/store/",
         TextSetting::HookTargets => {
             "networks in which hooks may reach what they otherwise may not, such as this machine: 127.0.0.1"
         }

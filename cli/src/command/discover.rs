@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::args::{Common, Discover};
 use crate::failure::{Failure, REFUSED};
+use crate::saved_login::SavedLogin;
 use crate::show;
 
 /// How many events may wait to be printed.
@@ -28,7 +29,10 @@ struct Server<'a> {
 pub(super) async fn run(common: &Common, discover: Discover) -> Result<(), Failure> {
     let token = match common.given_token()? {
         Some(token) => Some(token),
-        None => credentials::kept(&place::base()?)?.map(|kept| kept.token),
+        None => match credentials::kept(&place::base()?)? {
+            Some(kept) => Some(kept.token),
+            None => SavedLogin::read()?.map(|saved| saved.credential),
+        },
     };
     // Discovery cannot authenticate datagrams with a client's key, only with the cluster's token.
     let token = token.filter(|token| token.client().is_none());

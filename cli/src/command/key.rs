@@ -14,9 +14,9 @@ use gossamer_world::text_file;
 use serde::Serialize;
 
 use super::left_behind::Report;
-use super::{bad_name, client_of, own_client};
+use super::{bad_name, client_of, credential, own_client};
 use crate::args::{Common, Grants, KeyAction, Login};
-use crate::failure::{Failure, REFUSED, USAGE};
+use crate::failure::{Failure, USAGE};
 use crate::show::{self, size, table, tell};
 use crate::whereabouts::{self, ClusterAccess};
 
@@ -143,10 +143,7 @@ async fn add(
     let with_secret = |id| secret(id, login).map(|secret| (id, secret));
     let login = login.id.as_deref().map(with_secret).transpose()?;
     let ClusterAccess { queues, trust } = whereabouts::cluster(common).await?;
-    let Some(token) = trust.token() else {
-        let why = "this cluster has no token, so everybody may do everything, and keys would change nothing";
-        return Err(Failure::new(REFUSED, why));
-    };
+    let token = credential(&trust)?;
     let key = match &login {
         Some((_, secret)) => token.of_secret(name, secret),
         None => token.for_client(name, &*World::real().random),

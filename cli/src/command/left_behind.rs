@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use gossamer_client::{AskError, Client, Kind, LastingEffect, Target, best_informed};
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::setting::TextSetting;
-use gossamer_proto::v1::{NotedChange, command};
+use gossamer_proto::v1::{NotedChange, change_login::Change, command};
 
 use super::audit::{self, Row};
+use super::session;
 use crate::failure::Failure;
 
 /// Number of public objects and buckets that are named.
@@ -45,6 +46,9 @@ impl Report {
         let gives = |change: &NotedChange| match kind(change) {
             Some(command::Kind::AddKey(add)) => valid.contains(&*add.name),
             Some(command::Kind::GrantKey(grant)) => valid.contains(&*grant.name) && !grant.grants.is_empty(),
+            Some(command::Kind::ChangeLogin(login)) => {
+                valid.contains(&*login.name) && matches!(login.change, Some(Change::Invite(_)))
+            }
             _ => false,
         };
         let given: Vec<Row> =
@@ -132,6 +136,20 @@ async fn secrets(client: &Client) -> Result<Vec<String>, Failure> {
     }
     for key in client.keys().await.map_err(failed)? {
         secrets.extend(key.id.map(|id| format!("the secret of the key {} (S3 id {id})", key.name)));
+    }
+    for name in client.keys_with_password().await? {
+        secrets.push(format!(
+            "the hash of the password of {name}: `gossamer invite {name}` lets them choose another"
+        ));
+    }
+    // The cluster has only the secrets of S3 keys, but a holder of the token can have made any of these.
+    for child in client.children().await? {
+        secrets.push(format!(
+            "{}'s {}: `gossamer session end {}`",
+            child.name,
+            session::noun(child.purpose),
+            child.id
+        ));
     }
     for subscription in client.subscriptions().await.map_err(failed)? {
         if let Target::Hook { url } = subscription.target {

@@ -6,6 +6,7 @@ mod bench;
 mod chat;
 mod clusters;
 mod config;
+mod connect;
 mod cp;
 mod demo;
 mod dev;
@@ -18,9 +19,11 @@ mod exposure;
 mod find;
 mod get;
 mod hook;
+mod invite;
 mod key;
 mod left_behind;
 mod lines;
+mod login;
 mod ls;
 mod manual;
 mod mirror;
@@ -40,6 +43,7 @@ mod rescue;
 mod rm;
 mod servers;
 mod service;
+mod session;
 mod shut_out;
 mod signals;
 mod standalone;
@@ -73,7 +77,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use crate::args::{Arguments, Command, Common, Drip, DripAction, Node, NodeAction};
-use crate::failure::{FAILED, Failure, INTERRUPTED, TERMINATED, USAGE};
+use crate::failure::{FAILED, Failure, INTERRUPTED, REFUSED, TERMINATED, USAGE};
 use crate::show::progress::WaitReporter;
 use crate::{args, show, whereabouts};
 
@@ -262,6 +266,11 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Trust(trust) => Box::pin(trust::run(common, trust)).await,
         Command::Token(token) => token::run(common, token).await,
         Command::Key(key) => key::run(common, key.action).await,
+        Command::Login { credential } => Box::pin(login::login(common, credential)).await,
+        Command::Logout => login::logout(common).await,
+        Command::Connect(connect) => Box::pin(connect::run(common, connect)).await,
+        Command::Invite(invite) => Box::pin(invite::run(common, invite)).await,
+        Command::Session(action) => session::run(common, action).await,
         Command::Audit { public } => {
             audit::run(common, if public { audit::Part::Public } else { audit::Part::All }).await
         }
@@ -289,6 +298,12 @@ async fn own_client(common: &Common) -> Result<Client, Failure> {
     let client = client_of(common, queues, trust.clone())?;
     whereabouts::remember(common, &client, &trust).await;
     Ok(client)
+}
+
+/// The token or key of a command that deals with keys.
+fn credential(trust: &Trust) -> Result<gossamer_client::Token, Failure> {
+    let why = "this cluster has no token, so everybody may do everything, and keys would change nothing";
+    trust.token().ok_or_else(|| Failure::new(REFUSED, why))
 }
 
 /// A client for these queue servers.

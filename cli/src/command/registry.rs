@@ -6,6 +6,7 @@ use std::sync::Arc;
 use gossamer_machine::config::RegistrySettings;
 use gossamer_proto::exposure::floating_addresses;
 use gossamer_proto::networks::Networks;
+use gossamer_proto::public_url::PublicUrl;
 use gossamer_proto::setting::TextSetting;
 use gossamer_proto::{domain, typed};
 use gossamer_registry::{RegistryKey, address, check};
@@ -45,7 +46,11 @@ pub(super) fn text(setting: TextSetting, typed: &str) -> Result<String, Failure>
                 floating_addresses(typed).map_err(|why| Failure::new(USAGE, format!("address: {why}")))?;
             addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
         }
-        TextSetting::HookTargets => {
+        TextSetting::PublicUrl => typed
+            .parse::<PublicUrl>()
+            .map_err(|why| Failure::new(USAGE, format!("public-url: {why}")))?
+            .to_string(),
+        TextSetting::HookTargets | TextSetting::Proxies => {
             let networks: Result<Networks, _> = typed.parse();
             networks.map_err(|error| Failure::new(USAGE, format!("{}: {error}", setting.key())))?.to_string()
         }

@@ -15,6 +15,7 @@ use super::{client_of, shut_out};
 use crate::args::{self, Common, TokenAction};
 use crate::failure::{FAILED, Failure, REFUSED};
 use crate::here;
+use crate::saved_login::SavedLogin;
 use crate::show;
 use crate::show::tell;
 use crate::whereabouts::{self, ClusterAccess};
@@ -111,6 +112,7 @@ pub(super) async fn confirm(
         kind => Failure::client(kind, &error),
     })?;
     whereabouts::until_accepted(queues, next).await;
+    SavedLogin::follow_token(next).unwrap_or_else(|failure| failure.tell());
     tell!("The machines of cluster {} take over its new token by themselves. Clients need it:", next.name());
     for node in without_key {
         tell!(

@@ -67,7 +67,7 @@ pub(crate) fn first_steps(endpoints: &Endpoints) {
         tell!("  gossamer trust --install        # browsers then open the page without a warning");
     }
     if !endpoints.s3.is_empty() {
-        tell!("  gossamer connect aws --own /");
+        tell!("  gossamer connect aws");
         tell!("  aws s3 ls");
     }
     if needs_root {

@@ -10,6 +10,7 @@ pub(crate) mod log;
 pub(crate) mod machine;
 pub(crate) mod output;
 pub(crate) mod progress;
+pub(crate) mod qr;
 pub(crate) mod size;
 pub(crate) mod table;
 mod tell;

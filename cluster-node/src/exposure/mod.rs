@@ -100,7 +100,7 @@ impl Reader {
         let roots = v1::Roots {
             in_use: roots(&access.authorities.in_use),
             next: roots(&access.authorities.next),
-            public_url: TextSetting::of_key("public-url").map_or("", |url| settings.get(url)).to_owned(),
+            public_url: settings.get(TextSetting::PublicUrl).to_owned(),
         };
         Some(Stored { settings, authorities: access.authorities.in_use.clone(), roots })
     }

@@ -8,11 +8,12 @@
 //! - A key ends within some seconds after its date, and later while there is no leader, or if the clock of the leader is slow.
 
 mod invalid;
+pub(super) mod logins;
 
 use gossamer_proto::level;
 use gossamer_proto::limits::RPC;
 use gossamer_proto::trust::Trust;
-use gossamer_proto::v1::{self, Code, command::Kind, outcome};
+use gossamer_proto::v1::{self, Code, change_key::Change, command::Kind, outcome};
 
 use super::Lead;
 use super::level::lacks;
@@ -82,6 +83,11 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
     if let Err(error) = lead.raft.barrier(RPC).await {
         return unavailable(error);
     }
+    match task.change {
+        Some(Change::Login(change)) => return logins::change(lead, operation, change, term).await,
+        Some(Change::CheckLogin(change)) => return logins::check(lead, operation.by, change).await,
+        _ => {}
+    }
     if let Some(answer) = lacks(lead, level::CLIENT_KEYS, "a key").await {
         return answer;
     }
@@ -98,7 +104,11 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
     };
     let id = if let Kind::AddKey(add) = &kind { add.id.clone() } else { String::new() };
     let asked = kind.clone();
-    let is_id_taken = || lead.catalogue.access().is_some_and(|access| access.clients.with_id(&id).is_some());
+    let is_id_taken = || {
+        lead.catalogue.access().is_some_and(|access| {
+            access.clients.with_id(&id).is_some() || access.clients.s3_child(&id).is_some()
+        })
+    };
     match lead.proposer.propose(v1::Command { operation: Some(operation), kind: Some(kind) }, term).await {
         Ok(Applied::Configured) => Answer::Done(outcome::Kind::KeyChanged(v1::KeyChanged {})),
         Ok(Applied::Condition { .. }) => definite(

@@ -1,5 +1,5 @@
-//! Ends credentials that must no longer give access to the cluster: keys whose date has come, and a token that a removed machine knows. An
-//! earlier leader may not have ended them.
+//! Ends credentials that must no longer give access to the cluster: keys and login sessions whose date has come, and a token that a removed
+//! machine knows. An earlier leader may not have ended them.
 
 use std::time::Duration;
 
@@ -18,8 +18,11 @@ pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
         if let Some(term) = lead.leading_term() {
             token::after_removal(&lead, term).await;
             keys::end_due(&lead, term).await;
+            keys::logins::end_due(&lead, term).await;
         }
-        let may_be_due = token::is_exposed(&lead) || keys::have_dates(&lead);
+        let may_be_due = token::is_exposed(&lead)
+            || keys::have_dates(&lead)
+            || keys::logins::next_removal_ms(&lead).is_some();
         if !may_be_due && shutdown.run_until_cancelled(changes.changed()).await.is_none() {
             return;
         }

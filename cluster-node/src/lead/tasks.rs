@@ -91,6 +91,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         | task::Kind::ReadSettings(_)
         | task::Kind::ReadRoots(_)
         | task::Kind::ReadKeys(_)
+        | task::Kind::ReadLogins(_)
         | task::Kind::ReadNotes(_)
         | task::Kind::ReadPublished(_)
         | task::Kind::ReadNeighbours(_) => definite(Code::Invalid, "reads belong in the read queue"),

@@ -1,4 +1,4 @@
-//! Lists keys of people and programs, and the last changes of keys, machines, settings, hooks, mirrors and the token.
+//! Lists keys of people and programs, their logins, and the last changes of keys, machines, settings, hooks, mirrors and the token.
 
 use std::ops::Bound;
 
@@ -25,10 +25,33 @@ pub(super) fn keys(catalogue: &Catalogue, by: u64, from: &v1::ReadKeys) -> Answe
 
 /// The key with this id. Only members get its secret, with which they check signatures.
 fn login(clients: &ClientKeys, by: u64, id: &str) -> v1::Keys {
-    let key = clients.with_id(id).filter(|_| by == MEMBER);
-    let keys =
-        key.map(|key| v1::AddKey { public_key: Bytes::new(), greeting: Bytes::new(), ..key.record.clone() });
+    let own = clients.with_id(id).map(|key| (&key.record, &key.record.secret));
+    let found = own.or_else(|| clients.s3_child(id).map(|(key, child)| (&key.record, &child.secret)));
+    let keys = found.filter(|_| by == MEMBER).map(|(record, secret)| {
+        let (id, secret) = (id.to_owned(), secret.clone());
+        v1::AddKey { public_key: Bytes::new(), greeting: Bytes::new(), id, secret, ..record.clone() }
+    });
     v1::Keys { keys: keys.into_iter().collect(), next: None }
+}
+
+/// Returns passwords and child keys. The caller has passed a read barrier.
+pub(super) fn logins(catalogue: &Catalogue, by: u64, read: &v1::ReadLogins) -> Answer {
+    let Some(access) = catalogue.access() else { return unavailable("no catalogue here yet") };
+    let sees_all = access.clients.check(by, Rights::OWN, EVERYTHING).is_ok();
+    let sees_hash = by == MEMBER && !read.name.is_empty();
+    let wanted = access.clients.keys.iter().filter(|(number, key)| {
+        (sees_all || **number == by)
+            && (read.name.is_empty() || key.record.name == read.name)
+            && read.child.is_none_or(|id| key.logins.children.iter().any(|child| child.id().0 == id))
+    });
+    let keys = wanted.map(|(_, key)| {
+        let password =
+            key.logins.password.clone().map(|hash| if sees_hash { hash } else { Default::default() });
+        let children = key.logins.children.iter().map(v1::ChildKey::redacted).collect();
+        let logins = Some(v1::Logins { password, children, ..Default::default() });
+        v1::KeyLogins { name: key.record.name.clone(), logins, until_ms: key.record.until_ms }
+    });
+    Answer::Done(outcome::Kind::Logins(v1::LoginList { keys: keys.collect() }))
 }
 
 /// Returns one page of keys. A key that does not own everything sees itself, and the rights of other keys in the scopes that it owns.
@@ -90,7 +113,11 @@ mod tests {
     fn pages() {
         let key = |name: &str, scopes: Vec<String>, rights| {
             let record = v1::AddKey { name: name.into(), greeting: vec![1; 16].into(), ..Default::default() };
-            Arc::new(ClientKey { record, grants: scopes.into_iter().map(|scope| (scope, rights)).collect() })
+            Arc::new(ClientKey {
+                record,
+                grants: scopes.into_iter().map(|scope| (scope, rights)).collect(),
+                ..Default::default()
+            })
         };
         let many = |bucket: &str| (0..1500).map(|at| format!("{bucket}/{at:04}/")).collect::<Vec<_>>();
         let clients = ClientKeys {

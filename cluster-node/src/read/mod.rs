@@ -125,12 +125,14 @@ async fn take<R: ReadIndex>(
 
 fn looks_up(claim: &Claim) -> bool {
     use task::Kind::{
-        List, Read, ReadKeys, ReadMany, ReadNeighbours, ReadNotes, ReadPublished, ReadRoots, ReadSettings,
-        Serve, Watch,
+        List, Read, ReadKeys, ReadLogins, ReadMany, ReadNeighbours, ReadNotes, ReadPublished, ReadRoots,
+        ReadSettings, Serve, Watch,
     };
     match claim.task {
         Read(_) | ReadMany(_) | List(_) | ReadPublished(_) | Watch(_) => true,
-        ReadSettings(_) | ReadRoots(_) | ReadNeighbours(_) | ReadKeys(_) | ReadNotes(_) => true,
+        ReadSettings(_) | ReadRoots(_) | ReadNeighbours(_) | ReadKeys(_) | ReadLogins(_) | ReadNotes(_) => {
+            true
+        }
         // A node that lags behind would refuse a new key, and judge by an earlier version of the file.
         Serve(_) => claim.by != MEMBER,
         _ => false,
@@ -232,6 +234,7 @@ impl Server {
             task::Kind::List(list) => list::list(&self.catalogue, by, list),
             task::Kind::ReadPublished(read) => list::published(&self.catalogue, read),
             task::Kind::Watch(watch) => self.watch(watch),
+            task::Kind::ReadLogins(read) => keys::logins(&self.catalogue, by, read),
             task::Kind::ReadKeys(read) => keys::keys(&self.catalogue, by, read),
             task::Kind::ReadNotes(read) => keys::notes(&self.catalogue, read),
             task::Kind::ReadSettings(_) => settings::settings(&self.catalogue, &self.exposure.settings()),

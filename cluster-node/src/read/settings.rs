@@ -29,7 +29,9 @@ pub(super) fn settings(catalogue: &Catalogue, in_effect: &Settings) -> Answer {
             | TextSetting::Mqtt
             | TextSetting::Mdns
             | TextSetting::Names
-            | TextSetting::Address => in_effect.get(setting).to_owned(),
+            | TextSetting::Address
+            | TextSetting::Proxies
+            | TextSetting::PublicUrl => in_effect.get(setting).to_owned(),
             TextSetting::Registry => without_password(&text),
             TextSetting::RegistryKey => String::new(),
         };

@@ -3,8 +3,11 @@
 /** Longest wait for an answer, in ms. Without a majority, a machine says so after 20 s. */
 const ANSWER_MS = 30_000;
 
+/** The path below which a reverse proxy serves the page, such as `/store`. Usually it is empty. */
+export const ROOT = new URL('..', import.meta.url).pathname.slice(0, -1);
+
 /** The entry of the browser's storage with the session's second secret. Unlike a cookie, it reaches no other port of this host. */
-export const SECRET = 'second secret';
+export const SECRET = `second secret${ROOT}`;
 
 /**
  * The headers of every request. Only the machine that served the page gets the second secret.
@@ -71,7 +74,7 @@ export async function ask(method, path, body, { base = '', ticket, signal, timeo
   let response;
   let text;
   try {
-    response = await fetch(base + path, {
+    response = await fetch((base || ROOT) + path, {
       method, headers, cache: 'no-store', credentials: base ? 'omit' : 'same-origin',
       body: body === undefined ? undefined : JSON.stringify(body),
       signal: signal ? either(signal, limit) : limit,

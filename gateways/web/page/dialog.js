@@ -28,6 +28,7 @@ export function open(title, children, { wide = false, closed } = {}) {
 /**
  * Shows a form in a dialog. `act` carries it out; while it runs, the button is disabled, and an error is shown above the button. `act` gets
  * the form, the dialog, and a signal that fires when the dialog closes. With `danger`, the focus is on “Cancel”.
+ * @param {{title: string, content?: unknown, button: string, danger?: boolean, act: (form: HTMLFormElement, dialog: HTMLDialogElement, signal: AbortSignal) => unknown}} form
  */
 export function ask({ title, content = [], button, danger = false, act }) {
   const stop = new AbortController();

@@ -1,6 +1,6 @@
 /** Addresses that the browser fetches by itself. It sends no second secret then, so each has a ticket. */
 
-import { ask, query } from './api.js';
+import { ask, query, ROOT } from './api.js';
 import { open } from './dialog.js';
 import { el } from './elements.js';
 import { encoded } from './format.js';
@@ -13,7 +13,7 @@ import { encoded } from './format.js';
  */
 export async function addressOf(name, { save } = {}) {
   const { ticket } = await ask('POST', '/api/downloads', { name });
-  return name.endsWith('/') ? `/api/archive${query({ prefix: name, ticket })}` : `/files/${encoded(name)}${query({ save, ticket })}`;
+  return name.endsWith('/') ? `${ROOT}/api/archive${query({ prefix: name, ticket })}` : `${ROOT}/files/${encoded(name)}${query({ save, ticket })}`;
 }
 
 /**

@@ -69,7 +69,7 @@ async function copy(field, button) {
 
 /** A read-only text, such as a key or a link, with a button that copies it. */
 export function copyable(text, label) {
-  const field = el('input.code', { readonly: true, 'aria-label': label, value: text, onfocus: () => field.select() });
+  const field = el(text.includes('\n') ? 'textarea.code' : 'input.code', { readonly: true, 'aria-label': label, value: text, onfocus: () => field.select() });
   const button = el('button', { type: 'button', onclick: () => copy(field, button) }, 'Copy');
   return el('div.copyable', {}, field, button);
 }

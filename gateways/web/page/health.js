@@ -3,7 +3,7 @@
  * the last answer named. It returns to the first machine as soon as that answers again.
  */
 
-import { ask } from './api.js';
+import { ask, ROOT } from './api.js';
 
 const EVERY_MS = 1000;
 
@@ -108,8 +108,9 @@ export function rate(id) {
 
 /** The address of the machine that served this page, as others in the network know it. */
 export function homeAddress() {
+  if (now.cluster?.public_url) return now.cluster.public_url.slice(0, -1);
   const local = /^(localhost|127\.|\[::1\])/.test(location.host);
   const machines = now.cluster?.machines ?? [];
   const home = machines.find((machine) => machine.id === now.home && machine.http) ?? machines.find((machine) => machine.alive && machine.http);
-  return local && home ? home.http.replace(/\/$/, '') : location.origin;
+  return local && home ? home.http.replace(/\/$/, '') : location.origin + ROOT;
 }

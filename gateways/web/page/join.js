@@ -2,12 +2,10 @@
 
 import { ask as request } from './api.js';
 import { ask, field, open } from './dialog.js';
-import { copyable, el, svg } from './elements.js';
+import { copyable, el } from './elements.js';
+import { qrCode } from './qr.js';
 
 const SHOWN_S = 60;
-
-/** The width of the white margin around a QR code, in modules. Scanners need it. */
-const QUIET = 4;
 
 /** Asks for the token again, because being signed in must not be enough to learn it. */
 export function addMachine() {
@@ -23,14 +21,13 @@ export function addMachine() {
 }
 
 /** @param {{line: string, svg: string, size: number}} answer */
-function show({ line, svg: code, size }) {
+function show({ line, ...code }) {
   const until = Date.now() + SHOWN_S * 1000;
   const time = el('span', {}, `${SHOWN_S} s`);
   const content = el('div', {},
     el('p', {}, 'Install Gossamer on the new machine, then run this line there:'),
     copyable(line, 'Line for the new machine'),
-    code && svg('svg.code', { viewBox: `${-QUIET} ${-QUIET} ${size + 2 * QUIET} ${size + 2 * QUIET}`, role: 'img', 'aria-label': 'The same line as a QR code' },
-      svg('path', { d: code })),
+    qrCode(code, 'The same line as a QR code'),
     el('p.soft', {}, 'It holds the token, which opens everything: show it to nobody else. It disappears in ', time, '.'));
   const dialog = open('Add a machine', content, { closed: () => clearInterval(timer) });
   const timer = setInterval(() => {

@@ -4,7 +4,8 @@ import { ask as request } from './api.js';
 import { ask, field } from './dialog.js';
 import { copyable, el } from './elements.js';
 import { moment } from './format.js';
-import { session } from './session.js';
+import { invite } from './invite.js';
+import { may, session } from './session.js';
 
 const RIGHTS = [
   ['read', 'Read', 'see and fetch files'],
@@ -24,7 +25,9 @@ export function show(main) {
     }
   };
   main.append(el('section', { 'aria-labelledby': 'keys' },
-    el('div.heading', {}, el('h2', { id: 'keys' }, 'Keys'), el('button.primary', { type: 'button', onclick: () => add(draw) }, 'New key')),
+    el('div.heading', {}, el('h2', { id: 'keys' }, 'Keys'), el('div.buttons', {},
+      may('own', '/') && el('button', { type: 'button', onclick: () => invite(null, draw) }, 'Invite a person'),
+      el('button.primary', { type: 'button', onclick: () => add(draw) }, 'New key'))),
     el('p.soft', {}, 'A key opens some folders to a person or a program. It is typed into this page, or given to gossamer as a token.'), list));
   draw();
 }
@@ -39,7 +42,9 @@ function rights(key) {
 function line(key, done) {
   const until = key.until ? ` · until ${moment(Date.parse(key.until))}` : '';
   return el('li', {}, el('div', {}, el('b', {}, key.name), el('p.soft', {}, rights(key) + until)),
-    el('div.buttons', {}, el('button', { type: 'button', 'aria-label': `Change what ${key.name} may do`, onclick: () => change(key, done) }, 'Change'),
+    el('div.buttons', {},
+      may('own', '/') && !/^(link-|@)/.test(key.name) && el('button', { type: 'button', 'aria-label': `Invite ${key.name} to choose a password`, onclick: () => invite(key.name, done) }, 'Invite'),
+      el('button', { type: 'button', 'aria-label': `Change what ${key.name} may do`, onclick: () => change(key, done) }, 'Change'),
       el('button', { type: 'button', 'aria-label': `End the key ${key.name}`, onclick: () => end(key, done) }, 'End')));
 }
 

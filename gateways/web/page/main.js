@@ -1,6 +1,6 @@
 /**
  * Starts the page: the health line on top, the navigation, and the view that the address names. `#/` is the cluster, `#/files/photos/` a
- * folder, and `#/topics`, `#/settings` and `#/keys` the views of those names.
+ * folder, and `#/topics`, `#/keys` and so on the views of those names.
  */
 
 import { signedOut } from './api.js';
@@ -15,13 +15,16 @@ const $ = (id) => document.getElementById(id);
 /** The pause before the machine is asked again who is signed in, in ms. */
 const AGAIN_MS = 3000;
 
-/** Each view is loaded when it is first opened; `who` says whether the user may see it. */
+/** Each view is loaded when it is first opened; `who` says whether the user may see it. One that is `unlisted` is not in the navigation. */
 const VIEWS = {
   '': { title: 'Cluster', load: async () => cluster, who: () => true },
   files: { title: 'Files', load: () => import('./files.js'), who: () => session.signed_in },
   topics: { title: 'Topics', load: () => import('./topics.js'), who: () => session.signed_in },
   keys: { title: 'Keys', load: () => import('./keys.js'), who: () => session.signed_in && mayAnywhere('own') },
+  connect: { title: 'Connect', load: () => import('./connect.js'), who: () => session.signed_in && !session.open },
   settings: { title: 'Settings', load: () => import('./settings.js'), who: () => session.signed_in && session.is_owner },
+  account: { title: 'Account', load: () => import('./account.js'), who: () => session.signed_in && !session.open },
+  invitation: { title: 'Invitation', load: () => import('./invitation.js'), who: () => true, unlisted: true },
 };
 
 let view = null;
@@ -74,7 +77,7 @@ function restart() {
 }
 
 function navigation() {
-  const links = Object.entries(VIEWS).filter(([, { who }]) => who()).map(([name, { title }]) =>
+  const links = Object.entries(VIEWS).filter(([, { who, unlisted }]) => who() && !unlisted).map(([name, { title }]) =>
     el('a', { href: `#/${name}${name === 'files' ? '/' : ''}`, 'aria-current': name === view && 'page' }, title));
   $('nav').replaceChildren(...links);
   // A cluster without a token lets all users of its machine in, so the page needs no button to sign out.

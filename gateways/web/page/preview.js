@@ -1,6 +1,6 @@
 /** Shows a file over its folder: images, audio, video, text and PDF; arrows go to the next file. */
 
-import { Problem, refusal, unreachable, usualHeaders } from './api.js';
+import { Problem, refusal, unreachable, ROOT, usualHeaders } from './api.js';
 import { open } from './dialog.js';
 import { addressOf, download } from './download.js';
 import { el, icon } from './elements.js';
@@ -61,7 +61,7 @@ export function preview(file, all, closed) {
 }
 
 async function fill(content, file, signal, failed) {
-  const address = `/files/${encoded(file.name)}`;
+  const address = `${ROOT}/files/${encoded(file.name)}`;
   const type = kind(file);
   // An image or video element does not say why it failed, but the machine's answer does.
   const cannot = () => get(address, signal, PROBE).then(() => content.replaceChildren(el('p.empty', {}, 'This browser cannot show the file. Download it to open it.')), failed);

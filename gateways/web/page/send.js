@@ -3,7 +3,7 @@
  * file is never read as a whole: the browser streams slices of it from the disk.
  */
 
-import { ask, Problem, problem, unreachable, usualHeaders } from './api.js';
+import { ask, Problem, problem, unreachable, ROOT, usualHeaders } from './api.js';
 import { encoded } from './format.js';
 import { follow, isAtCluster, now } from './health.js';
 
@@ -77,7 +77,7 @@ function put(item, path, body, headers, moved) {
       end();
       reject(item.stop.signal.aborted ? new Problem('stopped', 'stopped') : unreachable(base));
     };
-    request.open('PUT', base + path);
+    request.open('PUT', (base || ROOT) + path);
     if (item.ticket) request.setRequestHeader('X-Gossamer-Ticket', item.ticket);
     for (const [name, value] of Object.entries({ ...usualHeaders(base), ...headers })) request.setRequestHeader(name, value);
     item.stop.signal.addEventListener('abort', entry.abort);

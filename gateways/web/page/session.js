@@ -4,10 +4,13 @@ import { ask, Problem, SECRET } from './api.js';
 import { el } from './elements.js';
 
 /** The last answer of `/api/session`. */
-export let session = { signed_in: false, name: '', is_owner: false, needs: 'key', rights: [] };
+export let session = { signed_in: false, name: '', is_owner: false, has_password: false, takes_passwords: false, needs: 'key', rights: [] };
 
 /** The entry of the browser's storage that changes when somebody signs in or out. */
 export const CHANGED = 'signed in or out';
+
+/** The form of a key, and of the token. */
+const KEY = /^[\w@-]+\.[a-z2-7]{58}$/i;
 
 /** Asks who is signed in. */
 export async function refresh() {
@@ -18,6 +21,18 @@ export async function refresh() {
 /** Lets other tabs know that somebody has signed in or out. They have the same cookie. */
 function announce() {
   localStorage.setItem(CHANGED, Date.now());
+}
+
+/**
+ * Signs this browser in, or throws the reason.
+ * @param {{key: string} | {name: string, password: string} | {invitation: string, password: string}} proof
+ */
+export async function signIn(proof) {
+  const answer = await ask('POST', '/api/session', { ...proof, second_secret: true });
+  localStorage.setItem(SECRET, answer?.secret ?? '');
+  await refresh();
+  if (!session.signed_in) throw new Problem('The browser did not keep the sign-in. Allow cookies for this address, then try again.', 'invalid');
+  announce();
 }
 
 export async function signOut() {
@@ -47,11 +62,13 @@ export function usualFolder() {
 
 /** The sign-in form or, if signing in is not possible on this connection, what to do instead. `done` is called after a sign-in. */
 export function signInPanel(done) {
+  if (session.needs !== 'key' && location.protocol === 'https:') return unknownProxy();
   if (session.needs === 'https') return encrypted();
   return session.needs === 'tls' ? unencrypted() : form(done);
 }
 
 function form(done) {
+  const name = el('input', { id: 'person', name: 'username', autocomplete: 'username', autocapitalize: 'none', spellcheck: 'false' });
   const key = el('input', { id: 'key', type: 'password', name: 'password', autocomplete: 'current-password', required: true, spellcheck: 'false', 'aria-describedby': 'key-help key-error' });
   const error = el('p.error', { id: 'key-error', role: 'alert' });
   const button = el('button.primary', {}, 'Sign in');
@@ -60,11 +77,9 @@ function form(done) {
     button.disabled = true;
     error.textContent = '';
     try {
-      const answer = await ask('POST', '/api/session', { key: key.value.trim(), second_secret: true });
-      localStorage.setItem(SECRET, answer?.secret ?? '');
-      await refresh();
-      if (!session.signed_in) throw new Problem('The browser did not keep the sign-in. Allow cookies for this address, then try again.', 'invalid');
-      announce();
+      // A password manager may have filled in a name beside a key.
+      const isKey = !name.value.trim() || KEY.test(key.value.trim());
+      await signIn(isKey ? { key: key.value.trim() } : { name: name.value, password: key.value });
       done();
     } catch (problem) {
       error.textContent = problem.message;
@@ -76,11 +91,21 @@ function form(done) {
   };
   return el('form.door', { onsubmit: submit, 'aria-labelledby': 'door-title' },
     el('h2', { id: 'door-title' }, 'Sign in to see files'),
-    el('label', { for: 'key' }, 'Your key'),
+    session.takes_passwords && [el('label', { for: 'person' }, 'Your name'), name],
+    el('label', { for: 'key' }, session.takes_passwords ? 'Your key or password' : 'Your key'),
     el('div.copyable', {}, key, button),
     error,
-    el('p.soft', { id: 'key-help' }, 'Whoever runs this cluster makes you one with ', el('code', {}, 'gossamer key add NAME --read files/'),
+    el('p.soft', { id: 'key-help' }, session.takes_passwords
+      ? ['A key needs no name. For a first or a forgotten password, whoever runs this cluster sends you a link from ', el('code', {}, 'gossamer invite NAME')]
+      : ['Passwords need https. Whoever runs this cluster makes you a key with ', el('code', {}, 'gossamer key add NAME --read files/')],
       '. If that is you, the token works too: ', el('code', {}, 'gossamer token'), ' prints it.'));
+}
+
+/** The browser encrypts, but the machine does not know that. */
+function unknownProxy() {
+  return el('section.door', { 'aria-labelledby': 'door-title' },
+    el('h2', { id: 'door-title' }, 'The cluster does not trust this proxy yet'),
+    el('p', {}, 'The proxy has to send ', el('code', {}, 'X-Forwarded-Proto'), ', and whoever runs the cluster has to name it: ', el('code', {}, 'gossamer config set proxies ADDRESS')));
 }
 
 /** A link to the same page by HTTPS, at the same port. */

@@ -1,6 +1,6 @@
 /** Topics: follow a filter live, and write to one under a name. */
 
-import { ask, query, refusal, usualHeaders } from './api.js';
+import { ask, query, refusal, ROOT, usualHeaders } from './api.js';
 import { el, say } from './elements.js';
 import { counted } from './format.js';
 import { session } from './session.js';
@@ -136,7 +136,7 @@ async function read(path, signal, opened, received) {
   signal.addEventListener('abort', end);
   let timer = setTimeout(end, SILENT_MS);
   try {
-    const response = await fetch(path, { signal: connection.signal, headers: { ...usualHeaders(), Accept: 'text/event-stream' }, cache: 'no-store' });
+    const response = await fetch(ROOT + path, { signal: connection.signal, headers: { ...usualHeaders(), Accept: 'text/event-stream' }, cache: 'no-store' });
     if (!response.ok) throw refusal(response.status, await response.text());
     opened();
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();

@@ -38,6 +38,8 @@ struct ClusterResponse<'a> {
     can_lose: usize,
     /// Whether this connection may carry uploads: nobody else can read it, or `--plain` says that this does not matter.
     takes_uploads: bool,
+    /// The address of the page behind a reverse proxy.
+    public_url: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -111,6 +113,7 @@ impl Page {
             urls: cluster_urls(&description),
             files: Files { count: best.map_or(0, |report| report.files), bytes: stored.unwrap_or_default() },
             takes_uploads: self.check_private(peer).is_ok(),
+            public_url: self.public_url().map(|url| url.to_string()),
         }))
     }
 }

@@ -95,7 +95,7 @@ impl Guard {
             Some(host) if self.is_own(&host) => Ok(()),
             _ => {
                 let why = "this machine answers only to its address, to localhost and to its own and the cluster's names; open the page \
-                           with one of them, or add this one with `gossamer config set names`";
+                           with one of them, or add this one with `gossamer config set names`. For a proxy, set `public-url`";
                 Err(Refusal::denied(why).with_status(StatusCode::MISDIRECTED_REQUEST))
             }
         }

@@ -1,14 +1,12 @@
 //! The command that adds a machine to the cluster, also as a QR code. It contains the token.
 
-use std::fmt::Write;
-
 use gossamer_proto::channel::Body;
 use hyper::Response;
-use qrcodegen::{QrCode, QrCodeEcc};
 use serde::{Deserialize, Serialize};
 
 use crate::answer::json;
 use crate::page::Page;
+use crate::qr::Qr;
 use crate::refusal::Refusal;
 use crate::session::is_token;
 
@@ -21,10 +19,8 @@ pub(crate) struct JoinRequest {
 #[derive(Serialize)]
 struct JoinResponse {
     line: String,
-    /// A path that fills the dark modules, each of 1 by 1.
-    svg: String,
-    /// Modules on each side.
-    size: i32,
+    #[serde(flatten)]
+    code: Qr,
 }
 
 impl Page {
@@ -44,25 +40,6 @@ impl Page {
             return Err(Refusal::denied(format!("{why}; `gossamer token` prints it")));
         }
         let line = format!("gossamer up --token {token}");
-        let code = QrCode::encode_text(&line, QrCodeEcc::Medium);
-        let code = code.map_err(|_| Refusal::invalid("the line is too long for a code"))?;
-        Ok(json(&JoinResponse { svg: path(&code), size: code.size(), line }))
+        Ok(json(&JoinResponse { code: Qr::of(&line)?, line }))
     }
-}
-
-/// Draws each horizontal run of dark modules as one rectangle.
-fn path(code: &QrCode) -> String {
-    let mut path = String::new();
-    for y in 0..code.size() {
-        let mut x = 0;
-        while x < code.size() {
-            let length = (x..code.size()).take_while(|x| code.get_module(*x, y)).count() as i32;
-            if length > 0 {
-                // Writing to a text cannot fail.
-                let _ = write!(path, "M{x} {y}h{length}v1h-{length}z");
-            }
-            x += length.max(1);
-        }
-    }
-    path
 }

@@ -3,6 +3,7 @@
 use gossamer_client::KeyInfo;
 use gossamer_proto::channel::Body;
 use gossamer_proto::rights::{EVERYTHING, Rights};
+use gossamer_proto::token::Token;
 use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 
@@ -58,6 +59,18 @@ impl KeyResponse {
 }
 
 impl Page {
+    /// The token, without which there are no keys.
+    pub(crate) fn token_for_keys(&self) -> Result<Token, Refusal> {
+        let why = "this cluster has no token, so everybody may do everything, and keys would change nothing";
+        self.clients.token().ok_or_else(|| Refusal::invalid(why))
+    }
+
+    /// Draws a key, which the cluster does not know yet.
+    pub(crate) fn new_key(&self, name: &str) -> Result<Token, Refusal> {
+        let why = "a key is named by 1 to 32 of a-z, 0-9, '-' and '_', the first a letter or digit";
+        self.token_for_keys()?.for_client(name, &*self.world.random).map_err(|_| Refusal::invalid(why))
+    }
+
     /// `GET /api/keys`.
     pub(crate) async fn keys(&self, session: &Session) -> Result<Response<Body>, Refusal> {
         let keys = session.client.keys().await?;
@@ -80,16 +93,7 @@ impl Page {
         if until.is_some_and(|until| until <= self.world.clock.unix_ms()) {
             return Err(Refusal::invalid("this date has passed"));
         }
-        let Some(token) = self.clients.token() else {
-            return Err(Refusal::invalid(
-                "this cluster has no token, so everybody may do everything, and keys would change nothing",
-            ));
-        };
-        let key = token.for_client(&name, &*self.world.random).map_err(|_| {
-            Refusal::invalid(
-                "a key is named by 1 to 32 of a-z, 0-9, '-' and '_', the first a letter or digit",
-            )
-        })?;
+        let key = self.new_key(&name)?;
         session.client.add_key(&key, &grants, until).await?;
         self.clients.until_known(&key).await;
         Ok(json(&NewKeyResponse { key: key.to_string() }))

@@ -5,11 +5,12 @@
 //! - `guard`: keeps other pages out; `session`: who is signed in; `seal`: what browsers keep for this machine; `clients`: a client of the
 //!   cluster for each key
 //! - `second_secret`: keeps other servers on the same host out; `sign_outs`: sessions that have ended
+//! - `cookie`: how a browser keeps its session; `logins`: invitations, passwords and login sessions; `proxy`: reverse proxies
 //! - `revocable`: ends the requests that have begun under a former token
 //! - `cluster`, `history`: the current and past state of the cluster, for everybody; `trust`: its root certificates
 //! - `files`: lists, reads, stores, moves and removes files; `uploads`: large ones in parts; `tickets`: one
 //!   file at any machine; `links`: one file for somebody without a key
-//! - `topics`, `settings`, `keys`, `join`: the rest
+//! - `topics`, `settings`, `keys`, `connect`, `join`, `qr`: the rest
 //! - [`Words`]: what the command line provides; `answer`, `refusal`, `body`: what goes back and comes in
 //!
 //! # Invariants
@@ -26,6 +27,8 @@ mod assets;
 mod body;
 mod clients;
 mod cluster;
+mod connect;
+mod cookie;
 mod files;
 mod guard;
 mod history;
@@ -33,7 +36,10 @@ mod html;
 mod join;
 mod keys;
 mod links;
+mod logins;
 mod page;
+mod proxy;
+mod qr;
 mod refusal;
 mod revocable;
 mod route;

@@ -14,6 +14,7 @@ use crate::clients::Clients;
 use crate::cluster::DescriptionCache;
 use crate::guard::Guard;
 use crate::history::History;
+use crate::logins::Passwords;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::seal::Seals;
 use crate::sign_outs::SignOuts;
@@ -48,6 +49,7 @@ pub struct Page {
     pub(crate) clients: Clients,
     pub(crate) seals: Seals,
     pub(crate) sign_outs: SignOuts,
+    pub(crate) passwords: Passwords,
     pub(crate) guard: Guard,
     pub(crate) words: Arc<dyn Words>,
     pub(crate) cluster: DescriptionCache,
@@ -67,6 +69,7 @@ impl Page {
         let clients = Clients::new(client)?;
         Ok(Page {
             sign_outs: SignOuts::new(&world, clients.member()),
+            passwords: Passwords::new(&world),
             clients,
             seals: Seals::new(&world),
             guard: Guard::new(exposure.clone()),

@@ -1,6 +1,7 @@
 //! Why a request is refused, as the page shows it.
 
 use gossamer_client::parts::JoinError;
+use gossamer_client::programs::SetupError;
 use gossamer_client::topics::TopicsError;
 use gossamer_client::{
     AskError, CopyError, DeleteError, DescribeError, GetError, Kind, ListError, PutError, SettingsError,
@@ -121,6 +122,7 @@ of_client!(
     JoinError,
     ListError,
     SettingsError,
+    SetupError,
     StatError,
     TopicsError
 );

@@ -19,6 +19,7 @@ use crate::body::read_json;
 use crate::files::{archive, change, get, list, put};
 use crate::guard::{Cors, Guard};
 use crate::page::Page;
+use crate::proxy::Arrival;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::revocable::ForToken;
 use crate::session::Session;
@@ -27,6 +28,8 @@ use crate::session::Session;
 pub(crate) struct Call {
     pub(crate) parts: Parts,
     pub(crate) peer: Peer,
+    /// The path under which the browser sees the page, with a slash at the end.
+    pub(crate) base_path: String,
     query: Vec<(String, String)>,
 }
 
@@ -49,14 +52,16 @@ impl Call {
 impl Pages for Page {
     fn answer(&self, request: Request<Incoming>, peer: Peer) -> BoxFuture<'_, Response<Body>> {
         Box::pin(async move {
-            let (parts, body) = request.into_parts();
+            let (mut parts, body) = request.into_parts();
+            let Arrival { peer, base_path, has_public_host } = self.arrival(&mut parts.headers, peer);
             let body = Sent::new(&parts.headers, body);
             let query = form_urlencoded::parse(parts.uri.query().unwrap_or_default().as_bytes());
             let query = query.map(|(name, value)| (name.into_owned(), value.into_owned())).collect();
-            let call = Call { parts, peer, query };
+            let call = Call { parts, peer, base_path, query };
             let cors = cors(&call.parts);
-            let answered = match self.guard.check_host(&call.parts, peer) {
-                _ if !is_known(call.parts.uri.path()) => Err(nothing_here()),
+            let host = if has_public_host { Ok(()) } else { self.guard.check_host(&call.parts, peer) };
+            let answered = match host {
+                _ if !is_known(call.parts.uri.path()) => Err(unknown_path(&call)),
                 Ok(()) if call.parts.method == Method::OPTIONS => Ok(status(StatusCode::NO_CONTENT)),
                 Ok(()) => self.revocably(Box::pin(self.route(&call, body))).await,
                 Err(refusal) => Err(refusal),
@@ -99,6 +104,16 @@ pub(crate) fn decoded(text: &str) -> Result<Cow<'_, str>, Refusal> {
     percent_decode_str(text).decode_utf8().map_err(|_| Refusal::invalid("the name is not UTF-8"))
 }
 
+fn unknown_path(call: &Call) -> Refusal {
+    let base = &call.base_path;
+    if base != "/" && call.parts.uri.path().starts_with(base) {
+        return Refusal::missing(format!(
+            "the proxy has to remove {base} from the path; for nginx, end `proxy_pass` with a slash"
+        ));
+    }
+    nothing_here()
+}
+
 pub(crate) fn nothing_here() -> Refusal {
     Refusal::missing("there is nothing at this address")
 }
@@ -126,7 +141,8 @@ impl Page {
             ("GET", "/api/cluster") => self.show_cluster(call.peer).await,
             ("GET", "/api/history") => Ok(self.show_history()),
             ("GET", "/api/session") => self.show_session(call).await,
-            ("POST", "/api/session") => self.sign_in(body, call.peer).await,
+            ("POST", "/api/session") => Box::pin(self.sign_in(call, body)).await,
+            ("POST", "/api/invitations/check") => self.check_invitation(call, &read_json(body).await?).await,
             ("DELETE", "/api/session") => self.sign_out(call).await,
             _ => {
                 if let Some(name) = path.strip_prefix("/page/") {
@@ -207,6 +223,25 @@ impl Page {
             ("POST", "/api/keys") => {
                 self.make_key(session, self.if_still_signed_in(call, read_json(body)).await?).await
             }
+            ("POST", "/api/invitations") => {
+                self.invite(session, self.if_still_signed_in(call, read_json(body)).await?).await
+            }
+            ("GET", "/api/sessions") => self.logins(session).await,
+            ("POST", "/api/sessions") => {
+                self.begin_for_command_line(
+                    call,
+                    session,
+                    self.if_still_signed_in(call, read_json(body)).await?,
+                )
+                .await
+            }
+            ("PUT", "/api/password") => {
+                self.change_password(call, session, self.if_still_signed_in(call, read_json(body)).await?)
+                    .await
+            }
+            ("POST", "/api/connect") => {
+                self.connect(call, session, self.if_still_signed_in(call, read_json(body)).await?).await
+            }
             ("POST", "/api/join") => {
                 session.check_owner()?;
                 self.show_join(&read_json(body).await?)
@@ -233,6 +268,7 @@ impl Page {
                         self.change_key(session, &name, self.if_still_signed_in(call, read_json(body)).await?)
                             .await
                     }
+                    ("DELETE", "sessions") => self.end_login(session, &name).await,
                     ("DELETE", "keys") => self.end_key(session, &name).await,
                     _ => Err(nothing_here()),
                 }

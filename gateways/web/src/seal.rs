@@ -81,7 +81,7 @@ impl Seals {
         value: T,
         valid_ms: u64,
     ) -> Option<String> {
-        let until_ms = self.world.clock.unix_ms() + valid_ms;
+        let until_ms = self.world.clock.unix_ms().saturating_add(valid_ms);
         let mut sealed = serde_json::to_vec(&Expiring { value, until_ms }).ok()?;
         let mut nonce = [0; NONCE_LEN];
         self.world.random.fill(&mut nonce);

@@ -9,26 +9,23 @@
 
 use gossamer_client::{Client, KeyInfo, Kind};
 use gossamer_proto::channel::Body;
-use gossamer_proto::hex;
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::sent::Sent;
 use gossamer_proto::token::{Token, TokenError};
 use gossamer_queue_server::Peer;
-use hyper::header::{COOKIE, HeaderValue, SET_COOKIE};
 use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 
 use crate::answer::{json, status};
 use crate::body::read_json;
+use crate::cookie::{self, Cookie, Lifetime};
 use crate::guard::is_private;
+use crate::logins::device;
 use crate::page::Page;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::route::Call;
 use crate::seal::Purpose;
 use crate::sign_outs::{Reach, SessionId};
-
-/// How long a browser stays signed in, in seconds: a working day.
-const SESSION_LIFETIME_S: u64 = 12 * 3600;
 
 /// A user who is signed in.
 #[derive(Clone)]
@@ -41,25 +38,16 @@ pub(crate) struct Session {
     pub(crate) id: Option<SessionId>,
 }
 
-/// What a valid cookie holds.
-struct Cookie {
-    key: Token,
-    id: SessionId,
-    purpose: Purpose,
-}
-
-/// The body of a request to sign in.
+/// The body of a request to sign in: a key, or a password with a name or an invitation.
 #[derive(Deserialize)]
 struct SignIn {
-    key: String,
+    key: Option<String>,
+    name: Option<String>,
+    invitation: Option<String>,
+    password: Option<String>,
     /// Whether the cookie is to be worthless without a [second secret](crate::second_secret).
     #[serde(default)]
     second_secret: bool,
-}
-
-#[derive(Serialize)]
-struct SignInResponse {
-    secret: String,
 }
 
 /// Whether a user is signed in, and what the key may do. Fields are only ever added.
@@ -72,6 +60,10 @@ struct SessionResponse {
     is_owner: bool,
     needs: Option<&'static str>,
     rights: Vec<Right>,
+    /// Whether the user has signed in with a password.
+    has_password: bool,
+    /// Whether passwords may be sent on this connection.
+    takes_passwords: bool,
 }
 
 #[derive(Serialize)]
@@ -167,8 +159,7 @@ impl Page {
             let why = "this connection is not encrypted, so nobody can sign in here";
             return Err(signed_out(&format!("{why}: {}", self.remedy())));
         }
-        let Cookie { key, id, purpose } =
-            self.cookie(&token, call).ok_or_else(|| signed_out("sign in first"))?;
+        let Cookie { key, id, purpose } = self.cookie(&token, call)?;
         if purpose == Purpose::BoundSession {
             self.check_second_secret(call, id)?;
         }
@@ -180,21 +171,6 @@ impl Page {
             return Err(signed_out("the token was replaced; sign in again"));
         }
         Ok(Session { id: Some(id), ..self.of_key(&token, key)? })
-    }
-
-    fn cookie(&self, token: &Token, call: &Call) -> Option<Cookie> {
-        let name = cookie_name(token, call.peer);
-        let cookies = call.parts.headers.get_all(COOKIE).iter().filter_map(|cookies| cookies.to_str().ok());
-        let mut pairs =
-            cookies.flat_map(|cookies| cookies.split(';')).filter_map(|pair| pair.trim().split_once('='));
-        self.open_cookie(token, pairs.find(|(known, _)| *known == name)?.1)
-    }
-
-    fn open_cookie(&self, token: &Token, sealed: &str) -> Option<Cookie> {
-        [Purpose::BoundSession, Purpose::Session].into_iter().find_map(|purpose| {
-            let (key, until_ms) = self.seals.open_with_expiry::<String>(Some(token), purpose, sealed).ok()?;
-            Some(Cookie { key: key.parse().ok()?, id: SessionId::of(sealed, until_ms), purpose })
-        })
     }
 
     /// The session of a key, or of the token itself.
@@ -221,6 +197,7 @@ impl Page {
             Ok(session) => session.info().await.map(|info| (session, info)),
             Err(refusal) => Err(refusal),
         };
+        let takes_passwords = is_private(call.peer);
         let shown = match found {
             Ok((session, info)) => {
                 let (is_owner, info) = (session.is_owner(), info.map(|info| (info.name, info.grants)));
@@ -234,6 +211,8 @@ impl Page {
                     is_owner,
                     needs: None,
                     rights,
+                    has_password: session.id.and_then(SessionId::login).is_some(),
+                    takes_passwords,
                 }
             }
             Err(refusal) if refusal.why == RefusalKind::SignedOut => {
@@ -242,7 +221,7 @@ impl Page {
                     false if self.exposure.borrow().has_certificate => "https",
                     false => "tls",
                 };
-                SessionResponse { needs: Some(needs), ..SessionResponse::default() }
+                SessionResponse { needs: Some(needs), takes_passwords, ..SessionResponse::default() }
             }
             Err(refusal) => return Err(refusal),
         };
@@ -250,49 +229,44 @@ impl Page {
     }
 
     /// `POST /api/session`.
-    pub(crate) async fn sign_in(&self, body: Sent, peer: Peer) -> Result<Response<Body>, Refusal> {
+    pub(crate) async fn sign_in(&self, call: &Call, body: Sent) -> Result<Response<Body>, Refusal> {
         let Some(token) = self.clients.token() else { return Ok(status(StatusCode::NO_CONTENT)) };
-        if !self.may_sign_in(peer) {
+        if !self.may_sign_in(call.peer) {
             let why = "this connection is not encrypted, and would show the key to the network";
             return Err(Refusal::denied(format!("{why}: {}", self.remedy())));
         }
         let asked: SignIn = read_json(body).await?;
-        let key: Token = asked.key.parse().map_err(|error| {
-            Refusal::invalid(match error {
-                TokenError::Checksum => "this key has a wrong letter",
-                TokenError::Long => "this key has too many letters",
-                _ => "this is not a complete key, which looks like NAME@CLUSTER.LETTERS-AND-DIGITS",
-            })
-        })?;
+        let (key, lifetime) = match (asked.key, asked.name, asked.invitation, asked.password) {
+            (Some(key), None, None, None) => (parse_key(&key)?, Lifetime::WorkingDay),
+            (None, Some(name), None, Some(password)) => {
+                (self.begin_login(call, &name, password, &device(call)).await?, Lifetime::LoginSession)
+            }
+            (None, None, Some(invitation), Some(password)) => {
+                (self.accept_invitation(call, &invitation, password).await?, Lifetime::LoginSession)
+            }
+            _ => {
+                return Err(Refusal::invalid(
+                    "give `key`, or `name` and `password`, or `invitation` and `password`",
+                ));
+            }
+        };
         // It may have been replaced while the body arrived.
         let token = self.clients.token().unwrap_or(token);
-        let text = key.to_string();
-        let session = self.of_key(&token, key)?;
-        session.info().await?;
+        self.of_key(&token, key.clone())?.info().await?;
         let purpose = if asked.second_secret { Purpose::BoundSession } else { Purpose::Session };
-        let (valid_ms, unsealed) =
-            (SESSION_LIFETIME_S * 1000, || Refusal::invalid("the key cannot be sealed"));
-        let sealed = self.seals.seal(Some(&token), purpose, text, valid_ms).ok_or_else(unsealed)?;
-        let mut response = status(StatusCode::NO_CONTENT);
-        if asked.second_secret {
-            let id = self.open_cookie(&token, &sealed).ok_or_else(unsealed)?.id;
-            let secret =
-                self.seals.seal(Some(&token), Purpose::SecondSecret, id, valid_ms).ok_or_else(unsealed)?;
-            response = json(&SignInResponse { secret });
-        }
-        Ok(with_cookie(response, &token, &sealed, SESSION_LIFETIME_S, peer))
+        self.set_cookie(call, &token, &key, purpose, lifetime)
     }
 
     /// `DELETE /api/session`. The cookie is enough for that. The status is 202 if other machines do not know yet.
     pub(crate) async fn sign_out(&self, call: &Call) -> Result<Response<Body>, Refusal> {
         let Some(token) = self.clients.token() else { return Ok(status(StatusCode::NO_CONTENT)) };
         let mut response = status(StatusCode::NO_CONTENT);
-        if let Some(cookie) = self.cookie(&token, call)
+        if let Ok(cookie) = self.cookie(&token, call)
             && let Reach::Here = self.sign_outs.add(cookie.id).await?
         {
             response = status(StatusCode::ACCEPTED);
         }
-        Ok(with_cookie(response, &token, "", 0, call.peer))
+        Ok(cookie::cleared(response, &token, call))
     }
 }
 
@@ -303,31 +277,16 @@ pub(crate) fn is_token(given: &Token, token: &Token) -> bool {
     given.client().is_none() && proof(given) == proof(token)
 }
 
-fn signed_out(why: &str) -> Refusal {
+pub(crate) fn signed_out(why: &str) -> Refusal {
     Refusal::new(RefusalKind::SignedOut, why)
 }
 
-/// Browsers send a cookie to all ports of an address, so each cluster there needs a name of its own. Encrypted and plain connections need
-/// different names, because a cookie that came encrypted cannot be replaced without encryption. Browsers accept `__Host-` only from
-/// encrypted connections.
-fn cookie_name(token: &Token, peer: Peer) -> String {
-    let prefix = if peer.is_encrypted { "__Host-" } else { "" };
-    format!("{prefix}gossamer-{}", &hex(token.cluster())[..8])
-}
-
-fn with_cookie(
-    mut response: Response<Body>,
-    token: &Token,
-    value: &str,
-    valid_s: u64,
-    peer: Peer,
-) -> Response<Body> {
-    let secure = if peer.is_encrypted { "; Secure" } else { "" };
-    let name = cookie_name(token, peer);
-    let cookie = format!("{name}={value}; Path=/; Max-Age={valid_s}; HttpOnly; SameSite=Strict{secure}");
-    if let Ok(mut cookie) = HeaderValue::from_str(&cookie) {
-        cookie.set_sensitive(true);
-        response.headers_mut().insert(SET_COOKIE, cookie);
-    }
-    response
+fn parse_key(typed: &str) -> Result<Token, Refusal> {
+    typed.parse().map_err(|error| {
+        Refusal::invalid(match error {
+            TokenError::Checksum => "this key has a wrong letter",
+            TokenError::Long => "this key has too many letters",
+            _ => "this is not a complete key, which looks like NAME@CLUSTER.LETTERS-AND-DIGITS. With a password, give your name, too",
+        })
+    })
 }

@@ -1,4 +1,5 @@
 //! The sessions that were signed out. A copy of a cookie stays valid by itself, so the cluster has an empty internal record for each.
+//! A login session needs none: it is a child key, which the cluster ends.
 //!
 //! # Invariants
 //! - This machine refuses a session from the moment it is signed out here. All others do once its record is stored.
@@ -11,6 +12,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gossamer_client::logins::ChildId;
 use gossamer_client::{BytesSource, Client, Kind, ObjectOptions, parts};
 use gossamer_proto::name::internal;
 use gossamer_proto::v1::List;
@@ -41,10 +43,23 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct SessionId {
     /// When the session expires, in milliseconds since 1970.
     pub(crate) until_ms: u64,
+    /// Of the cookie; for a login session, the id of its child key.
     hash: u64,
 }
 
+/// The expiry of a login session, as far as a single machine is concerned. The cluster ends it, so one wrong clock signs nobody out.
+pub(crate) const NO_EXPIRY: u64 = u64::MAX;
+
 impl SessionId {
+    pub(crate) fn of_login(id: ChildId) -> Self {
+        SessionId { until_ms: NO_EXPIRY, hash: id.0 }
+    }
+
+    /// The child key, if this is a login session.
+    pub(crate) fn login(self) -> Option<ChildId> {
+        (self.until_ms == NO_EXPIRY).then_some(ChildId(self.hash))
+    }
+
     pub(crate) fn of(cookie: &str, until_ms: u64) -> Self {
         let mut hash = [0; 8];
         blake3::Hasher::new().update(cookie.as_bytes()).finalize_xof().fill(&mut hash);
@@ -97,6 +112,13 @@ impl SignOuts {
     pub(crate) async fn check(&self, id: Option<SessionId>) -> Result<(), Refusal> {
         let Some(id) = id else { return Ok(()) };
         let is_pending = self.pending.borrow().contains(&id);
+        if let Some(login) = id.login() {
+            if !is_pending && Box::pin(self.member.child(login)).await?.is_some() {
+                return Ok(());
+            }
+            let why = "this session was ended or has expired, or the password was changed; sign in again";
+            return Err(Refusal::new(RefusalKind::SignedOut, why));
+        }
         if !is_pending {
             match Box::pin(self.member.find_object(&id.record())).await {
                 Ok(Some(_)) => {}
@@ -136,11 +158,9 @@ impl SignOuts {
 
     /// Stores the record, and tries for as long as it is needed.
     async fn store(self, id: SessionId) {
-        let name = id.record();
         while id > self.oldest_needed() {
-            let put = self.member.put_object(&name, BytesSource::new(Bytes::new()), ObjectOptions::default());
-            match Box::pin(put).await {
-                Ok(_) => break,
+            match Box::pin(self.store_once(id)).await {
+                Ok(()) => break,
                 Err(error) => tracing::debug!(%error, "a sign-out is not stored yet"),
             }
             sleep(RETRY_INTERVAL).await;
@@ -148,6 +168,21 @@ impl SignOuts {
         self.pending.send_if_modified(|pending| pending.remove(&id));
         if let Err(error) = Box::pin(self.remove_expired()).await {
             tracing::debug!(%error, "expired sign-outs stay until the next one");
+        }
+    }
+
+    async fn store_once(&self, id: SessionId) -> Result<(), Refusal> {
+        let Some(login) = id.login() else {
+            let empty = BytesSource::new(Bytes::new());
+            return Ok(self
+                .member
+                .put_object(&id.record(), empty, ObjectOptions::default())
+                .await
+                .map(drop)?);
+        };
+        match self.member.child(login).await? {
+            Some(child) => Ok(self.member.end_children(&child.name, &[login]).await?),
+            None => Ok(()),
         }
     }
 

@@ -120,6 +120,8 @@ impl Page {
         *response.body_mut() =
             StreamBody::new(events).map_err(|never: Infallible| match never {}).boxed_unsync();
         response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
+        // Otherwise nginx holds messages back until its buffer is full.
+        response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
         Ok(response)
     }
 

@@ -44,6 +44,9 @@ pub const OBJECTS: u32 = 2;
 /// The first level at which every leader accepts several puts in one request.
 pub const PUT_MANY: u32 = 2;
 
+/// The first level at which keys have passwords and [child keys](crate::login).
+pub const LOGINS: u32 = 3;
+
 /// The first level at which a cluster has domains below which host names stand for buckets.
 pub const S3_DOMAINS: u32 = 3;
 
@@ -136,6 +139,8 @@ const THIRD_RULES: Rules = Rules {
             TextSetting::Mdns,
             TextSetting::Names,
             TextSetting::Address,
+            TextSetting::Proxies,
+            TextSetting::PublicUrl,
         ],
         ..SECOND_RULES.settings
     },
@@ -206,16 +211,23 @@ pub const LEVELS: &[Level] = &[
         number: 3,
         program: "0.3.0",
         fields: &[
+            ("AcceptInvitation", &[1, 2, 3]),
             ("AddQueueServer", &[1, 2]),
             ("Authority", &[1, 2, 3, 4]),
+            ("BeginSession", &[1, 2]),
             ("ChangeAuthorities", &[1, 2]),
+            ("ChangeLogin", &[1, 2, 3, 4, 5, 6, 7, 8]),
+            ("ChangePassword", &[1, 2, 3]),
             ("ChangeToken", &[3, 4]),
-            ("Command", &[19, 40]),
+            ("ChildKey", &[1, 2, 3, 4, 5, 6, 7]),
+            ("Command", &[19, 25, 40]),
+            ("EndChildKeys", &[1]),
+            ("PasswordHash", &[1, 2]),
             ("QueueServer", &[1, 2]),
             ("Retire", &[4]),
         ],
         outcomes: &[],
-        rows: b"i",
+        rows: b"il",
         rules: THIRD_RULES,
     },
 ];

@@ -125,7 +125,9 @@ impl Rules {
             | TextSetting::Registry
             | TextSetting::S3Domains
             | TextSetting::Names
-            | TextSetting::Address => {
+            | TextSetting::Address
+            | TextSetting::Proxies
+            | TextSetting::PublicUrl => {
                 if text.len() > self.text_bytes {
                     return Err(SettingError::TooLong(self.text_bytes));
                 }

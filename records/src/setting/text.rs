@@ -49,11 +49,15 @@ pub enum TextSetting {
     Names,
     /// The floating addresses: at most one of IPv4 and one of IPv6, separated by a comma.
     Address,
+    /// Networks of the reverse proxies whose `X-Forwarded-` headers the page believes.
+    Proxies,
+    /// The URL under which a reverse proxy offers the page.
+    PublicUrl,
 }
 
 impl TextSetting {
     /// All settings that are texts, in the order in which they are shown.
-    pub const ALL: [TextSetting; 12] = [
+    pub const ALL: [TextSetting; 14] = [
         TextSetting::Chunks,
         TextSetting::HookTargets,
         TextSetting::Registry,
@@ -66,6 +70,8 @@ impl TextSetting {
         TextSetting::Mdns,
         TextSetting::Names,
         TextSetting::Address,
+        TextSetting::Proxies,
+        TextSetting::PublicUrl,
     ];
 
     /// The name in commands and messages.
@@ -83,6 +89,8 @@ impl TextSetting {
             TextSetting::Mdns => "mdns",
             TextSetting::Names => "names",
             TextSetting::Address => "address",
+            TextSetting::Proxies => "proxies",
+            TextSetting::PublicUrl => "public-url",
         }
     }
 

@@ -22,6 +22,8 @@ pub struct ClientKey {
     pub record: v1::AddKey,
     /// The key's rights, by scope.
     pub grants: BTreeMap<String, Rights>,
+    /// Its password and child keys.
+    pub logins: v1::Logins,
 }
 
 impl ClientKey {
@@ -63,11 +65,15 @@ impl ClientKeys {
         let mut keys: BTreeMap<u64, ClientKey> = BTreeMap::new();
         for (key, value) in rows(client_key::KIND)? {
             let (number, record) = client_key::decode(&key, value)?;
-            keys.insert(number, ClientKey { record, grants: BTreeMap::new() });
+            keys.insert(number, ClientKey { record, ..Default::default() });
         }
         for (key, value) in rows(client_key::GRANT_KIND)? {
             let (number, scope, rights) = client_key::decode_grant(&key, &value)?;
             keys.entry(number).or_default().grants.insert(scope, rights);
+        }
+        for (key, value) in rows(client_key::LOGINS_KIND)? {
+            let (number, logins) = client_key::decode_logins(&key, &value)?;
+            keys.entry(number).or_default().logins = logins;
         }
         Ok(ClientKeys { keys: keys.into_iter().map(|(number, key)| (number, Arc::new(key))).collect() })
     }
@@ -146,6 +152,7 @@ impl ClientKeys {
                 }
                 _ => owns(EVERYTHING),
             },
+            Kind::ChangeLogin(change) => self.judge_login(by, change),
             Kind::Subscribe(subscribe) => {
                 let added = subscribe.subscription.as_ref();
                 added.map_or(Ok(()), |added| self.check_subscription(by, added))

@@ -7,6 +7,7 @@ use gossamer_proto::address::{Listen, each, host, is_loopback, reached};
 use gossamer_proto::domain::cluster_names;
 use gossamer_proto::exposure::floating_addresses;
 use gossamer_proto::networks::Networks;
+use gossamer_proto::public_url::PublicUrl;
 use gossamer_registry::address::normalize;
 use gossamer_registry::without_password;
 
@@ -41,6 +42,14 @@ pub fn run(bytes: &[u8]) {
         let mut ips = shown.split([',', '/']).filter_map(|part| part.parse::<IpAddr>().ok());
         assert!(ips.all(|ip| networks.contain(ip)), "{text:?}");
         assert_eq!(shown.parse(), Ok(networks), "{text:?}");
+    }
+    for url in [text, &format!("https://{text}")].into_iter().flat_map(str::parse::<PublicUrl>) {
+        let shown = url.to_string();
+        assert!(
+            url.has_authority(&url.authority()) && !shown.contains([';', '"', '<', ' ', '\n']),
+            "{text:?}"
+        );
+        assert_eq!(shown.parse(), Ok(url), "{text:?}");
     }
     if let Ok(url) = normalize(text) {
         assert_eq!(normalize(&url).as_ref(), Ok(&url), "{text:?}");

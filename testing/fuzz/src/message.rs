@@ -33,7 +33,7 @@ readers! {
     ChangeToken, Access, RenewToken, TokenRenewed, Change, Changes, Watch, Watching,
     Grant, AddKey, GrantKey, EndKey, NotedChange, ClientKey, ChangeKey, KeyChanged, ReadKeys, Keys, ReadNotes, Notes,
     Subscription, Hook, Mirror, Subscribe, Unsubscribe, NoteProgress, Progress, ChangeSubscription, Subscribed,
-    ReadSubscriptions, Subscriptions, SubscriptionState,
+    ReadSubscriptions, Subscriptions, SubscriptionState, ChangeLogin, ReadLogins, LoginList,
 }
 
 /// The input is the number of a message, and its bytes.

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use crate::args::Common;
 use crate::command::client_of;
 use crate::failure::Failure;
+use crate::saved_login::SavedLogin;
 use crate::whereabouts::{self, ClusterAccess};
 
 /// How long one request to the cluster may take, and all of them together.
@@ -38,10 +39,13 @@ pub(super) struct NoClusterView {
     pub(super) expected: bool,
 }
 
-/// The token given, or else the one kept in the folder. If the kept one is damaged, the folder's check says so.
+/// The token given, or else the one kept in the folder or by `login`. If the kept one is damaged, the folder's check says so.
 pub(super) fn token(common: &Common, dir: &Path) -> Result<Option<Token>, Failure> {
     match common.given_token()? {
-        None if common.queue.is_empty() => Ok(credentials::kept(dir).ok().flatten().map(|kept| kept.token)),
+        None if common.queue.is_empty() => match credentials::kept(dir).ok().flatten() {
+            Some(kept) => Ok(Some(kept.token)),
+            None => Ok(SavedLogin::read()?.map(|saved| saved.credential)),
+        },
         given => Ok(given),
     }
 }

@@ -17,6 +17,7 @@ mod hidden;
 mod hostile;
 mod keys;
 mod lab;
+mod laptop;
 mod library;
 mod links;
 mod mqtt;

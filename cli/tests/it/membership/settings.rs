@@ -39,6 +39,8 @@ fn survive_everything() {
         (["set", "names", "lan"], "other machines below it"),
         (["set", "address", "10.0.0.5/24"], "no IP address"),
         (["set", "lan", "on"], "off, tls or plain"),
+        (["set", "proxies", "nginx"], "is no network"),
+        (["set", "public-url", "files.lan"], "begin with https://"),
         (["set", "colour", "red"], "voters, replace-after"),
     ] {
         let ran = cluster.run(&[&["config"], &args[..]].concat()).exit(2);
@@ -70,6 +72,8 @@ fn survive_everything() {
         ("mdns", None),
         ("names", None),
         ("address", None),
+        ("proxies", None),
+        ("public-url", None),
     ];
     assert_eq!(short, expected.map(|(key, number)| (Some(key), number)));
     let set: Vec<bool> = json.iter().map(|row| row["is_default"] == false).collect();

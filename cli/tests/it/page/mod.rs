@@ -1,5 +1,7 @@
 //! The page, used in Chromium by people at a fourth machine.
 
+mod proxy;
+
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;

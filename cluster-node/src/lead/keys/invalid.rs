@@ -13,7 +13,7 @@ pub(super) fn cause(lead: &Lead, change: &Kind) -> String {
         Kind::AddKey(_) if keys().count() >= KEYS => {
             return format!("there are {KEYS} keys already; end one first");
         }
-        Kind::AddKey(add) if keys().any(|key| key.record.public_key == add.public_key) => {
+        Kind::AddKey(add) if access.iter().any(|access| access.clients.has_public_key(&add.public_key)) => {
             return "there is a key with this secret already".to_owned();
         }
         Kind::AddKey(add) => (&add.name, &add.grants, &[][..]),

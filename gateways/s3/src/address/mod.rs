@@ -12,8 +12,10 @@ mod known;
 pub(crate) mod warning;
 
 use gossamer_proto::name::internal;
-use hyper::Method;
+use gossamer_proto::public_url::PublicUrl;
+use gossamer_proto::setting::TextSetting;
 use hyper::http::request::Parts;
+use hyper::{Method, StatusCode};
 
 pub(crate) use known::KnownHosts;
 
@@ -65,7 +67,13 @@ impl Address {
 
 /// The address of a request.
 pub(crate) async fn of(gateway: &Gateway, parts: &Parts, query: &Query) -> Result<Address, S3Error> {
-    match header(&parts.headers, "host").and_then(hosts::dotted_name) {
+    let host = header(&parts.headers, "host");
+    let page = gateway.exposure.borrow().setting(TextSetting::PublicUrl).parse::<PublicUrl>();
+    if page.is_ok_and(|page| host.is_some_and(|host| page.has_authority(host))) {
+        let why = "this host is the page's `public-url`, where uploaded HTML could act as the user: give S3 a name of its own";
+        return Err(S3Error::new(StatusCode::FORBIDDEN, "AccessDenied", why));
+    }
+    match host.and_then(hosts::dotted_name) {
         Some(host) => Box::pin(of_name(gateway, &host, parts, query)).await,
         None => Address::in_path(parts.uri.path()),
     }

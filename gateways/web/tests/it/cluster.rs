@@ -49,6 +49,7 @@ pub(crate) struct Cluster {
     pub(crate) queues: Vec<String>,
     /// The clock of the pages.
     clock: Arc<Ahead>,
+    node_clock: Arc<Ahead>,
     shutdown: CancellationToken,
     _dir: TempDir,
 }
@@ -95,6 +96,8 @@ impl Cluster {
         let control = Bound::bind(&world, any_port(), &trust).await.unwrap();
         let data = Bound::bind(&world, any_port(), &trust).await.unwrap();
         let mut config = Config::new(world.clone(), queues.clone(), Ipv4Addr::LOCALHOST.to_string());
+        let node_clock = Arc::new(Ahead(AtomicU64::new(0)));
+        config.world.clock = node_clock.clone();
         (config.reserve_bytes, config.trust) = (RESERVE_BYTES, trust.clone());
         let (broker, stop) = (Broker::new(&world, dir.path().to_owned()), shutdown.clone());
         config.broker = Some(broker.clone());
@@ -110,12 +113,17 @@ impl Cluster {
         tokio::spawn(node::run(config, folder, control, data, shutdown.clone()));
         let client = Client::new(ClientConfig { trust, ..ClientConfig::new(world, queues.clone()) }).unwrap();
         tokio::time::timeout(FORMATION_TIMEOUT, formed(&client)).await.expect("the cluster has formed");
-        Cluster { token, client, pages: [pages[0], pages[1]], queues, clock, shutdown, _dir: dir }
+        Cluster { token, client, pages: [pages[0], pages[1]], queues, clock, node_clock, shutdown, _dir: dir }
     }
 
     /// Sets the clock of the pages ahead.
     pub(crate) fn pass_hours(&self, hours: u64) {
         self.clock.0.fetch_add(hours * 3_600_000, Ordering::Relaxed);
+    }
+
+    /// Sets the clock of the only voter ahead.
+    pub(crate) fn pass_days_at_node(&self, days: u64) {
+        self.node_clock.0.fetch_add(days * 24 * 3_600_000, Ordering::Relaxed);
     }
 
     /// A new key with these rights.

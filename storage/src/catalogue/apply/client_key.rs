@@ -28,7 +28,7 @@ pub(super) fn add(
 ) -> Result<Applied, BackendError> {
     let grants = granted(draft.rules(), &add.grants);
     let clients = &draft.access().clients;
-    let is_known = clients.keys.values().any(|key| key.record.public_key == add.public_key);
+    let is_known = clients.has_public_key(&add.public_key);
     let is_valid = name::is_label(&add.name)
         && add.public_key.len() == PUBLIC_BYTES
         && add.greeting.len() == GREETING_BYTES
@@ -66,7 +66,7 @@ pub(super) fn add(
 
 /// Returns whether id and secret are valid and the id is free, or the command has neither.
 fn has_login(add: &v1::AddKey, clients: &ClientKeys) -> bool {
-    let is_free = || clients.with_id(&add.id).is_none();
+    let is_free = || clients.with_id(&add.id).is_none() && clients.s3_child(&add.id).is_none();
     (add.id.is_empty() && add.secret.is_empty()) || (rights::is_login(&add.id, &add.secret) && is_free())
 }
 
@@ -114,7 +114,7 @@ pub(super) fn grant(
     Ok(Applied::Configured)
 }
 
-/// Ends a key for ever. A new key may reuse its name.
+/// Ends a key and its child keys for ever. A new key may reuse its name.
 pub(super) fn end(
     draft: &mut Draft<'_>,
     context: CommandContext,
@@ -133,6 +133,7 @@ pub(super) fn end(
     for scope in key.grants.keys() {
         draft.remove(client_key::grant_key(number, scope))?;
     }
+    draft.remove(client_key::logins_key(number))?;
     draft.access().clients.keys.remove(&number);
     Ok(Applied::Configured)
 }

@@ -4,8 +4,8 @@ use gossamer_records::v1::{self, command::Kind};
 
 use super::draft::Draft;
 use super::{
-    CommandContext, admit, authorities, change_token, client_key, collect, commit, copy_file, expire, put,
-    remove, retire, set_setting, subscription,
+    CommandContext, admit, authorities, change_token, client_key, collect, commit, copy_file, expire, login,
+    put, remove, retire, set_setting, subscription,
 };
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::operation;
@@ -76,6 +76,7 @@ fn execute(
         Some(Kind::AddKey(add)) => client_key::add(draft, context, add),
         Some(Kind::GrantKey(grant)) => client_key::grant(draft, context, grant),
         Some(Kind::EndKey(end)) => client_key::end(draft, context, end),
+        Some(Kind::ChangeLogin(change)) => login::apply(draft, context, change),
         Some(Kind::Subscribe(subscribe)) => subscription::add(draft, context, subscribe),
         Some(Kind::Unsubscribe(end)) => subscription::end(draft, context, end),
         Some(Kind::NoteProgress(note)) => subscription::note_progress(draft, note),

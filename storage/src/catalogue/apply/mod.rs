@@ -5,7 +5,7 @@
 //! - [`draft`]: the changes of a group before they are written
 //! - [`command`]: applies one command: recognizes repetitions, executes it, remembers the result
 //! - [`put`], [`commit`], [`copy_file`], [`remove`], [`admit`], [`retire`], [`change_token`], [`set_setting`], [`collect`],
-//!   [`expire`], [`authorities`], [`client_key`], [`subscription`]: one kind of command each, or several about the same rows
+//!   [`expire`], [`authorities`], [`client_key`], [`login`], [`subscription`]: one kind of command each, or several about the same rows
 //! - [`note`]: records which requester changed keys, machines, settings, hooks, mirrors or the token
 //! - [`raise`]: an entry that raises the cluster's level
 //! - [`overwrite`]: steps that put, commit, copy and remove share
@@ -25,6 +25,7 @@ mod copy_file;
 pub(super) mod draft;
 mod expire;
 mod group;
+mod login;
 mod note;
 mod overwrite;
 mod put;

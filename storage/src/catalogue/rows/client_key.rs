@@ -1,4 +1,5 @@
 //! `u` number -> [`v1::AddKey`] without its grants: the key of a person or program. `v` number, scope -> the key's rights in that scope.
+//! `l` number -> [`v1::Logins`]: its password and child keys, if it ever had any.
 
 use bytes::Bytes;
 use gossamer_records::rights::Rights;
@@ -12,6 +13,8 @@ use crate::kv::backend::BackendError;
 pub(in super::super) const KIND: u8 = b'u';
 /// First byte of the keys that also contain a scope.
 pub(in super::super) const GRANT_KIND: u8 = b'v';
+/// First byte of the keys of [`v1::Logins`].
+pub(in super::super) const LOGINS_KIND: u8 = b'l';
 
 /// Returns the key of the row with this number.
 pub(in super::super) fn key(number: u64) -> Bytes {
@@ -21,6 +24,18 @@ pub(in super::super) fn key(number: u64) -> Bytes {
 /// Returns the key of the rights in a scope.
 pub(in super::super) fn grant_key(number: u64, scope: &str) -> Bytes {
     [&[GRANT_KIND][..], &number.to_be_bytes(), scope.as_bytes()].concat().into()
+}
+
+/// Returns the key of the row with the password and the child keys.
+pub(in super::super) fn logins_key(number: u64) -> Bytes {
+    [&[LOGINS_KIND][..], &number.to_be_bytes()].concat().into()
+}
+
+/// Decodes a row of the kind [`LOGINS_KIND`]. The result shares no memory with `value`.
+pub(in super::super) fn decode_logins(key: &[u8], value: &[u8]) -> Result<(u64, v1::Logins), BackendError> {
+    let logins = v1::Logins::decode(value);
+    let logins = logins.map_err(|error| BackendError::Row(format!("the logins of a key: {error}")))?;
+    Ok((member::node(&key[1..])?, logins))
 }
 
 /// Encodes rights.

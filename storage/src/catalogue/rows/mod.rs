@@ -2,7 +2,7 @@
 //!
 //! - Lower-case kinds are replicated: they are the same on every node that has applied the same entries, and are part of digest and
 //!   snapshot. `f` [`file`], `g` [`globals`], `m` and `s` [`member`], `o` [`operation`], `c` [`setting`], `r` [`retired`], `t`
-//!   [`capacity`], `k` [`machine_key`], `a` [`token`], `u` and `v` [`client_key`], `j` [`change`], `h` and `p` [`subscription`],
+//!   [`capacity`], `k` [`machine_key`], `a` [`token`], `u`, `v` and `l` [`client_key`], `j` [`change`], `h` and `p` [`subscription`],
 //!   `i` [`authorities`].
 //! - Upper-case kinds are local to the node, and part of neither digest nor snapshot. `A` [`state`]; all others belong to the chunk index.
 

@@ -8,6 +8,7 @@ mod frozen;
 mod grouping;
 mod keys;
 mod levels;
+mod logins;
 mod model;
 pub(crate) mod random;
 mod rules;

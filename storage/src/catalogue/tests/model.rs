@@ -140,6 +140,7 @@ impl Model {
             | Kind::EndKey(_) => {
                 unreachable!("no random entry has these")
             }
+            Kind::ChangeLogin(_) => unreachable!("logins have tests of their own"),
             // Hooks and mirrors have tests of their own.
             Kind::Subscribe(_) | Kind::Unsubscribe(_) | Kind::NoteProgress(_) => {
                 unreachable!("no random entry has these")

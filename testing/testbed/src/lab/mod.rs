@@ -89,6 +89,8 @@ impl Lab {
 
     fn command(&self, program: &str) -> Command {
         let mut command = command(program);
+        // Chromium has to write there.
+        command.env("XDG_CONFIG_HOME", self.path("config"));
         command.env_remove("LAB").env("GOSSAMER", &self.program).env("GOSSAMER_LAB_STATE", &self.folder);
         command
     }

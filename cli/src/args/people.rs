@@ -1,0 +1,47 @@
+//! Commands by which people and their programs get in.
+
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::{Args, Subcommand};
+use gossamer_client::programs::Program;
+
+use super::Grants;
+
+#[derive(Args, Debug)]
+pub(crate) struct Connect {
+    /// The program; other S3 programs take the values for aws
+    #[arg(value_parser = PossibleValuesParser::new(Program::ALL.map(Program::name)).try_map(|name| name.parse::<Program>()))]
+    pub(crate) program: Program,
+    #[command(flatten)]
+    pub(crate) grants: Grants,
+    /// Change no file here, and print all that another computer needs
+    #[arg(long)]
+    pub(crate) print: bool,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct Invite {
+    /// Name of the person, which becomes that of their key
+    pub(crate) name: String,
+    #[command(flatten)]
+    pub(crate) grants: Grants,
+}
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum SessionAction {
+    /// List login sessions, invitations and personal S3 keys
+    #[command(after_help = "Example:\n  gossamer session ls anna")]
+    Ls {
+        /// Only those of this person
+        name: Option<String>,
+    },
+    /// End one of them, or all login sessions of a person
+    #[command(
+        after_help = "Examples:\n  gossamer session end 5f0c2a9e41d7b368\n  gossamer session end anna\n\n\
+        The password stays valid. `gossamer key end NAME` keeps a person out."
+    )]
+    End {
+        /// An id from `gossamer session ls`, or the name of a person
+        #[arg(value_name = "ID|NAME")]
+        which: String,
+    },
+}

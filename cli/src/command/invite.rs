@@ -1,0 +1,84 @@
+//! `gossamer invite`: a link with which a person chooses a password and signs in.
+
+use gossamer_client::Kind;
+use gossamer_client::logins::{InvitationLink, Invitee, id_of};
+use gossamer_proto::rights::Rights;
+use gossamer_proto::typed::for_shell;
+use gossamer_world::World;
+use serde::Serialize;
+
+use super::{client_of, credential, key};
+use crate::args::{Common, Invite};
+use crate::failure::{Failure, USAGE};
+use crate::show::{self, qr, size, tell};
+use crate::whereabouts::{self, ClusterAccess};
+
+/// An invitation in JSON. Fields are only ever added.
+#[derive(Serialize)]
+struct Row<'a> {
+    name: &'a str,
+    id: String,
+    until: Option<String>,
+    /// Whether the key was made for this invitation.
+    is_new: bool,
+    #[serde(flatten)]
+    link: InvitationLink,
+}
+
+pub(super) async fn run(common: &Common, invite: Invite) -> Result<(), Failure> {
+    let (name, grants) = (&invite.name, key::rights(&invite.grants)?);
+    let ClusterAccess { queues, trust } = whereabouts::cluster(common).await?;
+    let invitation = credential(&trust)?.for_client(name, &*World::real().random);
+    let invitation = invitation.map_err(|_| {
+        Failure::new(USAGE, format!("{name:?} cannot name a person: 1 to 32 of a-z, 0-9, '-' and '_'"))
+    })?;
+    let client = client_of(common, queues.clone(), trust.clone())?;
+    whereabouts::remember(common, &client, &trust).await;
+    let link = InvitationLink::new(&client.endpoints().await?, &invitation);
+    let invitee = client.invite(&invitation, &grants).await.map_err(|error| match error.kind() {
+        Kind::NotFound => Failure::new(
+            USAGE,
+            format!("{name} is new, so say what they may do: --read, --write or --own, each with a FOLDER/"),
+        ),
+        _ => error.into(),
+    })?;
+    let id = id_of(&invitation);
+    let until_ms = client.child(id).await?.and_then(|child| child.until_ms);
+    whereabouts::until_accepted(&queues, &invitation).await;
+    if common.json {
+        return show::json(&Row {
+            name,
+            id: id.to_string(),
+            until: until_ms.map(size::time),
+            is_new: invitee == Invitee::New,
+            link,
+        });
+    }
+    show::line(&link.url)?;
+    if common.quiet {
+        return Ok(());
+    }
+    qr::tell(&link.url);
+    let until = until_ms.map(|until| format!(", until {}", size::minute(until))).unwrap_or_default();
+    tell!("Give this link to {name}, for a browser or for `gossamer login`. It works once{until}");
+    if let Some(trust_url) = &link.trust_url {
+        tell!(
+            "A new device first gets the cluster's certificate at {trust_url}. It has to show this fingerprint (SHA-256):"
+        );
+        link.fingerprints.iter().for_each(|fingerprint| tell!("  {fingerprint}"));
+    }
+    link.warning.iter().for_each(|warning| tell!("{warning}"));
+    if invitee == Invitee::Existing {
+        tell!(
+            "The key {name} was there before. Whoever uses the link gets all its rights, replaces its password, and ends its sessions"
+        );
+    } else if let Some((scope, _)) = grants.first()
+        && grants.iter().all(|(_, rights)| !rights.has(Rights::READ))
+    {
+        tell!(
+            "{name} can store files, but see none. For that: gossamer key grant {name} --read {}",
+            for_shell(key::shown(scope))
+        );
+    }
+    Ok(())
+}

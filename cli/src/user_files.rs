@@ -1,0 +1,54 @@
+//! Files with settings in the user's home folder. They may hold secrets.
+
+use std::fs::{self, DirBuilder, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use gossamer_proto::hex;
+use gossamer_world::World;
+
+use crate::failure::{FAILED, Failure};
+
+/// The path in an environment variable, unless that is empty.
+pub(crate) fn named_by(variable: &str) -> Option<PathBuf> {
+    std::env::var_os(variable).filter(|path| !path.is_empty()).map(PathBuf::from)
+}
+
+pub(crate) fn home() -> Result<PathBuf, Failure> {
+    let home = std::env::home_dir().filter(|home| home.is_absolute());
+    home.ok_or_else(|| Failure::new(FAILED, "there is no home folder to keep settings in: set HOME"))
+}
+
+/// The folder with the settings of a program, usually `~/.config/PROGRAM`.
+pub(crate) fn config_dir(program: &str) -> Result<PathBuf, Failure> {
+    match named_by("XDG_CONFIG_HOME").filter(|dir| dir.is_absolute()) {
+        Some(dir) => Ok(dir.join(program)),
+        None => Ok(home()?.join(".config").join(program)),
+    }
+}
+
+/// Replaces a file as a whole, with one that only its owner can read. A symbolic link to it stays.
+pub(crate) fn replace(path: &Path, text: &str) -> Result<(), Failure> {
+    let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+    // People name /dev/null to turn a file off.
+    if path.exists() && !path.is_file() {
+        return Err(failed(&path, &io::Error::other("this is not a regular file")));
+    }
+    let new = path.with_extension(format!("{}.new", hex(&World::real().random.id()[..4])));
+    let write = || {
+        path.parent().map_or(Ok(()), |dir| DirBuilder::new().recursive(true).mode(0o700).create(dir))?;
+        let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&new)?;
+        file.write_all(text.as_bytes())?;
+        file.sync_all()?;
+        fs::rename(&new, &path)
+    };
+    write().map_err(|error| {
+        let _ = fs::remove_file(&new);
+        failed(&path, &error)
+    })
+}
+
+pub(crate) fn failed(path: &Path, error: &io::Error) -> Failure {
+    Failure::new(FAILED, format!("{}: {error}", path.display()))
+}

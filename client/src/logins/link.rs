@@ -1,0 +1,43 @@
+//! What an invited person is given.
+
+use serde::Serialize;
+
+use crate::Token;
+use crate::endpoints::{Endpoints, Scope};
+
+/// What is between the address of the page and an invitation. Browsers send no fragment, so no log or preview sees the invitation.
+pub const INVITATION_FRAGMENT: &str = "#/invitation/";
+/// The page of a cluster that serves no other machines.
+const LOCAL_PAGE: &str = "http://localhost:4069/";
+
+/// The link of an invitation, and what a new device needs before it can open that. In JSON, fields are only ever added.
+#[derive(Serialize)]
+#[non_exhaustive]
+pub struct InvitationLink {
+    /// For a browser, or for `gossamer login`.
+    pub url: String,
+    /// Where a device gets the cluster's root certificate, if the link needs one.
+    pub trust_url: Option<String>,
+    /// The SHA-256 of each certificate there. That download could be forged, so people compare them.
+    pub fingerprints: Vec<String>,
+    /// Why browsers on other machines cannot use the link.
+    pub warning: Option<&'static str>,
+}
+
+impl InvitationLink {
+    /// The link at the best address that the page has.
+    pub fn new(endpoints: &Endpoints, invitation: &Token) -> Self {
+        let direct = endpoints.for_browsers().filter(|_| endpoints.public_url.is_none());
+        let page = direct.map(|page| format!("{}/", page.url())).or_else(|| endpoints.public_url.clone());
+        let url = format!("{}{INVITATION_FRAGMENT}{invitation}", page.as_deref().unwrap_or(LOCAL_PAGE));
+        let roots = endpoints.roots.iter().filter(|root| direct.is_some() && root.scope == Scope::Names);
+        let fingerprints: Vec<String> = roots.map(|root| root.fingerprint()).collect();
+        let trust_url = direct
+            .filter(|_| !fingerprints.is_empty())
+            .map(|page| format!("http://{}/trust", page.authority()));
+        let warning = (!url.starts_with("https:")).then_some(
+            "Passwords need HTTPS, so browsers on other machines cannot use this link. `gossamer config set lan tls` turns that on.",
+        );
+        InvitationLink { url, trust_url, fingerprints, warning }
+    }
+}

@@ -1,0 +1,118 @@
+//! Reads child keys and passwords. A key that does not own everything sees only its own.
+
+use gossamer_proto::v1::{ChildKind, KeyLogins, Queue, ReadLogins, outcome, task};
+use serde::Serialize;
+
+use super::{ChildId, PasswordHash};
+use crate::{AskError, Client, Kind, json};
+
+/// What a child key is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Purpose {
+    /// A person is signed in with it.
+    Session,
+    /// It has not been accepted, and may have expired.
+    Invitation,
+    /// A program uses S3 with it.
+    S3,
+}
+
+/// A child key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Child {
+    /// Names it.
+    pub id: ChildId,
+    /// The name of its parent.
+    pub name: String,
+    /// What it is for.
+    pub purpose: Purpose,
+    /// The program and computer for which it was made, as they have described themselves.
+    pub device: String,
+    /// When it was made, as Unix time in milliseconds.
+    pub created_ms: u64,
+    /// When it or its parent expires.
+    pub until_ms: Option<u64>,
+}
+
+impl Child {
+    /// As the command line and the page give it to programs. `own` is the requester's session. Fields are only ever added.
+    pub fn json(&self, own: Option<ChildId>) -> serde_json::Value {
+        serde_json::json!({
+            "id": self.id.to_string(),
+            "name": self.name,
+            "kind": self.purpose,
+            "device": self.device,
+            "created": json::time(self.created_ms),
+            "until": self.until_ms.map(json::time),
+            "is_current": own == Some(self.id),
+        })
+    }
+}
+
+impl Client {
+    /// Lists login sessions, S3 keys, and invitations that are not spent.
+    pub async fn children(&self) -> Result<Vec<Child>, AskError> {
+        let keys = self.read_logins("list the sessions", ReadLogins::default()).await?;
+        Ok(keys.into_iter().flat_map(children).collect())
+    }
+
+    /// The child key with this id, unless it has ended.
+    pub async fn child(&self, id: ChildId) -> Result<Option<Child>, AskError> {
+        let keys = self
+            .read_logins("check the session", ReadLogins { child: Some(id.0), ..Default::default() })
+            .await?;
+        Ok(keys.into_iter().flat_map(children).find(|child| child.id == id))
+    }
+
+    /// The names of the keys that have a password.
+    pub async fn keys_with_password(&self) -> Result<Vec<String>, AskError> {
+        let keys = self.read_logins("list the passwords", ReadLogins::default()).await?;
+        Ok(keys.into_iter().filter_map(|key| key.logins?.password.map(|_| key.name)).collect())
+    }
+
+    /// The password of a key. Only members of the cluster get it.
+    pub async fn password_hash(&self, name: &str) -> Result<Option<PasswordHash>, AskError> {
+        let keys =
+            self.read_logins("check the password", ReadLogins { name: name.to_owned(), child: None }).await?;
+        let found = keys.into_iter().find(|key| key.name == name).and_then(|key| key.logins?.password);
+        Ok(found.filter(|password| !password.hash.is_empty()).map(PasswordHash))
+    }
+
+    async fn read_logins(&self, doing: &str, read: ReadLogins) -> Result<Vec<KeyLogins>, AskError> {
+        let mut budget = self.budget(&*self.0.progress, doing.to_owned());
+        match self
+            .ask(Queue::ReadQueue, task::Kind::ReadLogins(read), &mut budget)
+            .await
+            .map(|answer| answer.kind)
+        {
+            Ok(outcome::Kind::Logins(list)) => Ok(list.keys),
+            Ok(_) => Err(budget.nonsense("no logins in the answer")),
+            // A node does not know this request, so the cluster is below the level that has logins.
+            Err(error) if error.kind() == Kind::Usage => Ok(Vec::new()),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+fn children(key: KeyLogins) -> impl Iterator<Item = Child> {
+    let KeyLogins { name, logins, until_ms } = key;
+    logins.unwrap_or_default().children.into_iter().filter_map(move |child| {
+        let purpose = match child.kind() {
+            ChildKind::Session => Purpose::Session,
+            ChildKind::S3 => Purpose::S3,
+            ChildKind::Invitation if child.spent_ms == 0 => Purpose::Invitation,
+            ChildKind::Invitation | ChildKind::Unspecified => return None,
+        };
+        let until_ms = child.until_ms().into_iter().chain([until_ms]).filter(|ms| *ms > 0).min();
+        Some(Child {
+            id: child.id(),
+            name: name.clone(),
+            purpose,
+            created_ms: child.created_ms,
+            until_ms,
+            device: child.device,
+        })
+    })
+}

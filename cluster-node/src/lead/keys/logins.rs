@@ -1,0 +1,159 @@
+//! Passwords and child keys: changes them when somebody asks for it, and removes the child keys whose time is over.
+//!
+//! # Invariants
+//! - All times are the median of the voters' clocks, so one wrong clock among three neither shortens nor extends a session or invitation.
+
+use gossamer_proto::login::{MAX_PER_CLUSTER, MAX_PER_KEY};
+use gossamer_proto::v1::{self, Code, change_login::Change, command::Kind, outcome};
+use gossamer_proto::{date, level};
+
+use super::agreed_ms;
+use crate::lead::Lead;
+use crate::lead::level::lacks;
+use crate::lead::tasks::failed;
+use crate::raft::ProposeError;
+use crate::steal::answer::{Answer, TOO_OLD, definite, unavailable};
+use crate::storage::catalogue::Applied;
+use crate::storage::catalogue::logins::{Refusal, changed};
+
+const DONE: Answer = Answer::Done(outcome::Kind::KeyChanged(v1::KeyChanged {}));
+
+/// Carries out a change. The caller has passed a read barrier.
+pub(super) async fn change(
+    lead: &Lead,
+    operation: v1::Operation,
+    mut change: v1::ChangeLogin,
+    term: u64,
+) -> Answer {
+    if let Some(answer) = prepare(lead, operation.by, &mut change).await {
+        return answer;
+    }
+    // Anybody can present an invitation, so a bad one must not cost a write.
+    if is_new_acceptance(lead, &change)
+        && let Some(answer) = refusal(lead, &change)
+    {
+        return answer;
+    }
+    let command = v1::Command { operation: Some(operation), kind: Some(Kind::ChangeLogin(change.clone())) };
+    match lead.proposer.propose(command, term).await {
+        Ok(Applied::Configured) => DONE,
+        Ok(Applied::Invalid) => {
+            refusal(lead, &change).unwrap_or_else(|| unavailable("the key was changed a moment ago"))
+        }
+        Ok(Applied::Denied) => definite(Code::Refused, "the right to do this was taken back a moment ago"),
+        Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
+        Err(error @ ProposeError::Unknown(_)) => {
+            definite(Code::Unknown, format!("whether it was done is unknown: {error}"))
+        }
+        other => failed(other),
+    }
+}
+
+/// Answers as [`change`] would, but changes nothing.
+pub(super) async fn check(lead: &Lead, by: u64, mut change: v1::ChangeLogin) -> Answer {
+    prepare(lead, by, &mut change).await.or_else(|| refusal(lead, &change)).unwrap_or(DONE)
+}
+
+/// Writes the time into a change. Returns an answer if the change cannot be proposed.
+async fn prepare(lead: &Lead, by: u64, change: &mut v1::ChangeLogin) -> Option<Answer> {
+    if let Some(answer) = lacks(lead, level::LOGINS, "this").await {
+        return Some(answer);
+    }
+    let Some(access) = lead.catalogue.access() else { return Some(unavailable("no catalogue here yet")) };
+    if let Some(Change::Invite(_)) = change.change
+        && let Some(inviter) = access.clients.keys.get(&by).filter(|key| key.record.until_ms > 0)
+        && let Some((_, invited)) = access.clients.named(&change.name)
+        && !(1..=inviter.record.until_ms).contains(&invited.record.until_ms)
+    {
+        let why = format!(
+            "the key {} ends earlier, and could outlast its date this way; use the token",
+            inviter.record.name
+        );
+        return Some(definite(Code::Refused, why));
+    }
+    let Some(now_ms) = agreed_ms(lead, lead.config.world.clock.unix_ms()).await else {
+        return Some(unavailable("the clocks of most voters are not known"));
+    };
+    change.now_ms = now_ms;
+    None
+}
+
+/// Whether this accepts an invitation, and is not the repetition of a request that has succeeded.
+fn is_new_acceptance(lead: &Lead, change: &v1::ChangeLogin) -> bool {
+    let Some(Change::Accept(accept)) = &change.change else { return false };
+    let known = lead.catalogue.access().zip(accept.session.as_ref());
+    !known.is_some_and(|(access, session)| access.clients.has_public_key(&session.public_key))
+}
+
+/// Why the catalogue refuses this change now, if it does.
+fn refusal(lead: &Lead, change: &v1::ChangeLogin) -> Option<Answer> {
+    let Some(access) = lead.catalogue.access() else { return Some(unavailable("no catalogue here yet")) };
+    let name = &change.name;
+    let time = |unix_ms| date::of_ms(unix_ms).strftime("%Y-%m-%d %H:%M UTC");
+    let another = format!("ask for another one, which `gossamer invite {name}` makes");
+    let (code, why) = match changed(&access, change).err()? {
+        Refusal::NoKey => (Code::NotFound, format!("there is no key {name}")),
+        Refusal::NoChild => (Code::NotFound, "it has ended already".to_owned()),
+        Refusal::NoInvitation => (
+            Code::Refused,
+            format!("this invitation was replaced or withdrawn, or expired long ago: {another}"),
+        ),
+        Refusal::Spent(at_ms) => (
+            Code::Refused,
+            format!(
+                "this invitation was already used, at {}. Sign in on the page as {name}, with the password that was chosen then. If \
+                 that was not you, {another}",
+                time(at_ms)
+            ),
+        ),
+        Refusal::Expired(at_ms) => (
+            Code::Refused,
+            format!(
+                "this invitation expired at {}, and the cluster's clocks show {}: {another}",
+                time(at_ms),
+                time(change.now_ms)
+            ),
+        ),
+        Refusal::PasswordChanged => (Code::Refused, "the password was changed a moment ago".to_owned()),
+        Refusal::KeyFull => (
+            Code::Refused,
+            format!("{name} has {MAX_PER_KEY} S3 keys already; `gossamer session end ID` ends one"),
+        ),
+        Refusal::ClusterFull => (
+            Code::Refused,
+            format!("the cluster has {MAX_PER_CLUSTER} of these already; see `gossamer session ls`"),
+        ),
+        Refusal::Malformed => (Code::Invalid, "the request is malformed".to_owned()),
+    };
+    Some(definite(code, why))
+}
+
+/// When the next child key is to be removed.
+pub(in crate::lead) fn next_removal_ms(lead: &Lead) -> Option<u64> {
+    lead.catalogue.access()?.clients.children().filter_map(|(_, child)| child.removal_ms()).min()
+}
+
+/// Removes the child keys whose time is over.
+pub(in crate::lead) async fn end_due(lead: &Lead, term: u64) {
+    let own_ms = lead.config.world.clock.unix_ms();
+    if next_removal_ms(lead).is_none_or(|next_ms| own_ms < next_ms) {
+        return;
+    }
+    let Some((now_ms, access)) = agreed_ms(lead, own_ms).await.zip(lead.catalogue.access()) else { return };
+    for key in access.clients.keys.values() {
+        let due = key
+            .logins
+            .children
+            .iter()
+            .filter(|child| child.removal_ms().is_some_and(|at_ms| at_ms <= now_ms));
+        let ids: Vec<u64> = due.map(|child| child.id().0).collect();
+        if ids.is_empty() {
+            continue;
+        }
+        let (name, change) = (&key.record.name, Some(Change::End(v1::EndChildKeys { ids })));
+        let kind = Some(Kind::ChangeLogin(v1::ChangeLogin { name: name.clone(), now_ms, change }));
+        if let Err(error) = lead.proposer.propose(v1::Command { operation: None, kind }, term).await {
+            tracing::info!(name, %error, "expired login sessions are yet to be ended");
+        }
+    }
+}

@@ -1,0 +1,63 @@
+/** Keys and settings for other programs, as `gossamer connect` makes them. */
+
+import { ask as request } from './api.js';
+import { ask, open } from './dialog.js';
+import { coded, copyable, el } from './elements.js';
+import { rightsFields } from './rights.js';
+import { mayAnywhere, session, usualFolder } from './session.js';
+
+/** @typedef {{program: string, title: string, help: string, usual: string}} Program `usual` is what the token allows it */
+/** @typedef {{fields: [string, string][], script: ?string, command: ?string, bundle: ?string, notes: string[]}} Setup */
+
+/** @type {Program[]} */
+const PROGRAMS = [
+  { program: 'aws', title: 'aws and other S3 programs', help: 'An endpoint, an access key and its secret.', usual: 'everything' },
+  { program: 'rclone', title: 'rclone', help: 'Copies, syncs and mounts folders.', usual: 'everything' },
+  { program: 'restic', title: 'restic', help: 'Makes encrypted backups.', usual: 'the bucket restic/' },
+  { program: 'home-assistant', title: 'Home Assistant', help: 'Uses the cluster as its MQTT broker.', usual: 'all topics' },
+];
+
+/** @param {HTMLElement} main */
+export function show(main) {
+  const offered = PROGRAMS.filter(({ program }) => program !== 'home-assistant' || mayAnywhere('own'));
+  main.append(el('section', { 'aria-labelledby': 'connect' },
+    el('div.heading', {}, el('h2', { id: 'connect' }, 'Connect a program')),
+    el('p.soft', {}, 'Each program gets a key of its own, which can be ended without disturbing the others.'),
+    el('ul.lines', {}, offered.map((one) => el('li', {},
+      el('div', {}, el('b', {}, one.title), el('p.soft', {}, one.help)),
+      el('button', { type: 'button', 'aria-label': `Connect ${one.title}`, onclick: () => connect(one) }, 'Connect'))))));
+}
+
+/** @param {Program} chosen */
+function connect({ program, title, usual }) {
+  const usesFiles = program !== 'home-assistant';
+  const { fields, value } = rightsFields(usualFolder());
+  const limits = el('fieldset', { disabled: true, hidden: true }, fields);
+  /** @type {HTMLInputElement} */
+  const limited = el('input', { type: 'checkbox', onchange: () => Object.assign(limits, { disabled: !limited.checked, hidden: !limited.checked }) });
+  const { dialog } = ask({
+    title: `Connect ${title}`, button: 'Make the key',
+    content: [
+      el('p', {}, usesFiles && !session.is_owner ? 'The program may do what you may.' : `The program gets a key for ${usual}.`),
+      usesFiles && mayAnywhere('own') && [el('label.check', {}, limited, 'Choose its rights instead'), limits],
+    ],
+    act: async () => {
+      const setup = await request('POST', '/api/connect', { program, rights: limited.checked ? value() : null });
+      dialog.close();
+      open(`Settings for ${title}`, settings(setup));
+    },
+  });
+}
+
+/**
+ * @param {Setup} setup
+ * @returns {HTMLElement}
+ */
+function settings({ fields, script, command, bundle, notes }) {
+  return el('div.setup', {},
+    el('p', {}, 'The secret is shown only now.'),
+    fields.map(([label, text]) => el('div.field', {}, el('b', {}, label), copyable(text, label))),
+    bundle && el('p', {}, el('a.button', { href: `data:application/x-pem-file,${encodeURIComponent(bundle)}`, download: 'gossamer.pem' }, 'Download the CA certificate file')),
+    script && [el('p', {}, coded(`Or paste these lines into a shell, and then run \`${command}\`:`)), copyable(`${script}\n`, 'Lines for a shell')],
+    notes.map((note) => el('p.soft', {}, coded(note))));
+}

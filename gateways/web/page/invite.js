@@ -1,0 +1,46 @@
+/** Makes an invitation, and shows its link. */
+
+import { ask as request } from './api.js';
+import { ask, field, open } from './dialog.js';
+import { coded, copyable, el } from './elements.js';
+import { qrCode } from './qr.js';
+import { rightsFields } from './rights.js';
+
+/** @typedef {{url: string, trust_url: ?string, fingerprints: string[], warning: ?string, svg: string, size: number}} Link */
+
+/**
+ * @param {?string} known the name of a key, or null for a new person
+ * @param {() => void} done
+ */
+export function invite(known, done) {
+  const name = el('input', { required: true, pattern: '[a-z0-9][a-z0-9_\\-]{0,31}', title: 'Small letters, digits, - and _', autocomplete: 'off', autocapitalize: 'none', autofocus: true });
+  const { fields, value } = rightsFields('files/');
+  const { dialog } = ask({
+    title: `Invite ${known ?? 'a person'}`, button: 'Make the link',
+    content: known
+      ? [el('p', {}, `Whoever opens the link chooses a new password for ${known}. That ends the former password and its sessions.`)]
+      : [field('For whom', name, 'The name with which they sign in, such as anna.'), fields],
+    act: async () => {
+      const asked = known ? { name: known } : { name: name.value, ...value() };
+      const link = await request('POST', '/api/invitations', asked);
+      dialog.close();
+      show(asked.name, link);
+      done();
+    },
+  });
+}
+
+/**
+ * @param {string} name
+ * @param {Link} link
+ */
+function show(name, link) {
+  open(`The invitation for ${name}`, [
+    el('p', {}, 'It works once, within 7 days, and is shown only now.'),
+    copyable(link.url, 'The link of the invitation'),
+    qrCode(link, 'The same as a QR code'),
+    link.warning && el('p.error', {}, coded(link.warning)),
+    link.trust_url && el('p.soft', {}, `A new device first gets the cluster’s certificate at ${link.trust_url}. It has to show this fingerprint:`),
+    link.fingerprints.map((fingerprint) => el('p.fingerprint', {}, el('code', {}, fingerprint))),
+  ]);
+}

@@ -1,0 +1,98 @@
+//! Makes, checks and accepts invitations.
+
+use gossamer_client::logins::InvitationLink;
+use gossamer_proto::channel::Body;
+use gossamer_proto::token::Token;
+use hyper::{Response, StatusCode};
+use serde::{Deserialize, Serialize};
+
+use super::{attempt, check_takes_passwords, device};
+use crate::answer::{json, status};
+use crate::page::Page;
+use crate::qr::Qr;
+use crate::refusal::{Refusal, RefusalKind};
+use crate::route::Call;
+use crate::session::Session;
+use crate::words::TypedRights;
+
+/// With rights it is for a new person, without them for a key that exists.
+#[derive(Deserialize)]
+pub(crate) struct InviteRequest {
+    name: String,
+    #[serde(flatten)]
+    rights: TypedRights,
+}
+
+#[derive(Serialize)]
+struct InviteResponse {
+    #[serde(flatten)]
+    link: InvitationLink,
+    #[serde(flatten)]
+    code: Qr,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct CheckRequest {
+    invitation: String,
+}
+
+impl Page {
+    /// `POST /api/invitations`.
+    pub(crate) async fn invite(
+        &self,
+        session: &Session,
+        request: InviteRequest,
+    ) -> Result<Response<Body>, Refusal> {
+        let InviteRequest { name, rights } = request;
+        let grants = self.words.rights(&rights).map_err(Refusal::invalid)?;
+        let invitation = self.new_key(&name)?;
+        if !grants.is_empty() && session.client.keys().await?.iter().any(|key| key.name == name) {
+            let why = format!(
+                "there is a key {name} already; take another name, or invite from the line of that key"
+            );
+            return Err(Refusal::new(RefusalKind::Exists, why));
+        }
+        let link = InvitationLink::new(&session.client.endpoints().await?, &invitation);
+        let code = Qr::of(&link.url)?;
+        Box::pin(session.client.invite(&invitation, &grants)).await?;
+        Ok(json(&InviteResponse { link, code }))
+    }
+
+    /// `POST /api/invitations/check`, for anybody. It spares people choosing a password in vain.
+    pub(crate) async fn check_invitation(
+        &self,
+        call: &Call,
+        request: &CheckRequest,
+    ) -> Result<Response<Body>, Refusal> {
+        self.valid_invitation(call, &request.invitation).await.map(|_| status(StatusCode::NO_CONTENT))
+    }
+
+    /// Returns the key of the new login session.
+    pub(crate) async fn accept_invitation(
+        &self,
+        call: &Call,
+        invitation: &str,
+        password: String,
+    ) -> Result<Token, Refusal> {
+        // This comes first, so that strangers cannot keep the machine hashing.
+        let invitation = self.valid_invitation(call, invitation).await?;
+        let hash = self.passwords.hash(password).await?;
+        let key = self.clients.member().accept_invitation(&invitation, hash, &device(call)).await?;
+        self.passwords.note_success(attempt(call, &key));
+        self.clients.until_known(&key).await;
+        Ok(key)
+    }
+
+    async fn valid_invitation(&self, call: &Call, text: &str) -> Result<Token, Refusal> {
+        check_takes_passwords(call)?;
+        let invitation = text.parse::<Token>().ok().filter(|invitation| invitation.client().is_some());
+        let invitation = invitation.ok_or_else(|| {
+            Refusal::invalid("this link is incomplete or has a wrong letter; copy all of it again")
+        })?;
+        if invitation.cluster() != self.token_for_keys()?.cluster() {
+            return Err(Refusal::denied("this invitation is for another cluster"));
+        }
+        self.clients.member().check_invitation(&invitation).await?;
+        Ok(invitation)
+    }
+}

@@ -1,0 +1,105 @@
+//! Hashes and verifies passwords, one at a time: each takes 19 MiB and a core.
+//!
+//! # Invariants
+//! - A name without a password takes as long as a wrong password, and gets the same answer.
+//! - Guesses that arrive together are counted like guesses in a row.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use gossamer_client::Client;
+use gossamer_client::logins::{PasswordError, PasswordHash};
+use gossamer_world::World;
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+
+use super::failures::{Attempt, Failures, Limit};
+use crate::refusal::{Refusal, RefusalKind};
+
+/// Maximum number of passwords that wait for their turn.
+const MAX_WAITING: usize = 8;
+
+pub(crate) struct Passwords {
+    world: World,
+    places: Semaphore,
+    turn: Arc<Semaphore>,
+    failures: Arc<Mutex<Failures>>,
+}
+
+impl Passwords {
+    pub(crate) fn new(world: &World) -> Self {
+        let (places, turn) = (Semaphore::new(1 + MAX_WAITING), Arc::new(Semaphore::new(1)));
+        Passwords { world: world.clone(), places, turn, failures: Arc::default() }
+    }
+
+    pub(super) async fn hash(&self, password: String) -> Result<PasswordHash, Refusal> {
+        let random = self.world.random.clone();
+        self.in_turn(move || Ok(PasswordHash::new(&password, &*random)?)).await
+    }
+
+    /// Returns the stored hash if the password matches it.
+    pub(super) async fn verify(
+        &self,
+        member: &Client,
+        attempt: Attempt,
+        password: String,
+    ) -> Result<Option<PasswordHash>, Refusal> {
+        lock(&self.failures).check(&attempt, Instant::now())?;
+        let stored = member.password_hash(&attempt.name).await?.unwrap_or_else(PasswordHash::unmatchable);
+        let failures = self.failures.clone();
+        let verify = move || {
+            lock(&failures).check(&attempt, Instant::now())?;
+            if stored.matches(&password)? {
+                lock(&failures).note_success(attempt);
+                return Ok(Some(stored));
+            }
+            // The name may be a password that was typed into the wrong field.
+            tracing::info!(from = %attempt.from, "a wrong name or password");
+            lock(&failures).note_failure(attempt, Instant::now());
+            Ok(None)
+        };
+        self.in_turn(verify).await
+    }
+
+    /// Notes that somebody has proven in another way who they are.
+    pub(super) fn note_success(&self, attempt: Attempt) {
+        lock(&self.failures).note_success(attempt);
+    }
+
+    async fn in_turn<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, Refusal> + Send + 'static,
+    ) -> Result<T, Refusal> {
+        let busy =
+            || Refusal::new(RefusalKind::Busy, "too many people are signing in at this machine; try again");
+        let _place = self.places.try_acquire().map_err(|_| busy())?;
+        let turn = self.turn.clone().acquire_owned().await.map_err(|_| busy())?;
+        // The thread goes on if the browser leaves, so it has the turn.
+        let work = move || {
+            let _turn = turn;
+            work()
+        };
+        self.world.blocking.run(work).await
+    }
+}
+
+fn lock(failures: &Mutex<Failures>) -> MutexGuard<'_, Failures> {
+    // Poisoning is ignored, because every change leaves the lists valid.
+    failures.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl From<Limit> for Refusal {
+    fn from(limit: Limit) -> Self {
+        Refusal::new(RefusalKind::Busy, limit.to_string())
+    }
+}
+
+impl From<PasswordError> for Refusal {
+    fn from(error: PasswordError) -> Self {
+        let why = if matches!(error, PasswordError::Hash(_)) {
+            RefusalKind::Unavailable
+        } else {
+            RefusalKind::Invalid
+        };
+        Refusal::new(why, error.to_string())
+    }
+}
