@@ -45,7 +45,7 @@ def invitation(owner, anna):
     owner.get_by_label("For whom").fill("anna")
     press(owner, "Make the link")
     link = owner.get_by_label("The link of the invitation").input_value()
-    press(owner, "Close")
+    owner.keyboard.press("Escape")
     anna.goto(link)
     choose_password(anna, "first password")
     anna.wait_for_url(f"{PAGE}#/files/**")
@@ -79,7 +79,7 @@ def s3(anna):
     press(anna, "Connect aws")
     press(anna, "Make the key")
     lines = anna.get_by_label("Lines for a shell").input_value()
-    press(anna, "Close")
+    anna.keyboard.press("Escape")
     shell(f"{lines}aws --endpoint-url https://s3.lan --ca-bundle proxy.pem s3 cp film 's3://files/s3/{NAME}' --metadata a_b=c")
     assert gossamer("cat", f"files/s3/{NAME}") == FILM
     assert "public-url" in shell("curl -ks -H 'Host: files.lan' https://10.1.0.1:4070/files/film")
