@@ -18,6 +18,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut builder = tonic_prost_build::configure().bytes(".").codec_path("crate::codec::Codec");
     // `Found` is by far the largest outcome. Without a box, every other outcome would take as much memory.
     builder = builder.boxed(".gossamer.v1.Outcome.kind.found");
+    builder = builder.boxed(".gossamer.v1.JournalRecord.kind.session");
     // The messages of the crate `records` are used, not generated again.
     for file in descriptors.file.iter().filter(|file| file.name() == "records.proto") {
         let messages = file.message_type.iter().map(|message| message.name());

@@ -85,7 +85,12 @@ impl Topics {
     /// The rights of MQTT clients without a key; `None` if the cluster does not admit them.
     fn open(&self) -> Option<Vec<(String, Rights)>> {
         let is_open = self.catalogue.text(TextSetting::Topics) == OPEN_TOPICS;
-        is_open.then(|| vec![(format!("{TOPICS}#"), Rights::READ | Rights::WRITE)])
+        is_open.then(|| {
+            vec![
+                (format!("{TOPICS}#"), Rights::READ | Rights::WRITE),
+                (format!("{TOPICS}$SYS/#"), Rights::READ),
+            ]
+        })
     }
 
     /// Returns the keys that a user name and password may stand for. Either they are an id and its secret, as with S3 clients. Or the user
@@ -130,6 +135,10 @@ impl Cluster for Topics {
         all.filter(|node| *node != self.node() && !self.catalogue.has_removed(*node)).collect()
     }
 
+    fn level(&self) -> u32 {
+        self.catalogue.level()
+    }
+
     fn caller(&self, node: u64) -> Option<Caller> {
         let channel = self.peers.lane(node, Lane::Topics)?;
         Some(TopicsClient::with_interceptor(channel, self.peers.target(node)))
@@ -138,6 +147,7 @@ impl Cluster for Topics {
     fn sign_in(&self, user: Option<&str>, password: Option<&[u8]>) -> Result<Account, Refusal> {
         let Trust::Cluster(credentials) = &self.config.trust else { return Ok(Account::of_everybody()) };
         let Some(access) = self.catalogue.access() else { return Err(Refusal::Unavailable) };
+        let has_password = password.is_some();
         let password = password.and_then(|password| str::from_utf8(password).ok());
         let known = |key: Token| {
             let public = key.client_key()?.public();
@@ -153,8 +163,16 @@ impl Cluster for Topics {
             let grants = self.grants(by).ok_or(Refusal::Credentials)?;
             return Ok(Account { by, key: Some(key), grants });
         }
+        // Some firmware sends a built-in login unless it is given another. But a client that means to use a key must not silently get
+        // another session and other rights.
+        let is_key = |user| access.clients.named(user).is_some() || access.clients.with_id(user).is_some();
+        let has_form_of_key = |password: &str| {
+            let whole = format!("{}@{}.{password}", user.unwrap_or_default(), credentials.token().name());
+            password.parse::<Token>().or_else(|_| whole.parse()).is_ok()
+        };
+        let means_key = has_password && user.is_some_and(is_key) || password.is_some_and(has_form_of_key);
         match self.open() {
-            Some(grants) if password.is_none() => Ok(Account { by: GUESTS, key: None, grants }),
+            Some(grants) if !means_key => Ok(Account { by: GUESTS, key: None, grants }),
             _ => Err(Refusal::Credentials),
         }
     }

@@ -16,7 +16,7 @@ const NON_OWNER_BITS: u32 = 0o077;
 const STICKY_BIT: u32 = 0o1000;
 
 /// What `gossamer up`, `queue` and `node` create in their folders, and what a newly formatted disk contains.
-const OWN_NAMES: [&str; 31] = [
+const OWN_NAMES: [&str; 32] = [
     "access",
     "catalogue",
     "cluster",
@@ -46,6 +46,7 @@ const OWN_NAMES: [&str; 31] = [
     "terms",
     "token",
     "topics",
+    "topics-journal",
     "voters",
     "lost+found",
 ];

@@ -130,7 +130,8 @@ impl Machine {
             if let Some(registry) = &config.registry {
                 registry.start(client(), shutdown)?;
             }
-            queue.add_page(client(), &config, context, shutdown)?;
+            let broker = nodes.first().map(|node| node.mqtt.broker.clone());
+            queue.add_page(client(), broker, &config, context, shutdown)?;
             if let Some(discovery) = discovery {
                 discovery.publish(&queue.config.world.metrics);
             }

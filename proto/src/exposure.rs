@@ -86,8 +86,6 @@ pub struct Exposure {
     pub is_plain_allowed: bool,
     /// The same for S3, which `--plain` does not open beside `--cert`.
     pub is_plain_s3_allowed: bool,
-    /// Whether third-party MQTT clients are served.
-    pub serves_mqtt: bool,
     /// Whether clients can use TLS.
     pub has_certificate: bool,
     /// The names of the cluster, of this machine and in its certificate, for [`domain::matches`].

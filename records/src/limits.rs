@@ -332,14 +332,20 @@ pub const TOPIC_CLIENTS: usize = 4096;
 /// The part of [`TOPIC_CLIENTS`] that one address can have.
 pub const TOPIC_CLIENTS_OF_ONE: usize = TOPIC_CLIENTS / 4 * 3;
 /// Filters of one MQTT client.
-pub const TOPIC_FILTERS: usize = 1024;
+pub const TOPIC_FILTERS: usize = 1 << 17;
+/// Total length in bytes of the filters of one MQTT client, and of the different filters of a machine.
+pub const TOPIC_FILTER_BYTES: usize = 16 << 20;
+/// Bytes of memory that the subscriptions of a machine's MQTT clients may take.
+pub const TOPIC_SUBSCRIPTION_MEMORY_BYTES: usize = 256 << 20;
+/// Bytes of messages that a broker keeps for the sessions of brokers that are down.
+pub const TOPIC_BACKLOG_BYTES: usize = TOPIC_LINK_BYTES / 2;
 /// Messages that wait for one MQTT client, and those that it has not acknowledged. The oldest make room for new ones.
 pub const TOPIC_QUEUE: usize = 8192;
 /// Maximum bytes of the messages in one MQTT client's queue. Two of the largest messages fit in.
 pub const TOPIC_QUEUE_BYTES: usize = 2 * TOPIC_PACKET_BYTES;
 /// Largest gRPC message with sessions in bytes: a client's full queue, half as many bytes of retained messages, and the client's
 /// subscriptions.
-pub const TOPIC_SESSION_BYTES: usize = 16 << 20;
+pub const TOPIC_SESSION_BYTES: usize = 64 << 20;
 /// If the queues of all clients together have more bytes than this, each may have only a sixteenth of [`TOPIC_QUEUE`] and of
 /// [`TOPIC_QUEUE_BYTES`].
 pub const TOPIC_QUEUES_BYTES: usize = 128 << 20;
@@ -379,7 +385,7 @@ const _: () = assert!(APPEND_BYTES * 2 < LOG_RECORD_BYTES && LOG_RECORD_BYTES as
 const _: () =
     assert!(QUEUE_BYTES * 2 + UNREAD_BYTES < (256 << 20) && CHUNK_BYTES as u64 * 4 < SMALL_EXTENT_BYTES);
 const _: () = assert!(TOPIC_PACKET_BYTES < MESSAGE_BYTES / 4 * 3);
-const _: () = assert!(TOPIC_QUEUE_BYTES / 2 * 3 + MESSAGE_BYTES / 8 * 3 < TOPIC_SESSION_BYTES);
+const _: () = assert!(TOPIC_QUEUE_BYTES / 2 * 3 + 2 * TOPIC_FILTER_BYTES < TOPIC_SESSION_BYTES);
 const _: () = assert!(DISCOVERY_SOURCES <= DISCOVERY_CHALLENGES && DISCOVERY_CHALLENGES <= DISCOVERY_NONCES);
 const _: () = assert!(
     DISCOVERY_FIRST.as_millis() * 2 < DISCOVERY_SECOND.as_millis() && DISCOVERY_ASKED < DISCOVERY_NONCES

@@ -3,6 +3,8 @@
 //! # Layout
 //! - [`codec`]: MQTT on the wire; [`topic`]: topics and filters; `message`: what is published
 //! - `client`: a client's connection; `signal`: wakes its task
+//! - `websocket`: clients at the port of the page; `refusals`: logs why clients are refused
+//! - `journal`: saves the state, and restores it
 //! - `state`: what the broker knows, and all its rules, as a value without tasks
 //! - `links`: the connections to the brokers of the other nodes
 //! - `files`: files as topics; [`cluster`]: what the broker needs of its cluster; [`account`]: who a client is, and what it may do
@@ -10,11 +12,12 @@
 //! # Invariants
 //! - A message is acknowledged when every broker that has a subscriber for it has it in memory, or has been silent for a second.
 //! - A persistent session is stored at two brokers, if there are two, and so is the will of each client.
+//! - An orderly stop loses nothing, in whichever order brokers stop and start.
 //! - Every queue is bounded. Dropped messages are counted, and the client is told how many there were.
 //!
 //! # What it does not guarantee
-//! - Messages and sessions are in memory only. If all machines lose power, only retained messages are left, except those of the last
-//!   seconds. What has to survive that belongs in a file.
+//! - That an acknowledged message is on a disk. If all machines lose power, the last two seconds are lost, and ten of retained messages
+//!   with QoS 0. What has to survive that belongs in a file.
 
 pub mod account;
 mod client;
@@ -22,12 +25,14 @@ pub mod cluster;
 mod files;
 #[doc(hidden)]
 pub mod fuzz;
+mod journal;
 mod links;
 mod message;
-mod saved;
+mod refusals;
 mod signal;
 mod state;
 pub mod topic;
+mod websocket;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -51,11 +56,15 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use self::account::Account;
+use self::client::Origin;
 use self::cluster::Cluster;
-use self::codec::packet::reason;
+use self::journal::Journal;
+use self::refusals::{Identity, Refusals};
 use self::state::BrokerState;
+use self::websocket::WebSocketPort;
 
 pub use state::Counts;
+pub use websocket::{WebSocketClient, WebSocketRefusal, WebSockets};
 
 /// How long a client may take to send its first packet. Some devices are slow, and their network is slower.
 const CONNECT_TIMEOUT: Duration = CONNECT.saturating_mul(5);
@@ -65,9 +74,7 @@ const MAX_PENDING_CLIENTS: usize = 1024;
 const TICK_INTERVAL: Duration = Duration::from_millis(100);
 /// Interval between two checks of rights and expired data, and between two ticks while there are no sessions.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
-/// Interval between two saves of retained messages.
-const SAVE_INTERVAL: Duration = Duration::from_secs(10);
-/// How long clients may take to leave when the broker stops. Other brokers then have as long to take the remaining messages.
+/// How long each step of a stop may take: clients leave, and other brokers take the sessions and the remaining messages.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The broker of a machine. Clones share it.
@@ -79,9 +86,9 @@ pub(crate) struct BrokerContext {
     pub(crate) world: World,
     state: Mutex<BrokerState>,
     cluster: watch::Sender<Option<Arc<dyn Cluster>>>,
-    /// The folder for the file with retained messages.
+    /// The folder for the journal.
     dir: PathBuf,
-    /// Cancelled once that file was read, and clients may connect.
+    /// Cancelled once the journal was read, and clients may connect.
     ready: CancellationToken,
     /// Limits how many large packets may be arriving at the same time.
     pub(crate) large_packet_slots: Semaphore,
@@ -95,6 +102,8 @@ pub(crate) struct BrokerContext {
     counts_snapshot: watch::Sender<Counts>,
     /// The addresses at which it serves clients.
     served: Mutex<Vec<SocketAddr>>,
+    websockets: WebSocketPort,
+    pub(crate) refusals: Refusals,
 }
 
 impl BrokerContext {
@@ -112,7 +121,8 @@ impl Broker {
     /// A broker that keeps what has to survive a restart in `dir`. It accepts no clients until it has joined a cluster.
     pub fn new(world: &World, dir: PathBuf) -> Self {
         // Zero stands for no process.
-        let state = Mutex::new(BrokerState::new(world.random.number().max(1)));
+        let mut state = BrokerState::new(world.random.number().max(1));
+        state.clock.set(world.clock.unix_ms(), Instant::now());
         let address_slots =
             ConnectionSlots::new(usize::MAX, TOPIC_CLIENTS_OF_ONE).with_alerts(&world.alerts, "MQTT");
         let (world, runtime) = (world.clone(), OnceLock::new());
@@ -132,8 +142,10 @@ impl Broker {
         });
         let large_packet_slots = Semaphore::new(TOPIC_ARRIVING);
         Broker(Arc::new(BrokerContext {
+            websockets: WebSocketPort::new(&world),
+            refusals: Refusals::default(),
             world,
-            state,
+            state: Mutex::new(state),
             cluster,
             dir,
             ready,
@@ -170,29 +182,51 @@ impl Broker {
 
     /// Runs timers, follows the cluster and saves messages, until shutdown.
     pub async fn run(&self, shutdown: CancellationToken) {
-        saved::read(&self.0).await;
+        let Some(journal) = shutdown.run_until_cancelled(Journal::open(&self.0)).await else { return };
         self.0.runtime.get_or_init(Handle::current);
         self.0.ready.cancel();
+        let stopped = CancellationToken::new();
+        let serve = async {
+            let tick_and_leave = async {
+                shutdown.run_until_cancelled(self.tick()).await;
+                self.leave().await;
+            };
+            tokio::select! {
+                () = tick_and_leave => {}
+                () = Box::pin(self.follow(&shutdown)) => {}
+            }
+            self.0.stopping.cancel();
+            self.wait_until(|state| !state.is_taken_from()).await;
+            self.0.state().finish_stop();
+            stopped.cancel();
+            sleep(journal::WRITE_TIMEOUT).await;
+            tracing::warn!(
+                "the disk does not answer, so the latest MQTT messages and sessions may not be saved"
+            );
+        };
         tokio::select! {
-            () = self.tick() => {}
-            () = self.follow() => {}
-            () = shutdown.cancelled() => {}
+            () = Box::pin(serve) => {}
+            () = Box::pin(journal.run(&stopped)) => {}
         }
-        self.0.state().end_all(reason::SHUTTING_DOWN);
-        let left = async {
-            while self.0.state().connected_clients() > 0 {
-                sleep(TICK_INTERVAL / 10).await;
-            }
-        };
-        let _ = timeout(SHUTDOWN_TIMEOUT, left).await;
-        saved::write(&self.0, true).await;
-        self.0.stopping.cancel();
-        let told = async {
-            while self.0.state().is_taken_from() {
-                sleep(TICK_INTERVAL / 10).await;
-            }
-        };
-        let _ = timeout(SHUTDOWN_TIMEOUT, told).await;
+    }
+
+    /// Disconnects the clients, and leaves their sessions to the other brokers.
+    async fn leave(&self) {
+        self.0.state().begin_stop();
+        self.wait_until(|state| state.connected_clients() == 0).await;
+        // Twice: a new copy lacks the messages that were published before all brokers knew of it.
+        for _ in 0..2 {
+            self.0.state().leave_sessions(Instant::now());
+            self.wait_until(BrokerState::has_left_sessions).await;
+        }
+    }
+
+    /// Waits for a step of the stop.
+    async fn wait_until(&self, is_done: impl Fn(&BrokerState) -> bool) {
+        let deadline = Instant::now() + SHUTDOWN_TIMEOUT;
+        while !is_done(&self.0.state()) && Instant::now() < deadline {
+            sleep(TICK_INTERVAL / 10).await;
+        }
     }
 
     /// Serves clients at an address until shutdown.
@@ -238,7 +272,7 @@ impl Broker {
         if account.is_some() {
             runtime.spawn(async move {
                 accepted.change_runtime();
-                serve(context, accepted.into_stream(), from, None, account).await;
+                serve(context, accepted.into_stream(), from.into(), None, account).await;
             });
         }
     }
@@ -247,12 +281,13 @@ impl Broker {
         let woken = self.0.state().woken.clone();
         let mut ticks = interval(TICK_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let (mut swept_at, mut saved_at) = (Instant::now(), Instant::now());
+        let mut swept_at = Instant::now();
         loop {
             ticks.tick().await;
             let now = Instant::now();
             let (counts, is_idle) = {
                 let mut state = self.0.state();
+                state.clock.set(self.0.world.clock.unix_ms(), Instant::now());
                 state.tick(now);
                 (state.counts(), state.is_idle())
             };
@@ -265,6 +300,7 @@ impl Broker {
             }
             if now >= swept_at + SWEEP_INTERVAL {
                 swept_at = now;
+                self.0.refusals.sweep(now);
                 let cluster = self.0.cluster();
                 let mut state = self.0.state();
                 state.sweep(now);
@@ -272,18 +308,16 @@ impl Broker {
                     state.recheck_rights(|by| cluster.grants(by));
                 }
             }
-            if now >= saved_at + SAVE_INTERVAL {
-                saved_at = now;
-                saved::write(&self.0, false).await;
-            }
+
             if is_idle {
                 let _ = timeout(SWEEP_INTERVAL, woken.notified()).await;
             }
         }
     }
 
-    /// Follows the cluster to which this machine belongs.
-    async fn follow(&self) {
+    /// Follows the cluster to which this machine belongs. From shutdown on, it keeps the last one: the node stops at the same time,
+    /// and the links are still needed.
+    async fn follow(&self, shutdown: &CancellationToken) {
         let mut joined = self.0.cluster.subscribe();
         loop {
             let cluster = joined.borrow_and_update().clone();
@@ -292,19 +326,21 @@ impl Broker {
                     tokio::join!(
                         links::follow(&self.0, cluster),
                         links::copy(&self.0, cluster),
+                        links::reconcile(&self.0, cluster),
                         files::follow(&self.0, cluster),
                         follow_rights(&self.0, cluster)
                     );
                 }
                 std::future::pending::<()>().await;
             };
+            let changed = async {
+                if joined.changed().await.is_err() || shutdown.is_cancelled() {
+                    std::future::pending::<()>().await;
+                }
+            };
             tokio::select! {
                 () = follow => {}
-                changed = joined.changed() => {
-                    if changed.is_err() {
-                        return;
-                    }
-                }
+                () = changed => {}
             }
         }
     }
@@ -328,13 +364,16 @@ async fn receive(
 ) {
     let from = accepted.from();
     match certificate {
-        None => serve(context, accepted.into_stream(), from, Some(slot), None).await,
+        None => serve(context, accepted.into_stream(), from.into(), Some(slot), None).await,
         Some(certificate) => {
             let accepting = certificate.accept(from.ip(), accepted.into_stream());
             match slot.hold(timeout(CONNECT_TIMEOUT, Box::pin(accepting))).await {
-                Some(Ok(Ok(stream))) => serve(context, stream, from, Some(slot), None).await,
+                Some(Ok(Ok(stream))) => serve(context, stream, from.into(), Some(slot), None).await,
                 Some(Ok(Err(error))) => {
-                    tracing::debug!(%from, %error, "the TLS handshake of a client failed");
+                    // Monitors connect and say nothing.
+                    if error.kind() == std::io::ErrorKind::InvalidData {
+                        context.refusals.log(&Identity::unknown(from), &format!("TLS has failed: {error}"));
+                    }
                 }
                 Some(Err(_)) | None => {}
             }
@@ -346,18 +385,21 @@ async fn receive(
 async fn serve<S>(
     context: Arc<BrokerContext>,
     mut stream: S,
-    from: SocketAddr,
+    origin: Origin,
     slot: Option<PendingSlot>,
     known: Option<Account>,
 ) where
     S: AsyncRead + AsyncWrite + Send + Unpin,
 {
+    let from = origin.addr;
     let Some(_address_slot) = context.address_slots.take(from.ip()) else {
+        context.refusals.log(&Identity::unknown(from), "its address has too many connections");
         let _ = timeout(CONNECT_TIMEOUT, client::refuse_for_quota(&mut stream)).await;
         return;
     };
     let mut arrived = BytesMut::new();
-    let connecting = timeout(CONNECT_TIMEOUT, client::connect(&context, known, &mut stream, &mut arrived));
+    let connecting =
+        timeout(CONNECT_TIMEOUT, client::connect(&context, origin, known, &mut stream, &mut arrived));
     let connected = match slot {
         Some(mut slot) => slot.hold(connecting).await,
         None => Some(connecting.await),

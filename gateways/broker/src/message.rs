@@ -13,7 +13,7 @@ use crate::codec::properties::{OF_MESSAGE, Properties};
 use crate::topic::is_topic;
 
 /// A message. All its subscribers share it.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Message {
     /// The process of the broker at which it was published.
     pub(crate) source: u64,
@@ -26,6 +26,8 @@ pub(crate) struct Message {
     pub(crate) retain: bool,
     /// Of two retained messages of a topic, the one with the higher stamp is the later one.
     pub(crate) stamp: u64,
+    /// When it was published, by the clock of its source, in Unix milliseconds. 0 if that is not known.
+    pub(crate) published_ms: u64,
     pub(crate) properties: Properties,
     pub(crate) expires: Option<Instant>,
     /// The client that has published it, for subscriptions that leave out their client's own messages (No Local). Known only if it has such
@@ -37,6 +39,11 @@ pub(crate) struct Message {
 const MESSAGE_OVERHEAD_BYTES: usize = 256;
 
 impl Message {
+    /// Source and number, which no other message has.
+    pub(crate) fn id(&self) -> (u64, u64) {
+        (self.source, self.number)
+    }
+
     /// Approximate size in memory, in bytes.
     pub(crate) fn bytes(&self) -> usize {
         MESSAGE_OVERHEAD_BYTES + self.sent_bytes() + self.by.as_ref().map_or(0, |by| by.len())
@@ -62,6 +69,8 @@ impl Message {
             qos: self.qos as u32,
             retain: self.retain,
             stamp: self.stamp,
+            published_ms: self.published_ms,
+            late: false,
             properties: properties.freeze(),
             // At least 1, because 0 means that the message never expires.
             expires_ms: self
@@ -87,6 +96,7 @@ impl Message {
             qos: Qos::of(u8::try_from(message.qos).ok()?)?,
             retain: message.retain,
             stamp: message.stamp,
+            published_ms: message.published_ms,
             properties: Properties::decode(&message.properties, OF_MESSAGE).ok()?,
             expires: after.and_then(|after| now.checked_add(Duration::from_millis(after))),
             by: Some(message.publisher.as_str()).filter(|by| !by.is_empty()).map(Arc::from),

@@ -10,6 +10,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 use super::*;
 use crate::account::Refusal;
 use crate::cluster::Caller;
+use crate::codec::packet::reason;
 use crate::signal::Signal;
 use crate::state::OpenRequest;
 
@@ -23,6 +24,10 @@ impl Cluster for EndedKeys {
 
     fn others(&self) -> BTreeSet<u64> {
         BTreeSet::new()
+    }
+
+    fn level(&self) -> u32 {
+        gossamer_proto::level::HIGHEST
     }
 
     fn caller(&self, _: u64) -> Option<Caller> {
@@ -73,13 +78,14 @@ async fn ended_key() {
         signal: signal.clone(),
     };
     broker.0.state().open(request, Instant::now()).unwrap();
+    let shutdown = CancellationToken::new();
     let end_key = async {
         sleep(TICK_INTERVAL / 10).await;
         rights.send_replace(());
         sleep(TICK_INTERVAL / 10).await;
     };
     tokio::select! {
-        () = Box::pin(broker.follow()) => {}
+        () = Box::pin(broker.follow(&shutdown)) => {}
         () = end_key => {}
     }
     assert!(signal.has_ended());
@@ -96,7 +102,7 @@ async fn share_of_an_address() {
         let (here, mut there) = duplex(1024);
         // CONNECT of version 5, without a name or properties.
         there.write_all(b"\x10\x0d\0\x04MQTT\x05\x02\0\0\0\0\0").await.unwrap();
-        serve(broker.0.clone(), here, ([10, 0, 0, host], 1).into(), None, None).await;
+        serve(broker.0.clone(), here, SocketAddr::from(([10, 0, 0, host], 1)).into(), None, None).await;
         let mut answer = Vec::new();
         there.read_to_end(&mut answer).await.unwrap();
         assert_eq!(answer[3], expected);

@@ -9,8 +9,8 @@ use super::packet::{
 };
 use super::properties::{self, Key, Properties};
 
-/// Maximum number of filters in a packet, many more than a client may have: each takes more memory than on the wire.
-const MAX_FILTERS: usize = 16 * TOPIC_FILTERS;
+/// Maximum number of filters in a packet, more than a client may have: each takes more memory than on the wire.
+const MAX_FILTERS: usize = 2 * TOPIC_FILTERS;
 
 /// Takes the first packet from what has arrived; `None` if it is not complete yet. `most` is the largest length of a packet in bytes.
 /// `version` applies to all packets except CONNECT, which states its own.

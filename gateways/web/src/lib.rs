@@ -10,6 +10,7 @@
 //! - `cluster`, `history`: the current and past state of the cluster, for everybody; `trust`: its root certificates
 //! - `files`: lists, reads, stores, moves and removes files; `uploads`: large ones in parts; `tickets`: one
 //!   file at any machine; `links`: one file for somebody without a key
+//! - `websocket`: hands MQTT clients to the machine's broker
 //! - `topics`, `settings`, `keys`, `connect`, `join`, `qr`: the rest
 //! - [`Words`]: what the command line provides; `answer`, `refusal`, `body`: what goes back and comes in
 //!
@@ -52,6 +53,7 @@ mod tickets;
 mod topics;
 mod trust;
 mod uploads;
+mod websocket;
 mod words;
 
 pub use page::{Config, Page};

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gossamer_broker::Broker;
 use gossamer_client::memory::{Memory, Room};
 use gossamer_client::{ConnectError, parts};
 use gossamer_proto::exposure::Exposure;
@@ -55,6 +56,7 @@ pub struct Page {
     pub(crate) cluster: DescriptionCache,
     pub(crate) history: History,
     pub(crate) exposure: watch::Receiver<Exposure>,
+    pub(crate) broker: Option<Broker>,
     memory: Memory,
     readers: Arc<Semaphore>,
     followers: Arc<Semaphore>,
@@ -77,11 +79,18 @@ impl Page {
             cluster: DescriptionCache::default(),
             history: History::default(),
             exposure,
+            broker: None,
             memory: Memory::new(MAX_TRANSFERS, SPARE_CHUNKS),
             readers: Arc::new(Semaphore::new(MAX_READERS)),
             followers: Arc::new(Semaphore::new(MAX_FOLLOWERS)),
             world,
         })
+    }
+
+    /// Lets MQTT clients reach a broker over WebSockets.
+    #[must_use]
+    pub fn with_broker(self, broker: Option<Broker>) -> Self {
+        Page { broker, ..self }
     }
 
     /// Removes unfinished uploads until it is cancelled.

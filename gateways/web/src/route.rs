@@ -23,6 +23,7 @@ use crate::proxy::Arrival;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::revocable::ForToken;
 use crate::session::Session;
+use crate::websocket;
 
 /// A request without its body.
 pub(crate) struct Call {
@@ -97,7 +98,8 @@ fn cors(parts: &Parts) -> Cors {
 /// for this machine.
 fn is_known(path: &str) -> bool {
     let folders = ["/api/", "/files/", "/page/", "/share/", "/trust/"];
-    matches!(path, "/" | "/tree" | "/trust") || folders.iter().any(|folder| path.starts_with(folder))
+    matches!(path, "/" | "/tree" | "/trust" | websocket::PATH)
+        || folders.iter().any(|folder| path.starts_with(folder))
 }
 
 pub(crate) fn decoded(text: &str) -> Result<Cow<'_, str>, Refusal> {
@@ -121,6 +123,9 @@ pub(crate) fn nothing_here() -> Refusal {
 impl Page {
     async fn route(&self, call: &Call, body: Sent) -> Result<Response<Body>, Refusal> {
         let (method, path) = (call.parts.method.as_str(), call.parts.uri.path());
+        if websocket::is_asked_for(call) {
+            return self.upgrade(call);
+        }
         // Files can also be stored with a ticket.
         if (method, path) == ("POST", "/api/uploads") {
             return Box::pin(self.begin_upload(call, body)).await;

@@ -164,7 +164,6 @@ impl Context {
         let exposure = Exposure {
             is_plain_allowed: plan.is_plain_allowed,
             is_plain_s3_allowed: plan.is_plain_s3_allowed,
-            serves_mqtt: plan.ports.contains_key(&Port::Mqtt),
             has_certificate: plan.has_certificate,
             names: [status.own_names, settings.names(), self.certificate.given_hosts()].concat(),
             roots: Root::all_of(&roots),

@@ -7,16 +7,16 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use gossamer_broker::Broker;
+use gossamer_broker::{Broker, WebSockets};
 use gossamer_proto::listener::{BindError, Bound};
 use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 use tokio::runtime::Builder;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::config::MqttAt;
-use crate::exposure::{Context, Listener, Port};
+use crate::exposure::{Context, Listener, Plan, Port};
 use crate::place::{self, ProgramPort};
 use crate::{Config, Error, Event};
 
@@ -98,6 +98,9 @@ fn run(
     // A message wakes a dozen short tasks. Several threads would wake each other for them, with a system call each time.
     let runtime = Builder::new_current_thread().enable_all().thread_name("mqtt").build()?;
     runtime.block_on(async {
+        if ports.is_some() {
+            tokio::spawn(follow_ports(broker.clone(), context.plan.subscribe()));
+        }
         for (listener, certificate) in
             ports.into_iter().flatten().zip([None, Some(context.certificate.clone())])
         {
@@ -110,5 +113,21 @@ fn run(
         }
         broker.run(shutdown).await;
     });
+    // Dropping the runtime would wait for a disk that hangs.
+    runtime.shutdown_background();
     Ok(())
+}
+
+/// Serves over WebSockets those clients for which an MQTT port is planned.
+async fn follow_ports(broker: Broker, mut plan: watch::Receiver<Plan>) {
+    plan.mark_changed();
+    while plan.changed().await.is_ok() {
+        let ports = &plan.borrow_and_update().ports;
+        broker.set_websockets(match ports.get(&Port::Mqtt) {
+            None => WebSockets::Off,
+            Some(at) if !at.ip().to_canonical().is_loopback() => WebSockets::Plain,
+            Some(_) if ports.contains_key(&Port::MqttTls) => WebSockets::Encrypted,
+            Some(_) => WebSockets::Loopback,
+        });
+    }
 }

@@ -63,13 +63,14 @@ impl QueueServer {
     pub(crate) fn add_page(
         &mut self,
         client: gossamer_client::Config,
+        broker: Option<gossamer_broker::Broker>,
         machine: &Config,
         context: &Context,
         shutdown: &CancellationToken,
     ) -> Result<(), Error> {
         let Some(words) = machine.words.clone() else { return Ok(()) };
         let page = Page::new(gossamer_web::Config { client, words, exposure: context.exposure.subscribe() });
-        let page = Arc::new(page.map_err(Error::part)?);
+        let page = Arc::new(page.map_err(Error::part)?.with_broker(broker));
         self.config.pages = Some(page.clone());
         tokio::spawn(shutdown.clone().run_until_cancelled_owned(async move { Box::pin(page.run()).await }));
         Ok(())

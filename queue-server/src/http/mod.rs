@@ -128,7 +128,10 @@ async fn requests(server: &Server, accepted: Accepted, page_slots: &ConnectionSl
     }
 }
 
-async fn serve_on(context: &ConnectionContext<'_>, stream: impl AsyncRead + AsyncWrite + Unpin + Send) {
+async fn serve_on(
+    context: &ConnectionContext<'_>,
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+) {
     let service =
         service_fn(
             move |request| async move { Ok::<_, Infallible>(Box::pin(answer(context, request)).await) },
@@ -136,7 +139,7 @@ async fn serve_on(context: &ConnectionContext<'_>, stream: impl AsyncRead + Asyn
     let mut connection = http1::Builder::new();
     connection.timer(TokioTimer::new()).max_buf_size(MAX_HEAD_BYTES);
     // A failed answer only matters to the client.
-    if let Err(error) = connection.serve_connection(TokioIo::new(stream), service).await {
+    if let Err(error) = connection.serve_connection(TokioIo::new(stream), service).with_upgrades().await {
         tracing::debug!(%error, "an HTTP connection has ended");
     }
 }

@@ -53,6 +53,9 @@ pub const S3_DOMAINS: u32 = 3;
 /// The first level at which a cluster has names, a floating address and certificate authorities.
 pub const ADDRESS: u32 = 3;
 
+/// The first level at which every MQTT broker has a journal, and accepts large sessions and changes of their filters.
+pub const TOPIC_JOURNAL: u32 = 3;
+
 /// The first level at which the log has the keys of standalone queue servers, and says whether a token has leaked.
 pub const LEAKS: u32 = 3;
 

@@ -7,7 +7,7 @@
 pub const FIRST_FILES: [&str; 2] = ["format", "identity"];
 
 /// Entries that a node deletes, moves or replaces when it starts. It creates none of them before its [`FIRST_FILES`].
-const TAKEN_OVER: [&str; 14] = [
+const TAKEN_OVER: [&str; 15] = [
     "catalogue",
     "entering",
     "extents",
@@ -21,6 +21,7 @@ const TAKEN_OVER: [&str; 14] = [
     "snapshots",
     "terms",
     "topics",
+    "topics-journal",
     "voters",
 ];
 

@@ -5,7 +5,7 @@
 //! - [`address`]: network addresses; [`name`]: names of files; [`apply`]: committed commands
 //! - [`record`]: what other clusters publish about themselves; [`drip`]: calls to a member of a registry without a server
 //! - [`log`], [`snapshot`], [`extent`], [`runs`]: what a disk returns; [`disk`]: a disk in memory, which the input damages
-//! - [`mqtt`]: packets of MQTT clients; [`saved`]: what their broker has saved
+//! - [`mqtt`]: packets of MQTT clients; [`journal`], [`saved`]: what their broker has saved
 //! - [`body`], [`document`], [`header`]: requests of S3 clients and browsers
 //! - [`fstab`]: what a machine reports about its mounts; [`certificate`]: files with certificates and keys
 //! - [`neighbour`]: ARP and neighbour discovery
@@ -35,6 +35,7 @@ pub mod extent;
 pub mod frames;
 pub mod fstab;
 pub mod header;
+pub mod journal;
 pub mod log;
 pub mod message;
 pub mod mqtt;
@@ -54,7 +55,7 @@ pub mod token;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 25] = [
+pub const TARGETS: [FuzzTarget; 26] = [
     ("address", address::run),
     ("apply", apply::run),
     ("body", body::run),
@@ -66,6 +67,7 @@ pub const TARGETS: [FuzzTarget; 25] = [
     ("frames", frames::run),
     ("fstab", fstab::run),
     ("header", header::run),
+    ("journal", journal::run),
     ("log", log::run),
     ("message", message::run),
     ("mqtt", mqtt::run),

@@ -1,18 +1,21 @@
-//! Simulates many MQTT brokers, some of which are killed or cut off from each other.
+//! Simulates many MQTT brokers, which are killed, cut off from each other, stopped, or lose their power (`restarts`).
 //!
 //! The brokers are real, and so are the messages between them and to their clients. No nodes run, and no files are stored.
 //! Publishers number their messages, and send each one until it is acknowledged. Subscribers reconnect to another broker when theirs has
 //! died, and sometimes at random.
 //!
 //! # Invariants
-//! - Every subscriber gets each acknowledged message, or is told that some are missing. The messages of a publisher arrive in order.
+//! - Every subscriber gets each acknowledged message, or is told that some are missing. Orderly stops lose nothing, and a
+//!   power cut only the last two seconds.
+//! - The messages of a publisher arrive in order, unless the subscriber was connected while some were only on brokers that were away.
 //! - A message that is published after all faults are over always arrives.
 
 mod broker;
 mod client;
+mod restarts;
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
@@ -28,6 +31,8 @@ use turmoil::{Builder, Sim};
 
 use self::broker::Machine;
 use self::client::Client;
+use self::restarts::MAX_UNSAVED_TIME;
+pub use self::restarts::Scenario;
 use crate::panics;
 use crate::world::{self, Connections};
 
@@ -47,9 +52,11 @@ const CLIENT_HOST: &str = "clients";
 /// The figures of a run that has passed.
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {
+    /// The kind of faults.
+    pub scenario: Scenario,
     /// Messages that were acknowledged.
     pub published: u32,
-    /// Brokers that were killed, and pairs that were cut off from each other.
+    /// Brokers that were ended, and pairs that were cut off from each other.
     pub faults: usize,
     /// Subscribers.
     pub subscribers: usize,
@@ -62,6 +69,11 @@ pub struct Outcome {
 /// What the clients know of each other and of the faults.
 #[derive(Default)]
 struct Progress {
+    scenario: Scenario,
+    /// When each message was acknowledged and by which broker, by publisher and number.
+    acknowledged: RefCell<BTreeMap<(usize, u32), (Duration, u64)>>,
+    /// When which broker has ended without saving.
+    crashes: RefCell<Vec<(Duration, u64)>>,
     /// Subscribers whose first subscription has been confirmed.
     ready: Cell<usize>,
     /// Whether all faults are over.
@@ -73,6 +85,38 @@ struct Progress {
     inboxes: RefCell<Vec<Inbox>>,
 }
 
+impl Progress {
+    /// Whether a subscriber stays away until all faults are over.
+    fn stays_away(&self, subscriber: usize) -> bool {
+        self.scenario != Scenario::Failures && subscriber.is_multiple_of(2)
+    }
+
+    /// Checks that the faults explain each message that a subscriber lacks or has got late.
+    fn check(&self, subscriber: usize, inbox: &Inbox) -> Result<()> {
+        let crashes = self.crashes.borrow();
+        for (message @ (publisher, count), (at, broker)) in self.acknowledged.borrow().iter() {
+            let crashes = || crashes.iter().filter(|(crashed, _)| *crashed + MAX_LATENCY >= *at);
+            let (may_be_missing, may_be_late) = match self.scenario {
+                Scenario::Failures => {
+                    (true, inbox.has_lost_session || crashes().any(|(_, node)| node == broker))
+                }
+                Scenario::Stops | Scenario::PowerCuts => (
+                    crashes().any(|(crashed, _)| *crashed <= *at + MAX_UNSAVED_TIME),
+                    !self.stays_away(subscriber),
+                ),
+            };
+            let name = || {
+                format!(
+                    "message {count} of publisher {publisher}, which broker {broker} acknowledged at {at:?},"
+                )
+            };
+            ensure!(may_be_missing || inbox.got[*publisher].contains(count), "{} is missing", name());
+            ensure!(may_be_late || !inbox.late.contains(message), "{} is out of order", name());
+        }
+        Ok(())
+    }
+}
+
 /// The messages that a subscriber has received.
 #[derive(Clone, Default)]
 struct Inbox {
@@ -80,10 +124,14 @@ struct Inbox {
     got: Vec<BTreeSet<u32>>,
     /// How many messages are missing, as far as the subscriber was told.
     lost: u64,
+    /// Whether it was ever given a new session instead of its own.
+    has_lost_session: bool,
+    /// The messages that came after a later one of their publisher.
+    late: Vec<(usize, u32)>,
 }
 
 impl Inbox {
-    /// Takes a message. Duplicates are allowed; a new message out of order is an error.
+    /// Takes a message. Duplicates are allowed.
     fn take(&mut self, publish: &Publish) -> Result<()> {
         let text = str::from_utf8(&publish.payload)?;
         let (publisher, count) = text.split_once(' ').context("nobody has published this")?;
@@ -93,7 +141,7 @@ impl Inbox {
         let got = &mut self.got[publisher];
         let last = got.last().copied();
         let is_late = got.insert(count) && last.is_some_and(|last| count < last);
-        ensure!(!is_late, "message {count} of publisher {publisher} comes after {last:?}");
+        self.late.extend(is_late.then_some((publisher, count)));
         Ok(())
     }
 
@@ -126,7 +174,9 @@ pub fn run(seed: u64, brokers: u64, set_time: &mut dyn FnMut(Duration)) -> Resul
     let machines: Vec<Machine> = (1..=brokers)
         .map(|node| Machine::start(&mut sim, node, brokers, &connections, random.random()))
         .collect();
-    let progress = clients(&mut sim, brokers, &connections, &mut random);
+    let scenario = Scenario::of_seed(seed);
+    let progress = clients(&mut sim, scenario, brokers, &connections, &mut random);
+    let drive = if scenario == Scenario::Failures { drive } else { restarts::drive };
     let ran = drive(&mut sim, &machines, &progress, &mut random, set_time);
     let simulated = sim.elapsed();
     // Shutting down may cause panics, too, and they count.
@@ -136,6 +186,7 @@ pub fn run(seed: u64, brokers: u64, set_time: &mut dyn FnMut(Duration)) -> Resul
     let faults = ran?;
     let (published, inboxes) = (progress.published.borrow(), progress.inboxes.borrow());
     for (number, inbox) in inboxes.iter().enumerate() {
+        progress.check(number, inbox).with_context(|| format!("{scenario:?}, subscriber {number}"))?;
         let missing = inbox.missing(&published);
         ensure!(
             missing == 0 || inbox.lost > 0,
@@ -143,21 +194,31 @@ pub fn run(seed: u64, brokers: u64, set_time: &mut dyn FnMut(Duration)) -> Resul
         );
     }
     let complete = inboxes.iter().filter(|inbox| inbox.missing(&published) == 0).count();
-    ensure!(complete > 0, "not one subscriber has got everything");
-    Ok(Outcome { published: published.iter().sum(), faults, subscribers: inboxes.len(), complete, simulated })
+    ensure!(complete > 0 || scenario == Scenario::PowerCuts, "not one subscriber has got everything");
+    Ok(Outcome {
+        scenario,
+        published: published.iter().sum(),
+        faults,
+        subscribers: inboxes.len(),
+        complete,
+        simulated,
+    })
 }
 
 /// Starts a subscriber for each broker, and a publisher for every fifth.
 fn clients(
     sim: &mut Sim<'_>,
+    scenario: Scenario,
     brokers: u64,
     connections: &Connections,
     random: &mut SmallRng,
 ) -> Rc<Progress> {
     let (subscribers, publishers) = (brokers as usize, (brokers / 5).max(2) as usize);
-    let progress = Rc::new(Progress::default());
+    let progress = Rc::new(Progress { scenario, ..Progress::default() });
     progress.published.replace(vec![0; publishers]);
-    progress.inboxes.replace(vec![Inbox { got: vec![BTreeSet::new(); publishers], lost: 0 }; subscribers]);
+    progress
+        .inboxes
+        .replace(vec![Inbox { got: vec![BTreeSet::new(); publishers], ..Inbox::default() }; subscribers]);
     let world = world::of_host(CLIENT_HOST, &Memory::new(), connections, random.random());
     let mut client = |name: String| {
         let random = SmallRng::seed_from_u64(random.random());
@@ -212,6 +273,7 @@ fn drive(
                 // At most about a quarter of the brokers are dead at a time, because a run with few living ones would test little.
                 [one, _] if random.random() && dead(machines, now) * 4 < machines.len() => {
                     one.kill(sim, until);
+                    progress.crashes.borrow_mut().push((now, one.node));
                     begun += 1;
                 }
                 [one, other] => {

@@ -145,6 +145,14 @@ fn devices() {
     assert_ne!(lab.run("h4", &[&stranger[..], &["-u", "thermo", "-P", "wrong"]].concat()).code, 0);
     clients.run("h1", &["config", "set", "topics", "open"]).ok();
     wait("topics to be open", || (lab.run("h4", &stranger).code == 0).then_some(()));
+    for (user, is_accepted) in [("DVES_USER", true), ("thermo", false)] {
+        assert_eq!(
+            lab.run("h4", &[&stranger[..], &["-u", user, "-P", "DVES_PASS"]].concat()).code == 0,
+            is_accepted
+        );
+    }
+    lab.run("h4", &["mosquitto_sub", "-h", "10.1.0.2", "-t", "$SYS/broker/uptime", "-C", "1", "-W", "5"])
+        .ok();
 
     let press = Mqtt::new(&lab, &clients, "press", &["--read", "photos/", "--write", "log/"]);
     press.listen("h5", "files", "h3", &["-t", "$files/photos/#"]);
@@ -163,7 +171,7 @@ fn devices() {
 
     mqtt.publish("h1", &["-r", "-q", "1", "-t", "s/kept", "-m", "for ever"]).ok();
     for host in MACHINES {
-        let saved = lab.path(host).join("data/topics");
+        let saved = lab.path(host).join("data/topics-journal");
         let has_it = |saved: Vec<u8>| saved.windows(8).any(|some| some == b"for ever").then_some(());
         wait("it to be saved", || fs::read(&saved).ok().and_then(has_it));
     }

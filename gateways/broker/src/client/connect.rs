@@ -1,5 +1,6 @@
 //! Accepts a client, or refuses it with a reason.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use crate::codec::packet::{ConnAck, Connect, Packet, Publish, Version, reason};
 use crate::codec::properties::{Key, Properties, Value};
 use crate::files;
 use crate::links;
+use crate::refusals::{Identity, explain};
 use crate::signal::Signal;
 use crate::state::{ConnectionHandle, OpenRequest};
 use crate::topic::is_topic;
@@ -29,11 +31,25 @@ const SERVER_KEEP_ALIVE_S: u16 = 60;
 /// Maximum number of topic aliases that a client may use.
 pub(super) const MAX_ALIASES: u16 = 64;
 
+/// Where a connection comes from.
+#[derive(Clone, Copy)]
+pub(crate) struct Origin {
+    pub(crate) addr: SocketAddr,
+    /// Whether it needs a key even if topics are open.
+    pub(crate) needs_key: bool,
+}
+
+impl From<SocketAddr> for Origin {
+    fn from(addr: SocketAddr) -> Self {
+        Origin { addr, needs_key: false }
+    }
+}
+
 /// A client that was accepted. When this value is dropped, the connection counts as lost.
 pub(crate) struct Client {
     pub(super) context: Arc<BrokerContext>,
     pub(super) by: ConnectionHandle,
-    pub(super) name: String,
+    pub(super) identity: Identity,
     pub(super) version: Version,
     /// Whether it is another broker.
     pub(super) is_bridge: bool,
@@ -59,6 +75,7 @@ impl Drop for Client {
 /// or is gone.
 pub(crate) async fn connect(
     context: &Arc<BrokerContext>,
+    origin: Origin,
     known: Option<Account>,
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
     arrived: &mut BytesMut,
@@ -67,6 +84,7 @@ pub(crate) async fn connect(
     let connect = match next(stream, arrived, Version::V5).await {
         Ok(Packet::Connect(connect)) => *connect,
         Err(End::ByBroker(reason)) => {
+            context.refusals.log(&Identity::unknown(origin.addr), explain(reason));
             let version = match protocol_level(arrived) {
                 5.. => Version::V5,
                 // Earlier versions have a reason code only for this.
@@ -79,12 +97,33 @@ pub(crate) async fn connect(
         _ => return None,
     };
     let version = connect.version;
-    match admit(context, known, connect).await {
+    let identity = Identity {
+        from: origin.addr,
+        client: connect.client.clone(),
+        user: connect.user.as_deref().map(Identity::user),
+    };
+    let (has_password, will_topic) =
+        (connect.password.is_some(), connect.will.as_ref().map(|will| will.topic.clone()));
+    match admit(context, origin, known, connect).await {
         Ok((client, ack)) => {
             send_packet(stream, &Packet::ConnAck(ack), version).await.ok()?;
             Some(client)
         }
         Err(reason) => {
+            match (reason, will_topic) {
+                // This machine is starting or stopping, and the client tries again.
+                (reason::UNAVAILABLE, _) => {}
+                (reason::CREDENTIALS, _) if origin.needs_key => {
+                    context.refusals.log(&identity, "the page of another website needs a valid key")
+                }
+                (reason::CREDENTIALS, _) if !has_password => {
+                    context.refusals.log(&identity, "it has no password, and topics are not open")
+                }
+                (reason::NOT_AUTHORIZED | reason::TOPIC, Some(topic)) => {
+                    context.refusals.log_topic(&identity, "leave a will at", &topic, explain(reason))
+                }
+                _ => context.refusals.log(&identity, explain(reason)),
+            }
             let _ = send_packet(stream, &refused(reason), version).await;
             None
         }
@@ -108,6 +147,7 @@ fn protocol_level(arrived: &[u8]) -> u8 {
 
 async fn admit(
     context: &Arc<BrokerContext>,
+    origin: Origin,
     known: Option<Account>,
     connect: Connect,
 ) -> Result<(Client, ConnAck), u8> {
@@ -131,6 +171,9 @@ async fn admit(
         Refusal::Credentials => reason::CREDENTIALS,
         Refusal::Unavailable => reason::UNAVAILABLE,
     })?);
+    if origin.needs_key && account.key.is_none() {
+        return Err(reason::CREDENTIALS);
+    }
     let mut told = Properties::default()
         .with_number(Key::ReceiveMaximum, TOPIC_FLIGHT.into())
         .with_number(Key::AliasMaximum, MAX_ALIASES.into())
@@ -165,12 +208,10 @@ async fn admit(
         return Err(reason::UNAVAILABLE);
     }
     let signal: Arc<Signal> = Arc::default();
-    // An unreachable broker may have an earlier session of this client. An epoch taken from the clock makes this session win when the two
-    // are compared, unless the clocks differ by more than the age of the earlier session.
-    let epoch = if claimed.epoch > 0 { claimed.epoch } else { context.world.clock.unix_ms() };
+
     let request = OpenRequest {
         client: session.clone(),
-        epoch,
+        epoch: claimed.epoch,
         is_clean,
         expiry_s: asked_s,
         account: account.clone(),
@@ -197,7 +238,7 @@ async fn admit(
     let client = Client {
         context,
         by,
-        name,
+        identity: Identity { from: origin.addr, client: name, user: user.as_deref().map(Identity::user) },
         version,
         is_bridge,
         account,
@@ -207,6 +248,7 @@ async fn admit(
         max_packet_bytes,
         aliases,
     };
+    links::wait_for_copy(&client.context, by).await;
     Ok((client, ack))
 }
 
@@ -258,7 +300,15 @@ mod tests {
         let mut bytes = BytesMut::new();
         encode(&Packet::Connect(Box::new(first)), Version::V5, &mut bytes);
         there.write_all(&bytes).await.unwrap();
-        connect(&broker.0, Some(Account::default()), &mut here, &mut BytesMut::new()).await.unwrap()
+        connect(
+            &broker.0,
+            SocketAddr::from(([127, 0, 0, 1], 1)).into(),
+            Some(Account::default()),
+            &mut here,
+            &mut BytesMut::new(),
+        )
+        .await
+        .unwrap()
     }
 
     /// An empty password counts as no password, whatever the user name, so the client gets the rights of the relay.

@@ -10,7 +10,7 @@ use gossamer_proto::limits::{STALL, TOPIC_FLIGHT, TOPIC_MESSAGE_BYTES, TOPIC_PAC
 use gossamer_proto::rights::Rights;
 use tokio::io::AsyncRead;
 use tokio::task::yield_now;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::connect::MAX_ALIASES;
 use super::{Client, End, SMALL_PACKET_BYTES, read};
@@ -19,6 +19,7 @@ use crate::codec::packet::{Ack, Packet, Publish, Qos, Step, SubscriptionOptions,
 use crate::codec::properties::Key;
 use crate::codec::{CodecError, decode};
 use crate::files;
+use crate::refusals::explain;
 use crate::state::{BrokerState, CongestedQueues};
 use crate::topic::{is_topic, shared};
 
@@ -28,6 +29,8 @@ const MAX_BATCH_PACKETS: usize = 64;
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// Longest time that a publisher waits for slow subscribers.
 const MAX_BACKPRESSURE_WAIT: Duration = Duration::from_millis(100);
+/// No more packets of a client are read while this many wait for other brokers. Their answers would come at once, and be too many.
+const MAX_UNANSWERED_PACKETS: usize = 4096;
 
 /// Carries out the client's packets until the connection ends.
 pub(super) async fn run(
@@ -107,7 +110,7 @@ impl Incoming<'_> {
         &mut self,
         packets: &mut impl Iterator<Item = Packet>,
     ) -> Result<Option<Publish>, End> {
-        let (file, congested) = {
+        let (file, congested, mut unanswered) = {
             let context = self.context;
             let (mut state, now) = (context.state(), Instant::now());
             let mut file = None;
@@ -116,9 +119,13 @@ impl Incoming<'_> {
             {
                 file = self.packet(&mut state, packet, now)?;
             }
-            (file, state.take_congested())
+            (file, state.take_congested(), state.unanswered(self.client.by))
         };
         wait_for_subscribers(self.context, &congested).await;
+        while unanswered > MAX_UNANSWERED_PACKETS {
+            sleep(POLL_INTERVAL).await;
+            unanswered = self.context.state().unanswered(self.client.by);
+        }
         Ok(file)
     }
 
@@ -140,7 +147,9 @@ impl Incoming<'_> {
                 if self.client.is_bridge {
                     subscribe.filters.iter_mut().for_each(add_bridge_options);
                 }
-                state.subscribe(by, subscribe, now);
+                if let Some((filter, why)) = state.subscribe(by, subscribe, now) {
+                    self.log_refusal("subscribe to", &filter, explain(why));
+                }
             }
             Packet::Unsubscribe(unsubscribe) => state.unsubscribe(by, &unsubscribe),
             Packet::PingReq => state.reply(by, Packet::PingResp),
@@ -168,6 +177,7 @@ impl Incoming<'_> {
             return Err(End::ByBroker(reason::PROTOCOL));
         }
         if !is_topic(&publish.topic) {
+            self.log_refusal("publish to", &publish.topic, explain(reason::TOPIC));
             return Err(End::ByBroker(reason::TOPIC));
         }
         if publish.payload.len() > TOPIC_MESSAGE_BYTES {
@@ -183,6 +193,12 @@ impl Incoming<'_> {
             return Ok(Some(publish).filter(|_| !is_again));
         }
         if publish.topic.starts_with('$') || !self.client.account.may_publish(&publish.topic) {
+            let why = if publish.topic.starts_with('$') {
+                "the topic is reserved for servers"
+            } else {
+                explain(reason::NOT_AUTHORIZED)
+            };
+            self.log_refusal("publish to", &publish.topic, why);
             self.refuse(state, &publish, reason::NOT_AUTHORIZED)?;
         } else {
             let (by, is_new) = (self.client.by, self.client.version == Version::V5);
@@ -193,6 +209,10 @@ impl Incoming<'_> {
             }
         }
         Ok(None)
+    }
+
+    fn log_refusal(&self, action: &str, topic: &str, why: &str) {
+        self.context.refusals.log_topic(&self.client.identity, action, topic, why);
     }
 
     /// Replaces a topic alias by its topic.
@@ -244,7 +264,7 @@ impl Incoming<'_> {
         };
         let mut state = self.context.state();
         if let Err((code, why)) = stored {
-            tracing::debug!(client = %self.client.name, topic = %publish.topic, %why, "a file was not stored");
+            self.log_refusal("publish to", &publish.topic, &why);
             return self.refuse(&mut state, &publish, code);
         }
         let step = match publish.qos {

@@ -17,8 +17,9 @@ use tokio::time::{Instant, timeout};
 use self::send_buffer::SendBuffer;
 use crate::codec::packet::{Ack, Packet, Version, reason};
 use crate::codec::{CodecError, decode, encode};
+use crate::refusals::explain;
 
-pub(crate) use connect::{Client, connect, refuse_for_quota};
+pub(crate) use connect::{Client, Origin, connect, refuse_for_quota};
 pub(crate) use incoming::wait_for_subscribers;
 
 /// How long a client may take to receive its last packet.
@@ -28,11 +29,21 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// Largest packet, in bytes, that needs none of the [`large_packet_slots`](crate::BrokerContext::large_packet_slots). A CONNECT packet
 /// fits: it has at most five strings of 64 KiB, and properties.
-const SMALL_PACKET_BYTES: usize = 384 << 10;
+pub(crate) const SMALL_PACKET_BYTES: usize = 384 << 10;
 /// Bytes that are read at a time while the client keeps sending.
 const READ_BYTES: usize = 64 << 10;
 /// Size of the read buffer of an idle client. Most clients are idle most of the time.
 const IDLE_BUFFER_BYTES: usize = 4 << 10;
+
+/// The reasons for a disconnection that are logged. Those that concern a topic are logged where it is known.
+const FAULTS_OF_CLIENTS: [u8; 6] = [
+    reason::MALFORMED,
+    reason::PROTOCOL,
+    reason::RECEIVE_MAXIMUM,
+    reason::ALIAS,
+    reason::TOO_LARGE,
+    reason::QUOTA,
+];
 
 /// Why a connection ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,15 +86,19 @@ where
         End::ByBroker(reason::UNAVAILABLE) => End::ByBroker(reason::UNSPECIFIED),
         ended => ended,
     };
-    let (has_said_so, expiry_s) = match ended {
-        End::ByClient { keeps_will, expiry_s } => (!keeps_will, expiry_s),
-        // The client is expected to reconnect to another broker. If it does not, that broker publishes its will.
-        End::ByBroker(reason::SHUTTING_DOWN) => (!context.state().reachable().is_empty(), None),
-        End::Broken | End::ByBroker(_) => (false, None),
-    };
-    context.state().leave(client.by, has_said_so, expiry_s, Instant::now());
+    let now = Instant::now();
+    match ended {
+        End::ByClient { keeps_will, expiry_s } => {
+            context.state().leave(client.by, !keeps_will, expiry_s, now)
+        }
+        End::ByBroker(reason::SHUTTING_DOWN) => context.state().send_away(client.by, now),
+        End::Broken | End::ByBroker(_) => context.state().leave(client.by, false, None, now),
+    }
     if let End::ByBroker(reason) = ended {
-        tracing::debug!(client = %client.name, reason, "a client is disconnected");
+        tracing::debug!(client = %client.identity.client, reason, "a client is disconnected");
+        if FAULTS_OF_CLIENTS.contains(&reason) {
+            context.refusals.log(&client.identity, explain(reason));
+        }
         // Before version 5, a server cannot say why.
         if client.version == Version::V5 {
             // A packet may be partly written, so its remainder is sent first.

@@ -27,7 +27,7 @@ const _: () = assert!(LARGE_SESSION_TIMEOUT.as_millis() * 2 < CONNECT_TIMEOUT.as
 pub(crate) struct ClaimOutcome {
     /// The brokers that had its session, or a copy of it.
     callers: Vec<(u64, Caller)>,
-    /// The session's epoch: the number of times that the client has connected.
+    /// The highest epoch of its sessions.
     pub(crate) epoch: u64,
 }
 
@@ -55,7 +55,10 @@ pub(crate) async fn claim(
     let epoch = latest.epoch;
     let changes = context.state().adopt(latest, Instant::now());
     let (callers, first): (Vec<(u64, Caller)>, Vec<v1::StoredSession>) = found.into_iter().unzip();
-    let Some(changes) = changes else { return ClaimOutcome { callers, epoch } };
+    let Some(changes) = changes else {
+        context.state().add_earlier(&first, Instant::now());
+        return ClaimOutcome { callers, epoch };
+    };
     wait_until_confirmed(context, &changes).await;
     // Messages that were published in the meantime may have reached only those brokers.
     let last = ask_all(callers.clone(), &question, LARGE_SESSION_TIMEOUT).await;
@@ -89,9 +92,10 @@ async fn ask_all(
         async move { ((node, caller), answer.await) }
     };
     let mut asked: FuturesUnordered<_> = callers.into_iter().map(ask).collect();
-    let mut found = Vec::new();
+    let mut found: Vec<(_, v1::StoredSession)> = Vec::new();
     loop {
-        let max_wait = if found.is_empty() { max_wait } else { TOPIC_GIVE_UP };
+        let max_wait =
+            if found.iter().all(|(_, session)| session.expiry_s == 0) { max_wait } else { TOPIC_GIVE_UP };
         match timeout_at(began + max_wait, asked.next()).await {
             Ok(Some((caller, Some(session)))) => found.push((caller, session)),
             Ok(Some((_, None))) => {}

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use gossamer_proto::channel::Expect;
-use gossamer_proto::limits::{STANDING_KEEP_ALIVE, TOPIC_SESSION_BYTES};
+use gossamer_proto::limits::{STANDING_KEEP_ALIVE, TOPIC_GIVE_UP, TOPIC_SESSION_BYTES};
 use gossamer_proto::listener::{self, Accepted};
 use gossamer_proto::v1;
 use gossamer_proto::v1::topics_server::{Topics, TopicsServer};
@@ -14,7 +14,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::service::InterceptorLayer;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::wait_until_confirmed;
+use super::{wait_until, wait_until_confirmed};
 use crate::BrokerContext;
 
 /// Maximum number of batches for another broker that wait for the network.
@@ -72,14 +72,32 @@ impl Topics for Service {
         &self,
         request: Request<v1::ClaimSession>,
     ) -> Result<Response<v1::ClaimedSession>, Status> {
-        let session = self.context.state().answer_claim(&request.into_inner(), Instant::now());
+        // Both waits together are shorter than the patience of the other broker.
+        let (context, claim, max_wait) = (&*self.context, request.into_inner(), TOPIC_GIVE_UP * 2 / 5);
+        wait_until(context, max_wait, |state| {
+            claim.clean || !state.is_catching_up(&claim.client, Instant::now())
+        })
+        .await;
+        let session = context.state().answer_claim(&claim, Instant::now());
+        if session.is_some() {
+            // The will of the former connection has to be everywhere before the client can announce itself.
+            let wills = context.state().will_positions();
+            wait_until(context, max_wait, |state| state.has_given(&wills)).await;
+        }
         Ok(Response::new(v1::ClaimedSession { session }))
     }
 
     async fn keep(&self, request: Request<v1::KeepSessions>) -> Result<Response<v1::KeptSessions>, Status> {
-        let (outdated, changes) = self.context.state().keep(&request.into_inner(), Instant::now());
+        let (answer, changes) = self.context.state().keep(&request.into_inner(), Instant::now());
         wait_until_confirmed(&self.context, &changes).await;
-        Ok(Response::new(v1::KeptSessions { outdated }))
+        Ok(Response::new(answer))
+    }
+
+    async fn reconcile(
+        &self,
+        request: Request<v1::RestoredSessions>,
+    ) -> Result<Response<v1::ReconciledSessions>, Status> {
+        Ok(Response::new(self.context.state().reconcile(&request.into_inner(), Instant::now())))
     }
 }
 

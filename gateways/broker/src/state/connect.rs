@@ -7,7 +7,6 @@ use gossamer_proto::limits::{TOPIC_CLIENTS, TOPIC_SESSION_S};
 use tokio::time::Instant;
 
 use super::session::{Connection, CopyLacks, Location, Queued, Session};
-use super::wills::Will;
 use super::{BrokerState, ConnectionHandle};
 use crate::account::Account;
 use crate::codec::packet::{Publish, Qos, reason};
@@ -16,7 +15,7 @@ use crate::signal::Signal;
 /// A client that connects.
 pub(crate) struct OpenRequest {
     pub(crate) client: String,
-    /// The number of times that the client has connected, as far as other brokers know.
+    /// The highest epoch of the client's sessions that other brokers know; 0 if they know none.
     pub(crate) epoch: u64,
     /// Whether its former session is forgotten.
     pub(crate) is_clean: bool,
@@ -36,23 +35,31 @@ pub(crate) struct OpenedSession {
     pub(crate) by: ConnectionHandle,
     /// Whether its former session goes on.
     pub(crate) is_present: bool,
-    /// The number of times that the client has connected.
+    /// The epoch of the session.
     pub(crate) epoch: u64,
 }
 
 impl BrokerState {
     /// Opens the session of a client. An error is the reason code of the refusal.
     pub(crate) fn open(&mut self, request: OpenRequest, now: Instant) -> Result<OpenedSession, u8> {
+        if self.is_stopping {
+            return Err(reason::UNAVAILABLE);
+        }
         let known = self.clients.get(request.client.as_str()).copied();
         // The epoch must exceed that of a session that has just ended, or the new session would later be mistaken for that one.
         let mut epoch = request.epoch.max(self.just_ended(&request.client).unwrap_or_default());
         if let Some(at) = known {
             epoch = self.session(at).map_or(epoch, |session| session.epoch.max(epoch));
+            if request.is_clean {
+                self.remember_end(at, now);
+            }
             self.resume(at, request.is_clean, now);
         }
-        if self.connected_clients() >= TOPIC_CLIENTS {
+        let connected = self.connected_clients();
+        if connected >= TOPIC_CLIENTS {
             return Err(reason::QUOTA);
         }
+        self.statistics.max_clients = self.statistics.max_clients.max(connected + 1);
         if let Some(at) = self.clients.get(request.client.as_str()).copied() {
             self.promote_copy(at, now);
         }
@@ -75,11 +82,20 @@ impl BrokerState {
             moved: now,
             is_stuck: false,
         };
+        let will = request.will.map(|(publish, delay_s)| self.new_will(publish, delay_s, now));
+        let (unix_ms, lacks_broker) =
+            (self.clock.unix_ms(now), self.inlets.values().any(|inlet| !inlet.is_heard));
         let Some(session) = self.session(at) else { return Err(reason::UNSPECIFIED) };
-        session.epoch = session.epoch.max(epoch) + 1;
+        if !is_present && !request.is_clean && lacks_broker {
+            session.continues = Some(epoch + 1);
+        }
+        // An unreachable broker may have an earlier session of this client. An epoch taken from the clock makes this session win when the two
+        // are compared, unless the clocks differ by more than the age of the earlier session.
+        session.epoch = session.epoch.max(epoch).max(unix_ms) + 1;
         session.expiry_s = request.expiry_s.min(TOPIC_SESSION_S);
-        session.will = request.will.map(|(publish, delay_s)| Will { publish, delay_s, due: None });
-        (session.until, session.inherited_from) = (None, None);
+        session.will = will;
+        session.may_be_saved |= session.is_copied() || lacks_broker;
+        (session.until, session.expires, session.inherited_from, session.restored) = (None, None, None, None);
         // If the session's move to this broker was interrupted, some messages may have stayed behind.
         session.lost += u64::from(std::mem::take(&mut session.is_arriving));
         session.lacks = CopyLacks::All;
@@ -95,7 +111,7 @@ impl BrokerState {
 
     /// Removes subscriptions and messages that the client may no longer read: it may have lost rights while it was away. Messages from
     /// shared subscriptions go to other members of the groups.
-    fn drop_forbidden(&mut self, at: u32, account: &Account, now: Instant) {
+    pub(super) fn drop_forbidden(&mut self, at: u32, account: &Account, now: Instant) {
         let Some(session) = self.session(at) else { return };
         let denied = session.filters.keys().filter(|filter| !account.may_subscribe(filter));
         let denied: Vec<String> = denied.cloned().collect();
@@ -113,7 +129,9 @@ impl BrokerState {
             denied.is_none_or(|denied| denied.qos == Qos::Exactly)
         });
         session.bytes -= freed;
-        session.filters.retain(|filter, _| !denied.contains(filter));
+        for filter in &denied {
+            session.filters.remove(filter);
+        }
         self.queued -= freed;
         for filter in &denied {
             self.unroute(at, filter, false);
@@ -154,7 +172,9 @@ impl BrokerState {
             // The client's broker is gone, but the client has reconnected in time.
             session.will = None;
         }
-        let goes_on = session.lasts() && !is_clean;
+        // An expired session may still be here for its will.
+        let has_expired = !session.is_copy() && session.expires.is_some_and(|expires| expires <= now);
+        let goes_on = session.lasts() && !is_clean && !has_expired;
         if !goes_on {
             self.expire(at, now);
         }
@@ -173,13 +193,7 @@ impl BrokerState {
     /// Marks a session as disconnected, and starts the timers for its expiry and its will.
     fn detach_client(&mut self, at: u32, now: Instant) {
         let Some(session) = self.session(at) else { return };
-        session.location = Location::Away;
-        session.retained.clear();
-        session.lost = session.unreported_losses();
-        session.flight.iter_mut().for_each(|flight| (flight.is_sent, flight.lost) = (false, 0));
-        session.until = Some(now + Duration::from_secs(session.expiry_s.into()));
-        // The copy has to know whether there still is a will.
-        session.lacks = session.lacks.max(CopyLacks::Progress);
+        session.disconnect(now);
         let is_over = !session.lasts();
         if let Some(will) = &mut session.will {
             will.due = Some(now + Duration::from_secs(will.delay_s.into()));
@@ -196,6 +210,10 @@ impl BrokerState {
     pub(super) fn expire(&mut self, at: u32, now: Instant) {
         let Some(session) = self.session(at) else { return };
         let left = session.left_for_groups(|_| true);
+        // A standby only presumes that the client is gone, which must not cost the client a persistent session elsewhere.
+        if !session.is_standby() || !session.lasts() {
+            self.remember_end(at, now);
+        }
         self.end(at, now);
         for (filter, message) in left {
             self.pass_to_one(&filter, &message, false, None, now);
@@ -205,13 +223,13 @@ impl BrokerState {
     /// Forgets a session.
     pub(super) fn end(&mut self, at: u32, now: Instant) {
         let Some(session) = self.sessions.get_mut(at as usize).and_then(Option::take) else { return };
-        let is_copy = session.is_copy();
+        let (is_copy, is_standby) = (session.is_copy(), session.is_standby());
         if let Some(connection) = session.connection() {
             connection.signal.end(reason::TAKEN_OVER);
         }
         self.clients.remove(&session.client);
         self.queued -= session.bytes;
-        session.filters.keys().for_each(|filter| drop(self.unroute(at, filter, is_copy)));
+        session.filters.keys().for_each(|filter| self.unroute(at, filter, is_copy));
         self.free.push(at);
         for keeper in session.keeper.into_iter().chain(session.former) {
             let ended = (session.client.to_string(), session.epoch, now);
@@ -220,8 +238,17 @@ impl BrokerState {
             self.copies_due.notify_one();
         }
         if let Some(will) = session.will.filter(|will| will.due.is_some()) {
-            self.publish_own(will.publish, now);
+            self.execute_will(will, &session.client, is_standby, now);
         }
+    }
+
+    /// Forgets a session that continues in another one. Its will is not published, and its copies stay.
+    pub(super) fn discard(&mut self, at: u32, now: Instant) {
+        if let Some(session) = self.session(at) {
+            (session.will, session.keeper) = (None, None);
+            session.former.clear();
+        }
+        self.end(at, now);
     }
 
     /// Stores a session in a free slot, and returns the slot's index.
@@ -241,5 +268,19 @@ impl BrokerState {
         self.clients.insert(session.client.clone(), at);
         self.sessions[at as usize] = Some(session);
         Ok(at)
+    }
+}
+
+impl Session {
+    /// Drops the connection, and starts the timer for the session's expiry.
+    pub(super) fn disconnect(&mut self, now: Instant) {
+        self.location = Location::Away;
+        self.retained.clear();
+        self.lost = self.unreported_losses();
+        self.flight.iter_mut().for_each(|flight| (flight.is_sent, flight.lost) = (false, 0));
+        self.until = Some(now + Duration::from_secs(self.expiry_s.into()));
+        self.expires = self.until.filter(|_| self.lasts());
+        // The copy has to know whether there still is a will.
+        self.lacks = self.lacks.max(CopyLacks::Progress);
     }
 }

@@ -147,6 +147,8 @@ impl BrokerState {
         }
         self.queued = self.queued + added - freed;
         self.counts.delivered += into.messages.len() as u64;
+        self.statistics.sent_bytes +=
+            into.messages.iter().map(|sent| sent.message.payload.len() as u64).sum::<u64>();
         true
     }
 

@@ -39,7 +39,15 @@ impl BrokerState {
             Some(inlet) if !inlet.is_heard => inlet.wake.notify_one(),
             Some(_) => {}
         }
-        if self.outlets.get(&node).is_some_and(|outlet| outlet.process != want.process) {
+        let mut for_groups = Vec::new();
+        if let Some(outlet) = self.outlets.get(&node).filter(|outlet| outlet.process != want.process) {
+            self.backlog.add_unconfirmed(outlet);
+            for_groups.extend(
+                outlet
+                    .queue
+                    .iter()
+                    .filter_map(|parcel| Some((parcel.shared.clone()?, parcel.message.clone()))),
+            );
             self.forget_outlet(node);
         }
         self.connections += 1;
@@ -50,7 +58,9 @@ impl BrokerState {
         outlet.is_new |= want.of != self.process;
         // The other broker has missed messages in two cases. It was away for so long that this broker has forgotten it and its queue. Or it
         // arrives with subscriptions after something was already published here.
-        let has_missed = want.of == self.process || self.number > 0 && !want.changes.is_empty();
+        // For a broker that has just started, that includes what an earlier process of this one has failed to keep for it.
+        let has_published = self.has_published || want.of == 0 && self.backlog.is_incomplete;
+        let has_missed = want.of == self.process || has_published && !want.changes.is_empty();
         if !is_known && has_missed {
             // A gap in the positions tells it so.
             (outlet.first, outlet.is_new) = (want.received + 2, false);
@@ -66,6 +76,13 @@ impl BrokerState {
             self.change_wish(node, &filter, 0);
         }
         self.receive_want(node, want);
+        if !is_known && want.backlog {
+            self.give_backlog(node);
+        }
+        self.check_unmet();
+        for (filter, message) in for_groups {
+            self.pass_to_one(&filter, &message, false, None, now);
+        }
         (stream, wake)
     }
 
@@ -99,7 +116,7 @@ impl BrokerState {
         let options = SubscriptionOptions { qos: Qos::Exactly, ..SubscriptionOptions::default() };
         self.add_subscriber(
             filter,
-            Subscriber { to: Recipient::Node(node), options, id: 0 },
+            Subscriber { to: Recipient::Node(node), options, id: 0, since_ms: 0 },
             subscribers - 1,
         );
     }
@@ -121,6 +138,8 @@ impl BrokerState {
             first: outlet.first + outlet.sent as u64,
             anew: std::mem::take(&mut outlet.is_new),
             heard: outlet.heard,
+            stops: self.is_stopping,
+            whole_backlog: std::mem::take(&mut outlet.has_whole_backlog),
             ..v1::Parcels::default()
         };
         (outlet.told, outlet.moved) = (outlet.heard, now);
@@ -132,6 +151,7 @@ impl BrokerState {
             bytes += parcel.message.bytes();
             let mut message = parcel.message.to_wire(now);
             message.shared = parcel.shared.as_deref().unwrap_or_default().to_owned();
+            message.late = parcel.is_late;
             parcels.messages.push(message);
         }
         outlet.sent += parcels.messages.len();
@@ -157,6 +177,7 @@ impl BrokerState {
     pub(crate) fn close_outlet(&mut self, node: u64, stream: u64, now: Instant) {
         if let Some(outlet) = self.outlets.get_mut(&node).filter(|outlet| outlet.stream == Some(stream)) {
             (outlet.stream, outlet.moved) = (None, now);
+            self.backlog.add_unconfirmed(outlet);
         }
     }
 
@@ -175,6 +196,7 @@ impl BrokerState {
                 outlet.forget();
             }
         }
+        self.backlog.is_incomplete |= !gone.is_empty();
         gone.into_iter().for_each(|node| self.forget_outlet(node));
     }
 

@@ -19,6 +19,8 @@ pub(super) struct Parcel {
     pub(super) message: Arc<Message>,
     /// The shared filter, if only one subscriber there gets the message; otherwise all subscribers do.
     pub(super) shared: Option<Arc<str>>,
+    /// Whether it is from the backlog.
+    pub(super) is_late: bool,
 }
 
 /// Answers to clients that wait for a confirmation from another broker, oldest first. Each has the number that must be confirmed.
@@ -93,6 +95,10 @@ pub(super) struct Outlet {
     /// Retained messages of topics after this one are still to be sent.
     pub(super) retained_after: Option<Box<str>>,
     pub(super) is_new: bool,
+    /// Whether it has got a backlog that fills the gap before its first position.
+    pub(super) has_whole_backlog: bool,
+    /// The last position at which there may be a will.
+    pub(super) last_will: u64,
     /// When it last took something, or lost its connection.
     pub(super) moved: Instant,
     pub(super) wake: Arc<Notify>,
@@ -113,6 +119,8 @@ impl Outlet {
             stream: None,
             retained_after: None,
             is_new: true,
+            has_whole_backlog: false,
+            last_will: 0,
             moved: now,
             wake: Arc::default(),
         }
@@ -187,7 +195,7 @@ pub(super) struct Inlet {
     pub(super) closed: Option<Instant>,
     /// Whether the other broker may have run for a while without a connection to this one.
     pub(super) is_doubtful: bool,
-    /// Whether the other broker still has a backlog for this one from a time without a connection.
+    /// Whether the other broker still has messages for this one from a time without a connection.
     pub(super) is_behind: bool,
     /// Whether this broker has subscribed to something while the other one could not be told.
     pub(super) has_missed: bool,
@@ -198,6 +206,14 @@ pub(super) struct Inlet {
     pub(super) awaited: PendingAnswers,
     /// Whether to ask the other broker for all retained messages.
     pub(super) wants_retained: bool,
+    /// Whether its present process has sent all its retained messages.
+    pub(super) has_all_retained: bool,
+    /// Whether it has ever told this process its filters.
+    pub(super) has_subscribed: bool,
+    /// Whether it is still sending its backlog.
+    pub(super) is_replaying: bool,
+    /// Whether its last process has said that it stops.
+    pub(super) is_stopping: bool,
     pub(super) wake: Arc<Notify>,
 }
 
@@ -220,18 +236,21 @@ impl Inlet {
             number: 0,
             awaited,
             wants_retained: false,
+            has_all_retained: false,
+            has_subscribed: false,
+            is_replaying: false,
+            is_stopping: false,
             wake: Arc::default(),
         }
     }
 
-    /// Records the current number of subscribers here for a filter. Returns the number of this change.
-    pub(super) fn want(&mut self, filter: &str, subscribers: u32) -> u64 {
+    /// Records the current number of subscribers here for a filter.
+    pub(super) fn want(&mut self, filter: &str, subscribers: u32) {
         self.number += 1;
         if self.is_open {
             self.changes.insert(filter.to_owned(), subscribers);
             self.wake.notify_one();
         }
         self.has_missed |= !self.is_heard && subscribers > 0;
-        self.number
     }
 }

@@ -8,8 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::BrokerState;
 use super::session::{Queued, Session};
-use crate::topic::shared;
-use crate::topic::tree::Tree;
 
 impl BrokerState {
     /// Adds messages to those that wait for a client, each once, and in the order of their publishers.
@@ -71,15 +69,8 @@ impl Session {
         if queue.is_empty() {
             return;
         }
-        let mut wanted = Tree::default();
-        for filter in self.filters.keys() {
-            wanted.subscribers(shared(filter).map_or(filter.as_str(), |(_, topics)| topics)).push(());
-        }
-        queue.retain(|queued| {
-            let mut is_wanted = false;
-            wanted.find(&queued.message.topic, &mut |_: &[()]| is_wanted = true);
-            is_wanted
-        });
+        let subscribed_since = self.filters.matcher();
+        queue.retain(|queued| subscribed_since(&queued.message.topic).is_some());
     }
 }
 

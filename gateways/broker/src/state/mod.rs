@@ -12,7 +12,11 @@
 //! - `moves`: sessions that follow their client; `copies`: those at a second broker
 //! - `stored`: the form in which brokers exchange sessions; `merge`: one queue of what several brokers have
 //! - `wills`: what is published when a client disappears
-//! - `tick`: what happens when time passes
+//! - `filters`: the subscriptions of one session; `statistics`: the topics below `$SYS/broker/`
+//! - `save`: what goes into the journal; `restore`: what comes out of it; `stop`: leaves sessions to the brokers that keep running
+//! - `reconcile`: what has become of restored sessions; `absorb`: makes one session of two; `ends`: sessions that must not return
+//! - `backlog`: messages for the sessions of brokers that are down
+//! - `tick`: what happens when time passes; `clock`: the wall-clock time, as the state was told it
 //!
 //! # Invariants
 //! - A message is acknowledged only when every broker with a subscriber has it in memory, unless that one has been silent for a second.
@@ -20,17 +24,27 @@
 //! - Whatever is left out is counted, and the client is told with the next message.
 //! - Every queue has a limit, and so have all together.
 
+mod absorb;
+mod backlog;
+mod clock;
 mod connect;
 mod copies;
 mod deliver;
+mod ends;
+mod filters;
 mod give;
 mod links;
 mod merge;
 mod moves;
+mod reconcile;
+mod restore;
 mod retained;
 mod route;
+mod save;
 mod session;
 mod shared;
+mod statistics;
+mod stop;
 mod stored;
 mod subscribe;
 mod take;
@@ -43,22 +57,28 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use gossamer_proto::rights::{MEMBER, Rights};
-use gossamer_proto::v1;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
 pub(crate) use connect::OpenRequest;
 pub(crate) use deliver::{CLIENT_STALL_TIMEOUT, Outgoing, OutgoingMessage};
+pub(crate) use filters::digest_of;
 pub(crate) use moves::rank;
+pub(crate) use restore::SavedState;
+pub(crate) use save::{Extent, Record};
 
+use self::backlog::Backlog;
+use self::clock::WallClock;
+use self::ends::Ends;
 use self::links::{Inlet, Outlet};
 use self::retained::RetainedMessages;
+use self::save::SavedSessions;
 use self::session::{Connection, CopyLacks, Session};
 use self::shared::{Group, Subscriber};
+use self::statistics::Statistics;
 use self::wills::Will;
 use crate::account::Account;
 use crate::codec::packet::{Packet, Step, reason};
-use crate::message::Message;
 use crate::topic::tree::Tree;
 
 /// The sessions, subscriptions, retained messages and links of one broker.
@@ -68,6 +88,13 @@ pub(crate) struct BrokerState {
     process: u64,
     /// The node on this machine; 0 until it is known.
     node: u64,
+    /// The level of the cluster; 0 until it is known.
+    pub(crate) level: u32,
+    pub(crate) clock: WallClock,
+    /// Whether the broker is stopping.
+    is_stopping: bool,
+    /// Whether something was published here that other brokers may have wanted.
+    has_published: bool,
     /// Number of the last message that was published here.
     number: u64,
     /// Number of the last connection.
@@ -83,11 +110,15 @@ pub(crate) struct BrokerState {
     wanted: BTreeMap<String, u32>,
     /// Total length of the filters in `wanted`.
     wanted_bytes: usize,
+    /// Approximate bytes of memory that the subscriptions of all sessions take.
+    subscription_memory: usize,
     retained: RetainedMessages,
     /// When the broker became part of a cluster.
     joined: Option<Instant>,
-    /// Whether another broker has sent all its retained messages.
-    has_all_retained: bool,
+    backlog: Backlog,
+    ends: Ends,
+    saved: SavedSessions,
+    statistics: Statistics,
     outlets: BTreeMap<u64, Outlet>,
     inlets: BTreeMap<u64, Inlet>,
     /// Sessions that have ended, by the broker that has a copy and has not confirmed the end. Each has the client, the epoch, and the time
@@ -106,6 +137,8 @@ pub(crate) struct BrokerState {
     pub(crate) woken: Arc<Notify>,
     /// Wakes the task that completes the copies of sessions, also when the first session has begun.
     pub(crate) copies_due: Arc<Notify>,
+    /// Wakes connecting clients when another broker has answered an update of its copies.
+    pub(crate) copies_made: Arc<Notify>,
     /// Bytes of the messages that wait for clients.
     queued: usize,
     /// The clients and brokers whose queues have become long since the last call of `take_congested`.
@@ -167,25 +200,6 @@ impl BrokerState {
     pub(crate) fn counts(&self) -> Counts {
         let (clients, brokers) = (self.connected_clients() as u64, self.reachable().len() as u64);
         Counts { clients, brokers, ..self.counts }
-    }
-
-    /// The retained messages, if they have changed since the last call, or `in_any_case`.
-    pub(crate) fn changed_retained(&mut self, in_any_case: bool) -> Option<Vec<Arc<Message>>> {
-        let is_changed = std::mem::take(&mut self.retained.is_changed);
-        (is_changed || in_any_case).then(|| self.retained.after("", true).cloned().collect())
-    }
-
-    /// Marks the retained messages as unsaved, after a save has failed.
-    pub(crate) fn save_again(&mut self) {
-        self.retained.is_changed = true;
-    }
-
-    /// Restores the retained messages that were saved. With `is_outdated`, they are soon saved again.
-    pub(crate) fn restore_retained(&mut self, saved: &[v1::TopicMessage], is_outdated: bool, now: Instant) {
-        for message in saved.iter().filter_map(|message| Message::of_wire(message, now)) {
-            self.retained.keep(&Arc::new(message), now);
-        }
-        self.retained.is_changed = is_outdated;
     }
 
     /// The number of connected clients.
@@ -250,6 +264,11 @@ impl BrokerState {
         let connection = self.connection(by)?;
         connection.answers.push_back((packet, 1));
         Some(AnswerTicket { by, answer: connection.first_answer + connection.answers.len() as u64 - 1 })
+    }
+
+    /// How many answers to a client wait for confirmations.
+    pub(crate) fn unanswered(&mut self, by: ConnectionHandle) -> usize {
+        self.connection(by).map_or(0, |connection| connection.answers.len())
     }
 
     /// Makes an answer wait for one more confirmation.

@@ -16,12 +16,12 @@ use gossamer_proto::v1;
 use tokio::time::Instant;
 
 use super::BrokerState;
+use super::filters::Subscription;
 use super::merge::mark_overtaken;
 use super::session::{CopyLacks, Location, Queued, Session};
-use super::stored::{last_id_after_move, read_queue, received};
+use super::stored::{expires, last_id_after_move, read_queue, received};
 use super::wills::Will;
-use crate::codec::packet::SubscriptionOptions;
-use crate::topic::{is_filter, shared};
+use crate::topic::shared;
 
 /// How long a copy is kept if the broker of the session does not confirm it.
 pub(super) const COPY_RETENTION: Duration = Duration::from_secs(600);
@@ -60,6 +60,9 @@ impl BrokerState {
         if claim.before > 0 && epoch >= claim.before {
             return None;
         }
+        if claim.clean && claim.before == 0 {
+            self.remember_end(at, now);
+        }
         if !self.resume(at, claim.clean, now) {
             return Some(ended(epoch));
         }
@@ -74,7 +77,7 @@ impl BrokerState {
     fn give_away(&mut self, at: u32, node: u64, now: Instant) {
         let Some(session) = self.session(at) else { return };
         (session.location, session.until) = (Location::Copy(node), Some(now + COPY_RETENTION));
-        (session.will, session.keeper) = (None, None);
+        (session.will, session.keeper, session.restored, session.expires) = (None, None, None, None);
         session.former.clear();
         let waiting = std::mem::take(&mut session.awaits_copy);
         let groups: Vec<String> =
@@ -89,19 +92,20 @@ impl BrokerState {
     pub(super) fn promote_copy(&mut self, at: u32, now: Instant) {
         let Some(session) = self.session(at).filter(|session| session.is_copy()) else { return };
         session.location = Location::Away;
-        session.until = Some(now + Duration::from_secs(session.expiry_s.into()));
+        session.until = session.expires.or_else(|| Some(now + Duration::from_secs(session.expiry_s.into())));
+        session.expires = session.until.filter(|_| session.lasts());
         (session.keeper, session.lacks) = (None, CopyLacks::All);
         if !std::mem::take(&mut session.missing).is_empty() {
             session.lost = session.lost.max(1);
         }
-        let groups: Vec<(String, (SubscriptionOptions, u32))> = session
+        let groups: Vec<(String, Subscription)> = session
             .filters
             .iter()
             .filter(|(filter, _)| shared(filter).is_some())
             .map(|(filter, options)| (filter.clone(), *options))
             .collect();
-        for (filter, (options, id)) in groups {
-            self.route_to(at, &filter, options, id, true);
+        for (filter, subscription) in groups {
+            self.route_to(at, &filter, subscription, true);
         }
         self.drop_overtaken(at);
     }
@@ -115,24 +119,14 @@ impl BrokerState {
             .filter(|(_, session)| session.as_ref().is_some_and(is_of_node))
             .map(|(at, _)| at as u32)
             .collect();
+        let alive_us = self.last_sign_of_life_us(node, now);
         for at in copies {
             self.promote_copy(at, now);
             if let Some(session) = self.session(at) {
                 session.inherited_from = Some(node);
+                session.date_will(alive_us);
                 session.schedule_will(now);
             }
-        }
-    }
-
-    /// Restores a session that this broker has saved. It may be a copy of a session whose broker had died.
-    pub(crate) fn restore(&mut self, stored: &v1::StoredSession, now: Instant) {
-        // Installed as a copy and then promoted, so that the client is told what may be missing, and gets nothing out of order.
-        self.install(stored, Location::Copy(stored.of), now);
-        let Some(at) = self.clients.get(stored.client.as_str()).copied() else { return };
-        self.promote_copy(at, now);
-        if let Some(session) = self.session(at) {
-            session.inherited_from = stored.copy.then_some(stored.of);
-            session.schedule_will(now);
         }
     }
 
@@ -142,27 +136,52 @@ impl BrokerState {
         let client = stored.client.as_str();
         if stored.expiry_s == 0
             && let Some(at) = self.clients.get(client).copied()
-            && self.session(at).is_some_and(|session| session.is_copy() && session.epoch <= stored.epoch)
+            && self.session(at).is_some_and(|session| {
+                (session.is_copy() || session.restored.is_some()) && session.epoch <= stored.epoch
+            })
         {
             // The copy of the ended session is here, and its broker has not said so yet.
-            self.end(at, now);
+            self.discard(at, now);
         }
         let has_ended = self.just_ended(client).is_some_and(|epoch| epoch >= stored.epoch);
         if has_ended || stored.expiry_s == 0 {
             return None;
         }
-        let changes = self.install(stored, Location::Away, now)?;
-        if let Some(session) = self.of_client(client) {
-            session.is_arriving = true;
+        // After a restart, each of the two may have messages that the other one lacks.
+        let known = self
+            .clients
+            .get(client)
+            .copied()
+            .filter(|_| stored.restored)
+            .or_else(|| self.restored_slot(client));
+        let own =
+            known.and_then(|at| self.stored(at, CopyLacks::All, now)).filter(|own| rank(own) < rank(stored));
+        if let (Some(at), Some(_)) = (known, &own) {
+            self.discard(at, now);
         }
-        Some(changes)
+        let at = self.install(stored, Location::Away, now)?;
+        if let Some(own) = own {
+            self.absorb(at, &own, now);
+        }
+        self.session(at)?.is_arriving = true;
+        Some(self.changes())
+    }
+
+    /// Merges into the session of a connecting client what other brokers have answered, if the latest session was here already.
+    pub(crate) fn add_earlier(&mut self, answers: &[v1::StoredSession], now: Instant) {
+        for stored in answers {
+            let is_own_copy = stored.copy && stored.of == self.node && !stored.restored;
+            if let Some(at) = self.clients.get(stored.client.as_str()).copied().filter(|_| !is_own_copy) {
+                self.absorb(at, stored, now);
+            }
+        }
     }
 
     /// The epoch of a client's session that has ended here, while a broker with a copy may not know that yet.
     pub(super) fn just_ended(&self, client: &str) -> Option<u64> {
         let of_client = self.ended.values().flatten().filter(|(ended, ..)| ended == client);
         let gone = self.gone.get(client).map(|(epoch, _)| *epoch);
-        of_client.map(|(_, epoch, _)| *epoch).chain(gone).max()
+        of_client.map(|(_, epoch, _)| *epoch).chain(gone).chain(self.ends.epoch(client)).max()
     }
 
     /// Merges into a session what all other brokers have of it; no single one may have everything. `first` is what they had when this
@@ -174,7 +193,12 @@ impl BrokerState {
         let Some(client) = all.first().map(|stored| stored.client.as_str()) else { return };
         let Some(at) = self.clients.get(client).copied() else { return };
         let began = self.session(at).map_or(0, |session| session.began);
-        for stored in all.iter().filter(|stored| stored.epoch >= began) {
+        let has_restarted = first.iter().any(|stored| stored.restored);
+        for stored in all {
+            if has_restarted || stored.epoch < began {
+                self.absorb(at, stored, now);
+                continue;
+            }
             let (queue, flight) = read_queue(stored, now);
             let mut queue: Vec<Queued> =
                 flight.into_iter().filter_map(|flight| flight.queued).chain(queue).collect();
@@ -197,13 +221,14 @@ impl BrokerState {
         }
     }
 
-    /// Installs a session, replacing an earlier one of the same client. `None` if a later one is here, or if there is no room.
+    /// Installs a session, replacing an earlier one of the same client, and returns its slot. `None` if a later one is here, or if there
+    /// is no room.
     pub(super) fn install(
         &mut self,
         stored: &v1::StoredSession,
         location: Location,
         now: Instant,
-    ) -> Option<Changes> {
+    ) -> Option<u32> {
         let (here, known) = (self.node, self.clients.get(stored.client.as_str()).copied());
         let mut live = Vec::new();
         if let Some(at) = known {
@@ -231,13 +256,11 @@ impl BrokerState {
             }
             live = session.queue.drain(..).collect();
             let is_earlier = session.epoch < stored.began;
-            // The session itself does not end: its will is not published, and no copy is dropped.
-            (session.will, session.keeper) = (None, None);
-            session.former.clear();
+
             let bytes: usize = live.iter().map(|queued: &Queued| queued.message.bytes()).sum();
             session.bytes -= bytes;
             self.queued -= bytes;
-            self.end(at, now);
+            self.discard(at, now);
             if is_earlier {
                 live.clear();
             }
@@ -249,6 +272,9 @@ impl BrokerState {
         let mut session = Session {
             epoch: stored.epoch,
             began: stored.began,
+            continues: Some(stored.continues).filter(|epoch| *epoch > 0),
+            may_be_saved: true,
+            expires: expires(stored, now).filter(|_| is_copy),
             version: stored.version,
             expiry_s: stored.expiry_s.min(TOPIC_SESSION_S),
             bytes: flight
@@ -277,28 +303,14 @@ impl BrokerState {
         let bytes = session.bytes;
         let at = self.add(session).ok()?;
         self.queued += bytes;
-        let mut changes = Vec::new();
-        for known in stored.filters.iter().filter(|known| is_filter(&known.filter)) {
-            let Some(options) = u8::try_from(known.wish).ok().and_then(SubscriptionOptions::of) else {
-                continue;
-            };
-            if let Some(session) = self.session(at) {
-                session.filters.insert(known.filter.clone(), (options, known.id));
-                if known.owes_kept {
-                    session.owed.insert(known.filter.clone());
-                }
-            }
-            if !is_copy || shared(&known.filter).is_none() {
-                changes.extend(self.route_to(at, &known.filter, options, known.id, true));
-            }
-        }
+        self.install_filters(at, &stored.filters, now);
         if let Some(session) = self.session(at) {
             mark_overtaken(live.iter_mut(), &session.done);
             session.drop_unsubscribed(&mut live);
         }
         self.merge(at, live);
         self.merge(at, earlier);
-        Some(changes)
+        Some(at)
     }
 }
 

@@ -26,7 +26,7 @@ impl BrokerState {
         let (qos, id) = (publish.qos, publish.id);
         let Some(session) = self.connected(by) else { return };
         let is_new = qos != Qos::Exactly || session.received.insert(id);
-        let may_matter = publish.retain || session.filters.values().any(|(options, _)| options.no_local);
+        let may_matter = publish.retain || session.filters.has_no_local();
         let publisher = may_matter.then(|| session.client.clone());
         let ticket = match qos {
             Qos::Most => None,
@@ -35,6 +35,7 @@ impl BrokerState {
         };
         if is_new {
             self.counts.published += 1;
+            self.statistics.received_bytes += publish.payload.len() as u64;
             let message = Message { by: publisher, ..self.message(publish, now) };
             self.route(message, ticket, now);
         } else if let Some(ticket) = ticket {
@@ -72,12 +73,6 @@ impl BrokerState {
         self.connected(by).map_or(0, |session| session.received.len())
     }
 
-    /// Publishes a message that no client waits to have acknowledged.
-    pub(crate) fn publish_own(&mut self, publish: Publish, now: Instant) {
-        let message = self.message(publish, now);
-        self.route(message, None, now);
-    }
-
     /// Tells the clients of this broker of a change of a file.
     pub(crate) fn publish_file(&mut self, topic: String, payload: Bytes, now: Instant) {
         let publish = Publish { qos: Qos::Exactly, topic, payload, ..Publish::default() };
@@ -99,19 +94,22 @@ impl BrokerState {
 
     /// Whether a client of this broker subscribes to changes of files.
     pub(crate) fn wants_files(&self) -> bool {
-        self.wanted
-            .range(FILES_PREFIX.to_owned()..)
-            .next()
-            .is_some_and(|(filter, _)| filter.starts_with(FILES_PREFIX))
+        self.wants(FILES_PREFIX)
     }
 
-    fn message(&mut self, publish: Publish, now: Instant) -> Message {
+    /// Whether a session of this broker has a filter that begins like this.
+    pub(super) fn wants(&self, prefix: &str) -> bool {
+        self.wanted.range(prefix.to_owned()..).next().is_some_and(|(filter, _)| filter.starts_with(prefix))
+    }
+
+    pub(super) fn message(&mut self, publish: Publish, now: Instant) -> Message {
         let Publish { qos, retain, topic, mut properties, payload, .. } = publish;
         let expiry = properties.number(Key::MessageExpiry);
         let expires = expiry.and_then(|expiry| now.checked_add(Duration::from_secs(expiry.into())));
         properties.retain(OF_MESSAGE);
         self.number += 1;
-        self.retained.stamp += u64::from(retain);
+        let unix_us = self.clock.unix_us(now);
+        let stamp = if retain { self.retained.next_stamp(&topic, unix_us) } else { 0 };
         Message {
             source: self.process,
             number: self.number,
@@ -119,7 +117,8 @@ impl BrokerState {
             payload,
             qos,
             retain,
-            stamp: self.retained.stamp,
+            stamp,
+            published_ms: unix_us / 1000,
             properties,
             expires,
             by: None,
@@ -127,8 +126,12 @@ impl BrokerState {
     }
 
     /// Passes a message that was published here on to all subscribers. `ticket` waits for the other brokers.
-    fn route(&mut self, message: Message, ticket: Option<AnswerTicket>, now: Instant) {
+    pub(super) fn route(&mut self, message: Message, ticket: Option<AnswerTicket>, now: Instant) {
         let message = Arc::new(message);
+        self.has_published = true;
+        if self.backlog.takes_all {
+            self.backlog.add(&message);
+        }
         if message.retain {
             self.retained.keep(&message, now);
             // All brokers keep it, whether they have subscribers or not.
@@ -174,8 +177,23 @@ impl BrokerState {
         self.hits = hits;
     }
 
+    /// Passes on a retained message that this broker had missed. It may overtake earlier messages of its source, so its acknowledgement
+    /// must say nothing about them. Restored sessions get it in its order, from a backlog or from their other half.
+    pub(super) fn route_missed(&mut self, message: &Arc<Message>, now: Instant) {
+        for subscribers in self.find(&message.topic).chunk_by(|one, other| one.to == other.to) {
+            let Recipient::Session(at) = subscribers[0].to else { continue };
+            if self.session(at).is_none_or(|session| session.restored.is_some()) {
+                continue;
+            }
+            self.deliver(at, message, subscribers, None, now);
+            if let Some(last) = self.session(at).and_then(|session| session.queue.back_mut()) {
+                last.is_retained |= Arc::ptr_eq(&last.message, message);
+            }
+        }
+    }
+
     /// All subscriptions that match a topic, grouped by recipient.
-    fn find(&mut self, topic: &str) -> Vec<Subscriber> {
+    pub(super) fn find(&mut self, topic: &str) -> Vec<Subscriber> {
         let (mut hits, mut filters) = (std::mem::take(&mut self.hits), 0);
         self.tree.find(topic, &mut |subscribers: &[Subscriber]| {
             hits.extend_from_slice(subscribers);
@@ -233,7 +251,10 @@ impl BrokerState {
         now: Instant,
     ) {
         let Some(outlet) = self.outlets.get_mut(&node) else { return };
-        let position = outlet.push(Parcel { message: message.clone(), shared });
+        if outlet.stream.is_none() && shared.is_none() && self.inlets.contains_key(&node) {
+            self.backlog.add(message);
+        }
+        let position = outlet.push(Parcel { message: message.clone(), shared, is_late: false });
         if outlet.is_full() && !self.congested.nodes.contains(&node) {
             self.congested.nodes.push(node);
         }
@@ -271,16 +292,13 @@ impl BrokerState {
         let crowded = if self.queued > TOPIC_QUEUES_BYTES { CROWDED_DIVISOR } else { 1 };
         let is_crowded = self.is_crowded();
         let Some(session) = self.sessions.get_mut(at as usize).and_then(Option::as_mut) else { return };
-        let is_own = message.by.as_ref() == Some(&session.client);
-        let wanted = || subscribers.iter().filter(move |subscriber| !(is_own && subscriber.options.no_local));
-        let Some(qos) = wanted().map(|subscriber| subscriber.options.qos).max() else { return };
-        let qos = qos.min(message.qos);
+        let Some(queued) = Queued::new(message, session, subscribers, shared) else { return };
         // A message of a group may come late, after another member has left without it.
-        let is_seen = shared.is_none()
+        let is_seen = queued.shared.is_none()
             && !session.seen.is_empty()
             && session.seen.get(&message.source).is_some_and(|seen| message.number <= *seen);
         // Messages of `Qos::Most` are only for connected clients.
-        if is_seen || qos == Qos::Most && session.connection().is_none() {
+        if is_seen || queued.qos == Qos::Most && session.connection().is_none() {
             return;
         }
         // Only clients that may read a file get its changes.
@@ -294,18 +312,7 @@ impl BrokerState {
             self.counts.lost += 1;
             return;
         }
-        let retain = message.retain && wanted().any(|subscriber| subscriber.options.keeps_retain);
-        let ids = wanted().map(|subscriber| subscriber.id).filter(|id| *id > 0).collect();
         let lost = session.lost;
-        let queued = Queued {
-            message: message.clone(),
-            qos,
-            retain,
-            ids,
-            shared,
-            is_overtaken: false,
-            is_retained: false,
-        };
         let freed = session.push(queued, TOPIC_QUEUE / crowded, TOPIC_QUEUE_BYTES / crowded);
         self.counts.lost += session.lost - lost;
         if !session.is_noted && deliver::is_congested(session, is_crowded, now) {
@@ -313,6 +320,29 @@ impl BrokerState {
             self.congested.sessions.push(at);
         }
         self.queued = self.queued + message.bytes() - freed;
+    }
+}
+
+impl Queued {
+    /// A message as a session gets it for these subscriptions; `None` if they leave it out.
+    #[inline]
+    pub(super) fn new(
+        message: &Arc<Message>,
+        session: &Session,
+        subscribers: &[Subscriber],
+        shared: Option<Arc<str>>,
+    ) -> Option<Self> {
+        let is_own = message.by.as_ref() == Some(&session.client);
+        let wanted = || subscribers.iter().filter(move |subscriber| !(is_own && subscriber.options.no_local));
+        Some(Queued {
+            qos: wanted().map(|subscriber| subscriber.options.qos).max()?.min(message.qos),
+            message: message.clone(),
+            retain: message.retain && wanted().any(|subscriber| subscriber.options.keeps_retain),
+            ids: wanted().map(|subscriber| subscriber.id).filter(|id| *id > 0).collect(),
+            shared,
+            is_overtaken: false,
+            is_retained: false,
+        })
     }
 }
 

@@ -6,9 +6,11 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::AnswerTicket;
+use super::filters::Filters;
+use super::reconcile::Restored;
 use super::wills::Will;
 use crate::account::Account;
-use crate::codec::packet::{Packet, Qos, SubscriptionOptions, reason};
+use crate::codec::packet::{Packet, Qos, reason};
 use crate::message::Message;
 use crate::signal::Signal;
 
@@ -19,17 +21,22 @@ const MAX_SOURCES: usize = 256;
 #[derive(Default)]
 pub(super) struct Session {
     pub(super) client: Arc<str>,
-    /// The number of times that the client has connected, at any broker. Of two sessions of a client, the one with the higher epoch is
-    /// later.
+    /// Rises each time that the client connects, at any broker. Of two sessions of a client, the one with the higher epoch is later.
     pub(super) epoch: u64,
     /// The epoch at which this session was created. Anything known of earlier sessions is ignored.
     pub(super) began: u64,
+    /// Set if the client has asked to continue its session, and got this new one while a broker was down. A session with at least this
+    /// epoch that turns up later becomes part of this one.
+    pub(super) continues: Option<u64>,
+    /// Set if it was read from a disk, and its client has not been back. It may be outdated.
+    pub(super) restored: Option<Restored>,
+    /// Whether it may be on some disk, so that its end has to be remembered.
+    pub(super) may_be_saved: bool,
     /// Counts how often it was copied. It tells which of several copies is the latest.
     pub(super) version: u64,
     /// How long it lasts without a connection, in seconds.
     pub(super) expiry_s: u32,
-    /// The client's subscriptions by filter, each with the subscription id that the client chose.
-    pub(super) filters: BTreeMap<String, (SubscriptionOptions, u32)>,
+    pub(super) filters: Filters,
     /// Retained messages, which are sent before those in `queue`.
     pub(super) retained: VecDeque<Queued>,
     /// The filters that `retained` is for. If the client leaves before it has got everything, it gets their retained messages when it is
@@ -56,7 +63,9 @@ pub(super) struct Session {
     pub(super) is_noted: bool,
     pub(super) will: Option<Will>,
     pub(super) location: Location,
-    /// When it ends, once its client has left.
+    /// When a persistent session expires, once its client has left. Copies know that, too.
+    pub(super) expires: Option<Instant>,
+    /// When it is removed from this broker, unless its client is connected.
     pub(super) until: Option<Instant>,
     /// The broker that has a copy of the session.
     pub(super) keeper: Option<u64>,
@@ -73,6 +82,10 @@ pub(super) struct Session {
     pub(super) missing: Vec<u64>,
     /// Answers that wait for the copy to be complete.
     pub(super) awaits_copy: Vec<AnswerTicket>,
+    /// How many of `awaits_copy` wait only for the update that is on its way.
+    pub(super) answers_in_update: usize,
+    /// The last epoch of which a copy was made, or could not be made.
+    pub(super) copied_epoch: u64,
 }
 
 /// Whether a session's client is connected here or away, or the session is only a copy.
@@ -92,7 +105,7 @@ pub(super) enum Location {
 pub(super) enum CopyLacks {
     #[default]
     Nothing,
-    /// What the client has acknowledged.
+    /// What the client has acknowledged, and changes of its filters.
     Progress,
     All,
 }
@@ -205,7 +218,7 @@ impl Session {
     /// Approximate size of the whole session when it is sent to another broker, in bytes.
     pub(super) fn stored_bytes(&self) -> usize {
         let will = self.will.as_ref().map_or(0, Will::bytes);
-        let filters = self.filters.keys().map(String::len).sum::<usize>();
+        let filters = self.filters.stored_bytes();
         will + if self.lasts() { self.bytes + filters } else { 0 }
     }
 
@@ -228,6 +241,16 @@ impl Session {
             .filter_map(|queued| Some((queued.shared.clone()?, queued.message.clone())))
             .filter(|(_, message)| is_left(message))
             .collect()
+    }
+
+    /// The messages that the client has not acknowledged: first those that were sent, then those that wait.
+    pub(super) fn unacknowledged(&self) -> impl Iterator<Item = &Queued> {
+        self.flight.iter().filter_map(|flight| flight.queued.as_ref()).chain(&self.queue)
+    }
+
+    /// Whether the client has acknowledged this message, or a later one of its source.
+    pub(super) fn is_past(&self, message: &Message) -> bool {
+        self.done.get(&message.source).is_some_and(|done| message.number <= *done)
     }
 
     /// Bytes of the messages that the client has not acknowledged.
@@ -260,6 +283,11 @@ impl Session {
         }
         self.queue.push_back(queued);
         self.bytes += bytes;
+        self.trim(most, most_bytes)
+    }
+
+    /// Drops the oldest messages while the queue exceeds its limits. Returns their bytes.
+    pub(super) fn trim(&mut self, most: usize, most_bytes: usize) -> usize {
         let mut freed = 0;
         while self.queue.len() > 1
             && (self.queue.len() > most || self.bytes > most_bytes)

@@ -22,6 +22,8 @@ pub(super) struct Subscriber {
     pub(super) options: SubscriptionOptions,
     /// The subscription id that the client chose; 0 if none.
     pub(super) id: u32,
+    /// When a session has subscribed, in Unix milliseconds.
+    pub(super) since_ms: u64,
 }
 
 /// Subscribers that share a filter.

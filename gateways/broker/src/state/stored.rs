@@ -6,12 +6,14 @@
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
+use std::time::Duration;
 
+use gossamer_proto::limits::TOPIC_SESSION_S;
 use gossamer_proto::v1;
 use tokio::time::Instant;
 
 use super::BrokerState;
-use super::session::{CopyLacks, InFlight, Queued};
+use super::session::{CopyLacks, InFlight, Queued, Session};
 use super::wills::Will;
 use crate::codec::packet::{Packet, Qos, Step};
 use crate::message::Message;
@@ -50,6 +52,13 @@ impl BrokerState {
             has_will: session.will.is_some(),
             owes_kept: !session.owed.is_empty(),
             caught_up: unheard.is_empty() && session.bytes == 0,
+            // At least 1, because 0 means that the client is connected.
+            left_ms: session
+                .expires
+                .map_or(0, |at| (at.saturating_duration_since(now).as_millis() as u64).max(1)),
+            continues: session.continues.unwrap_or_default(),
+            restored: session.restored.is_some(),
+            filter_digest: if session.lasts() { session.filters.digest() } else { 0 },
             ..v1::StoredSession::default()
         };
         if lacks != CopyLacks::All {
@@ -61,13 +70,8 @@ impl BrokerState {
         }
         let delivery = |queued: &Queued, packet: u16| v1::StoredDelivery {
             message: Some(queued.message.to_wire(now)),
-            qos: queued.qos as u32,
-            retain: queued.retain,
-            ids: queued.ids.clone(),
             packet: packet.into(),
-            released: false,
-            passed: queued.is_overtaken,
-            kept: queued.is_retained,
+            ..queued.to_wire()
         };
         let flight = session.flight.iter().map(|flight| match &flight.queued {
             Some(queued) => delivery(queued, flight.id),
@@ -76,21 +80,50 @@ impl BrokerState {
         // Messages of `Qos::Most` may be lost, so they are not passed on. Expired messages must not be.
         let is_due = |queued: &&Queued| queued.qos > Qos::Most && !queued.message.has_expired(now);
         let queue = session.queue.iter().filter(is_due);
-        Some(v1::StoredSession {
-            filters: session
-                .filters
-                .iter()
-                .map(|(filter, (options, id))| {
-                    let (wish, owes_kept) = (options.number().into(), session.owed.contains(filter));
-                    v1::StoredFilter { filter: filter.clone(), wish, id: *id, owes_kept }
-                })
-                .collect(),
-            queue: flight.chain(queue.map(|queued| delivery(queued, 0))).collect(),
-            unheard,
-            will,
-            ..progress
-        })
+        let queue = flight.chain(queue.map(|queued| delivery(queued, 0))).collect();
+        let mut stored = v1::StoredSession { queue, unheard, will, ..progress };
+        session.store_filters(session.filters.keys(), &mut stored);
+        Some(stored)
     }
+}
+
+impl Session {
+    /// Adds these filters to a stored session: as they are now, or as unsubscribed.
+    pub(super) fn store_filters<'a>(
+        &self,
+        filters: impl Iterator<Item = &'a String>,
+        stored: &mut v1::StoredSession,
+    ) {
+        for filter in filters {
+            match self.filters.get(filter) {
+                Some(subscription) => stored.filters.push(v1::StoredFilter {
+                    owes_kept: self.owed.contains(filter),
+                    ..subscription.to_wire(filter)
+                }),
+                None => stored.unsubscribed.push(filter.clone()),
+            }
+        }
+    }
+}
+
+impl Queued {
+    /// How the message is to be delivered, without the message itself.
+    pub(super) fn to_wire(&self) -> v1::StoredDelivery {
+        v1::StoredDelivery {
+            qos: self.qos as u32,
+            retain: self.retain,
+            ids: self.ids.clone(),
+            passed: self.is_overtaken,
+            kept: self.is_retained,
+            ..v1::StoredDelivery::default()
+        }
+    }
+}
+
+/// When a session expires, if its client has left.
+pub(super) fn expires(stored: &v1::StoredSession, now: Instant) -> Option<Instant> {
+    let left = Duration::from_millis(stored.left_ms).min(Duration::from_secs(TOPIC_SESSION_S.into()));
+    (stored.left_ms > 0).then(|| now + left)
 }
 
 /// The last packet id that may be in use after a move.

@@ -3,31 +3,42 @@
 
 use std::collections::BTreeSet;
 
-use gossamer_proto::limits::{MESSAGE_BYTES, TOPIC_FILTERS, TOPIC_QUEUE};
+use gossamer_proto::limits::{
+    MESSAGE_BYTES, TOPIC_FILTER_BYTES, TOPIC_FILTERS, TOPIC_QUEUE, TOPIC_SUBSCRIPTION_MEMORY_BYTES,
+};
+use gossamer_proto::{level, v1};
 use tokio::time::Instant;
 
+use super::filters::{Subscription, filter_memory, subscription_memory};
+use super::moves::Changes;
 use super::session::{CopyLacks, Queued};
 use super::shared::{Group, Recipient, Subscriber};
+use super::statistics::STATISTICS_PREFIX;
 use super::{AnswerTicket, BrokerState, ConnectionHandle};
 use crate::codec::packet::{Ack, Packet, Qos, Subscribe, SubscriptionOptions, Unsubscribe, reason};
 use crate::codec::properties::Key;
 use crate::files;
 use crate::topic::{is_filter, shared};
 
-/// Maximum total length of the distinct filters at this broker, in bytes. They have to fit into one message to another broker, and so do a
-/// session's filters together with its queue.
-const MAX_TOTAL_FILTER_BYTES: usize = MESSAGE_BYTES / 8 * 3;
+/// Takes the place of [`TOPIC_FILTER_BYTES`] while there may be older programs, which accept smaller messages from other brokers.
+const RELEASED_FILTER_BYTES: usize = MESSAGE_BYTES / 8 * 3;
 
 impl BrokerState {
-    /// Adds subscriptions, and sends the retained messages for them.
-    pub(crate) fn subscribe(&mut self, by: ConnectionHandle, subscribe: Subscribe, now: Instant) {
+    /// Adds subscriptions, and sends the retained messages for them. Returns the first filter that was refused, with the reason code.
+    pub(crate) fn subscribe(
+        &mut self,
+        by: ConnectionHandle,
+        subscribe: Subscribe,
+        now: Instant,
+    ) -> Option<(String, u8)> {
         let id = subscribe.properties.number(Key::SubscriptionId).unwrap_or_default();
-        let mut room = MAX_TOTAL_FILTER_BYTES.saturating_sub(self.wanted_bytes);
-        let Some(session) = self.connected(by) else { return };
-        let Some(account) = session.connection().map(|connection| connection.account.clone()) else { return };
-        let (mut reasons, mut added) = (Vec::new(), Vec::new());
+        let (account, since_ms) = (self.connection(by)?.account.clone(), self.clock.unix_ms(now));
+        if subscribe.filters.iter().any(|(filter, _)| filter.starts_with(STATISTICS_PREFIX)) {
+            self.publish_statistics(now);
+        }
+        let (mut reasons, mut with_retained, mut first_refused) = (Vec::new(), Vec::new(), None);
         for (filter, options) in subscribe.filters {
-            let is_known = session.filters.contains_key(&filter);
+            let known = self.connected(by)?.filters.get(&filter);
             // Each broker tells its own clients of files, so clients at several brokers cannot share the changes.
             let shares_files = shared(&filter).is_some_and(|(_, topics)| files::is_file(topics));
             let refused = if !is_filter(&filter) || shares_files {
@@ -35,32 +46,31 @@ impl BrokerState {
             } else if !account.may_subscribe(&filter) {
                 Some(reason::NOT_AUTHORIZED)
             } else {
-                let is_full = session.filters.len() >= TOPIC_FILTERS || filter.len() > room;
-                // Each filter is compared with all retained messages, so the number of filters per packet is limited. Only a packet that
-                // repeats filters can exceed the limit.
-                let is_endless = added.len() >= TOPIC_FILTERS;
-                Some(reason::QUOTA).filter(|_| !is_known && is_full || is_endless)
+                Some(reason::QUOTA).filter(|_| known.is_none() && !self.has_room_for(by.session, &filter))
             };
             reasons.push(refused.unwrap_or(options.qos as u8));
-            if refused.is_none() {
-                room = room.saturating_sub(filter.len());
-                session.filters.insert(filter.clone(), (options, id));
-                added.push((filter, options, is_known));
+            if let Some(refused) = refused {
+                first_refused.get_or_insert((filter, refused));
+                continue;
+            }
+            // Many clients renew their subscriptions each time that they connect.
+            let since_ms =
+                known.filter(|known| known.options.qos > Qos::Most).map_or(since_ms, |known| known.since_ms);
+            let subscription = Subscription { options, id, since_ms };
+            self.add_filter(by.session, &filter, subscription);
+            if shared(&filter).is_none()
+                && (options.retained == 0 || options.retained == 1 && known.is_none())
+            {
+                with_retained.push((filter, subscription));
             }
         }
-        session.lacks = CopyLacks::All;
-        let Some(ticket) = self.await_answer(by, Packet::SubAck(Ack::new(subscribe.id, 0), reasons)) else {
-            return;
-        };
-        self.await_copy(by.session, ticket);
-        for (filter, options, is_known) in &added {
-            let changes = self.route_to(by.session, filter, *options, id, !is_known);
-            self.await_heard(&changes, ticket, now);
-            if shared(filter).is_none() && (options.retained == 0 || options.retained == 1 && !is_known) {
-                self.send_retained(by.session, filter, *options, id, now);
-            }
-        }
+        let ticket = self.await_answer(by, Packet::SubAck(Ack::new(subscribe.id, 0), reasons))?;
+        self.copy_filters(by.session, ticket);
+        // Also if no filter is new here: another session may have subscribed a moment ago.
+        self.await_heard(&self.changes(), ticket, now);
+        self.send_retained(by.session, &with_retained, now);
         self.settle(ticket);
+        first_refused
     }
 
     /// Ends subscriptions.
@@ -68,8 +78,8 @@ impl BrokerState {
         let mut reasons = Vec::new();
         for filter in &unsubscribe.filters {
             let Some(session) = self.connected(by) else { return };
-            let is_known = session.filters.remove(filter).is_some();
-            session.lacks = CopyLacks::All;
+            let is_known = session.filters.remove(filter);
+            session.owed.remove(filter);
             reasons.push(if is_known { reason::SUCCESS } else { reason::NO_SUBSCRIPTION });
             if is_known {
                 self.unroute(by.session, filter, false);
@@ -77,32 +87,76 @@ impl BrokerState {
         }
         if let Some(ticket) = self.await_answer(by, Packet::UnsubAck(Ack::new(unsubscribe.id, 0), reasons)) {
             // Otherwise, the subscription could come back with the copy.
-            self.await_copy(by.session, ticket);
+            self.copy_filters(by.session, ticket);
             self.settle(ticket);
         }
     }
 
-    /// Adds a session to the subscribers of a filter. Returns the changes that other brokers have to know.
-    pub(super) fn route_to(
-        &mut self,
-        at: u32,
-        filter: &str,
-        options: SubscriptionOptions,
-        id: u32,
-        is_new: bool,
-    ) -> Vec<(u64, u64)> {
-        let subscriber = Subscriber { to: Recipient::Session(at), options, id };
-        self.add_subscriber(filter, subscriber, 1);
-        self.count_wish(filter, is_new.into())
+    /// Whether one more filter of a session is within the limits.
+    fn has_room_for(&mut self, at: u32, filter: &str) -> bool {
+        let max_bytes =
+            if self.level >= level::TOPIC_JOURNAL { TOPIC_FILTER_BYTES } else { RELEASED_FILTER_BYTES };
+        let memory = self.subscription_memory + subscription_memory(filter) + filter_memory(filter);
+        memory <= TOPIC_SUBSCRIPTION_MEMORY_BYTES
+            && (self.wanted_bytes + filter.len() <= max_bytes || self.wanted.contains_key(filter))
+            && self.session(at).is_some_and(|session| {
+                session.filters.len() < TOPIC_FILTERS && session.filters.bytes() + filter.len() <= max_bytes
+            })
+    }
+
+    /// Delays an answer until the copy of a session has its present filters.
+    fn copy_filters(&mut self, at: u32, ticket: AnswerTicket) {
+        let lacks = if self.level >= level::TOPIC_JOURNAL { CopyLacks::Progress } else { CopyLacks::All };
+        if let Some(session) = self.session(at) {
+            session.lacks = session.lacks.max(lacks);
+        }
+        self.await_copy(at, ticket);
+    }
+
+    /// Adds filters from another broker or from the disk to a session.
+    pub(super) fn install_filters(&mut self, at: u32, filters: &[v1::StoredFilter], now: Instant) {
+        let unix_ms = self.clock.unix_ms(now);
+        for stored in filters {
+            let Some(subscription) = Subscription::of_wire(stored, unix_ms) else { continue };
+            self.add_filter(at, &stored.filter, subscription);
+            if let Some(session) = self.session(at).filter(|_| stored.owes_kept) {
+                session.owed.insert(stored.filter.clone());
+            }
+        }
+    }
+
+    /// Adds a filter to a session, or changes it. The copy of a session takes no part in groups.
+    pub(super) fn add_filter(&mut self, at: u32, filter: &str, subscription: Subscription) {
+        let Some(session) = self.session(at) else { return };
+        let is_new = session.filters.insert(filter, subscription);
+        if !session.is_copy() || shared(filter).is_none() {
+            self.route_to(at, filter, subscription, is_new);
+        }
+    }
+
+    /// Adds a session to the subscribers of a filter.
+    pub(super) fn route_to(&mut self, at: u32, filter: &str, subscription: Subscription, is_new: bool) {
+        let Subscription { options, id, since_ms } = subscription;
+        self.add_subscriber(filter, Subscriber { to: Recipient::Session(at), options, id, since_ms }, 1);
+        if is_new {
+            self.subscription_memory += subscription_memory(filter);
+            self.count_wish(filter, 1);
+        }
     }
 
     /// Undoes [`BrokerState::route_to`]. The copy of a session takes no part in groups.
-    pub(super) fn unroute(&mut self, at: u32, filter: &str, is_copy: bool) -> Vec<(u64, u64)> {
+    pub(super) fn unroute(&mut self, at: u32, filter: &str, is_copy: bool) {
         if is_copy && shared(filter).is_some() {
-            return Vec::new();
+            return;
         }
         self.remove_subscriber(filter, Recipient::Session(at));
-        self.count_wish(filter, -1)
+        self.subscription_memory -= subscription_memory(filter);
+        self.count_wish(filter, -1);
+    }
+
+    /// The last change of this broker's filters, as each other broker has to confirm it.
+    pub(super) fn changes(&self) -> Changes {
+        self.inlets.iter().map(|(node, inlet)| (*node, inlet.number)).collect()
     }
 
     /// Adds a subscriber of a filter, or changes its options.
@@ -127,6 +181,7 @@ impl BrokerState {
                     to: Recipient::Group(number),
                     options: all,
                     id: 0,
+                    since_ms: 0,
                 });
                 number
             }
@@ -152,33 +207,26 @@ impl BrokerState {
         }
     }
 
-    /// Counts how many sessions here want a filter, and tells the other brokers if that matters to them. Returns the brokers, and the
-    /// numbers of the changes.
-    fn count_wish(&mut self, filter: &str, more: i32) -> Vec<(u64, u64)> {
-        let count = self.wanted.get(filter).copied().unwrap_or_default();
-        let now = count.saturating_add_signed(more);
-        if now == 0 {
-            self.wanted_bytes -= self.wanted.remove(filter).map_or(0, |_| filter.len());
-        } else if self.wanted.insert(filter.to_owned(), now).is_none() {
+    /// Counts how many sessions here want a filter, and tells the other brokers if that matters to them.
+    fn count_wish(&mut self, filter: &str, more: i32) {
+        let count = self.wanted.entry(filter.to_owned()).or_default();
+        let before = std::mem::replace(count, count.saturating_add_signed(more));
+        if before == 0 {
             self.wanted_bytes += filter.len();
+            self.subscription_memory += filter_memory(filter);
+        } else if *count == 0 {
+            self.wanted.remove(filter);
+            self.wanted_bytes -= filter.len();
+            self.subscription_memory -= filter_memory(filter);
+        } else if shared(filter).is_none() {
+            return;
         }
-        if shared(filter).is_some() {
-            return self.tell_wish(filter);
-        }
-        if count.min(1) == now.min(1) {
-            // Another session may have subscribed a moment ago, and the other brokers may not have confirmed that yet.
-            return if now > 0 {
-                self.inlets.iter().map(|(node, inlet)| (*node, inlet.number)).collect()
-            } else {
-                Vec::new()
-            };
-        }
-        self.tell_wish(filter)
+        self.tell_wish(filter);
     }
 
-    fn tell_wish(&mut self, filter: &str) -> Vec<(u64, u64)> {
+    fn tell_wish(&mut self, filter: &str) {
         let subscribers = self.subscriber_count(filter);
-        self.inlets.iter_mut().map(|(node, inlet)| (*node, inlet.want(filter, subscribers))).collect()
+        self.inlets.values_mut().for_each(|inlet| inlet.want(filter, subscribers));
     }
 
     /// The number that other brokers are told for a filter: 0 if no session here subscribes to it, otherwise 1. For a shared filter, the
@@ -217,30 +265,32 @@ impl BrokerState {
         }
     }
 
-    fn send_retained(&mut self, at: u32, filter: &str, options: SubscriptionOptions, id: u32, now: Instant) {
-        let most = (4 * self.retained.len()).max(TOPIC_QUEUE);
-        let own = self.session(at).filter(|_| options.no_local).map(|session| session.client.clone());
-        let kept: Vec<Queued> = self
-            .retained
-            .matching(filter, now)
-            .filter(|message| own.is_none() || message.by != own)
-            .map(|message| Queued {
+    fn send_retained(&mut self, at: u32, subscriptions: &[(String, Subscription)], now: Instant) {
+        let Some(session) = self.sessions.get_mut(at as usize).and_then(Option::as_mut) else { return };
+        // Limits the memory for a client that subscribes again and again.
+        let Some(room) = (4 * self.retained.len()).max(TOPIC_QUEUE).checked_sub(session.retained.len())
+        else {
+            return;
+        };
+        let filters: Vec<&str> = subscriptions.iter().map(|(filter, _)| filter.as_str()).collect();
+        let found = [&self.retained, &self.statistics.messages].map(|all| all.matching(&filters, room, now));
+        for (index, message) in found.into_iter().flatten() {
+            let (filter, Subscription { options, id, .. }) = &subscriptions[index];
+            if options.no_local && message.by.as_ref() == Some(&session.client) {
+                continue;
+            }
+            if session.lasts() && !session.owed.contains(filter) {
+                session.owed.insert(filter.clone());
+            }
+            session.retained.push_back(Queued {
                 message: message.clone(),
                 qos: options.qos.min(message.qos),
                 retain: true,
-                ids: Some(id).filter(|id| *id > 0).into_iter().collect(),
+                ids: Some(*id).filter(|id| *id > 0).into_iter().collect(),
                 shared: None,
                 is_overtaken: false,
                 is_retained: true,
-            })
-            .collect();
-        let Some(session) = self.session(at) else { return };
-        // Limits the memory for a client that subscribes again and again.
-        if session.retained.len() + kept.len() <= most {
-            if session.lasts() && !kept.is_empty() {
-                session.owed.insert(filter.to_owned());
-            }
-            session.retained.extend(kept);
+            });
         }
         if let Some(connection) = session.connection() {
             connection.signal.wake();
@@ -251,19 +301,17 @@ impl BrokerState {
     pub(super) fn send_owed(&mut self, at: u32, now: Instant) {
         let Some(session) = self.session(at) else { return };
         let owed = std::mem::take(&mut session.owed);
-        let owed: Vec<(String, (SubscriptionOptions, u32))> = owed
+        let owed: Vec<(String, Subscription)> = owed
             .into_iter()
             .filter_map(|filter| {
-                let options = *session.filters.get(&filter)?;
+                let options = session.filters.get(&filter)?;
                 Some((filter, options))
             })
             .collect();
         if owed.is_empty() {
             return;
         }
-        for (filter, (options, id)) in owed {
-            self.send_retained(at, &filter, options, id, now);
-        }
+        self.send_retained(at, &owed, now);
         // Messages that are already queued or in flight are not sent twice.
         let Some(session) = self.session(at) else { return };
         let name = |queued: &Queued| (queued.message.source, queued.message.number);

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::BrokerState;
 use super::links::Inlet;
-use super::session::CopyLacks;
+use super::session::{CopyLacks, Session};
 use super::tick::TAKEOVER_DELAY;
 use crate::message::Message;
 
@@ -33,7 +33,7 @@ impl BrokerState {
                 self.settle_all(inlet.awaited.give_up_at_once());
                 // That broker may have acknowledged messages that this one never got, and no other broker has them.
                 if inlet.process != 0 && (inlet.is_doubtful || inlet.is_behind) {
-                    self.tell_lost(inlet.process, 1);
+                    self.tell_lost(inlet.process, 1, |_| true);
                 }
             }
             self.promote_copies_of(node, now);
@@ -41,15 +41,16 @@ impl BrokerState {
         for other in others {
             self.inlets.entry(*other).or_insert_with(Inlet::new);
         }
+        self.check_unmet();
     }
 
-    /// Whether the broker has just started and is not yet linked to all others in both directions. The others may have sessions of its
-    /// clients, and subscribers for their messages.
+    /// Whether the broker has just started and is not yet linked to all others in both directions, or has not caught up with them.
+    /// The others may have sessions of its clients, subscribers for their messages, and later retained messages.
     pub(crate) fn is_new(&self, now: Instant) -> bool {
         let Some(joined) = self.joined else { return true };
         let wait = |(node, inlet): (&u64, &Inlet)| match (inlet.process != 0, self.outlets.contains_key(node))
         {
-            (true, true) => Duration::ZERO,
+            (true, true) if inlet.has_all_retained && !inlet.is_replaying => Duration::ZERO,
             (false, false) => STARTUP_WAIT,
             _ => HALF_LINKED_WAIT,
         };
@@ -78,7 +79,8 @@ impl BrokerState {
             received: inlet.received,
             changes,
             number: inlet.number,
-            kept: !self.has_all_retained,
+            kept: !inlet.has_all_retained,
+            backlog: true,
         };
         (want, inlet.wake.clone())
     }
@@ -98,6 +100,7 @@ impl BrokerState {
             changes: wishes(std::mem::take(&mut inlet.changes)),
             number: inlet.number,
             kept: std::mem::take(&mut inlet.wants_retained),
+            backlog: true,
         })
     }
 
@@ -115,6 +118,11 @@ impl BrokerState {
             }
             false => parcels.first.saturating_sub(inlet.received + 1) + u64::from(inlet.has_missed),
         };
+        // A backlog has what restored sessions have missed. If its broker was only down, that holds for all persistent sessions.
+        let was_down = parcels.anew && (inlet.process == 0 || inlet.is_stopping);
+        let is_served = |session: &Session| {
+            parcels.whole_backlog && (session.restored.is_some() || was_down && session.lasts())
+        };
         inlet.has_missed = false;
         let was_behind = inlet.is_behind || inlet.is_doubtful && !inlet.is_heard;
         inlet.is_behind = was_behind && parcels.more;
@@ -125,11 +133,15 @@ impl BrokerState {
         }
         let closed = inlet.closed.take();
         inlet.is_due |= !parcels.messages.is_empty();
-        inlet.wants_retained |= lost > 0;
+        // A new process may have read retained messages from its disk that no running broker has.
+        inlet.wants_retained |= lost > 0 || is_other;
+        inlet.has_all_retained = (inlet.has_all_retained || parcels.kept_all) && !inlet.wants_retained;
+        inlet.is_replaying = parcels.more && parcels.messages.last().is_some_and(|last| last.late);
+        inlet.is_stopping = parcels.stops;
         let heard = inlet.awaited.confirm(parcels.heard);
         self.settle_all(heard);
         if lost > 0 {
-            self.tell_lost(former, lost);
+            self.tell_lost(former, lost, |session| !is_served(session));
         }
         if is_other {
             if !has_copies {
@@ -137,8 +149,14 @@ impl BrokerState {
             }
             self.copy_again(Some(node), CopyLacks::All);
         }
-        for message in &parcels.messages {
-            let Some(read) = Message::of_wire(message, now) else { continue };
+        let (late, messages) =
+            parcels.messages.split_at(parcels.messages.partition_point(|message| message.late));
+        self.take_backlog(late, now);
+        for message in messages {
+            let Some(read) = Message::of_wire(message, now).filter(|read| !self.is_outdated_will(read))
+            else {
+                continue;
+            };
             let read = Arc::new(read);
             if read.retain {
                 self.retained.keep(&read, now);
@@ -150,10 +168,9 @@ impl BrokerState {
             let read = Arc::new(read);
             // Subscribers have missed it: this broker has just started, or was cut off.
             if self.retained.keep(&read, now) {
-                self.route_here(&read, None, now);
+                self.route_missed(&read, now);
             }
         }
-        self.has_all_retained |= parcels.kept_all;
         if was_behind && !parcels.more {
             self.complete_copies();
         }
@@ -179,6 +196,11 @@ impl BrokerState {
         self.inlets.iter().filter(|(_, inlet)| inlet.is_heard).map(|(node, _)| *node).collect()
     }
 
+    /// The processes of the other brokers that answer.
+    pub(super) fn running_processes(&self) -> Vec<u64> {
+        self.inlets.values().filter(|inlet| inlet.is_heard).map(|inlet| inlet.process).collect()
+    }
+
     /// Whether all reachable brokers have confirmed these changes.
     pub(crate) fn has_heard(&self, changes: &[(u64, u64)]) -> bool {
         let is_heard = |inlet: &Inlet, number: u64| !inlet.is_heard || inlet.awaited.is_confirmed(number);
@@ -194,9 +216,15 @@ impl BrokerState {
         unheard.map(|inlet| inlet.process).filter(|process| *process != 0).collect()
     }
 
-    /// Counts lost messages of another broker's process against every session with subscriptions, as their recipients are unknown.
-    fn tell_lost(&mut self, process: u64, lost: u64) {
-        for session in self.sessions.iter_mut().flatten().filter(|session| !session.filters.is_empty()) {
+    /// Counts lost messages of another broker's process against every affected session with subscriptions, as their recipients
+    /// are unknown.
+    fn tell_lost(&mut self, process: u64, lost: u64, is_affected: impl Fn(&Session) -> bool) {
+        for session in self
+            .sessions
+            .iter_mut()
+            .flatten()
+            .filter(|session| !session.filters.is_empty() && is_affected(session))
+        {
             session.miss(process, lost);
             self.counts.lost += lost;
         }

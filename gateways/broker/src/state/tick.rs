@@ -27,6 +27,7 @@ impl BrokerState {
         self.outlets.values_mut().for_each(|outlet| late.extend(outlet.awaited.give_up(now)));
         self.inlets.values_mut().for_each(|inlet| late.extend(inlet.awaited.give_up(now)));
         self.settle_all(late);
+        self.hold_restored_wills(now);
         for at in 0..self.sessions.len() as u32 {
             let Some(session) = self.session(at) else { continue };
             match session.location {
@@ -49,7 +50,11 @@ impl BrokerState {
             self.refreshed = Some(now);
             self.copy_again(None, CopyLacks::Progress);
         }
-        self.retained.sweep(now);
+        let unix_ms = self.clock.unix_ms(now);
+        self.retained.sweep(unix_ms, now);
+        self.ends.sweep(unix_ms);
+        self.sweep_backlog(now);
+        self.sweep_statistics(now);
         self.sweep_outlets(now);
     }
 }

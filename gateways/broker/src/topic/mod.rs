@@ -27,6 +27,11 @@ pub fn is_filter(filter: &str) -> bool {
     is_short(filter) && filter.split('/').all(is_level) && !before_last.contains('#')
 }
 
+/// Whether a filter can match more than one topic.
+pub(crate) fn has_wildcards(filter: &str) -> bool {
+    filter.contains(['+', '#'])
+}
+
 fn is_short(text: &str) -> bool {
     !text.is_empty()
         && text.len() <= usize::from(u16::MAX)

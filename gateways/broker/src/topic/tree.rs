@@ -2,15 +2,22 @@
 
 use std::collections::HashMap;
 
+use super::has_wildcards;
+
 /// Subscribers, by filter.
-pub(crate) struct Tree<T>(Node<T>);
+pub(crate) struct Tree<T> {
+    /// Most filters have no wildcards. A node for each of their levels would take several times the memory.
+    exact: HashMap<Box<str>, Vec<T>>,
+    root: Node<T>,
+}
 
 struct Node<T> {
     /// Subscribers of exactly this topic.
     here: Vec<T>,
     /// Subscribers of this topic and all below it (`#`).
     all: Vec<T>,
-    below: HashMap<Box<str>, Node<T>>,
+    /// Boxed, because most nodes have one child, and the smallest table has four slots.
+    below: HashMap<Box<str>, Box<Node<T>>>,
     /// Filters that have a `+` next.
     any: Option<Box<Node<T>>>,
 }
@@ -23,14 +30,17 @@ impl<T> Default for Node<T> {
 
 impl<T> Default for Tree<T> {
     fn default() -> Self {
-        Tree(Node::default())
+        Tree { exact: HashMap::new(), root: Node::default() }
     }
 }
 
 impl<T> Tree<T> {
     /// The subscribers of a filter, for the caller to change.
     pub(crate) fn subscribers(&mut self, filter: &str) -> &mut Vec<T> {
-        let mut node = &mut self.0;
+        if !has_wildcards(filter) {
+            return self.exact.entry(filter.into()).or_insert_with(|| Vec::with_capacity(1));
+        }
+        let mut node = &mut self.root;
         for level in filter.split('/') {
             node = match level {
                 "#" => return &mut node.all,
@@ -43,13 +53,20 @@ impl<T> Tree<T> {
 
     /// Removes subscribers of a filter.
     pub(crate) fn remove(&mut self, filter: &str, is_gone: impl Fn(&T) -> bool) {
-        self.0.remove(filter, &is_gone);
+        let Some(subscribers) = self.exact.get_mut(filter) else { return self.root.remove(filter, &is_gone) };
+        subscribers.retain(|subscriber| !is_gone(subscriber));
+        if subscribers.is_empty() {
+            self.exact.remove(filter);
+        }
     }
 
     /// Calls `found` with the subscribers of each filter that matches a topic.
     pub(crate) fn find(&self, topic: &str, found: &mut impl FnMut(&[T])) {
         let has_wildcards = !topic.starts_with('$');
-        self.0.find(Some(topic), has_wildcards, found);
+        self.root.find(Some(topic), has_wildcards, found);
+        if let Some(subscribers) = self.exact.get(topic) {
+            found(subscribers);
+        }
     }
 }
 
@@ -64,7 +81,8 @@ impl<T> Node<T> {
         if level == "#" {
             return self.all.retain(|subscriber| !is_gone(subscriber));
         }
-        let next = if level == "+" { self.any.as_deref_mut() } else { self.below.get_mut(level) };
+        let next =
+            if level == "+" { self.any.as_deref_mut() } else { self.below.get_mut(level).map(Box::as_mut) };
         let Some(next) = next else { return };
         match rest {
             Some(rest) => next.remove(rest, is_gone),
@@ -126,6 +144,6 @@ mod tests {
             assert_eq!(found, expected, "{topic}");
         }
         filters.iter().for_each(|filter| tree.remove(filter, |subscriber| subscriber == filter));
-        assert!(tree.0.is_empty());
+        assert!(tree.root.is_empty() && tree.exact.is_empty());
     }
 }

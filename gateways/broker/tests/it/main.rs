@@ -95,6 +95,27 @@ async fn a_broker_dies() {
     assert_eq!(watcher.message().await.payload, "gone");
 }
 
+/// Both brokers of a session stop, one right after the other. The third one has it, and the others bring no message back.
+#[tokio::test(flavor = "multi_thread")]
+async fn sessions_are_left_to_others() {
+    let mut mesh = Mesh::start(3).await;
+    let mut client = Client::connect(mesh.port(0), Version::V3, "x", 60).await.0;
+    client.subscribe("t", Qos::Least).await;
+    client.disconnect().await;
+    let mut publisher = Client::connect(mesh.port(2), Version::V3, "publisher", 0).await.0;
+    publisher.publish(publish("t", "before", Qos::Least)).await;
+    mesh.stop(0).await;
+    mesh.stop(1).await;
+    let (mut client, is_present) = Client::connect(mesh.port(2), Version::V3, "x", 60).await;
+    assert!(is_present);
+    assert_eq!(client.message().await.payload, "before");
+    client.disconnect().await;
+    mesh.start_again(0).await;
+    let mut client = Client::connect(mesh.port(0), Version::V3, "x", 60).await.0;
+    publisher.publish(publish("t", "after", Qos::Least)).await;
+    assert_eq!(client.message().await.payload, "after");
+}
+
 /// A machine that becomes another node within the same process no longer answers as the former one.
 #[tokio::test(flavor = "multi_thread")]
 async fn another_node() {
@@ -108,8 +129,8 @@ async fn another_node() {
     timeout(Duration::from_secs(10), ended).await.expect("the link ends");
 }
 
-/// Retained messages survive a restart of all brokers, and so does the session of a client if there is only one broker. A broker that stops
-/// alone publishes the wills of its clients.
+/// Retained messages survive a restart of all brokers, and so does the session of a client. A broker that stops alone
+/// publishes the wills of its clients.
 #[tokio::test(flavor = "multi_thread")]
 async fn all_start_again() {
     let mut mesh = Mesh::start(1).await;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use gossamer_broker::Broker;
+use gossamer_broker::{Broker, WebSockets};
 use gossamer_client::{Client, Config as ClientConfig, SettingInfo};
 use gossamer_cluster_node::config::Config;
 use gossamer_cluster_node::{folder::Folder, node};
@@ -72,6 +72,8 @@ impl Cluster {
         let (mut queues, mut pages) = (Vec::new(), Vec::new());
         let (clock, mut page_world) = (Arc::new(Ahead(AtomicU64::new(0))), world.clone());
         page_world.clock = clock.clone();
+        let broker = Broker::new(&world, dir.path().to_owned());
+        broker.set_websockets(WebSockets::Loopback);
         for cluster in [founds, queue_server::Cluster::Join { name, id }] {
             let grpc = Bound::bind(&world, any_port(), &trust).await.unwrap();
             let http = Bound::bind(&world, any_port(), &trust).await.unwrap();
@@ -87,7 +89,7 @@ impl Cluster {
                 words: Arc::new(StubWords),
                 exposure: tokio::sync::watch::Sender::default().subscribe(),
             });
-            config.pages = Some(Arc::new(page.unwrap()));
+            config.pages = Some(Arc::new(page.unwrap().with_broker(Some(broker.clone()))));
             queues.push(queue);
             pages.push(http.addr());
             tokio::spawn(queue_server::run(config, grpc, Some(http), shutdown.clone()));
@@ -99,7 +101,7 @@ impl Cluster {
         let node_clock = Arc::new(Ahead(AtomicU64::new(0)));
         config.world.clock = node_clock.clone();
         (config.reserve_bytes, config.trust) = (RESERVE_BYTES, trust.clone());
-        let (broker, stop) = (Broker::new(&world, dir.path().to_owned()), shutdown.clone());
+        let stop = shutdown.clone();
         config.broker = Some(broker.clone());
         tokio::spawn(async move { Box::pin(broker.run(stop)).await });
         let mut said = config.access.subscribe();

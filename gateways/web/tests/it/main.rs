@@ -11,3 +11,4 @@ mod parsing;
 mod revoked;
 mod sessions;
 mod uploads;
+mod websockets;

@@ -1,6 +1,6 @@
 //! Simulated machines that each run a broker and nothing else.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::rc::Rc;
@@ -29,11 +29,20 @@ const DIR: &str = "/broker";
 /// A machine with a broker.
 pub(super) struct Machine {
     pub(super) host: String,
+    pub(super) node: u64,
+    process: Rc<RefCell<Process>>,
     disk: Memory,
     /// When the next process starts, if none runs, in simulated time.
     pub(super) until: Cell<Duration>,
     /// How long the machine waits before it starts the next process.
     pause: Rc<Cell<Duration>>,
+}
+
+/// The orderly stop of a process.
+#[derive(Clone, Default)]
+struct Process {
+    shutdown: CancellationToken,
+    stopped: CancellationToken,
 }
 
 /// The host name of a broker's machine.
@@ -53,12 +62,16 @@ impl Machine {
         let (host, disk, pause) = (host(node), Memory::new(), Rc::<Cell<Duration>>::default());
         let world = world::of_host(&host, &disk, connections, seed);
         let waits = pause.clone();
+        let process = Rc::<RefCell<Process>>::default();
+        let present = process.clone();
         sim.host(host.as_str(), move || {
             let (world, waits) = (world.clone(), waits.clone());
+            present.take();
+            let Process { shutdown, stopped } = present.borrow().clone();
             // Boxed because the future of a broker is large.
             Box::pin(async move {
                 sleep(waits.take()).await;
-                world.files.create_dir_all(Path::new(DIR))?;
+                world.files.create_dir_durably(Path::new(DIR))?;
                 let clients = Bound::bind(&world, any_address(PORT), &Trust::Insecure).await?;
                 let links = Bound::bind(&world, any_address(PEER_PORT), &Trust::Insecure).await?;
                 let broker = Broker::new(&world, DIR.into());
@@ -66,16 +79,31 @@ impl Machine {
                 let addrs =
                     (1..=count).map(|node| (node, format!("{}:{PEER_PORT}", self::host(node)))).collect();
                 broker.join(Some(Arc::new(StaticPeers::new(node, addrs, channels))));
-                let never = CancellationToken::new();
-                tokio::join!(
-                    link(&broker, node, links),
-                    broker.serve(clients, None, never.clone()),
-                    broker.run(never),
-                );
-                Ok(())
+                let serve = async {
+                    tokio::join!(link(&broker, node, links), broker.serve(clients, None, shutdown.clone()))
+                };
+                tokio::select! {
+                    _ = serve => {}
+                    () = broker.run(shutdown.clone()) => {}
+                }
+                stopped.cancel();
+                std::future::pending().await
             })
         });
-        Machine { host, disk, until: Cell::default(), pause }
+        Machine { host, node, process, disk, until: Cell::default(), pause }
+    }
+
+    /// Tells the process to stop, and returns whether it has.
+    pub(super) fn stop(&self) -> bool {
+        let process = self.process.borrow();
+        process.shutdown.cancel();
+        process.stopped.is_cancelled()
+    }
+
+    /// Like [`Machine::kill`], but the disk keeps only some of the sectors that were not synced.
+    pub(super) fn cut_power(&self, sim: &mut Sim<'_>, until: Duration, seed: u64) {
+        self.disk.crash_torn(seed);
+        self.kill(sim, until);
     }
 
     /// Kills the process. The machine keeps running, so connections to it are refused until the next process has started.

@@ -61,6 +61,7 @@ impl Client {
                 link = self.connect(true).await.0;
             }
             progress.published.borrow_mut()[number] = count + 1;
+            progress.acknowledged.borrow_mut().insert((number, count), (turmoil::elapsed(), link.broker));
             if is_last {
                 break;
             }
@@ -78,7 +79,8 @@ impl Client {
             let (mut link, is_present) = self.connect(!has_begun).await;
             if has_begun && !is_present {
                 // A missing session tells the client that it may have missed messages.
-                progress.inboxes.borrow_mut()[number].lost += 1;
+                let inbox = &mut progress.inboxes.borrow_mut()[number];
+                (inbox.lost, inbox.has_lost_session) = (inbox.lost + 1, true);
             }
             is_subscribed &= is_present;
             if !is_subscribed {
@@ -90,6 +92,13 @@ impl Client {
                         ensure!(reasons[..] == [Qos::Least as u8], "a subscription was refused: {reasons:?}");
                         progress.ready.set(progress.ready.get() + usize::from(!has_begun));
                         (has_begun, is_subscribed) = (true, true);
+                        if progress.stays_away(number) && progress.ended.get() == 0 {
+                            drop(link);
+                            while progress.ended.get() == 0 {
+                                sleep(RETRY_INTERVAL).await;
+                            }
+                            break;
+                        }
                     }
                     Packet::Publish(publish) => {
                         progress.inboxes.borrow_mut()[number].take(&publish)?;
@@ -111,8 +120,9 @@ impl Client {
     /// Connects to a random broker. Also returns whether the broker had a session for this client.
     async fn connect(&mut self, is_clean: bool) -> (Link, bool) {
         loop {
-            let at = format!("{}:{PORT}", host(self.random.random_range(1..=self.brokers)));
-            let opened = timeout(CONNECT_TIMEOUT, Link::open(&self.world, &at, &self.name, is_clean)).await;
+            let broker = self.random.random_range(1..=self.brokers);
+            let opened =
+                timeout(CONNECT_TIMEOUT, Link::open(&self.world, broker, &self.name, is_clean)).await;
             if let Ok(Some(opened)) = opened {
                 return opened;
             }
@@ -123,6 +133,7 @@ impl Client {
 
 /// A connection to a broker.
 struct Link {
+    broker: u64,
     stream: Stream,
     arrived: BytesMut,
     /// Whether a ping was sent, and nothing has arrived since.
@@ -130,9 +141,9 @@ struct Link {
 }
 
 impl Link {
-    async fn open(world: &World, at: &str, name: &str, is_clean: bool) -> Option<(Self, bool)> {
-        let stream = world.network.connect(at).await.ok()?;
-        let mut link = Link { stream, arrived: BytesMut::new(), is_pinged: false };
+    async fn open(world: &World, broker: u64, name: &str, is_clean: bool) -> Option<(Self, bool)> {
+        let stream = world.network.connect(&format!("{}:{PORT}", host(broker))).await.ok()?;
+        let mut link = Link { broker, stream, arrived: BytesMut::new(), is_pinged: false };
         let properties = Properties::default().with_number(Key::SessionExpiry, SESSION_EXPIRY_SECONDS);
         let connect = Connect { client: name.to_owned(), is_clean, properties, ..Connect::default() };
         link.send(&Packet::Connect(Box::new(connect))).await;

@@ -276,13 +276,13 @@ fn confirmed_with_the_copy() {
     let copies = mesh.at(1).pending_copies(now);
     mesh.at(1).subscribe(by, subscribe(2, "b"), now);
     for (keeper, keep) in copies {
-        let outdated = mesh.at(keeper).keep(&keep, now).0;
-        mesh.at(1).finish_copying(keeper, &keep, Some(&outdated), now);
+        let answer = mesh.at(keeper).keep(&keep, now).0;
+        mesh.at(1).finish_copying(keeper, &keep, Some(&answer), now);
     }
     while mesh.pass(1, 2) | mesh.pass(2, 1) {}
-    assert!(client.answers(&mut mesh).is_empty());
+    assert_eq!((client.answers(&mut mesh).len(), mesh.at(2).wanted.len()), (1, 1));
     mesh.settle();
-    assert_eq!(client.answers(&mut mesh).len(), 2);
+    assert_eq!((client.answers(&mut mesh).len(), mesh.at(2).wanted.len()), (1, 2));
     let unsubscribe = Unsubscribe { id: 3, filters: vec!["a".to_owned()], ..Unsubscribe::default() };
     mesh.at(1).unsubscribe(by, &unsubscribe);
     assert!(client.answers(&mut mesh).is_empty());

@@ -1,6 +1,6 @@
 //! Brokers that die or are cut off while clients publish: subscribers get every message, or are told that some are missing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -8,9 +8,10 @@ use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 
+use super::restarts::{connect_device, retained};
 use super::{Client, Mesh};
 use crate::codec::packet::Qos;
-use crate::state::BrokerState;
+use crate::state::Extent;
 
 /// A broker that was cut off dies for good. Subscribers hear that its last messages may be missing.
 #[test]
@@ -63,8 +64,7 @@ fn met_again() {
     assert!(!mesh.at(1).is_new(now));
 }
 
-/// All brokers stop, and the one that has saved a session is the last to start. Its client hears that it may have missed what was published
-/// before.
+/// All brokers stop, and the one that has saved a session is the last to start. Its client gets what was published before.
 #[test]
 fn starts_last() {
     let mut mesh = Mesh::new(2);
@@ -74,7 +74,9 @@ fn starts_last() {
     mesh.kill(2);
     mesh.at(1).close_inlet(2, false, now);
     mesh.stop_alone(1);
-    mesh.brokers.insert(2, BrokerState::new(2002));
+    mesh.brokers.insert(2, mesh.broker(2002));
+    let now = mesh.now;
+    mesh.at(2).set_nodes(2, &[1].into(), now);
     let (publisher, _) = mesh.connect(2, "publisher", 0);
     publisher.publish(&mut mesh, "t", "missed", false);
     mesh.settle();
@@ -82,7 +84,7 @@ fn starts_last() {
     publisher.publish(&mut mesh, "t", "next", false);
     mesh.settle();
     assert!(is_present);
-    assert_eq!((back.messages(&mut mesh, true), back.lost), (vec!["next".to_owned()], 1));
+    assert_eq!((back.messages(&mut mesh, true).join(" "), back.lost), ("missed next".to_owned(), 0));
 }
 
 /// Clients that move about while brokers are cut off get every acknowledged message, in the order of its publisher, or hear of a gap.
@@ -243,5 +245,91 @@ fn fifty_brokers() {
                 );
             }
         }
+    }
+}
+
+/// Any subsets of the brokers stop or crash, and start in any order, while clients publish and move.
+///
+/// - A subscriber that stays away gets every saved message once and in order. One that connects to whatever runs gets every one, too.
+/// - A session that has ended does not return, and the last retained message stays.
+/// - A device that is gone ends up offline, and one that reconnects is never reported so.
+#[test]
+fn restarts_at_random() {
+    let seeds = if std::env::var_os("GOSSAMER_LONG").is_some() { 5000 } else { 200 };
+    for seed in 0..seeds {
+        let mut random = SmallRng::seed_from_u64(seed);
+        let mut mesh = Mesh::new(1 + seed % 5);
+        let nodes: Vec<u64> = mesh.brokers.keys().copied().collect();
+        for name in ["away", "roams", "ends"] {
+            let ((client, _), now) =
+                (mesh.connect(*nodes.choose(&mut random).unwrap(), name, 3600), mesh.now);
+            client.subscribe(&mut mesh, "t", Qos::Least);
+            mesh.at(client.node).leave(client.by, true, None, now);
+        }
+        connect_device(&mut mesh, 1, "gone", "gone", 0);
+        let mut device = Some(connect_device(&mut mesh, 1, "stays", "stays", 0));
+        let (mut published, mut roamed, mut has_ended) = (0, BTreeSet::new(), false);
+        for _ in 0..40 {
+            mesh.pass_time(Duration::from_millis(*[2, 2, 2, 1000, 20_000].choose(&mut random).unwrap()));
+            let now = mesh.now;
+            mesh.brokers.values_mut().for_each(|broker| broker.sweep(now));
+            let (running, stopped): (Vec<u64>, Vec<u64>) =
+                nodes.iter().filter(|_| random.random()).partition(|node| mesh.brokers.contains_key(node));
+            match (random.random_range(0..12), running.choose(&mut random).copied()) {
+                (0..3, _) | (_, None) => mesh.start(&stopped),
+                (3, _) => mesh.stop(&running),
+                (4, _) => {
+                    for node in &running {
+                        mesh.save(*node, Extent::Urgent);
+                    }
+                    mesh.crash(&running);
+                }
+                (5, Some(node)) => {
+                    mesh.save(node, if random.random() { Extent::Changes } else { Extent::Everything });
+                }
+                (6, Some(node)) => {
+                    let (client, _) = mesh.connect(node, "ends", 0);
+                    mesh.at(node).leave(client.by, true, None, now);
+                    has_ended = true;
+                }
+                (7 | 8, Some(node)) => {
+                    let (mut client, is_present) = mesh.connect(node, "roams", 3600);
+                    if !is_present {
+                        client.subscribe(&mut mesh, "t", Qos::Least);
+                    }
+                    roamed.extend(client.messages(&mut mesh, random.random()));
+                }
+                (_, Some(node)) => {
+                    let (client, _) = mesh.connect(node, "publisher", 0);
+                    client.publish(&mut mesh, "t", &published.to_string(), false);
+                    client.publish(&mut mesh, "last", &published.to_string(), true);
+                    published += 1;
+                }
+            }
+            mesh.pass_time(Duration::from_millis(2));
+            let last = mesh.brokers.keys().next_back().copied();
+            device = device
+                .filter(|device| !mesh.down.contains(&device.node))
+                .or_else(|| Some(connect_device(&mut mesh, last?, "stays", "stays", seed as u32 % 2 * 3600)));
+            if let Some(node) = last {
+                assert_eq!(retained(&mut mesh, node, "stays"), ["online"], "seed {seed}");
+            }
+        }
+        mesh.start(&Vec::from_iter(mesh.down.clone()));
+        mesh.stop(&[1]);
+        mesh.start(&[1]);
+        connect_device(&mut mesh, 1, "stays", "stays", 0);
+        (0..4).for_each(|_| mesh.pass_time(Duration::from_secs(16)));
+        let (node, all) = (*nodes.choose(&mut random).unwrap(), super::texts(0..published));
+        assert_eq!(mesh.connect(node, "away", 3600).0.messages(&mut mesh, true), all, "seed {seed}");
+        roamed.extend(mesh.connect(node, "roams", 3600).0.messages(&mut mesh, true));
+        assert_eq!(roamed, BTreeSet::from_iter(all.clone()), "seed {seed}");
+        assert_eq!(mesh.connect(node, "ends", 3600).1, !has_ended, "seed {seed}");
+        assert_eq!(retained(&mut mesh, node, "last").last(), all.last(), "seed {seed}");
+        assert_eq!(
+            ["gone", "stays"].map(|topic| retained(&mut mesh, node, topic)),
+            [["offline"], ["online"]],
+            "seed {seed}"
+        );
     }
 }

@@ -1,11 +1,13 @@
 //! Brokers as values: what they send to each other is passed on by hand.
 //!
 //! `messages`: what subscribers get; `subscriptions`: what they may ask for; `sessions`: clients that leave and come back; `copies`:
-//! sessions whose broker dies; `wills`: clients that disappear; `faults`: brokers that die or are cut off
+//! sessions whose broker dies; `wills`: clients that disappear; `faults`: brokers that die or are cut off; `restarts`: brokers
+//! that start again from their journals
 
 mod copies;
 mod faults;
 mod messages;
+mod restarts;
 mod sessions;
 mod subscriptions;
 mod wills;
@@ -14,12 +16,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gossamer_proto::v1;
+use gossamer_proto::{level, v1};
 use tokio::time::Instant;
 
-use super::{BrokerState, ConnectionHandle, OpenRequest, Outgoing, rank};
+use super::{BrokerState, ConnectionHandle, Extent, OpenRequest, Outgoing, Record, rank};
 use crate::account::Account;
 use crate::codec::packet::{Ack, Packet, Publish, Qos, Step, Subscribe, SubscriptionOptions};
+use crate::journal::frame;
 use crate::signal::Signal;
 
 /// Brokers, and the connections between them.
@@ -30,15 +33,32 @@ struct Mesh {
     now: Instant,
     /// Pairs of brokers that cannot reach each other, the lower number first.
     cut: BTreeSet<(u64, u64)>,
+    /// Members whose brokers do not run.
+    down: BTreeSet<u64>,
+    journals: BTreeMap<u64, Vec<u8>>,
+    began: Instant,
+    /// How many processes were started from journals.
+    starts: u64,
 }
 
 impl Mesh {
     fn new(count: u64) -> Self {
-        let brokers = (1..=count).map(|node| (node, BrokerState::new(1000 + node))).collect();
-        let (links, cut) = Default::default();
-        let mut mesh = Mesh { brokers, links, now: Instant::now(), cut };
+        let ((brokers, links, cut, down, journals), now) = (Default::default(), Instant::now());
+        let mut mesh = Mesh { brokers, links, now, cut, down, journals, began: now, starts: 0 };
+        mesh.brokers = (1..=count).map(|node| (node, mesh.broker(1000 + node))).collect();
         mesh.settle();
         mesh
+    }
+
+    fn broker(&self, process: u64) -> BrokerState {
+        let mut broker = BrokerState::new(process);
+        broker.level = level::HIGHEST;
+        broker.clock.set(self.unix_ms(), self.now);
+        broker
+    }
+
+    fn unix_ms(&self) -> u64 {
+        1_800_000_000_000 + (self.now - self.began).as_millis() as u64
     }
 
     fn at(&mut self, node: u64) -> &mut BrokerState {
@@ -54,7 +74,7 @@ impl Mesh {
         let nodes: Vec<u64> = self.brokers.keys().copied().collect();
         let now = self.now;
         for node in &nodes {
-            let others = nodes.iter().copied().filter(|other| other != node).collect();
+            let others = nodes.iter().chain(&self.down).copied().filter(|other| other != node).collect();
             self.at(*node).set_nodes(*node, &others, now);
         }
         loop {
@@ -65,6 +85,7 @@ impl Mesh {
                 }
             }
             moved |= self.copy();
+            moved = moved || self.reconcile();
             if !moved {
                 return;
             }
@@ -104,12 +125,99 @@ impl Mesh {
         for node in self.brokers.keys().copied().collect::<Vec<_>>() {
             for (keeper, keep) in self.at(node).pending_copies(now) {
                 let is_reached = self.brokers.contains_key(&keeper) && !self.is_cut(node, keeper);
-                let outdated = is_reached.then(|| self.at(keeper).keep(&keep, now).0);
-                self.at(node).finish_copying(keeper, &keep, outdated.as_deref(), now);
-                moved |= is_reached;
+                let answer = is_reached.then(|| self.at(keeper).keep(&keep, now).0);
+                self.at(node).finish_copying(keeper, &keep, answer.as_ref(), now);
+                moved |= answer.is_some_and(|answer| answer.resend.is_empty() || !keep.progress.is_empty());
             }
         }
         moved
+    }
+
+    /// Lets all brokers ask at the same time what has become of their restored sessions.
+    fn reconcile(&mut self) -> bool {
+        let (now, mut answered, mut moved) = (self.now, Vec::new(), false);
+        let questions: Vec<_> =
+            self.brokers.iter_mut().map(|(node, broker)| (*node, broker.pending_questions(now))).collect();
+        for (node, requests) in questions {
+            for (other, request) in requests {
+                if self.brokers.contains_key(&other) && !self.is_cut(node, other) {
+                    answered.push((node, other, self.at(other).reconcile(&request, now), request));
+                }
+            }
+        }
+        for (node, other, answer, request) in answered {
+            self.at(node).finish_reconciling(other, &request, &answer, now);
+            moved |= answer.undecided.len() < request.asked.len() + request.offered.len();
+        }
+        moved
+    }
+
+    /// Appends to the journal of a broker, or rewrites it. Returns the bytes that were written.
+    fn save(&mut self, node: u64, extent: Extent) -> usize {
+        let (now, unix_ms) = (self.now, self.unix_ms());
+        let mut records = self.at(node).unsaved(extent, now);
+        records.extend(self.at(node).is_stopping.then_some(Record::Stopped(true)));
+        let bytes = frame::encode(records, unix_ms).collect::<Vec<_>>().concat();
+        let journal = self.journals.entry(node).or_default();
+        if extent == Extent::Everything {
+            journal.clear();
+        }
+        journal.extend(&bytes);
+        bytes.len()
+    }
+
+    /// Stops brokers in order, at the same time.
+    fn stop(&mut self, nodes: &[u64]) {
+        let now = self.now;
+        for node in nodes {
+            let broker = self.at(*node);
+            broker.begin_stop();
+            for session in 0..broker.sessions.len() as u32 {
+                if let Some(connection) = broker.session(session).and_then(|it| Some(it.connection()?.number))
+                {
+                    broker.send_away(ConnectionHandle { session, connection }, now);
+                }
+            }
+        }
+        for _ in 0..2 {
+            nodes.iter().for_each(|node| self.at(*node).leave_sessions(now));
+            self.settle();
+        }
+        for node in nodes {
+            self.at(*node).finish_stop();
+            self.save(*node, Extent::Changes);
+        }
+        self.crash(nodes);
+    }
+
+    /// Ends brokers that stay members. They keep what they have saved.
+    fn crash(&mut self, nodes: &[u64]) {
+        let now = self.now;
+        for ((taker, giver), stream) in self.links.clone() {
+            if nodes.contains(&taker) || nodes.contains(&giver) {
+                self.at(taker).close_inlet(giver, false, now);
+                self.at(giver).close_outlet(taker, stream, now);
+            }
+        }
+        nodes.iter().for_each(|node| self.kill(*node));
+        self.down.extend(nodes);
+    }
+
+    /// Starts brokers from their journals, and waits until they let clients in.
+    fn start(&mut self, nodes: &[u64]) {
+        nodes.iter().for_each(|node| self.load(*node));
+        self.settle();
+        self.pass_time(Duration::from_secs(1));
+    }
+
+    fn load(&mut self, node: u64) {
+        self.starts += 1;
+        let mut broker = self.broker(3000 + self.starts);
+        let journal = self.journals.remove(&node).unwrap_or_default();
+        broker.restore(frame::decode_bytes(&journal, self.unix_ms()).0, self.now);
+        self.brokers.insert(node, broker);
+        self.down.remove(&node);
+        self.save(node, Extent::Everything);
     }
 
     /// Ends a broker without any notice.
@@ -129,7 +237,7 @@ impl Mesh {
             broker.close_inlet(node, false, lost);
             broker.tick(now);
         }
-        self.brokers.insert(node, BrokerState::new(2000 + node));
+        self.brokers.insert(node, self.broker(2000 + node));
         self.at(node).set_nodes(node, &others, now);
         for other in others {
             self.pass(node, other);
@@ -138,11 +246,10 @@ impl Mesh {
 
     /// Stops a broker that reaches no other one, and starts it again with the sessions that it has saved.
     fn stop_alone(&mut self, node: u64) {
-        let now = self.now;
-        let saved = self.at(node).sessions_to_save(now);
+        self.at(node).begin_stop();
+        self.save(node, Extent::Changes);
         self.kill(node);
-        self.brokers.insert(node, BrokerState::new(3000 + node));
-        saved.iter().for_each(|session| self.at(node).restore(session, now));
+        self.load(node);
     }
 
     /// Lets a broker go on as another node.
@@ -191,6 +298,9 @@ impl Mesh {
             let last: Vec<v1::StoredSession> =
                 claim(self, &found).into_iter().map(|(_, found)| found).collect();
             self.at(node).complete(&first, &last, now);
+        } else {
+            let first: Vec<v1::StoredSession> = found.into_iter().map(|(_, found)| found).collect();
+            self.at(node).add_earlier(&first, now);
         }
         let opened = self.at(node).open(OpenRequest { epoch, ..open_request }, now).unwrap();
         (question.clean, question.before) = (true, opened.epoch);

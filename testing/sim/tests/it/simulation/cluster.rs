@@ -34,10 +34,10 @@ fn the_same_seed_gives_the_same_run() {
 }
 
 /// While MQTT brokers are killed and cut off from each other, every subscriber gets each acknowledged message, in the order of its
-/// publisher, or is told that some are missing.
+/// publisher, or is told that some are missing. Orderly stops of any subset lose nothing, and power cuts only the last two seconds.
 #[test]
 fn no_message_is_missing_untold() {
-    let ran = gossamer_sim(&["topics", "0..5", "--brokers", "7"]);
+    let ran = gossamer_sim(&["topics", "0..9", "--brokers", "7"]);
     println!("{}", String::from_utf8_lossy(&ran.stdout));
     assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
 }
