@@ -83,6 +83,8 @@ async fn given(common: &Common, typed: Option<String>) -> Result<Given, Failure>
         }
         (None, None) => question::secret("Token, key or invitation (not shown)".to_owned()).await?,
     };
+    // Some messengers encode the sign.
+    let text = text.replace("%40", "@");
     match text.split_once(INVITATION_FRAGMENT) {
         Some((_, invitation)) => Token::find(invitation).map(Given::Invitation).map_err(|_| {
             Failure::new(USAGE, "the invitation is incomplete or has a wrong letter; copy all of it again")

@@ -11,9 +11,10 @@ mod list;
 mod password;
 
 use bytes::Bytes;
+use gossamer_proto::level;
 use gossamer_proto::login::DEVICE_BYTES;
 use gossamer_proto::rights::Rights;
-use gossamer_proto::v1::{self, ChildKind, change_key, change_login::Change};
+use gossamer_proto::v1::{self, ChildKind, Code, Failure, change_key, change_login::Change};
 
 pub use self::link::{INVITATION_FRAGMENT, InvitationLink};
 pub use self::list::{Child, Purpose};
@@ -119,7 +120,16 @@ impl Client {
     }
 
     async fn change_login(&self, doing: String, name: &str, change: Change) -> Result<(), AskError> {
-        Box::pin(self.change_key(doing, change_key::Change::Login(command(name, change)))).await
+        match Box::pin(self.change_key(doing, change_key::Change::Login(command(name, change)))).await {
+            // A leader with an older program cannot name the cause.
+            Err(AskError::Failure { doing, failure })
+                if failure.code() == Code::Invalid && self.level() < level::LOGINS =>
+            {
+                let why = format!("this needs {} on all machines", level::program(level::LOGINS));
+                Err(AskError::Failure { doing, failure: Failure::new(Code::Refused, why) })
+            }
+            answered => answered,
+        }
     }
 
     /// A key with the same name and a new secret.

@@ -53,12 +53,16 @@ pub enum SetupError {
     Program,
     /// The protocol with this setting is off.
     #[error(
-        "no machine serves {0} to the network: `gossamer config set {0} on` and `gossamer config set lan tls` turn that on"
+        "no machine reports that it serves {0} to the network: `gossamer config set {0} on` and `gossamer config set lan tls` turn \
+         that on. Machines with gossamer 0.2.0 have to be upgraded first"
     )]
     NotServed(&'static str),
     /// The program could not work with these rights.
     #[error("{0} needs {1}")]
     Rights(Program, &'static str),
+    /// Rights were named, but the requester cannot make keys.
+    #[error("only owners can choose the rights of a program. Leave the rights out, and it gets those of {0}")]
+    NoOwner(String),
     /// The cluster has refused, or does not answer.
     #[error(transparent)]
     Ask(#[from] AskError),
@@ -69,7 +73,7 @@ impl SetupError {
     pub fn kind(&self) -> Kind {
         match self {
             SetupError::Program | SetupError::Rights(..) => Kind::Usage,
-            SetupError::NotServed(_) => Kind::Refused,
+            SetupError::NotServed(_) | SetupError::NoOwner(_) => Kind::Refused,
             SetupError::Ask(error) => error.kind(),
         }
     }
@@ -162,7 +166,13 @@ impl Client {
             None => None,
         };
         // Only owners can make keys, but everybody can have a child key. Brokers accept none.
-        let parent = maker.as_ref().filter(|_| grants.is_empty() && program != Program::HomeAssistant);
+        let parent = match maker.as_ref().filter(|_| program != Program::HomeAssistant) {
+            maker if grants.is_empty() => maker,
+            Some(maker) if !maker.grants.iter().any(|(_, rights)| rights.has(Rights::OWN)) => {
+                return Err(SetupError::NoOwner(maker.name.clone()));
+            }
+            _ => None,
+        };
         let random = &self.0.world.random;
         let new_name = format!("{program}-{}", hex(&random.id()[..3]));
         let (name, grants) = match parent {

@@ -10,6 +10,8 @@ use crate::{Token, json};
 
 /// Any region works, but programs insist on one.
 const REGION: &str = "us-east-1";
+/// Attempts of `aws`, whose pauses have to outlast the move of the cluster's name or address.
+const MAX_ATTEMPTS: u32 = 10;
 
 /// Names of settings, with their values.
 pub type Pairs = Vec<(&'static str, String)>;
@@ -79,6 +81,7 @@ impl Setup {
     pub fn aws_config(&self, bundle_path: Option<&str>) -> Pairs {
         let mut pairs = vec![("endpoint_url", self.endpoint.url()), ("region", REGION.to_owned())];
         pairs.extend(bundle_path.map(|path| ("ca_bundle", path.to_owned())));
+        pairs.push(("max_attempts", MAX_ATTEMPTS.to_string()));
         pairs.push(("s3", "\n    addressing_style = path".to_owned()));
         pairs
     }
@@ -108,6 +111,7 @@ impl Setup {
                 let pairs = vec![
                     ("aws_endpoint_url", self.endpoint.url()),
                     ("aws_default_region", REGION.to_owned()),
+                    ("aws_max_attempts", MAX_ATTEMPTS.to_string()),
                 ];
                 (String::new(), with_key(pairs), "AWS_SESSION_TOKEN", &["AWS_CA_BUNDLE"])
             }

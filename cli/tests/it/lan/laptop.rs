@@ -68,6 +68,7 @@ fn connect() {
         &format!("echo '{link}long enough' | gossamer login; mkdir .aws; echo '[default]' >.aws/config"),
     )
     .ok();
+    run("anna", "gossamer connect aws --read photos/").fails(6, "Leave the rights out");
     let id = run("anna", "gossamer connect aws --json").ok().json()[0]["id"].clone();
     assert!(run("anna", "cat .aws/config").ok().text().starts_with("[default]\n\n[profile my-lab]"));
     run("anna", "gossamer logout; aws --profile my-lab s3 ls photos").ok();

@@ -16,11 +16,12 @@ const EXAMPLE: &str = include_str!("../../../../docs/nginx.conf");
 /// People are invited, sign in, and use files, topics and S3 through nginx. The third of its machines is down.
 #[test]
 fn nginx() {
-    if lacks(&[Need::Lab, Need::Program("nginx"), Need::Program("curl"), Need::Program("openssl")]) {
+    if lacks(&[Need::Lab, Need::Program("curl"), Need::Program("openssl")]) {
         return;
     }
     let Some(browser) = install("cli/tests/it/page/install") else { return };
     let Some(s3_clients) = crate::s3::clients() else { return };
+    let Some(nginx) = install("cli/tests/it/page/install-nginx") else { return };
     let _turn = turn();
     let dir = tempfile::Builder::new().prefix("gossamer-proxy-").tempdir().unwrap();
     let lab = Lab::start(&lab::free_name(), "10.1.0.0/24", 5, dir.path(), Path::new(PROGRAM)).unwrap();
@@ -39,16 +40,19 @@ fn nginx() {
     let write = |name: &str, text: &str| fs::write(dir.path().join(name), text).unwrap();
     write("gossamer.pem", &gossamer(&["trust"]));
     write("hosts", &format!("{} files.lan s3.lan\n", lab.address(PROXY)));
+    let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+        .map(|it| format!("{it}_temp_path {it};"))
+        .concat();
     let example = EXAMPLE.replace("/etc/nginx", folder);
     write(
         "nginx.conf",
         &format!(
-            "daemon off; master_process off; pid pid; events {{}} http {{ access_log off;\n{example} }}"
+            "daemon off; master_process off; pid pid; events {{}} http {{ access_log off; {temporary}\n{example} }}"
         ),
     );
     let start = "cd \"$0\"; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=proxy \
-        -addext subjectAltName=DNS:files.lan,DNS:s3.lan -out proxy.pem -keyout proxy.key; exec nginx -e stderr -p \"$0\" -c nginx.conf";
-    lab.spawn(PROXY, "nginx", &["sh", "-ec", start, folder]).unwrap();
+        -addext subjectAltName=DNS:files.lan,DNS:s3.lan -out proxy.pem -keyout proxy.key; exec \"$1/nginx\" -e stderr -p \"$0\" -c nginx.conf";
+    lab.spawn(PROXY, "nginx", &["sh", "-ec", start, folder, nginx.to_str().unwrap()]).unwrap();
     for url in [
         "https://10.1.0.1:4069/api/cluster",
         "https://10.1.0.2:4069/api/cluster",
