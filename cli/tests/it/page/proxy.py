@@ -21,6 +21,17 @@ PAGE = "https://files.lan/store/"
 NAME = "50% of a+b?é.txt"
 FILM = bytes(range(256)) * 36_000
 
+# Sends a CONNECT of MQTT 3.1.1, and returns the answer.
+MQTT = """([user, password]) => new Promise((resolve, reject) => {
+  const text = (value) => [0, value.length, ...new TextEncoder().encode(value)];
+  const body = [...text('MQTT'), 4, 0xc2, 0, 60, ...text('page'), ...text(user), ...text(password)];
+  const socket = new WebSocket('wss://files.lan/store/mqtt', 'mqtt');
+  socket.binaryType = 'arraybuffer';
+  socket.onopen = () => socket.send(new Uint8Array([0x10, body.length, ...body]));
+  socket.onmessage = ({ data }) => resolve([...new Uint8Array(data)]);
+  socket.onclose = () => reject(new Error('the WebSocket was closed'));
+})"""
+
 
 def press(page, name):
     page.get_by_role("button", name=name).click()
@@ -72,6 +83,12 @@ def topics(owner):
     gossamer("pub", "--retain", "door", "is ajar")
     visit(owner, "topics")
     shown(owner, "is ajar")
+    visit(owner, "connect")
+    press(owner, "Connect Home Assistant")
+    press(owner, "Make the key")
+    login = [owner.get_by_label(label).input_value() for label in ("Username", "Password")]
+    owner.goto("about:blank")
+    assert owner.evaluate(MQTT, login) == [0x20, 2, 0, 0]
 
 
 def s3(anna):
