@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use gossamer_client::Client;
-use gossamer_client::endpoints::{Reach, machine_host};
-use gossamer_proto::health::connected_reports;
+use gossamer_client::endpoints::Reach;
+use gossamer_proto::health::{About, Health};
 use gossamer_proto::setting::TextSetting;
 
 use crate::show::tell;
@@ -32,21 +32,11 @@ pub(super) async fn tell_effect(client: &Client, setting: TextSetting) {
                 "Browsers need a name for the cluster: `gossamer config set mdns on`, or `gossamer config set names NAME`"
             );
         }
-        Address => {
-            let Ok(description) = client.describe().await else { return };
-            for report in connected_reports(&description) {
-                if let Some(why) =
-                    report.services.as_ref().map(|it| &it.floating_obstacle).filter(|why| !why.is_empty())
-                {
-                    tell!(
-                        "{} (node {} at {}) cannot hold the address, because {why}",
-                        report.host_name,
-                        report.id,
-                        machine_host(report)
-                    );
-                }
-            }
-        }
         _ => {}
+    }
+    let Ok(description) = client.describe().await else { return };
+    let about = if matches!(setting, Lan | S3 | Mqtt) { About::Port } else { About::Address };
+    for concern in Health::of(&description).concerns.iter().filter(|concern| concern.about == about) {
+        tell!("{concern}");
     }
 }

@@ -37,7 +37,7 @@ pub enum SignError {
 
 /// Makes a root and an intermediate, both limited by `constraints`.
 pub fn make(cluster: &str, constraints: &Constraints) -> Result<Authority, SignError> {
-    let (root_key, key) = (KeyPair::generate()?, KeyPair::generate()?);
+    let (root_key, key) = (new_key()?, new_key()?);
     let kind = if matches!(constraints, Constraints::Names(_)) { "names" } else { "addresses" };
     // Clients look issuers up by name, so no two may have the same.
     let id = gossamer_proto::hex(&blake3::hash(root_key.der_bytes()).as_bytes()[..4]);
@@ -76,7 +76,7 @@ pub fn sign(authority: &Authority, hosts: Vec<String>, now_ms: u64) -> Result<Le
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     let issuer = subject(&authority.common_name, VALID_MS.start, VALID_MS.end);
-    let (issuer, key) = (Issuer::new(issuer, KeyPair::try_from(&authority.key[..])?), KeyPair::generate()?);
+    let (issuer, key) = (Issuer::new(issuer, KeyPair::try_from(&authority.key[..])?), new_key()?);
     Ok(Leaf {
         hosts,
         certificate: params.signed_by(&key, &issuer)?.der().to_vec().into(),
@@ -84,6 +84,11 @@ pub fn sign(authority: &Authority, hosts: Vec<String>, now_ms: u64) -> Result<Le
         key: key.serialize_der().into(),
         issued_ms,
     })
+}
+
+/// P-256 is the curve that small devices have, and makes handshakes much cheaper than rcgen's default.
+fn new_key() -> Result<KeyPair, rcgen::Error> {
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
 }
 
 fn subject(common_name: &str, from_ms: u64, until_ms: u64) -> CertificateParams {

@@ -110,11 +110,19 @@ function unknownProxy() {
 
 /** A link to the same page by HTTPS, at the same port. */
 function encrypted() {
-  const host = `${location.hostname}:${location.port || 80}`;
+  const here = `https://${location.hostname}:${location.port || 80}`;
+  const link = el('a.button.primary', { href: `${here}/${location.hash}` }, `Open ${here}`);
+  const trust = el('p.soft', { hidden: true }, 'If the browser warns there, ', el('a', { href: 'trust' }, 'let this device trust the cluster'), ' first.');
+  // Browsers trust the cluster's own certificates only for its name. Without an answer, the link to this host stays.
+  Promise.all([ask('GET', '/api/cluster'), fetch('trust', { method: 'HEAD' })]).then(([{ urls: [url = here] }, roots]) => {
+    if (!roots.ok) return;
+    Object.assign(link, { href: `${url}/${location.hash}`, textContent: `Open ${url}` });
+    trust.hidden = false;
+  }, () => {});
   return el('section.door', { 'aria-labelledby': 'door-title' },
     el('h2', { id: 'door-title' }, 'Sign in on the encrypted page'),
     el('p', {}, 'This connection is not encrypted, so anybody in the network could read your key.'),
-    el('div', {}, el('a.button.primary', { href: `https://${host}/${location.hash}` }, `Open https://${host}`)));
+    el('div', {}, link), trust);
 }
 
 function unencrypted() {
@@ -123,7 +131,7 @@ function unencrypted() {
     el('h2', { id: 'door-title' }, 'Signing in is off here'),
     el('p', {}, 'This connection is not encrypted, so anybody in the network could read your key. The person who runs this machine can change that:'),
     el('dl.ways', {},
-      el('dt', {}, 'Encrypt it'), el('dd', {}, el('code', {}, 'gossamer up --cert FILE --key FILE')),
-      el('dt', {}, 'Or trust the network'), el('dd', {}, el('code', {}, 'gossamer up --plain')),
+      el('dt', {}, 'Encrypt it'), el('dd', {}, el('code', {}, 'gossamer config set lan tls')),
+      el('dt', {}, 'Or trust the network'), el('dd', {}, el('code', {}, 'gossamer config set lan plain')),
       el('dt', {}, 'Or sit at the machine'), el('dd', {}, 'open ', el('code', {}, `http://localhost${port}`), ' there')));
 }

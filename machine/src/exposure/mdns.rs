@@ -57,7 +57,7 @@ pub(super) async fn run(context: Arc<Context>) {
         let Some(offer) = Offer::of(&context) else {
             responder.answered.clear();
             responder.warning.clear();
-            context.note(|status| status.unanswered_names.clear());
+            context.note(|status| status.mdns.clear());
             changes.next_or_tick().await;
             continue;
         };
@@ -72,7 +72,8 @@ pub(super) async fn run(context: Arc<Context>) {
                 "mDNS does not work",
                 format!("{error}; `gossamer config set mdns off` does without it"),
             );
-            context.note(|status| status.unanswered_names.clone_from(&offer.names));
+            context
+                .note(|status| status.mdns = offer.names.iter().map(|name| (name.clone(), false)).collect());
             sleep(QUIET_INTERVAL).await;
         };
         tokio::select! {
@@ -106,7 +107,7 @@ impl Offer {
             ))
         });
         let services = [(page, context.page?.port())].into_iter().chain(mqtt).collect();
-        (!names.is_empty() && !addresses.is_empty()).then_some(Offer { names, addresses, services })
+        (!names.is_empty()).then_some(Offer { names, addresses, services })
     }
 
     fn publish(&self, names: &[String]) -> mdns_sd::Result<Daemon> {
@@ -137,7 +138,9 @@ impl Responder<'_> {
         self.answered.retain(|name| offer.names.contains(name));
         loop {
             let published = self.answered.clone();
-            let _daemon = (!published.is_empty()).then(|| offer.publish(&published)).transpose()?;
+            let _daemon = (!published.is_empty() && !offer.addresses.is_empty())
+                .then(|| offer.publish(&published))
+                .transpose()?;
             loop {
                 let others = look_up(&offer.names).await?;
                 let is_alone = self.judge(others);
@@ -159,7 +162,7 @@ impl Responder<'_> {
         let mut ours = self.context.stored.borrow().settings.addresses();
         // A former owner that is cut off from the cluster yields once it hears this one.
         ours.extend(self.context.order.borrow().former_owner);
-        let (before, count) = (std::mem::take(&mut self.answered), others.len());
+        let (before, mut outcomes) = (std::mem::take(&mut self.answered), BTreeMap::new());
         let mut taken = Vec::new();
         for (name, addresses) in others {
             let stranger = addresses.first().filter(|_| !ours.iter().any(|ip| addresses.contains(ip)));
@@ -168,6 +171,7 @@ impl Responder<'_> {
                 false => is_confirmed && stranger.is_none(),
             };
             taken.extend(stranger.filter(|_| is_confirmed).map(|ip| (name.clone(), *ip)));
+            outcomes.insert(name.clone(), answers);
             self.answered.extend(answers.then_some(name));
         }
         match taken.first() {
@@ -179,9 +183,9 @@ impl Responder<'_> {
             ),
             None => self.warning.clear(),
         }
-        self.context
-            .note(|status| status.unanswered_names = taken.iter().map(|(name, _)| name.clone()).collect());
-        taken.is_empty() && self.answered.len() == count
+        let is_alone = taken.is_empty() && self.answered.len() == outcomes.len();
+        self.context.note(|status| status.mdns = outcomes);
+        is_alone
     }
 }
 

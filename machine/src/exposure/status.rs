@@ -14,8 +14,8 @@ use super::{Context, Plan, Port};
 pub(crate) struct Status {
     pub(super) ports: BTreeMap<Port, PortStatus>,
     pub(super) floating: BTreeMap<IpAddr, FloatingStatus>,
-    /// Names of the cluster that mDNS does not lead here, although it should.
-    pub(super) unanswered_names: Vec<String>,
+    /// The names that were looked up by mDNS, and whether this machine answers to each.
+    pub(super) mdns: BTreeMap<String, bool>,
     /// The hosts in the certificates that are served.
     pub(super) certified: Vec<String>,
     pub(super) own_names: Vec<String>,
@@ -59,14 +59,16 @@ impl Status {
         let (is_candidate, needs_authority) = (context.is_candidate(plan), context.options.needs_authority());
         let is_owner = is_candidate && context.order.borrow().owner_at.is_some();
         let is_usable = |host: &String| is_owner && (!plan.has_certificate || self.certifies(host));
-        let resolves = |name: &String| {
-            !domain::is_mdns(name) || (plan.has_mdns && !self.unanswered_names.contains(name))
-        };
+        let resolves =
+            |name: &String| !domain::is_mdns(name) || (plan.has_mdns && self.mdns.get(name) != Some(&false));
         let (names, addresses) = (settings.names(), settings.addresses());
 
         let mut hosts = names.iter().cloned().chain(addresses.iter().map(ToString::to_string));
         let lacks_hosts = hosts.any(|host| !self.certifies(&host));
         let awaits_leaf = needs_authority && settings.lan() != Lan::Off && lacks_hosts;
+        let awaits_lookup = is_owner
+            && plan.has_mdns
+            && names.iter().any(|name| domain::is_mdns(name) && !self.mdns.contains_key(name));
         let awaits_port = plan.ports.iter().any(|(planned, at)| port(*planned).tried != Some(*at));
         let awaits_address = is_candidate
             && addresses
@@ -97,7 +99,7 @@ impl Status {
                 .collect(),
             floating_obstacle: obstacle.cloned().unwrap_or_default(),
             lacks_hosts,
-            is_changing: awaits_leaf || awaits_port || awaits_address,
+            is_changing: awaits_leaf || awaits_lookup || awaits_port || awaits_address,
         }
     }
 }

@@ -19,7 +19,11 @@ impl Warning {
         let alert = Alert::warning(self.about, what, next);
         if self.shown.as_ref() != Some(&alert) {
             self.clear();
-            tracing::info!("{}: {}", alert.what, alert.next);
+            // It is usual that another broker, or another `gossamer dev`, has a port.
+            match self.about {
+                About::Port => tracing::info!("{}: {}", alert.what, alert.next),
+                _ => tracing::warn!("{}: {}", alert.what, alert.next),
+            }
         }
         self.alerts.raise(&alert.what, alert.clone());
         self.shown = Some(alert);

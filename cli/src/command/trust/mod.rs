@@ -56,11 +56,12 @@ pub(super) async fn run(common: &Common, trust: Trust) -> Result<(), Failure> {
     if let Some(action) = trust.action {
         return change(common, &client, action).await;
     }
+    // This waits for a cluster that is starting, whose description has neither id nor clocks yet.
+    let endpoints = if trust.uninstall { None } else { Some(with_roots(&client).await?) };
     let description = client.describe().await.map_err(|error| Failure::client(error.kind(), &error))?;
-    if trust.uninstall {
+    let Some(mut endpoints) = endpoints else {
         return update_stores(&description, &[], "Removed from").await;
-    }
-    let mut endpoints = with_roots(&client).await?;
+    };
     warn_of_clock(&description);
     if !trust.install {
         describe(common, &endpoints.roots)?;

@@ -14,12 +14,18 @@ fn majority_goes_on() {
     let clients = lab.found("h1", "lab");
     clients.up(&["h2", "h3"]);
     clients.wait_voters("h4", 3);
+    clients.run("h4", &["config", "set", "address", "10.1.0.50"]).ok();
+    let is_owner = |host| {
+        let shown = lab.run(host, &["sh", "-c", "ip address; ss -lnu"]).ok().text();
+        shown.contains("10.1.0.50") || shown.contains(":5353 ")
+    };
     clients.put("h4", "apart/before", 1, 100_000);
     lab.call(&["cut", "h3", "all"]);
     clients.leader("h4", &["h1", "h2"]);
     let alone = |args: &[&str]| clients.run("h3", &[&["--queue", "127.0.0.1:4068"], args].concat());
     alone(&["recover", "--lost", "10.1.0.1,10.1.0.2", "--yes", "--timeout", "60s"]).ok();
     alone(&["cat", "apart/before"]).ok();
+    wait("the recovered cluster to take the address", || is_owner("h3").then_some(()));
     lab.call(&["heal"]);
     // After this pause, every machine has heard of the other cluster.
     std::thread::sleep(Duration::from_secs(15));
@@ -39,6 +45,9 @@ fn majority_goes_on() {
                     page.contains(r#""state":"bad","sentence":"Two clusters"#).then_some(())
                 });
             }
+            wait("both clusters to give up name and address", || {
+                (!["h1", "h2", "h3"].into_iter().any(is_owner)).then_some(())
+            });
             wait("doctor to report both clusters", || {
                 let doctor = clients.run("h4", &["doctor", "--json"]);
                 (doctor.code == 1 && doctor.text().contains("two clusters answer to this token"))

@@ -1,6 +1,7 @@
 //! A new cluster with its default settings, as a laptop with Avahi sees it: name, certificates and floating address.
 
 mod failover;
+mod first_steps;
 mod settings;
 mod trust;
 
