@@ -8,6 +8,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "queue.proto",
         "node.proto",
         "neighbours.proto",
+        "relays.proto",
         "tree.proto",
         "topics.proto",
     ];

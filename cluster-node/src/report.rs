@@ -310,6 +310,7 @@ impl Sources {
             alerts: reported_alerts(&self.world.alerts),
             closed_ports: cached.closed_ports.clone(),
             mqtt_addr,
+            relays: self.broker.as_ref().map(Broker::relays).unwrap_or_default(),
             mqtt_clients: counts.clients,
             mqtt_messages: counts.published + counts.delivered,
             ..self.fixed.clone()

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use gossamer_broker::Broker;
 use gossamer_broker::account::{Account, Refusal};
 use gossamer_broker::cluster::{Caller, Cluster};
+use gossamer_broker::relays::RelayKey;
 use gossamer_client::json::Event;
 use gossamer_client::{Change, Client, PutOptions};
 use gossamer_proto::limits::RPC;
@@ -184,6 +185,15 @@ impl Cluster for Topics {
         let access = self.catalogue.access()?;
         let key = access.clients.keys.get(&by)?;
         Some(key.grants.iter().map(|(scope, rights)| (scope.clone(), *rights)).collect())
+    }
+
+    fn relay_key(&self, by: u64) -> Option<RelayKey> {
+        if by == MEMBER {
+            return Some(RelayKey { name: String::new(), is_listed: true });
+        }
+        let name = self.catalogue.access()?.clients.keys.get(&by)?.record.name.clone();
+        let is_listed = self.catalogue.text(TextSetting::Relays).split(',').any(|listed| listed == name);
+        Some(RelayKey { name, is_listed })
     }
 
     fn rights_changed(&self) -> watch::Receiver<()> {

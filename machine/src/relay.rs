@@ -1,23 +1,27 @@
 //! Lets MQTT clients in at a machine that stores no files.
 //!
-//! The relay forwards each client to a broker of the cluster. If that broker dies, the client loses its connection. When it reconnects, it
-//! reaches another broker, which has its session. Clients without a password have the rights of the relay's own key.
+//! This connects a [relay](gossamer_broker::relays) to its cluster. A cluster that is too old for a tree gets each client's connection
+//! forwarded, and the client loses it if its broker dies.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::pin::pin;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
+use gossamer_broker::relays::{self, Machines};
+pub use gossamer_broker::relays::{DEFAULT_CAPACITY, Parent};
 use gossamer_client::Client;
 use gossamer_client::topics::Brokers;
 use gossamer_proto::address::Listen;
-use gossamer_proto::listener::{Accepted, Bound};
+use gossamer_proto::channel::Channels;
+use gossamer_proto::listener::Bound;
+use gossamer_proto::outage::is_heard;
 use gossamer_proto::trust::Trust;
+use gossamer_proto::v1::NodeReport;
+use gossamer_world::network::BoxFuture;
 use gossamer_world::{Stream, World};
 use tokio::io::{AsyncWriteExt, ReadHalf, WriteHalf, copy, split};
-use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use crate::{Error, place};
@@ -28,8 +32,6 @@ const PORT: u16 = 1883;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long one side may keep a connection that the other has ended.
 const HALF_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Clients that are served at a time.
-const MAX_CLIENTS: usize = 4096;
 
 /// Binds the port for clients, by default on loopback.
 pub async fn bind(listen: Option<Listen>) -> Result<Bound, Error> {
@@ -38,28 +40,38 @@ pub async fn bind(listen: Option<Listen>) -> Result<Bound, Error> {
     place::bind(&World::real(), at, &Trust::Insecure).await
 }
 
-/// Forwards clients to the cluster of `client`, until the future is dropped.
-pub async fn serve(bound: Bound, client: Client) {
-    let slots = Arc::new(Semaphore::new(MAX_CLIENTS));
-    while let Ok(slot) = slots.clone().acquire_owned().await {
-        let accepted = bound.accept_plain().await;
-        let brokers = Brokers::new(client.clone());
-        tokio::spawn(async move {
-            pass(accepted, brokers).await;
-            drop(slot);
-        });
-    }
+/// Serves clients of the cluster of `client`, until the future is dropped. The relay takes up to `capacity` children.
+pub async fn serve(bound: Bound, client: Client, trust: Trust, parent: Option<Parent>, capacity: u32) {
+    let world = World::real();
+    let machines = Box::new(Cluster { client, channels: Channels::new(&world, trust) });
+    relays::serve(bound, relays::Config { world, machines, parent, capacity }).await;
 }
 
-async fn pass(accepted: Accepted, mut brokers: Brokers) {
-    let from = accepted.from();
-    let ended = match timeout(CONNECT_TIMEOUT, brokers.connect()).await {
-        Ok(Ok(broker)) => join(accepted.into_stream(), broker).await.map_err(|error| error.to_string()),
-        Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err(format!("no broker answers within {CONNECT_TIMEOUT:?}")),
-    };
-    if let Err(why) = ended {
-        tracing::info!(%from, %why, "a client was not served any more");
+struct Cluster {
+    client: Client,
+    channels: Channels,
+}
+
+impl Machines for Cluster {
+    fn reports(&self) -> BoxFuture<'_, io::Result<Vec<NodeReport>>> {
+        Box::pin(async {
+            let nodes = self.client.describe().await.map_err(io::Error::other)?.nodes;
+            Ok(nodes.into_iter().filter(is_heard).filter_map(|node| node.report).collect())
+        })
+    }
+
+    fn connect<'a>(&'a self, data_addr: &'a str) -> BoxFuture<'a, io::Result<Stream>> {
+        Box::pin(async { self.channels.relay(data_addr).await.map_err(io::Error::other) })
+    }
+
+    fn forward<'a>(&'a self, client: Stream, arrived: &'a [u8]) -> BoxFuture<'a, io::Result<()>> {
+        Box::pin(async {
+            let mut brokers = Brokers::new(self.client.clone());
+            let mut broker = timeout(CONNECT_TIMEOUT, brokers.connect()).await?.map_err(io::Error::other)?;
+            broker.write_all(arrived).await?;
+            broker.flush().await?;
+            join(client, broker).await
+        })
     }
 }
 

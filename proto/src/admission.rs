@@ -231,6 +231,11 @@ pub struct Admission {
 }
 
 impl Admission {
+    /// A permission that nothing revokes, for a connection that does not depend on a cluster's credentials.
+    pub(crate) fn permanent() -> Self {
+        Admission { all: Admissions::default(), id: (None, 0), revocation: Arc::default() }
+    }
+
     /// Drops the wakers of earlier tasks, which would keep their runtime and its file descriptors.
     pub(crate) fn forget_tasks(&self) {
         self.revocation.wake();

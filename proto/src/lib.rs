@@ -21,6 +21,7 @@
 //! - [`channel`], [`listener`]: the only places that make and accept connections; `dial`: makes a single one; `ahead`: opens a connection
 //!   in advance; `idle`: pools idle connections; `alive`: finds out whether they are alive
 //! - `tls`, `encrypted`: sessions between the keys of two machines, and connections that are encrypted by them
+//! - [`relays`]: the MQTT relays of a cluster; [`pinned`]: TLS between them
 //! - [`disk`]: whether a node can store, by its report
 //! - [`source`]: where a connection or a request comes from, so that limited slots are shared fairly
 //! - [`read`]: the protocol for reading chunks; [`changes`]: the protocol for following the changes of files; `topics`: connections to MQTT
@@ -62,9 +63,11 @@ pub mod networks;
 pub mod operation;
 pub mod outage;
 pub mod outside;
+pub mod pinned;
 mod proof;
 pub mod public_url;
 pub mod read;
+pub mod relays;
 pub mod sent;
 pub mod size;
 pub mod source;

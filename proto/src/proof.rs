@@ -119,6 +119,8 @@ pub enum Protocol {
     Topics = 3,
     /// HTTP between two MQTT brokers. Programs that do not know it take it for [`Protocol::Http`].
     Links = 4,
+    /// Frames between an MQTT relay and its machine.
+    Relay = 5,
 }
 
 /// A connection whose client has proven what it has to.

@@ -13,6 +13,11 @@ impl Channels {
         self.connect(addr, Protocol::Topics).await
     }
 
+    /// A new connection of a relay to the node with this data port.
+    pub async fn relay(&self, addr: &str) -> Result<Stream, ConnectError> {
+        self.connect(addr, Protocol::Relay).await
+    }
+
     /// A gRPC channel to the MQTT broker of the node with this control port. It is only for traffic between brokers.
     pub fn links(&self, addr: &str) -> Result<Channel, ConnectError> {
         self.grpc_alive(addr, STANDING_KEEP_ALIVE, Protocol::Links)

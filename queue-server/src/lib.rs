@@ -150,6 +150,7 @@ async fn open_and_serve(
         )?,
         voters,
         recoveries,
+        referrals: supervisor::Referrals::default(),
         refused_members: RefusedMembers::new(config.leaders_beside),
         unencrypted: RecentAddresses::new(UNENCRYPTED_WARNING_TIME),
         is_node_starting: config.is_node_starting,

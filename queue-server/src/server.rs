@@ -27,6 +27,7 @@ use crate::queue::{ClientId, Queue, Submission};
 use crate::recent::RecentAddresses;
 use crate::recoveries::Recoveries;
 use crate::refused_members::RefusedMembers;
+use crate::supervisor::Referrals;
 use crate::voters::Voters;
 
 /// The shared state of a running queue server.
@@ -36,6 +37,7 @@ pub(crate) struct Server {
     pub(crate) dispatcher: Dispatcher,
     pub(crate) founding: Founding,
     pub(crate) voters: Voters,
+    pub(crate) referrals: Referrals,
     pub(crate) recoveries: Recoveries,
     pub(crate) refused_members: RefusedMembers,
     /// By what this server recognizes members and clients.

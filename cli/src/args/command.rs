@@ -169,7 +169,8 @@ pub(crate) enum Command {
     /// Let MQTT clients in at a machine that stores no files
     #[command(
         after_help = "Example:\n  GOSSAMER_TOKEN=hall@lab... gossamer relay --listen 0.0.0.0\n\nIt needs a key, with which \
-        clients without a password are let in. It does not encrypt what comes from clients."
+        clients without a password are let in. It does not encrypt what comes from clients.\n\nRelays form a tree, \
+        which `gossamer tree` shows. Only those whose keys are listed get children: gossamer config set relays hall,barn"
     )]
     Relay(Relay),
     /// Show whether the cluster is healthy, and what may fail next

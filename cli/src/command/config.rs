@@ -40,6 +40,7 @@ impl Row {
                 TextSetting::Chunks
                 | TextSetting::HookTargets
                 | TextSetting::Registry
+                | TextSetting::Relays
                 | TextSetting::S3Domains
                 | TextSetting::Topics => info.text,
                 TextSetting::Lan
@@ -224,6 +225,7 @@ fn text_explanation(setting: TextSetting) -> &'static str {
             "where clusters find each other: redis://HOST, rediss://USER:PASSWORD@HOST or drip://HOST,HOST,HOST"
         }
         TextSetting::RegistryKey => "the key shared by linked clusters; set from a file",
+        TextSetting::Relays => "keys whose MQTT relays get other relays below them, and clients from /broker",
         TextSetting::S3Domains => {
             "domains under which S3 clients may put the bucket into the host name: s3.example.org"
         }

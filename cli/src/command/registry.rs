@@ -60,6 +60,14 @@ pub(super) fn text(setting: TextSetting, typed: &str) -> Result<String, Failure>
             url
         }
         TextSetting::RegistryKey => key(Path::new(typed))?,
+        TextSetting::Relays => {
+            let names: Vec<String> = gossamer_proto::address::each(typed).map(typed::plain).collect();
+            // The message must not repeat the text, which may be a whole key.
+            if names.iter().any(|name| gossamer_proto::token::check_name(name).is_err()) {
+                return Err(Failure::new(USAGE, "relays: give the names of keys, such as hall,barn"));
+            }
+            names.join(",")
+        }
         TextSetting::S3Domains => {
             let domains: Result<Vec<String>, _> =
                 gossamer_proto::address::each(typed).map(domain::parse).collect();

@@ -24,9 +24,10 @@ async fn run(common: &Common, relay: Relay) -> Result<(), Failure> {
                     gossamer key add NAME --topics FILTER";
         return Err(Failure::new(REFUSED, text));
     }
-    let client = client_of(common, queues, trust)?;
+    let client = client_of(common, queues, trust.clone())?;
+    whereabouts::keep_searching(common, &client, &trust);
     let bound = relay::bind(relay.listen).await?;
     tell!("MQTT on {}", bound.addr());
-    relay::serve(bound, client).await;
+    relay::serve(bound, client, trust, relay.parent, relay.children).await;
     Ok(())
 }

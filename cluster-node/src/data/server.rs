@@ -23,7 +23,7 @@ use super::{Port, have, read, receive, suspect, watch};
 pub(super) async fn serve(bound: Bound, port: Arc<Port>, shutdown: CancellationToken) {
     let (pool, tracker) = (Slots::new(&shutdown), TaskTracker::new());
     while let Some(accepted) = shutdown.run_until_cancelled(bound.accept()).await {
-        if accepted.protocol() == Protocol::Topics {
+        if matches!(accepted.protocol(), Protocol::Topics | Protocol::Relay) {
             // The broker has slots of its own. Without a broker, this ends the connection.
             if let Some(broker) = &port.config.broker {
                 broker.welcome(accepted);
@@ -53,7 +53,7 @@ async fn connection(accepted: Accepted, port: Arc<Port>, slot: Arc<Slot>) {
         }
         Protocol::Read => read::serve(&port, accepted.into_stream(), &slot).await,
         Protocol::Changes => watch::serve(&port, (from.ip(), by), accepted.into_stream(), &slot).await,
-        Protocol::Topics => return,
+        Protocol::Topics | Protocol::Relay => return,
     };
     if let Err(error) = served {
         tracing::debug!(%from, %error, "a data connection broke");

@@ -21,9 +21,11 @@ pub(super) fn settings(catalogue: &Catalogue, in_effect: &Settings) -> Answer {
         let text = catalogue.text(setting);
         let set = !text.is_empty();
         let text = match setting {
-            TextSetting::Chunks | TextSetting::HookTargets | TextSetting::Topics | TextSetting::S3Domains => {
-                text
-            }
+            TextSetting::Chunks
+            | TextSetting::HookTargets
+            | TextSetting::Relays
+            | TextSetting::Topics
+            | TextSetting::S3Domains => text,
             TextSetting::Lan
             | TextSetting::S3
             | TextSetting::Mqtt

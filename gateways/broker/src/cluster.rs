@@ -14,6 +14,7 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 
 use crate::account::{Account, Refusal};
+use crate::relays::RelayKey;
 
 pub use static_peers::StaticPeers;
 
@@ -39,6 +40,11 @@ pub trait Cluster: Send + Sync {
 
     /// What a key may do now, by scope. `None` if the key is no longer valid.
     fn grants(&self, by: u64) -> Option<Vec<(String, Rights)>>;
+
+    /// The key with which a relay has connected. `None` if it is no longer valid, or the cluster takes no relays.
+    fn relay_key(&self, _by: u64) -> Option<RelayKey> {
+        None
+    }
 
     /// Signals that rights may have changed, before [`Cluster::changed`] names the entry that has changed them.
     fn rights_changed(&self) -> watch::Receiver<()>;

@@ -1,10 +1,13 @@
-//! For `testing/fuzz/` only: reads what a broker has saved.
+//! For `testing/fuzz/` only: reads what a broker has saved, and what a relay gets.
 
-use gossamer_proto::v1::{JournalFrame, SavedTopics};
+use bytes::{BufMut, BytesMut};
+use gossamer_proto::v1::relay_down::Kind;
+use gossamer_proto::v1::{JournalFrame, RelayDown, SavedTopics};
 use prost::Message;
 use tokio::time::Instant;
 
 use crate::journal::frame;
+use crate::relays::link::{ReceivedMessages, SentMessages, take_frame};
 use crate::state::{BrokerState, Extent, Record, SavedState};
 
 /// What a broker would write to the released file if it loaded `saved`, restarted from its journal, and stopped at once.
@@ -33,4 +36,25 @@ fn restarted(saved: SavedState) -> SavedTopics {
 
 fn replay(records: Vec<Record>, age_ms: u64) -> SavedState {
     frame::decode_bytes(&frame::encode(records, 0).collect::<Vec<_>>().concat(), age_ms).0
+}
+
+/// The batches that a relay sends to its child if these bytes come from its parent. Expiries depend on the time, and are left out.
+pub fn passed_down(bytes: &[u8]) -> Vec<u8> {
+    let (mut arrived, mut passed) = (BytesMut::from(bytes), Vec::new());
+    let (mut received, mut sent) = (ReceivedMessages::default(), SentMessages::default());
+    while let Ok(Some(RelayDown { channel, kind: Some(Kind::Batch(batch)) })) =
+        take_frame(&mut arrived, bytes.len())
+        && let Some(batch) = received.decode(batch)
+    {
+        let mut batch = sent.encode(batch);
+        batch
+            .deliveries
+            .iter_mut()
+            .flat_map(|delivery| &mut delivery.message)
+            .for_each(|message| message.expires_ms = 0);
+        let frame = RelayDown { channel, kind: Some(Kind::Batch(batch)) }.encode_to_vec();
+        passed.put_u32(frame.len() as u32);
+        passed.extend(frame);
+    }
+    passed
 }

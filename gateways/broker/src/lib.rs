@@ -7,6 +7,7 @@
 //! - `journal`: saves the state, and restores it
 //! - `state`: what the broker knows, and all its rules, as a value without tasks
 //! - `links`: the connections to the brokers of the other nodes
+//! - [`relays`]: processes without a folder, which serve clients for a broker
 //! - `files`: files as topics; [`cluster`]: what the broker needs of its cluster; [`account`]: who a client is, and what it may do
 //!
 //! # Invariants
@@ -29,6 +30,7 @@ mod journal;
 mod links;
 mod message;
 mod refusals;
+pub mod relays;
 mod signal;
 mod state;
 pub mod topic;
@@ -47,6 +49,7 @@ use gossamer_proto::channel::Expect;
 use gossamer_proto::limits::{CONNECT, TOPIC_ARRIVING, TOPIC_CLIENTS, TOPIC_CLIENTS_OF_ONE};
 use gossamer_proto::listener::{Accepted, Bound, ConnectionSlots, PendingSlot, PendingSlots};
 use gossamer_proto::rights::MEMBER;
+use gossamer_proto::{Protocol, v1};
 use gossamer_world::World;
 use gossamer_world::alerts::{About, Alert};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -60,6 +63,7 @@ use self::client::Origin;
 use self::cluster::Cluster;
 use self::journal::Journal;
 use self::refusals::{Identity, Refusals};
+use self::relays::supervisor::{self, Supervisor};
 use self::state::BrokerState;
 use self::websocket::WebSocketPort;
 
@@ -104,6 +108,7 @@ pub(crate) struct BrokerContext {
     served: Mutex<Vec<SocketAddr>>,
     websockets: WebSocketPort,
     pub(crate) refusals: Refusals,
+    supervisor: Supervisor,
 }
 
 impl BrokerContext {
@@ -144,6 +149,7 @@ impl Broker {
         Broker(Arc::new(BrokerContext {
             websockets: WebSocketPort::new(&world),
             refusals: Refusals::default(),
+            supervisor: Supervisor::default(),
             world,
             state: Mutex::new(state),
             cluster,
@@ -166,6 +172,11 @@ impl Broker {
     /// The counters since the start, as of the last tick.
     pub fn counts(&self) -> Counts {
         *self.0.counts_snapshot.borrow()
+    }
+
+    /// The relays below this broker, each followed by those below it.
+    pub fn relays(&self) -> Vec<v1::RelayReport> {
+        self.0.supervisor.reports()
     }
 
     /// The address of this broker for clients that reach this machine as `host`. A listener on loopback counts only if `host` is loopback,
@@ -212,6 +223,7 @@ impl Broker {
 
     /// Disconnects the clients, and leaves their sessions to the other brokers.
     async fn leave(&self) {
+        self.0.supervisor.stop();
         self.0.state().begin_stop();
         self.wait_until(|state| state.connected_clients() == 0).await;
         // Twice: a new copy lacks the messages that were published before all brokers knew of it.
@@ -259,9 +271,13 @@ impl Broker {
         }
     }
 
-    /// Serves a client that has proven who it is. It needs no password.
+    /// Serves a client or relay that has proven who it is. It needs no password.
     pub fn welcome(&self, mut accepted: Accepted) {
         let Some(runtime) = self.0.runtime.get() else { return };
+        if accepted.protocol() == Protocol::Relay {
+            runtime.spawn(supervisor::serve(self.0.clone(), accepted));
+            return;
+        }
         let (context, from, by) = (self.0.clone(), accepted.from(), accepted.by());
         let account = if by == MEMBER {
             Some(Account::of_everybody())
@@ -301,6 +317,7 @@ impl Broker {
             if now >= swept_at + SWEEP_INTERVAL {
                 swept_at = now;
                 self.0.refusals.sweep(now);
+                self.0.supervisor.renew_reports();
                 let cluster = self.0.cluster();
                 let mut state = self.0.state();
                 state.sweep(now);

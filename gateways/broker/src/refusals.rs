@@ -12,7 +12,7 @@ use gossamer_proto::token::Token;
 use gossamer_world::alerts::one_line;
 use tokio::time::Instant;
 
-use crate::codec::packet::reason;
+use crate::codec::packet::{Connect, reason};
 
 /// The time for which the limits count. Within it, the same refusal is logged once.
 const PERIOD: Duration = Duration::from_secs(60);
@@ -32,6 +32,11 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
+    /// A client that has sent this first packet.
+    pub(crate) fn of(from: SocketAddr, connect: &Connect) -> Self {
+        Identity { from, client: connect.client.clone(), user: connect.user.as_deref().map(Identity::user) }
+    }
+
     /// A client that has not said who it is.
     pub(crate) fn unknown(from: SocketAddr) -> Self {
         Identity { from, client: String::new(), user: None }

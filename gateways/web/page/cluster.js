@@ -6,6 +6,7 @@ import { bytes, counted, number } from './format.js';
 import { graphs } from './graphs.js';
 import { follow, now, rate } from './health.js';
 import { addMachine } from './join.js';
+import { showRelays } from './relays.js';
 import { signInPanel, session } from './session.js';
 import { condition, draw, fullness, role } from './threads.js';
 
@@ -18,6 +19,7 @@ export const title = 'Cluster';
 export function show(main) {
   const totals = el('ul.totals', {});
   const drawing = el('div', {});
+  const relays = el('div.relays', {});
   const rows = el('tbody', {});
   const hour = el('div.graphs', {}, el('p.soft', {}, 'Reading the last hour …'));
   const heads = ['Machine', 'Role', 'State', 'Disk', 'Requests', 'Clients'];
@@ -29,7 +31,7 @@ export function show(main) {
   if (signedOut) main.append(signInPanel(() => { location.hash = '#/files/'; }));
   main.classList.toggle('split', signedOut);
   main.append(
-    el('section', { 'aria-labelledby': 'machines' }, el('div.heading', {}, el('h2', { id: 'machines' }, 'Machines'), add), totals, drawing, table),
+    el('section', { 'aria-labelledby': 'machines' }, el('div.heading', {}, el('h2', { id: 'machines' }, 'Machines'), add), totals, drawing, table, relays),
     el('section', { 'aria-labelledby': 'hour' }, el('h2', { id: 'hour' }, 'The last hour'),
       el('p.soft', {}, 'Throughput is the sum of all machines, including what they send to each other.'), hour));
 
@@ -39,6 +41,7 @@ export function show(main) {
     totals.replaceChildren(...sums(now.cluster).map(([value, label]) => el('li', {}, el('b', {}, value), ` ${label}`)));
     if (machines.length) drawing.replaceChildren(draw(machines, Math.max(300, drawing.clientWidth)));
     drawing.classList.toggle('stale', now.base === null);
+    showRelays(relays, machines, now.cluster.relays ?? []);
     if (table.open) fillTable(rows, machines);
   };
   let width = 0;

@@ -6,7 +6,7 @@ use gossamer_client::best_informed;
 use gossamer_client::endpoints::{Endpoint, Endpoints, Reach, machine_host};
 use gossamer_proto::channel::Body;
 use gossamer_proto::outage::{is_heard, replicas};
-use gossamer_proto::v1::{Description, NodeReport, NodeState};
+use gossamer_proto::v1::{Description, NodeReport, NodeState, RelayReport};
 use gossamer_queue_server::Peer;
 use hyper::Response;
 use serde::Serialize;
@@ -34,6 +34,7 @@ struct ClusterResponse<'a> {
     machines: Vec<Machine<'a>>,
     /// The URLs of the page that outlive each machine, the best one first.
     urls: Vec<String>,
+    relays: Vec<Relay<'a>>,
     files: Files,
     can_lose: usize,
     /// Whether this connection may carry uploads: nobody else can read it, or `--plain` says that this does not matter.
@@ -65,6 +66,19 @@ struct Machine<'a> {
     load: Option<LoadCounters>,
     clients: Option<u64>,
     mqtt: Option<&'a str>,
+}
+
+/// One MQTT relay.
+#[derive(Serialize)]
+struct Relay<'a> {
+    address: &'a str,
+    /// Of its key.
+    name: &'a str,
+    /// The node at the top of its tree.
+    machine: u64,
+    /// The address of the relay above it; null directly below the machine.
+    parent: Option<&'a str>,
+    clients: u64,
 }
 
 #[derive(Serialize)]
@@ -111,6 +125,7 @@ impl Page {
             health,
             machines: machines(&description, peer),
             urls: cluster_urls(&description),
+            relays: gossamer_proto::relays::all(&description.nodes).into_iter().map(relay).collect(),
             files: Files { count: best.map_or(0, |report| report.files), bytes: stored.unwrap_or_default() },
             takes_uploads: self.check_private(peer).is_ok(),
             public_url: self.public_url().map(|url| url.to_string()),
@@ -156,6 +171,11 @@ fn page_url(report: &NodeReport, peer: Peer) -> Option<String> {
         report.services.as_ref().and_then(|services| services.page).is_some_and(|page| page.encrypted);
     let is_encrypted = report.page_encrypted || (speaks_tls && peer.is_encrypted);
     Some(Endpoint { host: machine_host(report).to_owned(), port, is_encrypted, reach: Reach::Machine }.url())
+}
+
+fn relay<'a>((machine, relay): (&NodeReport, &'a RelayReport)) -> Relay<'a> {
+    let parent = Some(relay.parent.as_str()).filter(|parent| !parent.is_empty());
+    Relay { address: &relay.addr, name: &relay.name, machine: machine.id, parent, clients: relay.clients }
 }
 
 fn role(id: u64, voters: &[u64]) -> &'static str {

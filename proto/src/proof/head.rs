@@ -118,6 +118,7 @@ pub(super) fn read_client(head: &[u8]) -> Result<(Mode, Protocol), ProofError> {
         Some(1) => Protocol::Read,
         Some(2) => Protocol::Changes,
         Some(3) => Protocol::Topics,
+        Some(5) => Protocol::Relay,
         _ => return Err(ProofError::Stranger),
     };
     Ok((read_mode(head)?, protocol))

@@ -56,6 +56,9 @@ pub const ADDRESS: u32 = 3;
 /// The first level at which every MQTT broker has a journal, and accepts large sessions and changes of their filters.
 pub const TOPIC_JOURNAL: u32 = 3;
 
+/// The first level at which MQTT relays form a tree, and every broker can resume their sessions.
+pub const RELAYS: u32 = 3;
+
 /// The first level at which the log has the keys of standalone queue servers, and says whether a token has leaked.
 pub const LEAKS: u32 = 3;
 
@@ -134,6 +137,7 @@ const THIRD_RULES: Rules = Rules {
             TextSetting::HookTargets,
             TextSetting::Registry,
             TextSetting::RegistryKey,
+            TextSetting::Relays,
             TextSetting::Topics,
             TextSetting::S3Domains,
             TextSetting::Lan,

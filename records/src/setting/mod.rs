@@ -123,6 +123,7 @@ impl Rules {
             // Whether these are networks or names depends on the standard library, which nodes need not have in the same version.
             TextSetting::HookTargets
             | TextSetting::Registry
+            | TextSetting::Relays
             | TextSetting::S3Domains
             | TextSetting::Names
             | TextSetting::Address

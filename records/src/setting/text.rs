@@ -33,6 +33,8 @@ pub enum TextSetting {
     Registry,
     /// The key that clusters share to recognize each other, as 64 hexadecimal digits. Never shown.
     RegistryKey,
+    /// The keys whose MQTT relays get children, and clients that ask for a broker: their names, separated by commas.
+    Relays,
     /// Whether MQTT topics are only for clients with a key ([`KEYS_FOR_TOPICS`]), or for everybody ([`OPEN_TOPICS`]).
     Topics,
     /// Domains below which a host name stands for a bucket: in lower case, without a final dot, and separated by commas.
@@ -57,11 +59,12 @@ pub enum TextSetting {
 
 impl TextSetting {
     /// All settings that are texts, in the order in which they are shown.
-    pub const ALL: [TextSetting; 14] = [
+    pub const ALL: [TextSetting; 15] = [
         TextSetting::Chunks,
         TextSetting::HookTargets,
         TextSetting::Registry,
         TextSetting::RegistryKey,
+        TextSetting::Relays,
         TextSetting::Topics,
         TextSetting::S3Domains,
         TextSetting::Lan,
@@ -81,6 +84,7 @@ impl TextSetting {
             TextSetting::HookTargets => "hook-targets",
             TextSetting::Registry => "registry",
             TextSetting::RegistryKey => "registry-key",
+            TextSetting::Relays => "relays",
             TextSetting::Topics => "topics",
             TextSetting::S3Domains => "s3-domains",
             TextSetting::Lan => "lan",

@@ -6,6 +6,7 @@
 //! - [`record`]: what other clusters publish about themselves; [`drip`]: calls to a member of a registry without a server
 //! - [`log`], [`snapshot`], [`extent`], [`runs`]: what a disk returns; [`disk`]: a disk in memory, which the input damages
 //! - [`mqtt`]: packets of MQTT clients; [`journal`], [`saved`]: what their broker has saved
+//! - [`relay`]: frames between MQTT relays
 //! - [`body`], [`document`], [`header`]: requests of S3 clients and browsers
 //! - [`fstab`]: what a machine reports about its mounts; [`certificate`]: files with certificates and keys
 //! - [`neighbour`]: ARP and neighbour discovery
@@ -44,6 +45,7 @@ pub mod neighbour;
 pub mod proof;
 pub mod question;
 pub mod record;
+pub mod relay;
 pub mod request;
 pub mod runs;
 pub mod saved;
@@ -55,7 +57,7 @@ pub mod token;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 26] = [
+pub const TARGETS: [FuzzTarget; 27] = [
     ("address", address::run),
     ("apply", apply::run),
     ("body", body::run),
@@ -76,6 +78,7 @@ pub const TARGETS: [FuzzTarget; 26] = [
     ("proof", proof::run),
     ("question", question::run),
     ("record", record::run),
+    ("relay", relay::run),
     ("request", request::run),
     ("runs", runs::run),
     ("saved", saved::run),

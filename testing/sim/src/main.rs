@@ -75,6 +75,15 @@ enum Command {
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(3..))]
         brokers: u16,
     },
+    /// Simulate trees of MQTT relays in which any relays and machines restart, and check what their clients get; print the outcome of each seed
+    Relays {
+        /// Range of seeds without the last, such as 0..200
+        #[arg(default_value = "0..10", value_parser = range)]
+        seeds: Range<u64>,
+        /// How many machines and relays together
+        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(4..))]
+        brokers: u16,
+    },
     /// Reintroduce each known bug, and look for a seed that finds it
     Bugs {
         /// Only this bug
@@ -107,7 +116,12 @@ fn main() -> Result<ExitCode> {
         Command::Bugs { bug, seeds } => bugs::run(bug, seeds),
         Command::Tree { seeds, nodes } => run_trees(seeds, nodes.into()),
         Command::Drip { seeds, nodes } => run_meshes(seeds, nodes.into()),
-        Command::Topics { seeds, brokers } => run_topics(seeds, brokers.into()),
+        Command::Topics { seeds, brokers } => {
+            run_topics(seeds, move |seed| topics::run(seed, brokers.into(), &mut kernel::set_elapsed))
+        }
+        Command::Relays { seeds, brokers } => {
+            run_topics(seeds, move |seed| topics::relays::run(seed, brokers.into(), &mut kernel::set_elapsed))
+        }
     }
 }
 
@@ -155,12 +169,15 @@ fn run_meshes(seeds: Range<u64>, nodes: usize) -> Result<ExitCode> {
 }
 
 /// Runs each seed on a new thread, so that even its first random number comes from the seed.
-fn run_topics(seeds: Range<u64>, brokers: u64) -> Result<ExitCode> {
+fn run_topics<T: std::fmt::Debug + Send + 'static>(
+    seeds: Range<u64>,
+    run: impl Fn(u64) -> Result<T> + Copy + Send + 'static,
+) -> Result<ExitCode> {
     log::start(false);
     for seed in seeds {
         kernel::take_over(seed);
         kernel::set_elapsed(Duration::ZERO);
-        let running = std::thread::spawn(move || topics::run(seed, brokers, &mut kernel::set_elapsed));
+        let running = std::thread::spawn(move || run(seed));
         let ran = running.join().map_err(|_| anyhow::anyhow!("the run itself panicked"))?;
         println!("seed {seed}: {:?}", ran.with_context(|| format!("seed {seed}"))?);
     }

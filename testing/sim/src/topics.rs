@@ -12,6 +12,7 @@
 
 mod broker;
 mod client;
+pub mod relays;
 mod restarts;
 
 use std::cell::{Cell, RefCell};

@@ -25,6 +25,7 @@ mod new_token;
 mod no_broadcasts;
 mod power_cycles;
 mod recovered_apart;
+mod relays;
 mod releases;
 mod renumber;
 mod replaced;

@@ -64,6 +64,7 @@ fn survive_everything() {
         ("hook-targets", None),
         ("registry", None),
         ("registry-key", None),
+        ("relays", None),
         ("topics", None),
         ("s3-domains", None),
         ("lan", None),

@@ -7,17 +7,18 @@ use std::time::Duration;
 use bytes::BytesMut;
 use gossamer_proto::hex;
 use gossamer_proto::limits::{TOPIC_FLIGHT, TOPIC_MESSAGE_BYTES, TOPIC_PACKET_BYTES, TOPIC_SESSION_S};
-use gossamer_proto::rights::MEMBER;
+use gossamer_proto::rights::{GUESTS, MEMBER};
+use gossamer_proto::v1;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::Instant;
 
-use super::{End, next, send_packet};
+use super::{Encoder, End, idle_timeout, next, send_packet};
 use crate::account::{Account, Refusal};
 use crate::codec::packet::{ConnAck, Connect, Packet, Publish, Version, reason};
 use crate::codec::properties::{Key, Properties, Value};
 use crate::files;
 use crate::links;
-use crate::refusals::{Identity, explain};
+use crate::refusals::{Identity, Refusals, explain};
 use crate::signal::Signal;
 use crate::state::{ConnectionHandle, OpenRequest};
 use crate::topic::is_topic;
@@ -57,12 +58,8 @@ pub(crate) struct Client {
     /// How long the client may send nothing before it is disconnected.
     pub(super) idle_timeout: Option<Duration>,
     pub(super) signal: Arc<Signal>,
-    /// Whether it is told the id of each message.
-    pub(super) tells_ids: bool,
-    /// Largest packet that it takes, in bytes.
-    pub(super) max_packet_bytes: usize,
-    /// Maximum number of topic aliases that it accepts.
-    pub(super) aliases: usize,
+    /// As it is before the first message.
+    pub(super) encoder: Encoder,
 }
 
 impl Drop for Client {
@@ -80,61 +77,51 @@ pub(crate) async fn connect(
     stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
     arrived: &mut BytesMut,
 ) -> Option<Client> {
-    let refused = |reason| Packet::ConnAck(ConnAck { reason, ..ConnAck::default() });
-    let connect = match next(stream, arrived, Version::V5).await {
-        Ok(Packet::Connect(connect)) => *connect,
-        Err(End::ByBroker(reason)) => {
-            context.refusals.log(&Identity::unknown(origin.addr), explain(reason));
-            let version = match protocol_level(arrived) {
-                5.. => Version::V5,
-                // Earlier versions have a reason code only for this.
-                _ if reason == reason::VERSION => Version::V3,
-                _ => return None,
-            };
-            let _ = send_packet(stream, &refused(reason), version).await;
-            return None;
-        }
-        _ => return None,
-    };
+    let connect = read_connect(stream, arrived, &context.refusals, origin.addr).await?;
     let version = connect.version;
-    let identity = Identity {
-        from: origin.addr,
-        client: connect.client.clone(),
-        user: connect.user.as_deref().map(Identity::user),
-    };
-    let (has_password, will_topic) =
-        (connect.password.is_some(), connect.will.as_ref().map(|will| will.topic.clone()));
-    match admit(context, origin, known, connect).await {
+    match admit(context, origin, known, connect, None).await {
         Ok((client, ack)) => {
             send_packet(stream, &Packet::ConnAck(ack), version).await.ok()?;
             Some(client)
         }
         Err(reason) => {
-            match (reason, will_topic) {
-                // This machine is starting or stopping, and the client tries again.
-                (reason::UNAVAILABLE, _) => {}
-                (reason::CREDENTIALS, _) if origin.needs_key => {
-                    context.refusals.log(&identity, "the page of another website needs a valid key")
-                }
-                (reason::CREDENTIALS, _) if !has_password => {
-                    context.refusals.log(&identity, "it has no password, and topics are not open")
-                }
-                (reason::NOT_AUTHORIZED | reason::TOPIC, Some(topic)) => {
-                    context.refusals.log_topic(&identity, "leave a will at", &topic, explain(reason))
-                }
-                _ => context.refusals.log(&identity, explain(reason)),
-            }
-            let _ = send_packet(stream, &refused(reason), version).await;
+            refuse(stream, reason, version).await;
             None
         }
     }
 }
 
+/// Reads the first packet. Returns `None` if it is no valid CONNECT, or the client is gone.
+pub(crate) async fn read_connect(
+    stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
+    arrived: &mut BytesMut,
+    refusals: &Refusals,
+    from: SocketAddr,
+) -> Option<Connect> {
+    let reason = match next(stream, arrived, Version::V5).await {
+        Ok(Packet::Connect(connect)) => return Some(*connect),
+        Err(End::ByBroker(reason)) => reason,
+        _ => return None,
+    };
+    refusals.log(&Identity::unknown(from), explain(reason));
+    match protocol_level(arrived) {
+        5.. => refuse(stream, reason, Version::V5).await,
+        // Earlier versions have a reason code only for this.
+        _ if reason == reason::VERSION => refuse(stream, reason, Version::V3).await,
+        _ => {}
+    }
+    None
+}
+
+/// Answers the first packet with a refusal.
+pub(crate) async fn refuse(stream: &mut (impl AsyncWrite + Unpin), reason: u8, version: Version) {
+    let _ = send_packet(stream, &Packet::ConnAck(ConnAck { reason, ..ConnAck::default() }), version).await;
+}
+
 /// Reads the first packet, and answers that there are too many clients.
 pub(crate) async fn refuse_for_quota(stream: &mut (impl AsyncRead + AsyncWrite + Unpin)) {
     if let Ok(Packet::Connect(connect)) = next(stream, &mut BytesMut::new(), Version::V5).await {
-        let refused = Packet::ConnAck(ConnAck { reason: reason::QUOTA, ..ConnAck::default() });
-        let _ = send_packet(stream, &refused, connect.version).await;
+        refuse(stream, reason::QUOTA, connect.version).await;
     }
 }
 
@@ -145,12 +132,50 @@ fn protocol_level(arrived: &[u8]) -> u8 {
     if arrived.first() == Some(&0x10) { (2..=5).find_map(at).unwrap_or_default() } else { 0 }
 }
 
-async fn admit(
+/// Opens the session of a client, which may come through a relay's `channel`. An error is the reason code of the refusal, which is logged.
+pub(super) async fn admit(
     context: &Arc<BrokerContext>,
     origin: Origin,
     known: Option<Account>,
     connect: Connect,
+    channel: Option<&v1::OpenChannel>,
 ) -> Result<(Client, ConnAck), u8> {
+    let identity = Identity::of(origin.addr, &connect);
+    let (has_password, will_topic) =
+        (connect.password.is_some(), connect.will.as_ref().map(|will| will.topic.clone()));
+    let opened = open(context, origin, known, connect, channel).await;
+    if let Err(reason) = opened {
+        match (reason, will_topic) {
+            // This machine is starting or stopping, and the client tries again.
+            (reason::UNAVAILABLE, _) => {}
+            (reason::UNSPECIFIED, _) if channel.is_some() => {
+                context.refusals.log(&identity, "its relay cannot resume its session")
+            }
+            (reason::CREDENTIALS, _) if origin.needs_key => {
+                context.refusals.log(&identity, "the page of another website needs a valid key")
+            }
+            (reason::CREDENTIALS, _) if !has_password => {
+                context.refusals.log(&identity, "it has no password, and topics are not open")
+            }
+            (reason::NOT_AUTHORIZED | reason::TOPIC, Some(topic)) => {
+                context.refusals.log_topic(&identity, "leave a will at", &topic, explain(reason))
+            }
+            _ => context.refusals.log(&identity, explain(reason)),
+        }
+    }
+    opened
+}
+
+async fn open(
+    context: &Arc<BrokerContext>,
+    origin: Origin,
+    known: Option<Account>,
+    connect: Connect,
+    channel: Option<&v1::OpenChannel>,
+) -> Result<(Client, ConnAck), u8> {
+    let encoder = Encoder::new(&connect, known.is_some() && connect.client.starts_with(OWN));
+    // A relay answers pings, and notices a silent client.
+    let idle_timeout = idle_timeout(&connect).filter(|_| channel.is_none());
     let Connect { version, is_bridge, is_clean, keep_alive, client: name, will, user, password, properties } =
         connect;
     if properties.has(Key::AuthMethod) {
@@ -160,12 +185,14 @@ async fn admit(
         return Err(reason::PROTOCOL);
     }
     let cluster = context.cluster().ok_or(reason::UNAVAILABLE)?;
-    let tells_ids = known.is_some() && name.starts_with(OWN);
     // Many devices always send a password, and an empty one if they have none.
     let password = password.filter(|password| !password.is_empty());
     let signed_in = match known {
         Some(known) if password.is_none() => Ok(known),
-        _ => cluster.sign_in(user.as_deref(), password.as_deref()),
+        // A built-in login gets no more than a client without one.
+        _ => cluster
+            .sign_in(user.as_deref(), password.as_deref())
+            .map(|account| known.filter(|_| account.by == GUESTS).unwrap_or(account)),
     };
     let account = Arc::new(signed_in.map_err(|refusal| match refusal {
         Refusal::Credentials => reason::CREDENTIALS,
@@ -202,7 +229,9 @@ async fn admit(
     }
     // Clients with different keys can use the same client id. None can take over the session of another, or end its connection.
     let session = format!("{}/{name}", account.by);
-    let claimed = links::claim(context, &*cluster, &session, is_clean).await;
+    let resumes = channel.filter(|channel| channel.resume.is_some()).map(|channel| channel.connection);
+    let is_clean = is_clean && resumes.is_none();
+    let claimed = links::claim(context, &*cluster, &session, is_clean, resumes).await;
     // The claim may have taken seconds. A client whose rights have changed meanwhile has to sign in again.
     if account.by != MEMBER && cluster.grants(account.by).as_ref() != Some(&account.grants) {
         return Err(reason::UNAVAILABLE);
@@ -219,21 +248,11 @@ async fn admit(
         will,
         signal: signal.clone(),
     };
-    let opened = context.state().open(request, Instant::now())?;
-    claimed.forget(context, &session, opened.epoch);
-    // The standard has the server wait for one and a half times the keep-alive.
-    let idle_timeout = Some(keep_alive)
-        .filter(|seconds| *seconds > 0)
-        .map(|seconds| Duration::from_millis(u64::from(seconds) * 1500));
+    let opened = match channel {
+        Some(channel) => context.state().open_relayed(request, channel, Instant::now())?,
+        None => context.state().open(request, Instant::now())?,
+    };
     let ack = ConnAck { is_present: opened.is_present, reason: reason::SUCCESS, properties: told };
-    let max_packet_bytes = properties
-        .number(Key::MaximumPacket)
-        .map_or(usize::MAX, |max_packet_bytes| max_packet_bytes as usize);
-    // A client that limits the packet size gets no aliases: if a packet were dropped as too large, the client would not learn the topic of
-    // its alias.
-    let aliases =
-        properties.number(Key::AliasMaximum).filter(|_| max_packet_bytes == usize::MAX).unwrap_or_default();
-    let aliases = aliases.min(MAX_ALIASES.into()) as usize;
     let (context, by) = (context.clone(), opened.by);
     let client = Client {
         context,
@@ -244,11 +263,16 @@ async fn admit(
         account,
         idle_timeout,
         signal,
-        tells_ids,
-        max_packet_bytes,
-        aliases,
+        encoder,
     };
-    links::wait_for_copy(&client.context, by).await;
+    if resumes.is_some() {
+        // Failures often come together, so the former copies stay until there is a new one.
+        links::wait_for_copy(&client.context, by).await;
+        claimed.forget(&client.context, &session, opened.epoch);
+    } else {
+        claimed.forget(&client.context, &session, opened.epoch);
+        links::wait_for_copy(&client.context, by).await;
+    }
     Ok((client, ack))
 }
 
@@ -326,7 +350,7 @@ mod tests {
     async fn told_ids() {
         for (name, is_told) in [("gossamer-1", true), ("sensor", false)] {
             let client = relayed(Connect { client: name.to_owned(), ..Connect::default() }).await;
-            assert_eq!(client.tells_ids, is_told);
+            assert_eq!(client.encoder.tells_ids, is_told);
         }
     }
 }

@@ -1,30 +1,24 @@
 //! Reads a client's packets and carries them out.
 
-use std::collections::HashMap;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use gossamer_proto::limits::{STALL, TOPIC_FLIGHT, TOPIC_MESSAGE_BYTES, TOPIC_PACKET_BYTES};
+use gossamer_proto::limits::{TOPIC_FLIGHT, TOPIC_MESSAGE_BYTES};
 use gossamer_proto::rights::Rights;
 use tokio::io::AsyncRead;
-use tokio::task::yield_now;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::connect::MAX_ALIASES;
-use super::{Client, End, SMALL_PACKET_BYTES, read};
+use super::{Aliases, Client, End, PacketReader};
 use crate::BrokerContext;
 use crate::codec::packet::{Ack, Packet, Publish, Qos, Step, SubscriptionOptions, Version, reason};
 use crate::codec::properties::Key;
-use crate::codec::{CodecError, decode};
 use crate::files;
 use crate::refusals::explain;
 use crate::state::{BrokerState, CongestedQueues};
 use crate::topic::{is_topic, shared};
 
-/// Maximum number of packets that are carried out at a time. After that many, other tasks run before the next read.
-const MAX_BATCH_PACKETS: usize = 64;
 /// Longest pause between two checks of whether subscribers have caught up.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// Longest time that a publisher waits for slow subscribers.
@@ -39,7 +33,7 @@ pub(super) async fn run(
     reader: &mut (impl AsyncRead + Unpin),
     arrived: BytesMut,
 ) -> End {
-    let mut incoming = Incoming { context, client, aliases: HashMap::new() };
+    let mut incoming = Incoming { context, client, aliases: Aliases::default() };
     let Err(end) = incoming.serve(reader, arrived).await;
     end
 }
@@ -47,58 +41,20 @@ pub(super) async fn run(
 struct Incoming<'a> {
     context: &'a Arc<BrokerContext>,
     client: &'a Client,
-    /// Topics by the client's aliases.
-    aliases: HashMap<u32, String>,
+    aliases: Aliases,
 }
 
 impl Incoming<'_> {
     async fn serve(
         &mut self,
         reader: &mut (impl AsyncRead + Unpin),
-        mut arrived: BytesMut,
+        arrived: BytesMut,
     ) -> Result<Infallible, End> {
-        let context = self.context;
-        // `slot` is held while a large packet arrives.
-        let (mut carried, mut slot) = (0, None);
+        let slots = &self.context.large_packet_slots;
+        let mut reader =
+            PacketReader::new(reader, arrived, self.client.version, self.client.idle_timeout, slots);
         loop {
-            let mut packets = Vec::new();
-            while packets.len() < MAX_BATCH_PACKETS {
-                let max_packet_bytes = if slot.is_some() { TOPIC_PACKET_BYTES } else { SMALL_PACKET_BYTES };
-                match decode(&mut arrived, self.client.version, max_packet_bytes) {
-                    Ok(Some(packet)) => packets.push(packet),
-                    // Waits here, because the decoder allocates room for the whole packet as soon as it accepts the length.
-                    Err(CodecError::TooLong(length))
-                        if packets.is_empty() && slot.is_none() && length <= TOPIC_PACKET_BYTES =>
-                    {
-                        slot = Some(context.large_packet_slots.acquire().await.map_err(|_| End::Broken)?);
-                    }
-                    Err(error) if packets.is_empty() => return Err(error.into()),
-                    // The packets before a bad one are carried out first. The next round runs into the bad one again.
-                    Ok(None) | Err(_) => break,
-                }
-            }
-            if packets.is_empty() {
-                if std::mem::take(&mut carried) >= MAX_BATCH_PACKETS {
-                    // The client may already have sent another batch. Other tasks must not wait for that one, too.
-                    yield_now().await;
-                }
-                // Other clients may be waiting for the slot, so its holder must not stall.
-                let stall = slot.as_ref().map(|_| STALL);
-                match self.client.idle_timeout.into_iter().chain(stall).min() {
-                    Some(idle_timeout) => {
-                        let read = timeout(idle_timeout, read(reader, &mut arrived)).await;
-                        read.unwrap_or(Err(End::ByBroker(reason::TIMEOUT)))?;
-                    }
-                    None => read(reader, &mut arrived).await?,
-                }
-                continue;
-            }
-            if slot.take().is_some() {
-                // The copy frees the large packet's buffer.
-                arrived = BytesMut::from(&arrived[..]);
-            }
-            carried += packets.len();
-            let mut packets = packets.into_iter();
+            let mut packets = reader.next().await?.into_iter();
             while let Some(file) = self.carry_out(&mut packets).await? {
                 self.store(file).await?;
             }
@@ -136,6 +92,9 @@ impl Incoming<'_> {
         now: Instant,
     ) -> Result<Option<Publish>, End> {
         let by = self.client.by;
+        if matches!(packet, Packet::Subscribe(_) | Packet::Unsubscribe(_)) {
+            state.count_filter_change(by);
+        }
         match packet {
             Packet::Publish(publish) => return self.publish(state, *publish, now),
             Packet::Ack(Step::Released, ack) => state.release(by, ack.id),
@@ -158,7 +117,7 @@ impl Incoming<'_> {
                 if expiry_s.is_some_and(|expiry_s| expiry_s > 0) && !state.lasts(by) {
                     return Err(End::ByBroker(reason::PROTOCOL));
                 }
-                return Err(End::ByClient { keeps_will: ack.reason != reason::SUCCESS, expiry_s });
+                return Err(End::of_disconnect(&ack));
             }
             _ => return Err(End::ByBroker(reason::PROTOCOL)),
         }
@@ -171,7 +130,7 @@ impl Incoming<'_> {
         mut publish: Publish,
         now: Instant,
     ) -> Result<Option<Publish>, End> {
-        self.resolve(&mut publish)?;
+        self.aliases.resolve(&mut publish, self.client.version)?;
         let answers = publish.properties.text(Key::ResponseTopic);
         if publish.properties.has(Key::SubscriptionId) || answers.is_some_and(|topic| !is_topic(topic)) {
             return Err(End::ByBroker(reason::PROTOCOL));
@@ -213,24 +172,6 @@ impl Incoming<'_> {
 
     fn log_refusal(&self, action: &str, topic: &str, why: &str) {
         self.context.refusals.log_topic(&self.client.identity, action, topic, why);
-    }
-
-    /// Replaces a topic alias by its topic.
-    fn resolve(&mut self, publish: &mut Publish) -> Result<(), End> {
-        let Some(alias) = publish.properties.number(Key::Alias) else {
-            let is_missing = publish.topic.is_empty() && self.client.version == Version::V5;
-            return if is_missing { Err(End::ByBroker(reason::PROTOCOL)) } else { Ok(()) };
-        };
-        if alias == 0 || alias > u32::from(MAX_ALIASES) {
-            return Err(End::ByBroker(reason::ALIAS));
-        }
-        if publish.topic.is_empty() {
-            let known = self.aliases.get(&alias).ok_or(End::ByBroker(reason::PROTOCOL))?;
-            publish.topic.clone_from(known);
-        } else {
-            self.aliases.insert(alias, publish.topic.clone());
-        }
-        Ok(())
     }
 
     /// Tells the client that its message was not published. Before version 5, the only way to say so is to close the connection. Such a

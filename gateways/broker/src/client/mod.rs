@@ -1,11 +1,14 @@
 //! A client's connection, from its first packet to its last.
 //!
 //! `connect` accepts the client. Then `incoming` reads from it and `outgoing` writes to it concurrently, so that a client that does not
-//! read can still send packets. `send_buffer` holds what `outgoing` still has to write.
+//! read can still send packets. `send_buffer` holds what `outgoing` still has to write, and `reader` decodes for `incoming`. `relayed`
+//! serves a client that is connected to a relay.
 
 mod connect;
 mod incoming;
 mod outgoing;
+mod reader;
+pub(crate) mod relayed;
 mod send_buffer;
 
 use std::time::Duration;
@@ -14,13 +17,16 @@ use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, timeout};
 
-use self::send_buffer::SendBuffer;
 use crate::codec::packet::{Ack, Packet, Version, reason};
+use crate::codec::properties::Key;
 use crate::codec::{CodecError, decode, encode};
-use crate::refusals::explain;
+use crate::refusals::{Identity, Refusals, explain};
 
-pub(crate) use connect::{Client, Origin, connect, refuse_for_quota};
+pub(crate) use connect::{Client, Origin, connect, read_connect, refuse, refuse_for_quota};
 pub(crate) use incoming::wait_for_subscribers;
+pub(crate) use outgoing::Encoder;
+pub(crate) use reader::{Aliases, PacketReader, idle_timeout};
+pub(crate) use send_buffer::SendBuffer;
 
 /// How long a client may take to receive its last packet.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -56,6 +62,34 @@ pub(crate) enum End {
     ByBroker(u8),
 }
 
+impl End {
+    pub(crate) fn of_disconnect(packet: &Ack) -> Self {
+        End::ByClient {
+            keeps_will: packet.reason != reason::SUCCESS,
+            expiry_s: packet.properties.number(Key::SessionExpiry),
+        }
+    }
+
+    /// The reason code for the client, if the broker ends the connection.
+    fn reason(self) -> Option<u8> {
+        match self {
+            // These reason codes are allowed only in CONNACK.
+            End::ByBroker(reason::VERSION) => Some(reason::PROTOCOL),
+            End::ByBroker(reason::UNAVAILABLE) => Some(reason::UNSPECIFIED),
+            End::ByBroker(reason) => Some(reason),
+            End::ByClient { .. } | End::Broken => None,
+        }
+    }
+
+    pub(crate) fn log(self, refusals: &Refusals, who: &Identity) {
+        let Some(reason) = self.reason() else { return };
+        tracing::debug!(client = %who.client, reason, "a client is disconnected");
+        if FAULTS_OF_CLIENTS.contains(&reason) {
+            refusals.log(who, explain(reason));
+        }
+    }
+}
+
 impl From<CodecError> for End {
     fn from(error: CodecError) -> Self {
         End::ByBroker(match error {
@@ -80,12 +114,6 @@ where
         end = outgoing::run(context, &client, &mut writer, &mut send_buffer) => end,
         reason = client.signal.ended() => End::ByBroker(reason),
     };
-    let ended = match ended {
-        // These reason codes are allowed only in CONNACK.
-        End::ByBroker(reason::VERSION) => End::ByBroker(reason::PROTOCOL),
-        End::ByBroker(reason::UNAVAILABLE) => End::ByBroker(reason::UNSPECIFIED),
-        ended => ended,
-    };
     let now = Instant::now();
     match ended {
         End::ByClient { keeps_will, expiry_s } => {
@@ -94,17 +122,23 @@ where
         End::ByBroker(reason::SHUTTING_DOWN) => context.state().send_away(client.by, now),
         End::Broken | End::ByBroker(_) => context.state().leave(client.by, false, None, now),
     }
-    if let End::ByBroker(reason) = ended {
-        tracing::debug!(client = %client.identity.client, reason, "a client is disconnected");
-        if FAULTS_OF_CLIENTS.contains(&reason) {
-            context.refusals.log(&client.identity, explain(reason));
-        }
-        // Before version 5, a server cannot say why.
-        if client.version == Version::V5 {
-            // A packet may be partly written, so its remainder is sent first.
-            encode(&Packet::Disconnect(Ack::new(0, reason)), client.version, send_buffer.end());
-            let _ = timeout(CLOSE_TIMEOUT, send_buffer.send(&mut writer)).await;
-        }
+    ended.log(&context.refusals, &client.identity);
+    close(ended, client.version, &mut send_buffer, reader, writer).await;
+}
+
+/// Closes a connection, and tells the client why.
+pub(crate) async fn close(
+    ended: End,
+    version: Version,
+    send_buffer: &mut SendBuffer,
+    mut reader: impl AsyncRead + Unpin,
+    mut writer: impl AsyncWrite + Unpin,
+) {
+    // Before version 5, a server cannot say why.
+    if let (Some(reason), Version::V5) = (ended.reason(), version) {
+        // A packet may be partly written, so its remainder is sent first.
+        encode(&Packet::Disconnect(Ack::new(0, reason)), version, send_buffer.end());
+        let _ = timeout(CLOSE_TIMEOUT, send_buffer.send(&mut writer)).await;
     }
     let _ = timeout(CLOSE_TIMEOUT, writer.shutdown()).await;
     if ended != End::Broken {

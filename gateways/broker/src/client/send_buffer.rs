@@ -7,37 +7,37 @@ use tokio::io::{AsyncWrite, AsyncWriteExt};
 
 /// Encoded packets. The content of the last one may be shared with other clients that get the same message.
 #[derive(Default)]
-pub(super) struct SendBuffer {
+pub(crate) struct SendBuffer {
     encoded: BytesMut,
     /// What follows `encoded`.
     shared: Bytes,
 }
 
 impl SendBuffer {
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.encoded.len() + self.shared.len()
     }
 
     /// The buffer to which the next packet is appended.
-    pub(super) fn end(&mut self) -> &mut BytesMut {
+    pub(crate) fn end(&mut self) -> &mut BytesMut {
         self.encoded.extend_from_slice(&std::mem::take(&mut self.shared));
         &mut self.encoded
     }
 
     /// Appends bytes without copying them. They are copied only if more is appended after them.
-    pub(super) fn share(&mut self, bytes: Bytes) {
+    pub(crate) fn share(&mut self, bytes: Bytes) {
         self.end();
         self.shared = bytes;
     }
 
     /// Removes what exceeds this length.
-    pub(super) fn truncate(&mut self, length: usize) {
+    pub(crate) fn truncate(&mut self, length: usize) {
         self.shared.truncate(length.saturating_sub(self.encoded.len()));
         self.encoded.truncate(length);
     }
 
     /// Writes everything. If the call is cancelled, the rest is still in here.
-    pub(super) async fn send(&mut self, writer: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
+    pub(crate) async fn send(&mut self, writer: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
         while self.len() > 0 {
             let mut rest = Buf::chain(&mut self.encoded, &mut self.shared);
             if writer.write_buf(&mut rest).await? == 0 {

@@ -12,6 +12,7 @@ use tokio::sync::watch;
 
 use super::{Caller, Cluster};
 use crate::account::{Account, Refusal};
+use crate::relays::RelayKey;
 
 /// A cluster that is only a list of brokers. It has neither keys nor files, and all clients may use all topics.
 pub struct StaticPeers {
@@ -60,6 +61,10 @@ impl Cluster for StaticPeers {
 
     fn grants(&self, _: u64) -> Option<Vec<(String, Rights)>> {
         None
+    }
+
+    fn relay_key(&self, _: u64) -> Option<RelayKey> {
+        Some(RelayKey { name: String::new(), is_listed: true })
     }
 
     fn rights_changed(&self) -> watch::Receiver<()> {

@@ -31,12 +31,14 @@ pub(crate) struct ClaimOutcome {
     pub(crate) epoch: u64,
 }
 
-/// Ends the connections that a client still has elsewhere, and takes over its session unless it `is_clean`.
+/// Ends the connections that a client still has elsewhere, and takes over its session unless it `is_clean`. If a relay `resumes` a
+/// connection, only the sessions of that connection are touched.
 pub(crate) async fn claim(
     context: &Arc<BrokerContext>,
     cluster: &dyn Cluster,
     client: &str,
     is_clean: bool,
+    resumes: Option<u64>,
 ) -> ClaimOutcome {
     while context.state().is_new(Instant::now()) {
         sleep(STARTUP_POLL_INTERVAL).await;
@@ -44,8 +46,13 @@ pub(crate) async fn claim(
     let others = context.state().reachable();
     let callers: Vec<(u64, Caller)> =
         others.into_iter().filter_map(|node| Some((node, cluster.caller(node)?))).collect();
-    let question =
-        v1::ClaimSession { client: client.to_owned(), clean: is_clean, node: cluster.node(), before: 0 };
+    let question = v1::ClaimSession {
+        client: client.to_owned(),
+        clean: is_clean,
+        node: cluster.node(),
+        before: 0,
+        resumes: resumes.unwrap_or_default(),
+    };
     // With a session here, the client need not wait for a broker that may just have died.
     let is_needed = !is_clean && !context.state().knows(client);
     let mut found =
@@ -53,6 +60,10 @@ pub(crate) async fn claim(
     found.sort_by_key(|(_, session)| rank(session));
     let Some((_, latest)) = found.last() else { return ClaimOutcome::default() };
     let epoch = latest.epoch;
+    if resumes.is_some() && latest.relayed.is_none() {
+        // That session has ended, or belongs to another connection. Only a later one can be resumed.
+        return ClaimOutcome { callers: Vec::new(), epoch: epoch + 1 };
+    }
     let changes = context.state().adopt(latest, Instant::now());
     let (callers, first): (Vec<(u64, Caller)>, Vec<v1::StoredSession>) = found.into_iter().unzip();
     let Some(changes) = changes else {
@@ -73,8 +84,12 @@ impl ClaimOutcome {
     pub(crate) fn forget(self, context: &BrokerContext, client: &str, epoch: u64) {
         let keeper = context.state().keeper(client);
         for (_, caller) in self.callers.into_iter().filter(|(node, _)| Some(*node) != keeper) {
-            let question =
-                v1::ClaimSession { client: client.to_owned(), clean: true, node: 0, before: epoch };
+            let question = v1::ClaimSession {
+                client: client.to_owned(),
+                clean: true,
+                before: epoch,
+                ..Default::default()
+            };
             tokio::spawn(ask(caller, question));
         }
     }

@@ -142,6 +142,7 @@ impl BrokerState {
     }
 
     /// Handles a client that has closed or lost its connection. `expiry_s` is the new session expiry, if the client has sent one.
+    /// The client of a relay has only lost its channel.
     pub(crate) fn leave(
         &mut self,
         by: ConnectionHandle,
@@ -150,6 +151,9 @@ impl BrokerState {
         now: Instant,
     ) {
         let Some(session) = self.connected(by) else { return };
+        if session.relayed.is_some() {
+            return self.suspend(by.session, now);
+        }
         if let Some(expiry_s) = expiry_s.filter(|_| session.lasts()) {
             session.expiry_s = expiry_s.min(TOPIC_SESSION_S);
         }
@@ -161,11 +165,15 @@ impl BrokerState {
 
     /// Whether the client's session outlasts its connection. If it does not, DISCONNECT cannot change that.
     pub(crate) fn lasts(&mut self, by: ConnectionHandle) -> bool {
-        self.connected(by).is_some_and(|session| session.lasts())
+        self.connected(by)
+            .is_some_and(|session| session.relayed.map_or(session.expiry_s, |relayed| relayed.expiry_s) > 0)
     }
 
     /// Handles a client that reconnects, here or at another broker. Returns whether its session continues.
     pub(super) fn resume(&mut self, at: u32, is_clean: bool, now: Instant) -> bool {
+        if let Some(session) = self.session(at) {
+            session.end_relaying();
+        }
         self.take_over(at, now);
         let Some(session) = self.session(at) else { return false };
         if session.inherited_from.is_some() {
@@ -223,7 +231,7 @@ impl BrokerState {
     /// Forgets a session.
     pub(super) fn end(&mut self, at: u32, now: Instant) {
         let Some(session) = self.sessions.get_mut(at as usize).and_then(Option::take) else { return };
-        let (is_copy, is_standby) = (session.is_copy(), session.is_standby());
+        let (is_copy, is_inherited) = (session.is_copy(), session.is_client_elsewhere());
         if let Some(connection) = session.connection() {
             connection.signal.end(reason::TAKEN_OVER);
         }
@@ -238,7 +246,7 @@ impl BrokerState {
             self.copies_due.notify_one();
         }
         if let Some(will) = session.will.filter(|will| will.due.is_some()) {
-            self.execute_will(will, &session.client, is_standby, now);
+            self.execute_will(will, &session.client, is_inherited, now);
         }
     }
 

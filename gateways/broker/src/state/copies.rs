@@ -278,7 +278,13 @@ impl BrokerState {
             }
         }
         self.install_filters(at, &progress.filters, now);
-        self.session(at).is_some_and(|session| session.filters.digest() == progress.filter_digest)
+        let Some(session) =
+            self.session(at).filter(|session| session.filters.digest() == progress.filter_digest)
+        else {
+            return false;
+        };
+        session.relayed = progress.relayed;
+        true
     }
 
     /// Applies to a copy what its client has acknowledged at the broker `node`. Returns false if the client has since moved to another

@@ -32,6 +32,7 @@ pub(crate) struct Outgoing {
 }
 
 /// A message that is to be sent.
+#[derive(Default)]
 pub(crate) struct OutgoingMessage {
     pub(crate) message: Arc<Message>,
     pub(crate) qos: Qos,
@@ -46,6 +47,8 @@ pub(crate) struct OutgoingMessage {
     pub(crate) lost: u64,
     /// Whether it is for one member of a group. Such a message may arrive late, after another member has left without it.
     pub(crate) is_shared: bool,
+    /// Whether it was retained, and is sent because the client has subscribed. It may overtake earlier messages.
+    pub(crate) is_retained: bool,
 }
 
 fn is_long(session: &Session, is_crowded: bool) -> bool {
@@ -60,13 +63,26 @@ pub(super) fn is_congested(session: &Session, is_crowded: bool, now: Instant) ->
     let answers =
         |connection: &Connection| session.flight.is_empty() || now < connection.moved + CLIENT_STALL_TIMEOUT;
     is_long(session, is_crowded)
-        && session.connection().is_some_and(|connection| !connection.is_stuck && answers(connection))
+        && session.connection().map_or_else(
+            || session.awaits_relay(now),
+            |connection| !connection.is_stuck && answers(connection),
+        )
 }
 
 impl Queued {
     fn into_outgoing(self, id: u16, is_again: bool, lost: u64) -> OutgoingMessage {
-        let Queued { message, qos, retain, ids, shared, .. } = self;
-        OutgoingMessage { message, qos, retain, ids, id, is_again, lost, is_shared: shared.is_some() }
+        let Queued { message, qos, retain, ids, shared, is_retained, .. } = self;
+        OutgoingMessage {
+            message,
+            qos,
+            retain,
+            ids,
+            id,
+            is_again,
+            lost,
+            is_shared: shared.is_some(),
+            is_retained,
+        }
     }
 }
 

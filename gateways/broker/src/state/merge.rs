@@ -6,6 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tokio::time::Instant;
+
 use super::BrokerState;
 use super::session::{Queued, Session};
 
@@ -47,7 +49,8 @@ impl BrokerState {
     }
 
     /// Drops the messages that later ones have overtaken, and counts them as lost, so that the client is told.
-    pub(super) fn drop_overtaken(&mut self, at: u32) {
+    pub(super) fn drop_overtaken(&mut self, at: u32, now: Instant) {
+        self.keep_reordered(at, now);
         let Some(session) = self.session(at) else { return };
         let (before, mut freed) = (session.queue.len(), 0);
         session.queue.retain(|queued| {

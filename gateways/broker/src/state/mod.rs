@@ -11,6 +11,7 @@
 //! - `links`: what is on its way between two brokers; `give`, `take`: the two sides of that
 //! - `moves`: sessions that follow their client; `copies`: those at a second broker
 //! - `stored`: the form in which brokers exchange sessions; `merge`: one queue of what several brokers have
+//! - `relayed`: sessions that outlast the channel to their relay
 //! - `wills`: what is published when a client disappears
 //! - `filters`: the subscriptions of one session; `statistics`: the topics below `$SYS/broker/`
 //! - `save`: what goes into the journal; `restore`: what comes out of it; `stop`: leaves sessions to the brokers that keep running
@@ -37,6 +38,7 @@ mod links;
 mod merge;
 mod moves;
 mod reconcile;
+mod relayed;
 mod restore;
 mod retained;
 mod route;

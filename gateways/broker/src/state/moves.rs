@@ -63,7 +63,11 @@ impl BrokerState {
         if claim.clean && claim.before == 0 {
             self.remember_end(at, now);
         }
-        if !self.resume(at, claim.clean, now) {
+        let goes_on = match claim.resumes {
+            0 => self.resume(at, claim.clean, now),
+            connection => self.suspend_for(at, connection, now),
+        };
+        if !goes_on {
             return Some(ended(epoch));
         }
         let stored = self.stored(at, CopyLacks::All, now)?;
@@ -107,7 +111,7 @@ impl BrokerState {
         for (filter, subscription) in groups {
             self.route_to(at, &filter, subscription, true);
         }
-        self.drop_overtaken(at);
+        self.drop_overtaken(at, now);
     }
 
     /// Promotes all copies of the sessions of a broker that has died.
@@ -208,7 +212,7 @@ impl BrokerState {
             }
             self.merge(at, queue);
         }
-        self.drop_overtaken(at);
+        self.drop_overtaken(at, now);
         // Messages may be missing if none of the brokers could receive them, or if no broker has answered the second time. The first
         // answers are checked as well as the last: meanwhile those brokers may have received a copy from here, which hides what they
         // lacked.
@@ -272,6 +276,7 @@ impl BrokerState {
         let mut session = Session {
             epoch: stored.epoch,
             began: stored.began,
+            relayed: stored.relayed,
             continues: Some(stored.continues).filter(|epoch| *epoch > 0),
             may_be_saved: true,
             expires: expires(stored, now).filter(|_| is_copy),

@@ -197,7 +197,7 @@ impl Session {
     /// Changes whenever the session has to be saved again. It looks at neither all messages nor all filters.
     fn fingerprint(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
-        (self.epoch, self.expiry_s, self.owner(), self.will.is_some()).hash(&mut hasher);
+        (self.epoch, self.expiry_s, self.owner(), self.will.is_some(), self.relayed).hash(&mut hasher);
         if self.lasts() {
             (self.filters.digest(), self.owed.is_empty(), self.expires.is_some()).hash(&mut hasher);
             (self.lost, &self.missing, &self.done, &self.received, self.last_id).hash(&mut hasher);

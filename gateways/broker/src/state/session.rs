@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use gossamer_proto::v1;
 use tokio::time::Instant;
 
 use super::AnswerTicket;
@@ -63,6 +64,10 @@ pub(super) struct Session {
     pub(super) is_noted: bool,
     pub(super) will: Option<Will>,
     pub(super) location: Location,
+    /// Set while its client is connected to a relay.
+    pub(super) relayed: Option<v1::RelayedSession>,
+    /// When the channel to that relay was lost.
+    pub(super) suspended_at: Option<Instant>,
     /// When a persistent session expires, once its client has left. Copies know that, too.
     pub(super) expires: Option<Instant>,
     /// When it is removed from this broker, unless its client is connected.

@@ -41,6 +41,7 @@ impl BrokerState {
             client: session.client.to_string(),
             epoch: session.epoch,
             began: session.began,
+            relayed: session.relayed,
             version: session.version,
             expiry_s: session.expiry_s,
             done: done.map(|(source, number)| v1::StoredProgress { source, number }).collect(),

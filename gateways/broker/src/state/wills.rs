@@ -126,6 +126,11 @@ impl BrokerState {
         Will { publish, delay_s, due: None, source: self.process, stamp }
     }
 
+    /// Dates the will of a client whose relay may be gone. It replaces nothing that is published from now on, not even at this process.
+    pub(super) fn date_relayed_will(&self, will: Will, now: Instant) -> Will {
+        Will { source: !self.process, ..self.new_will(will.publish, will.delay_s, now) }
+    }
+
     /// A Unix time, in microseconds, at which a broker that is gone was still running; 0 if none is known.
     pub(super) fn last_sign_of_life_us(&self, node: u64, now: Instant) -> u64 {
         // A broker that has stopped in order has dated its wills itself, and those that it had inherited are older.
@@ -198,8 +203,9 @@ impl BrokerState {
         if let Some(will) = session.will.take_if(|will| will.due.is_some_and(|due| due <= now)) {
             // The copy must not publish it, too.
             session.lacks = session.lacks.max(CopyLacks::Progress);
-            let (client, is_standby) = (session.client.clone(), session.is_standby());
-            self.execute_will(will, &client, is_standby, now);
+            session.forbid_resuming();
+            let (client, is_inherited) = (session.client.clone(), session.is_client_elsewhere());
+            self.execute_will(will, &client, is_inherited, now);
         }
     }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use gossamer_broker::Broker;
 use gossamer_broker::cluster::StaticPeers;
+use gossamer_proto::Protocol;
 use gossamer_proto::channel::{Channels, Expect, Target};
 use gossamer_proto::listener::Bound;
 use gossamer_proto::trust::Trust;
@@ -21,8 +22,8 @@ use crate::world::{self, Connections};
 
 /// The port for clients.
 pub(super) const PORT: u16 = 1883;
-/// The port for other brokers.
-const PEER_PORT: u16 = 4168;
+/// The port for other brokers, and for relays.
+pub(super) const PEER_PORT: u16 = 4168;
 /// The broker's folder.
 const DIR: &str = "/broker";
 
@@ -115,10 +116,14 @@ impl Machine {
     }
 }
 
-/// Serves the other brokers.
+/// Serves the other brokers, and relays.
 async fn link(broker: &Broker, node: u64, links: Bound) {
     loop {
-        broker.link(links.accept().await, Expect(Target { node, ..Target::default() }));
+        let accepted = links.accept().await;
+        match accepted.protocol() {
+            Protocol::Relay => broker.welcome(accepted),
+            _ => broker.link(accepted, Expect(Target { node, ..Target::default() })),
+        }
     }
 }
 

@@ -20,7 +20,7 @@ use tokio::time::{sleep, timeout};
 use super::Progress;
 use super::broker::{PORT, host};
 
-const TOPIC: &str = "numbers";
+pub(super) const TOPIC: &str = "numbers";
 /// How long a session waits for its client, in seconds.
 const SESSION_EXPIRY_SECONDS: u32 = 600;
 /// A client pings a broker that has been silent for this long, and disconnects after twice this time.
@@ -132,7 +132,8 @@ impl Client {
 }
 
 /// A connection to a broker.
-struct Link {
+pub(super) struct Link {
+    /// 0 at a relay.
     broker: u64,
     stream: Stream,
     arrived: BytesMut,
@@ -142,10 +143,15 @@ struct Link {
 
 impl Link {
     async fn open(world: &World, broker: u64, name: &str, is_clean: bool) -> Option<(Self, bool)> {
-        let stream = world.network.connect(&format!("{}:{PORT}", host(broker))).await.ok()?;
-        let mut link = Link { broker, stream, arrived: BytesMut::new(), is_pinged: false };
         let properties = Properties::default().with_number(Key::SessionExpiry, SESSION_EXPIRY_SECONDS);
         let connect = Connect { client: name.to_owned(), is_clean, properties, ..Connect::default() };
+        let (link, is_present) = Link::open_with(world, &format!("{}:{PORT}", host(broker)), connect).await?;
+        Some((Link { broker, ..link }, is_present))
+    }
+
+    pub(super) async fn open_with(world: &World, at: &str, connect: Connect) -> Option<(Self, bool)> {
+        let stream = world.network.connect(at).await.ok()?;
+        let mut link = Link { broker: 0, stream, arrived: BytesMut::new(), is_pinged: false };
         link.send(&Packet::Connect(Box::new(connect))).await;
         match link.next().await? {
             Packet::ConnAck(ack) if ack.reason == reason::SUCCESS => Some((link, ack.is_present)),
@@ -153,7 +159,7 @@ impl Link {
         }
     }
 
-    async fn subscribe(&mut self) {
+    pub(super) async fn subscribe(&mut self) {
         let filters = vec![(
             TOPIC.to_owned(),
             SubscriptionOptions { qos: Qos::Least, ..SubscriptionOptions::default() },
@@ -162,7 +168,7 @@ impl Link {
     }
 
     /// Publishes a message, and returns whether it was acknowledged.
-    async fn publish(&mut self, text: String) -> bool {
+    pub(super) async fn publish(&mut self, text: String) -> bool {
         let (topic, payload) = (TOPIC.to_owned(), text.into());
         let publish = Publish { qos: Qos::Least, id: 1, topic, payload, ..Publish::default() };
         self.send(&Packet::Publish(Box::new(publish))).await;
@@ -175,14 +181,14 @@ impl Link {
     }
 
     /// Sends a packet. If that fails, the connection is broken, and [`Link::next`] says so.
-    async fn send(&mut self, packet: &Packet) {
+    pub(super) async fn send(&mut self, packet: &Packet) {
         let mut leaving = BytesMut::new();
         encode(packet, Version::V5, &mut leaving);
         let _ = self.stream.write_all(&leaving).await;
     }
 
     /// The next packet; `None` if the connection is broken, or the broker silent.
-    async fn next(&mut self) -> Option<Packet> {
+    pub(super) async fn next(&mut self) -> Option<Packet> {
         loop {
             if let Some(packet) = decode(&mut self.arrived, Version::V5, 2 * TOPIC_PACKET_BYTES).ok()? {
                 return Some(packet);

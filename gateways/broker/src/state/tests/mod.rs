@@ -2,11 +2,12 @@
 //!
 //! `messages`: what subscribers get; `subscriptions`: what they may ask for; `sessions`: clients that leave and come back; `copies`:
 //! sessions whose broker dies; `wills`: clients that disappear; `faults`: brokers that die or are cut off; `restarts`: brokers
-//! that start again from their journals
+//! that start again from their journals; `relayed`: clients of relays
 
 mod copies;
 mod faults;
 mod messages;
+mod relayed;
 mod restarts;
 mod sessions;
 mod subscriptions;
@@ -276,6 +277,7 @@ impl Mesh {
     fn enter(&mut self, node: u64, open_request: OpenRequest) -> (Client, bool) {
         let now = self.now;
         let mut question = v1::ClaimSession {
+            resumes: 0,
             client: open_request.client.clone(),
             clean: open_request.is_clean,
             node,

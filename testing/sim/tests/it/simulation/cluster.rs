@@ -42,6 +42,14 @@ fn no_message_is_missing_untold() {
     assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
 }
 
+/// While relays and machines above them restart, the clients of a relay stay connected and miss nothing.
+#[test]
+fn relays_hide_failures() {
+    let ran = gossamer_sim(&["relays", "0..2", "--brokers", "14"]);
+    println!("{}", String::from_utf8_lossy(&ran.stdout));
+    assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
+}
+
 /// Eight bugs that other systems had are reintroduced, one at a time, and the simulation finds each by its own symptom.
 #[test]
 fn known_bugs_are_found() {

@@ -1,4 +1,6 @@
-//! `gossamer tree`: draws from which other node each node gets its data.
+//! `gossamer tree`: draws from which other node each node gets its data, and the MQTT relays below each.
+
+mod relays;
 
 use std::collections::BTreeMap;
 
@@ -32,6 +34,8 @@ struct Node {
     addr: String,
     /// The name of its machine, if it is known.
     name: Option<String>,
+    /// The MQTT relays below its broker, each followed by those below it.
+    relays: Vec<relays::Relay>,
 }
 
 pub(super) async fn run(common: &Common, args: args::Nodes) -> Result<(), Failure> {
@@ -54,7 +58,10 @@ pub(super) async fn run(common: &Common, args: args::Nodes) -> Result<(), Failur
             node.addr,
         ]
     }));
-    table::lines(&rows, &[2, 3, 4, 5]).iter().try_for_each(|line| show::line(line))
+    table::lines(&rows, &[2, 3, 4, 5])
+        .iter()
+        .chain(&relays::lines(&description))
+        .try_for_each(|line| show::line(line))
 }
 
 /// The connected nodes.
@@ -70,6 +77,7 @@ fn all(description: &Description) -> BTreeMap<u64, Node> {
         role: nodes::role(report),
         parent: Some(report.parent).filter(|parent| *parent != 0),
         depth: report.depth,
+        relays: relays::below(description, report.id),
         children: there().filter(|other| other.parent == report.id).count(),
         capacity: report.capacity,
         lag: log_index.saturating_sub(report.applied_index),
@@ -120,6 +128,7 @@ mod tests {
             role: if id == 1 { "leader" } else { "replica" },
             parent: Some(parent).filter(|parent| *parent != 0),
             depth: 0,
+            relays: Vec::new(),
             children: 0,
             capacity: 4,
             lag: 0,

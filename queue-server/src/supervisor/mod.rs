@@ -1,19 +1,23 @@
 //! An HTTP interface for programs that expect a supervisor of a tree of brokers. They ask which brokers there are, which one has the fewest
 //! clients, and whether one is gone.
 //!
-//! The answers come from the reports of the nodes. Brokers find each other without a supervisor, so `register`, `confirm` and `down` change
-//! nothing.
+//! The answers come from the reports of the nodes. Nobody proves a key here, so `register`, `confirm` and `down` change nothing. Relays make
+//! these calls at their machine's broker, which supervises them.
+
+mod spread;
 
 use std::collections::BTreeMap;
 
 use gossamer_proto::limits::STALL;
+use gossamer_proto::relays;
 use gossamer_proto::v1::{NodeReport, NodeState};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::{Method, Request, StatusCode};
 use serde::{Deserialize, Serialize};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
+pub(crate) use self::spread::Referrals;
 use crate::server::Server;
 
 /// Longest body of a request, in bytes.
@@ -26,17 +30,23 @@ pub(crate) type Answer = (StatusCode, &'static str, String);
 #[derive(Serialize)]
 struct Network {
     count: usize,
-    /// By the address of the node.
+    /// By the address of the node or relay.
     tree: BTreeMap<String, Broker>,
 }
 
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 struct Broker {
-    /// The node from which this one gets log and files. None for the leader.
+    /// The node from which this one gets log and files. None for the leader. Of a relay: its parent.
     father: Option<String>,
     sons: BTreeMap<String, Son>,
     is_full: bool,
+    /// Of a relay: the node at the top of its tree.
     id: u64,
+    /// `machine` or `relay`.
+    kind: &'static str,
+    /// The name of a relay's key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<String>,
     leader: bool,
     connected: bool,
     /// Where MQTT clients connect, if those of other machines can.
@@ -51,7 +61,7 @@ struct Broker {
 #[derive(Serialize)]
 struct Son {
     status: &'static str,
-    /// Milliseconds since the node was last heard.
+    /// Milliseconds since the node was last heard; 0 for a relay.
     time: u64,
 }
 
@@ -94,7 +104,7 @@ pub(crate) async fn answer(server: &Server, path: &str, request: Request<Incomin
             Ok(json) => (StatusCode::OK, "application/json", json),
             Err(error) => text(StatusCode::INTERNAL_SERVER_ERROR, error),
         },
-        (&Method::GET, "/broker") => match nodes.least_loaded("") {
+        (&Method::GET, "/broker") => match server.referrals.next(&nodes.0, Instant::now()) {
             Some(broker) => text(StatusCode::OK, broker),
             None => text(StatusCode::NOT_FOUND, "No available broker!"),
         },
@@ -152,6 +162,8 @@ impl Nodes {
                 is_full: report.capacity > 0 && sons.len() >= report.capacity as usize,
                 sons,
                 id: report.id,
+                kind: "machine",
+                key: None,
                 leader: report.leading,
                 connected: node.connected,
                 mqtt: Some(report.mqtt_addr.clone()).filter(|at| !at.is_empty()),
@@ -161,10 +173,36 @@ impl Nodes {
             };
             tree.insert(report.control_addr.clone(), broker);
         }
+        self.add_relays(&mut tree);
         Network { count: tree.len(), tree }
     }
 
-    /// The MQTT address of the connected broker with the fewest clients, other than `except`.
+    fn add_relays(&self, tree: &mut BTreeMap<String, Broker>) {
+        for (machine, relay) in relays::all(&self.0) {
+            // A relay names its own port, and must not hide a machine.
+            if tree.contains_key(&relay.addr) {
+                continue;
+            }
+            let father = if relay.parent.is_empty() { &machine.control_addr } else { &relay.parent };
+            if let Some(father) = tree.get_mut(father) {
+                father.sons.insert(relay.addr.clone(), Son { status: "CONFIRMED", time: 0 });
+            }
+            let broker = Broker {
+                father: Some(father.clone()),
+                is_full: relay.children >= relay.capacity,
+                id: machine.id,
+                kind: "relay",
+                key: Some(relay.name.clone()),
+                connected: true,
+                mqtt: (relay.mqtt_addr == relay.addr).then(|| relay.addr.clone()),
+                clients: relay.clients,
+                ..Broker::default()
+            };
+            tree.insert(relay.addr.clone(), broker);
+        }
+    }
+
+    /// The MQTT address of the connected machine with the fewest clients, other than `except`.
     fn least_loaded(&self, except: &str) -> Option<String> {
         let there = self.0.iter().filter(|node| node.connected).filter_map(|node| node.report.as_ref());
         let reached = there.filter(|report| !report.mqtt_addr.is_empty() && report.mqtt_addr != except);
@@ -176,7 +214,8 @@ impl Nodes {
         let is_it = |report: &NodeReport| report.mqtt_addr == id || report.control_addr == id;
         // A node that was replaced may have had the same address.
         let known = self.0.iter().filter(|node| node.report.as_ref().is_some_and(is_it));
-        known.map(|node| node.connected).max()
+        let is_relay = relays::all(&self.0).iter().any(|(_, relay)| relay.addr == id);
+        known.map(|node| node.connected).chain(is_relay.then_some(true)).max()
     }
 
     /// Names the father of a new broker.
