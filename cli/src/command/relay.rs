@@ -24,6 +24,11 @@ async fn run(common: &Common, relay: Relay) -> Result<(), Failure> {
                     gossamer key add NAME --topics FILTER";
         return Err(Failure::new(REFUSED, text));
     }
+    if trust.token().is_some() && common.token_file.is_none() && common.given_token()?.is_none() {
+        let text = "with your login, clients without a password would have your rights; give the relay a key of its own in \
+                    GOSSAMER_TOKEN: gossamer key add NAME --topics FILTER";
+        return Err(Failure::new(REFUSED, text));
+    }
     let client = client_of(common, queues, trust.clone())?;
     whereabouts::keep_searching(common, &client, &trust);
     let bound = relay::bind(relay.listen).await?;
