@@ -132,8 +132,13 @@ impl Cluster for Topics {
     }
 
     fn others(&self) -> BTreeSet<u64> {
-        let all = self.peers.all().into_iter().map(|(node, _)| node);
-        all.filter(|node| *node != self.node() && !self.catalogue.has_removed(*node)).collect()
+        // After a start, addresses are known only of nodes that run. The catalogue may still lack the last entries of the log.
+        let mut all: BTreeSet<u64> = self.peers.all().into_iter().map(|(node, _)| node).collect();
+        all.extend(self.catalogue.access().iter().flat_map(|access| access.keys.keys()));
+        let view = self.raft.view().borrow().clone();
+        all.extend(view.voters.iter().chain(&view.replicas));
+        all.retain(|node| *node != self.node() && !self.catalogue.has_removed(*node));
+        all
     }
 
     fn level(&self) -> u32 {

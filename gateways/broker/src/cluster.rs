@@ -26,7 +26,7 @@ pub trait Cluster: Send + Sync {
     /// The node on this machine.
     fn node(&self) -> u64;
 
-    /// The other nodes.
+    /// The other nodes, including those that are down: they may have sessions on their disks.
     fn others(&self) -> BTreeSet<u64>;
 
     /// The [level](gossamer_proto::level) of the cluster.

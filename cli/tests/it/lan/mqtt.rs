@@ -229,3 +229,31 @@ fn a_machine_dies() {
         assert_eq!(back.text(), numbers, "dies: {dies}");
     }
 }
+
+/// All machines stop, and then each runs alone and acknowledges a message. It knows no address of the others, and not all sessions.
+#[test]
+fn one_machine_at_a_time() {
+    let Some(lab) = lab(4) else { return };
+    let clients = start_cluster(&lab);
+    let mqtt = Mqtt::new(&lab, &clients, "thermo", &["--topics", "s/#"]);
+    mqtt.wait_ready();
+    let wait_for =
+        |host| wait("a broker", || (mqtt.publish(host, &["-t", "s/ready", "-n"]).code == 0).then_some(()));
+    let away = |name| ["-c", "-i", name, "-q", "1", "-t", "s/t"];
+    for host in MACHINES {
+        mqtt.take(host, &[&away(host)[..], &["-E"]].concat()).ok();
+    }
+    MACHINES.iter().for_each(|host| lab.end(host));
+    for host in MACHINES {
+        lab.up(host, &["--plain"]);
+        wait_for(host);
+        mqtt.publish(host, &["-q", "1", "-t", "s/t", "-m", host]).ok();
+        lab.end(host);
+    }
+    MACHINES.iter().for_each(|host| lab.up(host, &["--plain"]));
+    wait_for("h2");
+    for name in MACHINES {
+        let got = mqtt.take("h2", &[&away(name)[..], &["-C", "3", "-W", "30"]].concat()).ok().text();
+        assert_eq!(BTreeSet::from_iter(got.lines()), MACHINES.into(), "the session from {name}");
+    }
+}

@@ -34,9 +34,11 @@ pub(super) async fn run(context: Arc<BrokerContext>, cluster: Arc<dyn Cluster>, 
         context.state().close_inlet(node, is_doubtful, Instant::now());
         pause = if has_begun { RECONNECT_DELAYS.0 } else { (pause * 2).min(RECONNECT_DELAYS.1) };
         sleep(RECONNECT_DELAYS.0).await;
-        // A call of the other broker ends the pause.
+        // A call of the other broker ends the pause. Its address may become known a moment later.
         let called = context.state().inlet_wake(node);
-        let _ = timeout(pause - RECONNECT_DELAYS.0, called.notified()).await;
+        if timeout(pause - RECONNECT_DELAYS.0, called.notified()).await.is_ok() {
+            pause = RECONNECT_DELAYS.0;
+        }
     }
 }
 

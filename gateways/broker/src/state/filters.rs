@@ -18,7 +18,7 @@ const STORED_OVERHEAD_BYTES: usize = 24;
 const SPARE_CHANGE_BYTES: usize = 1 << 20;
 
 /// What a client has asked for with a filter.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Subscription {
     pub(super) options: SubscriptionOptions,
     /// The subscription id that the client chose; 0 if none.

@@ -12,7 +12,7 @@ use super::BrokerState;
 use super::links::{Outlet, Replaced};
 use super::shared::{Recipient, Subscriber};
 use crate::codec::packet::{Qos, SubscriptionOptions};
-use crate::topic::is_filter;
+use crate::topic::{is_filter, shared};
 
 /// Bytes of messages at which a batch for another broker is full.
 const MAX_BATCH_BYTES: usize = 256 << 10;
@@ -109,7 +109,8 @@ impl BrokerState {
             outlet.filters.remove(filter);
             return self.remove_subscriber(filter, Recipient::Node(node));
         }
-        if !is_filter(filter) {
+        // A broker that reconnects repeats all its filters.
+        if shared(filter).is_none() && outlet.filters.contains(filter) || !is_filter(filter) {
             return;
         }
         outlet.filters.insert(filter.to_owned());

@@ -216,6 +216,8 @@ impl BrokerState {
         for session in self.sessions.iter_mut().flatten() {
             let by = match session.connection() {
                 Some(connection) => Some(connection.account.by),
+                // After a power cut, this machine knows the latest keys only once the cluster runs again.
+                None if session.restored.as_ref().is_some_and(|restored| !restored.is_will_near) => None,
                 // The will of a copy is checked only once it is scheduled, because this machine may not know a new key yet.
                 None if session.will.as_ref().is_some_and(|will| will.due.is_some()) => session.key_number(),
                 None => None,

@@ -16,7 +16,7 @@ use gossamer_proto::v1;
 use tokio::time::Instant;
 
 use super::BrokerState;
-use super::filters::Subscription;
+use super::filters::{Filters, Subscription};
 use super::merge::mark_overtaken;
 use super::session::{CopyLacks, Location, Queued, Session};
 use super::stored::{expires, last_id_after_move, read_queue, received};
@@ -161,7 +161,7 @@ impl BrokerState {
         let own =
             known.and_then(|at| self.stored(at, CopyLacks::All, now)).filter(|own| rank(own) < rank(stored));
         if let (Some(at), Some(_)) = (known, &own) {
-            self.discard(at, now);
+            self.session(at)?.give_way();
         }
         let at = self.install(stored, Location::Away, now)?;
         if let Some(own) = own {
@@ -234,7 +234,7 @@ impl BrokerState {
         now: Instant,
     ) -> Option<u32> {
         let (here, known) = (self.node, self.clients.get(stored.client.as_str()).copied());
-        let mut live = Vec::new();
+        let (mut live, mut filters) = (Vec::new(), Filters::default());
         if let Some(at) = known {
             let session = self.session(at)?;
             // Between two sessions with the same epoch, one whose client is connected wins. Otherwise an original beats a copy, and a later
@@ -264,6 +264,8 @@ impl BrokerState {
             let bytes: usize = live.iter().map(|queued: &Queued| queued.message.bytes()).sum();
             session.bytes -= bytes;
             self.queued -= bytes;
+            // The new session gets the same slot, so its filters can stay routed.
+            filters = self.take_same_filters(at, stored);
             self.discard(at, now);
             if is_earlier {
                 live.clear();
@@ -279,6 +281,7 @@ impl BrokerState {
             relayed: stored.relayed,
             continues: Some(stored.continues).filter(|epoch| *epoch > 0),
             may_be_saved: true,
+            filters,
             expires: expires(stored, now).filter(|_| is_copy),
             version: stored.version,
             expiry_s: stored.expiry_s.min(TOPIC_SESSION_S),
@@ -316,6 +319,13 @@ impl BrokerState {
         self.merge(at, live);
         self.merge(at, earlier);
         Some(at)
+    }
+}
+
+impl Session {
+    /// Lets [`BrokerState::install`] replace it with any session, and take over none of its messages.
+    pub(super) fn give_way(&mut self) {
+        self.epoch = 0;
     }
 }
 

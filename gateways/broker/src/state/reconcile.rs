@@ -32,6 +32,8 @@ pub(super) struct Restored {
     wanted_by: Option<u64>,
     /// Whether it is on its way there, and has absorbed nothing since.
     pub(super) is_offered: bool,
+    /// Whether its will is about to be published.
+    pub(super) is_will_near: bool,
 }
 
 impl Session {
@@ -168,7 +170,9 @@ impl BrokerState {
         }
         let (will, keeper, former) = (session.will.take(), session.keeper, session.former.clone());
         let Some(own) = self.stored(at, CopyLacks::All, now) else { return };
-        self.discard(at, now);
+        if let Some(session) = self.session(at) {
+            session.give_way();
+        }
         let Some(at) = self.install_restored(other, now) else { return };
         self.absorb(at, &own, now);
         let Some(session) = self.session(at) else { return };

@@ -42,7 +42,6 @@ pub(super) struct SavedSession {
     epoch: u64,
     has_will: bool,
     lasts: bool,
-    filter_digest: u64,
     /// The ids of its messages, and whether each is overtaken.
     queue: Vec<((u64, u64), bool)>,
     /// Since when the session is no longer here.
@@ -117,11 +116,7 @@ impl BrokerState {
             Some(Some(changed)) if is_known && saved.lasts => {
                 session.store_filters(changed.iter(), &mut stored)
             }
-            // A copy is replaced each time that its client connects, usually with the same filters.
-            Some(None)
-                if saved.filter_digest == stored.filter_digest
-                    && saved.epoch >= session.began
-                    && !stored.owes_kept => {}
+
             Some(_) => {
                 change.all_filters = true;
                 session.store_filters(session.filters.keys(), &mut stored);
@@ -145,8 +140,7 @@ impl BrokerState {
             let list = if flight.queued.is_some() { &mut change.packets } else { &mut change.released };
             list.push(flight.id.into());
         }
-        (saved.fingerprint, saved.epoch, saved.filter_digest) =
-            (fingerprint, session.epoch, stored.filter_digest);
+        (saved.fingerprint, saved.epoch) = (fingerprint, session.epoch);
         (saved.has_will, saved.lasts) = (stored.has_will, session.lasts());
         Some(v1::SessionChange { session: Some(stored), ..change })
     }

@@ -9,7 +9,7 @@ use gossamer_proto::limits::{
 use gossamer_proto::{level, v1};
 use tokio::time::Instant;
 
-use super::filters::{Subscription, filter_memory, subscription_memory};
+use super::filters::{Filters, Subscription, filter_memory, subscription_memory};
 use super::moves::Changes;
 use super::session::{CopyLacks, Queued};
 use super::shared::{Group, Recipient, Subscriber};
@@ -113,12 +113,37 @@ impl BrokerState {
         self.await_copy(at, ticket);
     }
 
+    /// Takes the filters out of a session that is being replaced, as far as `next` has them, too. They stay routed. A session is replaced
+    /// each time that its client connects, and routing all filters anew would keep every broker busy.
+    pub(super) fn take_same_filters(&mut self, at: u32, next: &v1::StoredSession) -> Filters {
+        let Some(session) = self.session(at) else { return Filters::default() };
+        let (mut filters, is_copy) = (std::mem::take(&mut session.filters), session.is_copy());
+        // Both are sorted.
+        let mut next = next.filters.iter().map(|stored| &stored.filter).peekable();
+        let ends = |filter: &&String| {
+            while next.next_if(|next| next < filter).is_some() {}
+            // Whether a shared filter is routed depends on the role of the session.
+            next.peek() != Some(filter) || shared(filter).is_some()
+        };
+        for filter in Vec::from_iter(filters.keys().filter(ends).cloned()) {
+            filters.remove(&filter);
+            self.unroute(at, &filter, is_copy);
+        }
+        filters
+    }
+
     /// Adds filters from another broker or from the disk to a session.
     pub(super) fn install_filters(&mut self, at: u32, filters: &[v1::StoredFilter], now: Instant) {
         let unix_ms = self.clock.unix_ms(now);
         for stored in filters {
             let Some(subscription) = Subscription::of_wire(stored, unix_ms) else { continue };
-            self.add_filter(at, &stored.filter, subscription);
+            if stored.owes_kept
+                || self
+                    .session(at)
+                    .is_some_and(|session| session.filters.get(&stored.filter) != Some(subscription))
+            {
+                self.add_filter(at, &stored.filter, subscription);
+            }
             if let Some(session) = self.session(at).filter(|_| stored.owes_kept) {
                 session.owed.insert(stored.filter.clone());
             }

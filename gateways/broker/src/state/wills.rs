@@ -194,6 +194,9 @@ impl BrokerState {
             if !has_majority || !session.is_reconciled(&running) {
                 session.postpone_will(now + RECONNECT_GRACE_PERIOD);
             }
+            if let (Some(restored), Some(will)) = (&mut session.restored, &session.will) {
+                restored.is_will_near = will.due < Some(now + RECONNECT_GRACE_PERIOD / 2);
+            }
         }
     }
 

@@ -94,6 +94,10 @@ fn missed_change() {
     mesh.at(1).finish_copying(2, &copies[&2], None, now);
     client.subscribe(&mut mesh, "b", Qos::Least);
     assert_eq!(Vec::from_iter(mesh.at(2).wanted.keys()), ["b"]);
+    let changes = mesh.at(2).changes();
+    mesh.connect(1, "x", 60);
+    mesh.settle();
+    assert_eq!(mesh.at(2).changes(), changes, "a new copy with the same filters concerns no other broker");
 }
 
 /// Each broker tells its own figures, at once and when they have changed. They are not saved, and `#` does not match them.
