@@ -1,12 +1,16 @@
 //! Runs the plans of `put -r`, `get -r`, `sync` and `rescue`, and prints what happens: progress, events, and one line that sums it up.
 
 use std::fmt::Display;
+use std::fmt::Display;
+use std::path::Path;
 use std::sync::Arc;
 
 use gossamer_client::{Client, Progress};
 use gossamer_sync::{
-    CopyProgress, Direction, Event, Exclude, ExcludeError, Failures, Options, Origin, Pair, Plan, Step, Tally,
+    CopyProgress, Direction, Event, Exclude, ExcludeError, Failures, Options, Origin, Pair, Plan, Step,
+    Tally, exclude_list,
 };
+use gossamer_world::text_file;
 use rustix::io::Errno;
 use serde::Serialize;
 
@@ -53,9 +57,25 @@ struct Outcome<'a> {
     failures: Vec<FailureJson<'a>>,
 }
 
+/// Largest file of `--exclude-from`: some 50,000 paths.
+const MAX_EXCLUDE_LIST_BYTES: usize = 4 << 20;
+
+fn read_exclude_list(file: &Path) -> Result<Vec<String>, Failure> {
+    let refused =
+        |why: &dyn Display| Failure::new(USAGE, format!("--exclude-from {}: {why}", file.display()));
+    let bytes = text_file::bytes(file, MAX_EXCLUDE_LIST_BYTES).map_err(|why| refused(&why))?;
+    let text =
+        text_file::text(&bytes).map_err(|why| refused(&format!("{why}; save it as UTF-8, not as ANSI")))?;
+    exclude_list(&text).map_err(|why| refused(&why))
+}
+
 impl<'a> Copier<'a> {
     pub(crate) fn new(common: &'a Common, choice: &Choice) -> Result<Self, Failure> {
-        let exclude = Exclude::new(&choice.exclude).map_err(|error| match error {
+        let mut patterns = choice.exclude.clone();
+        for file in &choice.exclude_from {
+            patterns.extend(read_exclude_list(file)?);
+        }
+        let exclude = Exclude::new(&patterns).map_err(|error| match error {
             ExcludeError::Empty => Failure::new(USAGE, format!("--exclude: {error}")),
             ExcludeError::Pattern(..) => Failure::new(USAGE, format!("--exclude {error}")),
         })?;

@@ -1,6 +1,9 @@
 //! Patterns for what is left out.
 
+use std::collections::HashMap;
 use std::path::Path;
+
+use gossamer_client::folders::last_part;
 
 use crate::walk::plain;
 use crate::{Pair, Pattern};
@@ -8,7 +11,9 @@ use crate::{Pair, Pattern};
 /// A list of patterns. What matches one of them is treated as if it were on neither side.
 #[derive(Clone, Debug, Default)]
 pub struct Exclude {
-    rules: Vec<Rule>,
+    with_wildcards: Vec<Rule>,
+    /// The other rules, by their text. A list may name thousands of files.
+    literal: HashMap<String, Vec<Rule>>,
     /// Patterns with a slash before their end, as they were typed.
     paths: Vec<String>,
 }
@@ -36,35 +41,42 @@ pub enum ExcludeError {
 impl Exclude {
     /// Parses patterns as they were typed.
     pub fn new(patterns: &[String]) -> Result<Self, ExcludeError> {
-        let rule = |text: &String| {
-            // A script may add one slash to another, as in "$FOLDER/".
-            let (text, folders_only) = (text.trim_end_matches('/'), text.ends_with('/'));
-            // With a slash at its beginning a pattern matches the path, even if it has no other slash.
-            let (text, is_path) = match text.strip_prefix('/').or_else(|| text.strip_prefix("./")) {
-                Some(path) => (path, true),
-                None => (text, text.contains('/')),
-            };
-            if text.is_empty() {
-                return Err(ExcludeError::Empty);
-            }
-            let pattern =
-                Pattern::new(text).map_err(|error| ExcludeError::Pattern(text.to_owned(), error))?;
-            Ok(Rule { pattern, is_path, folders_only })
-        };
         let paths =
             patterns.iter().filter(|text| text.trim_end_matches('/').contains('/')).cloned().collect();
-        Ok(Exclude { rules: patterns.iter().map(rule).collect::<Result<_, _>>()?, paths })
+        let mut exclude = Exclude { paths, ..Exclude::default() };
+        patterns.iter().try_for_each(|text| exclude.add(text))?;
+        Ok(exclude)
+    }
+
+    fn add(&mut self, text: &str) -> Result<(), ExcludeError> {
+        // A script may add one slash to another, as in "$FOLDER/".
+        let (text, folders_only) = (text.trim_end_matches('/'), text.ends_with('/'));
+        // With a slash at its beginning a pattern matches the path, even if it has no other slash.
+        let (text, is_path) = match text.strip_prefix('/').or_else(|| text.strip_prefix("./")) {
+            Some(path) => (path, true),
+            None => (text, text.contains('/')),
+        };
+        if text.is_empty() {
+            return Err(ExcludeError::Empty);
+        }
+        let pattern = Pattern::new(text).map_err(|error| ExcludeError::Pattern(text.to_owned(), error))?;
+        let rules = match text.contains(['*', '?', '[']) {
+            true => &mut self.with_wildcards,
+            false => self.literal.entry(text.to_owned()).or_default(),
+        };
+        rules.push(Rule { pattern, is_path, folders_only });
+        Ok(())
     }
 
     /// Adds rules for patterns that begin with the path of the folder itself, such as `./photos/cache`, `/srv/photos/cache` or
     /// `:trips/photos/cache`. The new rules are relative to the folder.
     pub fn of(&self, pair: &Pair) -> Exclude {
         let explicit = self.paths.iter().filter(|text| is_explicit(text));
-        let more = explicit.filter_map(|text| inside(text, pair)).map(|path| format!("/{path}"));
-        let more: Vec<String> = more.collect();
         let mut all = self.clone();
-        // The part of a pattern that is inside need not be a valid pattern by itself.
-        all.rules.extend(Exclude::new(&more).map(|more| more.rules).unwrap_or_default());
+        for path in explicit.filter_map(|text| inside(text, pair)) {
+            // The part of a pattern that is inside need not be a valid pattern by itself.
+            let _ = all.add(&format!("/{path}"));
+        }
         all
     }
 
@@ -77,14 +89,16 @@ impl Exclude {
 
     /// Whether this path, or a folder above it, is left out.
     pub(crate) fn fits(&self, path: &str) -> bool {
-        if self.rules.is_empty() {
+        if self.with_wildcards.is_empty() && self.literal.is_empty() {
             return false;
         }
         let folders = path.match_indices('/').map(|(at, _)| (&path[..at], true));
         let itself = (!path.ends_with('/')).then_some((path, false));
-        folders
-            .chain(itself)
-            .any(|(path, is_folder)| self.rules.iter().any(|rule| rule.fits(path, is_folder)))
+        folders.chain(itself).any(|(path, is_folder)| {
+            let literal =
+                [path, last_part(path)].into_iter().filter_map(|text| self.literal.get(text)).flatten();
+            literal.chain(&self.with_wildcards).any(|rule| rule.fits(path, is_folder))
+        })
     }
 }
 
@@ -112,7 +126,7 @@ fn inside(text: &str, pair: &Pair) -> Option<String> {
 
 impl Rule {
     fn fits(&self, path: &str, is_folder: bool) -> bool {
-        let subject = if self.is_path { path } else { path.rsplit('/').next().unwrap_or(path) };
+        let subject = if self.is_path { path } else { last_part(path) };
         (is_folder || !self.folders_only) && self.pattern.fits(subject)
     }
 }

@@ -67,6 +67,9 @@ pub(crate) struct Choice {
     /// Skip files that match (may be given several times), e.g. '*.tmp' or target/
     #[arg(long, value_name = "PATTERN")]
     pub(crate) exclude: Vec<String>,
+    /// Read such patterns from a file, one in each line; `-` is standard input
+    #[arg(long, value_name = "FILE")]
+    pub(crate) exclude_from: Vec<PathBuf>,
     /// Only show what would be done
     #[arg(short = 'n', long)]
     pub(crate) dry_run: bool,

@@ -8,6 +8,7 @@
 //! - [`mqtt`]: packets of MQTT clients; [`journal`], [`saved`]: what their broker has saved
 //! - [`relay`]: frames between MQTT relays
 //! - [`body`], [`document`], [`header`]: requests of S3 clients and browsers
+//! - [`exclude_list`]: files of `--exclude-from`
 //! - [`fstab`]: what a machine reports about its mounts; [`certificate`]: files with certificates and keys
 //! - [`neighbour`]: ARP and neighbour discovery
 //! - `libfuzzer/`: one program for each target, which only cargo-fuzz builds; the script `run` runs them
@@ -32,6 +33,7 @@ pub mod datagram;
 pub mod disk;
 pub mod document;
 pub mod drip;
+pub mod exclude_list;
 pub mod extent;
 pub mod frames;
 pub mod fstab;
@@ -65,6 +67,7 @@ pub const TARGETS: [FuzzTarget; 27] = [
     ("datagram", datagram::run),
     ("document", document::run),
     ("drip", drip::run),
+    ("exclude_list", exclude_list::run),
     ("extent", extent::run),
     ("frames", frames::run),
     ("fstab", fstab::run),
