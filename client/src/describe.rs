@@ -274,6 +274,7 @@ fn merge(description: &mut Description, other: Description) {
     }
     let id = |state: &NodeState| state.report.as_ref().map_or(0, |report| report.id);
     description.known_index = description.known_index.max(other.known_index);
+    description.remembered_names.extend(other.remembered_names);
     for state in other.nodes {
         match description.nodes.iter_mut().find(|known| id(known) == id(&state)) {
             Some(known) if (known.connected, state.age_ms) >= (state.connected, known.age_ms) => {}

@@ -346,7 +346,7 @@ mod tests {
     /// Voters that are silent or have diverged have to be named as lost; those with older copies come back.
     #[test]
     fn who_is_lost() {
-        let voter = |barred| SilentVoter { id: 1, addr: None, barred };
+        let voter = |barred| SilentVoter { id: 1, label: String::new(), addr: None, barred };
         let [silent, suspended, diverged] =
             [Barred::NotBarred, Barred::Suspended, Barred::Diverged].map(voter);
         assert_eq!([&silent, &suspended, &diverged].map(is_lost), [true, false, true]);

@@ -23,38 +23,45 @@ groups:
         labels: {severity: warning}
         annotations: {summary: '`gossamer status` has a warning ({{ $labels.about }})'}
       - alert: GossamerCannotStore
-        expr: gossamer_node_can_store == 0
+        expr: (gossamer_node_can_store == 0)
+          * on (job, instance, node) group_left (machine) gossamer_node_machine_info
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: 'The disk of node {{ $labels.node }} is full, hangs or fails'}
+        annotations: {summary: 'The disk of node {{ $labels.node }} ({{ $labels.machine }}) is full, hangs or fails'}
       - alert: GossamerNodeSilent
-        expr: max by (job, node) (gossamer_node_up) == 0
+        expr: max by (job, node, machine) (gossamer_node_machine_info)
+          and on (job, node) max by (job, node) (gossamer_node_up) == 0
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: 'No queue server hears node {{ $labels.node }}'}
+        annotations: {summary: 'No queue server hears node {{ $labels.node }} ({{ $labels.machine }})'}
       - alert: GossamerCopiesMissing
-        expr: gossamer_node_missing_chunks > 0
+        expr: (gossamer_node_missing_chunks > 0)
+          * on (job, instance, node) group_left (machine) gossamer_node_machine_info
         for: 15m
         labels: {severity: warning}
-        annotations: {summary: 'Node {{ $labels.node }} lacks chunks'}
+        annotations: {summary: 'Node {{ $labels.node }} ({{ $labels.machine }}) lacks chunks'}
       - alert: GossamerNodeBehind
-        expr: gossamer_node_lag_entries > 1000
+        expr: (gossamer_node_lag_entries > 1000)
+          * on (job, instance, node) group_left (machine) gossamer_node_machine_info
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: 'Node {{ $labels.node }} is behind the log'}
+        annotations: {summary: 'Node {{ $labels.node }} ({{ $labels.machine }}) is behind the log'}
       - alert: GossamerDiskFills
-        expr: gossamer_node_disk_free_bytes / gossamer_node_disk_size_bytes < 0.1
+        expr: (gossamer_node_disk_free_bytes / gossamer_node_disk_size_bytes < 0.1)
+          * on (job, instance, node) group_left (machine) gossamer_node_machine_info
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: 'Less than a tenth of the disk of node {{ $labels.node }} is free'}
+        annotations: {summary: 'Less than a tenth of the disk of node {{ $labels.node }} ({{ $labels.machine }}) is free'}
       - alert: GossamerDiskForgets
-        expr: increase(gossamer_node_bad_found_total[1d]) > 0
+        expr: (increase(gossamer_node_bad_found_total[1d]) > 0)
+          * on (job, instance, node) group_left (machine) gossamer_node_machine_info
         labels: {severity: warning}
-        annotations: {summary: 'The disk of node {{ $labels.node }} has returned damaged data'}
+        annotations: {summary: 'The disk of node {{ $labels.node }} ({{ $labels.machine }}) has returned damaged data'}
       - alert: GossamerNotReread
-        expr: time() - gossamer_node_last_scrub_timestamp_seconds > 14 * 86400
+        expr: (time() - gossamer_node_last_scrub_timestamp_seconds > 14 * 86400)
+          * on (job, instance, node) group_left (machine) gossamer_node_machine_info
         labels: {severity: warning}
-        annotations: {summary: 'Node {{ $labels.node }} has not checked its data for two weeks'}
+        annotations: {summary: 'Node {{ $labels.node }} ({{ $labels.machine }}) has not checked its data for two weeks'}
       - alert: GossamerDiskSlow
         expr: histogram_quantile(0.99, rate(gossamer_disk_sync_duration_seconds_bucket[5m])) > 1
         for: 15m

@@ -13,7 +13,7 @@
 //! - `access`: keys and tokens of a cluster's members, as the log has them
 //! - [`trust`]: which machines are admitted; `proof`: how a connection begins; `admission`: how it ends when its machine is removed
 //! - [`epoch`]: which members belong together after a recovery; `founding`: tells a new cluster from an upgraded one
-//! - [`health`]: whether a cluster works, and what to look at; [`size`]: sizes in its messages
+//! - [`health`]: whether a cluster works, and what to look at; [`size`], [`machine_names`]: sizes and nodes in its messages
 //! - [`outage`]: what a cluster without a leader lacks; [`standing`]: what a starting server still waits for
 //! - [`known_voters`]: what is remembered of voters, so that a folder that was set back is noticed; `hashed`: messages in files
 //! - [`status`]: converts failures to and from `tonic::Status`
@@ -59,6 +59,7 @@ mod idle;
 pub mod known_voters;
 pub mod listener;
 pub mod machine_key;
+pub mod machine_names;
 pub mod networks;
 pub mod operation;
 pub mod outage;

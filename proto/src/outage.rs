@@ -9,6 +9,7 @@ mod words;
 use std::time::Duration;
 
 use crate::limits::{CALM_BEAT, SILENCE};
+use crate::machine_names::MachineNames;
 use crate::v1::{Barred, Description, NodeReport, NodeState};
 
 /// A node that was not heard for this long counts as silent, whatever its heartbeat interval: the queues give it no more tasks.
@@ -48,6 +49,8 @@ pub enum Outage {
 pub struct SilentVoter {
     /// Its id.
     pub id: u64,
+    /// What messages call it.
+    pub label: String,
     /// Its last known address; `None` if the queue server has not heard it since it started.
     pub addr: Option<String>,
     /// Why the node takes no part, if it said so. A node with an older copy of its folder comes back by itself, but only while it runs.
@@ -71,6 +74,7 @@ impl Outage {
         let state = |id: u64| {
             description.nodes.iter().find(|state| state.report.as_ref().is_some_and(|report| report.id == id))
         };
+        let names = MachineNames::of(description);
         let silent: Vec<SilentVoter> = best
             .voters
             .iter()
@@ -83,7 +87,7 @@ impl Outage {
                     Barred::Suspended if !state.is_some_and(is_lately) => Barred::NotBarred,
                     barred => barred,
                 };
-                SilentVoter { id, addr, barred }
+                SilentVoter { id, label: names.node(id), addr, barred }
             })
             .collect();
         let voters = best.voters.len();

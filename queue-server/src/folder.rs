@@ -1,6 +1,7 @@
 //! The queue server's folder: a lock, a format, which cluster it serves, which of its recoveries are ignored, and what is remembered of its
-//! voters. Nothing else is ever kept.
+//! voters and machines. Nothing else is ever kept.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -15,6 +16,8 @@ const FORMAT: u32 = 1;
 
 /// File with the epochs of recoveries that are ignored, one per line.
 const IGNORED_FILE: &str = "ignored";
+/// File with the id of a node and the name of its machine in each line.
+const NAMES_FILE: &str = "names";
 
 /// Why the folder cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -101,6 +104,18 @@ impl Folder {
     /// Stores the facts about the cluster's voters.
     pub(crate) fn write_voters(&self, voters: &KnownVoters) -> Result<(), FolderError> {
         self.write(known_voters::FILE, &voters.to_file())
+    }
+
+    /// Reads the names of machines, as far as the file can be read.
+    pub(crate) fn machine_names(&self) -> BTreeMap<u64, String> {
+        let text = self.read(NAMES_FILE).ok().flatten().unwrap_or_default();
+        let pairs = text.lines().filter_map(|line| line.split_once(' '));
+        pairs.filter_map(|(node, name)| Some((node.parse().ok()?, name.to_owned()))).collect()
+    }
+
+    pub(crate) fn write_machine_names(&self, names: &BTreeMap<u64, String>) -> Result<(), FolderError> {
+        let lines: Vec<String> = names.iter().map(|(node, name)| format!("{node} {name}\n")).collect();
+        self.write(NAMES_FILE, lines.concat().as_bytes())
     }
 
     /// Reads the epochs of the ignored recoveries. Returns none if the file is unreadable: the queue server can start without them.

@@ -4,7 +4,7 @@
 //! - [`queue`]: both queues as a pure state machine; `dispatcher`: one lock around it, and the outboxes of all streams
 //! - `client_service`: the gRPC service for clients; `node_service`: the gRPC service for nodes
 //! - `outbox`: messages that wait to be sent on a stream; `request_memory`: the limit for those that arrive
-//! - `nodes`: what nodes have reported; `clock`: what their clocks show; `voters`: what is remembered of voters
+//! - `nodes`: what nodes have reported; `clock`: what their clocks show; `voters`, `machine_names`: what is remembered of them
 //! - `founding`: which cluster this is, and who may found it; `recoveries`: whether the queue server follows a recovery
 //! - `refused_members`: the queue servers of members that were refused because of a recovery
 //! - `probe`: finds out whether reads and writes succeed
@@ -35,6 +35,7 @@ mod former_token;
 mod founding;
 mod guest;
 mod http;
+mod machine_names;
 mod metrics;
 mod node_service;
 mod nodes;
@@ -68,6 +69,7 @@ use crate::client_service::ClientService;
 use crate::dispatcher::Dispatcher;
 use crate::folder::Folder;
 use crate::founding::Founding;
+use crate::machine_names::RememberedNames;
 use crate::node_service::NodeService;
 use crate::probe::{Prober, Verdicts};
 use crate::queue::Queue;
@@ -119,9 +121,10 @@ async fn open_and_serve(
         let (folder, cluster) = Folder::open(&world, &dir)?;
         let folder = Arc::new(folder);
         let recoveries = Recoveries::new(world.clone(), folder.clone(), leaderless);
-        Ok::<_, FolderError>((folder.clone(), cluster, Voters::new(world, folder), recoveries))
+        let machine_names = RememberedNames::read(folder.clone());
+        Ok::<_, FolderError>((folder.clone(), cluster, Voters::new(world, folder), machine_names, recoveries))
     };
-    let (folder, cluster, voters, recoveries) = config.world.blocking.run(open).await?;
+    let (folder, cluster, voters, machine_names, recoveries) = config.world.blocking.run(open).await?;
     let now = Instant::now();
     // However this call returns, all streams end, so that none outlives the folder's lock.
     let shutdown = shutdown.child_token();
@@ -149,6 +152,7 @@ async fn open_and_serve(
             now + config.grace,
         )?,
         voters,
+        machine_names,
         recoveries,
         referrals: supervisor::Referrals::default(),
         refused_members: RefusedMembers::new(config.leaders_beside),
@@ -194,6 +198,7 @@ async fn open_and_serve(
         result = Box::pin(serve) => result,
         () = tick(&server) => Ok(()),
         () = server.voters.write_changes() => Ok(()),
+        () = server.machine_names.write_changes(&server.world) => Ok(()),
         () = token::follow(&trust, told) => Ok(()),
         () = ready::wait(&server, &config.standing) => Ok(()),
         () = Box::pin(http::send_samples(&server)) => Ok(()),

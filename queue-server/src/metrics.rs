@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use gossamer_proto::disk::DiskState;
 use gossamer_proto::health::{About, Health, Severity};
+use gossamer_proto::machine_names::MachineNames;
 use gossamer_proto::outage::{best_informed, is_heard, replicas};
 use gossamer_proto::v1::{Description, NodeReport};
 use gossamer_world::metrics::Scrape;
@@ -141,8 +142,17 @@ fn nodes(scrape: &mut Scrape, description: &Description) {
     let all: BTreeSet<u64> =
         voters.chain(replicas(description)).chain(heard.iter().map(|report| report.id)).collect();
     let up = |id: &u64| (label(*id), u64::from(heard.iter().any(|report| report.id == *id)));
-    let help = "Whether the node is connected. Other nodes have no further metrics.";
+    let help = "Whether the node is connected. Of other nodes, only the machine is known.";
     scrape.numbers("node_up", help, all.iter().map(up));
+    let names = MachineNames::of(description);
+    let machine = |id: &u64| {
+        (vec![("node", id.to_string()), ("machine", names.get(*id).unwrap_or("unknown").to_owned())], 1)
+    };
+    scrape.numbers(
+        "node_machine_info",
+        "Always 1; the name of its machine is a label.",
+        all.iter().map(machine),
+    );
     let newest = heard.iter().map(|report| report.last_log_index).max().unwrap_or(0);
     let lag = |report: &&NodeReport| (label(report.id), newest.saturating_sub(report.applied_index));
     scrape.numbers("node_lag_entries", "Log entries that it has not applied yet.", heard.iter().map(lag));

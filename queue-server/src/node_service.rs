@@ -114,7 +114,9 @@ impl Work for NodeService {
         let ended = self.0.shutdown.child_token();
         let (epoch, takes_part) = (hello.epoch, takes_part(&hello));
         let voter = hello.report.as_ref().and_then(|report| KnownVoter::of(report, epoch));
+        let report = hello.report.clone();
         let (session, out) = self.0.dispatcher.register_node(hello, key, ended.clone())?;
+        report.iter().for_each(|report| self.0.machine_names.learn(report));
         if takes_part && self.0.founding.cluster().is_some_and(|ours| ours.epoch != epoch) {
             // The queue server has followed a recovery since the hello was checked. That ended the sessions of the former epoch, but may
             // have missed this one.

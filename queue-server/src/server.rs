@@ -22,6 +22,7 @@ use tonic::metadata::MetadataMap;
 use crate::dispatcher::Dispatcher;
 use crate::founding::Founding;
 use crate::http::Pages;
+use crate::machine_names::RememberedNames;
 use crate::probe::Verdicts;
 use crate::queue::{ClientId, Queue, Submission};
 use crate::recent::RecentAddresses;
@@ -37,6 +38,7 @@ pub(crate) struct Server {
     pub(crate) dispatcher: Dispatcher,
     pub(crate) founding: Founding,
     pub(crate) voters: Voters,
+    pub(crate) machine_names: RememberedNames,
     pub(crate) referrals: Referrals,
     pub(crate) recoveries: Recoveries,
     pub(crate) refused_members: RefusedMembers,
@@ -85,6 +87,7 @@ impl Server {
             cluster_name: cluster.map(|cluster| cluster.name).unwrap_or_default(),
             node_starting: nodes.is_empty() && (self.is_node_starting)(),
             nodes,
+            remembered_names: self.machine_names.all().into_iter().collect(),
             queue: Some(queue),
             known_index: state.nodes.known_index(),
             insecure: self.insecure,

@@ -26,8 +26,8 @@ pub(crate) struct Nodes {
 
 #[derive(Args, Debug)]
 pub(crate) struct Recover {
-    /// Voting machines that are lost for ever: ids or addresses, with commas
-    #[arg(long, value_name = "ID|ADDR", value_delimiter = ',')]
+    /// Voting machines that are lost for ever: names, ids or addresses, with commas
+    #[arg(long, value_name = "NAME|ID|ADDR", value_delimiter = ',')]
     pub(crate) lost: Vec<String>,
     /// Do not ask
     #[arg(short, long, requires = "lost")]

@@ -349,7 +349,7 @@ pub(crate) enum Command {
     #[command(
         disable_help_subcommand = true,
         args_conflicts_with_subcommands = true,
-        override_usage = "gossamer node [OPTIONS]\n       gossamer node remove ID",
+        override_usage = "gossamer node [OPTIONS]\n       gossamer node remove NAME|ID",
         after_help = "Examples:\n  gossamer node --queue 127.0.0.1:4068 --dir /srv/gossamer\n  gossamer node remove 5\n\n\
         Without a subcommand it runs a node."
     )]

@@ -172,7 +172,7 @@ pub(crate) struct Queue {
 #[derive(Subcommand, Debug)]
 pub(crate) enum NodeAction {
     /// Remove a node from the cluster for good
-    #[command(after_help = "Examples:\n  gossamer node remove 5\n  gossamer node remove 5 --yes\n\n\
+    #[command(after_help = "Examples:\n  gossamer node remove pc3\n  gossamer node remove 5 --yes\n\n\
         If the node votes, a replica takes over its vote. If no replica is ready, you are asked to confirm that fewer \
         nodes vote.\n\
         The node's data folder cannot join again; with an empty one and `gossamer up --token ...` the machine joins as a new node.")]
@@ -181,8 +181,9 @@ pub(crate) enum NodeAction {
 
 #[derive(Args, Debug)]
 pub(crate) struct RemoveNode {
-    /// The node, as `gossamer nodes` prints it
-    pub(crate) id: u64,
+    /// The name of the machine or the id of the node, as `gossamer nodes` prints them
+    #[arg(value_name = "NAME|ID")]
+    pub(crate) node: String,
     /// Even if fewer nodes vote afterwards
     #[arg(long)]
     pub(crate) yes: bool,

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use gossamer_client::{AskError, Client, Kind, LastingEffect, Target, best_informed};
+use gossamer_proto::machine_names::MachineNames;
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::setting::TextSetting;
 use gossamer_proto::v1::{NotedChange, change_login::Change, command};
@@ -83,9 +84,14 @@ impl Report {
         let members = best_informed(&described)
             .into_iter()
             .flat_map(|best| best.voters.iter().chain(&best.replicas).chain(&best.further));
+        let names = MachineNames::of(&described);
         let machines = members.filter(|id| Some(**id) != leaving).map(|id| {
             let report = described.nodes.iter().flat_map(|node| &node.report).find(|report| report.id == *id);
-            format!("node {id} at {}", report.map_or("an unknown address", |report| &report.control_addr))
+            format!(
+                "{} at {}",
+                names.node(*id),
+                report.map_or("an unknown address", |report| &report.control_addr)
+            )
         });
         self.add("Members get every new token. Remove those that are not yours with `gossamer node remove --stolen`:", machines.collect());
 

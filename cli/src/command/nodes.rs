@@ -1,7 +1,8 @@
 //! `gossamer nodes`: lists the nodes.
 
-use gossamer_client::{best_informed, is_incomplete};
+use gossamer_client::{Client, best_informed, is_incomplete};
 use gossamer_proto::health::{INCOMPLETE, SILENCE_TIMEOUT_MS};
+use gossamer_proto::machine_names::MachineNames;
 use gossamer_proto::outage::replicas;
 use gossamer_proto::v1::{Barred, NodeReport, NodeState, Role};
 use serde::Serialize;
@@ -83,6 +84,7 @@ impl Node {
         if verbose {
             row.extend([self.pid.to_string(), self.version.clone()]);
         }
+        row.push(self.name.clone().unwrap_or_else(|| "-".to_owned()));
         row
     }
 }
@@ -103,7 +105,13 @@ pub(super) fn host_name(report: &NodeReport) -> Option<String> {
     Some(report.host_name.clone()).filter(|name| !name.is_empty())
 }
 
-/// Column headings; the last two columns are shown with `-v` only.
+/// Asks the cluster for the names of its machines.
+pub(super) async fn names(client: &Client) -> Result<MachineNames, Failure> {
+    let description = client.describe().await.map_err(|error| Failure::client(error.kind(), &error))?;
+    Ok(MachineNames::of(&description))
+}
+
+/// Column headings; the last two columns are shown with `-v` only. The name follows them, because scripts count columns.
 const HEADINGS: [&str; 10] =
     ["ID", "ROLE", "ADDRESS", "LAG", "READS", "MISSING", "STORED", "FREE", "PID", "VERSION"];
 /// Columns that hold numbers.
@@ -139,7 +147,7 @@ pub(super) async fn run(common: &Common, args: args::Nodes) -> Result<(), Failur
     }
     let verbose = common.verbose > 0;
     let shown = if verbose { HEADINGS.len() } else { HEADINGS.len() - 2 };
-    let mut rows = vec![HEADINGS[..shown].iter().map(|&head| head.to_owned()).collect()];
+    let mut rows = vec![HEADINGS[..shown].iter().chain(&["NAME"]).map(|&head| head.to_owned()).collect()];
     rows.extend(nodes.iter().map(|node| node.row(args.bytes, verbose)));
     table::lines(&rows, &NUMBER_COLUMNS).iter().try_for_each(|line| show::line(line))
 }

@@ -1,6 +1,7 @@
 //! `gossamer recover`: lets a cluster go on after it has lost a majority of its voters for ever.
 
 use gossamer_client::recover::{Holding, Left, Lost};
+use gossamer_proto::machine_names::{MachineNameError, MachineNames};
 use gossamer_proto::token::Token;
 use gossamer_proto::v1::LogId;
 use serde::Serialize;
@@ -53,16 +54,17 @@ pub(super) async fn run(common: &Common, args: Recover) -> Result<(), Failure> {
     let client = client_of(common, queues, trust.clone())?;
     whereabouts::remember(common, &client, &trust).await;
     let left = client.left().await.map_err(|error| Failure::client(error.kind(), &error))?;
+    let names = &super::nodes::names(&client).await.unwrap_or_default();
     if args.lost.is_empty() {
-        tell(common, &left, false)?;
+        tell(common, &left, names, false)?;
         return left.refusal.as_ref().map_or(Ok(()), |why| Err(refused(why)));
     }
-    check(&left, &args.lost)?;
+    check(&left, names, &args.lost)?;
     if !args.yes {
-        confirm(&left).await?;
+        confirm(&left, names).await?;
     }
     client.recover(&left).await.map_err(|error| Failure::client(error.kind(), &error))?;
-    tell(common, &left, true)
+    tell(common, &left, names, true)
 }
 
 fn refused(why: &str) -> Failure {
@@ -70,7 +72,7 @@ fn refused(why: &str) -> Failure {
 }
 
 /// Fails unless `named` are all the silent voters, and no other machine.
-fn check(left: &Left, named: &[String]) -> Result<(), Failure> {
+fn check(left: &Left, names: &MachineNames, named: &[String]) -> Result<(), Failure> {
     if let Some(why) = &left.refusal {
         return Err(refused(why));
     }
@@ -78,20 +80,26 @@ fn check(left: &Left, named: &[String]) -> Result<(), Failure> {
         let why = "no machine answers that could go on; `gossamer rescue` gets files off the disks";
         return Err(Failure::new(REFUSED, why));
     }
+    let is_meant =
+        |name: &str, id, addr: Option<&str>| is_id_or_address(name, id, addr) || names.find(name) == Ok(id);
     for name in named {
+        if let Err(error @ MachineNameError::Ambiguous { .. }) = names.find(name) {
+            return Err(Failure::new(USAGE, error));
+        }
         if left.nodes.iter().any(|node| is_meant(name, node.node, Some(&node.addr)))
             && !left.lost.iter().any(|lost| is_meant(name, lost.node, lost.addr.as_deref()))
         {
             return Err(Failure::new(REFUSED, format!("{name} is not lost: it answers")));
         }
         if !left.lost.iter().any(|lost| is_meant(name, lost.node, lost.addr.as_deref())) {
-            let all: Vec<String> = left.lost.iter().map(describe_lost).collect();
+            let all: Vec<String> = left.lost.iter().map(|lost| describe_lost(lost, names)).collect();
             let why = format!("no voting machine {name} is silent; these are: {}", all.join(", "));
             return Err(Failure::new(USAGE, why));
         }
     }
     let is_named = |lost: &&Lost| named.iter().any(|name| is_meant(name, lost.node, lost.addr.as_deref()));
-    let others: Vec<String> = left.lost.iter().filter(|lost| !is_named(lost)).map(describe_lost).collect();
+    let others: Vec<String> =
+        left.lost.iter().filter(|lost| !is_named(lost)).map(|lost| describe_lost(lost, names)).collect();
     if others.is_empty() {
         return Ok(());
     }
@@ -101,26 +109,26 @@ fn check(left: &Left, named: &[String]) -> Result<(), Failure> {
 }
 
 /// Whether the user means this node by `name`, which is an id, an address, or the host of an address.
-fn is_meant(name: &str, id: u64, addr: Option<&str>) -> bool {
+fn is_id_or_address(name: &str, id: u64, addr: Option<&str>) -> bool {
     let host = |addr: &str| addr.rsplit_once(':').map(|(host, _)| host.trim_matches(['[', ']']).to_owned());
     let is_host = |addr: &str| host(addr).as_deref() == Some(name.trim_matches(['[', ']']));
     name.parse::<u64>() == Ok(id) || addr.is_some_and(|addr| addr == name || is_host(addr))
 }
 
-fn describe_lost(lost: &Lost) -> String {
+fn describe_lost(lost: &Lost, names: &MachineNames) -> String {
     match &lost.addr {
-        Some(addr) => format!("node {} (last at {addr})", lost.node),
-        None => format!("node {}", lost.node),
+        Some(addr) => format!("{} (last at {addr})", names.node(lost.node)),
+        None => names.node(lost.node),
     }
 }
 
 /// Asks on the terminal, and fails unless the user agrees.
-async fn confirm(left: &Left) -> Result<(), Failure> {
-    let lost: Vec<String> = left.lost.iter().map(describe_lost).collect();
+async fn confirm(left: &Left, names: &MachineNames) -> Result<(), Failure> {
+    let lost: Vec<String> = left.lost.iter().map(|lost| describe_lost(lost, names)).collect();
     let meaning = format!(
         "what only {} had is given up for ever, and {}",
         lost.join(", "),
-        left.nodes.first().map_or_else(String::new, goes_on)
+        left.nodes.first().map_or_else(String::new, |best| goes_on(best, names))
     );
     if !question::can_be_asked() {
         return Err(Failure::new(USAGE, format!("{meaning}. Nothing was done; --yes does it")));
@@ -131,11 +139,11 @@ async fn confirm(left: &Left) -> Result<(), Failure> {
     }
 }
 
-fn goes_on(best: &Holding) -> String {
-    format!("node {} goes on with all that it has", best.node)
+fn goes_on(best: &Holding, names: &MachineNames) -> String {
+    format!("{} goes on with all that it has", names.node(best.node))
 }
 
-fn tell(common: &Common, left: &Left, recovered: bool) -> Result<(), Failure> {
+fn tell(common: &Common, left: &Left, names: &MachineNames, recovered: bool) -> Result<(), Failure> {
     let best = left.nodes.first();
     if common.json {
         let there = left.nodes.iter().map(|node| Machine::new(node.node, Some(&node.addr), node.last));
@@ -152,7 +160,7 @@ fn tell(common: &Common, left: &Left, recovered: bool) -> Result<(), Failure> {
     }
     if recovered {
         let Some(best) = best else { return Ok(()) };
-        return show::line(&format!("{}; {}", goes_on(best), missing(left, best)));
+        return show::line(&format!("{}; {}", goes_on(best, names), missing(left, best)));
     }
     for node in &left.nodes {
         let chunks = match node.missing_chunks {
@@ -160,17 +168,22 @@ fn tell(common: &Common, left: &Left, recovered: bool) -> Result<(), Failure> {
             1 => ", lacks 1 chunk".to_owned(),
             count => format!(", lacks {count} chunks"),
         };
-        show::line(&format!("here  node {} at {}: {}{chunks}", node.node, node.addr, entry(node.last)))?;
+        show::line(&format!(
+            "here  {} at {}: {}{chunks}",
+            names.node(node.node),
+            node.addr,
+            entry(node.last)
+        ))?;
     }
     for lost in &left.lost {
-        show::line(&format!("lost  {}: {}", describe_lost(lost), entry(lost.confirmed)))?;
+        show::line(&format!("lost  {}: {}", describe_lost(lost, names), entry(lost.confirmed)))?;
     }
     if let (Some(best), None) = (best, &left.refusal) {
         let ids: Vec<String> = left.lost.iter().map(|lost| lost.node.to_string()).collect();
         show::line(&format!(
             "If these are lost for ever: `gossamer recover --lost {}`; {}; {}",
             ids.join(","),
-            goes_on(best),
+            goes_on(best, names),
             missing(left, best)
         ))?;
     }

@@ -1,4 +1,4 @@
-//! `gossamer node remove ID`
+//! `gossamer node remove NAME|ID`
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use gossamer_proto::token::Token;
 use serde::Serialize;
 
 use super::shut_out::Plan;
-use super::{client, token};
+use super::{client, nodes, token};
 use crate::args::{Common, RemoveNode};
 use crate::failure::{FAILED, Failure, USAGE};
 use crate::question;
@@ -32,7 +32,24 @@ struct Removed {
     already: bool,
 }
 
-pub(super) async fn run(common: &Common, args: RemoveNode) -> Result<(), Failure> {
+/// The arguments, with the node identified.
+struct Request {
+    id: u64,
+    yes: bool,
+    stolen: bool,
+}
+
+pub(super) async fn run(
+    common: &Common,
+    RemoveNode { node, yes, stolen: is_stolen }: RemoveNode,
+) -> Result<(), Failure> {
+    let id = match node.parse() {
+        Ok(id) => id,
+        Err(_) => {
+            nodes::names(&client(common).await?).await?.find(&node).map_err(|why| Failure::new(USAGE, why))?
+        }
+    };
+    let args = Request { id, yes, stolen: is_stolen };
     let before = if args.stolen { stolen(common, &args).await? } else { ordinary(common, &args).await? };
     if common.json {
         return show::json(&Removed { id: args.id, removed: true, already: before });
@@ -44,7 +61,7 @@ pub(super) async fn run(common: &Common, args: RemoveNode) -> Result<(), Failure
 }
 
 /// Removes a node whose disk somebody else has. Returns whether it had been removed before.
-async fn stolen(common: &Common, args: &RemoveNode) -> Result<bool, Failure> {
+async fn stolen(common: &Common, args: &Request) -> Result<bool, Failure> {
     let (plan, former) = (Plan::make(common, |_| true).await?, kept());
     let (report, gathered) = plan.early_report(Some(args.id)).await;
     let (before, _) = remove_confirmed(&plan.client, args).await?;
@@ -60,7 +77,7 @@ async fn stolen(common: &Common, args: &RemoveNode) -> Result<bool, Failure> {
 }
 
 /// Removes a node, and says what its machine still knows. Returns whether it had been removed before.
-async fn ordinary(common: &Common, args: &RemoveNode) -> Result<bool, Failure> {
+async fn ordinary(common: &Common, args: &Request) -> Result<bool, Failure> {
     let (client, former) = (client(common).await?, kept());
     // Read first, because the removal may end this command's connections.
     let (has_registry_key, servers) =
@@ -86,7 +103,7 @@ async fn ordinary(common: &Common, args: &RemoveNode) -> Result<bool, Failure> {
 }
 
 /// Removes the node, if need be after asking the user. Returns whether it had been removed before, and what became of the token.
-async fn remove_confirmed(client: &Client, args: &RemoveNode) -> Result<(bool, Exposure), Failure> {
+async fn remove_confirmed(client: &Client, args: &Request) -> Result<(bool, Exposure), Failure> {
     let mut removed = remove(client, args, args.yes).await?;
     if let (Removal::FewerVoters { now, then }, _) = removed {
         confirm(args.id, now, then).await?;
@@ -130,11 +147,7 @@ async fn replaced(former: Option<Token>) {
     }
 }
 
-async fn remove(
-    client: &Client,
-    args: &RemoveNode,
-    fewer_voters: bool,
-) -> Result<(Removal, Exposure), Failure> {
+async fn remove(client: &Client, args: &Request, fewer_voters: bool) -> Result<(Removal, Exposure), Failure> {
     let removed = match args.stolen {
         true => {
             client.remove_stolen_node(args.id, fewer_voters).await.map(|removal| (removal, Exposure::Renewed))

@@ -5,7 +5,7 @@ use gossamer_client::NodeVerify;
 use gossamer_proto::hex;
 use serde::Serialize;
 
-use super::client;
+use super::{client, nodes};
 use crate::args::Common;
 use crate::cause;
 use crate::failure::{FAILED, Failure};
@@ -52,6 +52,7 @@ pub(super) async fn run(common: &Common) -> Result<(), Failure> {
         })
         .await
         .map_err(|error| Failure::of("verify", error.kind(), &error))?;
+    let names = nodes::names(&client).await.unwrap_or_default();
     let reference = common_digest(&report.nodes);
     let (mut wrong, mut unread) = (0, 0);
     for node in &report.nodes {
@@ -78,7 +79,9 @@ pub(super) async fn run(common: &Common) -> Result<(), Failure> {
         }
         let printed = match common.json {
             true => show::json(&shown),
-            false => lines(&shown, common.verbose > 0).iter().try_for_each(|line| show::line(line)),
+            false => lines(&shown, &names.node(node.node), common.verbose > 0)
+                .iter()
+                .try_for_each(|line| show::line(line)),
         };
         // If the reader has closed the output, the exit code still says whether all is well.
         show::unless_closed(printed)?;
@@ -114,24 +117,23 @@ fn common_digest(nodes: &[NodeVerify]) -> Option<&Bytes> {
     digests.rev().max_by_key(|digest| count(digest))
 }
 
-fn lines(node: &Node, verbose: bool) -> Vec<String> {
+fn lines(node: &Node, label: &str, verbose: bool) -> Vec<String> {
     if node.is_unread() {
         let why = node.error.as_deref().unwrap_or("it gave no reason");
-        return vec![format!("node {}: not verified: {why}", node.node)];
+        return vec![format!("{label}: not verified: {why}")];
     }
     let digest = node.digest.as_deref().map_or("none", |digest| &digest[..16]);
     let verdict = if node.equal { "equal" } else { "NOT EQUAL" };
     let mut lines = vec![format!(
-        "node {}: catalogue {verdict} at index {} (digest {digest}…), {} chunks re-read, {}, {} bad",
-        node.node,
+        "{label}: catalogue {verdict} at index {} (digest {digest}…), {} chunks re-read, {}, {} bad",
         node.index,
         node.chunks,
         size::bytes(node.bytes),
         node.bad.len()
     )];
-    lines.extend(node.error.iter().map(|error| format!("node {}: {error}", node.node)));
+    lines.extend(node.error.iter().map(|error| format!("{label}: {error}")));
     let bad = node.bad.iter().map(|bad| {
-        let what = format!("node {}: chunk {}: {} ({})", node.node, bad.hash, bad.reason, bad.file);
+        let what = format!("{label}: chunk {}: {} ({})", bad.hash, bad.reason, bad.file);
         gossamer_sync::Error {
             cause: bad.reason.clone(),
             ..Failure::new(FAILED, what).named(Some(&bad.file), None)

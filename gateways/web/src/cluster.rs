@@ -150,7 +150,8 @@ fn machines(description: &Description, peer: Peer) -> Vec<Machine<'_>> {
         heard.map(|(node, report)| machine(node, report, voters, last, peer)).collect();
     for id in members {
         if all.iter().all(|machine| machine.id != id) {
-            all.push(silent(id, voters));
+            let name = description.remembered_names.get(&id).map(String::as_str);
+            all.push(Machine { name, ..silent(id, voters) });
         }
     }
     all.sort_by_key(|machine| machine.id);

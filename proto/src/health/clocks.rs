@@ -1,5 +1,6 @@
 //! How far the clocks of machines are apart, judged by the times in the nodes' heartbeats.
 
+use crate::machine_names::MachineNames;
 use crate::v1::Description;
 
 /// Clocks that differ by no more than this count as equal.
@@ -25,11 +26,12 @@ pub struct Drift {
 
 /// The clocks of the nodes that are connected. Nodes of older versions do not report theirs.
 pub fn of_nodes(description: &Description) -> Vec<Clock> {
+    let names = MachineNames::of(description);
     let there = description.nodes.iter().filter(|node| node.connected);
     let told = there.filter_map(|node| Some((node.report.as_ref()?, node.age_ms)));
     told.filter(|(report, _)| report.unix_ms > 0)
         .map(|(report, age_ms)| Clock {
-            whose: format!("node {}", report.id),
+            whose: names.node(report.id),
             unix_ms: report.unix_ms.saturating_add(age_ms),
         })
         .collect()

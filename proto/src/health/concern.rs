@@ -9,11 +9,13 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use gossamer_world::alerts::one_line;
 pub use level::cluster_level;
 pub(super) use service::reports_of_closed_port;
 pub(super) use storage::disk_fault;
 
 use super::{About, Severity, clocks, connected_reports, is_incomplete};
+use crate::machine_names::MachineNames;
 use crate::outage::{best_informed, replicas};
 use crate::v1::{Barred, Description, NodeReport, NodeState};
 
@@ -74,6 +76,7 @@ struct ClusterState<'a> {
     barred: Vec<&'a NodeReport>,
     /// Members that are not heard.
     silent: Vec<u64>,
+    names: MachineNames,
 }
 
 impl<'a> ClusterState<'a> {
@@ -84,7 +87,15 @@ impl<'a> ClusterState<'a> {
         let tells = |id: &u64| live.iter().chain(&barred).any(|report| report.id == *id);
         let silent = members.filter(|id| !tells(id)).collect();
         let has_leader = live.iter().any(|report| report.leading);
-        ClusterState { best, replicas, live, has_leader, barred, silent }
+        ClusterState {
+            best,
+            replicas,
+            live,
+            has_leader,
+            barred,
+            silent,
+            names: MachineNames::of(description),
+        }
     }
 
     /// Writes need voters, but no replica.
@@ -101,7 +112,8 @@ impl<'a> ClusterState<'a> {
 /// The concerns about nodes that take no part.
 pub(super) fn of_barred_nodes(description: &Description) -> Vec<Concern> {
     let Some(best) = best_informed(description) else { return Vec::new() };
-    ClusterState::of(description, best).barred.into_iter().map(barred_concern).collect()
+    let state = ClusterState::of(description, best);
+    state.barred.iter().map(|report| barred_concern(report, &state.names)).collect()
 }
 
 /// All other concerns, the most urgent first. `obstacles` are those that stop reads or writes.
@@ -113,11 +125,11 @@ pub(super) fn of_service(description: &Description, obstacles: Vec<Concern>) -> 
     concerns.extend(obstacles);
     concerns.extend(silent(description, &state));
     concerns.extend(storage::all(&state));
-    concerns.extend(service::closed_ports(description));
-    concerns.extend(behind(&state.live));
+    concerns.extend(service::closed_ports(description, &state.names));
+    concerns.extend(behind(&state));
     concerns.extend(trust::broken(&state, description.insecure));
     concerns.extend(clocks_apart(description));
-    concerns.extend(versions(&state.live));
+    concerns.extend(versions(&state));
     concerns.extend(level::waits(description, &state));
     concerns.extend(trust::roots(state.best));
     concerns.extend(trust::unencrypted(&description.unencrypted_clients));
@@ -140,11 +152,11 @@ fn barred<'a>(description: &'a Description, members: &[u64]) -> Vec<&'a NodeRepo
     description.nodes.iter().filter(says_so).filter_map(|state| state.report.as_ref()).collect()
 }
 
-fn barred_concern(report: &NodeReport) -> Concern {
-    let id = report.id;
+fn barred_concern(report: &NodeReport, names: &MachineNames) -> Concern {
+    let node = names.node(report.id);
     match report.barred() {
         Barred::Suspended => {
-            let what = format!("node {id} has an older copy of its folder");
+            let what = format!("{node} has an older copy of its folder");
             let next = match &report.barred_why[..] {
                 "" => "it does not vote, and joins anew".to_owned(),
                 waiting_for => format!("it does not vote, and waits for {waiting_for}"),
@@ -152,7 +164,7 @@ fn barred_concern(report: &NodeReport) -> Concern {
             Concern::warning(About::Node, what, next)
         }
         _ => {
-            let what = format!("node {id} has files that this cluster lacks");
+            let what = format!("{node} has files that this cluster lacks");
             Concern::problem(About::Node, what, "`gossamer rescue` there, then `gossamer up --new`")
         }
     }
@@ -161,10 +173,15 @@ fn barred_concern(report: &NodeReport) -> Concern {
 /// The concern about a second cluster with the same token, which `leader` leads.
 fn second_cluster(leader: &NodeReport) -> Concern {
     let (id, addr) = (leader.id, &leader.control_addr);
+    let name = if leader.host_name.is_empty() {
+        String::new()
+    } else {
+        format!(" ({})", one_line(&leader.host_name))
+    };
     let queue_option =
         leader.queue_servers.first().map_or(String::new(), |queue| format!(" (`--queue {queue}`)"));
     let next = format!(
-        "one was recovered without the other, which node {id} at {addr} leads. Choose one; fetch from the other what only that has{queue_option}, \
+        "one was recovered without the other, which node {id} at {addr}{name} leads. Choose one; fetch from the other what only that has{queue_option}, \
          stop its machines, empty their folders, and let them join"
     );
     Concern::problem(About::Node, "two clusters answer to this token", next)
@@ -179,7 +196,7 @@ fn silent(description: &Description, state: &ClusterState<'_>) -> Vec<Concern> {
         let next = format!(
             "{} may be fine, and not heard by the queue server that was asked: ask another with --queue ADDR; `gossamer doctor` \
              finds out what is blocked",
-            nodes(&state.silent)
+            state.names.nodes(&state.silent)
         );
         return vec![Concern::warning(About::Node, INCOMPLETE, next)];
     }
@@ -198,7 +215,7 @@ fn silent(description: &Description, state: &ClusterState<'_>) -> Vec<Concern> {
         Concern {
             about: About::Node,
             severity: state.severity_of_losing(*id),
-            what: format!("node {id} does not respond"),
+            what: format!("{} does not respond", state.names.node(*id)),
             next,
         }
     };
@@ -224,13 +241,13 @@ fn if_gone(id: u64, votes: bool, state: &ClusterState<'_>) -> String {
     }
 }
 
-fn behind(live: &[&NodeReport]) -> Vec<Concern> {
+fn behind(ClusterState { live, names, .. }: &ClusterState<'_>) -> Vec<Concern> {
     let newest = live.iter().map(|report| report.last_log_index).max().unwrap_or(0);
     let lag = |report: &NodeReport| newest.saturating_sub(report.applied_index);
     let late = live.iter().filter(|report| lag(report) > MAX_LAG_ENTRIES);
     late.map(|report| {
         let next = format!("by {} log entries: it catches up, or its disk or network is slow", lag(report));
-        Concern::warning(About::Node, format!("node {} is behind", report.id), next)
+        Concern::warning(About::Node, format!("{} is behind", names.node(report.id)), next)
     })
     .collect()
 }
@@ -246,14 +263,14 @@ fn clocks_apart(description: &Description) -> Option<Concern> {
     Some(Concern::warning(About::Clock, "clocks are apart", next))
 }
 
-fn versions(live: &[&NodeReport]) -> Option<Concern> {
+fn versions(ClusterState { live, names, .. }: &ClusterState<'_>) -> Option<Concern> {
     let mut of_version: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
     live.iter().for_each(|report| of_version.entry(&report.version).or_default().push(report.id));
     if of_version.len() < 2 {
         return None;
     }
     let list: Vec<String> =
-        of_version.iter().map(|(version, ids)| format!("{version} on {}", nodes(ids))).collect();
+        of_version.iter().map(|(version, ids)| format!("{version} on {}", names.nodes(ids))).collect();
     let next = format!("{}: install the newest one everywhere, one machine after the other", list.join(", "));
     Some(Concern::warning(About::Version, "versions differ", next))
 }
@@ -275,12 +292,6 @@ fn spare(state: &ClusterState<'_>) -> Option<Concern> {
     };
     let votes = if votes == 1 { "1 node votes" } else { "2 nodes vote" };
     Some(Concern::warning(About::Spare, votes, next))
-}
-
-/// Nodes in words, such as `node 3` or `nodes 1 2`.
-pub(super) fn nodes(ids: &[u64]) -> String {
-    let list: Vec<String> = ids.iter().map(u64::to_string).collect();
-    format!("{} {}", if ids.len() == 1 { "node" } else { "nodes" }, list.join(" "))
 }
 
 /// A duration in whole seconds, or in milliseconds below one second.

@@ -2,9 +2,10 @@
 
 use gossamer_world::alerts::one_line;
 
-use super::concern::{Concern, disk_fault, nodes, reports_of_closed_port};
+use super::concern::{Concern, disk_fault, reports_of_closed_port};
 use super::{About, heard};
 use crate::disk::DiskState;
+use crate::machine_names::MachineNames;
 use crate::outage::{is_heard, leader};
 use crate::v1::{Description, NodeReport};
 
@@ -27,14 +28,14 @@ impl From<Obstacle> for Concern {
 }
 
 pub(super) fn reads(description: &Description) -> Option<Obstacle> {
-    let cause = observed(&description.reads_failing, leader(description)?)?;
+    let cause = observed(&description.reads_failing, description)?;
     Some(Obstacle { about: About::Reads, what: "no file can be read", cause, advice: SEE_DOCTOR })
 }
 
 pub(super) fn writes(description: &Description) -> Option<Obstacle> {
     let leader = leader(description)?;
     let failing = |about, what, why: &str| {
-        Some(Obstacle { about, what, cause: observed(why, leader)?, advice: SEE_DOCTOR })
+        Some(Obstacle { about, what, cause: observed(why, description)?, advice: SEE_DOCTOR })
     };
     let uploads = leader.alerts.iter().find(|alert| alert.problem && alert.about == About::Uploads.name());
     disks(description, leader)
@@ -43,8 +44,9 @@ pub(super) fn writes(description: &Description) -> Option<Obstacle> {
         .or_else(|| failing(About::Uploads, NO_UPLOADS, &uploads?.next))
 }
 
-fn observed(why: &str, leader: &NodeReport) -> Option<String> {
-    (!why.is_empty()).then(|| format!("node {} leads, but {}", leader.id, one_line(why)))
+fn observed(why: &str, description: &Description) -> Option<String> {
+    let leader = leader(description).filter(|_| !why.is_empty())?;
+    Some(format!("{} leads, but {}", MachineNames::of(description).node(leader.id), one_line(why)))
 }
 
 /// Why the disks of a cluster that has a leader take no file, if so. The leader and a majority of the voters have to store it.
@@ -73,9 +75,10 @@ fn unable_voters<'a>(description: &'a Description, leader: &NodeReport) -> Vec<&
 
 fn disks(description: &Description, leader: &NodeReport) -> Option<Obstacle> {
     let obstacle = |cause, advice| Some(Obstacle { about: About::Disk, what: NO_WRITES, cause, advice });
+    let names = MachineNames::of(description);
     if let Some(fault) = disk_fault(leader) {
         return obstacle(
-            format!("the disk of node {}, which leads, {}", leader.id, fault.verb),
+            format!("the disk of {}, which leads, {}", names.node(leader.id), fault.verb),
             fault.advice,
         );
     }
@@ -89,11 +92,11 @@ fn disks(description: &Description, leader: &NodeReport) -> Option<Obstacle> {
         format!(
             "there is no room on the {} of {}",
             if ids.len() == 1 { "disk" } else { "disks" },
-            nodes(&ids)
+            names.nodes(&ids)
         )
     } else {
         let fault =
-            |report: &&NodeReport| Some(format!("node {}'s disk {}", report.id, disk_fault(report)?.verb));
+            |report: &&NodeReport| Some(format!("{} {}", names.disk(report.id), disk_fault(report)?.verb));
         unable.iter().filter_map(fault).collect::<Vec<_>>().join(", ")
     };
     obstacle(format!("a majority has to take each file, and {faults}"), advice)
@@ -107,7 +110,10 @@ fn data_port(description: &Description, leader: &NodeReport) -> Option<Obstacle>
     others.all(|report| closed.iter().any(|(from, _)| *from == report.id)).then(|| Obstacle {
         about: About::Uploads,
         what: NO_UPLOADS,
-        cause: format!("the data port of node {}, which leads, cannot be reached ({why})", leader.id),
+        cause: format!(
+            "the data port of {}, which leads, cannot be reached ({why})",
+            MachineNames::of(description).node(leader.id)
+        ),
         advice: "open it in the firewall there",
     })
 }

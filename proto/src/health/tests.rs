@@ -52,10 +52,10 @@ fn alerts() {
     lab.alerts.push(taken.clone().into());
     says(&lab, "healthy: no MQTT on the queue server: taken");
     (1..=2).for_each(|id| node(&mut lab, id).alerts.push(taken.clone().into()));
-    says(&lab, "healthy: no MQTT on nodes 1 2: taken");
+    says(&lab, "healthy: no MQTT on nodes 1 (pc1), 2 (pc2): taken");
     node(&mut lab, 3).alerts.push(Alert::problem(About::Certificate, "expired", "renew it").into());
     node(&mut lab, 3).alerts[0].about = "of a later program".to_owned();
-    says(&lab, "degraded: expired on node 3: renew it (pc3 at 10.0.0.3)");
+    says(&lab, "degraded: expired on node 3 (pc3): renew it (pc3 at 10.0.0.3)");
     assert_eq!(Health::of(&lab).concerns.len(), 2);
 }
 
@@ -64,20 +64,20 @@ fn alerts() {
 fn disks() {
     let mut lab = cluster();
     node(&mut lab, 2).disk_error = "Read-only file system".to_owned();
-    says(&lab, "degraded: node 2's disk fails: Read-only file system");
+    says(&lab, "degraded: node 2's disk (pc2) fails: Read-only file system");
     node(&mut lab, 2).disk_free_bytes = 999;
-    says(&lab, "degraded: node 2's disk is full");
+    says(&lab, "degraded: node 2's disk (pc2) is full");
     assert_eq!(Health::of(&lab).tolerates, 0);
     let no_majority = "unready: no file can be written: a majority has to take each file, and";
     lab.nodes[2].connected = false;
-    says(&lab, &format!("{no_majority} there is no room on the disk of node 2"));
+    says(&lab, &format!("{no_majority} there is no room on the disk of node 2 (pc2)"));
     lab.nodes[2].connected = true;
     node(&mut lab, 3).disk_free_bytes = 0;
-    says(&lab, &format!("{no_majority} there is no room on the disks of nodes 2 3"));
+    says(&lab, &format!("{no_majority} there is no room on the disks of nodes 2 (pc2), 3 (pc3)"));
     node(&mut lab, 3).disk_waiting_ms = 7000;
-    says(&lab, &format!("{no_majority} node 2's disk is full, node 3's disk hangs"));
+    says(&lab, &format!("{no_majority} node 2's disk (pc2) is full, node 3's disk (pc3) hangs"));
     node(&mut lab, 1).disk_free_bytes = 0;
-    says(&lab, "unready: no file can be written: the disk of node 1, which leads, is full");
+    says(&lab, "unready: no file can be written: the disk of node 1 (pc1), which leads, is full");
     assert_eq!(Health::of(&lab).reads, Ok(()));
 }
 
@@ -87,7 +87,7 @@ fn small_disks() {
     let mut lab = cluster();
     let small = node(&mut lab, 2);
     (small.reserve_bytes, small.disk_free_bytes, small.disk_total_bytes) = (512 << 20, 830 << 20, 1000 << 20);
-    says(&lab, "healthy: node 2's disk has room for only 318.0 MiB");
+    says(&lab, "healthy: node 2's disk (pc2) has room for only 318.0 MiB");
     node(&mut lab, 2).disk_free_bytes = 480 << 20;
     for (stored_bytes, advice) in [(0, "less than is lacking"), (40 << 20, "remove files")] {
         node(&mut lab, 2).stored_bytes = stored_bytes;
@@ -103,9 +103,9 @@ fn failing_requests() {
     says(&Description { writes_failing: why(), ..cluster() }, "unready: no file can be written");
     let mut lab = cluster();
     node(&mut lab, 2).alerts.push(Alert::problem(About::Writes, "writes fail", why()).into());
-    says(&lab, "degraded: writes fail on node 2");
+    says(&lab, "degraded: writes fail on node 2 (pc2)");
     node(&mut lab, 1).alerts.push(Alert::problem(About::Uploads, "", why()).into());
-    says(&lab, "unready: large files cannot be written: node 1 leads, but they fail");
+    says(&lab, "unready: large files cannot be written: node 1 (pc1) leads, but they fail");
 }
 
 /// One broken path to the leader's data port is a warning. If no voter reaches it, uploads do not work.
@@ -113,9 +113,9 @@ fn failing_requests() {
 fn data_ports() {
     let (mut lab, closed) = (cluster(), ClosedPort { node: 1, why: "refused".to_owned() });
     node(&mut lab, 2).closed_ports.push(closed.clone());
-    says(&lab, "healthy: node 1's data port cannot be reached: refused, from node 2");
+    says(&lab, "healthy: node 1's data port (pc1) cannot be reached: refused, from node 2 (pc2)");
     node(&mut lab, 3).closed_ports.push(closed);
-    says(&lab, "unready: large files cannot be written: the data port of node 1");
+    says(&lab, "unready: large files cannot be written: the data port of node 1 (pc1)");
 }
 
 /// A second cluster is a problem, and so is a voter that is silent although its connection is open.
@@ -123,6 +123,6 @@ fn data_ports() {
 fn members() {
     let mut lab = cluster();
     lab.nodes[2].age_ms = 5000;
-    says(&lab, "degraded: node 3 does not respond");
+    says(&lab, "degraded: node 3 (pc3) does not respond");
     says(&Description { leaders_beside: vec![NodeReport::default()], ..cluster() }, "degraded: two clusters");
 }

@@ -70,7 +70,7 @@ impl fmt::Display for Outage {
 
 impl fmt::Display for SilentVoter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "node {} ", self.id)?;
+        write!(f, "{} ", self.label)?;
         match (&self.addr, self.barred) {
             (_, Barred::Suspended) => f.write_str("(has an older copy of its folder)"),
             (_, Barred::Diverged) => f.write_str("(has files that the others lack: `gossamer rescue` there)"),

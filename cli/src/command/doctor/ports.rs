@@ -10,6 +10,7 @@ use gossamer_discovery::lan::Purpose;
 use gossamer_machine::place::{NODE_PORT, QUEUE_PORT};
 use gossamer_proto::channel::Channels;
 use gossamer_proto::limits::DISCOVERY_PORT;
+use gossamer_proto::machine_names::MachineNames;
 use gossamer_proto::v1::NodeReport;
 use gossamer_world::World;
 
@@ -47,8 +48,9 @@ fn there(view: &ClusterView) -> impl Iterator<Item = &NodeReport> {
 /// Connects to every queue server and to both ports of every node, all at once; each has a second to answer.
 async fn reached(view: &ClusterView) -> Check {
     let queues = view.queues.iter().map(|queue| ("queue server".to_owned(), queue.clone()));
+    let names = MachineNames::of(&view.description);
     let nodes = there(view).flat_map(|report| {
-        let whose = format!("node {}", report.id);
+        let whose = names.node(report.id);
         [(whose.clone(), report.control_addr.clone()), (whose, report.data_addr.clone())]
     });
     let channels = Channels::new(&World::real(), view.trust.clone());

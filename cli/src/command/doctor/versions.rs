@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gossamer_proto::machine_names::MachineNames;
 use gossamer_proto::v1::Description;
 
 use super::Check;
@@ -16,8 +17,9 @@ pub(super) fn check(description: &Description) -> Check {
     }
     let there =
         description.nodes.iter().filter(|node| node.connected).filter_map(|node| node.report.as_ref());
+    let names = MachineNames::of(description);
     for report in there {
-        whose.entry(&report.version).or_default().push(format!("node {}", report.id));
+        whose.entry(&report.version).or_default().push(names.node(report.id));
     }
     if whose.len() == 1 {
         return Check::ok("versions", format!("all run {OWN_VERSION}"));

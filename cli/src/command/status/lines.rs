@@ -3,7 +3,7 @@
 use gossamer_proto::health::{About, Concern, INCOMPLETE};
 use gossamer_proto::outage::Outage;
 
-use super::Status;
+use super::{Machine, Status};
 use crate::show::colour::{Tone, paint};
 use crate::show::size;
 use crate::show::width::{COLUMNS, cut, wrap};
@@ -114,9 +114,13 @@ fn concerns(concerns: &[Concern], room: usize) -> Vec<String> {
 }
 
 fn facts(status: &Status, exact: bool) -> Vec<String> {
-    let list = |ids: &[u64]| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(" ");
+    let list = |ids: &[u64]| status.names.list(ids);
     let size = |bytes| size::of(bytes, exact) + if exact { " bytes" } else { "" };
-    let leader = status.leader.map_or_else(|| "none".to_owned(), |id| format!("node {id}"));
+    let leader = match (status.leader, &status.machines[..]) {
+        (None, _) => "none".to_owned(),
+        (Some(id), [Machine { name: Some(name), .. }]) => format!("node {id} ({name})"),
+        (Some(id), _) => status.names.node(id),
+    };
     let mut lines = vec![
         format!("  leader    {leader}"),
         format!(

@@ -12,6 +12,7 @@ use gossamer_client::{Client, best_informed};
 use gossamer_machine::folders;
 use gossamer_proto::health::{Concern, Health, cluster_level, connected_reports};
 use gossamer_proto::hex;
+use gossamer_proto::machine_names::MachineNames;
 use gossamer_proto::outage::{Outage, replicas};
 use gossamer_proto::v1::{Description, NodeReport};
 use serde::{Serialize, Serializer};
@@ -77,6 +78,10 @@ pub(in crate::command) struct Status {
     /// What should be looked at, the most pressing first.
     #[serde(serialize_with = "concerns_in_json")]
     pub(super) concerns: Vec<Concern>,
+    /// All members, also silent ones.
+    machines: Vec<Machine>,
+    #[serde(skip)]
+    names: MachineNames,
     /// The outage, for the first line and what to do.
     #[serde(skip)]
     state: Option<Outage>,
@@ -104,6 +109,12 @@ fn concerns_in_json<S: Serializer>(concerns: &[Concern], serializer: S) -> Resul
         what: &concern.what,
         next: &concern.next,
     }))
+}
+
+#[derive(Serialize)]
+struct Machine {
+    id: u64,
+    name: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -168,7 +179,11 @@ impl Status {
         let queue = description.queue.unwrap_or_default();
         let insecure = insecure || description.insecure;
         let health = Health::of(&Description { insecure, ..description.clone() });
+        let names = MachineNames::of(description);
+        let machine = |id: &u64| Machine { id: *id, name: names.get(*id).map(str::to_owned) };
         Status {
+            machines: members.iter().chain(&replicas).map(machine).collect(),
+            names,
             cluster: description.cluster_name.clone(),
             cluster_id: hex(&description.cluster_id),
             leader: health.leader,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::level;
 use crate::v1::{Description, NodeReport};
 
-use super::{About, ClusterState, Concern, nodes};
+use super::{About, ClusterState, Concern};
 
 /// The cluster's level.
 pub fn cluster_level(live: &[&NodeReport]) -> u32 {
@@ -34,7 +34,7 @@ fn held(holding: &[u64], state: &ClusterState<'_>) -> Option<Concern> {
     if holding.is_empty() || next <= cluster_level(&state.live) {
         return None;
     }
-    let what = format!("level {next} is held back by {}", nodes(holding));
+    let what = format!("level {next} is held back by {}", state.names.nodes(holding));
     Some(Concern::warning(About::Version, what, "`gossamer config set level auto` ends that"))
 }
 
@@ -56,8 +56,8 @@ fn not_agreed(
     let what = match (others.is_empty(), programs.is_empty()) {
         // All members agree, so the level rises within seconds, unless it is held back.
         (true, _) => return None,
-        (_, true) => format!("level {next} waits for {}", nodes(&others)),
-        (_, false) => format!("level {next} waits for {} ({programs})", nodes(&others)),
+        (_, true) => format!("level {next} waits for {}", state.names.nodes(&others)),
+        (_, false) => format!("level {next} waits for {} ({programs})", state.names.nodes(&others)),
     };
     let newer = level::program(next);
     Some(Concern::warning(
@@ -79,6 +79,6 @@ fn not_known(state: &ClusterState<'_>) -> Option<Concern> {
         count => format!("level {next} waits for {count} queue servers"),
     };
     let (newer, older) = (level::program(next), older.join(", "));
-    let next = format!("{newer} has to run at {older}, as node {} reaches it", leader.id);
+    let next = format!("{newer} has to run at {older}, as {} reaches it", state.names.node(leader.id));
     Some(Concern::warning(About::Version, what, next))
 }

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use gossamer_world::alerts::{Alert, one_line};
 
-use super::{About, Concern, nodes};
+use super::{About, Concern};
 use crate::health::connected_reports;
+use crate::machine_names::MachineNames;
 use crate::v1::{Description, NodeReport};
 
 /// The alerts of all machines. One that several machines report is listed once. Failing requests are left out if `obstacles` have them.
@@ -26,11 +27,12 @@ pub(super) fn alerts(description: &Description, obstacles: &[Concern]) -> Vec<Co
         }
         _ => true,
     });
+    let names = MachineNames::of(description);
     let concern = |(Alert { severity, about, what, next }, reports): (Alert, Vec<&NodeReport>)| {
         let (place, next) = match reports[..] {
             [] => ("the queue server".to_owned(), next),
-            [report] => (nodes(&[report.id]), format!("{next} ({})", machine(report))),
-            _ => (nodes(&reports.iter().map(|report| report.id).collect::<Vec<_>>()), next),
+            [report] => (names.nodes(&[report.id]), format!("{next} ({})", machine(report))),
+            _ => (names.nodes(&reports.iter().map(|report| report.id).collect::<Vec<_>>()), next),
         };
         Concern { about, severity, what: format!("{what} on {place}"), next }
     };
@@ -53,12 +55,13 @@ pub(in crate::health) fn reports_of_closed_port(description: &Description, id: u
 }
 
 /// Data ports that cannot be reached. Readers turn to other nodes, so this is only a warning.
-pub(super) fn closed_ports(description: &Description) -> Vec<Concern> {
+pub(super) fn closed_ports(description: &Description, names: &MachineNames) -> Vec<Concern> {
     let concern = |report: &NodeReport| {
         let (from, errors): (Vec<u64>, Vec<String>) =
             reports_of_closed_port(description, report.id).into_iter().unzip();
-        let next = format!("{}, from {}: open it in the firewall there", errors.first()?, nodes(&from));
-        Some(Concern::warning(About::Port, format!("node {}'s data port cannot be reached", report.id), next))
+        let next = format!("{}, from {}: open it in the firewall there", errors.first()?, names.nodes(&from));
+        let what = format!("node {}'s data port{} cannot be reached", report.id, names.suffix(report.id));
+        Some(Concern::warning(About::Port, what, next))
     };
     connected_reports(description).filter_map(concern).collect()
 }

@@ -3,7 +3,7 @@
 use gossamer_world::alerts::one_line;
 
 use super::service::machine;
-use super::{About, ClusterState, Concern, age, nodes};
+use super::{About, ClusterState, Concern, age};
 use crate::disk::{DiskState, is_room_coming, would_deleting_help};
 use crate::limits::RESERVE_BYTES;
 use crate::size;
@@ -47,9 +47,9 @@ pub(super) fn all(state: &ClusterState<'_>) -> Vec<Concern> {
     let mut concerns: Vec<Concern> = state.live.iter().filter_map(|report| unable(report, state)).collect();
     concerns.extend(chunks(state));
     concerns.extend(stuck(state));
-    concerns.extend(bad(&state.live));
+    concerns.extend(bad(state));
     concerns.extend(late_scrubs(state));
-    concerns.extend(disks(&state.live));
+    concerns.extend(disks(state));
     concerns
 }
 
@@ -68,7 +68,7 @@ fn unable(report: &NodeReport, state: &ClusterState<'_>) -> Option<Concern> {
     Some(Concern {
         about: About::Disk,
         severity: state.severity_of_losing(report.id),
-        what: format!("node {}'s disk {verb}", report.id),
+        what: format!("{} {verb}", state.names.disk(report.id)),
         next: format!("{detail}: {advice} ({})", machine(report)),
     })
 }
@@ -88,13 +88,13 @@ fn chunks(state: &ClusterState<'_>) -> Option<Concern> {
         _ if full().next().is_some() => {
             format!(
                 "there is no room for it on the disk of {}: make some",
-                nodes(&full().collect::<Vec<_>>())
+                state.names.nodes(&full().collect::<Vec<_>>())
             )
         }
         (1, _) if state.silent.is_empty() => "there is no other node to fetch from".to_owned(),
         (1, _) => "no other node is there to fetch from: start the silent ones".to_owned(),
-        (_, 1) => format!("{} fetches from the others", nodes(&ids)),
-        _ => format!("{} fetch from the others", nodes(&ids)),
+        (_, 1) => format!("{} fetches from the others", state.names.nodes(&ids)),
+        _ => format!("{} fetch from the others", state.names.nodes(&ids)),
     };
     Some(Concern::problem(About::Chunks, what, next))
 }
@@ -108,17 +108,18 @@ fn stuck(state: &ClusterState<'_>) -> Option<Concern> {
     let ids: Vec<u64> = stuck.iter().map(|report| report.id).collect();
     let full: Vec<u64> = stuck.iter().filter(|report| is_full(report)).map(|report| report.id).collect();
     let why = match (full.is_empty(), state.silent.is_empty(), state.has_leader) {
-        (false, ..) => format!("no room on the disk of {}: make some there", nodes(&full)),
+        (false, ..) => format!("no room on the disk of {}: make some there", state.names.nodes(&full)),
         (_, false, _) => "no node that is there has it: start the silent ones".to_owned(),
         (_, true, true) => "no node has it: `gossamer verify` names the files, to be stored again".to_owned(),
         (_, true, false) => "no node has it".to_owned(),
     };
-    let next = format!("{} got nothing of what is missing for {}: {why}", nodes(&ids), age(longest));
+    let next =
+        format!("{} got nothing of what is missing for {}: {why}", state.names.nodes(&ids), age(longest));
     Some(Concern::warning(About::Chunks, "healing makes no progress", next))
 }
 
 /// Disks on which data was found damaged.
-fn bad(live: &[&NodeReport]) -> Vec<Concern> {
+fn bad(ClusterState { live, names, .. }: &ClusterState<'_>) -> Vec<Concern> {
     let found = live.iter().filter(|report| report.bad_found > 0);
     found
         .map(|report| {
@@ -127,7 +128,7 @@ fn bad(live: &[&NodeReport]) -> Vec<Concern> {
                 "{healed} of them healed, since it started: see `dmesg` and `smartctl` there; if it goes on, replace the disk",
             );
             let places = if found == 1 { "1 place".to_owned() } else { format!("{found} places") };
-            Concern::warning(About::Disk, format!("node {id}'s disk returned damaged data in {places}"), next)
+            Concern::warning(About::Disk, format!("{} returned damaged data in {places}", names.disk(id)), next)
         })
         .collect()
 }
@@ -148,11 +149,15 @@ fn late_scrubs(state: &ClusterState<'_>) -> Option<Concern> {
         return None;
     }
     let next = "it takes longer than `scrub-every` allows: `gossamer config set scrub-rate 50MiB`, or scrub less often";
-    Some(Concern::warning(About::Disk, format!("{} did not re-read everything in time", nodes(&ids)), next))
+    Some(Concern::warning(
+        About::Disk,
+        format!("{} did not re-read everything in time", state.names.nodes(&ids)),
+        next,
+    ))
 }
 
 /// Disks of which less than a tenth is free, or less than twice the reserve.
-fn disks(live: &[&NodeReport]) -> Vec<Concern> {
+fn disks(ClusterState { live, names, .. }: &ClusterState<'_>) -> Vec<Concern> {
     let asked = live.iter().filter(|report| report.disk_total_bytes > 0 && disk_fault(report).is_none());
     let mut fullest: Vec<&&NodeReport> = asked
         .filter(|report| {
@@ -173,7 +178,7 @@ fn disks(live: &[&NodeReport]) -> Vec<Concern> {
             size::bytes(total),
             size::bytes(reserve(report)),
         );
-        Concern::warning(About::Disk, format!("node {id}'s disk has {left}"), next)
+        Concern::warning(About::Disk, format!("{} has {left}", names.disk(id)), next)
     };
     fullest.into_iter().map(filling).collect()
 }
