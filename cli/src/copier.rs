@@ -1,7 +1,6 @@
 //! Runs the plans of `put -r`, `get -r`, `sync` and `rescue`, and prints what happens: progress, events, and one line that sums it up.
 
 use std::fmt::Display;
-use std::fmt::Display;
 use std::path::Path;
 use std::sync::Arc;
 

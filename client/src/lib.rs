@@ -29,6 +29,7 @@
 //! - `ask`, `retry`, `queue_servers`, `operation`: send a task through a queue server, repeat it if necessary, and have it done once
 //! - `next_request`: lets concurrent operations share a request
 //! - `object`: files with their S3 metadata; [`parts`]: uploads in parts; [`memory`]: limits the memory of concurrent operations
+//! - [`link`]: lets somebody without a key read a file or folder
 //! - [`topics`]: a client of the MQTT brokers; [`endpoints`]: where browsers and other programs reach the cluster
 //! - `http`: the code that uploads and reports of corrupt chunks share
 //! - [`kind`]: what an error means to a program
@@ -60,6 +61,7 @@ mod info;
 pub mod json;
 mod keys;
 pub mod kind;
+pub mod link;
 mod list;
 mod listing;
 pub mod logins;

@@ -7,8 +7,8 @@ use clap_complete::Shell;
 
 use super::people::{Connect, Invite, SessionAction};
 use super::{
-    Bench, Chat, Config, Cp, Dev, Discover, Doctor, Drip, Du, Find, Get, Hook, Key, Ls, Mirror, Node, Nodes,
-    Ping, Pub, Put, Queue, Recover, Relay, Rescue, Rm, Stat, Status, Sub, Sync, Token, Up, Watch,
+    Bench, Chat, Config, Cp, Dev, Discover, Doctor, Drip, Du, Find, Get, Hook, Key, Link, Ls, Mirror, Node,
+    Nodes, Ping, Pub, Put, Queue, Recover, Relay, Rescue, Rm, Stat, Status, Sub, Sync, Token, Up, Watch,
 };
 
 #[derive(Subcommand, Debug)]
@@ -119,6 +119,12 @@ pub(crate) enum Command {
         With -r, the files are counted first, and only those are removed: files written in the meantime are kept and reported."
     )]
     Rm(Rm),
+    /// Let somebody without a key open a file or folder
+    #[command(
+        after_help = "Examples:\n  gossamer link docs/offer.pdf\n  gossamer link photos/rome/ --for 30d\n\n\
+        It prints the link, and on a terminal also a QR code. `gossamer key ls` lists links, and `gossamer key end` ends one."
+    )]
+    Link(Link),
     /// Print every change of files as it happens
     #[command(
         after_help = "Examples:\n  gossamer watch                          (everything)\n  gossamer watch trips/2026/\n  \

@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Args;
 use clap::builder::{OsStringValueParser, TypedValueParser};
@@ -178,6 +179,18 @@ pub(crate) struct Rm {
     /// Only if the file has this version
     #[arg(long, value_name = "N", conflicts_with = "recursive")]
     pub(crate) if_version: Option<u64>,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct Link {
+    /// A file, or a folder with all that is or will be in it
+    pub(crate) name: String,
+    /// How long the link works
+    #[arg(long = "for", value_name = "TIME", default_value = "7d", value_parser = super::number::duration)]
+    pub(crate) lasts: Duration,
+    /// Its last day, such as 2027-03-31, or a time
+    #[arg(long, value_name = "DATE", conflicts_with = "lasts")]
+    pub(crate) until: Option<String>,
 }
 
 #[derive(Args, Debug)]

@@ -28,7 +28,7 @@ pub(crate) use cluster::{
 };
 pub(crate) use command::Command;
 pub(crate) use drip::{Drip, DripAccess, DripAction, DripAt, DripServe};
-pub(crate) use files::{Choice, Cp, Du, Find, Get, Ls, Put, Rescue, Rm, Stat, Sync, Watch};
+pub(crate) use files::{Choice, Cp, Du, Find, Get, Link, Ls, Put, Rescue, Rm, Stat, Sync, Watch};
 pub(crate) use people::{Connect, Invite, SessionAction};
 pub(crate) use servers::{
     Certified, Dev, Node, NodeAction, Queue, QueueAction, RegistryArgs, RemoveNode, Tuning, Up,

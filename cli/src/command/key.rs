@@ -176,7 +176,11 @@ async fn add(
 }
 
 /// The date that the cluster gives a new key: no later than that of the key `maker`.
-async fn inherited(client: &Client, maker: &str, wanted_ms: Option<u64>) -> Result<Option<u64>, Failure> {
+pub(super) async fn inherited(
+    client: &Client,
+    maker: &str,
+    wanted_ms: Option<u64>,
+) -> Result<Option<u64>, Failure> {
     let keys = client.keys().await.map_err(failed)?;
     match keys.iter().find(|key| key.name == maker).and_then(|key| key.until_ms) {
         Some(limit) if wanted_ms.is_none_or(|wanted| wanted > limit) => {
@@ -314,7 +318,7 @@ pub(super) fn date(given: &str) -> Result<u64, Failure> {
     Ok(unix_ms + if is_day { DAY_MS } else { 0 })
 }
 
-fn failed(error: AskError) -> Failure {
+pub(super) fn failed(error: AskError) -> Failure {
     Failure::client(error.kind(), &error)
 }
 

@@ -23,6 +23,7 @@ mod invite;
 mod key;
 mod left_behind;
 mod lines;
+mod link;
 mod login;
 mod ls;
 mod manual;
@@ -239,6 +240,7 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Cp(cp) => cp::run(common, cp, false).await,
         Command::Mv(mv) => cp::run(common, mv, true).await,
         Command::Rm(rm) => rm::run(common, rm).await,
+        Command::Link(link) => link::run(common, link).await,
         Command::Watch(watch) => watch::run(common, watch).await,
         Command::Hook(hook) => hook::run(common, hook.action).await,
         Command::Mirror(mirror) => mirror::run(common, mirror).await,

@@ -219,7 +219,7 @@ mod tests {
         left.lost = vec![lost(1, Some("10.1.0.1:4168")), lost(2, Some("[fd00::2]:4168"))];
         let code = |left: &Left, named: &str| {
             let named: Vec<String> = named.split(',').map(str::to_owned).collect();
-            check(left, &named).err().map_or(0, |failure| failure.code)
+            check(left, &MachineNames::default(), &named).err().map_or(0, |failure| failure.code)
         };
         for (named, expected) in [
             ("1,2", 0),

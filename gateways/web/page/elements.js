@@ -1,6 +1,9 @@
 /**
  * Builds elements. Texts become text nodes, never markup, so that a name or a message cannot inject anything into the page.
+ * Nor can it reorder its letters. Content that has to stay as it is comes as a `Text`.
  */
+
+import { inOrder } from './names.js';
 
 const SVG = 'http://www.w3.org/2000/svg';
 
@@ -23,13 +26,14 @@ function fill(element, classes, attributes, children) {
     else if (key === 'value' || key === 'checked') element[key] = value;
     else if (value !== null && value !== undefined && value !== false) element.setAttribute(key, value === true ? '' : value);
   }
-  element.append(...children.flat(Infinity).filter((child) => child !== null && child !== undefined && child !== false));
+  element.append(...children.flat(Infinity).filter((child) => child !== null && child !== undefined && child !== false)
+    .map((child) => (typeof child === 'string' ? inOrder(child) : child)));
   return element;
 }
 
 /** Changes a text only if it differs: screen readers then say it once. */
 export function say(element, text) {
-  if (element.textContent !== text) element.textContent = text;
+  if (element.textContent !== inOrder(text)) element.textContent = inOrder(text);
 }
 
 /** Turns a text into nodes, with the parts between backticks as code. */

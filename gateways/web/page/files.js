@@ -10,13 +10,18 @@ import { el, icon, say } from './elements.js';
 import { bytes, counted, encoded, kind, last, moment, number, parent, when } from './format.js';
 import { Listing } from './listing.js';
 import { menu } from './menu.js';
+import { inOrder, pieces } from './names.js';
 import { preview } from './preview.js';
 import { Rows } from './rows.js';
 import { may, mayAnywhere, usualFolder } from './session.js';
+import { showThumbnail } from './thumbnails.js';
 import { add, idle, whenStored } from './upload.js';
 
 /** How often a folder that is open is read again, in ms. */
 const AGAIN_MS = 15_000;
+
+/** The entry of the browser's storage that says `grid` or `list`. */
+const LAYOUT = 'layout of files';
 
 const ICONS = { image: 'image', video: 'video', audio: 'audio', text: 'text' };
 
@@ -45,7 +50,8 @@ class Folder {
     this.places = new Map();
     this.rows = new Rows({ draw: (item, index) => this.row(item, index), reached: () => this.listing?.more() });
     this.crumbs = el('nav.crumbs', { 'aria-label': 'Folder' });
-    this.search = el('input', { type: 'search', 'aria-label': 'Search in this folder and below', oninput: () => this.searched() });
+    this.search = el('input', { type: 'search', 'aria-label': 'Search in this folder and below', title: 'Words in any order, or a pattern such as *.jpg', oninput: () => this.searched() });
+    this.switcher = el('button.quiet.switcher', { type: 'button', onclick: () => this.switchLayout() });
     this.tools = el('div.tools', {});
     this.head = el('div.row.head', { role: 'row' });
     this.state = el('p.soft', { role: 'status' });
@@ -163,8 +169,20 @@ class Folder {
     if (focused) this.crumbs.lastChild.focus();
   }
 
+  /** @returns {boolean} */
+  get isGrid() {
+    return localStorage.getItem(LAYOUT) === 'grid';
+  }
+
+  switchLayout() {
+    localStorage.setItem(LAYOUT, this.isGrid ? 'list' : 'grid');
+    this.draw();
+  }
+
   draw() {
     const { listing } = this;
+    this.rows.box.classList.toggle('tiles', this.isGrid);
+    say(this.switcher, this.isGrid ? 'List' : 'Grid');
     // Nothing that is hidden can get the focus.
     this.grid.hidden = !listing.items.length;
     this.rows.set(listing.items);
@@ -194,7 +212,7 @@ class Folder {
   empty() {
     const { search } = this.listing;
     if (search) {
-      return el('p.empty', {}, `No name below ${this.prefix || 'here'} contains “${search}”. `,
+      return el('p.empty', {}, `No name below ${this.prefix || 'here'} matches “${search}”. `,
         this.prefix && el('a', { href: `#/files/${query({ search })}` }, 'Search all files'));
     }
     if (!this.mayWrite) return el('p.empty', {}, 'There is nothing here that your key may read.');
@@ -225,6 +243,7 @@ class Folder {
       this.mayWrite && button('New folder', () => newFolder(this.prefix)),
       this.prefix && mayAnywhere('read') && el('button', { type: 'button', onclick: () => download(this.prefix) }, 'Download as ZIP'),
       mayAnywhere('own') && button('Links', () => links(), '.quiet'),
+      mayAnywhere('read') && this.switcher,
     ];
     const key = size ? count : this.prefix;
     if (this.barKey === key) return;
@@ -255,10 +274,12 @@ class Folder {
     const label = this.listing.search ? item.name.slice(this.prefix.length) : last(item.name);
     const size = item.folder ? (item.files ? counted(item.files, 'file') : '') : bytes(item.size);
     const address = `#/files/${encoded(item.name)}`;
+    const frame = el('span.frame', {}, icon(item.folder ? 'folder' : ICONS[kind(item)] ?? 'file'));
+    if (this.isGrid && kind(item) === 'image') showThumbnail(frame, item);
     return el(chosen ? 'div.row.chosen' : 'div.row', { role: 'row', 'aria-rowindex': index + 2, 'aria-selected': String(chosen), onfocusin: () => this.rows.visit(index) },
       el('div.pick', { role: 'gridcell' }, el('input', { type: 'checkbox', tabindex: -1, checked: chosen, 'aria-label': `Select ${label}`, onclick: (event) => this.pick(index, event.shiftKey) })),
-      el('div.name', { role: 'gridcell' }, el('a', { href: address, tabindex: -1, title: label },
-        icon(item.folder ? 'folder' : ICONS[kind(item)] ?? 'file'), el('span', {}, label))),
+      el('div.name', { role: 'gridcell' }, el('a', { href: address, tabindex: -1, title: inOrder(label), 'aria-label': inOrder(label) },
+        frame, el('span.label', {}, Object.entries(pieces(label)).map(([piece, text]) => text && el(`span.${piece}`, {}, text))))),
       el('div.size', { role: 'gridcell' }, size),
       el('div.modified', { role: 'gridcell', title: moment(item.modified_ms) }, when(item.modified_ms)),
       el('div.menu', { role: 'gridcell' }, el('button.quiet.only-icon', { type: 'button', tabindex: -1, 'aria-label': `Actions for ${label}`, 'aria-haspopup': 'menu', onclick: (event) => this.menu(item, event.currentTarget) }, icon('more'))));
@@ -302,8 +323,10 @@ class Folder {
     if (!row || (event.target !== row && ['Enter', ' '].includes(event.key))) return;
     const { rows } = this;
     const item = this.listing.items[rows.current];
-    const page = Math.max(1, Math.floor(innerHeight / rows.height) - 4);
-    const steps = { ArrowDown: 1, ArrowUp: -1, PageDown: page, PageUp: -page, Home: -Infinity, End: Infinity };
+    const { columns } = rows;
+    const page = Math.max(1, Math.floor(innerHeight / rows.height) - 4) * columns;
+    const steps = { ArrowDown: columns, ArrowUp: -columns, PageDown: page, PageUp: -page, Home: -Infinity, End: Infinity };
+    if (columns > 1 && !event.altKey) Object.assign(steps, { ArrowRight: 1, ArrowLeft: -1 });
     const acts = {
       Enter: () => { location.hash = `#/files/${encoded(item.name)}`; },
       ' ': () => this.pick(rows.current, event.shiftKey),
@@ -322,7 +345,7 @@ class Folder {
   menu(item, button) {
     const items = [
       ['Download', () => this.download([item])],
-      !item.folder && may('own', item.name) && ['Get a link', () => linkTo(item.name)],
+      may('own', item.name) && ['Get a link', () => linkTo(item.name)],
       may('write', item.name) && ['Rename', () => rename(item, () => this.changed())],
       may('write', item.name) && ['Move', () => move([item.name], this.prefix, () => this.changed())],
       may('write', item.name) && ['Delete', () => remove([item], () => this.changed())],

@@ -106,10 +106,11 @@ export function rate(id) {
   return { requests: grown('reads', 'writes'), bytes: grown('bytes_in', 'bytes_out'), received: grown('bytes_in') };
 }
 
-/** The address of the machine that served this page, as others in the network know it. */
+/** The address of this page, as others in the network know it. */
 export function homeAddress() {
   if (now.cluster?.public_url) return now.cluster.public_url.slice(0, -1);
   const local = /^(localhost|127\.|\[::1\])/.test(location.host);
+  if (local && now.cluster?.urls?.length) return now.cluster.urls[0];
   const machines = now.cluster?.machines ?? [];
   const home = machines.find((machine) => machine.id === now.home && machine.http) ?? machines.find((machine) => machine.alive && machine.http);
   return local && home ? home.http.replace(/\/$/, '') : location.origin + ROOT;

@@ -1,6 +1,7 @@
 /** Shows a file over its folder: images, audio, video, text and PDF; arrows go to the next file. */
 
 import { Problem, refusal, unreachable, ROOT, usualHeaders } from './api.js';
+import { decodeText } from './charset.js';
 import { open } from './dialog.js';
 import { addressOf, download } from './download.js';
 import { el, icon } from './elements.js';
@@ -71,7 +72,7 @@ async function fill(content, file, signal, failed) {
   else if (type === 'video' || type === 'audio') content.append(await player(type, file.name, cannot));
   else if (type === 'text') {
     const response = await get(address, signal, { Range: `bytes=0-${TEXT_BYTES - 1}` });
-    content.append(el('pre', { tabindex: 0, dir: 'auto' }, await decoded(response)));
+    content.append(el('pre', { tabindex: 0, dir: 'auto' }, new Text(await decoded(response))));
     if (file.size > TEXT_BYTES) content.append(el('p.soft', {}, `These are the first ${bytes(TEXT_BYTES)} of ${bytes(file.size)}.`));
   } else if (type === 'pdf' && file.size <= PDF_BYTES && navigator.pdfViewerEnabled) {
     // The type is set here, so that the content can be nothing but a PDF to the browser.
@@ -106,16 +107,11 @@ async function player(type, name, cannot) {
   return media;
 }
 
-/** The text of an answer, in the charset that its type names. `text()` would read all as UTF-8. */
+/** The text of an answer. `text()` would read all as UTF-8. */
 async function decoded(response) {
   const [, charset] = /charset="?([^";,\s]+)/i.exec(response.headers.get('Content-Type')) ?? [];
-  const content = await response.arrayBuffer();
-  try {
-    return new TextDecoder(charset).decode(content);
-  } catch {
-    // The browser does not know the charset.
-    return new TextDecoder().decode(content);
-  }
+  const content = new Uint8Array(await response.arrayBuffer());
+  return decodeText(content, charset, content.length < TEXT_BYTES ? 'whole' : 'beginning');
 }
 
 async function get(address, signal, headers = {}) {

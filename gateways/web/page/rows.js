@@ -56,15 +56,33 @@ export class Rows {
     return parseFloat(getComputedStyle(this.box).getPropertyValue('--row')) || 44;
   }
 
+  /**
+   * How many items stand side by side: more than one if the style gives a least width of a tile.
+   * @returns {number}
+   */
+  get columns() {
+    return Math.floor(this.box.clientWidth / parseFloat(getComputedStyle(this.box).getPropertyValue('--tile'))) || 1;
+  }
+
+  /**
+   * @param {HTMLElement} row
+   * @param {number} index
+   */
+  place(row, index) {
+    const { height, columns } = this.layout;
+    row.style.width = `${100 / columns}%`;
+    row.style.transform = `translate(${(index % columns) * 100}%, ${Math.floor(index / columns) * height}px)`;
+  }
+
   /** Draws what is in view now. */
   refresh() {
-    const { height } = this;
-    if (height !== this.drawnHeight) for (const [index, row] of this.drawn) row.style.transform = `translateY(${index * height}px)`;
-    this.drawnHeight = height;
-    this.box.style.height = `${this.items.length * height}px`;
+    const { height, columns, layout } = this;
+    this.layout = { height, columns };
+    if (height !== layout?.height || columns !== layout.columns) for (const [index, row] of this.drawn) this.place(row, index);
+    this.box.style.height = `${Math.ceil(this.items.length / columns) * height}px`;
     const top = -this.box.getBoundingClientRect().top;
-    const first = Math.max(0, Math.floor(top / height) - SPARE);
-    const end = Math.min(this.items.length, Math.ceil((top + innerHeight) / height) + SPARE);
+    const first = Math.max(0, Math.floor(top / height) * columns - SPARE);
+    const end = Math.min(this.items.length, Math.ceil((top + innerHeight) / height) * columns + SPARE);
     for (const [index, row] of this.drawn) {
       if ((index < first || index >= end) && index !== this.current && !row.contains(document.activeElement)) {
         row.remove();
@@ -82,7 +100,7 @@ export class Rows {
     if (!row) {
       row = this.draw(this.items[index], index);
       row.tabIndex = index === this.current ? 0 : -1;
-      row.style.transform = `translateY(${index * this.drawnHeight}px)`;
+      this.place(row, index);
       this.drawn.set(index, row);
       // Screen readers read in the order of the document.
       const after = [...this.drawn.keys()].filter((other) => other > index);

@@ -125,7 +125,7 @@ export function show(main) {
 
 function line({ topic, text, base64, retained, at_ms: at, from, lost }) {
   const content = text ?? `${counted(Math.floor((base64?.length ?? 0) * 3 / 4), 'byte')} that are no text`;
-  return el('p', {}, el('time', {}, at ? TIME.format(new Date(at)) : ''), el('span.topic', {}, topic), from && el('b', {}, from), el('span.text', { dir: 'auto' }, content), retained && el('span.soft', {}, 'kept'),
+  return el('p', {}, el('time', {}, at ? TIME.format(new Date(at)) : ''), el('span.topic', {}, topic), from && el('b', {}, from), el('span.text', { dir: 'auto' }, typeof content === 'string' ? new Text(content) : content), retained && el('span.soft', {}, 'kept'),
     lost && el('span.soft', {}, `at least ${counted(lost, 'message')} missing before it`));
 }
 

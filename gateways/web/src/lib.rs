@@ -9,10 +9,10 @@
 //! - `revocable`: ends the requests that have begun under a former token
 //! - `cluster`, `history`: the current and past state of the cluster, for everybody; `trust`: its root certificates
 //! - `files`: lists, reads, stores, moves and removes files; `uploads`: large ones in parts; `tickets`: one
-//!   file at any machine; `links`: one file for somebody without a key
+//!   file at any machine; `links`: a file or folder for somebody without a key
 //! - `websocket`: hands MQTT clients to the machine's broker
 //! - `topics`, `settings`, `keys`, `connect`, `join`, `qr`: the rest
-//! - [`Words`]: what the command line provides; `answer`, `refusal`, `body`: what goes back and comes in
+//! - [`Words`]: what the command line provides; `answer`, `html`, `refusal`, `body`: what goes back and comes in
 //!
 //! # Invariants
 //! - The page is a client of the cluster, as the command line is. Its state is in the cluster, so any machine can answer any request.

@@ -1,39 +1,39 @@
-//! Links, by which somebody without a key fetches one file until a date. A link is a key that may read this one file: it is listed by
-//! `gossamer key ls`, checked by the cluster, and revoked like any other key.
+//! Makes, lists, ends and serves [links](gossamer_client::link).
 
+use gossamer_client::folders::last_part;
+use gossamer_client::link::{KEY_PREFIX, Link, encoded};
 use gossamer_proto::channel::Body;
-use gossamer_proto::rights::Rights;
-use gossamer_proto::{hex, name};
+use gossamer_proto::name::{self, is_folder};
+use hyper::header::{HeaderValue, LOCATION};
 use hyper::{Response, StatusCode};
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
 
 use crate::answer::{json, status};
-use crate::files::get;
+use crate::files::{archive, get, shared_folder};
 use crate::page::Page;
+use crate::qr::Qr;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::route::{Call, nothing_here};
 use crate::session::Session;
-
-/// Prefix of the names of these keys.
-const LINK_PREFIX: &str = "link-";
-/// The characters that are percent-encoded in paths. Slashes are not.
-const PATH: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
 #[derive(Deserialize)]
 pub(crate) struct NewLinkRequest {
     name: String,
     until_ms: Option<u64>,
+    /// The address of the page, with which the QR code begins.
+    base: Option<String>,
 }
 
 #[derive(Serialize)]
 struct NewLinkResponse {
     url: String,
     key: String,
+    /// `None` if the link is too long for a code.
+    qr: Option<Qr>,
 }
 
 #[derive(Serialize)]
-struct Link {
+struct ListedLink {
     key: String,
     name: String,
     until_ms: Option<u64>,
@@ -46,37 +46,40 @@ impl Page {
         session: &Session,
         request: NewLinkRequest,
     ) -> Result<Response<Body>, Refusal> {
-        let NewLinkRequest { name, until_ms } = request;
-        name::check(&name)?;
+        let NewLinkRequest { name, until_ms, base } = request;
+        if is_folder(&name) { name::check_scope(&name) } else { name::check(&name) }?;
         if until_ms.is_some_and(|until| until <= self.world.clock.unix_ms()) {
             return Err(Refusal::invalid("this date has passed"));
         }
         let Some(token) = self.clients.token() else {
             return Err(Refusal::invalid("this cluster has no token, so links would keep nobody out"));
         };
-        session.client.object(&name, false).await?;
-        let random = &self.world.random;
-        let (key, secret) = (format!("{LINK_PREFIX}{}", hex(&random.id()[..8])), hex(&random.id()));
-        let own = token.of_secret(&key, &secret).map_err(|error| Refusal::invalid(error.to_string()))?;
-        session.client.add_key(&own, &[(name.clone(), Rights::READ)], until_ms).await?;
-        self.clients.until_known(&own).await;
-        let url = format!("/share/{key}.{secret}/{}", utf8_percent_encode(&name, PATH));
-        Ok(json(&NewLinkResponse { url, key }))
+        if !is_folder(&name) {
+            session.client.object(&name, false).await?;
+        } else if !session.client.has_folder(&name).await? {
+            return Err(Refusal::missing(format!("there is no folder {name}")));
+        }
+        let link = Link::draw(name, &*self.world.random);
+        let key = link.key(&token).map_err(|error| Refusal::invalid(error.to_string()))?;
+        session.client.add_key(&key, &[link.grant()], until_ms).await?;
+        self.clients.until_known(&key).await;
+        let qr = base.and_then(|base| Qr::of(&(base + &link.path())).ok());
+        Ok(json(&NewLinkResponse { url: link.path(), key: link.key_name, qr }))
     }
 
     /// `GET /api/links`.
     pub(crate) async fn links(&self, session: &Session) -> Result<Response<Body>, Refusal> {
         let keys = session.client.keys().await?;
-        let links = keys.into_iter().filter(|key| key.name.starts_with(LINK_PREFIX)).filter_map(|key| {
+        let links = keys.into_iter().filter(|key| key.name.starts_with(KEY_PREFIX)).filter_map(|key| {
             let (name, _) = key.grants.into_iter().next()?;
-            Some(Link { key: key.name, name, until_ms: key.until_ms })
+            Some(ListedLink { key: key.name, name, until_ms: key.until_ms })
         });
         Ok(json(&links.collect::<Vec<_>>()))
     }
 
     /// `DELETE /api/links/KEY`.
     pub(crate) async fn end_link(&self, session: &Session, key: &str) -> Result<Response<Body>, Refusal> {
-        if !key.starts_with(LINK_PREFIX) {
+        if !key.starts_with(KEY_PREFIX) {
             return Err(Refusal::invalid("this is not a link"));
         }
         session.client.end_key(key).await?;
@@ -84,38 +87,53 @@ impl Page {
     }
 
     /// `GET /share/KEY/NAME`, for anybody. A wrong secret is answered like one that has ended.
-    pub(crate) async fn follow_link(&self, call: &Call, link: &str) -> Response<Body> {
-        self.serve_link(call, link).await.unwrap_or_else(|refusal| refusal.answer_as_text())
-    }
-
-    async fn serve_link(&self, call: &Call, link: &str) -> Result<Response<Body>, Refusal> {
-        let incomplete = || Refusal::missing("This link is incomplete. Ask for another one.");
-        if !matches!(call.parts.method.as_str(), "GET" | "HEAD") {
+    pub(crate) async fn follow_link(&self, call: &Call) -> Result<Response<Body>, Refusal> {
+        if !call.is_read() {
             return Err(nothing_here());
         }
-        let (key, name) = link.split_once('/').ok_or_else(incomplete)?;
-        let (key, secret) =
-            key.split_once('.').filter(|(key, _)| key.starts_with(LINK_PREFIX)).ok_or_else(incomplete)?;
-        let name = percent_decode_str(name).decode_utf8().map_err(|_| incomplete())?;
-        let own = self
-            .clients
-            .token()
-            .and_then(|token| token.of_secret(key, secret).ok())
-            .ok_or_else(incomplete)?;
-        let client = self.clients.of_key(&own)?;
-        let answered = get::get(self, &client, call, &name, !call.query("save").is_empty()).await;
-        let Err(refusal) = answered else { return answered };
-        Err(match refusal.why {
-            RefusalKind::Invalid => incomplete(),
-            // Its key is valid, so the name is another.
-            RefusalKind::Denied
-                if client.keys().await.is_ok_and(|all| all.iter().any(|known| known.name == key)) =>
-            {
-                incomplete()
-            }
-            RefusalKind::Denied => Refusal::missing("This link has ended. Ask for another one."),
-            RefusalKind::Missing => Refusal::missing("The file of this link is no longer there."),
-            _ => refusal,
-        })
+        let (link, token) =
+            Link::of_path(call.parts.uri.path()).zip(self.clients.token()).ok_or_else(incomplete)?;
+        let session = self.of_key(&token, link.key(&token).map_err(|_| incomplete())?)?;
+        let keys = session.client.keys().await.map_err(|error| for_guest(error.into()))?;
+        let own = keys.into_iter().find(|key| key.name == link.key_name);
+        let (scope, _) = own.and_then(|key| key.grants.into_iter().next()).ok_or_else(ended)?;
+        // Programs for messages drop a slash at the end of a link.
+        if scope.strip_suffix('/') == Some(&link.name) {
+            return redirect(&format!("{}/", encoded(last_part(&scope))));
+        }
+        if link.name != scope && !(is_folder(&scope) && link.name.starts_with(&scope)) {
+            return Err(incomplete());
+        }
+        let (client, name) = (&session.client, &link.name);
+        let answered = match is_folder(name) {
+            true if call.query("zip").is_empty() => shared_folder::show(client, call, &scope, name).await,
+            true => archive::archive(self, &session, call, name).await,
+            false => get::get(self, client, call, name, !call.query("save").is_empty()).await,
+        };
+        answered.map_err(for_guest)
     }
+}
+
+fn redirect(to: &str) -> Result<Response<Body>, Refusal> {
+    let mut response = status(StatusCode::FOUND);
+    response.headers_mut().insert(LOCATION, HeaderValue::from_str(to).map_err(|_| incomplete())?);
+    Ok(response)
+}
+
+/// A refusal in words for somebody who knows nothing of keys.
+fn for_guest(refusal: Refusal) -> Refusal {
+    match refusal.why {
+        RefusalKind::Invalid => incomplete(),
+        RefusalKind::Denied => ended(),
+        RefusalKind::Missing => Refusal::missing("What this link leads to is no longer there."),
+        _ => refusal,
+    }
+}
+
+fn incomplete() -> Refusal {
+    Refusal::missing("This link is incomplete. Ask for another one.")
+}
+
+fn ended() -> Refusal {
+    Refusal::missing("This link has ended. Ask for another one.")
 }

@@ -9,11 +9,14 @@ use gossamer_client::{
 };
 use gossamer_proto::channel::{Body, full};
 use gossamer_proto::name::NameError;
-use hyper::header::{CONTENT_TYPE, HeaderValue};
+use hyper::header::{ACCEPT, CONTENT_TYPE, HeaderValue};
 use hyper::{Response, StatusCode};
 use serde::Serialize;
 
 use crate::answer::json;
+use crate::guard::text;
+use crate::html::{self, Escaped};
+use crate::route::Call;
 
 /// What a refusal means to a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -86,14 +89,43 @@ impl Refusal {
         }
     }
 
+    /// A page for a browser that would show the answer. Programs get JSON or, for a link, plain text.
+    pub(crate) fn answer_to(&self, call: &Call) -> Response<Body> {
+        let is_shown = text(&call.parts.headers, &ACCEPT)
+            .is_some_and(|types| types.starts_with("text/html,") || types == "text/html");
+        match call.parts.uri.path() {
+            path if is_shown && call.is_read() => self.answer_as_page(path),
+            path if path.starts_with("/share/") => self.answer_as_text(),
+            _ => self.answer(),
+        }
+    }
+
+    fn answer_as_page(&self, path: &str) -> Response<Body> {
+        let title = match self.why {
+            RefusalKind::SignedOut => "You are not signed in",
+            RefusalKind::Denied => "This is not allowed",
+            RefusalKind::Missing => "Not found",
+            RefusalKind::Exists | RefusalKind::Invalid => "This address does not work",
+            RefusalKind::Busy | RefusalKind::Unavailable => "Try again later",
+        };
+        let mut markup = format!(r#"<p class="cause">{}</p>"#, Escaped(&self.message));
+        if !path.starts_with("/share/") && self.status != StatusCode::MISDIRECTED_REQUEST {
+            let top = "../".repeat(path.matches('/').skip(1).count());
+            let view = Escaped(if path.starts_with("/files/") { path } else { "/" });
+            markup += &format!(r#"<p><a href="./{top}#{view}">Open Gossamer</a></p>"#);
+        }
+        let mut response = html::page(title, markup);
+        *response.status_mut() = self.status;
+        response
+    }
+
     pub(crate) fn answer(&self) -> Response<Body> {
         let mut response = json(&ErrorResponse { error: &self.message, kind: self.why });
         *response.status_mut() = self.status;
         response
     }
 
-    /// The message as plain text, for addresses that people open in a browser.
-    pub(crate) fn answer_as_text(&self) -> Response<Body> {
+    fn answer_as_text(&self) -> Response<Body> {
         let mut response = Response::new(full(self.message.clone().into()));
         *response.status_mut() = self.status;
         let kind = HeaderValue::from_static("text/plain; charset=utf-8");

@@ -67,7 +67,7 @@ impl Pages for Page {
                 Ok(()) => self.revocably(Box::pin(self.route(&call, body))).await,
                 Err(refusal) => Err(refusal),
             };
-            let mut response = answered.unwrap_or_else(|refusal| refusal.answer());
+            let mut response = answered.unwrap_or_else(|refusal| refusal.answer_to(&call));
             self.guard.allow(cors, &call.parts.headers, response.headers_mut());
             protect(response.headers_mut());
             end_after_refusal(call.parts.headers.contains_key(EXPECT), &mut response);
@@ -153,8 +153,8 @@ impl Page {
                 if let Some(name) = path.strip_prefix("/page/") {
                     return assets::get(name).ok_or_else(nothing_here);
                 }
-                if let Some(link) = path.strip_prefix("/share/") {
-                    return Ok(self.follow_link(call, link).await);
+                if path.starts_with("/share/") {
+                    return Box::pin(self.follow_link(call)).await;
                 }
                 Guard::check_site(&call.parts)?;
                 let session = self.session(call).await?;
@@ -194,7 +194,7 @@ impl Page {
         }
         match (method, path) {
             ("GET", "/api/files") => list::list(client, call).await,
-            ("GET", "/api/archive") => archive::archive(self, session, call).await,
+            ("GET", "/api/archive") => archive::archive(self, session, call, call.query("prefix")).await,
             ("POST", "/api/move") => {
                 change::rename(client, self.if_still_signed_in(call, read_json(body)).await?).await
             }

@@ -1,6 +1,7 @@
 //! Where other machines reach the cluster.
 
 use gossamer_client::endpoints::{Endpoint, Endpoints, address_owner};
+use gossamer_proto::machine_names::MachineNames;
 use gossamer_proto::v1::Description;
 use serde::Serialize;
 
@@ -25,7 +26,9 @@ impl Reached {
             s3: endpoints.s3.first().map(Endpoint::url),
             mqtt: endpoints.mqtt.first().map(Endpoint::mqtt_url),
             owner,
-            owner_in_words: owner.map(|id| format!(", served by node {id}")).unwrap_or_default(),
+            owner_in_words: owner
+                .map(|id| format!(", served by {}", MachineNames::of(description).node(id)))
+                .unwrap_or_default(),
         }
     }
 

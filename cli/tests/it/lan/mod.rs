@@ -20,6 +20,7 @@ mod lab;
 mod laptop;
 mod library;
 mod links;
+mod machine_names;
 mod mqtt;
 mod new_token;
 mod no_broadcasts;

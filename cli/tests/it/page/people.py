@@ -8,6 +8,7 @@ from cluster import MACHINES, forgets, is_led_on, looks, remembers
 from files import FOCUSED, ODD, changes, finds, gives, goes_on, makes_folder, stores
 from keys import ends_today, is_asked_again, settles, signs_in, signs_in_twice
 from long_folder import opens
+from pictures import browses, shares
 from previews import plays
 
 # Another server on the first machine: to a browser it is the same site.
@@ -86,7 +87,7 @@ with chromium() as browser:
         (forgets, browser), (ends_today, browser),
         (stores, anna), (finds, anna), (changes, anna), (gives, anna), (makes_folder, anna), (goes_on, anna), (recovers, anna), (plays, anna),
         (sign_in, ben, token), (talks, anna, ben), (settles, anna, ben), (types, anna), (keeps_out, anna), (remembers, anna),
-        (opens, anna, int(sys.argv[2])),
+        (browses, anna), (shares, anna), (opens, anna, int(sys.argv[2])),
     ]
     for step, *who in steps:
         began = time.monotonic()

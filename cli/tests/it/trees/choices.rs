@@ -24,6 +24,12 @@ fn excluded() {
     user.run(&[&["sync", "--delete", ":excluded/x/", "./mine"], &only[..]].concat()).ok();
     assert!(user.path("mine/target/deep/x").exists() && user.path("mine/src/a.tmp").exists());
     user.run(&["put", "-r", "mine", "--exclude", "a[", "excluded/y/"]).fails(2, "a[");
+    let list = "\u{feff}*.tmp\r\n.\\target\\\r\n".encode_utf16().flat_map(u16::to_le_bytes);
+    fs::write(user.path("list.txt"), list.collect::<Vec<_>>()).unwrap();
+    let with_list = |list| user.run(&["sync", "--delete", "--exclude-from", list, ":excluded/x/", "./mine"]);
+    with_list("list.txt").ok();
+    with_list("missing.txt").fails(2, "missing.txt");
+    assert!(user.path("mine/target/deep/x").exists() && user.path("mine/src/a.tmp").exists());
     // Paths to exclude may be written in any form.
     symlink("mine", user.path("alias")).unwrap();
     let (full, linked) = (user.path("mine/target"), user.path("alias/target"));

@@ -30,8 +30,13 @@ const MAX_QUEUED_PIECES: usize = 4;
 /// Maximum size of the central directory at the end of an archive, in bytes: enough for several hundred thousand files.
 const MAX_DIRECTORY_BYTES: usize = 32 << 20;
 
-pub(crate) async fn archive(page: &Page, session: &Session, call: &Call) -> Result<Response<Body>, Refusal> {
-    let (client, folder) = (&session.client, call.query("prefix"));
+pub(crate) async fn archive(
+    page: &Page,
+    session: &Session,
+    call: &Call,
+    folder: &str,
+) -> Result<Response<Body>, Refusal> {
+    let client = &session.client;
     name::check_scope(folder)?;
     if !name::is_folder(folder) {
         return Err(Refusal::invalid("an archive is made of a folder, whose name ends with a slash"));

@@ -9,11 +9,11 @@ use gossamer_proto::limits::LIST_PAGE;
 use gossamer_proto::name::{self, is_folder};
 use gossamer_proto::v1::{List, Listed};
 use hyper::Response;
-use icu_normalizer::ComposingNormalizerBorrowed;
 use serde::Serialize;
 use tokio::time::{Instant, timeout};
 
 use super::get;
+use super::search::Search;
 use crate::answer::json;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::route::Call;
@@ -33,31 +33,31 @@ struct Count {
 
 /// One page of a folder or a search. Fields are only ever added.
 #[derive(Default, Serialize)]
-struct ListResponse {
-    folders: Vec<Folder>,
-    files: Vec<File>,
+pub(super) struct ListResponse {
+    pub(super) folders: Vec<Folder>,
+    pub(super) files: Vec<File>,
     /// Where the next page begins.
-    next: Option<String>,
+    pub(super) next: Option<String>,
 }
 
 #[derive(Serialize)]
-struct Folder {
-    name: String,
+pub(super) struct Folder {
+    pub(super) name: String,
 }
 
 #[derive(Serialize)]
-struct File {
-    name: String,
-    size: u64,
+pub(super) struct File {
+    pub(super) name: String,
+    pub(super) size: u64,
     modified_ms: i64,
     #[serde(rename = "type")]
-    kind: String,
+    pub(super) kind: &'static str,
 }
 
 impl File {
     fn of(info: Info) -> Self {
         let (size, modified_ms) = (info.size, unix_ms(info.modified()));
-        File { kind: get::guess_type(&info.name).to_owned(), name: info.name, size, modified_ms }
+        File { kind: get::guess_type(&info.name), name: info.name, size, modified_ms }
     }
 }
 
@@ -71,17 +71,21 @@ pub(crate) async fn list(client: &Client, call: &Call) -> Result<Response<Body>,
     name::check_prefix(prefix)?;
     name::check_prefix(after)?;
     let limit = call.query("limit").parse().unwrap_or(DEFAULT_PAGE_SIZE).clamp(1, LIST_PAGE);
-    // If the last page ended with a folder, this one begins after everything in that folder.
-    let is_passed = search.is_empty() && is_folder(after) && after != prefix;
-    let after = if is_passed { last_within(after) } else { after.to_owned() };
     let response = match search {
         "" => page(client, prefix, after, limit).await?,
-        search => search_page(client, prefix, after, limit, &normalize_for_search(search)).await?,
+        search => search_page(client, prefix, after.to_owned(), limit, &Search::new(search)?).await?,
     };
     Ok(json(&response))
 }
 
-async fn page(client: &Client, prefix: &str, after: String, limit: usize) -> Result<ListResponse, Refusal> {
+pub(super) async fn page(
+    client: &Client,
+    prefix: &str,
+    after: &str,
+    limit: usize,
+) -> Result<ListResponse, Refusal> {
+    // If the last page ended with a folder, this one begins after everything in that folder.
+    let after = if is_folder(after) && after != prefix { last_within(after) } else { after.to_owned() };
     let list = List { prefix: prefix.to_owned(), after, limit: limit as u32, delimiter: "/".to_owned() };
     let (listed, more) = client.list_objects(list).await?;
     let mut response = ListResponse::default();
@@ -121,30 +125,20 @@ pub(crate) async fn count(client: &Client, folder: &str) -> Result<Response<Body
     timeout(COUNT_TIMEOUT, counted).await.map_err(late)?
 }
 
-/// The text in lower case and in Unicode NFC. In names from Macs, a letter and its accents are often separate characters.
-fn normalize_for_search(text: &str) -> String {
-    let small = text.to_lowercase();
-    if small.is_ascii() {
-        return small;
-    }
-    ComposingNormalizerBorrowed::new_nfc().normalize(&small).into_owned()
-}
-
 /// Searches the names below the prefix, until the page is full or the time is up.
 async fn search_page(
     client: &Client,
     prefix: &str,
     mut after: String,
     limit: usize,
-    search: &str,
+    search: &Search,
 ) -> Result<ListResponse, Refusal> {
     let (began, mut response) = (Instant::now(), ListResponse::default());
     loop {
         let (listed, more) = client.list(prefix, &after, LIST_PAGE).await?;
         for info in listed {
             after.clone_from(&info.name);
-            let is_found = normalize_for_search(&info.name[prefix.len()..]).contains(search);
-            match is_found {
+            match search.finds(&info.name[prefix.len()..]) {
                 true if info.is_folder() => response.folders.push(Folder { name: info.name }),
                 true => response.files.push(File::of(info)),
                 false => {}
@@ -158,24 +152,5 @@ async fn search_page(
             response.next = Some(after).filter(|_| more);
             return Ok(response);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// A search finds a name whatever the case and Unicode normalization of either.
-    #[test]
-    fn letters_with_marks() {
-        for name in ["M\u{fc}ller.txt", "Mu\u{308}ller.txt", "MU\u{308}LLER.txt"] {
-            for search in ["m\u{fc}l", "mu\u{308}l", "M\u{dc}L"] {
-                assert!(
-                    normalize_for_search(name).contains(&normalize_for_search(search)),
-                    "{name:?} {search:?}"
-                );
-            }
-        }
-        assert!(!normalize_for_search("Muller").contains(&normalize_for_search("m\u{fc}l")));
     }
 }

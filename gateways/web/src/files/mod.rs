@@ -7,4 +7,6 @@ pub(crate) mod change;
 pub(crate) mod get;
 pub(crate) mod list;
 pub(crate) mod put;
+mod search;
+pub(crate) mod shared_folder;
 mod zip;

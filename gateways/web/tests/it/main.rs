@@ -6,6 +6,7 @@ mod browser;
 mod cluster;
 mod cookies;
 mod files;
+mod links;
 mod logins;
 mod parsing;
 mod revoked;

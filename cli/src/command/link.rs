@@ -1,0 +1,109 @@
+//! `gossamer link NAME`: lets somebody without a key open a file or folder in a browser.
+
+use gossamer_client::endpoints::Endpoint;
+use gossamer_client::folders::as_folder;
+use gossamer_client::link::Link;
+use gossamer_client::{Client, Kind};
+use gossamer_proto::health::connected_reports;
+use gossamer_proto::name::is_folder;
+use gossamer_world::World;
+use serde::Serialize;
+
+use super::key::{date, failed, inherited};
+use super::{client_of, full_entry};
+use crate::args::{self, Common};
+use crate::failure::{Failure, NOT_FOUND, REFUSED, USAGE};
+use crate::look_alike;
+use crate::show::{self, size, tell};
+use crate::whereabouts::{self, ClusterAccess};
+
+/// A link in JSON. Fields are only ever added.
+#[derive(Serialize)]
+struct NewLink<'a> {
+    name: &'a str,
+    url: &'a str,
+    key: &'a str,
+    until: String,
+}
+
+pub(super) async fn run(common: &Common, args: args::Link) -> Result<(), Failure> {
+    let (entry, wanted_ms) = (full_entry(&args.name)?, end_ms(&args)?);
+    let ClusterAccess { queues, trust } = whereabouts::cluster(common).await?;
+    let Some(token) = trust.token() else {
+        return Err(Failure::new(REFUSED, "this cluster has no token, so links would keep nobody out"));
+    };
+    let client = client_of(common, queues.clone(), trust.clone())?;
+    whereabouts::keep_searching(common, &client, &trust);
+    let link = Link::draw(existing(&client, &args.name, entry).await?, &*World::real().random);
+    let url = page_address(&client).await? + &link.path();
+    let until_ms = match token.client() {
+        Some(maker) => inherited(&client, maker, Some(wanted_ms)).await?.unwrap_or(wanted_ms),
+        None => wanted_ms,
+    };
+    let key = link.key(&token).map_err(|error| Failure::new(USAGE, error))?;
+    client.add_key(&key, &[link.grant()], Some(until_ms)).await.map_err(failed)?;
+    whereabouts::until_accepted(&queues, &key).await;
+
+    let Link { name, key_name, .. } = &link;
+    if common.json {
+        return show::json(&NewLink { name, url: &url, key: key_name, until: size::time(until_ms) });
+    }
+    show::line(&url)?;
+    if !common.quiet {
+        show::qr::tell(&url);
+        let until = size::minute(until_ms);
+        tell!(
+            "Whoever has this link can read {name} until {until}. To end it earlier: gossamer key end {key_name}"
+        );
+    }
+    Ok(())
+}
+
+fn end_ms(args: &args::Link) -> Result<u64, Failure> {
+    let now_ms = World::real().clock.unix_ms();
+    let end_ms = match &args.until {
+        Some(until) => date(until)?,
+        None => now_ms.saturating_add(args.lasts.as_millis().try_into().unwrap_or(u64::MAX)),
+    };
+    if end_ms > now_ms {
+        Ok(end_ms)
+    } else {
+        Err(Failure::new(USAGE, "such a link would have ended already"))
+    }
+}
+
+/// Where a browser reaches the page, without a final slash. Links also work where nobody can sign in.
+async fn page_address(client: &Client) -> Result<String, Failure> {
+    let endpoints = client.endpoints().await.map_err(failed)?;
+    if let Some(url) = endpoints.public_url.clone().or_else(|| endpoints.for_browsers().map(Endpoint::url)) {
+        return Ok(url.trim_end_matches('/').to_owned());
+    }
+    let description = client.describe().await.map_err(|error| Failure::client(error.kind(), &error))?;
+    let mut with_page = connected_reports(&description).filter(|report| report.page_port > 0);
+    with_page
+        .find_map(|report| {
+            Some(format!("http://{}:{}", report.control_addr.rsplit_once(':')?.0, report.page_port))
+        })
+        .ok_or_else(|| {
+            Failure::new(REFUSED, "no machine reports a page: links need one that runs `gossamer up`")
+        })
+}
+
+/// The file or folder that was meant. A folder may lack its last slash.
+async fn existing(client: &Client, given: &str, entry: String) -> Result<String, Failure> {
+    let missing = match is_folder(&entry) {
+        true => Failure::new(NOT_FOUND, format!("there is no folder {entry}")),
+        false => match client.stat_object(&entry).await {
+            Ok(_) => return Ok(entry),
+            Err(error) if matches!(error.kind(), Kind::NotFound | Kind::Refused) => {
+                Failure::client(error.kind(), &error)
+            }
+            Err(error) => return Err(Failure::client(error.kind(), &error)),
+        },
+    };
+    let folder = as_folder(given);
+    if full_entry(&folder).is_ok() && client.has_folder(&folder).await? {
+        return Ok(folder);
+    }
+    Err(look_alike::explain(client, &entry, missing).await)
+}
