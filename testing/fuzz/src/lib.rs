@@ -59,7 +59,7 @@ pub mod token;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 27] = [
+pub const TARGETS: [FuzzTarget; 28] = [
     ("address", address::run),
     ("apply", apply::run),
     ("body", body::run),

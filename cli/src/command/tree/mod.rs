@@ -45,7 +45,7 @@ pub(super) async fn run(common: &Common, args: args::Nodes) -> Result<(), Failur
     if common.json {
         return nodes.values().try_for_each(show::json);
     }
-    let head = ["NODE", "ROLE", "DEPTH", "CHILDREN", "LAG", "RECEIVED", "ADDRESS"];
+    let head = ["NODE", "ROLE", "DEPTH", "CHILDREN", "LAG", "RECEIVED", "ADDRESS", "NAME"];
     let mut rows = vec![head.map(str::to_owned).to_vec()];
     rows.extend(drawn(nodes).into_iter().map(|(branch, node)| {
         vec![
@@ -56,6 +56,7 @@ pub(super) async fn run(common: &Common, args: args::Nodes) -> Result<(), Failur
             node.lag.to_string(),
             size::of(node.received_bytes, args.bytes),
             node.addr,
+            node.name.unwrap_or_else(|| "-".to_owned()),
         ]
     }));
     table::lines(&rows, &[2, 3, 4, 5])
