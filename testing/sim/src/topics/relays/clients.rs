@@ -1,5 +1,6 @@
 //! The clients of the relays, which check what they get.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -82,6 +83,7 @@ impl Client {
             link.subscribe().await;
             // The number of the message that has to come next from each publisher.
             let mut expected = Vec::new();
+            let mut late = BTreeSet::new();
             while let Some(packet) = link.next().await {
                 match packet {
                     Packet::SubAck(..) => {
@@ -90,12 +92,13 @@ impl Client {
                         progress.ready.borrow_mut().insert(self.relay);
                     }
                     Packet::Publish(publish) => {
-                        self.check_message(str::from_utf8(&publish.payload)?, &mut expected)?;
+                        self.check_message(str::from_utf8(&publish.payload)?, &mut expected, &mut late)?;
                         link.send(&Packet::Ack(Step::Acknowledged, Ack::new(publish.id, 0))).await;
                     }
                     _ => {}
                 }
                 if progress.ended_publishers.get() == PUBLISHERS && expected == published() {
+                    ensure!(late.is_empty(), "{} never got (publisher, message) {late:?}", self.name);
                     progress.connected.borrow_mut().remove(&self.name);
                     return Ok(());
                 }
@@ -105,7 +108,12 @@ impl Client {
         }
     }
 
-    fn check_message(&self, text: &str, expected: &mut [usize]) -> Result<()> {
+    fn check_message(
+        &self,
+        text: &str,
+        expected: &mut [usize],
+        late: &mut BTreeSet<(usize, usize)>,
+    ) -> Result<()> {
         let progress = &self.progress;
         let Some((publisher, count)) = text.split_once(' ') else {
             ensure!(
@@ -124,7 +132,11 @@ impl Client {
                 "{} lacks message {missing} of publisher {publisher}, from {at:?}",
                 self.name
             );
+            if !progress.may_be_unsaved(publisher, missing) {
+                late.insert((publisher, missing));
+            }
         }
+        late.remove(&(publisher, count));
         *next = (count + 1).max(*next);
         Ok(())
     }

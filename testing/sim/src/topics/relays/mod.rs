@@ -5,7 +5,7 @@
 //! # Invariants
 //! - A client stays connected, and its will is not published, unless its own relay dies or several machines die together.
 //! - A connected subscriber gets the acknowledged messages of each publisher in order and without gaps. If several machines die together,
-//!   messages from two seconds before until they are back may be missing.
+//!   messages of the last two seconds may be missing, and those until they are back may come late.
 
 mod clients;
 mod relay;
@@ -71,6 +71,16 @@ struct Progress {
 }
 
 impl Progress {
+    /// Whether a message was on its way within the last two seconds before several machines died.
+    fn may_be_unsaved(&self, publisher: usize, count: usize) -> bool {
+        let acknowledged = &self.published.borrow()[publisher];
+        let sent = acknowledged[..count].last().copied().unwrap_or_default();
+        let overlaps = |outage: &Range<Duration>| {
+            sent <= outage.start + MAX_UNSAVED_TIME && acknowledged[count] >= outage.start
+        };
+        self.outages.borrow().iter().any(overlaps)
+    }
+
     fn is_in_outage(&self, time: Duration) -> bool {
         self.outages.borrow().iter().any(|outage| outage.contains(&time))
     }
