@@ -17,7 +17,7 @@ use gossamer_proto::known_voters::vote_order;
 use gossamer_proto::level;
 use gossamer_proto::limits::{BEAT, SILENCE};
 use gossamer_proto::setting::Setting;
-use gossamer_proto::v1::{ClosedPort, NodeReport, Role, Services};
+use gossamer_proto::v1::{ClosedPort, NodeReport, Role};
 use gossamer_world::World;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -27,6 +27,7 @@ use crate::access::renews_token;
 use crate::agreement::Agreement;
 use crate::agreement::others::Others;
 use crate::disk::DiskStatus;
+use crate::exposure;
 use crate::net::own_address::OwnAddress;
 use crate::net::peers::Peers;
 use crate::net::reported_queues::ReportedQueues;
@@ -62,7 +63,7 @@ pub struct Sources {
     /// Number of tasks of the leader queue that this node has answered.
     pub led: Arc<AtomicU64>,
     /// What this machine serves to third-party clients.
-    pub services: Option<watch::Receiver<Services>>,
+    pub services: Option<(exposure::Link, exposure::Reader)>,
     /// Progress of scrubbing.
     pub scrub: Arc<scrub::Progress>,
     /// This node's place in the tree.
@@ -303,7 +304,7 @@ impl Sources {
             token_exposed: self.has_exposed_token(),
             roots_exposed: access.as_ref().is_some_and(|access| access.authorities.is_exposed),
             roots_waiting: access.is_some_and(|access| !access.authorities.next.is_empty()),
-            services: self.services.as_ref().map(|services| services.borrow().clone()),
+            services: self.services.as_ref().map(|(link, reader)| link.services(reader)),
             first_program: self.agreement.is_first_program(),
             founded_at: level::in_message(founded_at),
             older_queue_servers,

@@ -14,7 +14,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use gossamer_proto::certificate::Constraints;
-use gossamer_proto::exposure::Settings;
+use gossamer_proto::exposure::{Exposure, Settings};
 use gossamer_proto::setting::TextSetting;
 use gossamer_proto::trust::Trust;
 use gossamer_proto::{domain, level, v1};
@@ -37,6 +37,8 @@ pub struct Link {
     pub order: watch::Sender<Order>,
     /// What the machine serves, for the node's report.
     pub services: watch::Receiver<v1::Services>,
+    /// Has the settings that `services` already follow.
+    pub exposure: watch::Receiver<Exposure>,
     /// Looks for an address on the machine's network.
     pub probe: Arc<dyn Fn(IpAddr) -> BoxFuture<'static, v1::ProbedAddress> + Send + Sync>,
 }
@@ -107,6 +109,14 @@ impl Reader {
 }
 
 impl Link {
+    /// What the machine serves. That is about to change if the catalogue has settings that have not reached the machine yet.
+    pub(crate) fn services(&self, reader: &Reader) -> v1::Services {
+        let settings = reader.settings();
+        let is_behind = self.exposure.borrow().settings != settings;
+        let services = self.services.borrow().clone();
+        v1::Services { is_changing: services.is_changing || is_behind, ..services }
+    }
+
     /// Keeps the machine informed until shutdown. `node` is the id of this node.
     pub(crate) async fn run(
         self,

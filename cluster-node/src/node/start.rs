@@ -29,7 +29,7 @@ use crate::report::Reporter;
 use crate::storage::open::Storage;
 use crate::storage::scrub;
 use crate::tree::{self, Tree};
-use crate::{raft, report, write};
+use crate::{exposure, raft, report, write};
 
 impl Node {
     pub(super) async fn start(
@@ -126,7 +126,9 @@ impl Node {
             chunks: storage.chunks.clone(),
             served: served.clone(),
             led: led.clone(),
-            services: config.exposure.as_ref().map(|link| link.services.clone()),
+            services: config.exposure.clone().map(|link| {
+                (link, exposure::Reader::new(storage.catalogue.clone(), &member.cluster_name, &config.trust))
+            }),
             scrub: scrub.progress.clone(),
             tree: tree.clone(),
             peers: peers.clone(),

@@ -110,6 +110,7 @@ impl Context {
             stored: self.stored.clone(),
             order: self.order.clone(),
             services: self.services.subscribe(),
+            exposure: self.exposure.subscribe(),
             probe: Arc::new(move |ip| Box::pin(floating::probe(context.clone(), ip))),
         }
     }
@@ -169,9 +170,10 @@ impl Context {
             roots: Root::all_of(&roots),
             settings,
         };
+        // First, because the node takes the services as current once the exposure is.
+        replace(&self.services, services);
         replace(&self.exposure, exposure);
         replace(&self.plan, plan);
-        replace(&self.services, services);
     }
 
     /// Whether the leader may name this machine. While a recovery has left two clusters, clients would write to both in turn.
