@@ -129,6 +129,6 @@ mod tests {
             let (_, text) = pages.iter().find(|(page, _)| page == name).unwrap();
             String::from_utf8_lossy(text).into_owned()
         };
-        assert!(text("gossamer-node-remove.1").contains(".SH EXAMPLES\n.nf\n  gossamer node remove 5"));
+        assert!(text("gossamer-node-remove.1").contains(".SH EXAMPLES\n.nf\n  gossamer node remove pc3"));
     }
 }

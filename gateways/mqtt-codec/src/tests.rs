@@ -108,7 +108,7 @@ fn said_and_heard() {
 /// A packet of short filters, which would take thirty times its length in memory, is refused.
 #[test]
 fn many_filters() {
-    for (count, is_read) in [(10_000, true), (100_000, false)] {
+    for (count, is_read) in [(100_000, true), (300_000, false)] {
         let filters = vec![("a".to_owned(), SubscriptionOptions::default()); count];
         let subscribe = Subscribe { id: 1, filters, ..Subscribe::default() };
         let filters = vec!["a".to_owned(); count];
@@ -117,7 +117,7 @@ fn many_filters() {
             let mut bytes = BytesMut::new();
             encode(&packet, Version::V5, &mut bytes);
             let expected = if is_read { Ok(Some(packet)) } else { Err(CodecError::Forbidden) };
-            assert!(decode(&mut bytes, Version::V5, 1 << 20) == expected, "{count}");
+            assert!(decode(&mut bytes, Version::V5, 4 << 20) == expected, "{count}");
         }
     }
 }
