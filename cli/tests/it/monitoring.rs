@@ -12,6 +12,8 @@ const RULES: &str = include_str!("../../../deploy/monitoring/alerts.yml");
 const DASHBOARD: &str = include_str!("../../../deploy/monitoring/dashboard.json");
 /// The labels that Prometheus adds.
 const TARGET_LABELS: [&str; 2] = ["job", "instance"];
+/// The metric from which queries take the label `machine`.
+const MACHINES: &str = "gossamer_node_machine_info";
 
 fn get(addr: &str, path: &str) -> String {
     let mut stream = TcpStream::connect(addr.trim_end_matches('/')).unwrap();
@@ -39,9 +41,10 @@ fn fits(metrics: &str, query: &str) -> bool {
                 || series().any(|(_, rest)| rest.replace('{', ",").contains(&wanted))
         };
         let matchers = rest.strip_prefix('{').map_or("", |rest| rest.split_once('}').unwrap().0);
+        let is_joined = |label: &str| label == "machine" && name != MACHINES && query.contains(MACHINES);
         series().next().is_some()
             && matchers.split_terminator(',').map(split_name).all(has_label)
-            && labels.clone().map(split_name).all(has_label)
+            && labels.clone().filter(|label| !is_joined(label)).map(split_name).all(has_label)
     };
     query.contains("gossamer_")
         && query.match_indices("gossamer_").map(|(at, _)| split_name(&query[at..])).all(is_shown)
@@ -81,7 +84,7 @@ fn rules_and_dashboard() {
         "gossamer_node",
         "sum by (id) (gossamer_node_up)",
         r#"gossamer_node_up{node!="a"}"#,
-        "gossamer_node_up {{id}}",
+        "gossamer_node_up {{machine}}",
     ] {
         assert!(!fits(&metrics, wrong), "{wrong}");
     }
