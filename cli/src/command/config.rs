@@ -133,6 +133,17 @@ async fn set_text(common: &Common, setting: TextSetting, value: &str) -> Result<
     let client = own_client(common).await?;
     client.configure_text(setting, &text).await.map_err(failed)?;
     Box::pin(exposure::tell_effect(&client, setting)).await;
+    if setting == TextSetting::Relays
+        && let Ok(keys) = client.keys().await
+    {
+        for name in
+            gossamer_proto::address::each(&text).filter(|name| keys.iter().all(|key| key.name != *name))
+        {
+            show::tell!(
+                "There is no key {name} yet. Whoever makes one of that name gets a listed relay; see `gossamer key ls`"
+            );
+        }
+    }
     let (key, is_set) = (setting.key().to_owned(), !text.is_empty());
     let row = Row::of(SettingInfo { key, value: 0, text: without_password(&text), is_set });
     if common.json { show::json(&row) } else { show::line(&format!("{} {}", row.key, row.value)) }
