@@ -16,7 +16,7 @@ const NON_OWNER_BITS: u32 = 0o077;
 const STICKY_BIT: u32 = 0o1000;
 
 /// What `gossamer up`, `queue` and `node` create in their folders, and what a newly formatted disk contains.
-const OWN_NAMES: [&str; 32] = [
+const OWN_NAMES: [&str; 33] = [
     "access",
     "catalogue",
     "cluster",
@@ -33,6 +33,7 @@ const OWN_NAMES: [&str; 32] = [
     "lock",
     "log",
     "machine-key",
+    "names",
     "neighbours",
     "ports",
     "program",

@@ -185,8 +185,8 @@ pub(crate) struct Rm {
 pub(crate) struct Link {
     /// A file, or a folder with all that is or will be in it
     pub(crate) name: String,
-    /// How long the link works
-    #[arg(long = "for", value_name = "TIME", default_value = "7d", value_parser = super::number::duration)]
+    /// How long the link works, such as 2h or 30d
+    #[arg(long = "for", value_name = "TIME", default_value = "7d", value_parser = humantime::parse_duration)]
     pub(crate) lasts: Duration,
     /// Its last day, such as 2027-03-31, or a time
     #[arg(long, value_name = "DATE", conflicts_with = "lasts")]

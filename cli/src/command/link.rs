@@ -10,7 +10,7 @@ use gossamer_world::World;
 use serde::Serialize;
 
 use super::key::{date, failed, inherited};
-use super::{client_of, full_entry};
+use super::{client_of, credential, full_entry};
 use crate::args::{self, Common};
 use crate::failure::{Failure, NOT_FOUND, REFUSED, USAGE};
 use crate::look_alike;
@@ -29,9 +29,7 @@ struct NewLink<'a> {
 pub(super) async fn run(common: &Common, args: args::Link) -> Result<(), Failure> {
     let (entry, wanted_ms) = (full_entry(&args.name)?, end_ms(&args)?);
     let ClusterAccess { queues, trust } = whereabouts::cluster(common).await?;
-    let Some(token) = trust.token() else {
-        return Err(Failure::new(REFUSED, "this cluster has no token, so links would keep nobody out"));
-    };
+    let token = credential(&trust)?;
     let client = client_of(common, queues.clone(), trust.clone())?;
     whereabouts::keep_searching(common, &client, &trust);
     let link = Link::draw(existing(&client, &args.name, entry).await?, &*World::real().random);

@@ -304,7 +304,8 @@ async fn own_client(common: &Common) -> Result<Client, Failure> {
 
 /// The token or key of a command that deals with keys.
 fn credential(trust: &Trust) -> Result<gossamer_client::Token, Failure> {
-    let why = "this cluster has no token, so everybody may do everything, and keys would change nothing";
+    let why = "this command has no token or key: `gossamer login` saves one. In a cluster without a token, everybody may do everything, \
+               and keys would change nothing";
     trust.token().ok_or_else(|| Failure::new(REFUSED, why))
 }
 
