@@ -94,8 +94,8 @@ fn stolen_machine() {
     let ran = first.run("h3", &remove).ok();
     assert_names(
         &ran.stderr,
-        &["10.1.0.3:4068 is shut out", "secret of the key app", "node 1 at"],
-        &[&format!("  node {id} at")],
+        &["10.1.0.3:4068 is shut out", "secret of the key app", "node 1 (h1) at"],
+        &[&format!("  node {id} ")],
     );
     let second = first.renewed("h1");
     assert_eq!([last_token(&lab, "h3"), lab.token_now("h2")], [&*first.token; 2]);

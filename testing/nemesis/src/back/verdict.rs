@@ -77,8 +77,9 @@ impl Rounds<'_> {
         let begun = Instant::now();
         while !diverged.is_empty() {
             let said = self.cluster.command(self.cluster.clients(), &["status"])?.output();
-            let is_named = |id: &&u64| said.contains(&format!("node {id} has files that this cluster lacks"));
-            let Some(id) = diverged.values().find(|id| !is_named(id)) else { break };
+            let is_named =
+                |host, id| said.contains(&format!("node {id} ({host}) has files that this cluster lacks"));
+            let Some((_, id)) = diverged.iter().find(|(host, id)| !is_named(**host, **id)) else { break };
             ensure!(
                 begun.elapsed() < WAIT_TIMEOUT,
                 "status does not say that node {id} has diverged: {said}"

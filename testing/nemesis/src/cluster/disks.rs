@@ -18,12 +18,20 @@ use crate::lab::{Host, Process};
 /// Machines that lose power together all lose it within this time.
 const POWER_LOSS_WINDOW: Duration = Duration::from_millis(50);
 
+/// Files of the other servers of a machine. After a failure they are written anew as a whole, and no file of the store depends on them.
+const OF_OTHER_SERVERS: [&str; 3] = ["leaves", "names", "topics-journal"];
+
 /// Whether a node may carry on after a failed sync of this file or folder. That holds for the catalogue, which the node can rebuild from
 /// its other files and whose store (sled) carries on after a failed sync. It also holds for files that are soon written again, and for the
 /// data folder itself, which contains them.
 pub fn may_carry_on(file: &Path) -> bool {
     let is_data_folder = file.file_name().is_none_or(|name| name == "data");
-    is_data_folder || file.components().any(|name| name.as_os_str() == "catalogue") || is_soon_rewritten(file)
+    let is_of_other_server =
+        file.file_stem().is_some_and(|stem| OF_OTHER_SERVERS.iter().any(|name| stem == *name));
+    is_data_folder
+        || is_of_other_server
+        || file.components().any(|name| name.as_os_str() == "catalogue")
+        || is_soon_rewritten(file)
 }
 
 impl Cluster {
