@@ -87,7 +87,8 @@ def topics(owner):
     press(owner, "Connect Home Assistant")
     press(owner, "Make the key")
     login = [owner.get_by_label(label).input_value() for label in ("Username", "Password")]
-    owner.goto("about:blank")
+    # Another website on the LAN.
+    owner.goto("http://10.1.0.1:4069/healthz")
     assert owner.evaluate(MQTT, login) == [0x20, 2, 0, 0]
 
 
