@@ -26,11 +26,11 @@ fn symptom(bug: KnownBug) -> &'static str {
 fn last_found_by(bug: KnownBug) -> u64 {
     match bug {
         KnownBug::AcknowledgedBeforeSync => 0,
-        KnownBug::BarrierBeforeClaim => 11,
-        KnownBug::SealedUnderAnotherMembership => 4,
-        KnownBug::CollectedUnderUncommitted => 11,
+        KnownBug::BarrierBeforeClaim => 12,
+        KnownBug::SealedUnderAnotherMembership => 0,
+        KnownBug::CollectedUnderUncommitted => 14,
         KnownBug::IdUsedTwice => 0,
-        KnownBug::LateResultAccepted => 15,
+        KnownBug::LateResultAccepted => 11,
         KnownBug::LeadsWithoutDisk => 0,
         KnownBug::NewBeforeLevel => 1,
     }

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use gossamer_proto::v1;
+use gossamer_world::alerts::Alerts;
 use gossamer_world::blocking::{Blocking, Gate};
 use gossamer_world::memory::Memory;
 use gossamer_world::{World, small_file};
@@ -18,7 +19,13 @@ use crate::state::SavedState;
 const DIR: &str = "/broker";
 
 fn folder(disk: &Memory) -> Folder {
-    let world = World { files: Arc::new(disk.clone()), blocking: Blocking::Inline, ..World::real() };
+    // The alerts of the real world are shared by all tests.
+    let world = World {
+        files: Arc::new(disk.clone()),
+        alerts: Alerts::default(),
+        blocking: Blocking::Inline,
+        ..World::real()
+    };
     world.files.create_dir_durably(Path::new(DIR)).unwrap();
     Folder { world, dir: DIR.into() }
 }
