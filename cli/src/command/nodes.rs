@@ -149,5 +149,6 @@ pub(super) async fn run(common: &Common, args: args::Nodes) -> Result<(), Failur
     let shown = if verbose { HEADINGS.len() } else { HEADINGS.len() - 2 };
     let mut rows = vec![HEADINGS[..shown].iter().chain(&["NAME"]).map(|&head| head.to_owned()).collect()];
     rows.extend(nodes.iter().map(|node| node.row(args.bytes, verbose)));
-    table::lines(&rows, &NUMBER_COLUMNS).iter().try_for_each(|line| show::line(line))
+    let numbers: Vec<usize> = NUMBER_COLUMNS.into_iter().filter(|column| *column < shown).collect();
+    table::lines(&rows, &numbers).iter().try_for_each(|line| show::line(line))
 }
