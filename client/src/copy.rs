@@ -1,11 +1,12 @@
 //! Copies and moves files within the cluster. This writes one small record and transfers no content.
 
+use gossamer_proto::level;
 use gossamer_proto::name::{self, NameError};
 use gossamer_proto::v1::{Code, Copy, Queue, outcome, task};
 
 use crate::kind::Kind;
 use crate::retry::AskError;
-use crate::{Client, Condition};
+use crate::{Client, Condition, StatError};
 
 /// Why a file was not copied or moved.
 #[derive(Debug, thiserror::Error)]
@@ -61,12 +62,41 @@ impl Client {
         remove: bool,
     ) -> Result<u64, CopyError> {
         let (from, to) = (name::complete_entry(from)?, name::complete_entry(to)?);
-        name::check_copy(&from, &to)?;
+        if !self.reads_past() {
+            name::check_copy(&from, &to)?;
+            return self.copy_record(from, None, to, condition, remove).await;
+        }
+        level::newest().names.check_restore(&from, &to)?;
+        // This also shows that every node knows old versions. An older leader would copy the current one.
+        let version = match self.stat(&from).await {
+            Ok(info) => info.version,
+            Err(StatError::Name(error)) => return Err(error.into()),
+            Err(StatError::NotFound(name)) => return Err(CopyError::NotFound(name)),
+            Err(StatError::Ask(error)) => return Err(CopyError::Ask(error)),
+        };
+        self.copy_record(from, Some(version), to, condition, remove).await
+    }
+
+    pub(crate) async fn copy_record(
+        &self,
+        from: String,
+        version: Option<u64>,
+        to: String,
+        condition: Option<Condition>,
+        remove: bool,
+    ) -> Result<u64, CopyError> {
         let doing = if remove { "move" } else { "copy" };
         let mut budget = self.budget(&*self.0.progress, format!("{doing} {from} to {to}"));
         let operation = Some(self.operation(&mut budget).await.map_err(CopyError::Ask)?);
         let condition = condition.map(Into::into);
-        let copy = Copy { operation, from: from.clone(), to: to.clone(), condition, remove };
+        let copy = Copy {
+            operation,
+            from: from.clone(),
+            to: to.clone(),
+            condition,
+            remove,
+            from_version: version.unwrap_or(0),
+        };
         match self.ask(Queue::LeaderQueue, task::Kind::Copy(copy), &mut budget).await {
             Ok(answered) => match answered.kind {
                 outcome::Kind::Written(written) => Ok(written.version),

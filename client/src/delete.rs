@@ -56,7 +56,12 @@ impl Client {
     ) -> Result<u64, DeleteError> {
         let mut budget = self.budget(&*self.0.progress, format!("delete {}", internal::owner(&name)));
         let operation = Some(self.named_operation(operation, &mut budget).await.map_err(DeleteError::Ask)?);
-        let delete = Delete { operation, name: name.clone(), condition: condition.map(Into::into) };
+        let delete = Delete {
+            operation,
+            name: name.clone(),
+            condition: condition.map(Into::into),
+            ..Default::default()
+        };
         match self.ask(Queue::LeaderQueue, task::Kind::Delete(delete), &mut budget).await {
             Ok(answered) => match answered.kind {
                 outcome::Kind::Deleted(deleted) => Ok(deleted.version),

@@ -113,7 +113,7 @@ impl Client {
     /// excluded.
     async fn serves(&self, node: u64, others: &[u64], (name, hashes): (&str, &Bytes)) -> bool {
         // All hashes are in the record itself, so their position does not matter.
-        let serve = Serve { hashes: hashes.clone(), name: name.to_owned(), first: 0 };
+        let serve = Serve { hashes: hashes.clone(), name: name.to_owned(), first: 0, ..Default::default() };
         let serve = task::Kind::Serve(serve);
         let task: Bytes = Task { kind: Some(serve) }.encode_to_vec().into();
         let mut budget = self.budget(&*self.0.progress, "ask which nodes hold a file".to_owned());

@@ -44,7 +44,7 @@ impl Kind {
             Code::Full | Code::Unavailable | Code::Deadline => Kind::Unavailable,
             Code::Refused | Code::Removed => Kind::Refused,
             Code::Unknown | Code::Expired | Code::Parked => Kind::Unknown,
-            Code::NoSpace | Code::Corrupt | Code::Internal | Code::Unspecified => Kind::Failed,
+            Code::NoSpace | Code::Gone | Code::Corrupt | Code::Internal | Code::Unspecified => Kind::Failed,
         }
     }
 }

@@ -23,6 +23,7 @@
 //! - [`connect`]: finds the cluster, and follows it when machines die
 //! - [`logins`]: invitations, passwords and login sessions; [`programs`]: keys and settings for `aws`, rclone and others
 //! - [`Listing`]: lists all names, page by page; [`folders`]: the folders that names form, and their sizes
+//! - [`history`]: undo, snapshots, and files as they were
 //! - [`Watch`]: follows the changes of files; [`json`]: files and changes in JSON; `subscriptions`: hooks and mirrors, which pass
 //!   changes on
 //! - [`source`], [`sink`]: where content comes from and goes to; [`progress`]: how far an operation is
@@ -55,6 +56,7 @@ mod describe;
 pub mod endpoints;
 pub mod folders;
 pub mod get;
+pub mod history;
 mod holders;
 mod http;
 mod info;
@@ -97,6 +99,7 @@ use std::time::Duration;
 
 use gossamer_proto::address;
 use gossamer_proto::channel::Channels;
+use gossamer_proto::v1::View;
 
 pub use attributes::{Attributes, Modified};
 pub use bytes::Bytes;
@@ -141,7 +144,7 @@ pub use watch::{Change, Changed, Watch, WatchError, What};
 
 /// A client of one cluster. Cheap to clone; clones share connections and the session.
 #[derive(Clone)]
-pub struct Client(Arc<Inner>);
+pub struct Client(Arc<Inner>, Option<Arc<View>>);
 
 struct Inner {
     world: World,
@@ -186,21 +189,24 @@ impl Client {
         let operations = operation::Operations::new(session, || world.random.id(), world.clock.clone());
         let pace = get::Pace::default();
         let threads = if own_threads { get::Threads::Own } else { get::Threads::Callers(world.blocking) };
-        Ok(Client(Arc::new(Inner {
-            world,
-            channels,
-            queue_servers,
-            operations,
-            patience,
-            progress,
-            duplicates,
-            pace,
-            level: AtomicU32::new(0),
-            combiner: get::Combiner::default(),
-            put_combiner: put::Combiner::default(),
-            threads,
-            sending_uploads: put::SendingUploads::default(),
-            last_cause: describe::LastCause::default(),
-        })))
+        Ok(Client(
+            Arc::new(Inner {
+                world,
+                channels,
+                queue_servers,
+                operations,
+                patience,
+                progress,
+                duplicates,
+                pace,
+                level: AtomicU32::new(0),
+                combiner: get::Combiner::default(),
+                put_combiner: put::Combiner::default(),
+                threads,
+                sending_uploads: put::SendingUploads::default(),
+                last_cause: describe::LastCause::default(),
+            }),
+            None,
+        ))
     }
 }

@@ -2,7 +2,7 @@
 
 use gossamer_proto::limits::LIST_PAGE;
 use gossamer_proto::name::{self, NameError};
-use gossamer_proto::v1::{List, Queue, outcome, task};
+use gossamer_proto::v1::List;
 
 use crate::kind::Kind;
 use crate::retry::AskError;
@@ -43,12 +43,8 @@ impl Client {
         let mut budget = self.budget(&*self.0.progress, format!("list {prefix:?}"));
         let (prefix, after, limit) = (prefix.to_owned(), after.to_owned(), limit.min(LIST_PAGE) as u32);
         let list = List { prefix, after, limit, ..List::default() };
-        let answered = self.ask(Queue::ReadQueue, task::Kind::List(list), &mut budget).await?;
-        let outcome::Kind::Listing(listing) = answered.kind else {
-            return Err(budget.nonsense("no listing in the answer").into());
-        };
-        let files = name::shared::complete(listing.files).ok_or_else(|| budget.nonsense("invalid names"))?;
+        let (files, more) = self.list_in_view(list, &mut budget).await?;
         let files: Option<Vec<Info>> = files.into_iter().map(Info::of_listed).collect();
-        Ok((files.ok_or_else(|| budget.nonsense("a hash is not 32 bytes long"))?, listing.more))
+        Ok((files.ok_or_else(|| budget.nonsense("a hash is not 32 bytes long"))?, more))
     }
 }

@@ -5,7 +5,7 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::name;
 use gossamer_proto::v1::{
     self, Code, Delete, Failure, FileRecord, Found, List, Listed, Queue, ReadMany, Serving, Written, outcome,
-    task,
+    read_past, task,
 };
 use prost::Message;
 
@@ -85,8 +85,8 @@ impl Client {
     /// if the object does not exist, or has to be looked up separately.
     pub async fn objects(&self, names: &[String]) -> Result<Vec<Option<Object>>, AskError> {
         let mut budget = self.budget(&Silent, format!("read {} objects", names.len()));
-        let many = task::Kind::ReadMany(ReadMany { names: names.to_vec() });
-        match self.ask(Queue::ReadQueue, many, &mut budget).await?.kind {
+        let many = read_past::Kind::ReadMany(ReadMany { names: names.to_vec() });
+        match self.ask_in_view(many, &mut budget).await? {
             outcome::Kind::FoundMany(many) if many.found.len() == names.len() => {
                 let object = |(name, found): (&String, Found)| {
                     Object::of(name, found).map(|object| Object { data: Bytes::new(), ..object })
@@ -117,7 +117,7 @@ impl Client {
         let operation = Some(self.named_operation(Some(operation), &mut budget).await?);
         // No file has this version, so this deletes nothing. But the cluster answers an operation that it knows with the first outcome.
         let condition = Some(Condition::IfVersion(0).into());
-        let delete = Delete { operation, name: name.to_owned(), condition };
+        let delete = Delete { operation, name: name.to_owned(), condition, ..Default::default() };
         match self.ask(Queue::LeaderQueue, task::Kind::Delete(delete), &mut budget).await {
             Ok(answered) => match answered.kind {
                 outcome::Kind::Written(written) => Ok(Some(written)),
@@ -136,12 +136,7 @@ impl Client {
     /// Lists names as [`List`] says, and whether there are more.
     pub async fn list_objects(&self, list: List) -> Result<(Vec<Listed>, bool), ListError> {
         let mut budget = self.budget(&Silent, format!("list {:?}", name::internal::owner(&list.prefix)));
-        let answered = self.ask(Queue::ReadQueue, task::Kind::List(list), &mut budget).await?;
-        let outcome::Kind::Listing(listing) = answered.kind else {
-            return Err(budget.nonsense("no listing in the answer").into());
-        };
-        let files = name::shared::complete(listing.files).ok_or_else(|| budget.nonsense("invalid names"))?;
-        Ok((files, listing.more))
+        Ok(self.list_in_view(list, &mut budget).await?)
     }
 
     /// Fetches the page that `list` asks for, and advances `list` to the following page. Returns `None` after the last, and after an error.

@@ -1,7 +1,7 @@
 //! Reads the record of a file.
 
 use gossamer_proto::name::{self, NameError};
-use gossamer_proto::v1::{Code, Found, Queue, Read, outcome, task};
+use gossamer_proto::v1::{Code, Found, Read, outcome, read_past};
 
 use crate::kind::Kind;
 use crate::retry::{AskError, RetryBudget};
@@ -65,8 +65,8 @@ impl Client {
         record_only: bool,
         budget: &mut RetryBudget<'_>,
     ) -> Result<Found, AskError> {
-        let read = task::Kind::Read(Read { name: name.to_owned(), record_only });
-        match self.ask(Queue::ReadQueue, read, budget).await?.kind {
+        let read = read_past::Kind::Read(Read { name: name.to_owned(), record_only });
+        match self.ask_in_view(read, budget).await? {
             outcome::Kind::Found(found) if found.record.is_some() => Ok(*found),
             _ => Err(budget.nonsense("no record in the answer to a read")),
         }

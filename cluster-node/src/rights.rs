@@ -46,7 +46,12 @@ pub(crate) fn judge(clients: &ClientKeys, by: u64, task: &Kind) -> Result<(), Mi
         Kind::Watch(watch) => clients.check_prefix(by, &watch.prefix),
         // Each of its puts is judged by itself.
         Kind::PutMany(_) => Ok(()),
+        Kind::ChangeHistory(task) => {
+            task.change.as_ref().map_or(Ok(()), |change| clients.judge_history(by, change))
+        }
         Kind::ReadMany(_)
+        | Kind::ReadPast(_)
+        | Kind::ReadHistory(_)
         | Kind::Serve(_)
         | Kind::ReadRoots(_)
         | Kind::ReadKeys(_)
@@ -65,9 +70,12 @@ pub(crate) fn judge(clients: &ClientKeys, by: u64, task: &Kind) -> Result<(), Mi
             clients.check(by, Rights::READ | Rights::WRITE, EVERYTHING)
         }
         Kind::Mark(_)
+        | Kind::ListLost(_)
         | Kind::Join(_)
         | Kind::Configure(_)
         | Kind::ChangeRoots(_)
+        | Kind::ChangeBackup(_)
+        | Kind::ReadBackups(_)
         | Kind::RemoveNode(_)
         | Kind::RenewToken(_)
         | Kind::ReadQueueServers(_)

@@ -53,6 +53,17 @@ pub fn is_room_coming(report: &NodeReport) -> bool {
     free.saturating_sub(report.reserve_bytes) >= MIN_ROOM_BYTES
 }
 
+/// The free bytes of a node once undo has given way.
+pub fn free_without_undo(report: &NodeReport) -> u64 {
+    report.disk_free_bytes.saturating_add(report.releasable_bytes)
+}
+
+/// Whether a chunk would fit if undo gave way.
+pub fn would_releasing_help(report: &NodeReport) -> bool {
+    let free = free_without_undo(report).saturating_add(report.freeing_bytes);
+    free.saturating_sub(report.reserve_bytes) >= MIN_ROOM_BYTES
+}
+
 /// Whether a chunk would fit if all files were deleted.
 pub fn would_deleting_help(report: &NodeReport) -> bool {
     let free =

@@ -14,6 +14,7 @@
 //! - [`trust`]: which machines are admitted; `proof`: how a connection begins; `admission`: how it ends when its machine is removed
 //! - [`epoch`]: which members belong together after a recovery; `founding`: tells a new cluster from an upgraded one
 //! - [`health`]: whether a cluster works, and what to look at; [`size`], [`machine_names`]: sizes and nodes in its messages
+//! - [`backup`]: the jobs that back up a cluster, and how they fare
 //! - [`outage`]: what a cluster without a leader lacks; [`standing`]: what a starting server still waits for
 //! - [`known_voters`]: what is remembered of voters, so that a folder that was set back is noticed; `hashed`: messages in files
 //! - [`status`]: converts failures to and from `tonic::Status`
@@ -38,6 +39,7 @@ mod admission;
 mod ahead;
 mod alive;
 pub mod announced;
+pub mod backup;
 pub mod certificate;
 pub mod changes;
 pub mod channel;
@@ -83,7 +85,7 @@ pub mod typed;
 pub mod webhook;
 
 pub use gossamer_records::{
-    chunk_list, hash, hex, level, limits, login, name, object, rights, setting, subscription, unhex,
+    chunk_list, hash, hex, history, level, limits, login, name, object, rights, setting, subscription, unhex,
 };
 pub use proof::Protocol;
 

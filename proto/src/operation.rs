@@ -11,11 +11,13 @@ pub fn of(task: &mut Kind) -> Option<&mut Operation> {
         Kind::Copy(task) => &mut task.operation,
         Kind::Delete(task) => &mut task.operation,
         Kind::ChangeRoots(task) => &mut task.operation,
+        Kind::ChangeBackup(task) => &mut task.operation,
         Kind::Configure(task) => &mut task.operation,
         Kind::RemoveNode(task) => &mut task.operation,
         Kind::RenewToken(task) => &mut task.operation,
         Kind::ChangeKey(task) => &mut task.operation,
         Kind::ChangeSubscription(task) => &mut task.operation,
+        Kind::ChangeHistory(task) => &mut task.operation,
         _ => return None,
     };
     operation.as_mut()

@@ -3,12 +3,12 @@
 use prost::Message;
 use tonic::{Code as Grpc, Status};
 
-use crate::v1::{Code, Failure};
+use crate::v1::{Code, Failure, HistoryRefusal};
 
 impl Failure {
     /// A failure with a sentence for the user.
     pub fn new(code: Code, message: impl Into<String>) -> Self {
-        Failure { code: code as i32, message: message.into(), retry_after_ms: 0 }
+        Failure { code: code as i32, message: message.into(), ..Failure::default() }
     }
 
     /// Adds the time in milliseconds after which the client should try again.
@@ -24,6 +24,13 @@ impl Failure {
     }
 }
 
+impl From<HistoryRefusal> for Failure {
+    fn from(refusal: HistoryRefusal) -> Self {
+        let code = if refusal == HistoryRefusal::SnapshotExists { Code::Condition } else { Code::Refused };
+        Failure { refusal: refusal.into(), ..Failure::new(code, refusal.to_string()) }
+    }
+}
+
 impl From<Failure> for Status {
     fn from(failure: Failure) -> Self {
         let grpc = match failure.code() {
@@ -33,7 +40,7 @@ impl From<Failure> for Status {
             Code::Full | Code::NoSpace => Grpc::ResourceExhausted,
             Code::Unavailable => Grpc::Unavailable,
             Code::Unknown => Grpc::Unknown,
-            Code::Expired => Grpc::OutOfRange,
+            Code::Expired | Code::Gone => Grpc::OutOfRange,
             Code::Deadline => Grpc::DeadlineExceeded,
             Code::Parked => Grpc::Aborted,
             Code::Refused | Code::Removed => Grpc::PermissionDenied,
@@ -75,7 +82,7 @@ mod tests {
     /// Every code survives the conversion in both directions, with its message and its pause.
     #[test]
     fn there_and_back() {
-        for number in 1..=14 {
+        for number in 1..=15 {
             let code = Code::try_from(number).unwrap();
             let failure = Failure::new(code, "why").retry_after(7);
             assert_eq!(Failure::from(Status::from(failure.clone())), failure);

@@ -7,6 +7,8 @@
 //! - [`chunk_list`]: the hashes of a file's chunks, as they are stored in its record
 //! - [`hash`]: the name of a chunk; [`hex()`], [`unhex`]: bytes in readable form, and back
 //! - [`object`]: single fields of the metadata that S3 clients gave a file
+//! - [`history`]: undo, snapshots, S3 versions and object locks
+//! - [`backup`]: the jobs that back up the cluster
 //! - [`setting`]: settings of the whole cluster
 //! - [`rights`]: what a key may do with which files; [`login`]: its login sessions, invitation and S3 keys
 //! - [`subscription`]: hooks and mirrors, to which changes of files are passed on
@@ -16,9 +18,12 @@
 //! - Names are data, never paths: neither this crate nor the layers above it turn a name into a path.
 //! - The number of a field is never reused for another field.
 
+pub mod backup;
 pub mod chunk_list;
+mod command;
 pub mod hash;
 mod hex;
+pub mod history;
 pub mod level;
 pub mod limits;
 pub mod login;

@@ -1,11 +1,12 @@
-//! Reads and removes single fields of an encoded [`Object`](crate::v1::Object).
+//! Reads and changes single fields of an encoded [`Object`](crate::v1::Object).
 //!
 //! Nodes never decode an object and encode it again: a program that knows fewer fields would write other bytes than the other nodes.
 
 use bytes::Bytes;
-use prost::encoding::decode_varint;
+use prost::encoding::{decode_varint, message};
 
 use crate::level::{Part, parts};
+use crate::v1::Property;
 
 /// Name of the property that says who may read an object.
 pub const ACL: &str = "x-amz-acl";
@@ -14,6 +15,7 @@ pub const PUBLIC: &str = "public-read";
 
 /// Numbers of an object's fields.
 const HEADERS_FIELD: u32 = 2;
+const TAGS_FIELD: u32 = 3;
 const STORED_MS_FIELD: u32 = 5;
 /// Numbers of a property's fields.
 const NAME_FIELD: u32 = 1;
@@ -29,8 +31,31 @@ pub fn closed(object: &Bytes) -> Bytes {
     if !is_public(object) {
         return object.clone();
     }
-    let kept: Vec<&[u8]> = parts(object).filter(|part| !is_public_acl(part)).map(|part| part.whole).collect();
-    kept.concat().into()
+    without(object, is_public_acl).into()
+}
+
+/// Returns an object with these tags in place of its own.
+pub fn with_tags(object: &[u8], tags: &[Property]) -> Bytes {
+    let mut changed = without(object, |part| part.number() == TAGS_FIELD);
+    message::encode_repeated(TAGS_FIELD, tags, &mut changed);
+    changed.into()
+}
+
+/// Returns an object with this value of the property [`ACL`], or without that property if the value is empty.
+pub fn with_acl(object: &[u8], acl: &str) -> Bytes {
+    let mut changed = without(object, |part| header_has(part, NAME_FIELD, ACL));
+    if !acl.is_empty() {
+        message::encode(
+            HEADERS_FIELD,
+            &Property { name: ACL.to_owned(), value: acl.to_owned() },
+            &mut changed,
+        );
+    }
+    changed.into()
+}
+
+fn without(object: &[u8], is_dropped: impl Fn(&Part<'_>) -> bool) -> Vec<u8> {
+    parts(object).filter(|part| !is_dropped(part)).flat_map(|part| part.whole).copied().collect()
 }
 
 /// Returns when the content was stored, if an object says so.
@@ -41,11 +66,12 @@ pub fn stored_ms(object: &[u8]) -> Option<u64> {
 }
 
 fn is_public_acl(part: &Part<'_>) -> bool {
+    header_has(part, NAME_FIELD, ACL) && header_has(part, VALUE_FIELD, PUBLIC)
+}
+
+fn header_has(part: &Part<'_>, number: u32, text: &str) -> bool {
     let Some(property) = part.content.filter(|_| part.number() == HEADERS_FIELD) else { return false };
-    let has = |number: u32, text: &str| {
-        parts(property).any(|field| field.number() == number && field.content == Some(text.as_bytes()))
-    };
-    has(NAME_FIELD, ACL) && has(VALUE_FIELD, PUBLIC)
+    parts(property).any(|field| field.number() == number && field.content == Some(text.as_bytes()))
 }
 
 #[cfg(test)]

@@ -250,6 +250,9 @@ fn explanation(setting: Setting) -> &'static str {
         Setting::ReplaceAfter => "how long a voter may be unreachable before another node replaces it",
         Setting::ScrubEvery => "how often each node re-reads all its data, and repairs what is damaged",
         Setting::ScrubRate => "how fast it re-reads, in bytes per second",
+        Setting::Keep => "how long deleted and replaced files can be brought back; 0 turns undo off",
+        Setting::KeepRows => "limit of undo in the catalogue: three rows a version, and one for each MiB",
+        Setting::ComplianceMax => "longest compliance retention that an object lock may have",
     }
 }
 
@@ -258,8 +261,9 @@ fn parsed(setting: Setting, value: &str) -> Result<u64, String> {
         Setting::Voters => {
             typed::plain(value).parse().map_err(|_| "not a number; write 1, 3, 5 or 7".to_owned())
         }
+        Setting::KeepRows => typed::plain(value).parse().map_err(|_| "not a whole number".to_owned()),
         Setting::ScrubRate => number::size(typed::bare(value).trim_end_matches("/s")),
-        Setting::ReplaceAfter | Setting::ScrubEvery => {
+        Setting::ReplaceAfter | Setting::ScrubEvery | Setting::Keep | Setting::ComplianceMax => {
             u64::try_from(number::duration(value)?.as_millis()).map_err(|_| "this is too long".to_owned())
         }
     }
@@ -268,10 +272,10 @@ fn parsed(setting: Setting, value: &str) -> Result<u64, String> {
 /// A value with its unit, as `config set` takes it.
 pub(super) fn shown(setting: Setting, value: u64) -> String {
     match setting {
-        Setting::Voters => value.to_string(),
+        Setting::Voters | Setting::KeepRows => value.to_string(),
         // Without a space, so that it can be typed as it is shown.
         Setting::ScrubRate => size::typed(value),
-        Setting::ReplaceAfter | Setting::ScrubEvery => {
+        Setting::ReplaceAfter | Setting::ScrubEvery | Setting::Keep | Setting::ComplianceMax => {
             humantime::format_duration(Duration::from_millis(value)).to_string().replace(' ', "")
         }
     }

@@ -72,7 +72,7 @@ impl Client {
     ) -> Result<Found, AskError> {
         let combiner = &self.0.combiner;
         let flight = combiner.in_flight.begin();
-        let combined = if combiner.expects_small_file() && !flight.is_alone {
+        let combined = if combiner.expects_small_file() && !flight.is_alone && !self.reads_past() {
             budget.explaining(self.join_request(name)).await.ok()
         } else {
             None

@@ -124,7 +124,8 @@ impl<'a> Part<'a> {
         let busy = if self.is_fair && not.is_none() { self.nodes.busy() } else { Vec::new() };
         let exclude: Vec<u64> = self.exclude.iter().copied().chain(not).chain(busy).collect();
         let (name, first) = (self.info.name.clone(), self.offset / CHUNK_BYTES as u64);
-        let serve = task::Kind::Serve(Serve { hashes: list.clone(), name, first });
+        let serve =
+            task::Kind::Serve(Serve { hashes: list.clone(), name, first, version: self.info.version });
         let task = Task { kind: Some(serve) }.encode_to_vec().into();
         // With excluded nodes the timeout is short: there may be no other node to take the task, and the excluded ones may have recovered.
         let left = self.budget.left();

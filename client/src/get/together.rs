@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::name;
-use gossamer_proto::v1::{Found, Queue, ReadMany, outcome, task};
+use gossamer_proto::v1::{Found, ReadMany, outcome, read_past};
 
 use super::GetError;
 use crate::{Client, Info, Progress};
@@ -20,8 +20,8 @@ impl Client {
     ) -> Result<Vec<Option<(Info, Bytes)>>, GetError> {
         let names: Vec<String> = names.iter().map(|name| name::complete(name)).collect::<Result<_, _>>()?;
         let mut budget = self.budget(progress, format!("get {} files", names.len()));
-        let many = task::Kind::ReadMany(ReadMany { names: names.clone() });
-        let found = match self.ask(Queue::ReadQueue, many, &mut budget).await?.kind {
+        let many = read_past::Kind::ReadMany(ReadMany { names: names.clone() });
+        let found = match self.ask_in_view(many, &mut budget).await? {
             outcome::Kind::FoundMany(many) if many.found.len() == names.len() => many.found,
             _ => return Err(budget.nonsense("other files than were asked for").into()),
         };

@@ -71,6 +71,7 @@ impl Upload<'_> {
             depth: u32::from(!lists.is_empty()),
             attributes: self.put.attributes.map(Into::into),
             object: source.object(),
+            ..Default::default()
         };
         let (mut resends, mut refusals) = (0, 0);
         loop {

@@ -20,6 +20,7 @@ impl Put<'_> {
             blake3: Hash::join(&[hash]),
             attributes: self.attributes.map(Into::into),
             object,
+            ..Default::default()
         };
         let answered = self.client.ask_to_put(put, &mut budget).await.map_err(|error| self.failed(error))?;
         let outcome::Kind::Written(written) = answered.kind else {

@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Lead;
 use crate::raft::ProposeError;
-use crate::steal::answer::{Answer, definite, unavailable};
+use crate::steal::answer::{Answer, definite, lacks_level, unavailable};
 use crate::storage::catalogue::FOUNDER;
 use crate::storage::catalogue::nodes::Nodes;
 
@@ -100,11 +100,7 @@ pub(super) async fn lacks(lead: &Lead, needed: u32, what: &str) -> Option<Answer
     if let Some(answer) = rising(lead, needed).await {
         return Some(answer);
     }
-    let why = format!(
-        "{what} needs level {needed}, to which the cluster has yet to rise: `gossamer status` says what it waits for. \
-         After an upgrade that takes a day, or `gossamer config set level now`, which rules out a downgrade"
-    );
-    (lead.catalogue.level() < needed).then(|| definite(Code::Refused, why))
+    (lead.catalogue.level() < needed).then(|| lacks_level(needed, what))
 }
 
 /// Returns an answer that makes the client ask again, if the cluster is about to rise to the level `needed`.
@@ -130,7 +126,7 @@ async fn will_rise(lead: &Lead, needed: u32) -> Result<bool, ProposeError> {
     let reports = lead.reports(&silent).await;
     silent.retain(|node| *node != lead.raft.id() && reports.iter().all(|report| report.id != *node));
     if lead.agreement.is_first_program() {
-        // In a new cluster, a node that has never reported is still starting.
+        // In a new cluster, a node that is still starting is expected to agree.
         silent.retain(|node| lead.others.has_heard(*node));
     }
     Ok(reports.iter().all(|report| report.agrees >= needed) && lead.others.agree(silent) >= needed)

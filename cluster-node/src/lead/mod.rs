@@ -6,7 +6,9 @@
 //! - [`upkeep`]: proposes the entries that let old operations be forgotten and chunks be freed
 //! - `level`: raises the level of the cluster; `token`: replaces the token; `keys`: changes and ends keys of people and programs
 //! - `address`: names the address owner; `authorities`: makes and replaces certificate authorities
+//! - `history`: undo, snapshots and S3 versions; `clock`: finds the time on which most voters agree
 //! - `stuck_uploads`: notices that uploads are not committed any more
+//! - `backup`: records backup jobs and their runs
 //! - `revoke`: checks whether a key or the token has to end; `queue_servers`: records who else gets the next token
 //! - `subscriptions`: passes changes of files on to hooks and mirrors
 //! - `links`: finds out whether the leader's link is slow; [`succession`]: hands over leadership
@@ -14,7 +16,10 @@
 mod address;
 mod admit;
 mod authorities;
+mod backup;
+mod clock;
 mod configure;
+mod history;
 mod keys;
 mod level;
 mod links;
@@ -114,6 +119,11 @@ impl Lead {
         view.leading.then_some(view.term)
     }
 
+    /// Returns the time on which most voters agree, if there is one.
+    fn agreed_ms(&self) -> Option<u64> {
+        self.proposer.agreed_time().now_ms(self.config.world.clock.unix_ms())
+    }
+
     /// The voters, and the replicas that the leader serves itself.
     pub(crate) fn nearest_nodes(&self) -> Vec<u64> {
         let view = self.view.borrow();
@@ -149,6 +159,7 @@ pub async fn run(lead: Lead, claims: mpsc::Receiver<Claim>, shutdown: Cancellati
         subscriptions::run(lead.clone(), shutdown.clone()),
         lead.succession.clone().run(shutdown.clone()),
         Box::pin(address::run(lead.clone(), shutdown.clone())),
+        Box::pin(clock::run(lead.clone(), shutdown.clone())),
         links::run(lead, shutdown),
     );
 }

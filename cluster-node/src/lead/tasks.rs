@@ -12,7 +12,9 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::membership::remove;
-use super::{Lead, admit, authorities, configure, keys, put_many, queue_servers, subscriptions, token};
+use super::{
+    Lead, admit, authorities, backup, configure, history, keys, put_many, queue_servers, subscriptions, token,
+};
 use crate::neighbours;
 use crate::raft::ProposeError;
 use crate::rights;
@@ -65,10 +67,13 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         }
         task::Kind::Copy(copy) => lead.write.copy(copy, term).await,
         task::Kind::Delete(delete) => lead.write.delete(delete, term).await,
+        task::Kind::ChangeHistory(change) => Box::pin(history::change(lead, change, term)).await,
+        task::Kind::ListLost(_) => definite(Code::Invalid, "this node cannot list lost files"),
         task::Kind::Mark(_) => mark(lead, term).await,
         task::Kind::Join(join) => Box::pin(admit::admit(lead, join, term)).await,
         task::Kind::Configure(configure) => configure::configure(lead, configure, term).await,
         task::Kind::ChangeRoots(change) => Box::pin(authorities::change(lead, change, term)).await,
+        task::Kind::ChangeBackup(change) => Box::pin(backup::change(lead, change, term)).await,
         task::Kind::RemoveNode(remove) => Box::pin(remove::remove(lead, remove, term, claim.deadline)).await,
         task::Kind::RenewToken(renew) => Box::pin(token::renew(lead, renew, term)).await,
         task::Kind::ReadQueueServers(_) => Box::pin(queue_servers::list(lead, term)).await,
@@ -85,11 +90,14 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         }
         task::Kind::Read(_)
         | task::Kind::ReadMany(_)
+        | task::Kind::ReadPast(_)
+        | task::Kind::ReadHistory(_)
         | task::Kind::Serve(_)
         | task::Kind::List(_)
         | task::Kind::Watch(_)
         | task::Kind::ReadSettings(_)
         | task::Kind::ReadRoots(_)
+        | task::Kind::ReadBackups(_)
         | task::Kind::ReadKeys(_)
         | task::Kind::ReadLogins(_)
         | task::Kind::ReadNotes(_)

@@ -116,7 +116,7 @@ impl Peer for Service {
     }
 
     async fn state(&self, request: Request<v1::StateRequest>) -> Answer<v1::StateAnswer> {
-        let v1::StateRequest { settled, probe_disk } = request.into_inner();
+        let v1::StateRequest { settled, probe_disk, .. } = request.into_inner();
         if probe_disk {
             let probed = tokio::time::timeout(RPC, self.disk.probe()).await;
             probed.map_err(|_| Status::deadline_exceeded("the disk has not answered"))?;
@@ -129,6 +129,7 @@ impl Peer for Service {
         report.applied_index = applied_index;
         report.missing_chunks = self.chunks.missing_count();
         Ok(Response::new(v1::StateAnswer {
+            lacking: bytes::Bytes::new(),
             report: Some(report),
             collect_number: self.catalogue.collect_number(),
             digest: self.catalogue.digest().to_vec().into(),

@@ -168,7 +168,7 @@ mod tests {
             ..Default::default()
         };
         let commands = vec![v1::Command { operation: None, kind: Some(Kind::Put(put)) }];
-        Payload::Batch(v1::Batch { commands, now_ms: 7 })
+        Payload::Batch(v1::Batch { commands, now_ms: 7, ..Default::default() })
     }
 
     async fn open_all(config: &Config, folder: &mut Folder) -> Storage {

@@ -265,9 +265,9 @@ mod tests {
     }
 
     fn batch() -> v1::Batch {
-        let remove = v1::Remove { name: "files/a".into(), condition: None };
+        let remove = v1::Remove { name: "files/a".into(), condition: None, ..Default::default() };
         let command = v1::Command { operation: None, kind: Some(v1::command::Kind::Remove(remove)) };
-        v1::Batch { commands: vec![command], now_ms: 42 }
+        v1::Batch { commands: vec![command], now_ms: 42, ..Default::default() }
     }
 
     /// Every kind of entry survives the conversion in both directions, and so do the all-zero ids of the first entry.

@@ -24,6 +24,7 @@
 //! # What it does not guarantee
 //! - A proposal that ends in `Unknown` may be applied later.
 
+mod agreed_time;
 pub mod alone;
 mod convert;
 mod diverged;

@@ -244,7 +244,7 @@ mod tests {
         assert_eq!(last_change(&log, Some(at(2))).await.unwrap(), None);
         let batch = |operation| {
             let commands = vec![v1::Command { operation, kind: None }];
-            EntryPayload::Normal(Proposal::new(&v1::Batch { commands, now_ms: 7 }))
+            EntryPayload::Normal(Proposal::new(&v1::Batch { commands, now_ms: 7, ..Default::default() }))
         };
         let payloads = [batch(Some(v1::Operation::default())), batch(None), EntryPayload::Blank];
         let entries =

@@ -7,12 +7,13 @@ use std::sync::Arc;
 
 use gossamer_proto::level;
 use gossamer_proto::limits::{APPEND_BYTES, BATCH_OPERATIONS, BATCHES, LEADER_CREDITS};
-use gossamer_proto::v1::{self, command};
+use gossamer_proto::v1;
 use gossamer_world::World;
 use gossamer_world::network::BoxFuture;
 use prost::Message;
 use tokio::sync::{OwnedRwLockWriteGuard, RwLock, RwLockReadGuard, Semaphore, mpsc, oneshot};
 
+use super::agreed_time::AgreedTime;
 use super::handle::{Handle, ProposeError};
 use crate::storage::catalogue::Applied;
 
@@ -40,6 +41,7 @@ pub struct Proposer {
     queue: mpsc::Sender<QueuedCommand>,
     /// Held for reading while a change of a file is proposed, and for writing during a change of the voters.
     gate: Arc<RwLock<()>>,
+    agreed_time: AgreedTime,
 }
 
 struct QueuedCommand {
@@ -53,8 +55,14 @@ impl Proposer {
     pub fn new(world: World, propose: Arc<dyn Propose>) -> Self {
         // Most leader credits stand for one command. Further commands wait in `propose`, within the memory of their tasks.
         let (queue, waiting) = mpsc::channel(LEADER_CREDITS as usize);
-        tokio::spawn(run(world, propose, waiting));
-        Proposer { queue, gate: Arc::default() }
+        let agreed_time = AgreedTime::default();
+        tokio::spawn(run(world, agreed_time.clone(), propose, waiting));
+        Proposer { queue, gate: Arc::default(), agreed_time }
+    }
+
+    /// The time with which entries are stamped, beside that of this node.
+    pub fn agreed_time(&self) -> &AgreedTime {
+        &self.agreed_time
     }
 
     /// Proposes a command in this term, together with other waiting commands.
@@ -78,7 +86,12 @@ impl Proposer {
     }
 }
 
-async fn run(world: World, propose: Arc<dyn Propose>, mut queue: mpsc::Receiver<QueuedCommand>) {
+async fn run(
+    world: World,
+    agreed_time: AgreedTime,
+    propose: Arc<dyn Propose>,
+    mut queue: mpsc::Receiver<QueuedCommand>,
+) {
     let under_way = Arc::new(Semaphore::new(BATCHES));
     let mut waiting = VecDeque::new();
     loop {
@@ -97,8 +110,9 @@ async fn run(world: World, propose: Arc<dyn Propose>, mut queue: mpsc::Receiver<
         }
         let (batch, term) = fill(&mut waiting);
         let (propose, now_ms) = (propose.clone(), world.clock.unix_ms());
+        let agreed_ms = agreed_time.now_ms(now_ms);
         tokio::spawn(async move {
-            send(&*propose, batch, term, now_ms).await;
+            send(&*propose, batch, term, now_ms, agreed_ms).await;
             drop(slot);
         });
     }
@@ -128,29 +142,24 @@ fn fill(waiting: &mut VecDeque<QueuedCommand>) -> (Vec<QueuedCommand>, u64) {
 
 /// Reserves the names that a command affects. Returns false and reserves nothing if one of them is taken.
 fn reserve(names: &mut BTreeSet<String>, command: &v1::Command) -> bool {
-    let mine = affected_names(command);
-    if mine.iter().any(|name| names.contains(*name)) {
+    if command.affected_names().any(|name| names.contains(name)) {
         return false;
     }
-    names.extend(mine.into_iter().map(str::to_owned));
+    names.extend(command.affected_names().map(str::to_owned));
     true
-}
-
-/// Returns the names of the files that a command affects.
-fn affected_names(command: &v1::Command) -> Vec<&str> {
-    match &command.kind {
-        Some(command::Kind::Put(put)) => vec![&put.name],
-        Some(command::Kind::Commit(commit)) => vec![&commit.name],
-        Some(command::Kind::Remove(remove)) => vec![&remove.name],
-        Some(command::Kind::CopyFile(copy)) => vec![&copy.from, &copy.to],
-        _ => Vec::new(),
-    }
 }
 
 /// Proposes a batch, and sends each caller the result of its command. The commands are applied even if their callers
 /// are gone. Refuses commands of a later level, which older programs would not apply.
-async fn send(propose: &dyn Propose, batch: Vec<QueuedCommand>, term: u64, now_ms: u64) {
+async fn send(
+    propose: &dyn Propose,
+    batch: Vec<QueuedCommand>,
+    term: u64,
+    now_ms: u64,
+    agreed_ms: Option<u64>,
+) {
     let level = propose.level();
+    let agreed_ms = agreed_ms.filter(|_| level >= level::HISTORY).unwrap_or(0);
     let (batch, later): (Vec<_>, Vec<_>) =
         batch.into_iter().partition(|next| level::allows(level, &next.command));
     later.into_iter().for_each(|next| drop(next.answer.send(Err(ProposeError::Later(level)))));
@@ -159,7 +168,7 @@ async fn send(propose: &dyn Propose, batch: Vec<QueuedCommand>, term: u64, now_m
     }
     let (commands, owners): (Vec<_>, Vec<_>) =
         batch.into_iter().map(|next| (next.command, next.answer)).unzip();
-    match propose.propose(v1::Batch { commands, now_ms }, term).await {
+    match propose.propose(v1::Batch { commands, now_ms, agreed_ms }, term).await {
         Ok(applied) => {
             let mut applied = applied.into_iter();
             for owner in owners {
@@ -218,7 +227,7 @@ mod tests {
 
     fn put(name: &str, bytes: usize) -> v1::Command {
         let put = v1::PutSmall { name: name.to_owned(), data: vec![0; bytes].into(), ..Default::default() };
-        v1::Command { kind: Some(command::Kind::Put(put)), ..Default::default() }
+        v1::Command { kind: Some(v1::command::Kind::Put(put)), ..Default::default() }
     }
 
     fn begin(
@@ -265,7 +274,7 @@ mod tests {
         assert!(batches.len() <= BATCHES + 6, "{} batches are no group commit", batches.len());
         assert!(batches.iter().any(|(batch, _)| batch.commands.len() == BATCH_OPERATIONS));
         for (batch, term) in &*batches {
-            let names: BTreeSet<_> = batch.commands.iter().flat_map(affected_names).collect();
+            let names: BTreeSet<_> = batch.commands.iter().flat_map(v1::Command::affected_names).collect();
             assert_eq!(names.len(), batch.commands.len(), "a name twice");
             assert!(batch.commands.len() <= BATCH_OPERATIONS && batch.now_ms > 0);
             assert!(batch.commands.iter().map(Message::encoded_len).sum::<usize>() <= APPEND_BYTES);

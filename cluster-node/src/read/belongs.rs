@@ -9,6 +9,7 @@ use gossamer_proto::v1::{Code, FileRecord, Serve};
 use super::serve::Server;
 use crate::rights;
 use crate::steal::answer::{Answer, definite, unavailable};
+use crate::storage::kv::backend::BackendError;
 
 impl Server {
     /// Returns the refusal if the client may not fetch these chunks. A client that may read everything may fetch any. The caller
@@ -23,17 +24,33 @@ impl Server {
         if let Err(missing) = access.clients.check(by, Rights::READ, &serve.name) {
             return Some(rights::refused(&access.clients, by, &missing));
         }
-        let name = internal::owner(&serve.name);
-        let record = match self.catalogue.file(&serve.name) {
-            Ok(Some(record)) => record,
-            Ok(None) => return Some(definite(Code::NotFound, format!("there is no file {name}"))),
-            Err(error) => return Some(unavailable(error)),
-        };
-        match self.contains(&record, serve.first, hashes) {
-            Some(true) => None,
-            Some(false) => Some(definite(Code::NotFound, format!("{name} has no such part"))),
-            None => Some(unavailable("the list of the file's chunks is not here yet")),
+        match self.belong(serve, hashes) {
+            Ok(Some(true)) => None,
+            Ok(Some(false)) => {
+                Some(definite(Code::NotFound, format!("{} has no such part", internal::owner(&serve.name))))
+            }
+            Ok(None) => Some(unavailable("the list of the file's chunks is not here yet")),
+            Err(error) => Some(unavailable(error)),
         }
+    }
+
+    /// Whether the file has these chunks, or had them in the version that is being read. None if that cannot be told here.
+    fn belong(&self, serve: &Serve, hashes: &[Hash]) -> Result<Option<bool>, BackendError> {
+        let contains = |record: FileRecord| self.contains(&record, serve.first, hashes);
+        let mut verdict = self.catalogue.file(&serve.name)?.map_or(Some(false), contains);
+        if verdict != Some(true) {
+            for record in self
+                .catalogue
+                .former_records(&serve.name, Some(serve.version).filter(|version| *version > 0))?
+            {
+                match contains(record) {
+                    Some(true) => return Ok(Some(true)),
+                    Some(false) => {}
+                    None => verdict = None,
+                }
+            }
+        }
+        Ok(verdict)
     }
 
     /// Whether the record names these chunks, either directly or in its hash lists from `first` on. None if a list cannot be read here.

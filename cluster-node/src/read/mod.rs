@@ -3,7 +3,7 @@
 //! # Layout
 //! - this file: the loop that takes claims; `barrier.rs`: read barriers and the claims that wait for them
 //! - `serve.rs`: names, records and chunks; `belongs.rs`: which chunks a client may fetch; `list.rs`: pages of names; `watch.rs`: tickets
-//!   to follow changes; `settings.rs`, `keys.rs`
+//!   to follow changes; `past.rs`: old records; `settings.rs`, `keys.rs`
 //!
 //! # Invariants
 //! - A look-up in the catalogue follows a read barrier that was asked for after the task was claimed, so it sees every
@@ -18,6 +18,7 @@ mod barrier;
 mod belongs;
 mod keys;
 mod list;
+mod past;
 mod serve;
 mod settings;
 mod watch;
@@ -125,11 +126,11 @@ async fn take<R: ReadIndex>(
 
 fn looks_up(claim: &Claim) -> bool {
     use task::Kind::{
-        List, Read, ReadKeys, ReadLogins, ReadMany, ReadNeighbours, ReadNotes, ReadPublished, ReadRoots,
-        ReadSettings, Serve, Watch,
+        List, Read, ReadHistory, ReadKeys, ReadLogins, ReadMany, ReadNeighbours, ReadNotes, ReadPast,
+        ReadPublished, ReadRoots, ReadSettings, Serve, Watch,
     };
     match claim.task {
-        Read(_) | ReadMany(_) | List(_) | ReadPublished(_) | Watch(_) => true,
+        Read(_) | ReadMany(_) | List(_) | ReadPublished(_) | Watch(_) | ReadPast(_) | ReadHistory(_) => true,
         ReadSettings(_) | ReadRoots(_) | ReadNeighbours(_) | ReadKeys(_) | ReadLogins(_) | ReadNotes(_) => {
             true
         }
@@ -229,7 +230,9 @@ impl Server {
         }
         match task {
             task::Kind::Read(read) => self.read(read),
-            task::Kind::ReadMany(many) => self.read_many(by, many),
+            task::Kind::ReadMany(many) => self.read_many(by, many, |read| self.read(read)),
+            task::Kind::ReadPast(read) => self.read_past(by, read),
+            task::Kind::ReadHistory(read) => self.read_history(by, read),
             task::Kind::Serve(serve) => self.serve(by, serve),
             task::Kind::List(list) => list::list(&self.catalogue, by, list),
             task::Kind::ReadPublished(read) => list::published(&self.catalogue, read),
@@ -239,6 +242,7 @@ impl Server {
             task::Kind::ReadNotes(read) => keys::notes(&self.catalogue, read),
             task::Kind::ReadSettings(_) => settings::settings(&self.catalogue, &self.exposure.settings()),
             task::Kind::ReadRoots(_) => settings::roots(&self.exposure),
+            task::Kind::ReadBackups(_) => backups(&self.catalogue),
             task::Kind::ReadNeighbours(_) => self.neighbours.list().map_or_else(
                 || unavailable("this node has not read the registry yet"),
                 |known| Answer::Done(v1::outcome::Kind::Neighbours(known)),
@@ -246,6 +250,14 @@ impl Server {
             _ => definite(Code::Invalid, "this task does not belong in the read queue"),
         }
     }
+}
+
+/// Answers with the backup jobs.
+pub(crate) fn backups(catalogue: &Catalogue) -> Answer {
+    catalogue.access().map_or_else(
+        || unavailable("this node is about to get the catalogue"),
+        |access| Answer::Done(v1::outcome::Kind::Backups(access.backups.clone())),
+    )
 }
 
 #[cfg(test)]

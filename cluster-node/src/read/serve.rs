@@ -57,11 +57,17 @@ impl Server {
         if let Err(error) = name::check_record(&read.name) {
             return definite(Code::Invalid, error);
         }
-        let record = match self.catalogue.file(&read.name) {
-            Ok(Some(record)) => record,
-            Ok(None) => return definite(Code::NotFound, format!("there is no file {:?}", read.name)),
+        match self.catalogue.file(&read.name) {
+            Ok(record) => self.with_content(read, record),
             // Only this node's catalogue is being replaced or has failed, so another node can answer.
-            Err(error) => return unavailable(error),
+            Err(error) => unavailable(error),
+        }
+    }
+
+    /// Answers a read that has found this record.
+    pub(super) fn with_content(&self, read: &v1::Read, record: Option<v1::FileRecord>) -> Answer {
+        let Some(record) = record else {
+            return definite(Code::NotFound, format!("there is no file {:?}", read.name));
         };
         if read.record_only {
             found(record, Bytes::new(), None)
@@ -74,7 +80,12 @@ impl Server {
 
     /// Looks up many names. A file that is not found, not on this node, too large for one answer or not for this client is left out; the
     /// client reads it separately and then learns why.
-    pub(super) fn read_many(&self, by: u64, many: &v1::ReadMany) -> Answer {
+    pub(super) fn read_many(
+        &self,
+        by: u64,
+        many: &v1::ReadMany,
+        read_one: impl Fn(&v1::Read) -> Answer,
+    ) -> Answer {
         if many.names.len() > READ_TOGETHER {
             let why = format!("{} files; at most {READ_TOGETHER} are read together", many.names.len());
             return definite(Code::Invalid, why);
@@ -90,7 +101,7 @@ impl Server {
                 return v1::Found::default();
             }
             let read = v1::Read { name: name.clone(), record_only: false };
-            match self.read(&read) {
+            match read_one(&read) {
                 Answer::Done(outcome::Kind::Found(found)) if found.data.len() <= room => {
                     room -= found.data.len();
                     *found

@@ -14,7 +14,7 @@ use crate::storage::position::Position;
 fn entry(index: u64, kinds: Vec<Kind>) -> Entry {
     let commands = kinds.into_iter().map(|kind| v1::Command { operation: None, kind: Some(kind) }).collect();
     let at = Position { term: 1, node: 1, index };
-    Entry { at, payload: Payload::Batch(v1::Batch { commands, now_ms: 7 }) }
+    Entry { at, payload: Payload::Batch(v1::Batch { commands, now_ms: 7, ..Default::default() }) }
 }
 
 fn put(name: &str, content: &str) -> Kind {
@@ -24,12 +24,12 @@ fn put(name: &str, content: &str) -> Kind {
 }
 
 fn remove(name: &str) -> Kind {
-    Kind::Remove(v1::Remove { name: name.to_owned(), condition: None })
+    Kind::Remove(v1::Remove { name: name.to_owned(), condition: None, ..Default::default() })
 }
 
 fn rename(from: &str, to: &str) -> Kind {
     let (from, to) = (from.to_owned(), to.to_owned());
-    Kind::CopyFile(v1::CopyFile { from, to, condition: None, remove: true })
+    Kind::CopyFile(v1::CopyFile { from, to, condition: None, remove: true, ..Default::default() })
 }
 
 /// Applies the last entries one by one, and returns names and contents.

@@ -15,6 +15,19 @@ pub enum Answer {
 pub(crate) const TOO_OLD: &str =
     "the operation is older than what the cluster remembers: whether it happened is unknown";
 
+/// Why a change that depends on the time has to wait.
+pub(crate) const NO_AGREED_TIME: &str =
+    "this depends on the time, and the clocks of most machines do not agree within a minute";
+
+/// Refuses `what` because the cluster has not reached the level `needed`.
+pub(crate) fn lacks_level(needed: u32, what: &str) -> Answer {
+    let why = format!(
+        "{what} needs level {needed}, to which the cluster has yet to rise: `gossamer status` says what it waits for. \
+         After an upgrade that takes a day, or `gossamer config set level now`, which rules out a downgrade"
+    );
+    definite(Code::Refused, why)
+}
+
 /// Ends a task with a final failure.
 pub(crate) fn definite(code: Code, why: impl ToString) -> Answer {
     Answer::Done(outcome::Kind::Failure(Failure::new(code, why.to_string())))

@@ -8,7 +8,7 @@ use gossamer_proto::name::{self, internal};
 use gossamer_proto::v1::{self, Code, Failure, outcome::Kind};
 
 use crate::raft::ProposeError;
-use crate::steal::answer::{Answer, TOO_OLD};
+use crate::steal::answer::{Answer, NO_AGREED_TIME, TOO_OLD};
 use crate::storage::catalogue::{Applied, Catalogue};
 use crate::storage::extents::ChunkError;
 use crate::storage::kv::backend::BackendError;
@@ -131,9 +131,17 @@ pub(super) fn of(applied: Result<Applied, ProposeError>, name: &str) -> Result<K
     let definite = |code, why: String| Err(failed(Failure::new(code, why)));
     match applied {
         Ok(Applied::Written { version, modified_ms }) => {
-            Ok(Kind::Written(v1::Written { version, modified_ms }))
+            Ok(Kind::Written(v1::Written { version, modified_ms, version_id: None }))
         }
-        Ok(Applied::Removed { version }) => Ok(Kind::Deleted(v1::Deleted { version })),
+        Ok(Applied::Removed { version }) => Ok(Kind::Deleted(v1::Deleted { version, marker: None })),
+        Ok(Applied::VersionWritten { version, modified_ms, id }) => {
+            Ok(Kind::Written(v1::Written { version, modified_ms, version_id: Some(id.into()) }))
+        }
+        Ok(Applied::MarkerAdded { version, id }) => {
+            Ok(Kind::Deleted(v1::Deleted { version, marker: Some(id.into()) }))
+        }
+        Ok(Applied::Refused(refusal)) => Err(failed(refusal.into())),
+        Ok(Applied::NoAgreedTime) => definite(Code::Unavailable, NO_AGREED_TIME.to_owned()),
         Ok(Applied::Condition { found }) => definite(Code::Condition, condition(name, found)),
         Ok(Applied::NotFound) => definite(Code::NotFound, format!("there is no file {name}")),
         Ok(Applied::Denied) => definite(

@@ -137,6 +137,7 @@ fn record(task: &v1::CommitWrite, under: Position, seal_number: u64) -> v1::Comm
         seal_number,
         attributes: task.attributes,
         object: task.object.clone(),
+        lock: task.lock,
     }
 }
 

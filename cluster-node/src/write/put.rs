@@ -42,6 +42,7 @@ pub(super) async fn put(context: &WriteContext, task: v1::Put, term: u64) -> Res
         blake3: task.blake3,
         attributes: task.attributes,
         object: task.object,
+        lock: task.lock,
     };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Put(put)) };
     answer::of(context.config.proposer.propose(command, term).await, &name)

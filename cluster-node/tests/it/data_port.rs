@@ -104,7 +104,7 @@ impl Port {
 
     fn apply(&self, index: u64, kind: Kind) {
         let commands = vec![v1::Command { operation: None, kind: Some(kind) }];
-        let payload = Payload::Batch(v1::Batch { commands, now_ms: 1 });
+        let payload = Payload::Batch(v1::Batch { commands, now_ms: 1, ..Default::default() });
         let at = Position { term: 1, node: 1, index };
         self.catalogue.apply(vec![Entry { at, payload }]).unwrap();
     }

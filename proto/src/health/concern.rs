@@ -1,5 +1,6 @@
 //! What is wrong with a cluster, and what may fail next, judged by the reports of its nodes.
 
+mod backup;
 mod level;
 mod service;
 mod storage;
@@ -131,6 +132,7 @@ pub(super) fn of_service(description: &Description, obstacles: Vec<Concern>) -> 
     concerns.extend(clocks_apart(description));
     concerns.extend(versions(&state));
     concerns.extend(level::waits(description, &state));
+    concerns.extend(backup::all(description, state.best));
     concerns.extend(trust::roots(state.best));
     concerns.extend(trust::unencrypted(&description.unencrypted_clients));
     concerns.extend(alerts);

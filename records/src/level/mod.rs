@@ -17,8 +17,8 @@ mod view;
 mod wish;
 
 use crate::limits::{HASHES_INLINE, INLINE_BYTES, NAME_BYTES};
-use crate::name;
 use crate::setting::{self, Setting, TextSetting};
+use crate::{history, name};
 pub use view::{FIELDS, Field, allows, view};
 pub(crate) use view::{Part, parts};
 pub use wish::{KEY, Wish};
@@ -61,6 +61,12 @@ pub const RELAYS: u32 = 3;
 
 /// The first level at which the log has the keys of standalone queue servers, and says whether a token has leaked.
 pub const LEAKS: u32 = 3;
+
+/// The first level at which a cluster has [backup jobs](crate::backup).
+pub const BACKUPS: u32 = 3;
+
+/// The first level at which replaced and deleted records are retained: for undo, snapshots and S3 versions.
+pub const HISTORY: u32 = 3;
 
 /// What is new in a level, and the rules that are valid in it.
 #[derive(Debug)]
@@ -132,6 +138,15 @@ const SECOND_RULES: Rules = Rules {
 /// The rules of the third level, which has more settings.
 const THIRD_RULES: Rules = Rules {
     settings: setting::Rules {
+        numbers: &[
+            (Setting::Voters, 1..=7),
+            (Setting::ReplaceAfter, 1000..=u64::MAX),
+            (Setting::ScrubEvery, 1000..=u64::MAX),
+            (Setting::ScrubRate, 1 << 20..=u64::MAX),
+            (Setting::Keep, 0..=history::MAX_KEEP_MS),
+            (Setting::KeepRows, 1000..=u64::MAX),
+            (Setting::ComplianceMax, 0..=100 * history::YEAR_MS),
+        ],
         texts: &[
             TextSetting::Chunks,
             TextSetting::HookTargets,
@@ -220,21 +235,46 @@ pub const LEVELS: &[Level] = &[
         fields: &[
             ("AcceptInvitation", &[1, 2, 3]),
             ("AddQueueServer", &[1, 2]),
+            ("AddSnapshot", &[1, 2, 3]),
+            ("Amend", &[1, 2, 3, 4, 5, 6, 7]),
             ("Authority", &[1, 2, 3, 4]),
+            ("BackupChange", &[1, 2, 3, 4, 5, 6, 7, 8, 9]),
+            ("BackupPlan", &[1, 2]),
+            ("BackupRun", &[1, 2, 3, 4, 5, 6, 7]),
+            ("Batch", &[3]),
             ("BeginSession", &[1, 2]),
             ("ChangeAuthorities", &[1, 2]),
             ("ChangeLogin", &[1, 2, 3, 4, 5, 6, 7, 8]),
             ("ChangePassword", &[1, 2, 3]),
             ("ChangeToken", &[3, 4]),
             ("ChildKey", &[1, 2, 3, 4, 5, 6, 7]),
-            ("Command", &[19, 25, 40]),
+            ("Command", &[19, 20, 25, 30, 40]),
+            ("Commit", &[11]),
+            ("CopyFile", &[5]),
+            ("DefaultRetention", &[1, 2, 3]),
+            ("DropLost", &[1, 2]),
             ("EndChildKeys", &[1]),
+            ("FileRecord", &[11, 12, 13]),
+            ("HistoryChange", &[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]),
+            ("HistoryCursor", &[1, 2]),
+            ("ObjectLock", &[1, 2]),
             ("PasswordHash", &[1, 2]),
+            ("Property", &[1, 2]),
+            ("Purge", &[1, 2, 3]),
+            ("PutSmall", &[7]),
             ("QueueServer", &[1, 2]),
+            ("Remove", &[3, 4]),
+            ("RemoveSnapshot", &[1, 2, 3]),
+            ("RemoveVersion", &[1, 2, 3, 4, 5, 6]),
+            ("Retention", &[1, 2]),
             ("Retire", &[4]),
+            ("SetBucket", &[1, 2, 3, 4, 5]),
+            ("Tags", &[1]),
+            ("TrimUndo", &[1, 2, 3]),
+            ("Usage", &[1, 2]),
         ],
-        outcomes: &[],
-        rows: b"il",
+        outcomes: &[10, 11, 12, 13, 14],
+        rows: b"bdeilnqwxyz",
         rules: THIRD_RULES,
     },
 ];

@@ -218,6 +218,11 @@ impl Rules {
         Ok(())
     }
 
+    /// Checks that an old version of `from` may be copied to `to`, which may be the same name.
+    pub fn check_restore(&self, from: &str, to: &str) -> Result<(), NameError> {
+        if from == to { self.check_entry(from) } else { self.check_copy(from, to) }
+    }
+
     fn check_bucket(&self, bucket: &str) -> Result<(), NameError> {
         let allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'.' || b == b'-';
         let edge = |b: Option<&u8>| b.is_some_and(|b| b.is_ascii_lowercase() || b.is_ascii_digit());

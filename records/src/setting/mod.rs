@@ -8,7 +8,7 @@ pub use text::{
     ENCRYPTED_CHUNKS, KEYS_FOR_TOPICS, OFF, ON, OPEN_TOPICS, PLAIN_CHUNKS, PLAIN_LAN, TLS_LAN, TextSetting,
 };
 
-use crate::{level, limits};
+use crate::{history, level, limits};
 
 /// The settings that are numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,6 +21,12 @@ pub enum Setting {
     ScrubEvery,
     /// How fast each node re-reads what it holds, in bytes per second.
     ScrubRate,
+    /// How long undo retains a record, in milliseconds, unless its bucket says otherwise. In upgraded clusters the default is 0.
+    Keep,
+    /// Maximum number of catalogue rows for undo: three for each old record, and one for each MiB of it.
+    KeepRows,
+    /// Longest compliance retention, in milliseconds.
+    ComplianceMax,
 }
 
 /// Why a setting cannot have a value.
@@ -65,6 +71,15 @@ pub enum SettingError {
     /// The rate is so low that a pass would never end.
     #[error("scrub-rate must be at least 1MiB, or a large disk would take weeks")]
     TooSlow,
+    /// Undo cannot reach back that far.
+    #[error("keep is at most 90d; a snapshot or S3 versioning retains files for longer")]
+    KeepTooLong,
+    /// The limit would leave hardly anything to undo.
+    #[error("keep-rows must be at least 1000; `gossamer config set keep 0` turns undo off")]
+    TooFewRows,
+    /// The limit would catch no mistyped date.
+    #[error("compliance-max is at most 100 years")]
+    ComplianceTooLong,
 }
 
 /// The names of all settings, for error messages.
@@ -97,6 +112,9 @@ impl Rules {
             Setting::ReplaceAfter => Err(SettingError::TooSoon),
             Setting::ScrubEvery => Err(SettingError::TooOften),
             Setting::ScrubRate => Err(SettingError::TooSlow),
+            Setting::Keep => Err(SettingError::KeepTooLong),
+            Setting::KeepRows => Err(SettingError::TooFewRows),
+            Setting::ComplianceMax => Err(SettingError::ComplianceTooLong),
         }
     }
 
@@ -144,8 +162,15 @@ impl Rules {
 
 impl Setting {
     /// All settings, in the order in which they are shown.
-    pub const ALL: [Setting; 4] =
-        [Setting::Voters, Setting::ReplaceAfter, Setting::ScrubEvery, Setting::ScrubRate];
+    pub const ALL: [Setting; 7] = [
+        Setting::Voters,
+        Setting::ReplaceAfter,
+        Setting::ScrubEvery,
+        Setting::ScrubRate,
+        Setting::Keep,
+        Setting::KeepRows,
+        Setting::ComplianceMax,
+    ];
 
     /// The name in commands and messages.
     pub fn key(self) -> &'static str {
@@ -154,6 +179,9 @@ impl Setting {
             Setting::ReplaceAfter => "replace-after",
             Setting::ScrubEvery => "scrub-every",
             Setting::ScrubRate => "scrub-rate",
+            Setting::Keep => "keep",
+            Setting::KeepRows => "keep-rows",
+            Setting::ComplianceMax => "compliance-max",
         }
     }
 
@@ -170,6 +198,9 @@ impl Setting {
             Setting::ReplaceAfter => limits::VOTER_SILENCE.as_millis() as u64,
             Setting::ScrubEvery => limits::SCRUB_EVERY.as_millis() as u64,
             Setting::ScrubRate => limits::SCRUB_RATE,
+            Setting::Keep => history::DEFAULT_KEEP_MS,
+            Setting::KeepRows => 10_000_000,
+            Setting::ComplianceMax => 10 * history::YEAR_MS,
         }
     }
 

@@ -10,7 +10,7 @@ use gossamer_records::v1;
 use super::client_keys::ClientKeys;
 pub use super::rows::authorities::Authorities;
 use super::rows::token::Token;
-use super::rows::{authorities, machine_key, retired, token};
+use super::rows::{authorities, backups, machine_key, retired, token};
 use crate::kv::backend::{Backend, BackendError, prefix_end};
 
 /// The public key of a machine.
@@ -27,6 +27,8 @@ pub struct Access {
     pub authorities: Authorities,
     /// The keys of people and programs.
     pub clients: ClientKeys,
+    /// The jobs that copy all of this, with the files, out of the cluster.
+    pub backups: v1::Backups,
     pub(super) token: Token,
 }
 
@@ -38,6 +40,7 @@ impl Access {
         let removed = rows(retired::KIND)?.into_iter().map(|(key, value)| retired::decode(&key, &value));
         Ok(Access {
             authorities: authorities::decode(backend.get(&authorities::KEY)?)?,
+            backups: backups::decode(backend.get(&backups::KEY)?)?,
             keys: keys.collect::<Result<_, _>>()?,
             removed: removed.map(|row| row.map(|(node, _)| node)).collect::<Result<_, _>>()?,
             clients: ClientKeys::read(backend)?,

@@ -1,6 +1,7 @@
 //! Results of commands, and how far the catalogue has applied the log.
 
 use bytes::Bytes;
+use gossamer_records::history::VersionId;
 use gossamer_records::v1;
 
 use crate::kv::backend::BackendError;
@@ -21,6 +22,37 @@ pub enum Applied {
         /// The file's last version.
         version: u64,
     },
+    /// The file was written in a bucket with S3 versioning.
+    VersionWritten {
+        /// Index of the log entry that wrote it.
+        version: u64,
+        /// The leader's Unix time in milliseconds.
+        modified_ms: u64,
+        /// Its S3 version id.
+        id: VersionId,
+    },
+    /// The file was removed in a bucket with S3 versioning.
+    MarkerAdded {
+        /// The file's last version, or 0 if it did not exist.
+        version: u64,
+        /// The marker's S3 version id.
+        id: VersionId,
+    },
+    /// The S3 version was amended or removed.
+    VersionChanged {
+        /// Its id.
+        id: VersionId,
+        /// Whether it was a delete marker.
+        is_marker: bool,
+    },
+    /// The snapshot was taken.
+    SnapshotAdded(v1::Moment),
+    /// Old records were purged or trimmed.
+    Released(Box<v1::Released>),
+    /// A lock, the state of the bucket or a limit forbids the change.
+    Refused(v1::HistoryRefusal),
+    /// Nothing was done, because the command needs a time on which most voters agree.
+    NoAgreedTime,
     /// The node was admitted.
     Admitted {
         /// The node's id: the entry's index, or the id that this storage id already had.
@@ -83,6 +115,13 @@ impl Applied {
             Applied::Retired { node } => (7, &[*node]),
             Applied::LastNode => (8, &[]),
             Applied::Subscribed { number } => (9, &[*number]),
+            Applied::VersionWritten { version, modified_ms, id } => {
+                (10, &[*version, *modified_ms, (*id).into()])
+            }
+            Applied::MarkerAdded { version, id } => (11, &[*version, (*id).into()]),
+            Applied::VersionChanged { id, is_marker } => (12, &[(*id).into(), (*is_marker).into()]),
+            Applied::SnapshotAdded(moment) => (13, &[moment.index, moment.unix_ms, moment.snapshot]),
+            Applied::Refused(refusal) => (14, &[*refusal as u64]),
             _ => return None,
         };
         let numbers = numbers.iter().flat_map(|number| number.to_be_bytes());
@@ -107,6 +146,15 @@ impl Applied {
             (7, [node], []) => Ok(Applied::Retired { node: *node }),
             (8, [], []) => Ok(Applied::LastNode),
             (9, [number], []) => Ok(Applied::Subscribed { number: *number }),
+            (10, &[version, modified_ms, id], []) => {
+                Ok(Applied::VersionWritten { version, modified_ms, id: id.into() })
+            }
+            (11, &[version, id], []) => Ok(Applied::MarkerAdded { version, id: id.into() }),
+            (12, &[id, marker], []) => Ok(Applied::VersionChanged { id: id.into(), is_marker: marker != 0 }),
+            (13, &[index, unix_ms, snapshot], []) => {
+                Ok(Applied::SnapshotAdded(v1::Moment { index, unix_ms, snapshot }))
+            }
+            (14, &[refusal], []) => (refusal as i32).try_into().map(Applied::Refused).map_err(|_| wrong()),
             _ => Err(wrong()),
         }
     }
@@ -150,6 +198,23 @@ mod tests {
             (Applied::Retired { node: 10 }, "07000000000000000a"),
             (Applied::LastNode, "08"),
             (Applied::Subscribed { number: 11 }, "09000000000000000b"),
+            (
+                Applied::VersionWritten { version: 1, modified_ms: 2, id: VersionId::Null },
+                "0a000000000000000100000000000000020000000000000000",
+            ),
+            (
+                Applied::MarkerAdded { version: 1, id: VersionId::Index(2) },
+                "0b00000000000000010000000000000002",
+            ),
+            (
+                Applied::VersionChanged { id: VersionId::Index(2), is_marker: true },
+                "0c00000000000000020000000000000001",
+            ),
+            (
+                Applied::SnapshotAdded(v1::Moment { index: 1, unix_ms: 2, snapshot: 3 }),
+                "0d000000000000000100000000000000020000000000000003",
+            ),
+            (Applied::Refused(v1::HistoryRefusal::Compliance), "0e0000000000000002"),
         ] {
             let row = outcome.encode().unwrap();
             assert_eq!(gossamer_records::hex(&row), expected);

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use gossamer_records::name::internal;
 use gossamer_records::rights::{self, EVERYTHING, GUESTS, GUESTS_NAME, MEMBER, Rights};
 use gossamer_records::subscription;
-use gossamer_records::v1::{self, command::Kind, subscription::Target};
+use gossamer_records::v1::{self, command::Kind, history_change, subscription::Target};
 
 use super::rows::client_key;
 use crate::kv::backend::{Backend, BackendError, prefix_end};
@@ -33,12 +33,14 @@ impl ClientKey {
         granted.fold(Rights::NONE, |all, some| all | *some)
     }
 
-    /// Returns the scopes that begin with `prefix` and may be read, sorted.
-    fn readable(&self, prefix: &str) -> impl Iterator<Item = &str> {
+    /// Returns the scopes that begin with `prefix` and in which the key has these rights, sorted.
+    fn scopes_with(&self, needed: Rights, prefix: &str) -> impl Iterator<Item = &str> {
         let from: (Bound<&str>, Bound<&str>) = (Bound::Included(prefix), Bound::Unbounded);
         let scopes =
             self.grants.range::<str, _>(from).take_while(move |(scope, _)| scope.starts_with(prefix));
-        scopes.filter(|(_, rights)| rights.has(Rights::READ)).map(|(scope, _)| scope.as_str())
+        scopes
+            .filter(move |(scope, rights)| rights.has(needed) || self.rights(scope).has(needed))
+            .map(|(scope, _)| scope.as_str())
     }
 }
 
@@ -96,14 +98,26 @@ impl ClientKeys {
 
     /// Returns whether a requester may read everything that lies in the same folder as the names with this prefix.
     pub(super) fn reads_all(&self, by: u64, prefix: &str) -> bool {
+        self.has_all(by, Rights::READ, prefix)
+    }
+
+    /// Like [`ClientKeys::reads_all`], for any rights.
+    pub(super) fn has_all(&self, by: u64, needed: Rights, prefix: &str) -> bool {
         let folder = &prefix[..prefix.rfind('/').map_or(0, |slash| slash + 1)];
-        self.rights(by, folder).has(Rights::READ)
+        self.rights(by, folder).has(needed)
+    }
+
+    /// Returns whether a requester may read or write anything in a folder.
+    pub fn has_any(&self, by: u64, folder: &str) -> bool {
+        self.rights(by, folder) != Rights::NONE
+            || self.keys.get(&by).is_some_and(|key| key.scopes_with(Rights::NONE, folder).next().is_some())
     }
 
     /// Checks that a requester may read some of the names that begin with `prefix`. Names that it may not read are left out of listings and
     /// of the changes sent to watchers.
     pub fn check_prefix(&self, by: u64, prefix: &str) -> Result<(), Missing> {
-        let reads_some = || self.keys.get(&by).is_some_and(|key| key.readable(prefix).next().is_some());
+        let reads_some =
+            || self.keys.get(&by).is_some_and(|key| key.scopes_with(Rights::READ, prefix).next().is_some());
         if self.reads_all(by, prefix) || reads_some() {
             return Ok(());
         }
@@ -158,9 +172,11 @@ impl ClientKeys {
                 added.map_or(Ok(()), |added| self.check_subscription(by, added))
             }
             Kind::Unsubscribe(end) => owns(subscription::scope(&end.prefix)),
+            Kind::History(change) => self.judge_history(by, change),
             Kind::NoteProgress(_)
             | Kind::AddQueueServer(_)
             | Kind::ChangeAuthorities(_)
+            | Kind::Backup(_)
             | Kind::Admit(_)
             | Kind::Retire(_)
             | Kind::SetSetting(_)
@@ -168,6 +184,27 @@ impl ClientKeys {
             | Kind::Mark(_)
             | Kind::Collect(_)
             | Kind::Expire(_) => Err(Missing::Token),
+        }
+    }
+
+    /// Checks that a requester may make this change of history. Apply decides about locks, and about temporary snapshots of others.
+    pub fn judge_history(&self, by: u64, change: &v1::HistoryChange) -> Result<(), Missing> {
+        use history_change::Kind;
+        match &change.kind {
+            _ if by == MEMBER => Ok(()),
+            _ if by == GUESTS => Err(Missing::Token),
+            Some(Kind::AddSnapshot(add)) if add.name.is_empty() => self.check_prefix(by, &add.folder),
+            Some(Kind::RemoveSnapshot(remove)) if remove.name.is_empty() => Ok(()),
+            Some(Kind::RenewSnapshot(_)) | None => Ok(()),
+            Some(Kind::AddSnapshot(add)) => self.check(by, Rights::OWN, &add.folder),
+            Some(Kind::RemoveSnapshot(remove)) => self.check(by, Rights::OWN, &remove.folder),
+            Some(Kind::SetBucket(set)) => self.check(by, Rights::OWN, &format!("{}/", set.bucket)),
+            Some(Kind::Purge(purge)) => self.check(by, Rights::OWN, &purge.scope),
+            Some(Kind::RemoveVersion(remove)) => self.check(by, Rights::OWN, &remove.name),
+            Some(Kind::Amend(amend)) => self.check(by, Rights::WRITE, &amend.name),
+            Some(Kind::DropLost(_) | Kind::TrimUndo(_) | Kind::TrimSnapshot(_) | Kind::TrimTimeline(_)) => {
+                Err(Missing::Token)
+            }
         }
     }
 
@@ -191,11 +228,11 @@ impl ClientKeys {
         }
     }
 
-    /// Returns the scopes under a prefix in which a requester may read. They are sorted, and none contains another.
-    pub(super) fn readable(&self, by: u64, prefix: &str) -> Vec<&str> {
+    /// Returns the scopes under a prefix in which a requester has these rights. They are sorted, and none contains another.
+    pub(super) fn scopes_with(&self, by: u64, needed: Rights, prefix: &str) -> Vec<&str> {
         let mut scopes: Vec<&str> = Vec::new();
         let Some(key) = self.keys.get(&by) else { return scopes };
-        for scope in key.readable(prefix) {
+        for scope in key.scopes_with(needed, prefix) {
             let is_within = scopes.last().is_some_and(|last| last.ends_with('/') && scope.starts_with(last));
             if !is_within {
                 scopes.push(scope);

@@ -65,7 +65,7 @@ impl Catalogue {
 }
 
 /// Returns the beginning of a name up to the first delimiter after the prefix.
-fn group<'a>(name: &'a str, prefix: &str, delimiter: &str) -> Option<&'a str> {
+pub(super) fn group<'a>(name: &'a str, prefix: &str, delimiter: &str) -> Option<&'a str> {
     let at = name.strip_prefix(prefix)?.find(delimiter)?;
     Some(&name[..prefix.len() + at + delimiter.len()])
 }

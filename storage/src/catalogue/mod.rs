@@ -10,6 +10,7 @@
 //! - `digest`: a digest of all replicated rows, updated with every change
 //! - [`freeze`]: a view of the rows as of one entry, while apply continues
 //! - `read`: look-ups; `groups`: listings in which names are grouped; [`nodes`]: the nodes that the log names, kept in memory
+//! - [`past`]: look-ups of old records
 //! - `replace`: replaces all rows by those of a snapshot
 //! - [`chunk_refs`]: what the catalogue needs from the chunk store
 //!
@@ -30,6 +31,7 @@ pub mod freeze;
 mod groups;
 pub mod logins;
 pub mod nodes;
+pub mod past;
 mod read;
 mod replace;
 mod rows;
@@ -45,6 +47,7 @@ use tokio::sync::watch;
 
 use super::changes::Changes;
 use super::kv::backend::{Backend, BackendError};
+use super::kv::transaction::Transaction;
 use super::position::Position;
 use access::Access;
 pub use applied::{Applied, AppliedState};
@@ -52,7 +55,8 @@ use apply::draft::Head;
 use chunk_refs::ChunkRefs;
 use freeze::Freeze;
 use nodes::Nodes;
-use rows::{globals, setting, state};
+use past::recent::RecentlyEnded;
+use rows::{globals, setting, snapshot, state};
 
 /// Id of the node that founded the cluster.
 pub const FOUNDER: u64 = rows::member::FOUNDER;
@@ -83,7 +87,8 @@ pub enum Payload {
 pub struct Catalogue {
     backend: Arc<dyn Backend>,
     chunks: Arc<dyn ChunkRefs>,
-    /// Held while replicated rows are written or a page of the frozen view is read. Contains the frozen view, if there is one.
+    /// Held while replicated rows are written, or old records or a page of the frozen view are read.
+    /// Contains the frozen view, if there is one.
     write_lock: Mutex<Option<Freeze>>,
     /// Signals that the frozen view has advanced or was dropped.
     progress: Condvar,
@@ -98,6 +103,7 @@ pub struct Catalogue {
     access_changed: watch::Sender<()>,
     /// The feed that gets every change of a file or folder for watchers, if there is one.
     changes: Option<Arc<Changes>>,
+    recently_ended: Mutex<RecentlyEnded>,
 }
 
 /// Returns how far the log has been applied to a store that may otherwise be incomplete.
@@ -117,6 +123,7 @@ impl Catalogue {
             globals: globals::decode(backend.get(&globals::KEY)?)?,
             settings: setting::read(&*backend)?,
             access: if whole { Some(Arc::new(Access::read(&*backend)?)) } else { None },
+            snapshots: snapshot::existing(&Transaction::new(&*backend))?,
             digest,
             marks: state::decode_marks(backend.get(&state::MARKS_KEY)?)?,
             ..Head::default()
@@ -132,6 +139,7 @@ impl Catalogue {
             nodes: Mutex::default(),
             access_changed: watch::Sender::default(),
             changes: None,
+            recently_ended: Mutex::default(),
         })
     }
 
@@ -216,7 +224,7 @@ impl Catalogue {
 
     /// Returns a setting's value, or its default if it was not set.
     pub fn setting(&self, setting: Setting) -> u64 {
-        self.set_to(setting).unwrap_or_else(|| setting.default_value())
+        self.head().setting(setting)
     }
 
     /// Returns a setting's text, which is empty if it was not set.

@@ -6,6 +6,7 @@ use std::sync::{PoisonError, RwLockReadGuard};
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::TREE_CHILDREN;
+use gossamer_records::rights::Rights;
 use gossamer_records::{name, object, v1};
 
 use super::Catalogue;
@@ -58,7 +59,7 @@ impl Catalogue {
         if clients.reads_all(by, prefix) {
             return self.list(prefix, after, limit);
         }
-        self.list_within(&clients.readable(by, prefix), after, limit)
+        self.list_within(&clients.scopes_with(by, Rights::READ, prefix), after, limit)
     }
 
     /// Lists what lies in these scopes, which are sorted and do not contain each other.

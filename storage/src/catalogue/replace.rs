@@ -12,7 +12,7 @@ use super::access::Access;
 use super::applied::AppliedState;
 use super::apply::draft::Head;
 use super::digest::Digest;
-use super::rows::{REPLICATED_RANGE, file, globals, setting, state};
+use super::rows::{REPLICATED_RANGE, file, globals, old, setting, snapshot, state};
 use crate::kv::backend::{BackendError, after};
 use crate::kv::transaction::Transaction;
 
@@ -78,13 +78,17 @@ impl Catalogue {
         }
     }
 
-    /// Writes rows. For each file among them, adds the references to its chunks.
+    /// Writes rows. For each current or old record among them, adds the references to its chunks.
     fn write_some(&self, rows: Vec<(Bytes, Bytes)>) -> Result<(), BackendError> {
         let _index = self.chunks.lock();
         let mut txn = Transaction::new(&*self.backend);
         for (key, value) in rows {
-            if key.first() == Some(&file::KIND) {
-                let record = file::decode(value.clone())?;
+            let record = match key.first() {
+                Some(&file::KIND) => Some(file::decode(value.clone())?),
+                Some(&old::KIND) => Some(old::decode(value.clone())?.record),
+                _ => None,
+            };
+            if let Some(record) = record {
                 self.chunks.reference(
                     &mut txn,
                     file::owner(&record),
@@ -104,12 +108,21 @@ impl Catalogue {
         let access = Some(Arc::new(Access::read(&*self.backend)?));
         let _index = self.chunks.lock();
         let mut txn = Transaction::new(&*self.backend);
+        let snapshots = snapshot::existing(&txn)?;
         self.chunks.collected(&mut txn, globals.collect_number);
         txn.set(state::KEY, state::encode(&applied, digest));
         txn.remove(state::REPLACING_KEY);
         self.resume_feed(&applied);
         self.backend.write(txn.into_batch())?;
-        self.set_head(Arc::new(Head { applied, globals, settings, access, digest, ..Head::default() }));
+        self.set_head(Arc::new(Head {
+            applied,
+            globals,
+            settings,
+            access,
+            snapshots,
+            digest,
+            ..Head::default()
+        }));
         Ok(())
     }
 }

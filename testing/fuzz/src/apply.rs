@@ -95,7 +95,7 @@ fn entries(mut bytes: &[u8]) -> Vec<Entry> {
             1 => v1::Batch::decode(part).map_or(Payload::Blank, Payload::Batch),
             _ => {
                 let commands = part.chunks_exact(4).map(|it| command(it, index, membership)).collect();
-                Payload::Batch(v1::Batch { commands, now_ms: index * 1000 })
+                Payload::Batch(v1::Batch { commands, now_ms: index * 1000, ..Default::default() })
             }
         };
         entries.push(Entry { at: at(index), payload });
@@ -135,10 +135,14 @@ fn command(script: &[u8], index: u64, membership: u64) -> v1::Command {
             seal_number: number(3) % 4,
             ..Default::default()
         }),
-        4 => Kind::Remove(v1::Remove { name, condition }),
-        5 | 6 => {
-            Kind::CopyFile(v1::CopyFile { from: other, to: name, condition, remove: script[0] & 64 != 0 })
-        }
+        4 => Kind::Remove(v1::Remove { name, condition, ..Default::default() }),
+        5 | 6 => Kind::CopyFile(v1::CopyFile {
+            from: other,
+            to: name,
+            condition,
+            remove: script[0] & 64 != 0,
+            ..Default::default()
+        }),
         7 => Kind::Retire(v1::Retire {
             node: number(1),
             fewer_voters: script[2] & 1 != 0,

@@ -52,7 +52,7 @@ fn good() -> &'static Vec<u8> {
         let node = node(&disk).unwrap();
         let membership = v1::Membership { configs: vec![v1::Voters { ids: vec![1] }], nodes: vec![1, 2] };
         let at = |index| Position { term: 1, node: 1, index };
-        let batch = v1::Batch { commands: (0..30).map(put).collect(), now_ms: 7 };
+        let batch = v1::Batch { commands: (0..30).map(put).collect(), now_ms: 7, ..Default::default() };
         let payloads = [Payload::Membership(membership), Payload::Batch(batch)];
         let entries = (1..).zip(payloads).map(|(index, payload)| Entry { at: at(index), payload });
         node.catalogue.apply(entries.collect()).unwrap();

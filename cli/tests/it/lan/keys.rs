@@ -170,7 +170,8 @@ fn by_hash() {
         for (name, expected) in
             [("", Code::Refused), ("photos/film", Code::Refused), ("trips/note", Code::NotFound)]
         {
-            let serve = v1::Serve { hashes: hashes.clone(), name: name.to_owned(), first: 0 };
+            let serve =
+                v1::Serve { hashes: hashes.clone(), name: name.to_owned(), first: 0, ..Default::default() };
             match ask(v1::Queue::ReadQueue, task::Kind::Serve(serve)).await {
                 outcome::Kind::Failure(failure) => {
                     assert_eq!(failure.code(), expected, "{name}: {failure:?}")

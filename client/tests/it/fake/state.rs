@@ -167,7 +167,7 @@ impl ClusterState {
             task::Kind::Delete(delete) => {
                 self.judge(&delete.name, delete.condition.as_ref())?;
                 let record = self.files.remove(&delete.name).ok_or_else(not_found)?;
-                outcome::Kind::Deleted(v1::Deleted { version: record.version })
+                outcome::Kind::Deleted(v1::Deleted { version: record.version, ..Default::default() })
             }
             task::Kind::Mark(_) => outcome::Kind::Marked(v1::Marked { index: self.version }),
             task::Kind::Read(read) => return self.find(&read),
@@ -281,7 +281,7 @@ impl ClusterState {
         self.version += 1;
         let version = self.version;
         self.files.insert(name, v1::FileRecord { version, modified_ms: 7, ..record });
-        outcome::Kind::Written(v1::Written { version, modified_ms: 7 })
+        outcome::Kind::Written(v1::Written { version, modified_ms: 7, ..Default::default() })
     }
 
     fn find(&mut self, read: &v1::Read) -> Result<(outcome::Kind, u64), Failure> {

@@ -74,10 +74,10 @@ pub(super) async fn situation(
 
 async fn reports(lead: &Lead, view: &View, settled: Option<u64>) -> BTreeMap<u64, NodeReport> {
     let silent = lead.raft.silent(RPC);
-    let request = StateRequest { settled: settled.unwrap_or(0), probe_disk: false };
+    let request = StateRequest { settled: settled.unwrap_or(0), ..StateRequest::default() };
     let members = view.voters.iter().chain(&view.replicas).copied();
     let others: BTreeSet<u64> = members.filter(|id| *id != view.id && !silent.contains(id)).collect();
-    let asked = others.iter().map(|id| async { (*id, lead.peers.report(*id, request).await) });
+    let asked = others.iter().map(|id| async { (*id, lead.peers.report(*id, request.clone()).await) });
     let answers = futures_util::future::join_all(asked).await;
     answers.into_iter().filter_map(|(id, report)| Some((id, report?))).collect()
 }

@@ -121,7 +121,7 @@ impl Succession {
             if reason == Reason::Stopping { STOP_REPORT_TIMEOUT } else { reason.max_disk_wait().min(RPC) };
         let silent = self.raft.silent(RPC);
         let others = view.voters.iter().filter(|id| **id != view.id && !silent.contains(id));
-        let asked = others.map(|id| timeout(limit, self.report(*id, request)));
+        let asked = others.map(|id| timeout(limit, self.report(*id, request.clone())));
         let reports: Vec<_> = join_all(asked).await.into_iter().flatten().flatten().collect();
         let mut successors = choice::successors(reason, &view.configs, &reports);
         successors.retain(|id| !self.catalogue.has_removed(*id));
@@ -130,7 +130,7 @@ impl Succession {
 
     /// Asks a second time after an error: that an idle connection has broken shows only when it is used.
     async fn report(&self, voter: u64, request: StateRequest) -> Option<NodeReport> {
-        match self.peers.report(voter, request).await {
+        match self.peers.report(voter, request.clone()).await {
             None => self.peers.report(voter, request).await,
             report => report,
         }

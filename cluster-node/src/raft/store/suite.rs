@@ -70,7 +70,7 @@ fn put(index: u64) -> Entry {
     let blake3 = Bytes::copy_from_slice(Hash::of(&data).as_bytes());
     let put = v1::PutSmall { name: format!("files/{index}"), data, blake3, ..Default::default() };
     let commands = vec![v1::Command { operation: None, kind: Some(Kind::Put(put)) }];
-    let payload = Payload::Batch(v1::Batch { commands, now_ms: 1000 + index });
+    let payload = Payload::Batch(v1::Batch { commands, now_ms: 1000 + index, ..Default::default() });
     Entry { at: Position { term: 1, node: 1, index }, payload }
 }
 

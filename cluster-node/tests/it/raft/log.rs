@@ -261,7 +261,11 @@ async fn a_kill_while_rows_wait() {
     put_all(&node, 25..50).await;
     let term = node.until(|view| view.leading).await.term;
     let mark = v1::Command { operation: None, kind: Some(v1::command::Kind::Mark(v1::MarkDigest {})) };
-    let (at, _) = node.raft.propose(v1::Batch { commands: vec![mark], now_ms: 1 }, term).await.unwrap();
+    let (at, _) = node
+        .raft
+        .propose(v1::Batch { commands: vec![mark], now_ms: 1, ..Default::default() }, term)
+        .await
+        .unwrap();
     let covers = || node.snapshots.current().and_then(|it| it.meta.at).is_some_and(|it| it.index >= at.index);
     let purged = async {
         let mut purges = 0;

@@ -43,7 +43,7 @@ fn put_of(number: u64, bytes: usize) -> v1::Batch {
         ..Default::default()
     };
     let command = v1::Command { operation: Some(operation), kind: Some(v1::command::Kind::Put(put)) };
-    v1::Batch { commands: vec![command], now_ms: 1 }
+    v1::Batch { commands: vec![command], now_ms: 1, ..Default::default() }
 }
 
 /// Proposes all these files at once at `node`, the leader; returns the highest index.

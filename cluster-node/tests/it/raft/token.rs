@@ -20,7 +20,8 @@ async fn replace(leader: &Node, former: &Token, next: &Token) {
     let [secret, replaces] = [next, former].map(|token| bytes::Bytes::copy_from_slice(token.secret()));
     let kind =
         Some(v1::command::Kind::ChangeToken(v1::ChangeToken { secret, replaces, ..Default::default() }));
-    let batch = v1::Batch { commands: vec![v1::Command { operation: None, kind }], now_ms: 1 };
+    let batch =
+        v1::Batch { commands: vec![v1::Command { operation: None, kind }], now_ms: 1, ..Default::default() };
     let (_, outcomes) = as_leader(leader, async |term| leader.raft.propose(batch.clone(), term).await).await;
     assert_eq!(outcomes, [Applied::Configured]);
 }

@@ -25,7 +25,7 @@ pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<String, S3Err
         Ok(object) => {
             let etag = etag_of(&object);
             let (Stored { version, modified_ms, .. }, given) = store(gateway, call, object).await?;
-            (etag, given, Written { version, modified_ms })
+            (etag, given, Written { version, modified_ms, ..Default::default() })
         }
         Err(error) => (String::new(), v1::Object::default(), call.first_outcome(&name, error).await?),
     };

@@ -4,7 +4,7 @@ use gossamer_world::alerts::one_line;
 
 use super::service::machine;
 use super::{About, ClusterState, Concern, age};
-use crate::disk::{DiskState, is_room_coming, would_deleting_help};
+use crate::disk::{DiskState, free_without_undo, is_room_coming, would_deleting_help, would_releasing_help};
 use crate::limits::RESERVE_BYTES;
 use crate::size;
 use crate::v1::{DiskCause, NodeReport};
@@ -27,6 +27,14 @@ pub(in crate::health) fn disk_fault(report: &NodeReport) -> Option<DiskFault> {
         DiskState::Full if is_room_coming(report) => {
             ("is full", "wait: the space of deleted files is being freed")
         }
+        DiskState::Full if would_releasing_help(report) => (
+            "is full",
+            "undo gives way only if writes need this disk; make room there, or free what undo keeps with `gossamer purge`",
+        ),
+        DiskState::Full if would_deleting_help(report) && lasting_bytes(report) > 0 => (
+            "is full",
+            "make room there, or remove files, snapshots (`gossamer snapshot ls`) or old S3 versions",
+        ),
         DiskState::Full if would_deleting_help(report) => ("is full", "make room there, or remove files"),
         DiskState::Full => ("is full", "make room there: all stored files take less than is lacking"),
         DiskState::Hanging => ("hangs", "see `dmesg` there, and check the disk and its connection"),
@@ -110,7 +118,9 @@ fn stuck(state: &ClusterState<'_>) -> Option<Concern> {
     let why = match (full.is_empty(), state.silent.is_empty(), state.has_leader) {
         (false, ..) => format!("no room on the disk of {}: make some there", state.names.nodes(&full)),
         (_, false, _) => "no node that is there has it: start the silent ones".to_owned(),
-        (_, true, true) => "no node has it: `gossamer verify` names the files, to be stored again".to_owned(),
+        (_, true, true) => {
+            "no node has it: `gossamer verify` names the files, to be stored again or given up".to_owned()
+        }
         (_, true, false) => "no node has it".to_owned(),
     };
     let next =
@@ -156,13 +166,13 @@ fn late_scrubs(state: &ClusterState<'_>) -> Option<Concern> {
     ))
 }
 
-/// Disks of which less than a tenth is free, or less than twice the reserve.
+/// Disks of which less than a tenth is free, or less than twice the reserve. What undo would release counts as free.
 fn disks(ClusterState { live, names, .. }: &ClusterState<'_>) -> Vec<Concern> {
     let asked = live.iter().filter(|report| report.disk_total_bytes > 0 && disk_fault(report).is_none());
     let mut fullest: Vec<&&NodeReport> = asked
         .filter(|report| {
-            report.disk_free_bytes < report.disk_total_bytes / 10
-                || report.disk_free_bytes < 2 * reserve(report)
+            let free = free_without_undo(report);
+            free < report.disk_total_bytes / 10 || free < 2 * reserve(report)
         })
         .collect();
     fullest.sort_by_key(|report| (report.disk_free_bytes, report.id));
@@ -172,15 +182,24 @@ fn disks(ClusterState { live, names, .. }: &ClusterState<'_>) -> Vec<Concern> {
             percent @ ..10 => format!("only {percent} % free"),
             _ => format!("room for only {}", size::bytes(free.saturating_sub(reserve(report)))),
         };
-        let next = format!(
+        let mut next = format!(
             "{} of {} free; below {} it takes no files: make room there, remove files, or give it a larger disk",
             size::bytes(free),
             size::bytes(total),
             size::bytes(reserve(report)),
         );
+        if let bytes @ 1.. = lasting_bytes(report) {
+            next += &format!("; snapshots and old S3 versions keep up to {}", size::bytes(bytes));
+        }
         Concern::warning(About::Disk, format!("{} has {left}", names.disk(id)), next)
     };
     fullest.into_iter().map(filling).collect()
+}
+
+/// Bytes of the old records that never give way.
+fn lasting_bytes(report: &NodeReport) -> u64 {
+    let retained = report.history.and_then(|history| history.retained).unwrap_or_default();
+    retained.snapshots.unwrap_or_default().bytes.saturating_add(retained.versions.unwrap_or_default().bytes)
 }
 
 /// Bytes that a node keeps free. Older nodes do not report this, so the default is assumed.

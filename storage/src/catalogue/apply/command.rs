@@ -4,8 +4,8 @@ use gossamer_records::v1::{self, command::Kind};
 
 use super::draft::Draft;
 use super::{
-    CommandContext, admit, authorities, change_token, client_key, collect, commit, copy_file, expire, login,
-    put, remove, retire, set_setting, subscription,
+    CommandContext, admit, authorities, backup, change_token, client_key, collect, commit, copy_file, expire,
+    history, login, put, remove, retire, set_setting, subscription,
 };
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::operation;
@@ -66,11 +66,13 @@ fn execute(
         Some(Kind::Put(put)) if verified => put::apply(draft, context, put),
         Some(Kind::Commit(commit)) => commit::apply(draft, context, commit),
         Some(Kind::CopyFile(copy)) => copy_file::apply(draft, context, copy),
-        Some(Kind::Remove(remove)) => remove::apply(draft, remove),
+        Some(Kind::Remove(remove)) => remove::apply(draft, context, remove),
+        Some(Kind::History(change)) => history::apply(draft, context, change),
         Some(Kind::Admit(admit)) => admit::apply(draft, context, admit),
         Some(Kind::Retire(retire)) => retire::apply(draft, context, retire),
         Some(Kind::SetSetting(set)) => set_setting::apply(draft, context, set),
         Some(Kind::ChangeAuthorities(change)) => authorities::apply(draft, context, change),
+        Some(Kind::Backup(change)) => backup::apply(draft, context, change),
         Some(Kind::ChangeToken(change)) => change_token::apply(draft, context, change),
         Some(Kind::AddQueueServer(add)) => change_token::add_queue_server(draft, context, add),
         Some(Kind::AddKey(add)) => client_key::add(draft, context, add),

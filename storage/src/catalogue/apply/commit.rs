@@ -38,8 +38,10 @@ pub(super) fn apply(
         attributes: commit.attributes,
         by: draft.name_of(context.by),
         object: commit.object.clone(),
+        lock: commit.lock,
+        ..Default::default()
     };
-    overwrite::write(draft, &commit.name, found.as_ref(), &record)
+    overwrite::write(draft, context, &commit.name, found.as_ref(), record)
 }
 
 /// Returns whether name and hash are valid, and a file of this size can have this list of chunks.

@@ -1,20 +1,26 @@
 //! The changes of a group of entries before they are written.
 
-use std::collections::VecDeque;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use gossamer_records::level::{self, Rules};
-use gossamer_records::rights::MEMBER;
+use gossamer_records::rights::{MEMBER, Rights};
+use gossamer_records::setting::Setting;
 use gossamer_records::v1::{self, command::Kind};
 
 use crate::catalogue::access::Access;
 use crate::catalogue::applied::AppliedState;
 use crate::catalogue::chunk_refs::ChunkRefs;
 use crate::catalogue::digest::Digest;
+use crate::catalogue::past::recent::Ended;
+use crate::catalogue::rows::bucket;
 use crate::catalogue::rows::globals::{self, Globals};
 use crate::catalogue::rows::setting::Settings;
+use crate::catalogue::rows::snapshot::Snapshot;
 use crate::catalogue::rows::state::{self, Mark};
+use crate::catalogue::rows::timeline::Timeline;
 use crate::changes::piece;
 use crate::kv::backend::{BackendError, Batch};
 use crate::kv::transaction::Transaction;
@@ -31,10 +37,44 @@ pub(in super::super) struct Head {
     pub(in super::super) settings: Settings,
     /// None while the rows are incomplete.
     pub(in super::super) access: Option<Arc<Access>>,
+    /// Those that were not removed, the oldest first.
+    pub(in super::super) snapshots: Arc<Vec<Snapshot>>,
     pub(in super::super) digest: Digest,
     pub(in super::super) marks: VecDeque<Mark>,
     /// The last row that a sweep removed. Empty after a start, until the next sweep.
     pub(in super::super) swept: Bytes,
+}
+
+impl Head {
+    /// Whether the cluster's level has old records.
+    pub(in super::super) fn has_history(&self) -> bool {
+        self.globals.level() >= level::HISTORY
+    }
+
+    pub(in super::super) fn timeline(&self) -> Timeline {
+        self.globals.timeline.unwrap_or_default()
+    }
+
+    /// Returns a setting's value, or its default if it was not set.
+    pub(in super::super) fn setting(&self, setting: Setting) -> u64 {
+        match self.settings.numbers.get(&setting) {
+            Some(value) => *value,
+            // An upgrade must not make deleted files stay.
+            None if setting == Setting::Keep && self.globals.founded_at < level::HISTORY => 0,
+            None => setting.default_value(),
+        }
+    }
+
+    /// Returns how long undo retains the records of a bucket.
+    pub(in super::super) fn keep_ms(&self, bucket: &v1::BucketHistory) -> u64 {
+        bucket.keep_ms.unwrap_or_else(|| self.setting(Setting::Keep))
+    }
+}
+
+/// The row of a bucket as it was read, and as it will be written.
+struct BucketDraft {
+    written: v1::BucketHistory,
+    changed: v1::BucketHistory,
 }
 
 /// A transaction that updates digest and head along with its rows.
@@ -49,6 +89,10 @@ pub(super) struct Draft<'a> {
     pub(super) remembered: usize,
     /// The changes of files that the entries have made, for the change feed.
     pub(super) changes: BytesMut,
+    /// The large records that the entries have ended.
+    pub(super) ended: Vec<Ended>,
+    /// The buckets that the entry being applied has read.
+    buckets: BTreeMap<String, BucketDraft>,
     marked: bool,
 }
 
@@ -56,7 +100,19 @@ impl<'a> Draft<'a> {
     pub(super) fn new(txn: Transaction<'a>, chunks: &'a dyn ChunkRefs, head: Head) -> Self {
         let written_globals = head.globals.clone();
         let (index, remembered, changes) = (0, 0, BytesMut::new());
-        Draft { txn, chunks, head, written_globals, index, remembered, changes, marked: false }
+        let (ended, buckets) = (Vec::new(), BTreeMap::new());
+        Draft {
+            txn,
+            chunks,
+            head,
+            written_globals,
+            index,
+            remembered,
+            changes,
+            ended,
+            buckets,
+            marked: false,
+        }
     }
 
     /// Returns the rules by which entries are applied.
@@ -77,6 +133,42 @@ impl<'a> Draft<'a> {
     /// Returns whether a requester may have this command applied.
     pub(super) fn allows(&self, by: u64, kind: &Kind) -> bool {
         by == MEMBER || self.head.access.as_ref().is_some_and(|access| access.clients.judge(by, kind).is_ok())
+    }
+
+    /// Returns whether a requester has these rights for a file, or everywhere in a scope.
+    pub(super) fn has_rights(&self, by: u64, needed: Rights, name: &str) -> bool {
+        by == MEMBER
+            || self.head.access.as_ref().is_some_and(|access| access.clients.rights(by, name).has(needed))
+    }
+
+    /// Returns what a bucket retains.
+    pub(super) fn bucket(&mut self, name: &str) -> Result<v1::BucketHistory, BackendError> {
+        self.bucket_mut(name).copied()
+    }
+
+    /// Returns what a bucket retains, to be changed. The row is written at the end of the entry.
+    pub(super) fn bucket_mut(&mut self, name: &str) -> Result<&mut v1::BucketHistory, BackendError> {
+        Ok(match self.buckets.entry(name.to_owned()) {
+            Entry::Occupied(known) => &mut known.into_mut().changed,
+            Entry::Vacant(unknown) => {
+                let written = bucket::get(&self.txn, name)?;
+                &mut unknown.insert(BucketDraft { written, changed: written }).changed
+            }
+        })
+    }
+
+    /// Writes the rows of the buckets that have changed.
+    pub(super) fn write_buckets(&mut self) -> Result<(), BackendError> {
+        for (name, BucketDraft { written, changed }) in std::mem::take(&mut self.buckets) {
+            if changed == written {
+                continue;
+            }
+            match changed.encode_to_vec() {
+                row if row.is_empty() => self.remove(bucket::key(&name))?,
+                row => self.set(bucket::key(&name), row.into())?,
+            }
+        }
+        Ok(())
     }
 
     /// Sets a replicated row.

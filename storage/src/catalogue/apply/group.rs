@@ -1,7 +1,7 @@
 //! Applies several entries in one batch of the backend, together with the applied position and the digest.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
@@ -63,6 +63,8 @@ impl Catalogue {
         let mut draft = Draft::new(txn, &*self.chunks, head);
         let results: Result<Vec<_>, _> = group.iter().map(|entry| draft.entry(entry, &verified)).collect();
         let changes = std::mem::take(&mut draft.changes).freeze();
+        let (ended, collect_number) = (std::mem::take(&mut draft.ended), draft.head.globals.collect_number);
+        self.recently_ended.lock().unwrap_or_else(PoisonError::into_inner).add(ended, collect_number);
         let (batch, head) = draft.finish();
         let results = results?;
         if let Some(freeze) = view.as_mut() {
@@ -147,6 +149,7 @@ impl Draft<'_> {
             }
         };
         expire::sweep(self)?;
+        self.write_buckets()?;
         self.write_globals()?;
         if results.iter().any(|result| matches!(result, Applied::Marked { .. })) {
             self.note_mark(entry.at.index);
@@ -162,9 +165,14 @@ impl Draft<'_> {
         verified: &VerifiedPuts,
     ) -> Result<Vec<Applied>, BackendError> {
         let commands = (0u32..).zip(&batch.commands);
+        let (agreed_ms, mut names) = (Some(batch.agreed_ms).filter(|ms| *ms > 0), BTreeSet::new());
         let each = commands.map(|(ordinal, command)| {
+            // No leader proposes this. Two records of one name would have the same version, and so the same row once they are old.
+            if self.head.has_history() && !command.affected_names().all(|name| names.insert(name)) {
+                return Ok(Applied::Invalid);
+            }
             let by = command.operation.as_ref().map_or(MEMBER, |operation| operation.by);
-            let context = CommandContext { at: entry.at, ordinal, now_ms: batch.now_ms, by };
+            let context = CommandContext { at: entry.at, ordinal, now_ms: batch.now_ms, agreed_ms, by };
             command::apply(self, context, command, verified.contains(&(entry.at.index, ordinal)))
         });
         each.collect()

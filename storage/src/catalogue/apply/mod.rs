@@ -8,7 +8,7 @@
 //!   [`expire`], [`authorities`], [`client_key`], [`login`], [`subscription`]: one kind of command each, or several about the same rows
 //! - [`note`]: records which requester changed keys, machines, settings, hooks, mirrors or the token
 //! - [`raise`]: an entry that raises the cluster's level
-//! - [`overwrite`]: steps that put, commit, copy and remove share
+//! - [`overwrite`]: steps that put, commit, copy and remove share; [`history`]: what becomes of the records that they end
 //!
 //! # Invariants
 //! - The effect of a command depends only on the entry and the replicated rows, not on the disk, the time or how entries are
@@ -16,6 +16,7 @@
 
 mod admit;
 mod authorities;
+mod backup;
 mod change_token;
 mod client_key;
 mod collect;
@@ -25,6 +26,7 @@ mod copy_file;
 pub(super) mod draft;
 mod expire;
 mod group;
+mod history;
 mod login;
 mod note;
 mod overwrite;
@@ -45,6 +47,15 @@ struct CommandContext {
     ordinal: u32,
     /// The leader's Unix time in milliseconds.
     now_ms: u64,
+    /// The time on which most voters agree.
+    agreed_ms: Option<u64>,
     /// The requester: [`rights`](gossamer_records::rights).
     by: u64,
+}
+
+impl CommandContext {
+    /// The agreed time, or else the leader's.
+    fn best_ms(self) -> u64 {
+        self.agreed_ms.unwrap_or(self.now_ms)
+    }
 }

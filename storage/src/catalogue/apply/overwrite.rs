@@ -1,18 +1,24 @@
 //! Steps that put, commit, copy and remove share.
 
+use gossamer_records::hash::Hash;
+use gossamer_records::history::bucket_of;
+use gossamer_records::limits::INLINE_BYTES;
 use gossamer_records::name::{self, internal};
 use gossamer_records::object;
-use gossamer_records::v1::{self, ChangeKind, condition};
+use gossamer_records::v1::{self, ChangeKind, EndingKind, Versioning, condition};
 use prost::Message;
 
+use super::CommandContext;
 use super::draft::Draft;
+use super::history::{lock, versions};
 use crate::catalogue::applied::Applied;
+use crate::catalogue::past::recent::Ended;
 use crate::catalogue::rows::file;
 use crate::kv::backend::BackendError;
 
 /// Returns the current record of this name.
 pub(super) fn find(draft: &Draft<'_>, name: &str) -> Result<Option<v1::FileRecord>, BackendError> {
-    draft.txn.get(&file::key(name))?.map(file::decode).transpose()
+    file::find(&draft.txn, name)
 }
 
 /// Returns the refusal if a condition does not hold.
@@ -26,6 +32,11 @@ pub(super) fn refusal(condition: Option<&v1::Condition>, found: Option<&v1::File
     (!holds).then_some(Applied::Condition { found })
 }
 
+/// Whether the metadata of a record has this hash. An empty hash is no condition.
+pub(super) fn has_object(record: Option<&v1::FileRecord>, hash: &[u8]) -> bool {
+    hash.is_empty() || record.is_some_and(|record| Hash::of(&record.object).as_bytes() == hash)
+}
+
 /// Returns when the content of a new record was stored. If only the metadata from S3 clients has changed, that is when the content of `old`
 /// was stored: new tags do not postpone the day on which an object expires.
 pub(super) fn stored_ms(now_ms: u64, blake3: &[u8], object: &[u8], old: Option<&v1::FileRecord>) -> u64 {
@@ -33,19 +44,87 @@ pub(super) fn stored_ms(now_ms: u64, blake3: &[u8], object: &[u8], old: Option<&
     same.map_or(now_ms, |old| old.modified_ms)
 }
 
-/// Stores `record` under the name, replacing `old`.
+/// Returns what the bucket of a name retains. `None` if the name has no history.
+fn history_of(draft: &mut Draft<'_>, name: &str) -> Result<Option<v1::BucketHistory>, BackendError> {
+    let has_history = draft.head.has_history() && !internal::is_internal(name);
+    has_history.then(|| draft.bucket(bucket_of(name))).transpose()
+}
+
+/// Makes `record` the current one in place of `old`, unless its lock is refused.
 pub(super) fn write(
+    draft: &mut Draft<'_>,
+    context: CommandContext,
+    name: &str,
+    old: Option<&v1::FileRecord>,
+    mut record: v1::FileRecord,
+) -> Result<Applied, BackendError> {
+    let history = history_of(draft, name)?;
+    let bucket = history.unwrap_or_default();
+    record.has_version_id = bucket.versioning() == Versioning::Enabled;
+    record.lock = match lock::of_new_version(draft, context, &bucket, record.lock) {
+        Ok(lock) => lock,
+        Err(refusal) => return Ok(refusal),
+    };
+    // The new record comes first, so that a chunk named by both always has a reference.
+    store(draft, name, old, &record)?;
+    end(draft, context, history, name, old, EndingKind::Replaced)?;
+    let v1::FileRecord { version, modified_ms, .. } = record;
+    Ok(match bucket.versioning() {
+        Versioning::Off => Applied::Written { version, modified_ms },
+        _ => Applied::VersionWritten { version, modified_ms, id: record.version_id() },
+    })
+}
+
+/// Removes a name with the current record `old`, and adds a delete marker if the bucket has S3 versioning.
+pub(super) fn remove(
+    draft: &mut Draft<'_>,
+    context: CommandContext,
+    name: &str,
+    old: Option<&v1::FileRecord>,
+    kind: EndingKind,
+) -> Result<Applied, BackendError> {
+    let history = history_of(draft, name)?;
+    let (versioning, version) = (history.unwrap_or_default().versioning(), old.map_or(0, |old| old.version));
+    match old {
+        Some(old) => forget(draft, name, old)?,
+        None if versioning == Versioning::Off => return Ok(Applied::NotFound),
+        None => {}
+    }
+    end(draft, context, history, name, old, kind)?;
+    Ok(match versioning {
+        Versioning::Off => Applied::Removed { version },
+        _ => Applied::MarkerAdded { version, id: versions::add_marker(draft, context, versioning, name)? },
+    })
+}
+
+fn end(
+    draft: &mut Draft<'_>,
+    context: CommandContext,
+    history: Option<v1::BucketHistory>,
+    name: &str,
+    old: Option<&v1::FileRecord>,
+    kind: EndingKind,
+) -> Result<(), BackendError> {
+    if let Some(old) = old.filter(|old| old.size > INLINE_BYTES as u64 && !internal::is_internal(name)) {
+        draft.ended.push(Ended::new(name, old, draft.head.globals.collect_number));
+    }
+    match history {
+        Some(bucket) => versions::supersede(draft, context, bucket.versioning(), name, old, kind),
+        None => old.map_or(Ok(()), |old| release(draft, old)),
+    }
+}
+
+/// Writes the row of a file, and references its chunks. The caller ends the record `old` that was in that row.
+pub(super) fn store(
     draft: &mut Draft<'_>,
     name: &str,
     old: Option<&v1::FileRecord>,
     record: &v1::FileRecord,
-) -> Result<Applied, BackendError> {
-    // The new record comes first, so that a chunk named by both always has a reference.
+) -> Result<(), BackendError> {
     let chunks = file::chunks(record)?;
     draft.chunks.reference(&mut draft.txn, file::owner(record), &chunks, record.depth, record.size)?;
     let (key, row) = (file::key(name), record.encode_to_vec().into());
-    if let Some(old) = old {
-        release(draft, old)?;
+    if old.is_some() {
         draft.set(key, row)?;
     } else {
         draft.head.globals.files += counted(name);
@@ -65,10 +144,10 @@ pub(super) fn write(
             attributes: record.attributes,
         },
     );
-    Ok(Applied::Written { version: record.version, modified_ms: record.modified_ms })
+    Ok(())
 }
 
-/// Removes a name whose record, `old`, was released.
+/// Removes the row of a file. The caller ends the record `old` that was in it.
 pub(super) fn forget(draft: &mut Draft<'_>, name: &str, old: &v1::FileRecord) -> Result<(), BackendError> {
     draft.remove(file::key(name))?;
     draft.head.globals.files -= counted(name);
@@ -97,7 +176,7 @@ fn counted(name: &str) -> u64 {
     u64::from(!name::is_folder(name) && !internal::is_internal(name))
 }
 
-/// Releases the chunks of a record that is replaced or removed.
+/// Releases the chunks of a record that nothing retains.
 pub(super) fn release(draft: &mut Draft<'_>, old: &v1::FileRecord) -> Result<(), BackendError> {
     draft.chunks.dereference(&mut draft.txn, file::owner(old), &file::chunks(old)?, old.depth)
 }

@@ -32,6 +32,8 @@ pub(super) fn apply(
         attributes: put.attributes,
         by: draft.name_of(context.by),
         object: put.object.clone(),
+        lock: put.lock,
+        ..Default::default()
     };
-    overwrite::write(draft, &put.name, found.as_ref(), &record)
+    overwrite::write(draft, context, &put.name, found.as_ref(), record)
 }

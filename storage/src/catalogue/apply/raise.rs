@@ -3,6 +3,7 @@
 use gossamer_records::v1;
 
 use super::draft::Draft;
+use super::history::timeline;
 use crate::catalogue::rows::{member, retired};
 use crate::kv::backend::{BackendError, prefix_end};
 
@@ -22,6 +23,9 @@ pub(super) fn apply(draft: &mut Draft<'_>, raise: &v1::Raise) -> Result<(), Back
         if raise.founding {
             globals.founded_at = raise.level;
         }
+    }
+    if draft.head.has_history() && draft.head.globals.timeline.is_none() {
+        timeline::begin(draft);
     }
     Ok(())
 }

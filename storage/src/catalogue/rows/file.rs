@@ -8,6 +8,7 @@ use prost::Message;
 
 use crate::extents::Owner;
 use crate::kv::backend::{BackendError, prefix_end};
+use crate::kv::transaction::Transaction;
 
 /// First byte of the keys.
 pub(in super::super) const KIND: u8 = b'f';
@@ -51,6 +52,14 @@ pub(in super::super) fn name(key: &[u8]) -> Result<&str, BackendError> {
 /// Decodes the record in a row.
 pub(in super::super) fn decode(value: Bytes) -> Result<v1::FileRecord, BackendError> {
     v1::FileRecord::decode(value).map_err(|error| BackendError::Row(format!("a file's record: {error}")))
+}
+
+/// Returns the current record of a name.
+pub(in super::super) fn find(
+    txn: &Transaction<'_>,
+    name: &str,
+) -> Result<Option<v1::FileRecord>, BackendError> {
+    txn.get(&key(name))?.map(decode).transpose()
 }
 
 /// Returns the chunks that a record names.

@@ -1,9 +1,10 @@
 //! `g` -> counters that belong to no other row.
 
 use bytes::Bytes;
-use gossamer_records::level;
+use gossamer_records::{level, v1};
 use prost::Message;
 
+use super::timeline::Timeline;
 use crate::kv::backend::BackendError;
 
 /// The only key.
@@ -43,6 +44,15 @@ pub(in super::super) struct Globals {
     /// Number of changes noted in rows of their own. Absent before the first one.
     #[prost(uint64, tag = "10")]
     pub(in super::super) changes: u64,
+    /// Absent at levels without history, like the following fields.
+    #[prost(message, optional, tag = "11")]
+    pub(in super::super) timeline: Option<Timeline>,
+    /// The old records of all buckets.
+    #[prost(message, optional, tag = "12")]
+    pub(in super::super) retained: Option<v1::Retained>,
+    /// Number of snapshots that were ever taken.
+    #[prost(uint64, tag = "13")]
+    pub(in super::super) snapshots: u64,
 }
 
 impl Globals {

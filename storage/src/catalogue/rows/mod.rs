@@ -3,10 +3,14 @@
 //! - Lower-case kinds are replicated: they are the same on every node that has applied the same entries, and are part of digest and
 //!   snapshot. `f` [`file`], `g` [`globals`], `m` and `s` [`member`], `o` [`operation`], `c` [`setting`], `r` [`retired`], `t`
 //!   [`capacity`], `k` [`machine_key`], `a` [`token`], `u`, `v` and `l` [`client_key`], `j` [`change`], `h` and `p` [`subscription`],
-//!   `i` [`authorities`].
+//!   `i` [`authorities`]; for history, `w` and `e` [`old`], `n` and `z` [`noncurrent`], `b` [`bucket`], `x` [`snapshot`], `d` [`timeline`],
+//!   `y` [`burst`]; `q` [`backups`].
 //! - Upper-case kinds are local to the node, and part of neither digest nor snapshot. `A` [`state`]; all others belong to the chunk index.
 
 pub(super) mod authorities;
+pub(super) mod backups;
+pub(super) mod bucket;
+pub(super) mod burst;
 pub(super) mod capacity;
 pub(super) mod change;
 pub(super) mod client_key;
@@ -14,12 +18,27 @@ pub(super) mod file;
 pub(super) mod globals;
 pub(super) mod machine_key;
 pub(super) mod member;
+pub(super) mod noncurrent;
+pub(super) mod old;
 pub(super) mod operation;
 pub(super) mod retired;
 pub(super) mod setting;
+pub(super) mod snapshot;
 pub(super) mod state;
 pub(super) mod subscription;
+pub(super) mod timeline;
 pub(super) mod token;
+pub(super) mod versioned;
+
+use bytes::Bytes;
+use prost::Message;
+
+use crate::kv::backend::BackendError;
 
 /// Key range of all replicated rows.
 pub(super) const REPLICATED_RANGE: (&[u8], &[u8]) = (b"a", b"{");
+
+/// Decodes the value of a row. `what` names it in the error.
+fn message<T: Message + Default>(value: Bytes, what: &str) -> Result<T, BackendError> {
+    T::decode(value).map_err(|error| BackendError::Row(format!("{what}: {error}")))
+}

@@ -37,7 +37,7 @@ fn freed_with_the_file() {
         names.map(|name| chunks.has(&Hash::of(name.as_bytes())).unwrap())
     };
     catalogue.apply((2..).zip(names).map(|(index, name)| file(index, name)).collect()).unwrap();
-    let remove = v1::Remove { name: "files/b".into(), condition: None };
+    let remove = v1::Remove { name: "files/b".into(), condition: None, ..Default::default() };
     assert_eq!(held_after(entry(5, vec![own(Kind::Remove(remove))])), [true; 3]);
     assert_eq!(held_after(collect(6, 1)), [true; 3]);
     assert_eq!(held_after(collect(7, 2)), [true, false, true]);

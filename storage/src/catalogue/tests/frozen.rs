@@ -31,8 +31,13 @@ fn sees_nothing_later() {
     let mut index = 100;
     loop {
         catalogue.apply(vec![many(index, (0..2000).step_by(7))]).unwrap();
-        let remove =
-            |n: u64| own(Kind::Remove(v1::Remove { name: format!("files/{n:05}"), condition: None }));
+        let remove = |n: u64| {
+            own(Kind::Remove(v1::Remove {
+                name: format!("files/{n:05}"),
+                condition: None,
+                ..Default::default()
+            }))
+        };
         catalogue
             .apply(vec![entry(index + 1, (index % 10..2000).step_by(30).map(remove).collect())])
             .unwrap();

@@ -91,7 +91,13 @@ fn writes_are_judged_in_the_order_of_the_log() {
     assert_eq!((by("trips/a"), by("photos/2024/a")), ("anna".to_owned(), String::new()));
 
     let copy = |from: &str, to: &str, remove| {
-        Kind::CopyFile(v1::CopyFile { from: from.into(), to: to.into(), condition: None, remove })
+        Kind::CopyFile(v1::CopyFile {
+            from: from.into(),
+            to: to.into(),
+            condition: None,
+            remove,
+            ..Default::default()
+        })
     };
     assert!(matches!(store.apply(anna, copy("photos/2024/a", "trips/b", false)), Applied::Written { .. }));
     assert_eq!(store.apply(anna, copy("photos/2024/a", "trips/c", true)), Applied::Denied);
@@ -179,7 +185,10 @@ fn settings_of_buckets() {
     assert!(!store.writes(anna, &name));
     let commit = Kind::Commit(v1::Commit { name: name.clone(), ..Default::default() });
     assert_eq!(store.apply(anna, commit), Applied::Denied);
-    assert_eq!(store.apply(anna, Kind::Remove(v1::Remove { name, condition: None })), Applied::Denied);
+    assert_eq!(
+        store.apply(anna, Kind::Remove(v1::Remove { name, condition: None, ..Default::default() })),
+        Applied::Denied
+    );
 }
 
 /// Guests may read and write everything until rights are first granted to them, and from then on only what was granted. They own nothing.

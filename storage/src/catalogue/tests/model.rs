@@ -135,6 +135,8 @@ impl Model {
             // Keys of clients and queue servers have tests of their own.
             Kind::AddQueueServer(_)
             | Kind::ChangeAuthorities(_)
+            | Kind::History(_)
+            | Kind::Backup(_)
             | Kind::AddKey(_)
             | Kind::GrantKey(_)
             | Kind::EndKey(_) => {

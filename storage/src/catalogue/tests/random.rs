@@ -16,7 +16,10 @@ pub(crate) fn at(index: u64) -> Position {
 
 /// Returns an entry with these commands.
 pub(crate) fn entry(index: u64, commands: Vec<v1::Command>) -> Entry {
-    Entry { at: at(index), payload: Payload::Batch(v1::Batch { commands, now_ms: 1000 + index }) }
+    Entry {
+        at: at(index),
+        payload: Payload::Batch(v1::Batch { commands, now_ms: 1000 + index, ..Default::default() }),
+    }
 }
 
 /// Returns a command that the leader proposes itself, without an operation.
@@ -79,7 +82,7 @@ impl Entries {
                 Kind::Put(v1::PutSmall { condition, ..put(&name, &data) })
             }
             5..8 => Kind::Commit(self.commit(name, condition)),
-            8..11 => Kind::Remove(v1::Remove { name, condition }),
+            8..11 => Kind::Remove(v1::Remove { name, condition, ..Default::default() }),
             11 => Kind::Put(v1::PutSmall { condition, ..put("files/../x", b"bad name") }),
             12 => Kind::SetSetting(self.set_setting()),
             13 => Kind::Retire(v1::Retire {
@@ -90,7 +93,13 @@ impl Entries {
             }),
             14 | 15 => {
                 let from = format!("files/{}", self.random.random_range(0..12));
-                Kind::CopyFile(v1::CopyFile { from, to: name, condition, remove: self.random.random() })
+                Kind::CopyFile(v1::CopyFile {
+                    from,
+                    to: name,
+                    condition,
+                    remove: self.random.random(),
+                    ..Default::default()
+                })
             }
             16 => {
                 let [secret, replaces] = [(); 2].map(|()| vec![self.random.random_range(0..12); 16].into());
@@ -171,7 +180,7 @@ impl Iterator for Entries {
             1 => Payload::Blank,
             _ => {
                 let commands = (0..self.random.random_range(1..6)).map(|_| self.command()).collect();
-                Payload::Batch(v1::Batch { commands, now_ms: self.next })
+                Payload::Batch(v1::Batch { commands, now_ms: self.next, ..Default::default() })
             }
         };
         // Commits that are repeated after this entry were sealed under an earlier membership.

@@ -67,7 +67,7 @@ fn nonsense_is_refused() {
     let kinds = vec![
         Kind::Put(v1::PutSmall { blake3: Bytes::from(vec![0; 32]), ..put("files/a", b"a") }),
         Kind::Put(put("files/a", &vec![0; (64 << 10) + 1])),
-        Kind::Remove(v1::Remove { name: "files".into(), condition: None }),
+        Kind::Remove(v1::Remove { name: "files".into(), condition: None, ..Default::default() }),
         commit(1 << 20, 2, 0),
         commit((1 << 20) + 1, 1, 0),
         commit(1025 << 20, 1025, 0),
@@ -89,7 +89,8 @@ fn nonsense_is_refused() {
     }
     let session = vec![1; 15].into();
     let operation = Some(v1::Operation { session, ..super::random::operation(1, 1, 0) });
-    let kind = Some(Kind::Remove(v1::Remove { name: "files/a".into(), condition: None }));
+    let kind =
+        Some(Kind::Remove(v1::Remove { name: "files/a".into(), condition: None, ..Default::default() }));
     let command = v1::Command { operation, kind };
     assert_eq!(catalogue.apply(vec![entry(99, vec![command])]).unwrap(), [[Applied::Invalid]]);
     assert_eq!(catalogue.digest(), [0; 32]);
@@ -193,9 +194,15 @@ fn time_of_a_copy() {
     let object = v1::Object { etag: "5d41".into(), ..v1::Object::default() };
     let object = prost::Message::encode_to_vec(&object).into();
     let stored = own(Kind::Put(v1::PutSmall { object, ..put("files/a", b"a") }));
-    let batch = v1::Batch { commands: vec![stored], now_ms: 1_700_000_123_456 };
+    let batch = v1::Batch { commands: vec![stored], now_ms: 1_700_000_123_456, ..Default::default() };
     let copy = |index, from: &str, to: &str| {
-        let copy = v1::CopyFile { from: from.into(), to: to.into(), condition: None, remove: false };
+        let copy = v1::CopyFile {
+            from: from.into(),
+            to: to.into(),
+            condition: None,
+            remove: false,
+            ..Default::default()
+        };
         entry(index, vec![own(Kind::CopyFile(copy))])
     };
     let payload = crate::catalogue::Payload::Batch(batch);
@@ -265,7 +272,8 @@ fn copies_are_closed() {
     let steps =
         [("aaa/a", "aaa/b", true, true), ("aaa/b", "aaa/c", false, false), ("aaa/b", "bbb/b", true, false)];
     for (from, to, remove, is_open) in steps {
-        let copy = v1::CopyFile { from: from.into(), to: to.into(), condition: None, remove };
+        let copy =
+            v1::CopyFile { from: from.into(), to: to.into(), condition: None, remove, ..Default::default() };
         assert!(matches!(store.apply(0, Kind::CopyFile(copy)), Applied::Written { .. }));
         assert_eq!(store.catalogue.file(to).unwrap().unwrap().object == open, is_open, "{from} to {to}");
     }

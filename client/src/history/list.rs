@@ -1,0 +1,50 @@
+//! Lists deleted files and versions.
+
+use futures_util::{Stream, TryStreamExt, stream};
+use gossamer_proto::v1::{self, outcome, read_history};
+
+use super::{ListHistory, ListedVersion, VersionId};
+use crate::{AskError, Client};
+
+impl Client {
+    /// Returns one page. It may be empty although there is a next one.
+    pub async fn history_page(&self, list: ListHistory) -> Result<v1::HistoryPage, AskError> {
+        self.page(format!("list the history of {:?}", list.prefix), read_history::Kind::List(list)).await
+    }
+
+    /// Returns all entries, and fetches them page by page.
+    pub fn history(
+        &self,
+        list: ListHistory,
+    ) -> impl Stream<Item = Result<ListedVersion, AskError>> + Send + use<> {
+        let pages = stream::try_unfold((self.clone(), Some(list)), |(client, list)| async move {
+            let Some(list) = list else { return Ok::<_, AskError>(None) };
+            let page = client.history_page(list.clone()).await?;
+            let next = page.next.map(|next| ListHistory { after: Some(next), ..list });
+            Ok(Some((stream::iter(page.entries.into_iter().map(Ok)), (client, next))))
+        });
+        pages.try_flatten()
+    }
+
+    /// Returns the S3 version or delete marker with this id, or without an id the latest one.
+    pub async fn find_version(
+        &self,
+        name: &str,
+        id: Option<VersionId>,
+    ) -> Result<Option<ListedVersion>, AskError> {
+        let find = v1::FindVersion { name: name.to_owned(), version_id: id.map(Into::into) };
+        Ok(self
+            .page(format!("find a version of {name:?}"), read_history::Kind::Version(find))
+            .await?
+            .entries
+            .pop())
+    }
+
+    async fn page(&self, doing: String, kind: read_history::Kind) -> Result<v1::HistoryPage, AskError> {
+        let mut budget = self.budget(&*self.0.progress, doing);
+        match self.read_history(kind, &mut budget).await? {
+            outcome::Kind::HistoryPage(page) => Ok(page),
+            _ => Err(budget.nonsense("no listing in the answer")),
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Brings old records back, or purges them. Undo copies records, so no content moves, nothing is deleted, and it can be undone.
+
+use futures_util::{Stream, TryStreamExt};
+use gossamer_proto::v1::{self, history_change};
+
+use super::{ListHistory, ListedVersion, Usage};
+use crate::{AskError, Client, Condition, CopyError};
+
+/// Number of files that are brought back at once.
+const CONCURRENT_RESTORES: usize = 128;
+
+/// The attempt to bring back one file.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Undone {
+    /// The old record.
+    pub entry: ListedVersion,
+    /// The file's new version. [`CopyError::Condition`] means that somebody has written the file meanwhile, and it was left alone.
+    pub result: Result<u64, CopyError>,
+}
+
+/// The result of a purge.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Purged {
+    /// The records that are gone.
+    pub dropped: Usage,
+    /// The records that snapshots or S3 versioning still retain.
+    pub retained: Usage,
+}
+
+impl Client {
+    /// Makes a copy of an old version the current one, and returns the version of the copy.
+    pub async fn restore(
+        &self,
+        name: &str,
+        version: u64,
+        condition: Option<Condition>,
+    ) -> Result<u64, CopyError> {
+        self.at_version(version).copy(name, name, condition).await
+    }
+
+    /// Brings back each of the deleted or changed files that `list` selects, in constant memory. After an interruption, the same call does
+    /// the rest.
+    pub fn undo(&self, list: ListHistory) -> impl Stream<Item = Result<Undone, AskError>> + Send + use<> {
+        let client = self.clone();
+        let restores = self.history(list).map_ok(move |entry| {
+            let client = client.clone();
+            async move {
+                let unchanged = match entry.current_version {
+                    0 => Condition::IfAbsent,
+                    version => Condition::IfVersion(version),
+                };
+                let v1::Listed { name, version, .. } = entry.file.clone().unwrap_or_default();
+                Ok(Undone {
+                    entry,
+                    result: client
+                        .copy_record(name.clone(), Some(version), name, Some(unchanged), false)
+                        .await,
+                })
+            }
+        });
+        restores.try_buffered(CONCURRENT_RESTORES)
+    }
+
+    /// Drops what undo retains of a file, a folder, or with `""` of everything. Needs the right to own it.
+    pub async fn purge(&self, scope: &str) -> Result<Purged, AskError> {
+        let mut purge = v1::Purge { scope: scope.to_owned(), upto: self.last_index().await?, after: None };
+        let mut purged = Purged::default();
+        loop {
+            let step = self.change_history(
+                format!("purge {scope:?}"),
+                history_change::Kind::Purge(purge.clone()),
+                None,
+            );
+            let released = step.await?.released.unwrap_or_default();
+            purged.dropped += released.dropped.unwrap_or_default();
+            purged.retained += released.retained.unwrap_or_default();
+            purge.after = released.next;
+            if purge.after.is_none() {
+                return Ok(purged);
+            }
+        }
+    }
+}

@@ -1,0 +1,41 @@
+//! Records backup jobs and their runs. The leader itself makes no backups.
+
+use gossamer_proto::backup::{MAX_JOBS, NAME_RULE};
+use gossamer_proto::level;
+use gossamer_proto::v1::{self, Code, command};
+
+use super::Lead;
+use super::level::lacks;
+use super::tasks::failed;
+use crate::raft::ProposeError;
+use crate::read::backups;
+use crate::steal::answer::{Answer, TOO_OLD, definite};
+use crate::storage::catalogue::Applied;
+
+/// Proposes the change, and answers with all jobs.
+pub(super) async fn change(lead: &Lead, task: v1::ChangeBackup, term: u64) -> Answer {
+    let operation = task.operation.filter(|operation| operation.session.len() == 16);
+    let Some(change) = task.change.filter(|_| operation.is_some()) else {
+        return definite(Code::Invalid, "a change needs an operation with a session of 16 bytes");
+    };
+    if let Some(answer) = lacks(lead, level::BACKUPS, "a backup").await {
+        return answer;
+    }
+    let name = change.name.clone();
+    let command = v1::Command { operation, kind: Some(command::Kind::Backup(change)) };
+    match lead.proposer.propose(command, term).await {
+        Ok(Applied::Configured) => backups(&lead.catalogue),
+        Ok(Applied::NotFound) => definite(Code::NotFound, format!("there is no backup {name}")),
+        Ok(Applied::Condition { .. }) => {
+            definite(Code::Condition, format!("there is a backup {name} already"))
+        }
+        Ok(Applied::Invalid) => {
+            definite(Code::Invalid, format!("a cluster has at most {MAX_JOBS} backup jobs, and {NAME_RULE}"))
+        }
+        Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
+        Err(error @ ProposeError::Unknown(_)) => {
+            definite(Code::Unknown, format!("whether the backup {name} was changed is unknown: {error}"))
+        }
+        other => failed(other),
+    }
+}

@@ -1,0 +1,161 @@
+//! Serves past states, old records, snapshots and the settings of buckets. The caller has passed a read barrier. All methods block.
+
+use gossamer_proto::limits::LIST_PAGE;
+use gossamer_proto::rights::GUESTS;
+use gossamer_proto::setting::Setting;
+use gossamer_proto::v1::{self, Code, outcome::Kind, read_history, read_past};
+use gossamer_proto::{date, level, name};
+
+use super::serve::Server;
+use crate::rights;
+use crate::steal::answer::{Answer, definite, lacks_level, unavailable};
+use crate::storage::catalogue::past::PastError;
+use crate::storage::kv::backend::BackendError;
+
+impl Server {
+    pub(super) fn read_past(&self, by: u64, task: &v1::ReadPast) -> Answer {
+        let (Some(view), Some(kind)) = (task.view.and_then(|view| view.kind), &task.kind) else {
+            return incomplete();
+        };
+        if self.catalogue.level() < level::HISTORY {
+            return lacks_level(level::HISTORY, "this");
+        }
+        let find = |name: &str| {
+            name::check_entry(name).map_err(|error| Box::new(definite(Code::Invalid, error)))?;
+            let found =
+                self.catalogue.past(by).map_err(PastError::from).and_then(|past| past.file(name, &view));
+            found.map_err(|error| Box::new(self.failed(by, error)))
+        };
+        let read = |read: &v1::Read| {
+            find(&read.name).map_or_else(|answer| *answer, |record| self.with_content(read, record))
+        };
+        match (kind, view) {
+            (read_past::Kind::Read(one), _) => read(one),
+            (read_past::Kind::ReadMany(many), _) => self.read_many(by, many, read),
+            (read_past::Kind::List(list), v1::view::Kind::Moment(moment)) => {
+                self.list_at(by, &moment, list.clone()).unwrap_or_else(|error| self.failed(by, error))
+            }
+            (read_past::Kind::List(_), _) => {
+                definite(Code::Invalid, "a version belongs to one file, and cannot be listed")
+            }
+        }
+    }
+
+    fn list_at(&self, by: u64, moment: &v1::Moment, list: v1::List) -> Result<Answer, PastError> {
+        let v1::List { prefix, after, limit, delimiter } = list;
+        let after = Some(v1::HistoryCursor { name: after, version: None });
+        let list = v1::ListHistory { prefix, delimiter, after, limit, ..Default::default() };
+        Ok(match invalid(&list) {
+            Some(refusal) => refusal,
+            None => Answer::Done(Kind::HistoryPage(self.catalogue.past(by)?.list_at(moment, &list)?)),
+        })
+    }
+
+    pub(super) fn read_history(&self, by: u64, task: &v1::ReadHistory) -> Answer {
+        match &task.kind {
+            _ if self.catalogue.level() < level::HISTORY => lacks_level(level::HISTORY, "this"),
+            Some(kind) => self.history(by, kind).unwrap_or_else(|error| self.failed(by, error)),
+            None => incomplete(),
+        }
+    }
+
+    fn history(&self, by: u64, kind: &read_history::Kind) -> Result<Answer, PastError> {
+        let past = || self.catalogue.past(by);
+        Ok(Answer::Done(match kind {
+            read_history::Kind::List(list) => match invalid(list) {
+                Some(refusal) => return Ok(refusal),
+                None => Kind::HistoryPage(past()?.list(list)?),
+            },
+            read_history::Kind::Version(find) => {
+                if let Err(error) = name::check_entry(&find.name) {
+                    return Ok(definite(Code::Invalid, error));
+                }
+                let found = past()?.version(&find.name, find.version_id.map(Into::into))?;
+                Kind::HistoryPage(v1::HistoryPage { entries: found.into_iter().collect(), next: None })
+            }
+            read_history::Kind::AtMs(unix_ms) => Kind::Moment(past()?.moment_at(*unix_ms)?),
+            read_history::Kind::SinceMs(unix_ms) => Kind::Moment(past()?.moment_since(*unix_ms)?),
+            read_history::Kind::Snapshots(_) => Kind::Snapshots(self.snapshots(by)?),
+            read_history::Kind::Buckets(read) => Kind::Buckets(self.buckets(by, read)?),
+        }))
+    }
+
+    fn snapshots(&self, by: u64) -> Result<v1::FolderSnapshots, BackendError> {
+        let access = self.catalogue.access().ok_or(BackendError::Replacing)?;
+        let may_read = |folder: &str| by != GUESTS && access.clients.check_prefix(by, folder).is_ok();
+        let mut snapshots = self.catalogue.snapshots()?;
+        snapshots.retain(|snapshot| {
+            !snapshot.is_removed && !snapshot.name.is_empty() && may_read(&snapshot.folder)
+        });
+        Ok(v1::FolderSnapshots { snapshots })
+    }
+
+    fn buckets(&self, by: u64, read: &v1::ReadBuckets) -> Result<v1::BucketHistories, BackendError> {
+        let access = self.catalogue.access().ok_or(BackendError::Replacing)?;
+        let all = match &*read.bucket {
+            "" => self.catalogue.buckets(&read.after, usize::MAX)?,
+            bucket => vec![(bucket.to_owned(), self.catalogue.bucket(bucket)?)],
+        };
+        let mut visible = all
+            .into_iter()
+            .filter(|(name, _)| by != GUESTS && access.clients.has_any(by, &format!("{name}/")));
+        let page = visible.by_ref().take(LIST_PAGE);
+        Ok(v1::BucketHistories {
+            buckets: page.map(|(name, history)| v1::NamedBucket { name, history: Some(history) }).collect(),
+            more: visible.next().is_some(),
+            keep_ms: self.catalogue.setting(Setting::Keep),
+            index: self.catalogue.applied().at.map_or(0, |at| at.index),
+        })
+    }
+
+    fn failed(&self, by: u64, error: PastError) -> Answer {
+        match &error {
+            PastError::Forgotten { first_ms } => definite(
+                Code::Gone,
+                format!("the history of this cluster reaches back only to {}", shown(*first_ms)),
+            ),
+            PastError::BeforeHorizon { bucket, history } => {
+                definite(Code::Gone, format!("{error}: {}", reach(bucket, history)))
+            }
+            PastError::Thinned | PastError::SnapshotRemoved => definite(Code::Gone, error),
+            PastError::Future(_) | PastError::OutsideSnapshot(_) => definite(Code::Invalid, error),
+            PastError::Denied(missing) => match self.catalogue.access() {
+                Some(access) => rights::refused(&access.clients, by, missing),
+                None => unavailable(BackendError::Replacing),
+            },
+            PastError::Untimed => definite(Code::Unavailable, error),
+            PastError::Backend(_) => unavailable(error),
+        }
+    }
+}
+
+/// Says how far undo reaches back in a bucket.
+fn reach(bucket: &str, history: &v1::BucketHistory) -> String {
+    if history.keep_ms() == 0 {
+        return format!("undo is off there; `gossamer bucket {bucket}/ --keep 3d` turns it on");
+    }
+    let why = if history.is_shortened { ", for lack of space" } else { "" };
+    // The beginning of the next second is the first moment after the horizon.
+    format!(
+        "undo reaches back only to {} (log index {}){why}",
+        shown(history.horizon_ms + 1000),
+        history.horizon
+    )
+}
+
+fn shown(unix_ms: u64) -> String {
+    format!("{:.0}Z", date::of_ms(unix_ms))
+}
+
+fn invalid(list: &v1::ListHistory) -> Option<Answer> {
+    if !v1::HistorySelection::is_valid(list.selection) {
+        return Some(incomplete());
+    }
+    let after = list.after.as_ref().map_or("", |cursor| &cursor.name);
+    let error = name::check_prefix(&list.prefix).and_then(|()| name::check_prefix(after)).err()?;
+    Some(definite(Code::Invalid, error))
+}
+
+fn incomplete() -> Answer {
+    definite(Code::Invalid, "this node does not understand the request; is it older than the client?")
+}

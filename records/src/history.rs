@@ -1,0 +1,128 @@
+//! What all programs must agree on about undo, snapshots, S3 versions and object locks.
+//!
+//! Nodes apply log entries by these definitions. So once they are released, they change only with a [`level`](crate::level).
+
+use std::fmt;
+use std::ops::{AddAssign, SubAssign};
+
+use crate::v1::{self, HistoryRefusal};
+
+/// Milliseconds in a minute.
+pub const MINUTE_MS: u64 = 60_000;
+/// Milliseconds in a day.
+pub const DAY_MS: u64 = 24 * 60 * MINUTE_MS;
+/// Milliseconds in an average year.
+pub const YEAR_MS: u64 = 365 * DAY_MS + DAY_MS / 4;
+/// How long undo retains a record in a new cluster.
+pub const DEFAULT_KEEP_MS: u64 = 3 * DAY_MS;
+/// The longest that undo can retain a record.
+pub const MAX_KEEP_MS: u64 = 90 * DAY_MS;
+/// Maximum number of named snapshots. Every node keeps them in memory.
+pub const MAX_SNAPSHOTS: usize = 1024;
+/// Maximum number of temporary snapshots.
+pub const MAX_TEMPORARY_SNAPSHOTS: usize = 256;
+/// Maximum number of temporary snapshots of one key, so that it cannot shut others out.
+pub const MAX_TEMPORARY_SNAPSHOTS_PER_KEY: usize = 32;
+/// How long a temporary snapshot lasts unless it is renewed.
+pub const TEMPORARY_SNAPSHOT_MS: u64 = 10 * MINUTE_MS;
+/// Longest name of a snapshot.
+pub const SNAPSHOT_NAME_BYTES: usize = 128;
+
+/// What S3 clients call a version of an object.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum VersionId {
+    /// The one version that was written while versioning was not enabled.
+    Null,
+    /// The index of the log entry that first wrote it.
+    Index(u64),
+}
+
+impl From<u64> for VersionId {
+    fn from(number: u64) -> Self {
+        if number == 0 { VersionId::Null } else { VersionId::Index(number) }
+    }
+}
+
+impl From<VersionId> for u64 {
+    fn from(id: VersionId) -> Self {
+        match id {
+            VersionId::Null => 0,
+            VersionId::Index(index) => index,
+        }
+    }
+}
+
+/// Returns the bucket of a name, without the slash.
+pub fn bucket_of(name: &str) -> &str {
+    name.split_once('/').map_or(name, |(bucket, _)| bucket)
+}
+
+/// Whether a snapshot may have this name.
+pub fn is_snapshot_name(name: &str) -> bool {
+    (1..=SNAPSHOT_NAME_BYTES).contains(&name.len())
+        && !name.contains(|letter: char| letter.is_control() || letter == '/')
+        && name.trim_ascii() == name
+}
+
+impl v1::FileRecord {
+    /// The index of the entry that first wrote this S3 version. It orders the versions of a name.
+    pub fn first_written(&self) -> u64 {
+        if self.first_version == 0 { self.version } else { self.first_version }
+    }
+
+    /// Its S3 version id.
+    pub fn version_id(&self) -> VersionId {
+        if self.has_version_id { VersionId::Index(self.first_written()) } else { VersionId::Null }
+    }
+}
+
+impl v1::FolderSnapshot {
+    /// The moment that it retains.
+    pub fn moment(&self) -> v1::Moment {
+        v1::Moment { index: self.index, unix_ms: self.created_ms, snapshot: self.number }
+    }
+}
+
+impl v1::DefaultRetention {
+    /// How long a new version is locked.
+    pub fn duration_ms(&self) -> u64 {
+        let years = u64::from(self.years);
+        // Never shorter than that many calendar years.
+        (u64::from(self.days) + 365 * years + years.div_ceil(4)).saturating_mul(DAY_MS)
+    }
+}
+
+impl AddAssign for v1::Usage {
+    fn add_assign(&mut self, other: Self) {
+        self.records = self.records.saturating_add(other.records);
+        self.bytes = self.bytes.saturating_add(other.bytes);
+    }
+}
+
+impl SubAssign for v1::Usage {
+    fn sub_assign(&mut self, other: Self) {
+        self.records = self.records.saturating_sub(other.records);
+        self.bytes = self.bytes.saturating_sub(other.bytes);
+    }
+}
+
+impl fmt::Display for HistoryRefusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::None => "it was refused",
+            Self::Governance => "this version is under governance retention, which only the token or an owner of everything can bypass",
+            Self::Compliance => "this version is under compliance retention, which nobody can shorten",
+            Self::LegalHold => "this version is under a legal hold",
+            Self::RetentionTooLong => "this compliance retention is longer than the setting compliance-max allows",
+            Self::NoLocking => "object lock is not enabled in this bucket",
+            Self::NoVersioning => "this bucket has no versioning",
+            Self::LockingNeedsVersioning => "object lock needs versioning to be on",
+            Self::BucketNotEmpty => "versioning can only be suspended, because the bucket has files or versions",
+            Self::DeleteMarker => "this version is a delete marker",
+            Self::SnapshotExists => "a snapshot with this name exists",
+            Self::TooManySnapshots => return write!(f, "the limit of {MAX_SNAPSHOTS} snapshots is reached; `gossamer snapshot rm` removes one"),
+            Self::TooManyReaders => "too many commands are reading with `--at now`; try again later",
+            Self::MetadataTooLong => "the metadata of this version would become too long",
+        })
+    }
+}

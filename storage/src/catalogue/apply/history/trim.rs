@@ -1,0 +1,101 @@
+//! Releases the oldest records that undo retains in a bucket, or those of a removed snapshot.
+
+use gossamer_records::hash::Hash;
+use gossamer_records::v1;
+use prost::Message;
+
+use super::retain::{self, Settled};
+use super::{CHUNKS_PER_COMMAND, RECORDS_PER_COMMAND};
+use crate::catalogue::applied::Applied;
+use crate::catalogue::apply::draft::Draft;
+use crate::catalogue::rows::old::{self, Old};
+use crate::catalogue::rows::{bucket, snapshot};
+use crate::kv::backend::BackendError;
+
+/// The work that one command has done.
+#[derive(Default)]
+pub(super) struct Tally {
+    dropped: v1::Usage,
+    retained: v1::Usage,
+    chunks: usize,
+}
+
+impl Tally {
+    pub(super) fn add(&mut self, old: &Old, settled: Settled) {
+        self.chunks += old.record.chunks.len() / Hash::BYTES;
+        match settled {
+            Settled::Dropped => self.dropped += old.usage(),
+            Settled::Retained(_) => self.retained += old.usage(),
+        }
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.chunks >= CHUNKS_PER_COMMAND
+            || self.dropped.records + self.retained.records >= RECORDS_PER_COMMAND as u64
+    }
+
+    pub(super) fn finish(self, next: Option<v1::HistoryCursor>) -> Applied {
+        let more = self.is_full() || next.is_some();
+        Applied::Released(Box::new(v1::Released {
+            dropped: Some(self.dropped),
+            retained: Some(self.retained),
+            more,
+            next,
+        }))
+    }
+}
+
+pub(super) fn undo(draft: &mut Draft<'_>, trim: &v1::TrimUndo) -> Result<Applied, BackendError> {
+    let (mut tally, wanted) = (Tally::default(), trim.at_least.unwrap_or_default());
+    let trimmed = draft.bucket(&trim.bucket)?.trimmed;
+    for queued in old::queued(&draft.txn, &old::undo_queue(&trim.bucket), trimmed, RECORDS_PER_COMMAND)? {
+        let is_early = queued.ended > trim.upto;
+        if tally.is_full()
+            || (is_early && tally.dropped.bytes >= wanted.bytes && tally.dropped.records >= wanted.records)
+        {
+            break;
+        }
+        let old = old::get(&draft.txn, &queued.name, queued.version)?;
+        retain::discard(draft, &queued.name, &old)?;
+        let bucket = draft.bucket_mut(&trim.bucket)?;
+        retain::move_horizon(bucket, &old);
+        (bucket.trimmed, bucket.is_shortened) = (queued.ended, is_early);
+        tally.add(&old, Settled::Dropped);
+    }
+    forget_bucket(draft, &trim.bucket)?;
+    Ok(tally.finish(None))
+}
+
+/// Removes the row of a bucket once it says nothing about the times that the timeline still has.
+fn forget_bucket(draft: &mut Draft<'_>, name: &str) -> Result<(), BackendError> {
+    let (bucket, mut timeline) = (draft.bucket(name)?, draft.head.timeline());
+    let first = timeline.moment(&draft.txn, timeline.first_ms)?;
+    if bucket::has_only_horizon(&bucket) && first.is_some_and(|first| bucket.horizon <= first.index) {
+        timeline.horizon = timeline.horizon.max(bucket.horizon);
+        draft.head.globals.timeline = Some(timeline);
+        *draft.bucket_mut(name)? = v1::BucketHistory::default();
+    }
+    Ok(())
+}
+
+pub(super) fn snapshot(draft: &mut Draft<'_>, number: u64) -> Result<Applied, BackendError> {
+    let mut tally = Tally::default();
+    let Some(mut row) = snapshot::find(&draft.txn, number)?.filter(|row| row.is_removed) else {
+        return Ok(tally.finish(None));
+    };
+    for queued in old::queued(&draft.txn, &old::snapshot_queue(number), row.trimmed, RECORDS_PER_COMMAND)? {
+        if tally.is_full() {
+            break;
+        }
+        let old = old::get(&draft.txn, &queued.name, queued.version)?;
+        tally.add(&old, retain::pass_on(draft, &queued.name, old.clone())?);
+        *row.retained.get_or_insert_default() -= old.usage();
+        row.trimmed = queued.ended;
+    }
+    if tally.is_full() {
+        draft.set(snapshot::key(number), row.encode_to_vec().into())?;
+    } else {
+        draft.remove(snapshot::key(number))?;
+    }
+    Ok(tally.finish(None))
+}

@@ -1,0 +1,139 @@
+//! Reads old records: past states, deleted files and S3 versions. A caller that needs the latest state must pass a read barrier first.
+//!
+//! # Layout
+//! - [`Past`]: the entry point; `moment`: times and snapshots, and whether their states are complete; `file`: one record
+//! - `list`: pages of records; `walk`: visits names in order
+//! - `due`: what the leader has to release; `recent`: records that running downloads may still need
+//!
+//! # Invariants
+//! - Apply waits while a [`Past`] exists, so all its reads see one state. Each of them visits a limited number of rows.
+//! - Snapshots and S3 versions need the right to read. What undo retains needs the right to write, too. Guests get none of it.
+
+mod due;
+mod file;
+mod list;
+mod moment;
+pub(super) mod recent;
+mod walk;
+
+use std::sync::{Arc, MutexGuard};
+
+use gossamer_records::rights::{GUESTS, Rights};
+use gossamer_records::v1;
+
+use super::Catalogue;
+use super::access::Access;
+use super::apply::draft::Head;
+use super::client_keys::Missing;
+use super::freeze::Freeze;
+use super::rows::{bucket, snapshot};
+use crate::kv::backend::{BackendError, after, prefix_end};
+use crate::kv::transaction::Transaction;
+
+/// Why old records cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub enum PastError {
+    /// The time lies before the timeline, which begins at `first_ms`.
+    #[error("this time is forgotten")]
+    Forgotten {
+        /// Unix time.
+        first_ms: u64,
+    },
+    /// Undo has released records of this state.
+    #[error("this state of {bucket}/ is no longer complete")]
+    BeforeHorizon {
+        /// The bucket's name.
+        bucket: String,
+        /// Its row, with the `keep_ms` that is in effect.
+        history: Box<v1::BucketHistory>,
+    },
+    /// A burst has dropped a record of this state.
+    #[error(
+        "this moment is no longer complete, because a file was rewritten very often; the beginning of its minute is"
+    )]
+    Thinned,
+    /// Recent changes have no time yet.
+    #[error(
+        "recent changes have no time yet, because the clocks of the machines do not agree or were set back"
+    )]
+    Untimed,
+    /// The log has not reached this index.
+    #[error("there is no log index {0} yet")]
+    Future(u64),
+    /// The snapshot does not exist any more.
+    #[error("the snapshot was removed")]
+    SnapshotRemoved,
+    /// The name lies outside this folder of the snapshot.
+    #[error("the snapshot has only {0}")]
+    OutsideSnapshot(String),
+    /// The requester lacks a right.
+    #[error("a right is missing")]
+    Denied(Missing),
+    /// The catalogue cannot be read.
+    #[error(transparent)]
+    Backend(#[from] BackendError),
+}
+
+/// The catalogue with its old records, as one requester may see it. All methods block.
+pub struct Past<'a> {
+    txn: Transaction<'a>,
+    head: Arc<Head>,
+    access: Arc<Access>,
+    by: u64,
+    _apply_waits: MutexGuard<'a, Option<Freeze>>,
+}
+
+impl Catalogue {
+    /// Opens the old records for the requester `by`. Apply waits until the result is dropped.
+    pub fn past(&self, by: u64) -> Result<Past<'_>, BackendError> {
+        let lock = self.write_lock();
+        self.check_whole()?;
+        let head = self.head();
+        let access = head.access.clone().ok_or(BackendError::Replacing)?;
+        Ok(Past { txn: Transaction::new(&*self.backend), head, access, by, _apply_waits: lock })
+    }
+
+    /// Returns how much undo, snapshots and S3 versioning retain in all buckets.
+    pub fn retained(&self) -> v1::Retained {
+        self.head().globals.retained.unwrap_or_default()
+    }
+
+    /// Returns the earliest time for which the cluster knows its state, unless a bucket's horizon is later.
+    pub fn history_begins_ms(&self) -> Option<u64> {
+        Some(self.head().timeline().first_ms).filter(|first_ms| *first_ms > 0)
+    }
+
+    /// Returns what a bucket retains.
+    pub fn bucket(&self, name: &str) -> Result<v1::BucketHistory, BackendError> {
+        let _whole = self.whole()?;
+        bucket::get(&Transaction::new(&*self.backend), name)
+    }
+
+    /// Returns up to `limit` buckets that have settings or history, beginning after the one named `last`.
+    pub fn buckets(
+        &self,
+        last: &str,
+        limit: usize,
+    ) -> Result<Vec<(String, v1::BucketHistory)>, BackendError> {
+        let _whole = self.whole()?;
+        let rows = self.backend.scan(&after(&bucket::key(last)), &prefix_end(&[bucket::KIND]), limit)?;
+        rows.into_iter().map(bucket::decode).collect()
+    }
+
+    /// Returns all snapshots, the oldest first. Temporary ones are among them, and removed ones that still retain records.
+    pub fn snapshots(&self) -> Result<Vec<v1::FolderSnapshot>, BackendError> {
+        let _whole = self.whole()?;
+        snapshot::all(&Transaction::new(&*self.backend))
+    }
+}
+
+impl Past<'_> {
+    fn check(&self, needed: Rights, name: &str) -> Result<(), PastError> {
+        self.refuse_guests()?;
+        self.access.clients.check(self.by, needed, name).map_err(PastError::Denied)
+    }
+
+    fn refuse_guests(&self) -> Result<(), PastError> {
+        if self.by == GUESTS { Err(PastError::Denied(Missing::Token)) } else { Ok(()) }
+    }
+}

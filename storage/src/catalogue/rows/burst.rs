@@ -1,0 +1,35 @@
+//! `y` name -> [`Burst`], while the newest short-lived record of that name is retained.
+
+use bytes::Bytes;
+use prost::Message;
+
+use super::message;
+use crate::kv::backend::BackendError;
+use crate::kv::transaction::Transaction;
+
+/// Records of one name that ended in quick succession.
+#[derive(Clone, PartialEq, Message)]
+pub(in super::super) struct Burst {
+    #[prost(uint32, tag = "1")]
+    pub records: u32,
+    /// The version of the last one.
+    #[prost(uint64, tag = "2")]
+    pub version: u64,
+    /// When it ended, on the timeline.
+    #[prost(uint64, tag = "3")]
+    pub ended_ms: u64,
+    /// Whether it was current at the beginning of a minute.
+    #[prost(bool, tag = "4")]
+    pub spans_minute: bool,
+    /// Whether it was current at the beginning of a second.
+    #[prost(bool, tag = "5")]
+    pub spans_second: bool,
+}
+
+pub(in super::super) fn key(name: &str) -> Bytes {
+    [b"y", name.as_bytes()].concat().into()
+}
+
+pub(in super::super) fn find(txn: &Transaction<'_>, name: &str) -> Result<Option<Burst>, BackendError> {
+    txn.get(&key(name))?.map(|value| message(value, "a burst")).transpose()
+}
