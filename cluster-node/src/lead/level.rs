@@ -127,7 +127,7 @@ async fn will_rise(lead: &Lead, needed: u32) -> Result<bool, ProposeError> {
     silent.retain(|node| *node != lead.raft.id() && reports.iter().all(|report| report.id != *node));
     if lead.agreement.is_first_program() {
         // In a new cluster, a node that is still starting is expected to agree.
-        silent.retain(|node| lead.others.has_heard(*node));
+        silent.retain(|node| !lead.others.is_starting(*node));
     }
     Ok(reports.iter().all(|report| report.agrees >= needed) && lead.others.agree(silent) >= needed)
 }
