@@ -22,6 +22,7 @@ use crate::storage::kv::backend::Backend;
 
 const TICK_INTERVAL: Duration = Duration::from_millis(500);
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const RECHECK_TIMEOUT: Duration = Duration::from_millis(100);
 /// How long a node remembers that it has given up leadership because of its disk.
 const HAND_OVER_MEMORY: Duration = Duration::from_secs(600);
 
@@ -100,6 +101,14 @@ impl DiskMonitor {
     /// Renews the status by writing and syncing a file. Takes as long as the disk does.
     pub async fn probe(&self) {
         self.check(Probe::Always).await;
+    }
+
+    /// Renews the status of a disk that was full at the last check, so that no write is refused for room that has come back.
+    pub async fn recheck_if_full(&self) {
+        if !self.status.borrow().has_room() {
+            // A disk that does not answer keeps its status.
+            let _ = tokio::time::timeout(RECHECK_TIMEOUT, self.check(Probe::AfterFailure)).await;
+        }
     }
 
     /// Observes until shutdown. `store` is that of the catalogue, which opens its own files.

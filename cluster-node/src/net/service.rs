@@ -121,6 +121,7 @@ impl Peer for Service {
             let probed = tokio::time::timeout(RPC, self.disk.probe()).await;
             probed.map_err(|_| Status::deadline_exceeded("the disk has not answered"))?;
         }
+        self.disk.recheck_if_full().await;
         // A node whose disk hangs cannot settle, and the leader has to learn why.
         let hangs = self.disk.status().borrow().hangs();
         let applied_index = if hangs { 0 } else { self.settle(settled).await? };
