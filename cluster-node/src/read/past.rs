@@ -1,7 +1,6 @@
 //! Serves past states, old records, snapshots and the settings of buckets. The caller has passed a read barrier. All methods block.
 
 use gossamer_proto::limits::LIST_PAGE;
-use gossamer_proto::rights::GUESTS;
 use gossamer_proto::setting::Setting;
 use gossamer_proto::v1::{self, Code, outcome::Kind, read_history, read_past};
 use gossamer_proto::{date, level, name};
@@ -82,7 +81,8 @@ impl Server {
 
     fn snapshots(&self, by: u64) -> Result<v1::FolderSnapshots, BackendError> {
         let access = self.catalogue.access().ok_or(BackendError::Replacing)?;
-        let may_read = |folder: &str| by != GUESTS && access.clients.check_prefix(by, folder).is_ok();
+        let may_read =
+            |folder: &str| access.clients.sees_history(by) && access.clients.check_prefix(by, folder).is_ok();
         let mut snapshots = self.catalogue.snapshots()?;
         snapshots.retain(|snapshot| {
             !snapshot.is_removed && !snapshot.name.is_empty() && may_read(&snapshot.folder)
@@ -96,9 +96,9 @@ impl Server {
             "" => self.catalogue.buckets(&read.after, usize::MAX)?,
             bucket => vec![(bucket.to_owned(), self.catalogue.bucket(bucket)?)],
         };
-        let mut visible = all
-            .into_iter()
-            .filter(|(name, _)| by != GUESTS && access.clients.has_any(by, &format!("{name}/")));
+        let mut visible = all.into_iter().filter(|(name, _)| {
+            access.clients.sees_history(by) && access.clients.has_any(by, &format!("{name}/"))
+        });
         let page = visible.by_ref().take(LIST_PAGE);
         Ok(v1::BucketHistories {
             buckets: page.map(|(name, history)| v1::NamedBucket { name, history: Some(history) }).collect(),

@@ -107,6 +107,12 @@ impl ClientKeys {
         self.rights(by, folder).has(needed)
     }
 
+    /// Returns whether a requester may see more than the current files. Guests and links may not.
+    pub fn sees_history(&self, by: u64) -> bool {
+        let is_link_id = |id: &str| id.len() == 16 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
+        by != GUESTS && !self.name(by).strip_prefix("link-").is_some_and(is_link_id)
+    }
+
     /// Returns whether a requester may read or write anything in a folder.
     pub fn has_any(&self, by: u64, folder: &str) -> bool {
         self.rights(by, folder) != Rights::NONE
@@ -192,7 +198,7 @@ impl ClientKeys {
         use history_change::Kind;
         match &change.kind {
             _ if by == MEMBER => Ok(()),
-            _ if by == GUESTS => Err(Missing::Token),
+            _ if !self.sees_history(by) => Err(Missing::Token),
             Some(Kind::AddSnapshot(add)) if add.name.is_empty() => self.check_prefix(by, &add.folder),
             Some(Kind::RemoveSnapshot(remove)) if remove.name.is_empty() => Ok(()),
             Some(Kind::RenewSnapshot(_)) | None => Ok(()),

@@ -100,7 +100,7 @@ impl Past<'_> {
         if list.is_exact {
             return self.check(needed, prefix).map(|()| vec![(prefix, walk::only(prefix))]);
         }
-        self.refuse_guests()?;
+        self.check_sees_history()?;
         if self.access.clients.has_all(self.by, needed, prefix) {
             return Ok(vec![(prefix, walk::beginning_with(prefix))]);
         }

@@ -7,7 +7,7 @@
 //!
 //! # Invariants
 //! - Apply waits while a [`Past`] exists, so all its reads see one state. Each of them visits a limited number of rows.
-//! - Snapshots and S3 versions need the right to read. What undo retains needs the right to write, too. Guests get none of it.
+//! - Snapshots and S3 versions need the right to read. What undo retains needs the right to write, too. Guests and links get none of it.
 
 mod due;
 mod file;
@@ -18,7 +18,7 @@ mod walk;
 
 use std::sync::{Arc, MutexGuard};
 
-use gossamer_records::rights::{GUESTS, Rights};
+use gossamer_records::rights::Rights;
 use gossamer_records::v1;
 
 use super::Catalogue;
@@ -129,11 +129,15 @@ impl Catalogue {
 
 impl Past<'_> {
     fn check(&self, needed: Rights, name: &str) -> Result<(), PastError> {
-        self.refuse_guests()?;
+        self.check_sees_history()?;
         self.access.clients.check(self.by, needed, name).map_err(PastError::Denied)
     }
 
-    fn refuse_guests(&self) -> Result<(), PastError> {
-        if self.by == GUESTS { Err(PastError::Denied(Missing::Token)) } else { Ok(()) }
+    fn check_sees_history(&self) -> Result<(), PastError> {
+        if self.access.clients.sees_history(self.by) {
+            Ok(())
+        } else {
+            Err(PastError::Denied(Missing::Token))
+        }
     }
 }

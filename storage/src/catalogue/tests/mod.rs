@@ -6,6 +6,7 @@ pub(crate) mod fake;
 mod feed;
 mod frozen;
 mod grouping;
+mod history;
 mod keys;
 mod levels;
 mod logins;
