@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct Coverage(pub BTreeMap<String, u64>);
 
 /// What must have happened at least once in a hundred runs.
-pub const REQUIRED_EVENTS: [&str; 48] = [
+pub const REQUIRED_EVENTS: [&str; 49] = [
     "fault: kill",
     "fault: power loss",
     "fault: power loss, torn",
@@ -52,6 +52,7 @@ pub const REQUIRED_EVENTS: [&str; 48] = [
     "un-synced bytes lost with the power",
     "damage found by a node",
     "snapshot installed",
+    "snapshot of files compared",
     "log truncated",
     "membership changed",
     "collect applied",

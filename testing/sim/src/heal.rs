@@ -10,7 +10,9 @@ use tokio::time::Instant;
 
 use crate::faults::lasting::LastingFault;
 use crate::faults::members::Removals;
+use crate::ledger::Ledger;
 use crate::setup::Setup;
+use crate::snapshots;
 use crate::workload::{NAMES, Phase, RunState, perform};
 
 /// The cluster must have formed within this simulated time.
@@ -30,6 +32,7 @@ pub async fn judge(
     setup: &Setup,
     removals: &Removals,
     lasting: &LastingFault,
+    ledger: &Ledger,
     state: Rc<RunState>,
 ) -> Result<()> {
     let nodes = setup.nodes;
@@ -69,6 +72,7 @@ pub async fn judge(
     }
     lasting.check(&client, &state.counter).await?;
     wait_until_equal(&client, setup.nodes + setup.spares, Instant::now() + RECOVERY_TIMEOUT).await?;
+    snapshots::check(&client, ledger, &state).await?;
     state.phase.set(Phase::Over);
     Ok(())
 }

@@ -20,6 +20,7 @@ use gossamer_proto::v1::{self, command::Kind};
 use prost::Message;
 
 use crate::coverage::Counter;
+use crate::snapshots::{Files, Model};
 
 /// Number of commits whose chunks are remembered: more than are acknowledged between two checks of the disks.
 const REMEMBERED_COMMITS: usize = 256;
@@ -46,6 +47,7 @@ struct LedgerState {
     ids: BTreeMap<String, Vec<u64>>,
     /// The latest report of each host's node about itself.
     views: BTreeMap<String, View>,
+    model: Model,
     violations: Vec<String>,
 }
 
@@ -73,6 +75,7 @@ impl Ledger {
             collect_number: 0,
             ids: BTreeMap::new(),
             views: BTreeMap::new(),
+            model: Model::default(),
             violations: Vec::new(),
         })))
     }
@@ -82,9 +85,19 @@ impl Ledger {
         Arc::new(NodeWitness { ledger: self.clone(), host: host.to_owned() })
     }
 
+    /// Counts events for the coverage.
+    pub fn counter(&self) -> Counter {
+        self.state().counter.clone()
+    }
+
     /// The violations so far.
     pub fn violations(&self) -> Vec<String> {
         self.state().violations.clone()
+    }
+
+    /// What each snapshot has to show, by its number.
+    pub fn snapshots(&self) -> BTreeMap<u64, Files> {
+        self.state().model.snapshots()
     }
 
     /// The host of the node that leads in the highest term.
@@ -241,6 +254,7 @@ impl LedgerState {
                 self.membership = membership.clone();
             }
             Payload::Batch(batch) => {
+                self.model.apply(entry.at.index, batch, results);
                 for (command, result) in batch.commands.iter().zip(results) {
                     self.judge_command(entry.at, command, result);
                 }

@@ -8,7 +8,7 @@
 //! - [`world`]: the network, clock and randomness of a simulated machine; [`host`]: the services on such machines
 //! - [`workload`]: what clients do; [`faults`]: what breaks
 //! - [`ledger`], [`leases`], [`durable`]: what must hold at every step; [`coverage`]: which rare events happened
-//! - [`heal`]: what must hold once all faults are over
+//! - [`heal`]: what must hold once all faults are over; [`snapshots`]: what each snapshot must show then
 //! - the crate `history`: the answers that clients got, and whether that is linearizable
 //! - [`panics`]: panics in tasks that nothing waits for
 //! - [`tree`]: the replication tree of a thousand nodes; [`drip`]: a registry without a server, with a thousand members. Both run only the
@@ -39,6 +39,7 @@ pub mod ledger;
 pub mod panics;
 pub mod run;
 pub mod setup;
+pub mod snapshots;
 pub mod topics;
 pub mod tree;
 pub mod workload;

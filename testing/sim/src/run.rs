@@ -7,6 +7,7 @@ use anyhow::{Result, anyhow, ensure};
 use gossamer_client::{Client, Config};
 use gossamer_history::Return;
 use gossamer_history::check::check;
+use gossamer_proto::level;
 use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 use gossamer_world::memory::Memory;
@@ -26,6 +27,7 @@ use crate::host::Server;
 use crate::ledger::Ledger;
 use crate::panics;
 use crate::setup::{CLIENT_HOSTS, CLIENTS, Setup};
+use crate::snapshots;
 use crate::workload::{Phase, RunState, Worker};
 use crate::world::{self, Connections};
 
@@ -78,7 +80,7 @@ pub fn seed(seed: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
         (Connections::default(), Ledger::new(counter.clone()), Removals::default());
     let servers = servers(&mut sim, &setup, &connections, &ledger, &mut random);
     let lasting = Rc::new(LastingFault::draw(&mut random, &servers));
-    let state = clients(&mut sim, &setup, &connections, &removals, &lasting, &counter, &mut random);
+    let state = clients(&mut sim, &setup, &connections, &removals, &lasting, &ledger, &mut random);
     let cluster =
         SimulatedCluster { servers, connections, ledger: ledger.clone(), counter: counter.clone(), removals };
     let mut run = Run { setup, state, ledger, counter, durable: DurabilityChecker::default(), set_time };
@@ -116,22 +118,26 @@ fn clients(
     connections: &Connections,
     removals: &Removals,
     lasting: &Rc<LastingFault>,
-    counter: &Counter,
+    ledger: &Ledger,
     random: &mut SmallRng,
 ) -> Rc<RunState> {
-    let state = Rc::new(RunState::new(CLIENTS, counter.clone()));
+    let state = Rc::new(RunState::new(CLIENTS, ledger.counter()));
     for (at, host) in setup.client_hosts().into_iter().enumerate() {
         let world = world::of_host(&host, &Memory::new(), connections, random.random());
         let own = (at..CLIENTS).step_by(CLIENT_HOSTS);
         let seeds: Vec<(usize, u64)> = own.map(|number| (number, random.random())).collect();
         let (setup, state, removals) = (setup.clone(), state.clone(), removals.clone());
-        let lasting = lasting.clone();
+        let (lasting, ledger) = (lasting.clone(), ledger.clone());
+        let administering = (at == 1 && setup.highest >= level::HISTORY).then(|| SmallRng::from_rng(random));
         sim.client(host, async move {
             let mut work = tokio::task::JoinSet::new();
             for (number, seed) in seeds {
                 let client = client(&world, &setup, number, setup.patience[number])?;
                 let random = SmallRng::seed_from_u64(seed);
                 work.spawn_local(Worker::new(client, state.clone(), random, setup.pause_ms).run());
+            }
+            if let Some(random) = administering {
+                snapshots::administer(client(&world, &setup, 1, setup.patience[1])?, &state, random).await;
             }
             if at == 0 {
                 let admin = removals.clone().run(client(&world, &setup, 0, JUDGE_TIMEOUT)?);
@@ -140,6 +146,7 @@ fn clients(
                     &setup,
                     &removals,
                     &lasting,
+                    &ledger,
                     state,
                 );
                 tokio::select! {

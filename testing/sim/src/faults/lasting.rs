@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use gossamer_client::Client;
 use gossamer_history::progress;
+use gossamer_proto::limits::CALM_BEAT;
 use gossamer_proto::limits::RESERVE_BYTES;
 use gossamer_proto::outage;
 use gossamer_proto::v1::NodeReport;
@@ -57,7 +58,12 @@ impl LastingFault {
 
     /// Begins the fault, checks the rule, and ends the fault.
     pub async fn check(&self, client: &Client, counter: &Counter) -> Result<()> {
-        let description = client.describe().await?;
+        let mut description = client.describe().await?;
+        if outage::leader(&description).is_none() {
+            // A queue server learns of an election from the next heartbeat.
+            sleep(CALM_BEAT).await;
+            description = client.describe().await?;
+        }
         let leader = outage::leader(&description).context("no leader before the lasting fault")?;
         let victim = if leader.voters.len() < 3 || leader.joint { Victim::All } else { self.victim };
         let follower = leader.voters.iter().find(|id| **id != leader.id);
