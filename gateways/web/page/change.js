@@ -1,6 +1,7 @@
 /** Renames, moves and deletes files and folders, after asking the user. */
 
 import { ask as request, query } from './api.js';
+import { offerUndo, prospect, retainedFor } from './deleted.js';
 import { ask, field } from './dialog.js';
 import { el } from './elements.js';
 import { bytes, counted, encoded, last, number, parent } from './format.js';
@@ -115,15 +116,23 @@ export function move(names, prefix, done) {
 export function remove(items, done) {
   const single = items.length === 1 ? last(items[0].name) : null;
   const sum = el('p', { role: 'status' }, 'Counting the files …');
+  const names = items.map((item) => item.name);
+  const outlook = el('p.outlook', {});
+  const retained = retainedFor(names);
+  retained.then((ms) => { outlook.textContent = prospect(ms); });
+  let since;
   const counting = new AbortController();
   const { dialog, go } = change({
     title: single ? `Delete ${single}?` : `Delete ${number(items.length)} things?`, button: 'Delete', danger: true,
-    content: [sum, el('p', {}, 'They are deleted on every machine. Nothing brings them back.')],
+    content: [sum, outlook],
     act: async (send) => {
       // Once deleting has begun, the count would be too low.
       counting.abort();
-      const names = items.map((item) => item.name);
-      for (let start = 0; start < names.length; start += DELETED) await send('/api/delete', { names: names.slice(start, start + DELETED) });
+      for (let start = 0; start < names.length; start += DELETED) {
+        const answer = await send('/api/delete', { names: names.slice(start, start + DELETED) });
+        since ??= answer.since;
+      }
+      if (since && await retained) offerUndo(names, since, done);
     },
   }, done);
   dialog.addEventListener('close', () => counting.abort());

@@ -3,6 +3,7 @@
 import { ask, query } from './api.js';
 import { linkTo, links } from './links.js';
 import { move, newFolder, remove, rename } from './change.js';
+import { deleted } from './deleted.js';
 import { open } from './dialog.js';
 import { download } from './download.js';
 import { whenDropped } from './dropped.js';
@@ -11,11 +12,13 @@ import { bytes, counted, encoded, kind, last, moment, number, parent, when } fro
 import { Listing } from './listing.js';
 import { menu } from './menu.js';
 import { inOrder, pieces } from './names.js';
+import { chooseMoment } from './past.js';
 import { preview } from './preview.js';
 import { Rows } from './rows.js';
 import { may, mayAnywhere, usualFolder } from './session.js';
 import { showThumbnail } from './thumbnails.js';
 import { add, idle, whenStored } from './upload.js';
+import { versions } from './versions.js';
 
 /** How often a folder that is open is read again, in ms. */
 const AGAIN_MS = 15_000;
@@ -102,6 +105,7 @@ class Folder {
         // After going up, the current row is the folder that the user came from.
         this.rows.name = before.startsWith(prefix) ? before.slice(0, before.indexOf('/', prefix.length) + 1) : undefined;
         this.path();
+        this.element.querySelector('.undo')?.remove();
         scrollTo(0, 0);
       }
     }
@@ -242,6 +246,8 @@ class Folder {
       this.mayWrite && button('Upload a folder', () => this.folderPicker.click()),
       this.mayWrite && button('New folder', () => newFolder(this.prefix)),
       this.prefix && mayAnywhere('read') && el('button', { type: 'button', onclick: () => download(this.prefix) }, 'Download as ZIP'),
+      this.mayWrite && mayAnywhere('read') && button('Deleted files', () => deleted(this.prefix, () => this.reload()), '.quiet'),
+      mayAnywhere('read') && button('As it was', () => chooseMoment(this.prefix, () => this.reload()), '.quiet'),
       mayAnywhere('own') && button('Links', () => links(), '.quiet'),
       mayAnywhere('read') && this.switcher,
     ];
@@ -346,6 +352,7 @@ class Folder {
     const items = [
       ['Download', () => this.download([item])],
       may('own', item.name) && ['Get a link', () => linkTo(item.name)],
+      !item.folder && ['Versions', () => versions(item.name, () => this.reload())],
       may('write', item.name) && ['Rename', () => rename(item, () => this.changed())],
       may('write', item.name) && ['Move', () => move([item.name], this.prefix, () => this.changed())],
       may('write', item.name) && ['Delete', () => remove([item], () => this.changed())],

@@ -51,6 +51,15 @@ export function moment(ms) {
   return ms ? `${DAY.format(new Date(ms))}, ${clock(ms)}` : '';
 }
 
+/**
+ * Day and time, to the second.
+ * @param {number} ms
+ * @returns {string}
+ */
+export function second(ms) {
+  return `${moment(ms)}:${String(new Date(ms).getSeconds()).padStart(2, '0')}`;
+}
+
 /** A name as a part of an address: each of its components is encoded, the slashes stay. */
 export function encoded(name) {
   return name.split('/').map(encodeURIComponent).join('/');

@@ -1,6 +1,6 @@
 /** Shows a file over its folder: images, audio, video, text and PDF; arrows go to the next file. */
 
-import { Problem, refusal, unreachable, ROOT, usualHeaders } from './api.js';
+import { Problem, query, refusal, unreachable, ROOT, usualHeaders } from './api.js';
 import { decodeText } from './charset.js';
 import { open } from './dialog.js';
 import { addressOf, download } from './download.js';
@@ -31,8 +31,8 @@ export function preview(file, all, closed) {
   const content = el('div.content', {});
   const facts = [bytes(file.size), moment(file.modified_ms)].filter(Boolean).join(' · ');
   const dialog = open(last(name), [content, el('div.actions', {}, el('span.soft', {}, facts), at >= 0 && el('div.buttons', {}, arrow('Previous file', at - 1), arrow('Next file', at + 1)),
-    may('own', name) && el('button', { type: 'button', onclick: () => linkTo(name) }, 'Get a link'),
-    el('button.primary', { type: 'button', onclick: () => download(name) }, 'Download'))], {
+    may('own', name) && !file.view && el('button', { type: 'button', onclick: () => linkTo(name) }, 'Get a link'),
+    el('button.primary', { type: 'button', onclick: () => download(name, file.view) }, 'Download'))], {
     wide: true,
     closed: () => {
       stop.abort();
@@ -62,14 +62,14 @@ export function preview(file, all, closed) {
 }
 
 async function fill(content, file, signal, failed) {
-  const address = `${ROOT}/files/${encoded(file.name)}`;
+  const address = `${ROOT}/files/${encoded(file.name)}${query(file.view ?? {})}`;
   const type = kind(file);
   // An image or video element does not say why it failed, but the machine's answer does.
   const cannot = () => get(address, signal, PROBE).then(() => content.replaceChildren(el('p.empty', {}, 'This browser cannot show the file. Download it to open it.')), failed);
   // A file without a size is not in the list of its folder, so it may not exist.
   if (file.size === undefined) await get(address, signal, PROBE);
-  if (type === 'image') content.append(el('img', { src: await addressOf(file.name), alt: last(file.name), onerror: cannot }));
-  else if (type === 'video' || type === 'audio') content.append(await player(type, file.name, cannot));
+  if (type === 'image') content.append(el('img', { src: await addressOf(file.name, file.view), alt: last(file.name), onerror: cannot }));
+  else if (type === 'video' || type === 'audio') content.append(await player(type, file, cannot));
   else if (type === 'text') {
     const response = await get(address, signal, { Range: `bytes=0-${TEXT_BYTES - 1}` });
     content.append(el('pre', { tabindex: 0, dir: 'auto' }, new Text(await decoded(response))));
@@ -86,20 +86,20 @@ async function fill(content, file, signal, failed) {
 /**
  * A player that goes on with a new ticket when a film outlasts its own.
  * @param {'audio' | 'video'} type
- * @param {string} name
+ * @param {{name: string, view?: import('./versions.js').View}} file
  * @param {() => void} cannot is called if a new ticket does not help
  * @returns {Promise<HTMLMediaElement>}
  */
-async function player(type, name, cannot) {
+async function player(type, { name, view }, cannot) {
   let renewed = Date.now();
   let plays = false;
   const renew = async () => {
     renewed = Date.now();
     const { currentTime } = media;
-    Object.assign(media, { autoplay: plays, src: await addressOf(name), currentTime });
+    Object.assign(media, { autoplay: plays, src: await addressOf(name, view), currentTime });
   };
   const media = el(type, {
-    src: await addressOf(name), controls: true, preload: 'metadata',
+    src: await addressOf(name, view), controls: true, preload: 'metadata',
     onplay: () => { plays = true; },
     onpause: () => { plays &&= Boolean(media.error); },
     onerror: () => (Date.now() - renewed < RENEW_MS ? cannot() : renew().catch(cannot)),

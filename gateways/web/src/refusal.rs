@@ -146,18 +146,44 @@ macro_rules! of_client {
 }
 
 of_client!(
-    AskError,
     CopyError,
     DeleteError,
     DescribeError,
     GetError,
     JoinError,
-    ListError,
     SettingsError,
     SetupError,
-    StatError,
     TopicsError
 );
+
+impl From<AskError> for Refusal {
+    fn from(error: AskError) -> Self {
+        match error {
+            AskError::Failure { ref failure, .. } if error.is_gone() => {
+                Refusal::invalid(&failure.message).with_status(StatusCode::GONE)
+            }
+            error => Refusal::of(error.kind(), error.to_string()),
+        }
+    }
+}
+
+impl From<ListError> for Refusal {
+    fn from(error: ListError) -> Self {
+        match error {
+            ListError::Prefix(error) => error.into(),
+            ListError::Ask(error) => error.into(),
+        }
+    }
+}
+
+impl From<StatError> for Refusal {
+    fn from(error: StatError) -> Self {
+        match error {
+            StatError::Ask(error) => error.into(),
+            error => Refusal::of(error.kind(), error.to_string()),
+        }
+    }
+}
 
 impl From<PutError> for Refusal {
     fn from(error: PutError) -> Self {

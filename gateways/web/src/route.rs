@@ -16,7 +16,7 @@ use percent_encoding::percent_decode_str;
 use crate::answer::{protect, status};
 use crate::assets;
 use crate::body::read_json;
-use crate::files::{archive, change, get, list, put};
+use crate::files::{archive, change, get, list, past, put, versions};
 use crate::guard::{Cors, Guard};
 use crate::page::Page;
 use crate::proxy::Arrival;
@@ -38,6 +38,12 @@ impl Call {
     /// A parameter of the query; empty if it is not there.
     pub(crate) fn query(&self, name: &str) -> &str {
         self.query.iter().find(|(known, _)| known == name).map_or("", |(_, value)| value)
+    }
+
+    /// A parameter of the query that is a whole number, if it is there.
+    pub(crate) fn number(&self, name: &str) -> Result<Option<u64>, Refusal> {
+        let number = Some(self.query(name)).filter(|text| !text.is_empty()).map(str::parse).transpose();
+        number.map_err(|_| Refusal::invalid(format!("`{name}` is not a whole number")))
     }
 
     pub(crate) fn is_head(&self) -> bool {
@@ -190,10 +196,11 @@ impl Page {
             if !call.is_read() {
                 return Err(nothing_here());
             }
-            return get::get(self, client, call, &name, !call.query("save").is_empty()).await;
+            return get::get(self, &past::viewer(client, call)?, call, &name, !call.query("save").is_empty())
+                .await;
         }
         match (method, path) {
-            ("GET", "/api/files") => list::list(client, call).await,
+            ("GET", "/api/files") => list::list(&past::viewer(client, call)?, call).await,
             ("GET", "/api/archive") => archive::archive(self, session, call, call.query("prefix")).await,
             ("POST", "/api/move") => {
                 change::rename(client, self.if_still_signed_in(call, read_json(body)).await?).await
@@ -204,6 +211,28 @@ impl Page {
                     self.if_still_signed_in(call, self.read_long_json(session, Rights::WRITE, body)).await?,
                 )
                 .await
+            }
+            ("GET", "/api/retained") => versions::retained(client, call.query("name")).await,
+            ("GET", "/api/deleted") => versions::deleted(client, call).await,
+            ("GET", "/api/versions") => versions::versions(client, call).await,
+            ("POST", "/api/undo") => {
+                let undo =
+                    self.if_still_signed_in(call, self.read_long_json(session, Rights::WRITE, body)).await?;
+                Box::pin(versions::undo(client, undo)).await
+            }
+            ("POST", "/api/restore") => {
+                let restore = self.if_still_signed_in(call, read_json(body)).await?;
+                versions::restore(&past::viewer(client, call)?, restore).await
+            }
+            ("POST", "/api/lock") => {
+                versions::lock(client, self.if_still_signed_in(call, read_json(body)).await?).await
+            }
+            ("GET", "/api/moment") => {
+                past::moment(client, call, self.clients.config().world.clock.unix_ms()).await
+            }
+            ("GET", "/api/snapshots") => past::snapshots(client).await,
+            ("POST", "/api/snapshots") => {
+                past::take_snapshot(client, self.if_still_signed_in(call, read_json(body)).await?).await
             }
             ("GET", "/api/count") => list::count(client, call.query("name")).await,
             ("POST", "/api/tickets") => self.tickets(
@@ -260,6 +289,7 @@ impl Page {
                 let name = decoded(name)?;
                 match (method, what) {
                     ("DELETE", "links") => self.end_link(session, &name).await,
+                    ("DELETE", "snapshots") => past::remove_snapshot(client, &name).await,
                     ("PUT", "settings") => {
                         session.check_owner()?;
                         self.change_setting(

@@ -18,6 +18,7 @@ use hyper::{Response, StatusCode};
 use tokio::sync::mpsc;
 
 use super::get::attachment;
+use super::past::viewer;
 use super::zip::{Blocks, Entry, Zip};
 use crate::answer::status;
 use crate::page::Page;
@@ -36,7 +37,7 @@ pub(crate) async fn archive(
     call: &Call,
     folder: &str,
 ) -> Result<Response<Body>, Refusal> {
-    let client = &session.client;
+    let client = viewer(&session.client, call)?;
     name::check_scope(folder)?;
     if !name::is_folder(folder) {
         return Err(Refusal::invalid("an archive is made of a folder, whose name ends with a slash"));
@@ -46,7 +47,7 @@ pub(crate) async fn archive(
     }
     let (out, pieces) = mpsc::channel(MAX_QUEUED_PIECES);
     let (trust, token) = (page.clients.config().trust.clone(), page.clients.token());
-    let writer = ArchiveWriter { client: client.clone(), trust, token, room: page.room().await?, out };
+    let writer = ArchiveWriter { client, trust, token, room: page.room().await?, out };
     tokio::spawn(writer.run(folder.to_owned(), page.sign_outs.clone().wait_for(session.id)));
     let frames = unfold(pieces, |mut pieces| async move {
         let piece: io::Result<Bytes> = pieces.recv().await?;

@@ -3,7 +3,7 @@
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use gossamer_client::folders::Beside;
-use gossamer_client::{Client, Condition, CopyError, DeleteError, Listing};
+use gossamer_client::{Client, Condition, CopyError, DeleteError, Kind, Listing};
 use gossamer_proto::channel::Body;
 use gossamer_proto::limits::LIST_PAGE;
 use gossamer_proto::name::{self, is_folder};
@@ -33,6 +33,9 @@ pub(crate) struct Delete {
 #[derive(Serialize)]
 struct DeleteResponse {
     removed: u64,
+    /// The log index before the deletion, for `/api/undo`. Absent at levels without undo.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    since: Option<String>,
 }
 
 pub(crate) async fn rename(client: &Client, request: Move) -> Result<Response<Body>, Refusal> {
@@ -135,6 +138,10 @@ pub(crate) async fn delete(client: &Client, request: Delete) -> Result<Response<
     }
     let (folders, files): (Vec<String>, Vec<String>) =
         request.names.into_iter().partition(|name| is_folder(name));
+    let since = match client.last_index().await {
+        Err(error) if error.kind() == Kind::Refused => None,
+        index => Some(index?.to_string()),
+    };
     let mut removed = delete_all(client, files).await?;
     for folder in folders {
         loop {
@@ -145,7 +152,7 @@ pub(crate) async fn delete(client: &Client, request: Delete) -> Result<Response<
             }
         }
     }
-    Ok(json(&DeleteResponse { removed }))
+    Ok(json(&DeleteResponse { removed, since }))
 }
 
 /// Removes files concurrently, and returns how many existed.

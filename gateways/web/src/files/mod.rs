@@ -1,12 +1,15 @@
 //! The files of the cluster.
 //!
 //! - `list`: folders in pages; `get`, `put`: one file; `archive`: a folder as one ZIP, which `zip` writes; `change`: moves and removes
+//! - `past`: moments and snapshots; `versions`: deleted files and the versions of a file
 
 pub(crate) mod archive;
 pub(crate) mod change;
 pub(crate) mod get;
 pub(crate) mod list;
+pub(crate) mod past;
 pub(crate) mod put;
 mod search;
 pub(crate) mod shared_folder;
+pub(crate) mod versions;
 mod zip;

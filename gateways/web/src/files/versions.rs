@@ -1,0 +1,236 @@
+//! Lists deleted files and the versions of a file, brings them back, and locks them.
+
+use std::pin::pin;
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use gossamer_client::history::{HistorySelection, ListHistory, ListedVersion};
+use gossamer_client::{Client, Condition, CopyError};
+use gossamer_proto::channel::Body;
+use gossamer_proto::history::bucket_of;
+use gossamer_proto::name::{self, is_folder};
+use gossamer_proto::v1::{self, EndingKind, LockMode, Retainer, Versioning};
+use hyper::{Response, StatusCode};
+use serde::{Deserialize, Serialize};
+
+use super::get::guess_type;
+use crate::answer::{json, status};
+use crate::refusal::Refusal;
+use crate::route::Call;
+
+/// Number of entries in a page.
+const PAGE_ENTRIES: u32 = 200;
+/// How many of the files and folders in a request are brought back at a time.
+const CONCURRENT_NAMES: usize = 8;
+
+#[derive(Serialize)]
+struct Retained {
+    keep_ms: u64,
+    versioning: bool,
+    locking: bool,
+}
+
+#[derive(Serialize)]
+struct Versions {
+    entries: Vec<Version>,
+    /// Parameters for the next page.
+    next: Option<Next>,
+}
+
+#[derive(Serialize)]
+struct Next {
+    after: String,
+    below: Option<String>,
+}
+
+/// Log indexes are texts, because JavaScript would round large ones.
+#[derive(Serialize)]
+struct Version {
+    name: String,
+    #[serde(rename = "type")]
+    kind: &'static str,
+    version: String,
+    size: u64,
+    modified_ms: u64,
+    by: String,
+    ending: Option<Ending>,
+    snapshot: String,
+    /// Only for S3 versions.
+    version_id: Option<String>,
+    locked_until_ms: Option<u64>,
+    legal_hold: bool,
+}
+
+#[derive(Serialize)]
+struct Ending {
+    how: &'static str,
+    unix_ms: u64,
+    by: String,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Undo {
+    #[serde(deserialize_with = "crate::body::names")]
+    names: Vec<String>,
+    since: Option<String>,
+}
+
+#[derive(Serialize)]
+struct Undone {
+    restored: u64,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Restore {
+    name: String,
+    #[serde(default)]
+    replace: bool,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Lock {
+    name: String,
+    version_id: String,
+    mode: Mode,
+    until_ms: u64,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Mode {
+    Governance,
+    Compliance,
+}
+
+impl From<ListedVersion> for Version {
+    fn from(entry: ListedVersion) -> Self {
+        let is_s3_version = matches!(entry.retainer(), Retainer::None | Retainer::Versioning);
+        let (file, lock) = (entry.file.unwrap_or_default(), entry.lock.unwrap_or_default());
+        let ending = entry.ending.map(|ending| {
+            let how = match ending.kind() {
+                EndingKind::Replaced => "replaced",
+                EndingKind::Deleted => "deleted",
+                EndingKind::Moved => "moved",
+            };
+            Ending { how, unix_ms: ending.unix_ms, by: ending.by }
+        });
+        Version {
+            kind: guess_type(&file.name),
+            name: file.name,
+            version: file.version.to_string(),
+            size: file.size,
+            modified_ms: file.modified_ms,
+            by: entry.by,
+            ending,
+            snapshot: entry.snapshot,
+            version_id: is_s3_version.then(|| entry.version_id.to_string()),
+            locked_until_ms: lock.retention.map(|retention| retention.until_ms),
+            legal_hold: lock.legal_hold(),
+        }
+    }
+}
+
+/// `GET /api/retained`: what becomes of a name when it is deleted.
+pub(crate) async fn retained(client: &Client, name: &str) -> Result<Response<Body>, Refusal> {
+    name::check_scope(name)?;
+    let bucket = client.bucket_history(bucket_of(name)).await?;
+    let (versioning, locking) =
+        (bucket.history.versioning() == Versioning::Enabled, bucket.history.locking.is_some());
+    Ok(json(&Retained { keep_ms: bucket.keep_ms, versioning, locking }))
+}
+
+/// `GET /api/deleted`: the deleted files of a folder, and its folders that have some.
+pub(crate) async fn deleted(client: &Client, call: &Call) -> Result<Response<Body>, Refusal> {
+    let list = ListHistory {
+        delimiter: "/".to_owned(),
+        ..selecting(HistorySelection::Deleted, call.query("prefix"))?
+    };
+    page(client, call, list).await
+}
+
+/// `GET /api/versions`.
+pub(crate) async fn versions(client: &Client, call: &Call) -> Result<Response<Body>, Refusal> {
+    name::check(call.query("name"))?;
+    page(client, call, selecting(HistorySelection::All, call.query("name"))?).await
+}
+
+fn selecting(selection: HistorySelection, scope: &str) -> Result<ListHistory, Refusal> {
+    name::check_scope(scope)?;
+    let is_exact = !scope.is_empty() && !is_folder(scope);
+    Ok(ListHistory {
+        selection: selection.into(),
+        prefix: scope.to_owned(),
+        is_exact,
+        ..ListHistory::default()
+    })
+}
+
+async fn page(client: &Client, call: &Call, list: ListHistory) -> Result<Response<Body>, Refusal> {
+    let after =
+        Some(v1::HistoryCursor { name: call.query("after").to_owned(), version: call.number("below")? });
+    let page = client.history_page(ListHistory { after, limit: PAGE_ENTRIES, ..list }).await?;
+    let next = page
+        .next
+        .map(|next| Next { after: next.name, below: next.version.map(|version| version.to_string()) });
+    Ok(json(&Versions { entries: page.entries.into_iter().map(Into::into).collect(), next }))
+}
+
+/// `POST /api/undo`: brings back deleted files, and those of folders. It replaces nothing.
+pub(crate) async fn undo(client: &Client, undo: Undo) -> Result<Response<Body>, Refusal> {
+    let since = undo.since.as_deref().map(index).transpose()?;
+    let each = stream::iter(undo.names).map(|name| undo_one(client.clone(), name, since));
+    let counts: Vec<u64> = each.buffer_unordered(CONCURRENT_NAMES).try_collect().await?;
+    Ok(json(&Undone { restored: counts.iter().sum() }))
+}
+
+async fn undo_one(client: Client, scope: String, since: Option<u64>) -> Result<u64, Refusal> {
+    let list = ListHistory { since, ..selecting(HistorySelection::Deleted, &scope)? };
+    if scope.is_empty() {
+        return Err(Refusal::invalid("a name is empty"));
+    }
+    client.check_free(&scope).await?;
+    let (mut undoing, mut restored) = (pin!(client.undo(list)), 0);
+    while let Some(undone) = undoing.try_next().await? {
+        match undone.result {
+            Ok(_) => restored += u64::from(undone.entry.file.is_some_and(|file| !is_folder(&file.name))),
+            // Somebody has written the name meanwhile.
+            Err(CopyError::Condition { .. }) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(restored)
+}
+
+/// `POST /api/restore`: makes the file that the `viewer` sees the current one.
+pub(crate) async fn restore(
+    viewer: &Client,
+    Restore { name, replace }: Restore,
+) -> Result<Response<Body>, Refusal> {
+    name::check(&name)?;
+    viewer.at_present().check_free(&name).await?;
+    viewer.copy(&name, &name, (!replace).then_some(Condition::IfAbsent)).await?;
+    Ok(status(StatusCode::NO_CONTENT))
+}
+
+/// `POST /api/lock`: sets or extends the retention of an S3 version.
+pub(crate) async fn lock(client: &Client, lock: Lock) -> Result<Response<Body>, Refusal> {
+    let mode = match lock.mode {
+        Mode::Governance => LockMode::Governance,
+        Mode::Compliance => LockMode::Compliance,
+    };
+    let change =
+        Some(v1::amend::Change::Retention(v1::Retention { mode: mode.into(), until_ms: lock.until_ms }));
+    let amend = v1::Amend {
+        name: lock.name,
+        version_id: Some(index(&lock.version_id)?),
+        change,
+        ..Default::default()
+    };
+    client
+        .change_history(format!("lock {}", amend.name), v1::history_change::Kind::Amend(amend), None)
+        .await?;
+    Ok(status(StatusCode::NO_CONTENT))
+}
+
+fn index(text: &str) -> Result<u64, Refusal> {
+    text.parse().map_err(|_| Refusal::invalid("a log index is a whole number"))
+}
