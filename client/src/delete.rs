@@ -1,11 +1,12 @@
 //! Deletes files.
 
+use gossamer_proto::history::VersionId;
 use gossamer_proto::name::{self, NameError, internal};
-use gossamer_proto::v1::{Code, Delete, Queue, outcome, task};
+use gossamer_proto::v1::{Code, Delete, Deleted, Queue, outcome, task};
 
 use crate::kind::Kind;
 use crate::retry::AskError;
-use crate::{Client, Condition};
+use crate::{Client, Condition, Object};
 
 /// Why a file was not deleted.
 #[derive(Debug, thiserror::Error)]
@@ -45,26 +46,40 @@ impl Client {
     /// Deletes a file, or the record of a folder, and returns the version that was removed. The deletion is applied once, however
     /// often it is sent.
     pub async fn delete(&self, name: &str, condition: Option<Condition>) -> Result<u64, DeleteError> {
-        self.delete_record(name::complete_entry(name)?, condition, None).await
+        Ok(self.delete_record(deletion(name::complete_entry(name)?, condition), None).await?.version)
+    }
+
+    /// Like [`Client::delete_object`], but returns the delete marker that a bucket with versioning gets. Without a condition, it gets one
+    /// even if there is no such object.
+    pub async fn delete_latest(
+        &self,
+        name: &str,
+        condition: Option<Condition>,
+        operation: Option<[u8; 16]>,
+    ) -> Result<Option<VersionId>, DeleteError> {
+        name::check_record(name)?;
+        let delete = Delete { marks_missing: condition.is_none(), ..deletion(name.to_owned(), condition) };
+        Ok(self.delete_record(delete, operation).await?.marker.map(VersionId::from))
+    }
+
+    /// Deletes an object if it still has this version and this metadata, which can change in place in a bucket with versioning.
+    pub async fn delete_unchanged(&self, object: &Object) -> Result<(), DeleteError> {
+        let delete = deletion(object.info.name.clone(), Some(Condition::IfVersion(object.info.version)));
+        self.delete_record(Delete { if_object: object.metadata_hash(), ..delete }, None).await.map(drop)
     }
 
     pub(crate) async fn delete_record(
         &self,
-        name: String,
-        condition: Option<Condition>,
+        mut delete: Delete,
         operation: Option<[u8; 16]>,
-    ) -> Result<u64, DeleteError> {
+    ) -> Result<Deleted, DeleteError> {
+        let name = delete.name.clone();
         let mut budget = self.budget(&*self.0.progress, format!("delete {}", internal::owner(&name)));
-        let operation = Some(self.named_operation(operation, &mut budget).await.map_err(DeleteError::Ask)?);
-        let delete = Delete {
-            operation,
-            name: name.clone(),
-            condition: condition.map(Into::into),
-            ..Default::default()
-        };
+        delete.operation =
+            Some(self.named_operation(operation, &mut budget).await.map_err(DeleteError::Ask)?);
         match self.ask(Queue::LeaderQueue, task::Kind::Delete(delete), &mut budget).await {
             Ok(answered) => match answered.kind {
-                outcome::Kind::Deleted(deleted) => Ok(deleted.version),
+                outcome::Kind::Deleted(deleted) => Ok(deleted),
                 _ => Err(DeleteError::Ask(budget.nonsense("it was not deleted and did not fail"))),
             },
             Err(AskError::Failure { failure, .. }) if failure.code() == Code::NotFound => {
@@ -76,4 +91,9 @@ impl Client {
             Err(error) => Err(DeleteError::Ask(error)),
         }
     }
+}
+
+/// The task that deletes a name, without its operation.
+pub(crate) fn deletion(name: String, condition: Option<Condition>) -> Delete {
+    Delete { name, condition: condition.map(Into::into), ..Delete::default() }
 }

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
+use gossamer_proto::history::VersionId;
 use gossamer_proto::name;
 use gossamer_proto::v1::{
     self, Code, Delete, Failure, FileRecord, Found, List, Listed, Queue, ReadMany, Serving, Written, outcome,
@@ -9,6 +10,7 @@ use gossamer_proto::v1::{
 };
 use prost::Message;
 
+use crate::delete::deletion;
 use crate::progress::Silent;
 use crate::{AskError, Client, Condition, DeleteError, Info, ListError, StatError};
 
@@ -28,6 +30,17 @@ pub struct Object {
     pub(crate) serving: Option<Serving>,
 }
 
+/// What a name stands for.
+#[derive(Clone, Debug)]
+pub enum Lookup {
+    /// An object.
+    Object(Box<Object>),
+    /// Its latest S3 version is this delete marker. Guests, links and clients that read the past find nothing instead.
+    Marker(VersionId),
+    /// Neither.
+    Nothing,
+}
+
 impl Object {
     /// The content, if it is small and was asked for.
     pub fn data(&self) -> Option<Bytes> {
@@ -37,6 +50,21 @@ impl Object {
     /// The name of the key that wrote it. `None` for the token.
     pub fn by(&self) -> Option<&str> {
         Some(&*self.record.by).filter(|key| !key.is_empty())
+    }
+
+    /// Its S3 version id.
+    pub fn version_id(&self) -> VersionId {
+        self.record.version_id()
+    }
+
+    /// Its retention and legal hold.
+    pub fn lock(&self) -> Option<v1::ObjectLock> {
+        self.record.lock
+    }
+
+    /// The hash of its S3 metadata, for the condition `if_object` of a removal.
+    pub fn metadata_hash(&self) -> Bytes {
+        Hash::join(&[Hash::of(&self.record.object)])
     }
 
     pub(crate) fn of(name: &str, found: Found) -> Option<Object> {
@@ -51,6 +79,14 @@ impl Client {
     /// Looks up an object. `name` may be [internal](gossamer_proto::name::internal). With `to_read`, the answer includes the content of a
     /// small object, or the ticket for the first chunks of a large one.
     pub async fn object(&self, name: &str, to_read: bool) -> Result<Object, StatError> {
+        match self.look_up(name, to_read).await? {
+            Lookup::Object(object) => Ok(*object),
+            Lookup::Marker(_) | Lookup::Nothing => Err(StatError::NotFound(name.to_owned())),
+        }
+    }
+
+    /// Like [`Client::object`], but tells a delete marker from a missing object.
+    pub async fn look_up(&self, name: &str, to_read: bool) -> Result<Lookup, StatError> {
         name::check_record(name)?;
         let mut budget = self.budget(&Silent, format!("read {:?}", name::internal::owner(name)));
         for _ in 0..MAX_ATTEMPTS {
@@ -58,14 +94,16 @@ impl Client {
                 true => self.find_content(name, &mut budget).await,
                 false => self.find(name, true, &mut budget).await,
             };
-            let found = found.map_err(|error| match error.code() {
-                Some(Code::NotFound) => StatError::NotFound(name.to_owned()),
-                _ => StatError::Ask(error),
-            })?;
+            let found = match found {
+                Err(AskError::Failure { failure, .. }) if failure.code() == Code::NotFound => {
+                    return Ok(failure.marker.map_or(Lookup::Nothing, |id| Lookup::Marker(id.into())));
+                }
+                found => found.map_err(StatError::Ask)?,
+            };
             let object = Object::of(name, found)
                 .ok_or_else(|| StatError::Ask(budget.nonsense("a hash is not 32 bytes long")))?;
             if object.data.is_empty() || Hash::of(&object.data) == object.info.blake3 {
-                return Ok(object);
+                return Ok(Lookup::Object(Box::new(object)));
             }
         }
         let why = "the nodes' bytes do not match their hash; `gossamer verify` names the node";
@@ -106,24 +144,26 @@ impl Client {
         operation: Option<[u8; 16]>,
     ) -> Result<u64, DeleteError> {
         name::check_record(name)?;
-        self.delete_record(name.to_owned(), condition, operation).await
+        Ok(self.delete_record(deletion(name.to_owned(), condition), operation).await?.version)
     }
 
-    /// Finds out what `operation` has done to the file `name`. Returns what it has written, which is empty if it has deleted the file, and
-    /// None if it has changed nothing. In that case, it cannot change anything later either.
+    /// Finds out what `operation` has done to the file `name`. Returns what it has written, which for a deletion is at most the id of a
+    /// delete marker, and None if it has changed nothing. In that case, it cannot change anything later either.
     pub async fn outcome_of(&self, name: &str, operation: [u8; 16]) -> Result<Option<Written>, AskError> {
         let shown = name::internal::owner(name);
         let mut budget = self.budget(&Silent, format!("find out whether {shown:?} was changed"));
         let operation = Some(self.named_operation(Some(operation), &mut budget).await?);
         // No file has this version, so this deletes nothing. But the cluster answers an operation that it knows with the first outcome.
-        let condition = Some(Condition::IfVersion(0).into());
-        let delete = Delete { operation, name: name.to_owned(), condition, ..Default::default() };
+        let delete = Delete { operation, ..deletion(name.to_owned(), Some(Condition::IfVersion(0))) };
         match self.ask(Queue::LeaderQueue, task::Kind::Delete(delete), &mut budget).await {
             Ok(answered) => match answered.kind {
                 outcome::Kind::Written(written) => Ok(Some(written)),
-                outcome::Kind::Deleted(_) => Ok(Some(Written::default())),
+                outcome::Kind::Deleted(deleted) => {
+                    Ok(Some(Written { version_id: deleted.marker, ..Written::default() }))
+                }
                 _ => Err(budget.nonsense("neither a write nor a deletion")),
             },
+            Err(error) if error.refusal().is_some() => Ok(None),
             Err(error) => match error.code() {
                 // It was a deletion, and there was nothing to delete.
                 Some(Code::NotFound) => Ok(Some(Written::default())),

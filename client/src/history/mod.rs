@@ -56,6 +56,11 @@ impl Client {
         self.level() >= level::HISTORY
     }
 
+    /// Fails with the cause unless the cluster is at a level with history. Asks it only if that is not known yet.
+    pub async fn check_history(&self) -> Result<(), AskError> {
+        if self.has_history() { Ok(()) } else { Box::pin(self.last_index()).await.map(drop) }
+    }
+
     /// Makes one change. `doing` names it in errors, and `operation` is as in [`ObjectOptions`](crate::ObjectOptions).
     pub async fn change_history(
         &self,

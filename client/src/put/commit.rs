@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::CHUNK_BYTES;
-use gossamer_proto::v1::{Code, CommitWrite, Failure, Missing, Operation, Queue, Written, outcome, task};
+use gossamer_proto::v1::{
+    Code, CommitWrite, Failure, HistoryRefusal, Missing, Operation, Queue, Written, outcome, task,
+};
 
 use super::PutError;
 use super::upload::Upload;
@@ -71,7 +73,7 @@ impl Upload<'_> {
             depth: u32::from(!lists.is_empty()),
             attributes: self.put.attributes.map(Into::into),
             object: source.object(),
-            ..Default::default()
+            lock: self.put.lock,
         };
         let (mut resends, mut refusals) = (0, 0);
         loop {
@@ -115,7 +117,11 @@ impl Upload<'_> {
                     }
                     failure
                 }
-                Err(failure) if failure.code() == Code::Refused && refusals < MAX_REFUSALS => {
+                Err(failure)
+                    if failure.code() == Code::Refused
+                        && failure.refusal() == HistoryRefusal::None
+                        && refusals < MAX_REFUSALS =>
+                {
                     // A new leader may not know this upload. It is opened there, and no chunk is sent.
                     refusals += 1;
                     self.ticket = None;

@@ -4,11 +4,11 @@ use bytes::Bytes;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::v1::{self, outcome};
 
-use super::{Put, PutError, Stored};
+use super::{Put, PutError, StoredVersion};
 
 impl Put<'_> {
     /// `object` is an encoded [`v1::Object`], or empty.
-    pub(super) async fn inline(&self, data: Bytes, object: Bytes) -> Result<Stored, PutError> {
+    pub(super) async fn inline(&self, data: Bytes, object: Bytes) -> Result<StoredVersion, PutError> {
         let (size, hash) = (data.len() as u64, Hash::of(&data));
         let mut budget = self.client.budget(self.progress, format!("put {}", self.display_name()));
         let operation = self.operation(&mut budget).await.map_err(PutError::Ask)?;
@@ -20,7 +20,7 @@ impl Put<'_> {
             blake3: Hash::join(&[hash]),
             attributes: self.attributes.map(Into::into),
             object,
-            ..Default::default()
+            lock: self.lock,
         };
         let answered = self.client.ask_to_put(put, &mut budget).await.map_err(|error| self.failed(error))?;
         let outcome::Kind::Written(written) = answered.kind else {

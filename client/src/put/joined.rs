@@ -2,12 +2,11 @@
 
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::HASHES_INLINE;
-use gossamer_proto::name;
 use gossamer_world::network::BoxFuture;
 
 use super::upload::Upload;
 use super::window::{Content, Window};
-use super::{ObjectOptions, Put, PutError, Stored};
+use super::{ObjectOptions, Put, PutError, Stored, StoredVersion, VersionOptions};
 use crate::Client;
 use crate::source::Source;
 
@@ -29,16 +28,30 @@ impl Client {
         &self,
         name: &str,
         joined: Joined,
-        mut source: impl Source,
+        source: impl Source,
         options: ObjectOptions,
     ) -> Result<Stored, PutError> {
-        name::check_record(name)?;
-        self.new_object_put(name, options).joined(joined, &mut source).await
+        Ok(self.put_joined_version(name, joined, source, options.with_lock(None)).await?.stored)
+    }
+
+    /// The same, with the options and the result of [`Client::put_version`].
+    pub async fn put_joined_version(
+        &self,
+        name: &str,
+        joined: Joined,
+        mut source: impl Source,
+        options: VersionOptions,
+    ) -> Result<StoredVersion, PutError> {
+        self.new_object_put(name, options).await?.joined(joined, &mut source).await
     }
 }
 
 impl<'a> Put<'a> {
-    fn joined(self, joined: Joined, source: &'a mut dyn Source) -> BoxFuture<'a, Result<Stored, PutError>> {
+    fn joined(
+        self,
+        joined: Joined,
+        source: &'a mut dyn Source,
+    ) -> BoxFuture<'a, Result<StoredVersion, PutError>> {
         let Joined { size, blake3, chunks: hashes } = joined;
         let content = Content { size, blake3, hashes };
         Box::pin(async move {
@@ -50,7 +63,9 @@ impl<'a> Put<'a> {
                 false => (content.hashes.clone(), Vec::new()),
             };
             let written = upload.commit(&content, &chunks, &lists, source).await?;
-            Ok(Stored { sent_bytes: 0, resumed_bytes: size, ..self.stored(&written, size, blake3) })
+            let mut version = self.stored(&written, size, blake3);
+            (version.stored.sent_bytes, version.stored.resumed_bytes) = (0, size);
+            Ok(version)
         })
     }
 }

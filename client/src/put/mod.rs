@@ -1,6 +1,7 @@
 //! Stores files. A file of up to 64 KiB goes through the queue (`inline`), where concurrent puts `combine` their requests. The chunks of
 //! a larger one go directly to the leader (`upload`, in `window`s, each `send` over HTTP). The client makes the leader `keep` them
-//! until a `commit` turns them into the file. A file can also be `joined` from chunks that the cluster has already.
+//! until a `commit` turns them into the file. A file can also be `joined` from chunks that the cluster has already. An S3
+//! `version` may have a lock.
 
 mod combine;
 mod commit;
@@ -10,18 +11,20 @@ mod joined;
 mod keep;
 mod send;
 mod upload;
+mod version;
 mod window;
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{FILE_BYTES, INLINE_BYTES};
 use gossamer_proto::name;
-use gossamer_proto::v1::{Operation, Written};
+use gossamer_proto::v1::{ObjectLock, Operation, Written};
 use gossamer_world::network::BoxFuture;
 
 pub(crate) use combine::Combiner;
 pub use error::PutError;
 pub use joined::Joined;
+pub use version::{StoredVersion, VersionOptions};
 pub(crate) use window::SendingUploads;
 
 use crate::progress::{Progress, Silent};
@@ -76,6 +79,7 @@ pub(crate) struct Put<'a> {
     pub(crate) attributes: Option<Attributes>,
     /// See [`ObjectOptions::operation`].
     pub(crate) operation: Option<[u8; 16]>,
+    pub(crate) lock: Option<ObjectLock>,
     pub(crate) progress: &'a dyn Progress,
 }
 
@@ -93,35 +97,29 @@ impl Client {
         progress: &dyn Progress,
     ) -> Result<Stored, PutError> {
         let put = self.new_put(name::complete(name)?, options, progress);
-        put.run(&mut source).await
+        Ok(put.run(&mut source).await?.stored)
     }
 
     /// Stores a folder, whose `name` ends with a slash. This keeps its attributes, and keeps the folder even if it is empty.
     pub async fn put_folder(&self, name: &str, options: PutOptions) -> Result<Stored, PutError> {
         name::check_entry(name)?;
-        self.new_put(name.to_owned(), options, &*self.0.progress).inline(Bytes::new(), Bytes::new()).await
+        let put = self.new_put(name.to_owned(), options, &*self.0.progress);
+        Ok(put.inline(Bytes::new(), Bytes::new()).await?.stored)
     }
 
     fn new_put<'a>(&'a self, name: String, options: PutOptions, progress: &'a dyn Progress) -> Put<'a> {
         let PutOptions { condition, attributes } = options;
-        Put { client: self, name, condition, attributes, operation: None, progress }
+        Put { client: self, name, condition, attributes, operation: None, lock: None, progress }
     }
 
     /// Stores an object. `name` may end with a slash if the content is empty, and may be [internal](gossamer_proto::name::internal).
     pub async fn put_object(
         &self,
         name: &str,
-        mut source: impl Source,
+        source: impl Source,
         options: ObjectOptions,
     ) -> Result<Stored, PutError> {
-        name::check_record(name)?;
-        self.new_object_put(name, options).run(&mut source).await
-    }
-
-    fn new_object_put<'a>(&'a self, name: &str, options: ObjectOptions) -> Put<'a> {
-        let ObjectOptions { condition, attributes, operation } = options;
-        let (name, progress) = (name.to_owned(), &Silent);
-        Put { client: self, name, condition, attributes, operation, progress }
+        Ok(self.put_version(name, source, options.with_lock(None)).await?.stored)
     }
 
     /// Stores bytes from memory, of any length.
@@ -131,7 +129,7 @@ impl Client {
 }
 
 impl<'a> Put<'a> {
-    fn run(self, source: &'a mut dyn Source) -> BoxFuture<'a, Result<Stored, PutError>> {
+    fn run(self, source: &'a mut dyn Source) -> BoxFuture<'a, Result<StoredVersion, PutError>> {
         Box::pin(async move {
             let length = source.length();
             self.progress.total(length);
@@ -163,8 +161,8 @@ impl<'a> Put<'a> {
         self.client.named_operation(self.operation, budget).await
     }
 
-    fn stored(&self, written: &Written, size: u64, blake3: Hash) -> Stored {
-        Stored {
+    fn stored(&self, written: &Written, size: u64, blake3: Hash) -> StoredVersion {
+        let stored = Stored {
             name: self.name.clone(),
             version: written.version,
             size,
@@ -172,6 +170,7 @@ impl<'a> Put<'a> {
             modified_ms: written.modified_ms,
             sent_bytes: size,
             resumed_bytes: 0,
-        }
+        };
+        StoredVersion { stored, id: written.version_id.map(Into::into) }
     }
 }

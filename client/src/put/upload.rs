@@ -12,7 +12,7 @@ use gossamer_proto::v1::{Code, Failure, OpenWrite, Queue, outcome, task};
 use super::keep::ArrivedChunks;
 use super::send::UploadTicket;
 use super::window::{Chunk, Reader, WINDOW_CHUNKS, Window};
-use super::{Put, PutError, Stored};
+use super::{Put, PutError, StoredVersion};
 use crate::http::HttpError;
 use crate::retry::{AskError, RetryBudget};
 
@@ -37,7 +37,7 @@ impl<'a> Put<'a> {
         &'a self,
         source: &'a mut dyn crate::Source,
         first: Bytes,
-    ) -> Result<Stored, PutError> {
+    ) -> Result<StoredVersion, PutError> {
         let mut upload = Upload::new(self, source.length());
         let mut reader = Reader::new(self, source, first);
         let mut arrived = ArrivedChunks::new();
@@ -75,7 +75,9 @@ impl<'a> Put<'a> {
         };
         let written = upload.commit(&content, &chunks, &lists, source).await?;
         let (sent_bytes, resumed_bytes) = (upload.sent_bytes, upload.resumed_bytes);
-        Ok(Stored { sent_bytes, resumed_bytes, ..self.stored(&written, content.size, content.blake3) })
+        let mut version = self.stored(&written, content.size, content.blake3);
+        (version.stored.sent_bytes, version.stored.resumed_bytes) = (sent_bytes, resumed_bytes);
+        Ok(version)
     }
 }
 

@@ -229,8 +229,8 @@ impl Server {
             return refusal;
         }
         match task {
-            task::Kind::Read(read) => self.read(read),
-            task::Kind::ReadMany(many) => self.read_many(by, many, |read| self.read(read)),
+            task::Kind::Read(read) => self.read(by, read),
+            task::Kind::ReadMany(many) => self.read_many(by, many, |read| self.read(by, read)),
             task::Kind::ReadPast(read) => self.read_past(by, read),
             task::Kind::ReadHistory(read) => self.read_history(by, read),
             task::Kind::Serve(serve) => self.serve(by, serve),

@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicU64;
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
+use gossamer_proto::history::VersionId;
 use gossamer_proto::limits::{INLINE_BYTES, PART_CHUNKS, READ_TOGETHER, READ_TOGETHER_BYTES};
 use gossamer_proto::name;
 use gossamer_proto::rights::{MEMBER, Rights};
@@ -53,11 +54,15 @@ impl Server {
     }
 
     /// Looks up a name. The caller has passed a read barrier.
-    pub(super) fn read(&self, read: &v1::Read) -> Answer {
+    pub(super) fn read(&self, by: u64, read: &v1::Read) -> Answer {
         if let Err(error) = name::check_record(&read.name) {
             return definite(Code::Invalid, error);
         }
         match self.catalogue.file(&read.name) {
+            Ok(None) if self.catalogue.access().is_some_and(|access| access.clients.sees_history(by)) => self
+                .catalogue
+                .delete_marker(&read.name)
+                .map_or_else(unavailable, |marker| not_found(&read.name, marker)),
             Ok(record) => self.with_content(read, record),
             // Only this node's catalogue is being replaced or has failed, so another node can answer.
             Err(error) => unavailable(error),
@@ -67,7 +72,7 @@ impl Server {
     /// Answers a read that has found this record.
     pub(super) fn with_content(&self, read: &v1::Read, record: Option<v1::FileRecord>) -> Answer {
         let Some(record) = record else {
-            return definite(Code::NotFound, format!("there is no file {:?}", read.name));
+            return not_found(&read.name, None);
         };
         if read.record_only {
             found(record, Bytes::new(), None)
@@ -182,4 +187,9 @@ impl Server {
 fn found(record: v1::FileRecord, data: Bytes, serving: Option<v1::Serving>) -> Answer {
     let found = v1::Found { record: Some(record), data, serving };
     Answer::Done(outcome::Kind::Found(Box::new(found)))
+}
+
+fn not_found(name: &str, marker: Option<VersionId>) -> Answer {
+    let failure = v1::Failure::new(Code::NotFound, format!("there is no file {name:?}"));
+    Answer::Done(outcome::Kind::Failure(v1::Failure { marker: marker.map(u64::from), ..failure }))
 }

@@ -1,6 +1,7 @@
 //! A parsed request.
 
 use gossamer_client::Client;
+use gossamer_proto::history::VersionId;
 use gossamer_proto::v1::Written;
 use hyper::HeaderMap;
 use hyper::http::request::Parts;
@@ -25,6 +26,8 @@ pub(crate) struct Call {
     pub(crate) bucket: String,
     /// Empty if the request is about the bucket.
     pub(crate) key: String,
+    /// None if the request is about the latest version.
+    pub(crate) version: Option<VersionId>,
     pub(crate) style: Style,
     pub(crate) requester: Requester,
 }

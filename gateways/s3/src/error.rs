@@ -5,9 +5,13 @@ use gossamer_client::{
     AskError, DeleteError, DescribeError, GetError, Kind, ListError, PutError, SettingsError, StatError,
 };
 use gossamer_proto::channel::{Body, full};
+use gossamer_proto::history::VersionId;
+use gossamer_proto::v1::HistoryRefusal;
 use hyper::header::{CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use hyper::{Response, StatusCode};
 
+use crate::text::as_header;
+use crate::version::MARKER_HEADER;
 use crate::xml::Xml;
 
 /// Why a request failed. SDKs decide by `code` and `status` whether they try again.
@@ -17,11 +21,17 @@ pub(crate) struct S3Error {
     pub(crate) status: StatusCode,
     pub(crate) code: &'static str,
     message: String,
+    headers: Vec<(&'static str, String)>,
 }
 
 impl S3Error {
     pub(crate) fn new(status: StatusCode, code: &'static str, message: impl Into<String>) -> Self {
-        S3Error { status, code, message: message.into() }
+        S3Error { status, code, message: message.into(), headers: Vec::new() }
+    }
+
+    pub(crate) fn with_header(mut self, name: &'static str, value: impl Into<String>) -> Self {
+        self.headers.push((name, value.into()));
+        self
     }
 
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
@@ -70,6 +80,20 @@ impl S3Error {
         S3Error::new(StatusCode::NOT_FOUND, "NoSuchKey", "there is no object with this key")
     }
 
+    /// The error for a missing object, or for a missing version if the request names one.
+    pub(crate) fn not_found(version: Option<VersionId>) -> Self {
+        match version {
+            Some(_) => {
+                S3Error::new(StatusCode::NOT_FOUND, "NoSuchVersion", "this key has no version with this id")
+            }
+            None => S3Error::no_key(),
+        }
+    }
+
+    pub(crate) fn not_empty(what: &str) -> Self {
+        S3Error::new(StatusCode::CONFLICT, "BucketNotEmpty", format!("there are {what} in the bucket"))
+    }
+
     pub(crate) fn no_bucket(bucket: &str) -> Self {
         S3Error::new(StatusCode::NOT_FOUND, "NoSuchBucket", format!("there is no bucket {bucket}"))
     }
@@ -93,10 +117,6 @@ impl S3Error {
     /// The error for a feature that the gateway does not support.
     pub(crate) fn unsupported(what: &str) -> Self {
         S3Error::new(StatusCode::NOT_IMPLEMENTED, "NotImplemented", format!("Gossamer has no {what}"))
-    }
-
-    pub(crate) fn no_versions() -> Self {
-        S3Error::unsupported("versions of objects")
     }
 
     pub(crate) fn no_encryption() -> Self {
@@ -130,6 +150,7 @@ impl S3Error {
         *response.status_mut() = self.status;
         let headers = response.headers_mut();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/xml"));
+        headers.extend(self.headers.iter().flat_map(|(name, value)| as_header(name, value)));
         if self.status == StatusCode::SERVICE_UNAVAILABLE {
             headers.insert(RETRY_AFTER, HeaderValue::from_static("1"));
         }
@@ -148,7 +169,33 @@ macro_rules! of_client {
     };
 }
 
-of_client!(AskError, DeleteError, DescribeError, ListError, SettingsError, StatError);
+of_client!(DeleteError, DescribeError, ListError, SettingsError, StatError);
+
+impl From<AskError> for S3Error {
+    fn from(error: AskError) -> Self {
+        error.refusal().map_or_else(|| S3Error::of(error.kind(), error.to_string()), S3Error::from)
+    }
+}
+
+impl From<HistoryRefusal> for S3Error {
+    fn from(refusal: HistoryRefusal) -> Self {
+        use HistoryRefusal::*;
+        let why = refusal.to_string();
+        match refusal {
+            NoLocking => S3Error::request(why),
+            RetentionTooLong => S3Error::invalid(why),
+            NoVersioning | LockingNeedsVersioning => {
+                S3Error::new(StatusCode::CONFLICT, "InvalidBucketState", why)
+            }
+            BucketNotEmpty => S3Error::not_empty("versions or delete markers"),
+            DeleteMarker => S3Error::new(StatusCode::METHOD_NOT_ALLOWED, "MethodNotAllowed", why)
+                .with_header(MARKER_HEADER, "true")
+                .with_header("allow", "DELETE"),
+            MetadataTooLong => S3Error::new(StatusCode::BAD_REQUEST, "MetadataTooLarge", why),
+            _ => S3Error::denied(why),
+        }
+    }
+}
 
 impl From<GetError> for S3Error {
     fn from(error: GetError) -> Self {
@@ -180,6 +227,7 @@ impl From<PutError> for S3Error {
             PutError::TooLarge { .. } => {
                 S3Error::new(StatusCode::BAD_REQUEST, "EntityTooLarge", error.to_string())
             }
+            PutError::Ask(error) => error.into(),
             // The client still has the bytes, and can send them again.
             PutError::Stream { .. } => S3Error::slow_down(error.to_string()),
             error => S3Error::of(error.kind(), error.to_string()),

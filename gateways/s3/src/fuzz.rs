@@ -12,12 +12,14 @@ use crate::address::hosts::{Host, Hosts, dotted_name};
 use crate::auth::Payload;
 use crate::body::Content;
 use crate::bucket::cors;
+use crate::lock::documents as lock;
 use crate::object::properties::MAX_BUCKET_TAGS;
 use crate::object::tags;
 use crate::operation::{self, Operation};
 use crate::rights::Need;
 use crate::text::{Query, encode, encode_path, read_http_date, signed_time, signing_time};
 use crate::upload::complete;
+use crate::version::{self, configuration as versioning};
 use crate::xml::{self, Xml};
 use crate::{acl, lifecycle};
 
@@ -53,11 +55,15 @@ async fn rest(content: &mut Content<impl Body<Data = Bytes> + Unpin>) -> Option<
 /// Reads a document and writes what it says. None if it is refused.
 type Rewrite = fn(&[u8]) -> Option<String>;
 
-/// Returns whether tags, access control lists, CORS rules and lifecycle rules are the same after they were written and read again, and
+/// Returns whether tags, access control lists, locks and the settings of buckets are the same after they were written and read again, and
 /// whether the parts of an upload are in order. Refusing the document is fine, too.
 pub fn is_document_kept(document: &[u8]) -> bool {
     // The first round trip makes the document canonical; the second must change nothing.
-    let rewrites: [Rewrite; 4] = [
+    let rewrites: [Rewrite; 8] = [
+        |document| versioning::read(document).ok().map(versioning::to_xml),
+        |document| lock::read_configuration(document).ok().map(lock::configuration),
+        |document| lock::read_retention(document).ok().map(lock::retention),
+        |document| lock::read_legal_hold(document).ok().map(lock::legal_hold),
         |document| Some(tags::to_xml(&tags::read(document, MAX_BUCKET_TAGS).ok()?)),
         |document| Some(acl::to_xml("anna", acl::read(document, "anna").ok()?)),
         |document| Some(cors::to_xml(&cors::read(document).ok()?)),
@@ -109,7 +115,7 @@ pub fn bucket_in_host(header: &str, domain: &str) -> Option<String> {
     }
 }
 
-/// Returns whether a path, a query and a date are the same after they were written and read again. Refusing the text is fine, too.
+/// Returns whether a path, a query, a date and a version id are the same after they were written and read again, or are refused.
 pub fn is_text_kept(text: &str) -> bool {
     let path = Address::in_path(text).ok().is_none_or(|address| {
         let path = format!("/{}/{}", encode(&address.bucket), encode_path(&address.key));
@@ -124,5 +130,5 @@ pub fn is_text_kept(text: &str) -> bool {
         let seconds = signing_time(text).and_then(|signed| signed_time(&signed));
         seconds.is_some_and(|seconds| 1000 * seconds == date)
     });
-    path && query && date
+    path && query && date && version::read_id(text).ok().is_none_or(|id| version::id_text(id) == text)
 }

@@ -120,9 +120,11 @@ impl Gateway {
 
     /// The client with which to read an object that the request may read. For a public object this is the gateway's own client, so the key
     /// needs no right to it.
-    pub(crate) async fn reader<'a>(&'a self, call: &'a Call, object: &Object) -> Result<&'a Client, S3Error> {
+    pub(crate) async fn reader(&self, call: &Call, object: &Object) -> Result<Client, S3Error> {
         let bucket = object.info.name.split('/').next().unwrap_or_default();
-        Ok(if self.is_open(bucket, object).await? { self.accounts.member() } else { call.client() })
+        let client = if self.is_open(bucket, object).await? { self.accounts.member() } else { call.client() };
+        // A read that has to wait goes on as long as its version exists, even if that is not the current one.
+        Ok(if client.has_history() { client.at_version_id(object.version_id()) } else { client.clone() })
     }
 }
 

@@ -6,7 +6,7 @@
 //! - `call`: a parsed request; `gateway`: what all requests share; `acl`: what everybody may read; `late`: answers that take long
 //! - `skew`: warns of wrong clocks; `metrics`: counts and times requests
 //! - `body`: the content of a request, and the checks of its length, signatures and checksums
-//! - `object`, `form`, `upload`, `bucket`: carry out requests; `lifecycle`: removes expired objects
+//! - `object`, `form`, `upload`, `bucket`, `version`, `lock`: carry out requests; `lifecycle`: removes expired objects
 //! - `answer`, `error`, `xml`, `text`: the formats of S3
 //!
 //! # Invariants
@@ -31,6 +31,7 @@ pub mod fuzz;
 mod gateway;
 mod late;
 mod lifecycle;
+mod lock;
 mod metrics;
 mod object;
 mod operation;
@@ -40,6 +41,7 @@ mod route;
 mod skew;
 mod text;
 mod upload;
+mod version;
 mod xml;
 
 use std::convert::Infallible;

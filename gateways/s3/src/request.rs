@@ -22,7 +22,7 @@ use crate::gateway::Gateway;
 use crate::metrics::Measurement;
 use crate::operation::{self, Operation};
 use crate::text::{Query, header};
-use crate::{Transport, acl, form, late, rights, route, skew};
+use crate::{Transport, acl, form, late, rights, route, skew, version};
 
 /// What an answer needs to know about its request.
 #[derive(Clone)]
@@ -140,7 +140,9 @@ async fn admit(
         requester.account.is_none() && !parts.method.is_safe() && form::boundary(&parts).is_none();
     let operation = parsed.map_err(|error| if lacks_key { S3Error::unsigned() } else { error })?;
     let Address { bucket, key, style } = address;
-    let call = Call { operation, parts, query, bucket, key, style, requester };
+    let version = query.value(version::PARAMETER).filter(|_| operation.takes_version());
+    let version = version.map(version::read_id).transpose()?;
+    let call = Call { operation, parts, query, bucket, key, version, style, requester };
     rights::check(gateway, &call).await?;
     operation::headers::check(operation, &call.parts.method, &call.parts.headers)?;
     if matches!(operation, Operation::PutObject | Operation::CopyObject | Operation::CreateMultipartUpload) {

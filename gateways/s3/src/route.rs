@@ -11,7 +11,7 @@ use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::object::{copy, delete, describe, get, put, tags};
 use crate::operation::Operation::*;
-use crate::{form, lifecycle, upload};
+use crate::{form, lifecycle, lock, upload, version};
 
 /// Carries out a request whose rights have been checked.
 pub(crate) async fn carry_out(
@@ -26,6 +26,7 @@ pub(crate) async fn carry_out(
         CreateBucket => make::create(gateway, call, content).await,
         HeadBucket => settings::head(gateway, call).await,
         DeleteBucket => make::delete(gateway, call).await.map(no_content),
+        ListObjects(list::ListApi::Versions) => version::list::versions(gateway, call).await.map(document),
         ListObjects(api) => list::objects(gateway, call, api).await.map(document),
         GetBucketLocation => settings::location(gateway, call).await.map(document),
         GetBucketAcl => settings::acl(gateway, call, None).await.map(document),
@@ -46,6 +47,10 @@ pub(crate) async fn carry_out(
         GetBucketTagging => settings::tags(gateway, call).await.map(document),
         PutBucketTagging => settings::put_tags(gateway, call, content).await.map(no_content),
         DeleteBucketTagging => settings::delete_tags(gateway, call).await.map(no_content),
+        GetBucketVersioning => version::configuration::show(gateway, call).await.map(document),
+        PutBucketVersioning => version::configuration::put(gateway, call, content).await.map(ok),
+        GetObjectLockConfiguration => lock::show_configuration(gateway, call).await.map(document),
+        PutObjectLockConfiguration => lock::put_configuration(gateway, call, content).await.map(ok),
         GetUnset(setting) => setting.show(gateway, call).await.map(document),
         PutUnset(setting) => setting.put(gateway, call, content).await.map(ok),
         DeleteUnset(setting) => setting.delete(gateway, call).await.map(no_content),
@@ -53,23 +58,27 @@ pub(crate) async fn carry_out(
         GetObject | HeadObject => get::get(gateway, call).await,
         PutObject => put::put(gateway, call, content).await,
         PostObject => Box::pin(form::post(gateway, call, content)).await,
-        CopyObject => copy::copy(gateway, call).await.map(document),
-        DeleteObject => delete::one(gateway, call).await.map(no_content),
+        CopyObject => copy::copy(gateway, call).await,
+        DeleteObject => delete::one(gateway, call).await,
         DeleteObjects => delete::many(gateway, call, content).await.map(document),
         GetObjectAttributes => describe::describe(gateway, call).await,
-        GetObjectAcl => tags::show_acl(gateway, call).await.map(document),
-        PutObjectAcl => tags::put_acl(gateway, call, content).await.map(ok),
-        GetObjectTagging => tags::show(gateway, call).await.map(document),
-        PutObjectTagging => tags::put(gateway, call, content).await.map(ok),
-        DeleteObjectTagging => tags::set(gateway, call, Vec::new()).await.map(no_content),
+        GetObjectAcl => tags::show_acl(gateway, call).await,
+        PutObjectAcl => tags::put_acl(gateway, call, content).await,
+        GetObjectTagging => tags::show(gateway, call).await,
+        PutObjectTagging => tags::put(gateway, call, content).await,
+        DeleteObjectTagging => tags::delete(gateway, call).await,
+        GetObjectRetention => lock::show_retention(gateway, call).await.map(document),
+        PutObjectRetention => lock::put_retention(gateway, call, content).await,
+        GetObjectLegalHold => lock::show_legal_hold(gateway, call).await.map(document),
+        PutObjectLegalHold => lock::put_legal_hold(gateway, call, content).await,
 
         CreateMultipartUpload => {
             let begun = document(upload::begin::begin(gateway, call).await?);
             Ok(upload::begin::with_checksum(call, begun))
         }
         UploadPart => upload::part::put(gateway, call, content).await,
-        UploadPartCopy => upload::part::copy(gateway, call).await.map(document),
-        CompleteMultipartUpload => upload::complete::complete(gateway, call, content).await.map(document),
+        UploadPartCopy => upload::part::copy(gateway, call).await,
+        CompleteMultipartUpload => upload::complete::complete(gateway, call, content).await,
         AbortMultipartUpload => upload::abort::abort(call).await.map(no_content),
         ListParts => upload::list::parts(call).await.map(document),
         ListMultipartUploads => upload::list::uploads(gateway, call).await.map(document),

@@ -207,6 +207,10 @@ impl ClientKeys {
             Some(Kind::SetBucket(set)) => self.check(by, Rights::OWN, &format!("{}/", set.bucket)),
             Some(Kind::Purge(purge)) => self.check(by, Rights::OWN, &purge.scope),
             Some(Kind::RemoveVersion(remove)) => self.check(by, Rights::OWN, &remove.name),
+            // Who makes an object public can then read it.
+            Some(Kind::Amend(v1::Amend { name, change: Some(v1::amend::Change::Acl(_)), .. })) => {
+                self.check(by, Rights::WRITE, name).and_then(|()| self.check(by, Rights::READ, name))
+            }
             Some(Kind::Amend(amend)) => self.check(by, Rights::WRITE, &amend.name),
             Some(Kind::DropLost(_) | Kind::TrimUndo(_) | Kind::TrimSnapshot(_) | Kind::TrimTimeline(_)) => {
                 Err(Missing::Token)

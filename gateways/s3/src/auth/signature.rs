@@ -14,14 +14,15 @@ use crate::error::S3Error;
 use crate::text::{Query, decode, encode, encode_path};
 
 pub(super) const ALGORITHM: &str = "AWS4-HMAC-SHA256";
-/// Parameters that Signature 2 covers, sorted.
-const SIGNED_PARAMETERS: [&str; 33] = [
+/// Parameters that Signature 2 covers, sorted. Without `legal-hold` and `retention`, a link for an upload could change locks.
+const SIGNED_PARAMETERS: [&str; 35] = [
     "accelerate",
     "acl",
     "analytics",
     "cors",
     "delete",
     "inventory",
+    "legal-hold",
     "lifecycle",
     "location",
     "logging",
@@ -39,6 +40,7 @@ const SIGNED_PARAMETERS: [&str; 33] = [
     "response-content-type",
     "response-expires",
     "restore",
+    "retention",
     "select",
     "select-type",
     "tagging",

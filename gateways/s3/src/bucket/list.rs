@@ -26,7 +26,7 @@ use crate::xml::Xml;
 pub(crate) enum ListApi {
     V1,
     V2,
-    /// `ListObjectVersions`. Each object has exactly one version.
+    /// `ListObjectVersions`. This module answers it for buckets without versioning, where each object has one version.
     Versions,
 }
 
@@ -188,7 +188,7 @@ async fn page(
 
 /// Turns `after` into a start position that the cluster accepts: without control characters, and with at most `bytes` bytes, like every
 /// name. Only names close to that length may then be listed although they come before `after`.
-fn list_start(after: &str, bytes: usize) -> String {
+pub(crate) fn list_start(after: &str, bytes: usize) -> String {
     let valid = after.split(char::is_control).next().unwrap_or_default();
     let mut list_start = valid.to_owned();
     // The control characters U+007F to U+009F sort after every ASCII character that a name can have, and before all non-ASCII ones. The
@@ -288,9 +288,9 @@ pub(crate) async fn buckets(gateway: &Gateway, call: &Call) -> Result<String, S3
     }))
 }
 
-/// The names of all buckets: of those with files, and of those with settings.
+/// The names of all buckets: of those with files, settings or versioning.
 pub(crate) async fn all(gateway: &Gateway) -> Result<BTreeSet<String>, S3Error> {
-    let mut names = BTreeSet::new();
+    let mut names: BTreeSet<String> = gateway.buckets.versioned().await?.collect();
     for prefix in ["".to_owned(), internal::MARK.to_string()] {
         let mut list = Some(List { prefix, delimiter: "/".to_owned(), ..List::default() });
         while let Some(groups) = gateway.accounts.member().next_page(&mut list).await? {

@@ -6,7 +6,9 @@ use std::net::Ipv4Addr;
 use gossamer_client::{Condition, DeleteError, parts};
 use gossamer_proto::channel::Body;
 use gossamer_proto::name::{self, internal};
-use gossamer_proto::v1::List;
+use gossamer_proto::v1::{
+    DefaultRetention, HistoryRefusal, HistorySelection, List, ListHistory, SetBucket, Versioning,
+};
 use hyper::{Response, StatusCode};
 
 use super::Settings;
@@ -16,6 +18,7 @@ use crate::body::{Content, document};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
+use crate::lock::headers::{BUCKET_ENABLED, is_true};
 use crate::object::properties::MAX_BUCKET_TAGS;
 use crate::object::tags;
 use crate::text::header;
@@ -45,6 +48,9 @@ pub(crate) async fn create(
     let public_by = is_public.then(|| owner.clone());
     let settings = Settings { made_ms, owner, is_public, public_by, forbids_acls, ..asked };
     let created = || with_header(empty(StatusCode::OK), "location", &format!("/{bucket}"));
+    if is_true(&call.parts.headers, BUCKET_ENABLED) {
+        create_with_locking(gateway, call).await?;
+    }
     loop {
         if let Some((_, there)) = gateway.buckets.stored(bucket).await? {
             // Programs create a bucket again to make sure that it exists. They accept both answers, but success would say that the bucket
@@ -54,8 +60,7 @@ pub(crate) async fn create(
             if there.owner == settings.owner && has_access && has_tags {
                 return Ok(created());
             }
-            let why = "the bucket exists, and this key owns it; its settings stay as they are";
-            return Err(S3Error::new(StatusCode::CONFLICT, "BucketAlreadyOwnedByYou", why));
+            return Err(already_owned());
         }
         match gateway.buckets.store(call.client(), bucket, &settings, Condition::IfAbsent).await {
             // Another request has made it in the meantime.
@@ -63,6 +68,20 @@ pub(crate) async fn create(
             stored => return stored.map(|()| created()),
         }
     }
+}
+
+/// Makes the bucket exist by enabling object lock, so that it never exists without it.
+async fn create_with_locking(gateway: &Gateway, call: &Call) -> Result<(), S3Error> {
+    if let Some((_, there)) = gateway.buckets.find(&call.bucket).await? {
+        return there.locking.map(drop).ok_or_else(already_owned);
+    }
+    let (versioning, locking) = (Some(Versioning::Enabled.into()), Some(DefaultRetention::default()));
+    gateway.buckets.set_history(call, SetBucket { versioning, locking, ..SetBucket::default() }).await
+}
+
+fn already_owned() -> S3Error {
+    let why = "the bucket exists, and this key owns it; its settings stay as they are";
+    S3Error::new(StatusCode::CONFLICT, "BucketAlreadyOwnedByYou", why)
 }
 
 /// The tags and the region that a client asks for. The region is only stored and returned.
@@ -82,51 +101,80 @@ fn requested_settings(document: &[u8]) -> Result<Settings, S3Error> {
     })
 }
 
-/// Deletes a bucket without objects. Its unfinished uploads go with it.
+/// A bucket without objects, versions and delete markers.
+struct EmptyBucket {
+    settings: Settings,
+    /// The version of its settings, if any are stored.
+    version: Option<u64>,
+    /// The names of its unfinished uploads.
+    uploads: BTreeSet<String>,
+}
+
+/// Deletes an empty bucket. Its unfinished uploads go with it, and what undo and snapshots retain stays.
 pub(crate) async fn delete(gateway: &Gateway, call: &Call) -> Result<(), S3Error> {
     let (bucket, name) = (&call.bucket, internal::settings(&call.bucket));
     gateway.buckets.forget(bucket);
-    let (version, uploads) = match check_empty(gateway, call).await {
+    let found = match check_empty(gateway, call).await {
         Ok(found) => found,
         // An earlier attempt may have deleted it.
         Err(error) => return call.first_outcome(&name, error).await.map(drop),
     };
-    let condition = Some(Condition::IfVersion(version));
+    // This is sent even if there are no settings, so that a retry finds its outcome.
+    let condition = Some(found.version.map_or(Condition::IfAbsent, Condition::IfVersion));
     let deleted = call.client().delete_object(&name, condition, call.operation_id(&name)).await;
     gateway.buckets.forget(bucket);
-    match deleted {
-        Ok(deleted) if deleted == version => remove_uploads(call, &uploads).await,
-        // An earlier attempt has deleted the bucket. The one that is there now was created since.
-        Ok(_) => Ok(()),
+    let deleted = match deleted {
+        Ok(version) => Some(version),
+        Err(DeleteError::NotFound(_)) => None,
         Err(DeleteError::Condition { .. }) => {
             // Fails if another request has deleted the bucket.
             gateway.buckets.settings(bucket).await?;
             let why = "another request has changed the bucket at the same time; try again";
-            Err(S3Error::new(StatusCode::CONFLICT, "OperationAborted", why))
+            return Err(S3Error::new(StatusCode::CONFLICT, "OperationAborted", why));
         }
-        Err(error) => Err(error.into()),
+        Err(error) => return Err(error.into()),
+    };
+    // An earlier attempt has deleted the bucket. The one that is there now was created since.
+    if found.version.is_some() && deleted != found.version {
+        return Ok(());
     }
+    if found.settings.is_versioned() {
+        end_versioning(gateway, call, &found.settings).await?;
+    }
+    remove_uploads(call, &found.uploads).await
 }
 
-/// The version of a bucket's settings, and the names of its unfinished uploads. Fails if it has objects.
-async fn check_empty(gateway: &Gateway, call: &Call) -> Result<(u64, BTreeSet<String>), S3Error> {
+/// Ends versioning and object lock. This comes last, so that no failure leaves a bucket that has lost them. If an object was stored
+/// meanwhile, the cluster refuses, and the bucket gets its `settings` back.
+async fn end_versioning(gateway: &Gateway, call: &Call, settings: &Settings) -> Result<(), S3Error> {
+    let off = SetBucket { versioning: Some(Versioning::Off.into()), ..SetBucket::default() };
+    let ended = gateway.buckets.set_history(call, off).await;
+    if ended.as_ref().is_err_and(|error| error.status == StatusCode::CONFLICT) {
+        match gateway.buckets.store(call.client(), &call.bucket, settings, Condition::IfAbsent).await {
+            Err(error) if error.code == S3Error::condition().code => {}
+            stored => stored?,
+        }
+    }
+    ended
+}
+
+async fn check_empty(gateway: &Gateway, call: &Call) -> Result<EmptyBucket, S3Error> {
     let bucket = &call.bucket;
-    let not_empty =
-        || S3Error::new(StatusCode::CONFLICT, "BucketNotEmpty", "there are objects in the bucket");
-    let Some((version, _)) = gateway.buckets.stored(bucket).await? else {
-        // Without settings, a bucket exists only as long as it has objects.
-        gateway.buckets.settings(bucket).await?;
-        return Err(not_empty());
-    };
-    let list = List { prefix: format!("{bucket}/"), limit: 1, ..List::default() };
-    if !gateway.accounts.member().list_objects(list).await?.0.is_empty() {
-        return Err(not_empty());
+    let (version, settings) =
+        gateway.buckets.find(bucket).await?.ok_or_else(|| S3Error::no_bucket(bucket))?;
+    if gateway.buckets.has_files(bucket).await? {
+        return Err(S3Error::not_empty("objects"));
+    }
+    let selection = HistorySelection::S3Versions.into();
+    let list = ListHistory { selection, prefix: format!("{bucket}/"), limit: 1, ..ListHistory::default() };
+    if settings.is_versioned() && !gateway.accounts.member().history_page(list).await?.entries.is_empty() {
+        return Err(HistoryRefusal::BucketNotEmpty.into());
     }
     let (mut list, mut uploads) = (Some(internal_files(bucket)), BTreeSet::new());
     while let Some(found) = call.client().next_page(&mut list).await? {
         uploads.extend(found.iter().filter_map(|file| upload_of(&file.name)));
     }
-    Ok((version, uploads))
+    Ok(EmptyBucket { settings, version, uploads })
 }
 
 /// Removes these uploads and their parts. Those of a new bucket with the same name have other names.

@@ -1,7 +1,7 @@
-//! Buckets. A bucket exists if it has settings or files, so buckets made from the command line are visible, too.
+//! Buckets. A bucket exists if it has settings, files or versioning, so buckets made from the command line are visible, too.
 //!
 //! # Layout
-//! - this file: the settings of buckets; `make`: creates and deletes them
+//! - this file: the settings of buckets; `history`: their versioning and object lock; `make`: creates and deletes them
 //! - `list`: objects in a bucket, and all buckets; `cors`: which web pages may use it; `settings`: requests about the other settings
 //! - `policy`: the access control list as a policy; `unset`: settings that no bucket has; `encoding`: names in lists
 //!
@@ -11,6 +11,7 @@
 
 pub(crate) mod cors;
 pub(crate) mod encoding;
+mod history;
 pub(crate) mod list;
 pub(crate) mod make;
 pub(crate) mod policy;
@@ -21,10 +22,11 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::try_join;
 use gossamer_client::{BytesSource, Client, Condition, Kind, ObjectOptions, StatError};
 use gossamer_proto::limits::INLINE_BYTES;
 use gossamer_proto::name::{self, internal};
-use gossamer_proto::v1::List;
+use gossamer_proto::v1::{DefaultRetention, List, Versioning};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
@@ -62,9 +64,20 @@ pub(crate) struct Settings {
     pub(crate) public_by: Option<String>,
     /// The key that has set the lifecycle rules.
     pub(crate) lifecycle_by: Option<String>,
+    /// This and the next are copied from the catalogue. [`Buckets::stored`] leaves them out.
+    #[serde(skip)]
+    pub(crate) versioning: Versioning,
+    /// Set if versions can be locked.
+    #[serde(skip)]
+    pub(crate) locking: Option<DefaultRetention>,
 }
 
 impl Settings {
+    /// Whether versioning is enabled or suspended.
+    pub(crate) fn is_versioned(&self) -> bool {
+        self.versioning != Versioning::Off
+    }
+
     pub(crate) fn region(&self) -> &str {
         if self.location.is_empty() { DEFAULT_REGION } else { &self.location }
     }
@@ -91,10 +104,14 @@ impl Buckets {
         {
             return Ok(settings.clone());
         }
-        let settings = match self.stored(bucket).await? {
-            Some((_, settings)) => settings,
-            None if self.has_files(bucket).await? => Settings::default(),
-            None => return Err(S3Error::no_bucket(bucket)),
+        self.current(bucket).await
+    }
+
+    /// The same, but never from the cache.
+    pub(crate) async fn current(&self, bucket: &str) -> Result<Arc<Settings>, S3Error> {
+        let Some((_, settings)) = self.find(bucket).await? else {
+            self.known().remove(bucket);
+            return Err(S3Error::no_bucket(bucket));
         };
         let settings = Arc::new(settings);
         let mut known = self.known();
@@ -103,6 +120,19 @@ impl Buckets {
         }
         known.insert(bucket.to_owned(), (Instant::now(), settings.clone()));
         Ok(settings)
+    }
+
+    /// The settings of a bucket if it exists now, and their version if any are stored.
+    async fn find(&self, bucket: &str) -> Result<Option<(Option<u64>, Settings)>, S3Error> {
+        let (stored, history) = Box::pin(try_join(self.stored(bucket), self.history(bucket))).await?;
+        let (version, stored) = stored.unzip();
+        let settings = Settings {
+            versioning: history.versioning(),
+            locking: history.locking,
+            ..stored.unwrap_or_default()
+        };
+        let exists = version.is_some() || settings.is_versioned() || self.has_files(bucket).await?;
+        Ok(exists.then_some((version, settings)))
     }
 
     pub(crate) async fn exists(&self, bucket: &str) -> Result<bool, S3Error> {
@@ -157,11 +187,9 @@ impl Buckets {
         change: impl Fn(&mut Settings),
     ) -> Result<(), S3Error> {
         loop {
-            let (condition, mut settings) = match self.stored(bucket).await? {
-                Some((version, settings)) => (Condition::IfVersion(version), settings),
-                None if self.has_files(bucket).await? => (Condition::IfAbsent, Settings::default()),
-                None => return Err(S3Error::no_bucket(bucket)),
-            };
+            let (version, mut settings) =
+                self.find(bucket).await?.ok_or_else(|| S3Error::no_bucket(bucket))?;
+            let condition = version.map_or(Condition::IfAbsent, Condition::IfVersion);
             change(&mut settings);
             match self.store(client, bucket, &settings, condition).await {
                 // Another request has changed them in the meantime.

@@ -36,11 +36,9 @@ const ALL: &[(&str, Absence)] = &[
     ("logging", Absence::Document("BucketLoggingStatus", &[])),
     ("metrics", Absence::List("ListMetricsConfigurationsResult")),
     ("notification", Absence::Document("NotificationConfiguration", &[])),
-    ("object-lock", Absence::Error("ObjectLockConfigurationNotFoundError")),
     ("publicAccessBlock", Absence::Error("NoSuchPublicAccessBlockConfiguration")),
     ("replication", Absence::Error("ReplicationConfigurationNotFoundError")),
     ("requestPayment", Absence::Document("RequestPaymentConfiguration", &[("Payer", "BucketOwner")])),
-    ("versioning", Absence::Document("VersioningConfiguration", &[])),
     ("website", Absence::Error("NoSuchWebsiteConfiguration")),
 ];
 
@@ -71,13 +69,6 @@ impl Unset {
     pub(crate) async fn put(self, gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
         gateway.buckets.settings(&call.bucket).await?;
         let (name, absence) = self.0;
-        if *name == "object-lock" {
-            return Err(S3Error::new(
-                StatusCode::CONFLICT,
-                "InvalidBucketState",
-                "the bucket has no object lock",
-            ));
-        }
         let Absence::Document(root, elements) = *absence else { return Err(S3Error::unsupported(name)) };
         let read = move |document: &[u8]| {
             let is_default =

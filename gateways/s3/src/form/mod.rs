@@ -2,9 +2,8 @@
 
 mod policy;
 
-use gossamer_client::{Client, ObjectOptions};
+use gossamer_client::ObjectOptions;
 use gossamer_proto::channel::Body;
-use gossamer_proto::v1;
 use hyper::header::CONTENT_TYPE;
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Method, Response, StatusCode};
@@ -21,7 +20,7 @@ use crate::object::{properties, tags};
 use crate::rights::{self, Need, OWNER_HEADER};
 use crate::text::{Query, as_header, encode, encode_path, header};
 use crate::xml::Xml;
-use crate::{acl, operation};
+use crate::{acl, lock, operation, version};
 
 /// The placeholder in fields for the name of the uploaded file.
 const FILENAME_PLACEHOLDER: &str = "${filename}";
@@ -40,6 +39,11 @@ pub(crate) async fn post(
     mut content: Content,
 ) -> Result<Response<Body>, S3Error> {
     let (fields, filename) = content.fields(&boundary(&call.parts).unwrap_or_default()).await?;
+    if lock::headers::read(&call.parts.headers)?.is_some() {
+        return Err(S3Error::invalid(
+            "the lock belongs into the fields of a form, where its policy covers it",
+        ));
+    }
     let fields = Query(fields);
     let account = authenticate_form(&gateway.accounts, &fields).await?;
     rights::check_key(&account, Need::WriteInBucket, call).await?;
@@ -64,10 +68,17 @@ pub(crate) async fn post(
     let mut given = properties::given(&headers)?;
     given.tags = tags.unwrap_or(given.tags);
     let (name, expected) = (format!("{}/{key}", call.bucket), ExpectedContent::of_form(&headers, lengths)?);
-    let etag = format!("\"{}\"", store(gateway, &account.client, &name, content, given, expected).await?);
+    let lock = lock::headers::requested(gateway, &call.bucket, &headers).await?;
+    let options = ObjectOptions { attributes: properties::attributes(&given), ..Default::default() };
+    let mut source =
+        BodySource::new(content, expected, given, None, gateway.room().await?, gateway.world.blocking);
+    let stored = account.client.put_version(&name, &mut source, options.with_lock(lock)).await;
+    let stored = stored.map_err(|error| source.error().unwrap_or_else(|| error.into()))?;
+    let etag = format!("\"{}\"", source.sums().md5);
     let path = encode_path(if call.style == Style::VirtualHosted { key } else { &name });
     let location = gateway.url(&call.parts, &format!("/{path}"));
-    Ok(with_header(answer(&fields, &call.bucket, key, &etag, &location), "etag", &etag))
+    let response = with_header(answer(&fields, &call.bucket, key, &etag, &location), "etag", &etag);
+    Ok(version::with_new_id(response, stored.id))
 }
 
 /// The answer that the form asks for. `location` is the URL of the object.
@@ -122,22 +133,6 @@ fn headers(fields: &Query) -> Result<HeaderMap, S3Error> {
         }
     }
     Ok(headers)
-}
-
-async fn store(
-    gateway: &Gateway,
-    client: &Client,
-    name: &str,
-    content: Content,
-    given: v1::Object,
-    expected: ExpectedContent,
-) -> Result<String, S3Error> {
-    let options = ObjectOptions { attributes: properties::attributes(&given), ..Default::default() };
-    let room = gateway.room().await?;
-    let mut source = BodySource::new(content, expected, given, None, room, gateway.world.blocking);
-    let stored = client.put_object(name, &mut source, options).await;
-    stored.map_err(|error| source.error().unwrap_or_else(|| error.into()))?;
-    Ok(source.sums().md5.clone())
 }
 
 #[cfg(test)]

@@ -1,14 +1,15 @@
-//! Lifecycle rules of buckets: they remove objects of some age, and end uploads that nobody completes.
+//! Lifecycle rules of buckets: they remove objects and versions of some age, and end uploads that nobody completes.
 //!
 //! # Layout
 //! - this file: requests about the rules; [`rule`]: what a rule says, and how S3 writes it
-//! - [`clock`]: what time it is; [`work`]: carries out the rules
+//! - [`clock`]: what time it is; [`work`]: carries out the rules; [`versions`]: finds the versions and delete markers that are due
 //!
 //! # Invariants
 //! - Only the version against which a rule was evaluated is removed. So every gateway can carry out all rules, and none has to be elected
 //!   for it.
 //! - Nothing is removed while the clocks of the voters are far apart, or those of a majority are not known.
-//! - An object that was stored after the rules never counts as older than the rules.
+//! - An object that was stored or replaced after the rules never counts as older than the rules.
+//! - No rule bypasses an object lock.
 //!
 //! # What it does not guarantee
 //! - That the age of an object is right. It counts from the time that the leader's clock showed when the object was stored. If that clock
@@ -16,6 +17,7 @@
 
 mod clock;
 pub(crate) mod rule;
+mod versions;
 pub(crate) mod work;
 
 use data_encoding::HEXLOWER;

@@ -54,9 +54,9 @@ pub(crate) struct Rule {
     date_ms: Option<u64>,
     /// Unfinished uploads are aborted after this many days.
     upload_days: Option<u32>,
-    /// Whether delete markers without older versions expire. There are no markers yet: an object has one version.
+    /// Whether delete markers without older versions expire.
     markers: bool,
-    /// Old versions expire this many days after they were replaced. There are no old versions yet.
+    /// Old versions expire this many days after they were replaced.
     replaced_days: Option<u32>,
     /// The number of replaced versions that are kept regardless of age.
     replaced_kept: Option<u32>,
@@ -97,6 +97,7 @@ impl Rule {
             rule.markers = xml::text(expiration, "ExpiredObjectDeleteMarker").as_deref() == Some("true");
         }
         if let Some(replaced) = xml::all(node, "NoncurrentVersionExpiration").next() {
+            check_elements(replaced, &["NewerNoncurrentVersions", "NoncurrentDays"], &[])?;
             rule.replaced_days = count(replaced, "NoncurrentDays")?;
             rule.replaced_kept = count(replaced, "NewerNoncurrentVersions")?;
         }
@@ -107,7 +108,7 @@ impl Rule {
         if rule.upload_days.is_some() && is_filtered {
             return Err(S3Error::request("uploads have no tags or size yet, so such a rule cannot end them"));
         }
-        let is_for_versions = rule.markers || rule.replaced_days.is_some();
+        let is_for_versions = rule.markers || rule.is_for_noncurrent();
         match (rule.days, rule.date_ms, rule.upload_days) {
             (Some(_), Some(_), _) => Err(S3Error::xml()),
             (None, None, None) if !is_for_versions => Err(S3Error::xml()),
@@ -158,7 +159,7 @@ impl Rule {
                 }
             });
         }
-        if self.replaced_days.is_some() {
+        if self.is_for_noncurrent() {
             xml.within("NoncurrentVersionExpiration", |xml| {
                 write_number(xml, "NoncurrentDays", self.replaced_days);
                 write_number(xml, "NewerNoncurrentVersions", self.replaced_kept);
@@ -214,6 +215,34 @@ impl Rule {
             && self.has_tags(tags);
         let end_ms = self.days.map(|days| end_ms(object.modified_ms, days, DAY)).or(self.date_ms);
         end_ms.filter(|_| is_for_it)
+    }
+
+    fn is_for_noncurrent(&self) -> bool {
+        self.replaced_days.is_some() || self.replaced_kept.is_some()
+    }
+
+    /// Whether the rule removes noncurrent versions or delete markers at all, sooner or later.
+    pub(super) fn is_for_versions(&self) -> bool {
+        self.is_for_objects() || (self.is_enabled && (self.markers || self.is_for_noncurrent()))
+    }
+
+    /// Whether a version is due that became noncurrent at `since_ms`, and has `newer` noncurrent versions. Tags are not looked at.
+    pub(super) fn is_noncurrent_due(
+        &self,
+        version: &Listed,
+        since_ms: u64,
+        newer: u64,
+        (now_ms, day): (u64, Duration),
+    ) -> bool {
+        self.is_for_noncurrent()
+            && self.replaced_days.is_none_or(|days| end_ms(since_ms, days, day) <= now_ms)
+            && self.replaced_kept.is_none_or(|kept| newer >= u64::from(kept))
+            && self.has_size(version)
+    }
+
+    /// Whether a delete marker is due once it is the only version of its key. As at AWS, it also expires when an object would.
+    pub(super) fn is_marker_due(&self, marker: &Listed, (now_ms, day): (u64, Duration)) -> bool {
+        (self.markers && self.has_size(marker)) || self.is_due(marker, now_ms, day)
     }
 
     fn has_size(&self, object: &Listed) -> bool {
@@ -340,7 +369,7 @@ mod tests {
         }
     }
 
-    /// Rules for versions come back, although there are none yet.
+    /// Rules for versions come back, and remove no current object.
     #[test]
     fn versions() {
         let rule = "<ID>a</ID><Status>Enabled</Status><Prefix></Prefix>\

@@ -2,23 +2,25 @@
 
 use std::time::Duration;
 
-use futures_util::{StreamExt, stream};
-use gossamer_client::{Client, Condition, Config, parts};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use gossamer_client::{Client, Condition, Config, Kind, parts};
 use gossamer_proto::name::check_prefix;
 use gossamer_proto::name::internal::{self, MARK};
-use gossamer_proto::v1::{List, Listed};
+use gossamer_proto::v1::{
+    HistorySelection, List, ListHistory, Listed, RemoveVersion, Versioning, history_change,
+};
 
 use super::clock::agreed_time_ms;
 use super::rule::Rule;
+use super::versions::{Scan, Stamp};
 use crate::bucket::{self, list::all};
 use crate::error::S3Error;
 use crate::gateway::Gateway;
-use crate::object::delete::remove;
 
 /// How often rules are carried out in a day.
 const ROUNDS_PER_DAY: u32 = 24;
 /// Shortest pause between two rounds, for tests with short days.
-const MIN_ROUND_INTERVAL: Duration = Duration::from_secs(1);
+const MIN_ROUND_INTERVAL: Duration = Duration::from_millis(250);
 /// Number of objects that are removed at a time. The leader writes these removals together.
 const CONCURRENT_DELETES: usize = 64;
 
@@ -51,16 +53,10 @@ struct Bucket<'a> {
 
 impl Bucket<'_> {
     /// When the rules were stored; `None` if they have changed since.
-    async fn rules_stored_ms(&self) -> Result<Option<u64>, S3Error> {
+    async fn rules_stored(&self) -> Result<Option<Stamp>, S3Error> {
         let settings = self.member.find_object(&internal::settings(self.name)).await?;
         let settings = settings.filter(|settings| settings.info.version == self.version);
-        Ok(settings.map(|settings| settings.info.modified_ms))
-    }
-
-    /// When a file was stored. A file that was written after the rules counts as no older than the rules, whatever the leader's clock
-    /// showed.
-    fn stored_ms(&self, file: &Listed, rules_ms: u64) -> u64 {
-        if file.version < self.version { file.modified_ms } else { file.modified_ms.max(rules_ms) }
+        Ok(settings.map(|settings| Stamp { index: self.version, unix_ms: settings.info.modified_ms }))
     }
 }
 
@@ -76,7 +72,7 @@ async fn round(gateway: &Gateway, day: Duration) -> Result<(), S3Error> {
         let Some((version, settings)) = stored? else { continue };
         let bucket = Bucket { member, name: &name, version };
         for rule in &settings.lifecycle {
-            // No name has such a prefix. The cluster refuses to list it, which would end the round for all buckets.
+            // No name has such a prefix. The cluster refuses to list it.
             if check_prefix(&format!("{name}/{}", rule.prefix)).is_err() {
                 continue;
             }
@@ -87,13 +83,28 @@ async fn round(gateway: &Gateway, day: Duration) -> Result<(), S3Error> {
             let Ok(now_ms) = agreed else {
                 return Ok(());
             };
-            if rule.is_for_objects() {
-                expire(&bucket, rule, (now_ms, day)).await?;
-            }
-            if rule.is_for_uploads() {
-                end_uploads(&bucket, rule, (now_ms, day)).await?;
+            if let Err(error) = carry_out(gateway, &bucket, rule, (now_ms, day)).await {
+                tracing::info!(%error, bucket = name, rule = rule.id, "a lifecycle rule will be carried out later");
             }
         }
+    }
+    Ok(())
+}
+
+async fn carry_out(
+    gateway: &Gateway,
+    bucket: &Bucket<'_>,
+    rule: &Rule,
+    time: (u64, Duration),
+) -> Result<(), S3Error> {
+    if rule.is_for_objects() {
+        expire(bucket, rule, time).await?;
+    }
+    if rule.is_for_versions() && gateway.buckets.history(bucket.name).await?.versioning() != Versioning::Off {
+        expire_versions(bucket, rule, time).await?;
+    }
+    if rule.is_for_uploads() {
+        end_uploads(bucket, rule, time).await?;
     }
     Ok(())
 }
@@ -107,31 +118,75 @@ async fn expire(bucket: &Bucket<'_>, rule: &Rule, (now_ms, day): (u64, Duration)
         if due.is_empty() {
             continue;
         }
-        let Some(rules_ms) = bucket.rules_stored_ms().await? else { return Ok(()) };
+        let Some(rules_stored) = bucket.rules_stored().await? else { return Ok(()) };
         due.retain(|object| {
-            let modified_ms = bucket.stored_ms(object, rules_ms);
+            let modified_ms = Stamp::of(object).ms_given(rules_stored);
             rule.is_due(&Listed { modified_ms, ..object.clone() }, now_ms, day)
         });
         let ends = due.into_iter().map(|object| expire_object(bucket.member, rule, object));
-        let ended: Vec<_> = stream::iter(ends).buffer_unordered(CONCURRENT_DELETES).collect().await;
-        ended.into_iter().collect::<Result<(), _>>()?;
+        stream::iter(ends).buffer_unordered(CONCURRENT_DELETES).try_collect::<()>().await?;
     }
     Ok(())
 }
 
 /// Removes an object if it has the tags of the rule, and is still the version that was found to be due.
 async fn expire_object(member: &Client, rule: &Rule, object: Listed) -> Result<(), S3Error> {
-    if !rule.tags.is_empty() {
-        let found =
-            member.find_object(&object.name).await?.filter(|found| found.info.version == object.version);
-        if !found.is_some_and(|found| rule.has_tags(&found.given.tags)) {
-            return Ok(());
+    let deleted = if rule.tags.is_empty() {
+        member.delete_object(&object.name, Some(Condition::IfVersion(object.version)), None).await.map(drop)
+    } else {
+        match member.find_object(&object.name).await? {
+            Some(found) if found.info.version == object.version && rule.has_tags(&found.given.tags) => {
+                member.delete_unchanged(&found).await
+            }
+            _ => Ok(()),
         }
+    };
+    match deleted {
+        Err(error) if !is_skipped(error.kind()) => Err(error.into()),
+        _ => Ok(()),
     }
-    match remove(member, &object.name, Some(Condition::IfVersion(object.version))).await {
-        Err(error) if error.code == S3Error::condition().code => Ok(()),
-        removed => removed,
+}
+
+/// Removes the noncurrent versions and delete markers that are due. Stops if the rules change.
+async fn expire_versions(bucket: &Bucket<'_>, rule: &Rule, time: (u64, Duration)) -> Result<(), S3Error> {
+    let Some(rules_stored) = bucket.rules_stored().await? else { return Ok(()) };
+    let mut scan = Scan::new(rule, rules_stored, time);
+    let (selection, prefix) =
+        (HistorySelection::S3Versions.into(), format!("{}/{}", bucket.name, rule.prefix));
+    let mut next = Some(ListHistory { selection, prefix, ..ListHistory::default() });
+    while let Some(list) = next {
+        let page = bucket.member.history_page(list.clone()).await?;
+        next = page.next.map(|after| ListHistory { after: Some(after), ..list });
+        let mut due: Vec<_> = page.entries.into_iter().filter_map(|entry| scan.visit(entry)).collect();
+        if next.is_none() {
+            due.extend(scan.finish());
+        }
+        if !due.is_empty() && bucket.rules_stored().await?.is_none() {
+            break;
+        }
+        let ends = due.into_iter().map(|removal| expire_version(bucket.member, rule, removal));
+        stream::iter(ends).buffer_unordered(CONCURRENT_DELETES).try_collect::<()>().await?;
     }
+    Ok(())
+}
+
+/// Removes a version if it has the tags of the rule. The cluster checks that they have not changed since.
+async fn expire_version(member: &Client, rule: &Rule, mut removal: RemoveVersion) -> Result<(), S3Error> {
+    if !rule.tags.is_empty() {
+        let found = member.at_version(removal.if_version).find_object(&removal.name).await?;
+        let Some(found) = found.filter(|found| rule.has_tags(&found.given.tags)) else { return Ok(()) };
+        removal.if_object = found.metadata_hash();
+    }
+    let doing = format!("delete a version of {}", removal.name);
+    match member.change_history(doing, history_change::Kind::RemoveVersion(removal), None).await {
+        Err(error) if !is_skipped(error.kind()) => Err(error.into()),
+        _ => Ok(()),
+    }
+}
+
+/// Whether a removal has failed only because of its own version, which is gone, changed or locked.
+fn is_skipped(kind: Kind) -> bool {
+    matches!(kind, Kind::NotFound | Kind::Condition | Kind::Refused | Kind::Usage)
 }
 
 /// Ends the uploads that are due, and removes their parts.
@@ -140,7 +195,7 @@ async fn end_uploads(
     rule: &Rule,
     (now_ms, day): (u64, Duration),
 ) -> Result<(), S3Error> {
-    let Some(rules_ms) = bucket.rules_stored_ms().await? else { return Ok(()) };
+    let Some(rules_stored) = bucket.rules_stored().await? else { return Ok(()) };
     let prefix = format!("{MARK}{}/{}", bucket.name, rule.prefix);
     let (mut list, mut ended) = (Some(List { prefix, ..List::default() }), String::new());
     while let Some(listed) = bucket.member.next_page(&mut list).await? {
@@ -154,7 +209,7 @@ async fn end_uploads(
                 if !ended.is_empty() && file.name.starts_with(&ended) {
                     their_parts.push(file.name);
                 }
-            } else if rule.is_upload_due(bucket.stored_ms(&file, rules_ms), now_ms, day) {
+            } else if rule.is_upload_due(Stamp::of(&file).ms_given(rules_stored), now_ms, day) {
                 ended = format!("{}{MARK}", file.name);
                 uploads.push(file.name);
             }

@@ -1,6 +1,6 @@
 //! Preconditions of a request on the current object: `If-Match` and the like.
 
-use gossamer_client::{Client, Condition, Kind, Object};
+use gossamer_client::{Client, Condition, Kind, Lookup, Object};
 use hyper::{HeaderMap, StatusCode};
 
 use super::properties::etag_of;
@@ -123,10 +123,18 @@ impl DeleteConditions {
 
     /// What must hold for the object to be deleted. None if the request has no conditions.
     pub(crate) async fn version(&self, client: &Client, name: &str) -> Result<Option<Condition>, S3Error> {
-        if self.etag.is_none() && self.size.is_none() && self.modified.is_none() {
+        if self.is_empty() {
             return Ok(None);
         }
-        self.check(client.find_object(name).await?.as_ref()).map(Some)
+        match client.look_up(name, false).await? {
+            Lookup::Object(found) => self.check(Some(&found)).map(Some),
+            Lookup::Marker(_) => Err(S3Error::condition()),
+            Lookup::Nothing => self.check(None).map(Some),
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.etag.is_none() && self.size.is_none() && self.modified.is_none()
     }
 
     fn check(&self, found: Option<&Object>) -> Result<Condition, S3Error> {
@@ -135,11 +143,18 @@ impl DeleteConditions {
         }
         // An object that is created in the meantime stays, because the conditions were not checked for it.
         let Some(found) = found else { return Ok(Condition::IfAbsent) };
+        if self.hold_for(found) {
+            Ok(Condition::IfVersion(found.info.version))
+        } else {
+            Err(S3Error::condition())
+        }
+    }
+
+    pub(crate) fn hold_for(&self, found: &Object) -> bool {
         let modified = found.info.modified_ms / 1000 * 1000;
-        let is_right = self.etag.as_ref().is_none_or(|etag| matches_etag(etag, &etag_of(found)))
+        self.etag.as_ref().is_none_or(|etag| matches_etag(etag, &etag_of(found)))
             && self.size.as_ref().is_none_or(|size| size.parse::<u64>().ok() == Some(found.info.size))
-            && self.modified.as_ref().is_none_or(|date| read_http_date(date) == Some(modified));
-        if is_right { Ok(Condition::IfVersion(found.info.version)) } else { Err(S3Error::condition()) }
+            && self.modified.as_ref().is_none_or(|date| read_http_date(date) == Some(modified))
     }
 }
 

@@ -1,54 +1,94 @@
 //! `CopyObject`. The new object consists of the chunks of the old one.
 
-use gossamer_client::{Attributes, Object, ObjectOptions, Stored};
+use gossamer_client::{Attributes, Object, ObjectOptions, Stored, StoredVersion};
+use gossamer_proto::channel::Body;
+use gossamer_proto::history::VersionId;
 use gossamer_proto::v1::{self, Property, Written};
+use hyper::Response;
 
+use super::find::{self, Wanted};
 use super::properties::{REDIRECT, attributes, checksum, etag_of, given, is_hidden, own_acl, set_acl};
-use super::{class, conditions, get, stored};
+use super::{class, conditions, stored};
 use crate::address::Address;
+use crate::answer::{document, with_header};
 use crate::body::checksum::{ALGORITHM_HEADER, Algorithm};
 use crate::bucket::settings;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
-use crate::operation::check_version;
 use crate::text::iso_time;
 use crate::xml::Xml;
+use crate::{lock, version};
 
 /// The header that makes a request copy instead of bringing content.
 pub(crate) const SOURCE_HEADER: &str = "x-amz-copy-source";
 
-pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
+/// The source of a copy.
+pub(crate) struct Source {
+    pub(crate) object: Object,
+    /// None in a bucket without versioning.
+    pub(crate) id: Option<VersionId>,
+    /// Whether the request names this version.
+    is_named: bool,
+}
+
+pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
     let name = call.name();
     gateway.buckets.settings(&call.bucket).await?;
-    let (mut etag, mut given, written) = match source(gateway, call).await {
-        Ok(object) => {
-            let etag = etag_of(&object);
-            let (Stored { version, modified_ms, .. }, given) = store(gateway, call, object).await?;
-            (etag, given, Written { version, modified_ms, ..Default::default() })
+    let source = source(gateway, call).await;
+    // An earlier attempt may have copied what the source had then.
+    let source_id =
+        source.as_ref().ok().filter(|source| source.is_named || call.is_first()).and_then(|source| source.id);
+    let (mut etag, mut given, written) = match source {
+        Ok(source) => {
+            let etag = etag_of(&source.object);
+            let (StoredVersion { stored, id, .. }, given) = store(gateway, call, source).await?;
+            let Stored { version, modified_ms, .. } = stored;
+            (etag, given, Written { version, modified_ms, version_id: id.map(u64::from) })
         }
         Err(error) => (String::new(), v1::Object::default(), call.first_outcome(&name, error).await?),
     };
+    let id = written.version_id.map(VersionId::from);
     if !call.is_first() {
-        // An earlier attempt may have copied what the source had then.
-        let copied = gateway.accounts.member().find_object(&name).await?;
+        let member = gateway.accounts.member();
+        let copied =
+            id.map_or_else(|| member.clone(), |id| member.at_version_id(id)).find_object(&name).await?;
         let copied = copied.filter(|copied| copied.info.version == written.version);
         (etag, given) = copied.map(|copied| (etag_of(&copied), copied.given)).unwrap_or_default();
     }
-    Ok(result("CopyObjectResult", &etag, &given, written.modified_ms))
+    let response = document(result("CopyObjectResult", &etag, &given, written.modified_ms));
+    Ok(version::with_new_id(with_source_id(response, source_id), id))
 }
 
-/// Stores the copy, and also returns its properties.
-async fn store(gateway: &Gateway, call: &Call, object: Object) -> Result<(Stored, v1::Object), S3Error> {
-    let (headers, name) = (&call.parts.headers, call.name());
+/// Adds the version that was copied to an answer.
+pub(crate) fn with_source_id(response: Response<Body>, id: Option<VersionId>) -> Response<Body> {
+    match id {
+        Some(id) => with_header(response, "x-amz-copy-source-version-id", &version::id_text(id)),
+        None => response,
+    }
+}
+
+/// Stores the copy, and also returns its properties. It does not inherit the lock of its source.
+async fn store(
+    gateway: &Gateway,
+    call: &Call,
+    source: Source,
+) -> Result<(StoredVersion, v1::Object), S3Error> {
+    let (headers, name, object) = (&call.parts.headers, call.name(), source.object);
+    let lock = lock::headers::requested(gateway, &call.bucket, headers).await?;
     let is =
         |name: &str, value: &str| headers.get(name).is_some_and(|given| given.as_bytes() == value.as_bytes());
     let replaces = is("x-amz-metadata-directive", "REPLACE");
     let replaces_tags = is("x-amz-tagging-directive", "REPLACE");
     let is_changed = replaces
         || replaces_tags
+        || lock.is_some()
         || [class::HEADER, REDIRECT, ALGORITHM_HEADER].into_iter().any(|name| headers.contains_key(name));
-    if object.info.name == name && !is_changed {
+    // Copying a version to its own key makes it the current one again.
+    if object.info.name == name
+        && !is_changed
+        && !(source.is_named && gateway.buckets.current(&call.bucket).await?.is_versioned())
+    {
         let why = "an object can be copied to itself only if its metadata, tags or storage class change";
         return Err(S3Error::request(why));
     }
@@ -78,7 +118,7 @@ async fn store(gateway: &Gateway, call: &Call, object: Object) -> Result<(Stored
     let attributes = attributes(&new).map(|set| Attributes { executable, ..set }).or(object.info.attributes);
     let condition = conditions::of_write(call.client(), &name, headers, call.is_first()).await?;
     let options = ObjectOptions { condition, attributes, operation: call.operation_id(&name) };
-    Ok((stored::store_again(gateway, call, object, &new, options).await?, new))
+    Ok((stored::store_again(gateway, call, object, &new, options.with_lock(lock)).await?, new))
 }
 
 /// What was copied, and when. The ETag is empty if the copy was replaced since.
@@ -95,20 +135,22 @@ pub(crate) fn result(root: &str, etag: &str, given: &v1::Object, modified_ms: u6
 }
 
 /// The object that `x-amz-copy-source` names, if the request's conditions on it hold.
-pub(crate) async fn source(gateway: &Gateway, call: &Call) -> Result<Object, S3Error> {
+pub(crate) async fn source(gateway: &Gateway, call: &Call) -> Result<Source, S3Error> {
     let headers = &call.parts.headers;
     let source = headers.get(SOURCE_HEADER).map_or(Ok(""), |source| std::str::from_utf8(source.as_bytes()));
     let source = source.map_err(|_| S3Error::invalid("the header x-amz-copy-source is not UTF-8"))?;
-    let (path, version) = source.split_once("?versionId=").unwrap_or((source, "null"));
-    check_version(version)?;
+    let (path, version) = match source.split_once("?versionId=") {
+        Some((path, id)) => (path, Some(version::read_id(id)?)),
+        None => (source, None),
+    };
     let Address { bucket, key, .. } = Address::in_path(path)?;
     if key.is_empty() {
         return Err(S3Error::invalid("x-amz-copy-source has to be BUCKET/KEY"));
     }
     settings::check_owner(gateway, headers, "x-amz-source-expected-bucket-owner", &bucket).await?;
-    let object = get::look_up_at(gateway, call, (&bucket, &key), true).await?;
+    let object = Wanted { bucket: &bucket, key: &key, version, to_read: true }.look_up(gateway, call).await?;
     conditions::check_read(headers, "x-amz-copy-source-", &object)?;
-    Ok(object)
+    Ok(Source { id: find::shown_id(gateway, &object).await?, object, is_named: version.is_some() })
 }
 
 /// Whether a property belongs to one object only and is not copied, like the access control list and the storage class.

@@ -1,57 +1,146 @@
 //! `DeleteObject` and `DeleteObjects`.
 
+use std::sync::Arc;
+
 use futures_util::StreamExt;
 use futures_util::stream;
-use gossamer_client::{Client, Condition, DeleteError, Kind};
+use gossamer_client::{Client, Condition, Kind};
+use gossamer_proto::channel::Body;
+use gossamer_proto::history::VersionId;
+use gossamer_proto::v1::{RemoveVersion, history_change};
+use hyper::Response;
 use roxmltree::Node;
 
 use super::conditions::DeleteConditions;
+use crate::answer::{no_content, with_header};
 use crate::body::{Content, document};
+use crate::bucket::Settings;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
-use crate::operation::check_version;
+use crate::lock::headers::{BYPASS, is_true};
+use crate::version::{MARKER_HEADER, id_text, read_id, with_id};
 use crate::xml::{self, Xml};
 
 /// How many objects a request deletes at a time. The leader writes these deletes together.
 const CONCURRENT_DELETES: usize = 64;
 /// Maximum number of keys in one request.
 const MAX_KEYS: usize = 1000;
+/// No record has this version.
+const NO_VERSION: u64 = u64::MAX;
 
-pub(crate) async fn one(gateway: &Gateway, call: &Call) -> Result<(), S3Error> {
-    let name = call.name();
-    let condition = match gateway.buckets.settings(&call.bucket).await {
-        Ok(_) => DeleteConditions::of(&call.parts.headers).version(call.client(), &name).await,
-        // A bucket without settings is gone with its last object, which an earlier attempt may have deleted.
-        Err(error) => Err(error),
-    };
-    remove_once(call, &name, condition).await
+/// What a deletion has done.
+#[derive(Clone, Copy)]
+enum Deleted {
+    /// The bucket has no versioning.
+    Object,
+    /// This version is gone.
+    Version(VersionId),
+    /// This delete marker was added or removed.
+    Marker(VersionId),
+}
+
+/// The deletions of one request.
+struct Deletions<'a> {
+    gateway: &'a Gateway,
+    call: &'a Call,
+    /// An error does not end the request: a bucket without settings is gone with its last object, which an earlier attempt may have deleted.
+    bucket: Result<Arc<Settings>, S3Error>,
+}
+
+pub(crate) async fn one(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
+    let deletions = Deletions::new(gateway, call, call.version.is_some()).await;
+    Ok(match deletions.delete(&call.key, call.version, &DeleteConditions::of(&call.parts.headers)).await? {
+        Deleted::Object => no_content(()),
+        Deleted::Version(id) => with_id(no_content(()), Some(id)),
+        Deleted::Marker(id) => with_header(with_id(no_content(()), Some(id)), MARKER_HEADER, "true"),
+    })
+}
+
+impl<'a> Deletions<'a> {
+    /// The meaning of a version depends on the bucket's versioning, so the cache is not used for a request that `names_versions`.
+    async fn new(gateway: &'a Gateway, call: &'a Call, names_versions: bool) -> Self {
+        let (buckets, name) = (&gateway.buckets, &call.bucket);
+        let bucket = if names_versions { buckets.current(name).await } else { buckets.settings(name).await };
+        Deletions { gateway, call, bucket }
+    }
+
+    async fn delete(
+        &self,
+        key: &str,
+        version: Option<VersionId>,
+        wanted: &DeleteConditions,
+    ) -> Result<Deleted, S3Error> {
+        let name = format!("{}/{key}", self.call.bucket);
+        let condition = match (&self.bucket, version) {
+            (Err(error), _) => Err(error.clone()),
+            (Ok(bucket), Some(id)) if bucket.is_versioned() => {
+                return remove_version(self.call, name, id, wanted).await;
+            }
+            (Ok(_), Some(VersionId::Index(_))) => {
+                self.gateway.buckets.check_level().await?;
+                return Err(S3Error::invalid("the bucket has no versioning, so each version is null"));
+            }
+            (Ok(_), _) => wanted.version(self.call.client(), &name).await,
+        };
+        Ok(remove_once(self.call, &name, condition).await?.map_or(Deleted::Object, Deleted::Marker))
+    }
+}
+
+/// Removes a version or delete marker once, however many attempts the request takes. It is no error if there is none.
+async fn remove_version(
+    call: &Call,
+    name: String,
+    id: VersionId,
+    wanted: &DeleteConditions,
+) -> Result<Deleted, S3Error> {
+    // One request may remove several versions of a name.
+    let (doing, operation) =
+        (format!("delete a version of {name}"), call.operation_id(&format!("{name}\n{}", id_text(id))));
+    let bypasses_governance = is_true(&call.parts.headers, BYPASS);
+    let mut remove =
+        RemoveVersion { name, version_id: id.into(), bypasses_governance, ..RemoveVersion::default() };
+    if !wanted.is_empty() {
+        // The cluster is asked even if the conditions do not hold, because it knows what an earlier attempt has done.
+        let found = call.client().at_version_id(id).find_object(&remove.name).await?;
+        remove.if_version =
+            found.filter(|found| wanted.hold_for(found)).map_or(NO_VERSION, |found| found.info.version);
+    }
+    match call.client().change_history(doing, history_change::Kind::RemoveVersion(remove), operation).await {
+        Ok(removed) if removed.was_marker => Ok(Deleted::Marker(id)),
+        Err(error) if !is_missing(error.kind()) => Err(error.into()),
+        _ => Ok(Deleted::Version(id)),
+    }
 }
 
 /// Deletes an object. It is no error if there is none.
 pub(crate) async fn remove(client: &Client, name: &str, condition: Option<Condition>) -> Result<(), S3Error> {
-    removed(client.delete_object(name, condition, None).await)
+    match client.delete_object(name, condition, None).await {
+        Err(error) if !is_missing(error.kind()) => Err(error.into()),
+        _ => Ok(()),
+    }
 }
 
-/// Deletes an object once, however many attempts the request takes. `condition` is an error if the request would be refused now.
+/// Deletes an object once, however many attempts the request takes, and returns the delete marker that this has added. `condition` is an
+/// error if the request would be refused now.
 pub(crate) async fn remove_once(
     call: &Call,
     name: &str,
     condition: Result<Option<Condition>, S3Error>,
-) -> Result<(), S3Error> {
+) -> Result<Option<VersionId>, S3Error> {
     match condition {
-        Ok(condition) => removed(call.client().delete_object(name, condition, call.operation_id(name)).await),
+        Ok(condition) => match call.client().delete_latest(name, condition, call.operation_id(name)).await {
+            Err(error) if is_missing(error.kind()) => Ok(None),
+            marker => Ok(marker?),
+        },
         // An earlier attempt may have deleted it, and another client created it again.
-        Err(error) => call.first_outcome(name, error).await.map(drop),
+        Err(error) => Ok(call.first_outcome(name, error).await?.version_id.map(VersionId::from)),
     }
 }
 
-fn removed(deleted: Result<u64, DeleteError>) -> Result<(), S3Error> {
-    match deleted {
-        Ok(_) | Err(DeleteError::NotFound(_)) => Ok(()),
-        Err(error) if error.kind() == Kind::Usage => Ok(()),
-        Err(error) => Err(error.into()),
-    }
+/// An object whose name is not valid cannot exist.
+fn is_missing(kind: Kind) -> bool {
+    matches!(kind, Kind::NotFound | Kind::Usage)
 }
 
 /// An object in a list of deletes.
@@ -90,41 +179,37 @@ fn read_list(root: Node<'_, '_>) -> Result<(Vec<Requested>, bool), S3Error> {
 }
 
 pub(crate) async fn many(gateway: &Gateway, call: &Call, content: Content) -> Result<String, S3Error> {
-    let bucket = gateway.buckets.settings(&call.bucket).await;
     let (keys, is_quiet) =
         document(gateway, call, content, |document| xml::read(document, "Delete", read_list)).await?;
-    let no_bucket = bucket.as_ref().err();
-    let delete = |Requested { key, wanted, version }| async move {
-        let name = format!("{}/{key}", call.bucket);
-        let condition = match (no_bucket, version.as_deref().map(check_version)) {
-            (Some(error), _) => Err(error.clone()),
-            (_, Some(Err(error))) => Err(error),
-            _ => wanted.version(call.client(), &name).await,
+    let deletions = &Deletions::new(gateway, call, keys.iter().any(|key| key.version.is_some())).await;
+    let delete = |requested: Requested| async move {
+        let deleted = match requested.version.as_deref().map(read_id).transpose() {
+            Ok(version) => deletions.delete(&requested.key, version, &requested.wanted).await,
+            Err(error) => Err(error),
         };
-        let deleted = remove_once(call, &name, condition).await;
-        (key, deleted)
+        (requested, deleted)
     };
     let deleted: Vec<_> =
         stream::iter(keys.into_iter().map(delete)).buffered(CONCURRENT_DELETES).collect().await;
-    // As in `one`, an earlier attempt may have deleted them, and with them the bucket.
-    if let Some(error) = no_bucket.filter(|_| deleted.iter().all(|(_, deleted)| deleted.is_err())) {
+    if let Err(error) = &deletions.bucket
+        && deleted.iter().all(|(_, deleted)| deleted.is_err())
+    {
         return Err(error.clone());
     }
     Ok(Xml::document("DeleteResult", true, |xml| {
-        for (key, result) in &deleted {
-            match result {
-                Ok(()) if is_quiet => {}
-                Ok(()) => {
-                    xml.within("Deleted", |xml| {
-                        xml.text("Key", key);
-                    });
+        for (requested, result) in deleted.iter().filter(|(_, result)| !is_quiet || result.is_err()) {
+            xml.within(if result.is_ok() { "Deleted" } else { "Error" }, |xml| {
+                xml.text("Key", &requested.key);
+                if let Some(version) = &requested.version {
+                    xml.text("VersionId", version);
                 }
-                Err(error) => {
-                    xml.within("Error", |xml| {
-                        xml.text("Key", key).text("Code", error.code).text("Message", error);
-                    });
+                if let Ok(Deleted::Marker(id)) = result {
+                    xml.text("DeleteMarker", true).text("DeleteMarkerVersionId", id_text(*id));
                 }
-            }
+                if let Err(error) = result {
+                    xml.text("Code", error.code).text("Message", error);
+                }
+            });
         }
     }))
 }

@@ -4,12 +4,13 @@ use gossamer_proto::channel::{Body, full};
 use hyper::Response;
 use hyper::header::{HeaderValue, LAST_MODIFIED};
 
-use super::{class, conditions, get, properties};
+use super::{class, conditions, find, properties};
 use crate::bucket::list::limit;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::text::{header, http_date, number};
+use crate::version::with_id;
 use crate::xml::Xml;
 
 const ATTRIBUTES: [&str; 5] = ["Checksum", "ETag", "ObjectParts", "ObjectSize", "StorageClass"];
@@ -17,7 +18,7 @@ const ATTRIBUTES: [&str; 5] = ["Checksum", "ETag", "ObjectParts", "ObjectSize", 
 /// Returns those attributes of an object that the request names.
 pub(crate) async fn describe(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
     let headers = &call.parts.headers;
-    let object = get::look_up(gateway, call, false).await?;
+    let object = find::look_up(gateway, call, false).await?;
     let lists = headers.get_all("x-amz-object-attributes").iter().filter_map(|list| list.to_str().ok());
     let named: Vec<&str> = lists.flat_map(|list| list.split(',')).map(str::trim).collect();
     if named.is_empty() || !named.iter().all(|name| ATTRIBUTES.contains(name)) {
@@ -68,5 +69,5 @@ pub(crate) async fn describe(gateway: &Gateway, call: &Call) -> Result<Response<
     let mut response = Response::new(full(xml.into()));
     let modified = http_date(object.info.modified_ms);
     response.headers_mut().extend(HeaderValue::from_str(&modified).ok().map(|date| (LAST_MODIFIED, date)));
-    Ok(response)
+    Ok(with_id(response, find::shown_id(gateway, &object).await?))
 }

@@ -1,18 +1,18 @@
 //! `GetObject` and `HeadObject`.
 
+use gossamer_client::Object;
 use gossamer_client::get::answer;
-use gossamer_client::{Kind, Object, StatError};
 use gossamer_proto::channel::{Body, full};
 use gossamer_proto::v1::Listed;
 use hyper::header::{CONTENT_LENGTH, CONTENT_RANGE, HeaderValue, RANGE};
 use hyper::{HeaderMap, Method, Response, StatusCode};
 
-use super::{conditions, part, properties};
+use super::{conditions, find, part, properties};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
-use crate::lifecycle;
 use crate::text::as_header;
+use crate::{lifecycle, lock, version};
 
 /// Headers of the answer that parameters like `response-expires` replace. Signature 2 covers only these parameters, and only the first of
 /// each name.
@@ -28,12 +28,13 @@ const REPLACEABLE_HEADERS: [&str; 6] = [
 pub(crate) async fn get(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
     let headers = &call.parts.headers;
     let is_head = call.parts.method == Method::HEAD;
-    let object = look_up(gateway, call, !is_head).await?;
+    let object = find::look_up(gateway, call, !is_head).await?;
     let replaced = replaced_headers(call, &object)?;
     if call.query.has("partNumber") && headers.contains_key(RANGE) {
         return Err(S3Error::request("a request can have a range or partNumber, not both"));
     }
-    let mut response = Response::new(full(Default::default()));
+    let id = find::shown_id(gateway, &object).await?;
+    let mut response = version::with_id(Response::new(full(Default::default())), id);
     if let Err(error) = conditions::check_read(headers, "", &object) {
         if error.status != StatusCode::NOT_MODIFIED {
             return Err(error);
@@ -66,7 +67,13 @@ pub(crate) async fn get(gateway: &Gateway, call: &Call) -> Result<Response<Body>
     response.headers_mut().extend(replaced);
     let (settings, modified_ms) = (gateway.buckets.settings(&call.bucket).await?, object.info.modified_ms);
     let listed = Listed { name: call.key.clone(), size, modified_ms, ..Listed::default() };
-    lifecycle::announce(&settings.lifecycle, &listed, &object.given.tags, response.headers_mut());
+    // A version that is named by its id may be noncurrent, and then expires by other rules.
+    if call.version.and(id).is_none() {
+        lifecycle::announce(&settings.lifecycle, &listed, &object.given.tags, response.headers_mut());
+    }
+    if let Some(lock) = object.lock().filter(|_| call.requester.account.is_some()) {
+        lock::headers::show(lock, response.headers_mut());
+    }
     if let Some(range) = wanted.as_ref().filter(|range| !range.is_empty()) {
         *response.status_mut() = StatusCode::PARTIAL_CONTENT;
         let text = format!("bytes {}-{}/{size}", range.start, range.end - 1);
@@ -86,45 +93,6 @@ pub(crate) async fn get(gateway: &Gateway, call: &Call) -> Result<Response<Body>
         };
     }
     Ok(response)
-}
-
-/// The object that a request names.
-pub(crate) async fn look_up(gateway: &Gateway, call: &Call, to_read: bool) -> Result<Object, S3Error> {
-    look_up_at(gateway, call, (&call.bucket, &call.key), to_read).await
-}
-
-/// An object that the caller may read, by a right of its key or because the object is public. If there is no object, the error says whether
-/// the bucket exists.
-pub(crate) async fn look_up_at(
-    gateway: &Gateway,
-    call: &Call,
-    (bucket, key): (&str, &str),
-    to_read: bool,
-) -> Result<Object, S3Error> {
-    let (name, is_signed) = (format!("{bucket}/{key}"), call.requester.account.is_some());
-    let mut found = call.client().object(&name, to_read).await;
-    // The cluster says which right the key lacks, and who may grant it.
-    let refusal = found.as_ref().err().filter(|error| error.kind() == Kind::Refused).map(ToString::to_string);
-    if is_signed && refusal.is_some() {
-        found = gateway.accounts.member().object(&name, to_read).await;
-    }
-    let has_right = is_signed && refusal.is_none();
-    let denied = || match &refusal {
-        Some(refusal) => S3Error::denied(refusal),
-        None => S3Error::denied("the request is not signed, and this object is not public"),
-    };
-    match found {
-        Ok(object) => {
-            let may_read = has_right || gateway.is_open(bucket, &object).await?;
-            if may_read { Ok(object) } else { Err(denied()) }
-        }
-        // An object whose name is not valid cannot exist.
-        Err(error) if matches!(error, StatError::NotFound(_)) || error.kind() == Kind::Usage => {
-            let settings = gateway.buckets.settings(bucket).await?;
-            Err(if has_right || settings.is_public { S3Error::no_key() } else { denied() })
-        }
-        Err(error) => Err(error.into()),
-    }
 }
 
 /// The headers that the request wants in the answer.

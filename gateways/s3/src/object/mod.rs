@@ -1,10 +1,12 @@
 //! What requests do with a single object.
 
+pub(crate) mod amend;
 mod class;
 pub(crate) mod conditions;
 pub(crate) mod copy;
 pub(crate) mod delete;
 pub(crate) mod describe;
+pub(crate) mod find;
 pub(crate) mod get;
 pub(crate) mod part;
 pub(crate) mod properties;

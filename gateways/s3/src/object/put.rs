@@ -1,6 +1,6 @@
 //! `PutObject`.
 
-use gossamer_client::ObjectOptions;
+use gossamer_client::{ObjectOptions, StoredVersion};
 use gossamer_proto::channel::{Body, full};
 use gossamer_proto::v1::Listed;
 use hyper::header::{ETAG, HeaderName, HeaderValue};
@@ -11,25 +11,29 @@ use crate::body::{BodySource, Content, ExpectedContent};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
-use crate::lifecycle;
+use crate::{lifecycle, lock, version};
 
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<Response<Body>, S3Error> {
     let (headers, name) = (&call.parts.headers, call.name());
     let settings = gateway.buckets.settings(&call.bucket).await?;
     let (expected, given) = (ExpectedContent::read(headers)?, properties::given(headers)?);
+    let lock = lock::headers::requested(gateway, &call.bucket, headers).await?;
     let condition = conditions::of_write(call.client(), &name, headers, call.is_first()).await?;
-    let operation = condition.and_then(|_| call.operation_id(&name));
+    // Other puts can simply be repeated.
+    let operation =
+        if condition.is_some() || settings.is_versioned() { call.operation_id(&name) } else { None };
     let options = ObjectOptions { condition, attributes: properties::attributes(&given), operation };
     let (room, tags) = (gateway.room().await?, given.tags.clone());
     let mut source = BodySource::new(content, expected, given, None, room, gateway.world.blocking);
-    let stored = call.client().put_object(&name, &mut source, options).await;
-    let stored = stored.map_err(|error| source.error().unwrap_or_else(|| error.into()))?;
+    let stored = call.client().put_version(&name, &mut source, options.with_lock(lock)).await;
+    let StoredVersion { stored, id, .. } =
+        stored.map_err(|error| source.error().unwrap_or_else(|| error.into()))?;
     let mut response = Response::new(full(Default::default()));
     show_sums(&source, response.headers_mut());
     let (size, modified_ms) = (stored.size, stored.modified_ms);
     let object = Listed { name: call.key.clone(), size, modified_ms, ..Listed::default() };
     lifecycle::announce(&settings.lifecycle, &object, &tags, response.headers_mut());
-    Ok(response)
+    Ok(version::with_new_id(response, id))
 }
 
 /// Adds the hashes of what was stored to an answer.

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use gossamer_client::parts::StoredSource;
-use gossamer_client::{Joined, Object, ObjectOptions, Stored};
+use gossamer_client::{Joined, Object, StoredVersion, VersionOptions};
 use gossamer_proto::v1;
 
 use crate::body::checksum::Algorithm;
@@ -43,16 +43,16 @@ pub(crate) async fn store_again(
     call: &Call,
     object: Object,
     given: &v1::Object,
-    options: ObjectOptions,
-) -> Result<Stored, S3Error> {
+    options: VersionOptions,
+) -> Result<StoredVersion, S3Error> {
     let (name, client) = (call.name(), call.client());
     let (reader, room) = (gateway.reader(call, &object).await?, gateway.room().await?);
     let (size, blake3) = (object.info.size, object.info.blake3);
     if size == 0 || object.data().is_some() {
-        let source = StoredSource::new(reader, vec![object], given, room);
-        return Ok(client.put_object(&name, source, options).await?);
+        let source = StoredSource::new(&reader, vec![object], given, room);
+        return Ok(client.put_version(&name, source, options).await?);
     }
     let chunks = reader.chunks_of(&object).await?;
-    let source = StoredSource::new(reader, vec![object], given, room);
-    Ok(client.put_joined(&name, Joined { size, blake3, chunks }, source, options).await?)
+    let source = StoredSource::new(&reader, vec![object], given, room);
+    Ok(client.put_joined_version(&name, Joined { size, blake3, chunks }, source, options).await?)
 }

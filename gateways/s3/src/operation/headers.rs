@@ -6,11 +6,10 @@ use hyper::{HeaderMap, Method};
 use super::Operation::{self, *};
 use crate::acl;
 use crate::error::S3Error;
+use crate::lock::headers::{BUCKET_ENABLED, BYPASS, LEGAL_HOLD, MODE, UNTIL};
 
 /// Beginnings of headers by which a change asks for a feature that the gateway lacks, and the name of the feature.
 const MISSING_FEATURES: &[(&str, &str)] = &[
-    ("x-amz-bucket-object-lock-", "object lock"),
-    ("x-amz-object-lock-", "object lock"),
     ("x-amz-rename-source", "renaming by S3: copy and delete"),
     ("x-amz-write-offset-bytes", "writes that append to an object"),
     ("x-amz-meta-snowball-auto-extract", "unpacking of archives"),
@@ -21,8 +20,10 @@ const MISSING_FEATURES: &[(&str, &str)] = &[
 const SINGLE_VALUED: &[&str] = &[
     "content-md5",
     "x-amz-acl",
+    "x-amz-bucket-object-lock-",
     "x-amz-checksum-",
     "x-amz-mp-object-size",
+    "x-amz-object-lock-",
     "x-amz-storage-class",
     "x-amz-trailer",
 ];
@@ -62,6 +63,9 @@ pub(crate) fn check(operation: Operation, method: &Method, headers: &HeaderMap) 
         }
         check_encryption(operation, name)?;
         check_value(operation, name, &value)?;
+        if is_change {
+            check_lock(operation, name)?;
+        }
         let missing = MISSING_FEATURES.iter().find(|(begin, _)| is_change && name.starts_with(begin));
         if let Some((_, feature)) = missing {
             return Err(S3Error::unsupported(feature));
@@ -85,6 +89,19 @@ fn check_condition(operation: Operation, name: &str) -> Result<(), S3Error> {
         _ => !name.starts_with("x-amz-if-"),
     };
     if is_obeyed { Ok(()) } else { Err(S3Error::unsupported(&format!("condition {name} for {operation}"))) }
+}
+
+/// Refuses a change that asks for a lock which it would not set.
+fn check_lock(operation: Operation, name: &str) -> Result<(), S3Error> {
+    let is_obeyed = match name {
+        MODE | UNTIL | LEGAL_HOLD => {
+            matches!(operation, PutObject | PostObject | CopyObject | CreateMultipartUpload)
+                || matches!(operation, UploadPart | UploadPartCopy | CompleteMultipartUpload)
+        }
+        BUCKET_ENABLED => operation == CreateBucket,
+        _ => !name.starts_with("x-amz-object-lock-"),
+    };
+    if is_obeyed { Ok(()) } else { Err(S3Error::unsupported(&format!("header {name} for {operation}"))) }
 }
 
 fn check_encryption(operation: Operation, name: &str) -> Result<(), S3Error> {
@@ -135,6 +152,7 @@ fn check_value(operation: Operation, name: &str, value: &str) -> Result<(), S3Er
         }
         (CopyObject, "x-amz-metadata-directive" | "x-amz-tagging-directive") => one_of(&["COPY", "REPLACE"]),
         (CopyObject, "x-amz-object-annotation-directive") => one_of(&["COPY", "EXCLUDE"]),
+        (_, BUCKET_ENABLED | BYPASS) if !value.eq_ignore_ascii_case("true") => one_of(&["true", "false"]),
         (_, "x-amz-checksum-type") => one_of(&["COMPOSITE", "FULL_OBJECT"]),
         (CreateBucket, acl::OWNERSHIP_HEADER) => {
             one_of(&[acl::OWNER_ENFORCED, "BucketOwnerPreferred", "ObjectWriter"])

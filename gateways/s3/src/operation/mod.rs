@@ -18,7 +18,6 @@ mod tests;
 
 use std::fmt;
 
-pub(crate) use parameters::check_version;
 pub(crate) use parse::parse;
 
 use crate::bucket::list::ListApi;
@@ -53,6 +52,10 @@ pub(crate) enum Operation {
     GetBucketTagging,
     PutBucketTagging,
     DeleteBucketTagging,
+    GetBucketVersioning,
+    PutBucketVersioning,
+    GetObjectLockConfiguration,
+    PutObjectLockConfiguration,
     /// This and the next two are about a setting that no bucket has here.
     GetUnset(Unset),
     PutUnset(Unset),
@@ -71,6 +74,10 @@ pub(crate) enum Operation {
     GetObjectTagging,
     PutObjectTagging,
     DeleteObjectTagging,
+    GetObjectRetention,
+    PutObjectRetention,
+    GetObjectLegalHold,
+    PutObjectLegalHold,
 
     CreateMultipartUpload,
     UploadPart,
@@ -92,18 +99,34 @@ impl Operation {
             HeadBucket | GetBucketLocation => Need::PublicOrAnyRight,
             PutObject | DeleteObject | DeleteObjectTagging => Need::Key,
             GetObjectAttributes | GetObjectAcl | GetObjectTagging => Need::Key,
+            GetObjectRetention | GetObjectLegalHold => Need::Key,
             CreateMultipartUpload | UploadPart | AbortMultipartUpload | ListParts => Need::Key,
             GetBucketAcl | GetBucketPolicy | GetBucketPolicyStatus | GetBucketCors => Need::AnyRight,
             GetBucketLifecycle | GetBucketTagging | GetUnset(_) | ListMultipartUploads => Need::AnyRight,
-            GetBucketOwnershipControls => Need::AnyRight,
+            GetBucketOwnershipControls | GetBucketVersioning | GetObjectLockConfiguration => Need::AnyRight,
             CopyObject | PutObjectAcl | PutObjectTagging => Need::WriteObject,
             UploadPartCopy | CompleteMultipartUpload => Need::WriteObject,
+            PutObjectRetention | PutObjectLegalHold => Need::WriteObject,
             DeleteObjects => Need::WriteInBucket,
             CreateBucket | DeleteBucket | PutBucketAcl | DeleteBucketPolicy => Need::OwnBucket,
             PutBucketCors | DeleteBucketCors | PutBucketLifecycle | DeleteBucketLifecycle => Need::OwnBucket,
             PutBucketTagging | DeleteBucketTagging | PutUnset(_) | DeleteUnset(_) => Need::OwnBucket,
+            PutBucketVersioning | PutObjectLockConfiguration => Need::OwnBucket,
             DeleteBucketOwnershipControls => Need::OwnBucket,
         }
+    }
+
+    /// Whether it can be about a version other than the latest one.
+    pub(crate) fn takes_version(self) -> bool {
+        use Operation::*;
+        matches!(
+            self,
+            GetObject | HeadObject | DeleteObject | GetObjectAttributes | GetObjectAcl | PutObjectAcl
+        ) || matches!(self, GetObjectTagging | PutObjectTagging | DeleteObjectTagging)
+            || matches!(
+                self,
+                GetObjectRetention | PutObjectRetention | GetObjectLegalHold | PutObjectLegalHold
+            )
     }
 
     /// Whether clients expect that the answer may be [late](crate::late).

@@ -1,5 +1,6 @@
 //! The parameters of a query.
 
+use gossamer_proto::history::VersionId;
 use hyper::Method;
 use hyper::http::request::Parts;
 
@@ -8,6 +9,7 @@ use crate::bucket::list::ListApi;
 use crate::bucket::unset::Unset;
 use crate::error::S3Error;
 use crate::text::Query;
+use crate::version::{PARAMETER as VERSION, read_id};
 
 /// Parameters that name a part of a bucket or an object, besides the settings that are [`Unset`].
 const SUBRESOURCES: &[&str] = &[
@@ -18,6 +20,7 @@ const SUBRESOURCES: &[&str] = &[
     "legal-hold",
     "lifecycle",
     "location",
+    "object-lock",
     "ownershipControls",
     "partNumber",
     "policy",
@@ -26,6 +29,7 @@ const SUBRESOURCES: &[&str] = &[
     "tagging",
     "uploadId",
     "uploads",
+    "versioning",
     "versions",
 ];
 /// Parameters of operations that the gateway does not have.
@@ -80,16 +84,6 @@ const OF_LISTS: &[&str] = &[
 ];
 /// Beginnings of parameters that stand for headers, or that AWS leaves to applications.
 const HEADER_PREFIXES: &[&str] = &["x-", "response-", "content-", "cache-control"];
-const VERSION: &str = "versionId";
-
-/// Refuses any version but the only one that an object has.
-pub(crate) fn check_version(id: &str) -> Result<(), S3Error> {
-    match id {
-        "null" => Ok(()),
-        "" => Err(S3Error::invalid("the id of the version is empty")),
-        _ => Err(S3Error::no_versions()),
-    }
-}
 
 /// The subresources that a query names, sorted.
 pub(super) fn subresources(query: &Query) -> Result<Vec<&str>, S3Error> {
@@ -122,7 +116,7 @@ pub(super) fn check(operation: Operation, parts: &Parts, query: &Query) -> Resul
         match name {
             // Some clients send it with every read. In a change, a script may have lost the id of an old version.
             VERSION | "version-id-marker" if value.is_empty() && method.is_safe() => {}
-            VERSION | "version-id-marker" => check_version(value)?,
+            VERSION | "version-id-marker" => check_version(operation, name, value)?,
             "x-id" => check_name(operation, value)?,
             _ if OF_LISTS.contains(&name) => check_of_list(operation, method, name, value)?,
             _ if is_known => {}
@@ -132,6 +126,16 @@ pub(super) fn check(operation: Operation, parts: &Parts, query: &Query) -> Resul
             _ if method.is_safe() && value.is_empty() && !is_bare(name) => {}
             _ => check_unknown(name, value)?,
         }
+    }
+    Ok(())
+}
+
+/// Refuses an id that is invalid, or that the operation would ignore. Clients may send `null` with any request.
+fn check_version(operation: Operation, name: &str, id: &str) -> Result<(), S3Error> {
+    let is_obeyed =
+        if name == VERSION { operation.takes_version() } else { operation == ListObjects(ListApi::Versions) };
+    if read_id(id)? != VersionId::Null && !is_obeyed {
+        return Err(S3Error::invalid(format!("{operation} has no parameter {name}")));
     }
     Ok(())
 }

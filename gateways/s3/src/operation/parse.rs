@@ -65,6 +65,10 @@ fn of_bucket(parts: &Parts, subresources: &[&str], query: &Query) -> Result<Oper
         ("GET", ["tagging"]) => GetBucketTagging,
         ("PUT", ["tagging"]) => PutBucketTagging,
         ("DELETE", ["tagging"]) => DeleteBucketTagging,
+        ("GET", ["versioning"]) => GetBucketVersioning,
+        ("PUT", ["versioning"]) => PutBucketVersioning,
+        ("GET", ["object-lock"]) => GetObjectLockConfiguration,
+        ("PUT", ["object-lock"]) => PutObjectLockConfiguration,
         (method, [name]) => match (method, Unset::named(name)) {
             ("GET", Some(setting)) => GetUnset(setting),
             ("PUT", Some(setting)) => PutUnset(setting),
@@ -92,8 +96,10 @@ fn of_object(parts: &Parts, subresources: &[&str], query: &Query) -> Result<Oper
         ("PUT", ["tagging"]) => PutObjectTagging,
         ("DELETE", ["tagging"]) => DeleteObjectTagging,
         ("PUT", ["encryption"]) => return Err(S3Error::no_encryption()),
-        // What AWS answers for a bucket that was created without locks.
-        (_, ["legal-hold" | "retention"]) => return Err(S3Error::request("the bucket has no object lock")),
+        ("GET", ["retention"]) => GetObjectRetention,
+        ("PUT", ["retention"]) => PutObjectRetention,
+        ("GET", ["legal-hold"]) => GetObjectLegalHold,
+        ("PUT", ["legal-hold"]) => PutObjectLegalHold,
         ("POST", ["uploads"]) => CreateMultipartUpload,
         ("PUT", ["partNumber", "uploadId"]) if is_copy => UploadPartCopy,
         ("PUT", ["partNumber", "uploadId"]) => UploadPart,

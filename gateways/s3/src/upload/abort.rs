@@ -27,7 +27,7 @@ pub(crate) async fn abort(call: &Call) -> Result<(), S3Error> {
     match remove_once(call, &internal::upload(&name, id), found).await {
         // Another request has completed or aborted it in the meantime.
         Err(error) if error.code == S3Error::condition().code => return Err(S3Error::no_upload()),
-        removed => removed?,
+        removed => removed.map(drop)?,
     }
     // Parts may have been added until now, and a request may be about to complete the upload with them.
     let (is_late, mut names) = end_completion(call, id).await?;

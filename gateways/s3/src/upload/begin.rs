@@ -7,7 +7,7 @@ use gossamer_proto::hex;
 use gossamer_proto::name::internal;
 use hyper::Response;
 
-use super::{checksums, conditions};
+use super::{checksums, conditions, lock};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
@@ -36,6 +36,9 @@ pub(crate) async fn begin(gateway: &Gateway, call: &Call) -> Result<String, S3Er
     // No attempt of this request changes the object, so each counts as the first.
     of_write(call.client(), &call.name(), headers, true).await?;
     given.headers.extend(conditions::requested(headers));
+    if crate::lock::headers::requested(gateway, &call.bucket, headers).await?.is_some() {
+        given.headers.extend(lock::requested(headers));
+    }
     let id = hex(&gateway.world.random.id());
     let nothing = StoredSource::new(call.client(), Vec::new(), &given, gateway.room().await?);
     let name = internal::upload(&call.name(), &id);

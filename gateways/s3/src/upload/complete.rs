@@ -1,15 +1,17 @@
 //! `CompleteMultipartUpload`: makes an object of the parts.
 
 use data_encoding::HEXLOWER;
-use gossamer_client::parts::{are_whole, join, look_up};
+use gossamer_client::parts::{are_whole, join_version, look_up};
 use gossamer_client::{Object, ObjectOptions};
+use gossamer_proto::channel::Body;
+use gossamer_proto::history::VersionId;
 use gossamer_proto::name::internal;
 use gossamer_proto::v1;
-use hyper::{HeaderMap, StatusCode};
+use hyper::{HeaderMap, Response, StatusCode};
 use md5::{Digest, Md5};
 use roxmltree::Node;
 
-use super::{checksums, conditions, whole};
+use super::{checksums, conditions, lock, whole};
 use crate::body::{Content, document};
 use crate::call::{Call, operation};
 use crate::error::S3Error;
@@ -21,6 +23,7 @@ use crate::object::properties::{
 };
 use crate::text::header;
 use crate::xml::{self, Xml};
+use crate::{answer, version};
 
 /// Minimum length of each part but the last, in bytes.
 const MIN_PART_BYTES: u64 = 5 << 20;
@@ -33,7 +36,19 @@ pub(crate) struct RequestedPart {
     pub(crate) checksums: Vec<(String, String)>,
 }
 
-pub(crate) async fn complete(gateway: &Gateway, call: &Call, content: Content) -> Result<String, S3Error> {
+/// What is stored to complete an upload.
+struct Completion {
+    parts: Vec<Object>,
+    given: v1::Object,
+    lock: Option<v1::ObjectLock>,
+    conditions: HeaderMap,
+}
+
+pub(crate) async fn complete(
+    gateway: &Gateway,
+    call: &Call,
+    content: Content,
+) -> Result<Response<Body>, S3Error> {
     let wanted = document(gateway, call, content, read).await?;
     let etag = whole_etag(&wanted);
     let operation = operation_of(call, &etag);
@@ -45,8 +60,8 @@ pub(crate) async fn complete(gateway: &Gateway, call: &Call, content: Content) -
         Ok(_) => Err(error),
         // The same request may have completed it, earlier or just now.
         Err(gone) if gone.code == S3Error::no_upload().code => {
-            let given = earlier_completion(call, etag, operation, gone).await?;
-            Ok(result(gateway, call, &given))
+            let (given, version) = earlier_completion(call, etag, operation, gone).await?;
+            Ok(result(gateway, call, &given, version))
         }
         // The client has to ask again, because the upload may be complete.
         Err(unknown) => Err(unknown),
@@ -59,7 +74,7 @@ async fn assemble(
     wanted: &[RequestedPart],
     etag: &str,
     operation: [u8; 16],
-) -> Result<String, S3Error> {
+) -> Result<Response<Body>, S3Error> {
     let (name, (id, upload)) = (call.name(), super::look_up(call).await?);
     let mut parts = look_up_parts(call, &id, wanted).await?;
     let size: u64 = parts.iter().map(|part| part.info.size).sum();
@@ -70,6 +85,7 @@ async fn assemble(
     let mut names: Vec<String> = parts.iter().map(|part| part.info.name.clone()).collect();
     let mut given = given(upload.given, &parts, etag);
     let conditions = conditions::take(&mut given, &call.parts.headers)?;
+    let lock = lock::take(&mut given, &call.parts.headers)?;
     checksums::complete(&mut given, &parts, &call.parts.headers)?;
     note_parts(&mut given, parts.iter().map(|part| part.info.size));
     fit(&mut given);
@@ -79,9 +95,10 @@ async fn assemble(
         parts = vec![whole::of(gateway, call, &id, parts).await?];
         names.push(parts[0].info.name.clone());
     }
-    match store(gateway, call, parts.clone(), &given, &conditions, Some(operation)).await {
+    let completion = Completion { parts, given, lock, conditions };
+    let version = match store(gateway, call, &completion, Some(operation)).await {
         // A request without conditions can fail this way only because the upload has ended.
-        Err(error) if error.code == S3Error::condition().code && conditions.is_empty() => {
+        Err(error) if error.code == S3Error::condition().code && completion.conditions.is_empty() => {
             return Err(S3Error::no_upload());
         }
         // The cluster may remember that an earlier request with this operation id was refused, for a reason that no longer holds. So the
@@ -89,30 +106,27 @@ async fn assemble(
         Err(error) if error.code == S3Error::condition().code => {
             // If the upload is gone, another attempt may have told the client that nothing is stored.
             super::look_up(call).await?;
-            store(gateway, call, parts, &given, &conditions, call.operation_id(&name)).await?;
+            store(gateway, call, &completion, call.operation_id(&name)).await?
         }
         stored => stored?,
-    }
+    };
     remove(call.client(), &internal::upload(&name, &id), None).await?;
     // The answer does not wait for this.
     tokio::spawn(gossamer_client::parts::remove(call.client().clone(), names));
-    Ok(result(gateway, call, &given))
+    Ok(result(gateway, call, &completion.given, version))
 }
 
 /// Stores the object, if the conditions hold. `operation` is the id of the write.
 async fn store(
     gateway: &Gateway,
     call: &Call,
-    parts: Vec<Object>,
-    given: &v1::Object,
-    conditions: &HeaderMap,
+    Completion { parts, given, lock, conditions }: &Completion,
     operation: Option<[u8; 16]>,
-) -> Result<(), S3Error> {
+) -> Result<Option<VersionId>, S3Error> {
     let (client, name) = (call.client(), call.name());
     let condition = of_write(client, &name, conditions, call.is_first()).await?;
-    let options = ObjectOptions { condition, attributes: attributes(given), operation };
-    Box::pin(join(client, &name, parts, given, options, gateway.room().await?)).await?;
-    Ok(())
+    let options = ObjectOptions { condition, attributes: attributes(given), operation }.with_lock(*lock);
+    Ok(Box::pin(join_version(client, &name, parts.clone(), given, options, gateway.room().await?)).await?.id)
 }
 
 /// The operation id of the completion. A completion with the same parts but other conditions has a different id, and so its own outcome.
@@ -122,33 +136,35 @@ pub(super) fn operation_of(call: &Call, etag: &str) -> [u8; 16] {
     operation(&[&call.name(), id, etag, condition("if-match"), condition("if-none-match")])
 }
 
-/// The object's properties, if an earlier attempt has completed the upload and its answer was lost. Otherwise fails with `error`.
+/// The object's properties and version, if an earlier attempt has completed the upload and its answer was lost. Otherwise fails with `error`.
 async fn earlier_completion(
     call: &Call,
     etag: String,
     operation: [u8; 16],
     error: S3Error,
-) -> Result<v1::Object, S3Error> {
+) -> Result<(v1::Object, Option<VersionId>), S3Error> {
     // Another client may have replaced or deleted the object since.
     let found = call.client().find_object(&call.name()).await?.filter(|object| object.given.etag == etag);
-    // The cluster forgets outcomes after some minutes. For a retry, an object with the right ETag is then proof enough. For a first attempt
-    // it is not: the upload may have been aborted, and another one with the same content completed.
-    let is_done = found.is_some() && !call.is_first();
-    if !is_done && call.client().outcome_of(&call.name(), operation).await?.is_none() {
-        call.first_outcome(&call.name(), error).await?;
-    }
-    Ok(found.map_or_else(|| v1::Object { etag, ..Default::default() }, |object| object.given))
+    let version = match (call.client().outcome_of(&call.name(), operation).await?, &found) {
+        (Some(written), _) => written.version_id.map(VersionId::from),
+        // The cluster forgets outcomes after some minutes. For a retry, an object with the right ETag is then proof enough. For a first
+        // attempt it is not: the upload may have been aborted, and another one with the same content completed.
+        (None, Some(found)) if !call.is_first() => Some(found.version_id()),
+        (None, _) => call.first_outcome(&call.name(), error).await?.version_id.map(VersionId::from),
+    };
+    Ok((found.map_or_else(|| v1::Object { etag, ..Default::default() }, |object| object.given), version))
 }
 
-fn result(gateway: &Gateway, call: &Call, given: &v1::Object) -> String {
+fn result(gateway: &Gateway, call: &Call, given: &v1::Object, version: Option<VersionId>) -> Response<Body> {
     let location = gateway.url(&call.parts, call.parts.uri.path());
-    Xml::document("CompleteMultipartUploadResult", true, |xml| {
+    let xml = Xml::document("CompleteMultipartUploadResult", true, |xml| {
         xml.text("Location", &location).text("Bucket", &call.bucket).text("Key", &call.key);
         xml.text("ETag", format!("\"{}\"", given.etag));
         if let Some((algorithm, checksum)) = checksum(given) {
             xml.text(algorithm.element(), checksum).text("ChecksumType", checksum_type(checksum));
         }
-    })
+    });
+    version::with_new_id(answer::document(xml), version)
 }
 
 /// Reads which parts the client wants, in the order of their numbers.

@@ -3,7 +3,7 @@
 //!
 //! # Layout
 //! - `begin`, `part`, `complete`, `abort`: what clients ask in turn; `list`: what is there; `whole`: parts that cannot be joined as they
-//!   are; `checksums`: that of the whole, from those of the parts; `conditions`: kept from the beginning to the completion
+//!   are; `checksums`: that of the whole, from those of the parts; `conditions`, `lock`: kept from the beginning to the completion
 //! - [`gossamer_client::parts`] knows how parts become an object
 //!
 //! # Invariants
@@ -22,6 +22,7 @@ mod checksums;
 pub(crate) mod complete;
 mod conditions;
 pub(crate) mod list;
+mod lock;
 pub(crate) mod part;
 pub(crate) mod whole;
 

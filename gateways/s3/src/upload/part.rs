@@ -10,13 +10,14 @@ use gossamer_proto::typed::digits;
 use gossamer_proto::v1;
 use hyper::{Response, StatusCode};
 
-use super::checksums;
+use super::{checksums, lock};
+use crate::answer::document;
 use crate::body::{BodySource, Content, ExpectedContent};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::object::conditions::of_write;
-use crate::object::copy::{result, source};
+use crate::object::copy::{Source, result, source, with_source_id};
 use crate::object::delete::remove;
 use crate::object::part::read_number;
 use crate::object::properties::{etag, own_acl, set_acl};
@@ -29,7 +30,8 @@ fn number(call: &Call) -> Result<u32, S3Error> {
 
 pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<Response<Body>, S3Error> {
     let number = number(call)?;
-    let (id, upload) = super::look_up(call).await?;
+    let (id, mut upload) = super::look_up(call).await?;
+    lock::take(&mut upload.given, &call.parts.headers)?;
     of_write(call.client(), &call.name(), &call.parts.headers, true).await?;
     let mut expected = ExpectedContent::read(&call.parts.headers)?;
     if let Some(algorithm) = checksums::algorithm(&upload.given) {
@@ -58,10 +60,11 @@ async fn remove_if_aborted(call: &Call, part: &str) -> Result<(), S3Error> {
     Ok(())
 }
 
-pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
+pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
     let number = number(call)?;
-    let (id, upload) = super::look_up(call).await?;
-    let object = source(gateway, call).await?;
+    let (id, mut upload) = super::look_up(call).await?;
+    lock::take(&mut upload.given, &call.parts.headers)?;
+    let Source { object, id: source_id, .. } = source(gateway, call).await?;
     let size = object.info.size;
     let range =
         call.parts.headers.get("x-amz-copy-source-range").map(|range| range.to_str().unwrap_or_default());
@@ -75,11 +78,12 @@ pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<String, S3Err
         set_acl(&mut given, false);
     }
     let (reader, room) = (gateway.reader(call, &object).await?, gateway.room().await?);
-    let source = StoredSource::new(reader, vec![object], &given, room).within(range);
+    let source = StoredSource::new(&reader, vec![object], &given, room).within(range);
     let name = internal::part(&call.name(), &id, number);
     let stored = call.client().put_object(&name, source, ObjectOptions::default()).await?;
     remove_if_aborted(call, &name).await?;
-    Ok(result("CopyPartResult", &etag("", stored.blake3.as_bytes()), &given, stored.modified_ms))
+    let result = result("CopyPartResult", &etag("", stored.blake3.as_bytes()), &given, stored.modified_ms);
+    Ok(with_source_id(document(result), source_id))
 }
 
 /// Parses the range of a copy, which has to lie within the object.

@@ -34,12 +34,11 @@ async fn public_and_private() {
 #[tokio::test]
 async fn missing_features() {
     let (_cluster, main) = Cluster::start().await;
-    for name in ["accelerate", "logging", "notification", "requestPayment", "versioning"] {
+    for name in ["accelerate", "logging", "notification", "requestPayment"] {
         let (off, put) = (main.read(&format!("photos?{name}")).await, format!("PUT /photos?{name}"));
         main.ask(&put).body(&off).gets(200).await;
         main.ask(&put).body(&off.replacen("\">", "\"><Status>Enabled</Status>", 1)).gets(501).await;
     }
-    main.ask("PUT /trips").with("x-amz-bucket-object-lock-enabled", "True").gets(501).await;
     assert_eq!(main.ask("GET /?bucket-region=us-east-1").gets(200).await.all("Name"), ["photos"]);
     assert!(main.ask("GET /?bucket-region=eu-west-1").gets(200).await.all("Name").is_empty());
     for line in ["GET /?max-buckets=a", "GET /?max-buckets=0", "GET /photos?encoding-type=base64"] {

@@ -39,7 +39,12 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// A cluster, and a program that owns everything. The object `photos/a` has the content `first`.
     pub(crate) async fn start() -> (Cluster, Program) {
-        Cluster::start_in(tempfile::tempdir().unwrap()).await
+        Cluster::start_with_day(gossamer_s3::DAY).await
+    }
+
+    /// The same, with this length of a day in lifecycle rules.
+    pub(crate) async fn start_with_day(day: Duration) -> (Cluster, Program) {
+        Cluster::start_in(tempfile::tempdir().unwrap(), day).await
     }
 
     /// The same, in a folder that looks as if the first release had used it.
@@ -48,10 +53,10 @@ impl Cluster {
         let node = dir.path().join("node");
         drop(Folder::open(&World::real(), &node).unwrap());
         std::fs::remove_file(node.join("program")).unwrap();
-        Cluster::start_in(dir).await
+        Cluster::start_in(dir, gossamer_s3::DAY).await
     }
 
-    async fn start_in(dir: TempDir) -> (Cluster, Program) {
+    async fn start_in(dir: TempDir, day: Duration) -> (Cluster, Program) {
         let (mut world, shutdown) = (World::real(), CancellationToken::new());
         // The other clusters in this process have their own.
         world.alerts = Default::default();
@@ -84,7 +89,7 @@ impl Cluster {
         let config = ClientConfig { trust, ..ClientConfig::new(world, queues) };
         let client = Client::new(config.clone()).unwrap();
         let (exposure, stop) = (tokio::sync::watch::Sender::default().subscribe(), shutdown.clone());
-        let server = gossamer_s3::Server::new(config, None, exposure, gossamer_s3::DAY).unwrap();
+        let server = gossamer_s3::Server::new(config, None, exposure, day).unwrap();
         tokio::spawn(async move { server.serve(s3, stop).await });
         client.configure_level(level::Wish::Now).await.unwrap();
         wait("the highest level", async || {

@@ -7,7 +7,7 @@ use crate::cluster::Cluster;
 use crate::program::{Request, sign_v2};
 
 /// A form with a file of three bytes, for `photos/up/a.png`. Its policy allows any value in the fields, apart from the `conditions`.
-fn form(request: Request, fields: &[(&str, &str)], conditions: &[Value]) -> Request {
+pub(crate) fn form(request: Request, fields: &[(&str, &str)], conditions: &[Value]) -> Request {
     let fields = [&[("key", "up/${filename}")], fields].concat();
     let any = fields.iter().map(|(name, _)| json!(["starts-with", format!("${name}"), ""]));
     let conditions: Vec<_> = any.chain([json!({ "bucket": "photos" })]).chain(conditions.to_vec()).collect();

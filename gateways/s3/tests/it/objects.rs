@@ -17,7 +17,10 @@ async fn refused_options() {
     for (line, name, value, status) in [
         (PUT, "x-amz-server-side-encryption", "AES256", 501),
         (PUT, "x-amz-server-side-encryption-customer-key", "1", 501),
-        (PUT, "x-amz-object-lock-mode", "COMPLIANCE", 501),
+        (PUT, "x-amz-object-lock-mode", "COMPLIANCE", 400),
+        (PUT, "x-amz-object-lock-legal-hold", "ON", 400),
+        (PUT, "x-amz-object-lock-invented", "ON", 501),
+        ("PUT /photos/a?tagging", "x-amz-object-lock-legal-hold", "ON", 501),
         (PUT, "x-amz-write-offset-bytes", "5", 501),
         (PUT, "x-amz-rename-source", "photos/b", 501),
         (PUT, "x-amz-meta-snowball-auto-extract", "true", 501),

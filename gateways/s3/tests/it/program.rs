@@ -68,6 +68,17 @@ impl Program {
         }
     }
 
+    /// Sets the status of versioning in the bucket `photos`.
+    pub(crate) fn versioning(self, status: &str) -> Request {
+        self.ask("PUT /photos?versioning")
+            .body(&format!("<VersioningConfiguration><Status>{status}</Status></VersioningConfiguration>"))
+    }
+
+    /// The ids of the versions and delete markers in a bucket.
+    pub(crate) async fn versions(self, bucket: &str) -> Vec<String> {
+        self.ask(&format!("GET /{bucket}?versions")).gets(200).await.all("VersionId")
+    }
+
     /// The content of an object.
     pub(crate) async fn read(self, name: &str) -> String {
         self.ask(&format!("GET /{name}")).gets(200).await.body
@@ -87,6 +98,10 @@ impl Request {
 
     pub(crate) fn body(self, body: &str) -> Self {
         Request { body: body.to_owned(), ..self }
+    }
+
+    pub(crate) fn version(self, id: &str) -> Self {
+        self.parameter("versionId", id)
     }
 
     /// Puts the signature into the URL.
@@ -169,6 +184,10 @@ impl Request {
 impl Answer {
     pub(crate) fn header(&self, name: &str) -> &str {
         self.head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).unwrap_or_default()
+    }
+
+    pub(crate) fn version(&self) -> String {
+        self.header("x-amz-version-id").to_owned()
     }
 
     /// The texts of all elements with this name.

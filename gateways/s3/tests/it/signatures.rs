@@ -35,6 +35,8 @@ async fn version_2() {
         ("PUT /a", "photos.localhost", 200),
         ("PUT /photos/a", "trips.localhost", 403),
         ("PUT /photos/a?x-amz-acl=public-read", "localhost", 403),
+        ("PUT /photos/a?retention", "localhost", 403),
+        ("PUT /photos/a?legal-hold", "localhost", 403),
     ] {
         let request = cluster.stranger().ask(line).with("host", host).with("x-amz-date", &date);
         request

@@ -4,11 +4,11 @@ use crate::cluster::Cluster;
 use crate::program::{Request, checksum};
 
 /// The id of the upload that this request begins.
-async fn begin(request: Request) -> String {
+pub(crate) async fn begin(request: Request) -> String {
     request.gets(200).await.all("UploadId").remove(0)
 }
 
-fn one_part(etag: &str, rest: &str) -> String {
+pub(crate) fn one_part(etag: &str, rest: &str) -> String {
     let part = format!("<Part><PartNumber>1</PartNumber><ETag>{etag}</ETag>{rest}</Part>");
     format!("<CompleteMultipartUpload>{part}</CompleteMultipartUpload>")
 }

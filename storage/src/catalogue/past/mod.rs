@@ -18,6 +18,7 @@ mod walk;
 
 use std::sync::{Arc, MutexGuard};
 
+use gossamer_records::history::{VersionId, bucket_of};
 use gossamer_records::rights::Rights;
 use gossamer_records::v1;
 
@@ -26,7 +27,7 @@ use super::access::Access;
 use super::apply::draft::Head;
 use super::client_keys::Missing;
 use super::freeze::Freeze;
-use super::rows::{bucket, snapshot};
+use super::rows::{bucket, noncurrent, snapshot};
 use crate::kv::backend::{BackendError, after, prefix_end};
 use crate::kv::transaction::Transaction;
 
@@ -107,6 +108,18 @@ impl Catalogue {
     pub fn bucket(&self, name: &str) -> Result<v1::BucketHistory, BackendError> {
         let _whole = self.whole()?;
         bucket::get(&Transaction::new(&*self.backend), name)
+    }
+
+    /// Returns the delete marker that is the latest S3 version of a name without a current record. Apply does not wait for this.
+    pub fn delete_marker(&self, name: &str) -> Result<Option<VersionId>, BackendError> {
+        let _whole = self.whole()?;
+        let txn = Transaction::new(&*self.backend);
+        // This is cheaper than the scan, which no Bloom filter can spare.
+        if bucket::get(&txn, bucket_of(name))?.versioning() == v1::Versioning::Off {
+            return Ok(None);
+        }
+        let newest = noncurrent::newest(&txn, name, u64::MAX, 1)?.pop();
+        Ok(newest.filter(|row| row.version.is_none()).map(|marker| marker.id()))
     }
 
     /// Returns up to `limit` buckets that have settings or history, beginning after the one named `last`.

@@ -66,7 +66,13 @@ fn change(
     let (may_override, mut allowed) = (lock::may_override(draft, context), Allowed::Freely);
     match amend.change.as_ref().ok_or(Applied::Invalid)? {
         Change::Tags(tags) => record.object = object::with_tags(&record.object, &tags.tags),
-        Change::Acl(acl) => record.object = object::with_acl(&record.object, acl),
+        Change::Acl(acl) => {
+            // `audit` and `key end` find what a key has published by the author of the record.
+            if acl == object::PUBLIC && !object::is_public(&record.object) {
+                record.by = draft.name_of(context.by);
+            }
+            record.object = object::with_acl(&record.object, acl);
+        }
         Change::LegalHold(is_on) => {
             let lock = record.lock.get_or_insert_default();
             if lock.legal_hold() && !is_on {
