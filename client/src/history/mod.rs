@@ -12,6 +12,7 @@
 //! # Layout
 //! - `view`: a client that reads the past; `snapshots`; `buckets`: what each bucket retains
 //! - `list`: deleted files and versions; `undo`: brings them back, or purges them
+//! - [`time`]: times as people type them
 //!
 //! # What it does not guarantee
 //! - Only a snapshot keeps a moment from expiring. A read of a moment that is no longer complete fails: [`AskError::is_gone`].
@@ -19,6 +20,7 @@
 mod buckets;
 mod list;
 mod snapshots;
+pub mod time;
 mod undo;
 mod view;
 

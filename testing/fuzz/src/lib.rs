@@ -8,7 +8,7 @@
 //! - [`mqtt`]: packets of MQTT clients; [`journal`], [`saved`]: what their broker has saved
 //! - [`relay`]: frames between MQTT relays
 //! - [`body`], [`document`], [`header`]: requests of S3 clients and browsers
-//! - [`exclude_list`]: files of `--exclude-from`
+//! - [`exclude_list`]: files of `--exclude-from`; [`time`]: what follows `--at`
 //! - [`fstab`]: what a machine reports about its mounts; [`certificate`]: files with certificates and keys
 //! - [`neighbour`]: ARP and neighbour discovery
 //! - `libfuzzer/`: one program for each target, which only cargo-fuzz builds; the script `run` runs them
@@ -53,13 +53,14 @@ pub mod runs;
 pub mod saved;
 pub mod snapshot;
 pub mod ticket;
+pub mod time;
 pub mod token;
 
 /// Name and function of a target.
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 28] = [
+pub const TARGETS: [FuzzTarget; 29] = [
     ("address", address::run),
     ("apply", apply::run),
     ("body", body::run),
@@ -87,6 +88,7 @@ pub const TARGETS: [FuzzTarget; 28] = [
     ("saved", saved::run),
     ("snapshot", snapshot::run),
     ("ticket", ticket::run),
+    ("time", time::run),
     ("token", token::run),
 ];
 
