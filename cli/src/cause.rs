@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gossamer_client::folders::common_folder;
 use gossamer_sync::Error;
 
 use crate::show::escape::escaped;
@@ -27,7 +28,7 @@ pub(crate) fn lines(failures: &[Error]) -> Vec<String> {
             None => causes.push(Cause { first: failure, more: 0, folder }),
             Some(cause) => {
                 cause.more += 1;
-                cause.folder = common(cause.folder, folder);
+                cause.folder = common_folder([cause.folder, folder]);
             }
         }
     }
@@ -49,13 +50,6 @@ impl Cause<'_> {
 fn folder(item: &Error) -> &str {
     let place = item.path.as_ref().or(item.name.as_ref()).map_or("", String::as_str);
     place.rfind('/').map_or("", |end| &place[..=end])
-}
-
-/// The innermost folder that contains both.
-fn common<'a>(one: &'a str, other: &str) -> &'a str {
-    let same = one.bytes().zip(other.bytes()).take_while(|(one, other)| one == other).count();
-    let end = one.bytes().take(same).rposition(|letter| letter == b'/');
-    end.map_or("", |end| &one[..=end])
 }
 
 #[cfg(test)]

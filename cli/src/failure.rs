@@ -5,7 +5,7 @@ use std::path::Path;
 
 use gossamer_client::folders::TakenError;
 use gossamer_client::topics::TopicsError;
-use gossamer_client::{AskError, Kind, ListError};
+use gossamer_client::{AskError, CopyError, GetError, Kind, ListError, StatError};
 use gossamer_machine::join::FoundingError;
 
 use crate::show::escape::escaped;
@@ -30,7 +30,7 @@ pub(crate) const NOT_FOUND: u8 = 3;
 pub(crate) const UNAVAILABLE: u8 = 5;
 /// A safety rule or the cluster refused it.
 pub(crate) const REFUSED: u8 = 6;
-/// The changes that were asked for are not known any more.
+/// The changes or the moment that were asked for are not known any more.
 pub(crate) const COMPACTED: u8 = 7;
 /// Ctrl-C.
 pub(crate) const INTERRUPTED: u8 = 130;
@@ -76,7 +76,8 @@ impl Failure {
     fn into_item(self) -> gossamer_sync::Error {
         let kinds = [Kind::Usage, Kind::NotFound, Kind::Condition, Kind::Unavailable, Kind::Refused];
         let kind = kinds.into_iter().find(|kind| kind.exit_code() == self.code);
-        gossamer_sync::Error::new(kind.unwrap_or(Kind::Failed), self.message)
+        let error = gossamer_sync::Error::new(kind.unwrap_or(Kind::Failed), self.message);
+        gossamer_sync::Error { is_gone: self.code == COMPACTED, ..error }
     }
 
     /// Prints the message to standard error.
@@ -90,7 +91,8 @@ impl Failure {
 impl From<&gossamer_sync::Error> for Failure {
     fn from(error: &gossamer_sync::Error) -> Self {
         let details = error.details.iter().map(|line| format!("  {line}"));
-        Failure::lines(error.kind.exit_code(), std::iter::once(error.message.clone()).chain(details))
+        let code = if error.is_gone { COMPACTED } else { error.kind.exit_code() };
+        Failure::lines(code, std::iter::once(error.message.clone()).chain(details))
     }
 }
 
@@ -112,17 +114,18 @@ impl From<gossamer_machine::Error> for Failure {
     }
 }
 
-impl From<AskError> for Failure {
-    fn from(error: AskError) -> Self {
-        Failure::client(error.kind(), &error)
-    }
+/// Converts the errors of operations that can read the past.
+macro_rules! from_reads {
+    ($($error:ty),+) => {$(
+        impl From<$error> for Failure {
+            fn from(error: $error) -> Self {
+                Failure::new(if error.is_gone() { COMPACTED } else { error.kind().exit_code() }, &error)
+            }
+        }
+    )+};
 }
 
-impl From<ListError> for Failure {
-    fn from(error: ListError) -> Self {
-        Failure::client(error.kind(), &error)
-    }
-}
+from_reads!(AskError, CopyError, GetError, ListError, StatError);
 
 impl From<TopicsError> for Failure {
     fn from(error: TopicsError) -> Self {

@@ -30,7 +30,7 @@ pub(crate) fn end(common: &Common, failures: &Failures, done: &str) -> Result<()
     if more > 0 {
         tell!("gossamer: and {more} more like these");
     }
-    let code = failures.kept().iter().find(|error| error.is_final()).map(|error| error.kind.exit_code());
+    let code = failures.kept().iter().find(|error| error.is_final()).map(|error| Failure::from(error).code);
     let count = if count == 1 { "1 failure".to_owned() } else { format!("{count} failures") };
     let left_out = match failures.left_out() {
         0 => String::new(),

@@ -4,6 +4,7 @@
 //! - [`args`]: the arguments
 //! - [`command`]: one file per command; clients use `gossamer-client`, servers `gossamer-machine`
 //! - [`copier`]: runs the plans of `gossamer-sync`, and prints what happens
+//! - [`undo_line`]: says how to undo a command; [`epilogue`]: what follows a command, however it ends
 //! - [`look_alike`]: names that look like a missing one
 //! - [`show`]: output for people and as JSON, with progress, sizes and times
 //! - [`failure`]: errors with their exit codes; [`failures`]: those of many files, which [`cause`] groups
@@ -13,7 +14,7 @@
 //!
 //! # Invariants
 //! - Standard output is for data, standard error for everything else.
-//! - Exit codes: 0 done, 1 failed, 2 usage, 3 not found, 4 condition, 5 no cluster or no quorum, 6 refused, 7 changes that
+//! - Exit codes: 0 done, 1 failed, 2 usage, 3 not found, 4 condition, 5 no cluster or no quorum, 6 refused, 7 changes or moments that
 //!   are not known any more, 130 Ctrl-C, 143 SIGTERM.
 //!
 //! # What it does not guarantee
@@ -23,6 +24,7 @@ mod args;
 mod cause;
 mod command;
 mod copier;
+mod epilogue;
 mod failure;
 mod failures;
 mod here;
@@ -32,6 +34,7 @@ mod question;
 mod runtime;
 mod saved_login;
 mod show;
+mod undo_line;
 mod unit;
 mod user_files;
 mod whereabouts;

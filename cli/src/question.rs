@@ -5,7 +5,7 @@ use std::io::{BufRead, IsTerminal, Read, Write};
 use gossamer_world::World;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-use crate::failure::{FAILED, Failure};
+use crate::failure::{FAILED, Failure, USAGE};
 use crate::show::escape::escaped;
 
 /// Longest line that is read as a secret.
@@ -23,6 +23,14 @@ pub(crate) async fn is_yes(question: &str) -> bool {
     // The end of input or an error counts as no.
     let _ = BufReader::new(tokio::io::stdin()).read_line(&mut answer).await;
     matches!(answer.trim().to_ascii_lowercase().as_str(), "y" | "yes")
+}
+
+/// Fails unless the user agrees to an action of a command that has `--yes`.
+pub(crate) async fn confirm(action: &str) -> Result<(), Failure> {
+    if !can_be_asked() {
+        return Err(Failure::new(USAGE, format!("without a terminal to ask on, add --yes to {action}")));
+    }
+    if is_yes(action).await { Ok(()) } else { Err(Failure::new(FAILED, "nothing was changed")) }
 }
 
 /// Asks on the terminal, without showing the answer. Without a terminal, reads the next line of standard input.

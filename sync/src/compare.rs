@@ -26,6 +26,8 @@ pub struct Plan {
     pub parts: Vec<PathBuf>,
     /// How many files are equal.
     pub unchanged: u64,
+    /// Whether a file of the target is overwritten.
+    pub overwrites: bool,
     /// Whether nothing may be deleted, because the listing of the source may be incomplete.
     pub keeps_all: bool,
     /// Why the deletions may not be intended.
@@ -69,7 +71,10 @@ impl Plan {
             match (one, other) {
                 (Some((one, _)), Some((other, _))) if is_same(&one, &other) => plan.leave(one),
                 (Some((one, true)), _) => plan.blocked.push(one),
-                (Some((one, _)), _) => plan.copy(one),
+                (Some((one, _)), other) => {
+                    plan.overwrites |= other.is_some() && !one.is_folder();
+                    plan.copy(one);
+                }
                 (None, Some((other, is_in_the_way))) if delete && !is_within(&other.path, &unknown) => {
                     let doomed = if is_in_the_way { &mut plan.clear } else { &mut plan.delete };
                     doomed.push(other);

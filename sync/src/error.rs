@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::path::Path;
 
 use gossamer_client::folders::TakenError;
-use gossamer_client::{Kind, ListError};
+use gossamer_client::{GetError, Kind, ListError, StatError};
 
 /// The failure of one of many items, or of all. Its texts contain names as they are, so they are not safe for a terminal.
 #[derive(Debug, thiserror::Error)]
@@ -12,6 +12,8 @@ use gossamer_client::{Kind, ListError};
 pub struct Error {
     /// What it means to a program.
     pub kind: Kind,
+    /// Whether a past state was read that is no longer complete.
+    pub is_gone: bool,
     /// What has failed, and why.
     pub message: String,
     /// The lines of a list that the message announces.
@@ -28,7 +30,7 @@ impl Error {
     /// A failure of any kind.
     pub fn new(kind: Kind, message: impl Display) -> Self {
         let (message, details, cause) = (message.to_string(), Box::default(), String::new());
-        Error { kind, message, details, name: None, path: None, cause }
+        Error { kind, is_gone: false, message, details, name: None, path: None, cause }
     }
 
     /// A failure whose cause, `why`, other items may share.
@@ -62,15 +64,27 @@ impl Error {
         self
     }
 
-    /// Whether the next item would fail in the same way, because there is no cluster or it refuses this client.
+    /// Whether the next item would fail in the same way, because there is no cluster, it refuses this client, or the moment is gone.
     pub fn is_final(&self) -> bool {
-        matches!(self.kind, Kind::Unavailable | Kind::Refused)
+        self.is_gone || matches!(self.kind, Kind::Unavailable | Kind::Refused)
     }
 }
 
 impl From<ListError> for Error {
     fn from(error: ListError) -> Self {
-        Error::new(error.kind(), &error)
+        Error { is_gone: error.is_gone(), ..Error::new(error.kind(), &error) }
+    }
+}
+
+impl From<GetError> for Error {
+    fn from(error: GetError) -> Self {
+        Error { is_gone: error.is_gone(), ..Error::new(error.kind(), &error) }
+    }
+}
+
+impl From<StatError> for Error {
+    fn from(error: StatError) -> Self {
+        Error { is_gone: error.is_gone(), ..Error::new(error.kind(), &error) }
     }
 }
 

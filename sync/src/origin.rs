@@ -30,12 +30,10 @@ impl Origin for Client {
         names: &[String],
         progress: &dyn Progress,
     ) -> Result<Vec<Option<(Info, Bytes)>>, Error> {
-        let found = Client::get_together(self, names, progress).await;
-        found.map_err(|error| Error::new(error.kind(), &error))
+        Ok(Client::get_together(self, names, progress).await?)
     }
 
     async fn get(&self, name: &str, sink: &mut FileSink, progress: &dyn Progress) -> Result<Got, Error> {
-        let got = Client::get(self, name, sink, progress).await;
-        got.map_err(|error| Error::new(error.kind(), &error))
+        Ok(Client::get(self, name, sink, progress).await?)
     }
 }

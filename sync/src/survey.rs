@@ -230,7 +230,7 @@ async fn may_read(client: &Client, name: String) -> Result<bool, Error> {
             Kind::Refused => Ok(false),
             // No file in the store has this name, or can have it.
             Kind::NotFound | Kind::Usage => Ok(true),
-            kind => Err(Error::new(kind, &error)),
+            _ => Err(error.into()),
         },
     }
 }

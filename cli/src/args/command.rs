@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use clap_complete::Shell;
 
+use super::history::{History, Past};
 use super::people::{Connect, Invite, SessionAction};
 use super::{
     Bench, Chat, Config, Cp, Dev, Discover, Doctor, Drip, Du, Find, Get, Hook, Key, Link, Ls, Mirror, Node,
@@ -65,6 +66,8 @@ pub(crate) enum Command {
         /// Files to write
         #[arg(value_name = "NAME", required = true)]
         names: Vec<String>,
+        #[command(flatten)]
+        past: Past,
     },
     /// List buckets, folders and files
     #[command(
@@ -103,7 +106,12 @@ pub(crate) enum Command {
         A folder goes into FOLDER/ under its own name; with a slash at the end (trips/2026/), only its contents do.\n\
         Each file is copied in one step, a folder file by file. Within the store, no data is transferred."
     )]
-    Cp(Cp),
+    Cp {
+        #[command(flatten)]
+        cp: Cp,
+        #[command(flatten)]
+        past: Past,
+    },
     /// Move or rename files within the store
     #[command(
         override_usage = "gossamer mv [OPTIONS] NAME NAME\n       gossamer mv [OPTIONS] NAME... FOLDER/",
@@ -116,9 +124,12 @@ pub(crate) enum Command {
     #[command(
         after_help = "Examples:\n  gossamer rm photo.jpg trips/2026/rome.jpg\n  gossamer rm -r trips/2026/      \
         (asks first)\n  gossamer rm -r --yes trips/2026/\n  gossamer rm -r --dry-run trips/2026/\n\n\
-        With -r, the files are counted first, and only those are removed: files written in the meantime are kept and reported."
+        With -r, the files are counted first, and only those are removed: files written in the meantime are kept and reported.\n\
+        `gossamer undo` brings them back for as long as `gossamer bucket` shows; `gossamer purge` drops them for good."
     )]
     Rm(Rm),
+    #[command(flatten)]
+    History(History),
     /// Let somebody without a key open a file or folder
     #[command(
         after_help = "Examples:\n  gossamer link docs/offer.pdf\n  gossamer link photos/rome/ --for 30d\n\n\

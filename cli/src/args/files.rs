@@ -7,6 +7,8 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::{OsStringValueParser, TypedValueParser};
 
+use super::{At, Past};
+
 #[derive(Args, Debug)]
 pub(crate) struct Put {
     /// Files to store, with -r also folders; `-` is standard input. The last of several is the name in the store or, with a slash
@@ -47,6 +49,8 @@ pub(crate) struct Get {
     pub(crate) to: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) tree: Tree,
+    #[command(flatten)]
+    pub(crate) past: Past,
 }
 
 /// How folders are treated.
@@ -89,10 +93,12 @@ pub(crate) struct Sync {
     #[arg(short, long)]
     pub(crate) yes: bool,
     /// Go on with what changes in the source, until Ctrl-C
-    #[arg(short, long, conflicts_with = "dry_run")]
+    #[arg(short, long, conflicts_with_all = ["dry_run", "at"])]
     pub(crate) watch: bool,
     #[command(flatten)]
     pub(crate) choice: Choice,
+    #[command(flatten)]
+    pub(crate) at: At,
 }
 
 #[derive(Args, Debug)]
@@ -119,6 +125,14 @@ pub(crate) struct Ls {
     /// Exact sizes, in bytes
     #[arg(long)]
     pub(crate) bytes: bool,
+    /// Deleted files that can be brought back: size, when, by whom, kept until
+    #[arg(long, conflicts_with_all = ["at", "versions"])]
+    pub(crate) deleted: bool,
+    /// Current and old versions: number, time, size, author, what retains it
+    #[arg(long, conflicts_with = "at")]
+    pub(crate) versions: bool,
+    #[command(flatten)]
+    pub(crate) at: At,
 }
 
 #[derive(Args, Debug)]
@@ -128,6 +142,8 @@ pub(crate) struct Du {
     /// Exact sizes, in bytes
     #[arg(long)]
     pub(crate) bytes: bool,
+    #[command(flatten)]
+    pub(crate) at: At,
 }
 
 #[derive(Args, Debug)]
@@ -135,8 +151,10 @@ pub(crate) struct Find {
     /// A glob; text without * ? [ matches anywhere in the name
     pub(crate) pattern: String,
     /// Search every cluster that this one knows
-    #[arg(long)]
+    #[arg(long, conflicts_with = "at")]
     pub(crate) global: bool,
+    #[command(flatten)]
+    pub(crate) at: At,
 }
 
 #[derive(Args, Debug)]
@@ -144,9 +162,12 @@ pub(crate) struct Stat {
     /// Files to show
     #[arg(value_name = "NAME", required = true)]
     pub(crate) names: Vec<String>,
+    #[command(flatten)]
+    pub(crate) past: Past,
 }
 
 #[derive(Args, Debug)]
+#[group(skip)]
 pub(crate) struct Cp {
     /// Files to copy or move, then the new name or, with a slash at the end, the target folder
     #[arg(value_name = "NAME", required = true, num_args = 2..)]

@@ -6,11 +6,13 @@ mod command;
 mod drip;
 mod files;
 mod given;
+mod history;
 pub(crate) mod number;
 mod people;
 pub(crate) mod secret;
 mod servers;
 mod subscriptions;
+pub(crate) mod time;
 mod topics;
 mod trust;
 
@@ -22,6 +24,8 @@ use clap::parser::ValueSource;
 use clap::{Args, CommandFactory, FromArgMatches, Parser};
 use gossamer_proto::address;
 
+use crate::epilogue::Epilogue;
+
 pub(crate) use cluster::{
     Bench, Config, ConfigAction, Discover, Doctor, Grants, Key, KeyAction, Login, Nodes, Ping, Recover,
     Status, Token, TokenAction,
@@ -29,6 +33,9 @@ pub(crate) use cluster::{
 pub(crate) use command::Command;
 pub(crate) use drip::{Drip, DripAccess, DripAction, DripAt, DripServe};
 pub(crate) use files::{Choice, Cp, Du, Find, Get, Link, Ls, Put, Rescue, Rm, Stat, Sync, Watch};
+pub(crate) use history::{
+    At, Bucket, History, Keep, Lock, Past, Purge, Since, SnapshotAction, Undo, Versioning, When,
+};
 pub(crate) use people::{Connect, Invite, SessionAction};
 pub(crate) use servers::{
     Certified, Dev, Node, NodeAction, Queue, QueueAction, RegistryArgs, RemoveNode, Tuning, Up,
@@ -42,7 +49,7 @@ pub(crate) use trust::{Trust, TrustAction};
 #[command(name = "gossamer", version, about, disable_help_subcommand = true, max_term_width = 80)]
 #[command(after_help = "Try it: `gossamer dev` in one terminal, `gossamer put FILE` in another.\n\
 Exit codes: 0 done, 1 failed, 2 usage, 3 not found, 4 condition not met, 5 no cluster or no quorum, \
-6 refused, 7 changes too old, 130 Ctrl-C, 143 SIGTERM.")]
+6 refused, 7 too long ago, 130 Ctrl-C, 143 SIGTERM.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) common: Common,
@@ -130,4 +137,8 @@ pub(crate) struct Common {
     /// Whether the command consists of a few small requests.
     #[arg(skip)]
     pub(crate) is_brief: bool,
+
+    /// What has to follow the command.
+    #[arg(skip)]
+    pub(crate) epilogue: Epilogue,
 }

@@ -91,6 +91,19 @@ pub(crate) fn duration(typed: &str) -> Result<Duration, String> {
     number.times(one.as_millis()).map(Duration::from_millis).ok_or_else(too_long)
 }
 
+/// Parses how long something is retained into milliseconds; `off` is 0. It needs a unit, or whoever means 30 days would get 30 seconds.
+pub(crate) fn retention_ms(typed: &str) -> Result<u64, String> {
+    let text = typed::plain(typed);
+    if text == "0" || text.eq_ignore_ascii_case("off") {
+        return Ok(0);
+    }
+    let time = duration(&text)?;
+    if !text.contains(char::is_alphabetic) {
+        return Err(format!("this needs a unit; write {text}d for days"));
+    }
+    u64::try_from(time.as_millis()).map_err(|_| "this is too long".to_owned())
+}
+
 /// Adds up the parts of a duration such as `1h 30min`. `humantime` parses only the parts, because it panics if their sum is just above the
 /// largest `Duration`.
 fn sum(text: &str) -> Result<Duration, DurationError> {
@@ -179,6 +192,7 @@ mod tests {
             random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
             let number = random >> (random >> 58);
             assert_eq!(size(&crate::show::size::typed(number)), Ok(number));
+            assert_eq!(retention_ms(&crate::show::size::retention(number)), Ok(number));
             let time = Duration::from_millis(number);
             assert_eq!(duration(&humantime::format_duration(time).to_string()), Ok(time));
         }

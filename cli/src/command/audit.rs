@@ -10,12 +10,14 @@ use gossamer_proto::v1::{
 use serde::Serialize;
 
 use super::key::shown;
-use super::{config, own_client};
+use super::{config, history, own_client};
 use crate::args::Common;
 use crate::failure::{Failure, REFUSED};
 use crate::show::{self, size, table, tell};
 
 const SETTING_CHANGED: &str = "setting changed";
+/// A change that only a later version knows.
+const UNKNOWN: (&str, String, String) = ("unknown to this version", String::new(), String::new());
 /// Number of public objects and buckets that are shown after the changes.
 const MAX_PUBLIC_ROWS: usize = 1000;
 
@@ -160,7 +162,9 @@ impl Row {
                 retire.node.to_string(),
                 if retire.stolen { "stolen" } else { "" }.to_owned(),
             ),
-            Some(Kind::SetSetting(set)) if set.value > 0 => (SETTING_CHANGED, set.key, set.value.to_string()),
+            Some(Kind::SetSetting(set)) if set.value > 0 || Setting::of_key(&set.key).is_ok() => {
+                (SETTING_CHANGED, set.key, set.value.to_string())
+            }
             Some(Kind::SetSetting(set)) => (SETTING_CHANGED, set.key, set.text),
             Some(Kind::ChangeToken(token)) => {
                 let leaked = token.leaked.then(|| "after a leak".to_owned());
@@ -184,8 +188,8 @@ impl Row {
             Some(Kind::Unsubscribe(end)) => {
                 ("hook or mirror ended", shown(&end.prefix).to_owned(), end.number.to_string())
             }
-            // A change that only a later version knows.
-            _ => ("unknown to this version", String::new(), String::new()),
+            Some(Kind::History(change)) => history::audit::row(change).unwrap_or(UNKNOWN),
+            _ => UNKNOWN,
         };
         Row {
             number: change.number,
@@ -247,6 +251,7 @@ mod tests {
             ("replace-after", 300_000, "5m"),
             ("scrub-rate", 20 << 20, "20MiB"),
             ("voters", 3, "3"),
+            ("keep", 0, "0"),
             ("of-a-later-version", 7, "7"),
         ] {
             let set = SetSetting { key: key.to_owned(), value, text: String::new() };

@@ -170,6 +170,8 @@ pub(super) fn on_page(info: SettingInfo) -> gossamer_web::Setting {
     let default = match text {
         Some(TextSetting::Chunks) => ENCRYPTED_CHUNKS.to_owned(),
         Some(TextSetting::Topics) => KEYS_FOR_TOPICS.to_owned(),
+        // In an upgraded cluster, undo is off until it is turned on.
+        None if number == Some(Setting::Keep) && !info.is_set => shown(Setting::Keep, info.value),
         _ => number.map_or_else(String::new, |setting| shown(setting, setting.default_value())),
     };
     let values = match (text, number) {
@@ -263,7 +265,8 @@ fn parsed(setting: Setting, value: &str) -> Result<u64, String> {
         }
         Setting::KeepRows => typed::plain(value).parse().map_err(|_| "not a whole number".to_owned()),
         Setting::ScrubRate => number::size(typed::bare(value).trim_end_matches("/s")),
-        Setting::ReplaceAfter | Setting::ScrubEvery | Setting::Keep | Setting::ComplianceMax => {
+        Setting::Keep | Setting::ComplianceMax => number::retention_ms(value),
+        Setting::ReplaceAfter | Setting::ScrubEvery => {
             u64::try_from(number::duration(value)?.as_millis()).map_err(|_| "this is too long".to_owned())
         }
     }
@@ -275,7 +278,8 @@ pub(super) fn shown(setting: Setting, value: u64) -> String {
         Setting::Voters | Setting::KeepRows => value.to_string(),
         // Without a space, so that it can be typed as it is shown.
         Setting::ScrubRate => size::typed(value),
-        Setting::ReplaceAfter | Setting::ScrubEvery | Setting::Keep | Setting::ComplianceMax => {
+        Setting::Keep | Setting::ComplianceMax => size::retention(value),
+        Setting::ReplaceAfter | Setting::ScrubEvery => {
             humantime::format_duration(Duration::from_millis(value)).to_string().replace(' ', "")
         }
     }

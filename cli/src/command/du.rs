@@ -5,6 +5,7 @@ use gossamer_client::json::NameKind;
 use gossamer_client::{Client, Listing};
 use serde::Serialize;
 
+use super::history::view;
 use super::{client, prefix};
 use crate::args::{Common, Du};
 use crate::failure::Failure;
@@ -25,7 +26,7 @@ struct Line<'a> {
 
 pub(super) async fn run(common: &Common, du: Du) -> Result<(), Failure> {
     let prefix = prefix::complete(du.prefix.as_deref())?;
-    let client = client(common).await?;
+    let (client, prefix) = view::of_prefix(common, client(common).await?, &du.at, &prefix).await?;
     let prefix = client.enter_folder(prefix).await?;
     let mut lines = Lines { out: Output::new(), json: common.json, bytes: du.bytes };
     match sum_up(&client, &prefix, &mut lines).await? {

@@ -8,6 +8,7 @@ use gossamer_proto::name;
 use gossamer_sync::Pattern;
 
 use super::clusters::reach;
+use super::history::view;
 use super::{File, other_clusters, own_client};
 use crate::args::{Common, Find};
 use crate::failure::{FAILED, Failure, NOT_FOUND, USAGE};
@@ -19,7 +20,8 @@ const WILDCARDS: [char; 3] = ['*', '?', '['];
 
 pub(super) async fn run(common: &Common, find: Find) -> Result<(), Failure> {
     let wanted = NameFilter::new(&find.pattern)?;
-    let own = own_client(common).await?;
+    let (own, prefix) =
+        view::of_prefix(common, own_client(common).await?, &find.at, wanted.beginning()).await?;
     let (mut found, mut silent) = (false, Vec::new());
     let seen = skeleton(&find.pattern);
     let mut near = NearMiss { filter: NameFilter::new(&seen).ok(), name: None };
@@ -31,7 +33,7 @@ pub(super) async fn run(common: &Common, find: Find) -> Result<(), Failure> {
         for (cluster, reached) in known.clusters.iter().zip(reached) {
             let place = Some(cluster.name.as_str()).filter(|_| !known.is_own(cluster));
             let looked = match reached {
-                Ok(client) => one(common, &client, &wanted, &mut near, place).await,
+                Ok(client) => one(common, Leaves::new(&client, &prefix), &wanted, &mut near, place).await,
                 Err(why) => Err(Failure::new(FAILED, why)),
             };
             match looked {
@@ -42,7 +44,7 @@ pub(super) async fn run(common: &Common, find: Find) -> Result<(), Failure> {
             }
         }
     } else {
-        found = one(common, &own, &wanted, &mut near, None).await?;
+        found = one(common, Leaves::new(&own, &prefix), &wanted, &mut near, None).await?;
     }
     match (found, silent.is_empty()) {
         (_, false) => {
@@ -84,12 +86,11 @@ async fn answering(
 /// another.
 async fn one(
     common: &Common,
-    client: &Client,
+    mut leaves: Leaves,
     wanted: &NameFilter<'_>,
     near: &mut NearMiss<'_>,
     place: Option<&str>,
 ) -> Result<bool, Failure> {
-    let mut leaves = Leaves::new(client, wanted.beginning());
     let (mut out, mut found) = (Output::new(), false);
     while let Some(mut info) = leaves.next().await? {
         if wanted.fits(&info.name) {

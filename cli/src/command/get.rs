@@ -12,8 +12,9 @@ use gossamer_sync::{Direction, Entry, Options, Pair, Plan, fit, names, survey};
 use gossamer_world::World;
 use serde::Serialize;
 
+use super::history::view;
 use super::{File, client, full_entry, full_name, put};
-use crate::args::{Common, Get};
+use crate::args::{Common, Get, Past};
 use crate::copier::{Copier, plan_to_here, say};
 use crate::failure::{FAILED, Failure, NOT_FOUND, USAGE, combine};
 use crate::here;
@@ -72,7 +73,8 @@ async fn one(common: &Common, name: &str, to: Option<PathBuf>, get: &Get) -> Res
         ));
     }
     let name = full_name(name)?;
-    let client = client(common).await?;
+    let client =
+        view::of_names(common, client(common).await?, &get.past, std::slice::from_ref(&name)).await?;
     let is_output = to.as_deref().is_some_and(|to| to == Path::new("-") || to == Path::new("/dev/stdout"));
     if is_output && !get.tree.choice.dry_run {
         return to_standard_output(&client, &name, common).await.map(drop);
@@ -87,12 +89,10 @@ async fn one(common: &Common, name: &str, to: Option<PathBuf>, get: &Get) -> Res
         return Err(fit::no_place(&name, &path, &why).into());
     }
     if get.tree.choice.dry_run {
-        return client.stat(&name).await.map_err(|error| Failure::client(error.kind(), &error)).and_then(
-            |_| {
-                let path = path.display().to_string();
-                if common.json { say(common, "get", &path) } else { show::line(&path) }
-            },
-        );
+        return client.stat(&name).await.map_err(Failure::from).and_then(|_| {
+            let path = path.display().to_string();
+            if common.json { say(common, "get", &path) } else { show::line(&path) }
+        });
     }
     let mut sink = match FileSink::new(&World::real(), &behind_link(&path)) {
         Ok(sink) => sink,
@@ -106,10 +106,8 @@ async fn one(common: &Common, name: &str, to: Option<PathBuf>, get: &Get) -> Res
     drop(bar);
     match got {
         Ok(got) => show_fetched(common, &path, &got),
-        Err(error) if error.kind() == Kind::NotFound => {
-            Err(or_folder(&client, &name, Failure::client(error.kind(), &error)).await)
-        }
-        Err(error) => Err(Failure::client(error.kind(), &error)),
+        Err(error) if error.kind() == Kind::NotFound => Err(or_folder(&client, &name, error.into()).await),
+        Err(error) => Err(error.into()),
     }
 }
 
@@ -163,7 +161,7 @@ async fn many(common: &Common, names: &[String], to: Option<PathBuf>, get: &Get)
             "only one file can go to standard output; `gossamer cat NAME...` prints several",
         ));
     }
-    let client = client(common).await?;
+    let client = view::of_names(common, client(common).await?, &get.past, names).await?;
     let _looking = Bar::looking(common.quiet);
     let (client, options, to) = (&client, &copier.options, to.as_deref());
     let planned = names.iter().map(|given| planned(client, given, to, options, get.tree.recursive));
@@ -232,7 +230,7 @@ async fn planned(
             };
             folder(client, here, format!("{name}/"), options).await
         }
-        Err(error) => Err(look_alike::explain(client, &name, Failure::client(error.kind(), &error)).await),
+        Err(error) => Err(look_alike::explain(client, &name, error.into()).await),
     }
 }
 
@@ -291,9 +289,9 @@ fn printed(given: &str) -> Result<String, Failure> {
     Ok(name)
 }
 
-pub(super) async fn cat(common: &Common, names: Vec<String>) -> Result<(), Failure> {
+pub(super) async fn cat(common: &Common, names: Vec<String>, past: &Past) -> Result<(), Failure> {
     let names = names.iter().map(|given| printed(given)).collect::<Result<Vec<_>, _>>()?;
-    let client = client(common).await?;
+    let client = view::of_names(common, client(common).await?, past, &names).await?;
     let mut failures = Vec::new();
     for name in names {
         match to_standard_output(&client, &name, common).await {
@@ -324,7 +322,7 @@ async fn to_standard_output(client: &Client, name: &str, common: &Common) -> Res
             let what = format!("{name} was not read completely: standard output: {error}");
             Failure::new(FAILED, what)
         }
-        error => Failure::client(error.kind(), &error),
+        error => error.into(),
     })
 }
 

@@ -5,6 +5,7 @@ use gossamer_client::folders::{Entries, Entry, Leaves};
 use gossamer_client::json::NameKind;
 use gossamer_client::{Client, Info};
 
+use super::history::{self, view};
 use super::{File, client, prefix};
 use crate::args::{Common, Ls};
 use crate::failure::Failure;
@@ -17,6 +18,10 @@ const TIME_WIDTH: usize = 20;
 pub(super) async fn run(common: &Common, ls: Ls) -> Result<(), Failure> {
     let prefix = prefix::complete(ls.prefix.as_deref())?;
     let client = client(common).await?;
+    if ls.deleted || ls.versions {
+        return history::ls::run(common, &client, &ls, &prefix).await;
+    }
+    let (client, prefix) = view::of_prefix(common, client, &ls.at, &prefix).await?;
     let prefix = client.enter_folder(prefix).await?;
     let mut lines = Lines { out: Output::new(), json: common.json, bytes: ls.bytes };
     let found = match ls.recursive {

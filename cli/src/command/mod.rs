@@ -18,6 +18,7 @@ mod du;
 mod exposure;
 mod find;
 mod get;
+mod history;
 mod hook;
 mod invite;
 mod key;
@@ -77,7 +78,7 @@ use tokio::runtime::Builder;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-use crate::args::{Arguments, Command, Common, Drip, DripAction, Node, NodeAction};
+use crate::args::{Arguments, Command, Common, Drip, DripAction, History, Node, NodeAction};
 use crate::failure::{FAILED, Failure, INTERRUPTED, REFUSED, TERMINATED, USAGE};
 use crate::show::progress::WaitReporter;
 use crate::{args, show, whereabouts};
@@ -116,21 +117,22 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
         Command::Relay(relay) => Box::pin(relay::serve(&common, relay)).await,
         command => {
             let interrupted = interrupted(&command);
-            let is_brief = common.is_brief;
+            let (is_brief, epilogue) = (common.is_brief, common.epilogue.clone());
             let mut client = Box::pin(run_client(common, command));
             // A brief command begins by reading its file on this thread. If that hangs, a signal that is not yet caught ends the process.
             if is_brief && let Some(ended) = client.as_mut().now_or_never() {
                 return ended;
             }
             let terminated = terminated(is_brief)?;
-            tokio::select! {
+            let ended = tokio::select! {
                 () = terminated.cancelled() => Err(Failure::new(TERMINATED, interrupted)),
                 ended = client => ended,
                 pressed = tokio::signal::ctrl_c() => Err(match pressed {
                     Ok(()) => Failure::new(INTERRUPTED, interrupted),
                     Err(error) => Failure::new(FAILED, format!("Ctrl-C cannot be watched: {error}")),
                 }),
-            }
+            };
+            Box::pin(epilogue.run(ended)).await
         }
     }
 }
@@ -207,8 +209,11 @@ fn interrupted(command: &Command) -> &'static str {
         Command::Get(_) => {
             "interrupted; run the same command again to resume (the beginning of a large file is kept in a hidden .part file)"
         }
-        Command::Cp(_) | Command::Mv(_) => {
+        Command::Cp { .. } | Command::Mv(_) | Command::History(History::Purge(_)) => {
             "interrupted; what was in progress may still finish; run the same command again for the rest"
+        }
+        Command::History(History::Undo(_)) => {
+            "interrupted; files may still be brought back, see `gossamer ls --versions`"
         }
         Command::Bench(_) => "interrupted; `gossamer rm -r bench/` removes what was stored",
         Command::Rm(_) => "interrupted; the files may still be removed, see `gossamer ls`",
@@ -231,15 +236,16 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
     match command {
         Command::Put(put) => put::run(common, put).await,
         Command::Get(get) => get::run(common, get).await,
-        Command::Cat { names } => get::cat(common, names).await,
+        Command::Cat { names, past } => get::cat(common, names, &past).await,
         Command::Sync(sync) => sync::run(common, sync).await,
         Command::Ls(ls) => ls::run(common, ls).await,
         Command::Du(du) => du::run(common, du).await,
         Command::Find(find) => find::run(common, find).await,
-        Command::Stat(stat) => stat::run(common, stat.names).await,
-        Command::Cp(cp) => cp::run(common, cp, false).await,
-        Command::Mv(mv) => cp::run(common, mv, true).await,
+        Command::Stat(stat) => stat::run(common, stat).await,
+        Command::Cp { cp, past } => cp::run(common, cp, cp::Mode::Copy(past)).await,
+        Command::Mv(mv) => cp::run(common, mv, cp::Mode::Move).await,
         Command::Rm(rm) => rm::run(common, rm).await,
+        Command::History(command) => Box::pin(history::run(common, command)).await,
         Command::Link(link) => link::run(common, link).await,
         Command::Watch(watch) => watch::run(common, watch).await,
         Command::Hook(hook) => hook::run(common, hook.action).await,

@@ -12,7 +12,7 @@ use gossamer_proto::token;
 use gossamer_world::World;
 
 use super::{own_client, put};
-use crate::args::{Command, Common};
+use crate::args::{Command, Common, History};
 use crate::failure::{Failure, NOT_FOUND, REFUSED, USAGE};
 use crate::show::progress::WaitReporter;
 
@@ -29,9 +29,11 @@ pub(super) fn split(given: &str) -> Option<(&str, &str)> {
 pub(super) async fn address(common: &mut Common, command: &mut Command) -> Result<(), Failure> {
     let is_new = matches!(command, Command::Put(_));
     let names: Vec<&mut String> = match command {
-        Command::Cat { names } => names.iter_mut().collect(),
+        Command::Cat { names, .. } => names.iter_mut().collect(),
         Command::Stat(stat) => stat.names.iter_mut().collect(),
         Command::Rm(rm) => rm.names.iter_mut().collect(),
+        Command::History(History::Undo(undo)) => undo.names.iter_mut().collect(),
+        Command::History(History::Purge(purge)) => purge.names.iter_mut().collect(),
         Command::Ls(ls) => ls.prefix.iter_mut().collect(),
         Command::Du(du) => du.prefix.iter_mut().collect(),
         Command::Watch(watch) => watch.prefix.iter_mut().collect(),

@@ -1,4 +1,4 @@
-//! The prefix that `ls` and `du` take.
+//! The prefix that `ls` and `du` take, and how prefixes are named in messages.
 
 use gossamer_client::Client;
 use gossamer_proto::name::{self, DEFAULT_BUCKET};
@@ -22,9 +22,19 @@ pub(super) fn complete(given: Option<&str>) -> Result<String, Failure> {
     Ok(prefix)
 }
 
+/// Names the first of several files or folders, as in `trips/ and 2 more`.
+pub(super) fn first_of(names: &[impl AsRef<str>]) -> String {
+    let first = super::key::shown(names.first().map_or("", AsRef::as_ref));
+    if names.len() > 1 { format!("{first} and {} more", names.len() - 1) } else { first.to_owned() }
+}
+
 /// Says on standard error that no name begins with the prefix, and what may have been meant.
 pub(super) async fn say_nothing(common: &Common, client: &Client, prefix: &str) -> Result<(), Failure> {
     if common.quiet {
+        return Ok(());
+    }
+    if prefix.is_empty() && client.reads_past() {
+        tell!("gossamer: there were no files");
         return Ok(());
     }
     if prefix.is_empty() {

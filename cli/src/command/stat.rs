@@ -1,12 +1,15 @@
 //! `gossamer stat NAME…`: what is known of a file or folder, and which nodes hold it.
 
 use gossamer_client::folders::{as_folder, is_bucket};
+use gossamer_client::history::VersionId;
 use gossamer_client::{Client, DescribeError, Holder, Holding, Info, Kind};
 use gossamer_proto::typed::for_shell;
 use serde::Serialize;
 
+use super::history::lock::ShownLock;
+use super::history::view;
 use super::{File, client, full_entry};
-use crate::args::Common;
+use crate::args::{Common, Stat};
 use crate::failure::{Failure, NOT_FOUND, USAGE};
 use crate::failures::one_by_one;
 use crate::look_alike;
@@ -22,6 +25,10 @@ struct StatJson<'a> {
     /// Whether everybody may read it through S3. None: this key may not know.
     #[serde(skip_serializing_if = "is_private")]
     public: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    version_id: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lock: Option<&'a ShownLock>,
     /// Nodes that hold all of the file.
     nodes: Vec<u64>,
     /// The other members, and why it is not certain that they hold all of it.
@@ -38,20 +45,19 @@ struct OtherNode {
     holds: &'static str,
 }
 
-pub(super) async fn run(common: &Common, names: Vec<String>) -> Result<(), Failure> {
+pub(super) async fn run(common: &Common, stat: Stat) -> Result<(), Failure> {
     // All names are checked before the cluster is asked.
-    let entries = names.iter().map(|given| complete(given)).collect::<Result<Vec<_>, _>>()?;
-    let client = client(common).await?;
+    let entries = stat.names.iter().map(|given| complete(given)).collect::<Result<Vec<_>, _>>()?;
+    let client = view::of_names(common, client(common).await?, &stat.past, &entries).await?;
     let look = async |entry: &str| look(&client, entry).await;
-    one_by_one(common, &entries, look, |entry, FileDetails { info, by, public, holders }| {
+    one_by_one(common, &entries, look, |entry, details| {
         if common.json {
-            return show::json(&to_json(&info, by.as_deref(), public, &holders));
+            return show::json(&to_json(&details));
         }
         if entry != entries[0] {
             show::line("")?;
         }
-        let rows =
-            rows(&info, by, public, &holders).into_iter().map(|(key, value)| vec![key.to_owned(), value]);
+        let rows = rows(&details).into_iter().map(|(key, value)| vec![key.to_owned(), value]);
         table::lines(&rows.collect::<Vec<_>>(), &[]).iter().try_for_each(|line| show::line(line))
     })
     .await
@@ -74,6 +80,9 @@ struct FileDetails {
     /// The key that wrote it.
     by: Option<String>,
     public: Option<bool>,
+    /// Its S3 version id, unless that is null.
+    version_id: Option<String>,
+    lock: Option<ShownLock>,
     holders: Vec<Holder>,
 }
 
@@ -89,39 +98,35 @@ async fn look(client: &Client, entry: &str) -> Result<FileDetails, Failure> {
                 );
                 return Err(Failure::new(NOT_FOUND, what));
             }
-            return Err(look_alike::explain(client, entry, Failure::client(error.kind(), &error)).await);
+            return Err(look_alike::explain(client, entry, error.into()).await);
         }
     };
-    let public = client.is_public(&object).await.map_err(|error| Failure::client(error.kind(), &error))?;
+    let public = client.at_present().is_public(&object).await?;
+    let version_id = if let VersionId::Index(id) = object.version_id() { Some(id.to_string()) } else { None };
+    let lock = object.lock().and_then(ShownLock::of);
     let (by, info) = (object.by().map(str::to_owned), object.info);
     let unknown = |error: DescribeError| Failure::of(format!("stat {entry}"), error.kind(), &error);
     let holders = client.holders(&info).await.map_err(unknown)?;
-    Ok(FileDetails { info, by, public, holders })
+    Ok(FileDetails { info, by, public, version_id, lock, holders })
 }
 
-fn to_json<'a>(
-    info: &'a Info,
-    by: Option<&'a str>,
-    public: Option<bool>,
-    holders: &[Holder],
-) -> StatJson<'a> {
+fn to_json(FileDetails { info, by, public, version_id, lock, holders }: &FileDetails) -> StatJson<'_> {
     let others = holders
         .iter()
         .filter_map(|holder| word(holder.holding).map(|(holds, _)| OtherNode { id: holder.node, holds }));
     StatJson {
         file: File::from(info),
-        by,
-        public,
+        by: by.as_deref(),
+        public: *public,
+        version_id: version_id.as_deref(),
+        lock: lock.as_ref(),
         nodes: of(holders, Holding::Whole),
         other_nodes: others.collect(),
     }
 }
 
 fn rows(
-    info: &Info,
-    by: Option<String>,
-    public: Option<bool>,
-    holders: &[Holder],
+    FileDetails { info, by, public, version_id, lock, holders }: &FileDetails,
 ) -> Vec<(&'static str, String)> {
     let mut rows = vec![("name", info.name.clone())];
     if info.is_folder() {
@@ -143,8 +148,10 @@ fn rows(
         }
         None => rows.push(("modified", size::time(info.modified_ms))),
     }
-    rows.extend(by.map(|key| ("by", format!("the key {key}"))));
-    if public == Some(true) {
+    rows.extend(by.as_ref().map(|key| ("by", format!("the key {key}"))));
+    rows.extend(version_id.clone().map(|id| ("S3 version", id)));
+    rows.extend(lock.as_ref().map(|lock| ("lock", lock.text())));
+    if *public == Some(true) {
         rows.push(("public", "yes: everybody can read it through S3, without a key".to_owned()));
     }
     rows.push(("nodes", list(&of(holders, Holding::Whole), holders.len())));

@@ -1,9 +1,12 @@
 //! Sizes and times for people.
 
+use std::time::Duration;
+
 use gossamer_client::Modified;
 use gossamer_client::folders::Sum;
 pub(crate) use gossamer_client::json::{modified, time};
 use gossamer_proto::date;
+use gossamer_proto::history::{DAY_MS, YEAR_MS};
 pub(crate) use gossamer_proto::size::bytes;
 use indicatif::HumanCount;
 
@@ -14,6 +17,16 @@ pub(crate) fn typed(count: u64) -> String {
         "0B".to_owned()
     } else {
         format!("{}{}", count >> (10 * power), ["B", "KiB", "MiB", "GiB", "TiB"][power])
+    }
+}
+
+/// How long something is retained, as it can be typed: `0`, `12h`, `3d`, `10y`.
+pub(crate) fn retention(ms: u64) -> String {
+    match ms {
+        0 => "0".to_owned(),
+        ms if ms % YEAR_MS == 0 => format!("{}y", ms / YEAR_MS),
+        ms if ms % DAY_MS == 0 => format!("{}d", ms / DAY_MS),
+        ms => humantime::format_duration(Duration::from_millis(ms)).to_string().replace(' ', ""),
     }
 }
 

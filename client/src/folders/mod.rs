@@ -18,5 +18,5 @@ pub use beside::Beside;
 pub use entries::{Entries, Entry};
 pub use free::TakenError;
 pub use leaves::Leaves;
-pub use name::{ancestors, as_folder, is_bucket, last_part, last_within};
+pub use name::{ancestors, as_folder, common_folder, is_bucket, last_part, last_within};
 pub use sum::{Sum, Sums};

@@ -9,6 +9,15 @@ pub fn last_part(name: &str) -> &str {
     name.rsplit('/').next().unwrap_or(name)
 }
 
+/// The innermost folder that is or contains each of the names; empty if there is none.
+pub fn common_folder<'a>(names: impl IntoIterator<Item = &'a str>) -> &'a str {
+    let common = |one: &'a str, other: &str| {
+        let same = one.bytes().zip(other.bytes()).take_while(|(one, other)| one == other).count();
+        one.bytes().take(same).rposition(|letter| letter == b'/').map_or("", |end| &one[..=end])
+    };
+    names.into_iter().map(|name| &name[..own_part(name)]).reduce(common).unwrap_or_default()
+}
+
 /// The length of the folder part of a prefix. In a full name, the name of the folder's entry begins there.
 pub(super) fn own_part(prefix: &str) -> usize {
     prefix.rfind('/').map_or(0, |slash| slash + 1)

@@ -19,6 +19,13 @@ pub struct Bucket {
     pub index: u64,
 }
 
+impl Bucket {
+    /// Whether undo or S3 versioning retains what is deleted or replaced.
+    pub fn can_undo(&self) -> bool {
+        self.keep_ms > 0 || self.history.versioning() == v1::Versioning::Enabled
+    }
+}
+
 impl Client {
     /// Returns what a bucket retains, whether or not it has files.
     pub async fn bucket_history(&self, bucket: &str) -> Result<Bucket, AskError> {

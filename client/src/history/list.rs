@@ -1,10 +1,17 @@
 //! Lists deleted files and versions.
 
 use futures_util::{Stream, TryStreamExt, stream};
+use gossamer_proto::name;
 use gossamer_proto::v1::{self, outcome, read_history};
 
-use super::{ListHistory, ListedVersion, VersionId};
+use super::{HistorySelection, ListHistory, ListedVersion, VersionId};
 use crate::{AskError, Client};
+
+/// Returns the request for the records of a file, of a folder, or with `""` of everything.
+pub fn of(scope: &str, selection: HistorySelection) -> ListHistory {
+    let is_exact = !scope.is_empty() && !name::is_folder(scope);
+    ListHistory { selection: selection.into(), prefix: scope.to_owned(), is_exact, ..Default::default() }
+}
 
 impl Client {
     /// Returns one page. It may be empty although there is a next one.

@@ -12,12 +12,13 @@
 //! # Layout
 //! - `view`: a client that reads the past; `snapshots`; `buckets`: what each bucket retains
 //! - `list`: deleted files and versions; `undo`: brings them back, or purges them
-//! - [`time`]: times as people type them
+//! - [`time`]: times as people type them; `gone`: errors about moments that have expired
 //!
 //! # What it does not guarantee
 //! - Only a snapshot keeps a moment from expiring. A read of a moment that is no longer complete fails: [`AskError::is_gone`].
 
 mod buckets;
+mod gone;
 mod list;
 mod snapshots;
 pub mod time;
@@ -32,6 +33,7 @@ pub use gossamer_proto::history::VersionId;
 pub use gossamer_proto::v1::{
     FolderSnapshot, HistoryRefusal, HistorySelection, ListHistory, ListedVersion, Moment, SetBucket, Usage,
 };
+pub use list::of;
 pub use snapshots::TemporarySnapshot;
 pub use undo::{Purged, Undone};
 

@@ -6,7 +6,7 @@ use gossamer_proto::history::TEMPORARY_SNAPSHOT_MS;
 use gossamer_proto::v1::{self, history_change::Kind, outcome, read_history};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{FolderSnapshot, Moment};
+use super::{FolderSnapshot, Moment, time};
 use crate::{AskError, Client};
 
 /// Several renewals may fail before a temporary snapshot expires.
@@ -43,11 +43,14 @@ impl Client {
         lifetime: Option<Duration>,
     ) -> Result<Moment, AskError> {
         let doing = format!("take the snapshot {name:?}");
-        if name.is_empty() {
-            return Err(AskError::Failure {
-                doing,
-                failure: v1::Failure::new(v1::Code::Invalid, "the name is empty"),
-            });
+        if name.is_empty() || time::looks_like_time(name) {
+            let why = match name {
+                "" => "the name is empty",
+                _ => {
+                    "this name would be read as a time or a log index; put a word before it, as in daily-2026-12-24"
+                }
+            };
+            return Err(AskError::Failure { doing, failure: v1::Failure::new(v1::Code::Invalid, why) });
         }
         let for_ms =
             lifetime.map_or(0, |lifetime| u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX).max(1));

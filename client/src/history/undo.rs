@@ -1,6 +1,7 @@
 //! Brings old records back, or purges them. Undo copies records, so no content moves, nothing is deleted, and it can be undone.
 
 use futures_util::{Stream, TryStreamExt};
+use gossamer_proto::name;
 use gossamer_proto::v1::{self, history_change};
 
 use super::{ListHistory, ListedVersion, Usage};
@@ -37,7 +38,12 @@ impl Client {
         version: u64,
         condition: Option<Condition>,
     ) -> Result<u64, CopyError> {
-        self.at_version(version).copy(name, name, condition).await
+        if !self.has_history() {
+            // This looks the version up first, and so learns the level.
+            return self.at_version(version).copy(name, name, condition).await;
+        }
+        let name = name::complete_entry(name)?;
+        self.copy_record(name.clone(), Some(version), name, condition, false).await
     }
 
     /// Brings back each of the deleted or changed files that `list` selects, in constant memory. After an interruption, the same call does

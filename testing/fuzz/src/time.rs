@@ -6,7 +6,8 @@ const NOW_MS: u64 = 1_798_556_400_000;
 
 /// The input is what follows `--at`.
 pub fn run(bytes: &[u8]) {
-    let (text, zone) = (String::from_utf8_lossy(bytes), TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap());
+    let (text, zone) =
+        (String::from_utf8_lossy(bytes), TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap());
     let time = read(&text, NOW_MS, &zone);
     assert_eq!(looks_like_time(&text), time != Err(TimeError::NoTime));
     if let Ok(unix_ms) = time {

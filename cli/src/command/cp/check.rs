@@ -12,8 +12,10 @@ use crate::failure::{FAILED, Failure, USAGE};
 
 /// Checks all items and returns how much there is to copy. `there`: the target cluster, if it is another one.
 pub(super) async fn check(client: &Client, there: Option<&Client>, items: &[Item]) -> Result<Sum, Failure> {
-    apart(items, there.is_some())?;
-    let (from, client) = (client, there.unwrap_or(client));
+    // No copy changes a source that is in another cluster or in the past.
+    let is_elsewhere = there.is_some() || client.reads_past();
+    apart(items, is_elsewhere)?;
+    let (from, client) = (client, &there.unwrap_or(client).at_present());
     let folders: BTreeSet<&str> = items.iter().flat_map(|item| ancestors(item.to())).collect();
     for file in folders {
         match client.stat(file).await {
@@ -29,7 +31,7 @@ pub(super) async fn check(client: &Client, there: Option<&Client>, items: &[Item
             Item::File { to, size, .. } => file(client, to, *size).await?,
             Item::Folder { from: name, to } => {
                 let (coming, going) = (Listing::new(from, name), Listing::new(client, to));
-                let sources = if there.is_some() { Vec::new() } else { sources_within(items, to) };
+                let sources = if is_elsewhere { Vec::new() } else { sources_within(items, to) };
                 folder(coming, going, name, to, &sources).await?
             }
         };
@@ -39,14 +41,14 @@ pub(super) async fn check(client: &Client, there: Option<&Client>, items: &[Item
 }
 
 /// Refuses items that would overlap at the target, or be copied into themselves.
-fn apart(items: &[Item], is_abroad: bool) -> Result<(), Failure> {
+fn apart(items: &[Item], is_elsewhere: bool) -> Result<(), Failure> {
     let refused = |why: String| Err(Failure::new(USAGE, why));
     for (position, item) in items.iter().enumerate() {
         let (from, to) = (item.from(), item.to());
-        if from == to && !is_abroad {
+        if from == to && !is_elsewhere {
             return refused(format!("{from} would be copied to itself"));
         }
-        if name::is_folder(from) && to.starts_with(from) && !is_abroad {
+        if name::is_folder(from) && to.starts_with(from) && !is_elsewhere {
             return refused(format!("{from} would be copied into itself, to {to}"));
         }
         let meets = |other: &&Item| {

@@ -82,8 +82,8 @@ pub(super) async fn find(
             Ok(info) => {
                 return Ok(Item::File { from: info.name, to: file_target(source, target), size: info.size });
             }
-            Err(error @ StatError::NotFound(_)) => Failure::client(error.kind(), &error),
-            Err(error) => return Err(Failure::client(error.kind(), &error)),
+            Err(error @ StatError::NotFound(_)) => error.into(),
+            Err(error) => return Err(error.into()),
         },
     };
     let from = as_folder(source);

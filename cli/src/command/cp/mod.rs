@@ -16,9 +16,10 @@ use gossamer_sync::many::{Failures, WRITE_CONCURRENCY, many};
 use serde::Serialize;
 
 use self::item::Item;
+use super::history::view;
 use super::other_clusters::{self, NamedClient};
 use super::{dry_run, own_client};
-use crate::args::{Common, Cp};
+use crate::args::{Common, Cp, Past};
 use crate::failure::{Failure, NOT_FOUND, USAGE};
 use crate::failures::{self, say_failed};
 use crate::show::output::Output;
@@ -39,8 +40,13 @@ struct Copied<'a> {
     version: Option<u64>,
 }
 
-/// Copies or, with `remove`, moves.
-pub(super) async fn run(common: &Common, mut cp: Cp, remove: bool) -> Result<(), Failure> {
+pub(super) enum Mode {
+    Copy(Past),
+    Move,
+}
+
+pub(super) async fn run(common: &Common, mut cp: Cp, mode: Mode) -> Result<(), Failure> {
+    let remove = matches!(mode, Mode::Move);
     let (from, to) = clusters(common, &mut cp, remove).await?;
     let typed = item::typed(&cp)?;
     let (client, there) = match (&from, &to) {
@@ -56,6 +62,15 @@ pub(super) async fn run(common: &Common, mut cp: Cp, remove: bool) -> Result<(),
         let why = "mv stays within one cluster: copy with `gossamer cp`, then remove with `gossamer rm`";
         return Err(Failure::new(USAGE, why));
     }
+    let client = match &mode {
+        Mode::Copy(past) if there.is_some() && past.is_given() => {
+            let why =
+                "only current files go to another cluster: copy the old ones within their own cluster first";
+            return Err(Failure::new(USAGE, why));
+        }
+        Mode::Copy(past) => view::of_names(common, client, past, &typed.sources).await?,
+        Mode::Move => client,
+    };
     let looking = Bar::looking(common.quiet);
     let mut failures = Failures::default();
     let items = found(&client, &typed, cp.recursive, &mut failures).await?;
@@ -196,7 +211,7 @@ impl CopyJob<'_> {
             (None, true) => self.client.rename(from, to, condition).await,
             (None, false) => self.client.copy(from, to, condition).await,
         };
-        let version = copied.map_err(|error| Failure::client(error.kind(), &error))?;
+        let version = copied?;
         if is_folder {
             return Ok(());
         }
@@ -268,8 +283,8 @@ impl CopyJob<'_> {
         failures: Option<&mut Failures>,
     ) -> Result<(), Failure> {
         let Pair { from, to, size } = pair;
-        let target = self.there.as_ref().map_or(self.client, |there| &there.client);
-        match (dry_run::check(target, to, self.if_absent.then_some(Condition::IfAbsent)).await, failures) {
+        let target = self.there.as_ref().map_or(self.client, |there| &there.client).at_present();
+        match (dry_run::check(&target, to, self.if_absent.then_some(Condition::IfAbsent)).await, failures) {
             (Err(failure), Some(failures)) if failure.code == Kind::Condition.exit_code() => {
                 failures.add(failure.of_item(&[from, to]));
                 return Ok(());

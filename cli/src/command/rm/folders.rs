@@ -3,6 +3,7 @@
 use std::cell::Cell;
 
 use gossamer_client::folders::{Leaves, Sum, as_folder};
+use gossamer_client::history::HistorySelection;
 use gossamer_client::{Client, Condition, DeleteError, Info, ListError, Listing, StatError};
 use gossamer_proto::name;
 use gossamer_sync::many::{Failures, WRITE_CONCURRENCY, many};
@@ -17,6 +18,7 @@ use crate::question;
 use crate::show::output::Output;
 use crate::show::progress::Bar;
 use crate::show::{size, tell};
+use crate::undo_line;
 
 /// How many names are kept in memory at a time.
 const NAMES_PER_BATCH: usize = 4_000;
@@ -48,6 +50,10 @@ pub(super) async fn run(common: &Common, rm: &Rm, names: Vec<String>) -> Result<
     if !rm.yes {
         ask(&found).await?;
     }
+    let scopes =
+        found.iter().flat_map(|counted| counted.file.iter().map(|file| &file.name).chain(&counted.folder));
+    undo_line::prepare(common, &client, &scopes.cloned().collect::<Vec<_>>(), HistorySelection::Deleted)
+        .await?;
     let mut all = Failures::default();
     failures.into_iter().for_each(|failure| all.add(failure));
     remove(common, &client, &found, all).await

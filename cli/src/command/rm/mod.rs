@@ -2,6 +2,9 @@
 
 mod folders;
 
+use std::cell::Cell;
+
+use gossamer_client::history::HistorySelection;
 use gossamer_client::{Client, Condition, DeleteError, StatError};
 use serde::Serialize;
 
@@ -10,7 +13,7 @@ use crate::args::{Common, Rm};
 use crate::failure::{Failure, NOT_FOUND, USAGE};
 use crate::failures::one_by_one;
 use crate::look_alike;
-use crate::show;
+use crate::{show, undo_line};
 
 #[derive(Serialize)]
 struct Removed<'a> {
@@ -26,7 +29,14 @@ pub(super) async fn run(common: &Common, rm: Rm) -> Result<(), Failure> {
     }
     let names = rm.names.iter().map(|given| file_name(given)).collect::<Result<Vec<_>, _>>()?;
     let client = client(common).await?;
-    let remove = async |name: &str| remove(&client, name, &rm).await;
+    let needs_line = Cell::new(names.len() > 1 && !rm.dry_run);
+    let remove = async |name: &str| {
+        // Done here, a missing cluster is the failure of the first name, and is waited for only once.
+        if needs_line.take() {
+            undo_line::prepare(common, &client, &names, HistorySelection::Deleted).await?;
+        }
+        remove(&client, name, &rm).await
+    };
     one_by_one(common, &names, remove, |name, version| say(common, name, version)).await
 }
 

@@ -10,17 +10,20 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use gossamer_client::history::HistorySelection;
 use gossamer_proto::typed::for_shell;
 use gossamer_sync::watch::{self, Driver, Sides};
 use gossamer_sync::{Direction, Failures, Plan, Seen, survey};
 
 use self::direction::{SyncRoute, is_marked};
 use super::client;
+use super::history::view;
 use crate::args::{Common, Sync};
 use crate::copier::{Copier, plan_to_here};
-use crate::failure::{FAILED, Failure, NOT_FOUND, REFUSED};
+use crate::failure::{FAILED, Failure, NOT_FOUND, REFUSED, USAGE};
 use crate::look_alike;
 use crate::show::progress::Bar;
+use crate::undo_line;
 
 /// Asks and prints while the two sides are made equal.
 struct SyncJob<'a> {
@@ -37,10 +40,17 @@ pub(super) async fn run(common: &Common, sync: Sync) -> Result<(), Failure> {
     copier.options.delete = sync.delete;
     copier.options.watched = sync.watch.then(Seen::default);
     if direction == Direction::ToStore {
+        if sync.at.when.is_some() {
+            let why = format!(
+                "--at reads from the store, but {0} is local; write :{0} if it is in the store",
+                sync.source
+            );
+            return Err(Failure::new(USAGE, why));
+        }
         check_source(&sync.source)?;
     }
     consent::to_all_of_this_machine(common, &sync, &pair).await?;
-    let client = client(common).await?;
+    let (client, _) = view::of_prefix(common, client(common).await?, &sync.at, &pair.there).await?;
     let sides = Sides { client: &client, pair: &pair, direction, options: &copier.options };
     let job = SyncJob { common, sync: &sync, copier: &copier, sides };
     if sync.watch {
@@ -71,7 +81,15 @@ impl Driver for SyncJob<'_> {
 
     async fn carry_out(&self, plan: Plan, failures: Failures) -> Result<(), Failure> {
         let Sides { client, direction, pair, .. } = self.sides;
-        self.copier.carry_out(client, direction, &[(pair.clone(), plan)], failures).await
+        let deletes = plan.delete.iter().chain(&plan.clear).any(|entry| !entry.is_folder());
+        if deletes && direction == Direction::ToStore && !self.sync.choice.dry_run {
+            let selection =
+                if plan.overwrites { HistorySelection::Changed } else { HistorySelection::Deleted };
+            undo_line::prepare(self.common, client, std::slice::from_ref(&pair.there), selection).await?;
+        }
+        let ended = self.copier.carry_out(client, direction, &[(pair.clone(), plan)], failures).await;
+        // A watch has no end, so each round gets its own line.
+        if self.sync.watch { self.common.epilogue.run(ended).await } else { ended }
     }
 
     /// A refusal or a closed output ends the command.

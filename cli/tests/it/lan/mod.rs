@@ -42,6 +42,7 @@ mod slow_voters;
 mod sniffed;
 mod tokens;
 mod two_clusters;
+mod undo;
 mod unmounted;
 mod wrong_clock;
 mod wrong_token;

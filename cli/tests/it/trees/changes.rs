@@ -21,7 +21,8 @@ fn sync_makes_equal() {
         let there = format!(":sync{seed}/x/");
         for round in 0..3 {
             let ran = user.run(&["sync", "--delete", "--yes", "mine", &there]).ok();
-            assert_eq!(stderr_lines(&ran).len(), 1, "{}", ran.stderr);
+            let undo_lines = usize::from(ran.stderr.contains("; deleted "));
+            assert_eq!(stderr_lines(&ran).len(), 1 + undo_lines, "{}", ran.stderr);
             user.run(&["sync", "--delete", "--yes", &there, "./other"]).ok();
             assert_equal(&mine, &other);
             for args in [["mine", &there], [&there, "./other"]] {

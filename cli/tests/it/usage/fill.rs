@@ -21,12 +21,12 @@ impl User {
     }
 
     /// All names that begin with `prefix`, from `ls -r`.
-    pub(super) fn all(&self, prefix: &str) -> Vec<String> {
+    pub(crate) fn all(&self, prefix: &str) -> Vec<String> {
         self.names(&["ls", "-r", prefix])
     }
 
     /// The names in a listing, without sizes and times.
-    pub(super) fn names(&self, args: &[&str]) -> Vec<String> {
+    pub(crate) fn names(&self, args: &[&str]) -> Vec<String> {
         let text = self.run(args).ok().text();
         let name = |line: &str| line.rsplit("  ").next().unwrap().to_owned();
         text.lines().map(name).collect()

@@ -32,7 +32,8 @@ pub(super) fn read(text: &str, now: Timestamp, local: &TimeZone) -> Result<Times
         None => (Day::Today, &*text),
     };
     let (time, zone) = split_time(rest)?;
-    let on_clocks = |zone: &TimeZone| day.date(zone.to_datetime(now).date()).map(|date| date.to_datetime(time));
+    let on_clocks =
+        |zone: &TimeZone| day.date(zone.to_datetime(now).date()).map(|date| date.to_datetime(time));
     let zone = match zone {
         "" => local.clone(),
         "z" | "utc" | "gmt" => TimeZone::UTC,
@@ -47,7 +48,9 @@ pub(super) fn read(text: &str, now: Timestamp, local: &TimeZone) -> Result<Times
         _ if !zone.starts_with(['+', '-']) && zone.contains(|letter: char| letter.is_ascii_digit()) => {
             return Err(TimeError::Zone);
         }
-        _ => DateTimeParser::new().parse_time_zone(zone.trim_matches(['[', ']'])).map_err(|_| TimeError::Zone)?,
+        _ => DateTimeParser::new()
+            .parse_time_zone(zone.trim_matches(['[', ']']))
+            .map_err(|_| TimeError::Zone)?,
     };
     unambiguous(on_clocks(&zone)?, &zone)
 }
@@ -60,7 +63,8 @@ fn first_word(text: &str) -> (&str, &str) {
 fn is_regional_date(word: &str) -> bool {
     let parts: Vec<&str> = word.split(['/', '.', '-']).collect();
     parts.iter().all(|part| is_number(part))
-        && (word.contains('/') || matches!(parts[..], [first, _, year] if first.len() <= 2 && year.len() == 4))
+        && (word.contains('/')
+            || matches!(parts[..], [first, _, year] if first.len() <= 2 && year.len() == 4))
 }
 
 /// Moves the day to the front in `14:05 yesterday`, and in what the program `date` prints.
@@ -150,14 +154,17 @@ fn unambiguous(time: DateTime, zone: &TimeZone) -> Result<Timestamp, TimeError> 
     match zone.to_ambiguous_timestamp(time).offset() {
         AmbiguousOffset::Unambiguous { offset } => offset.to_timestamp(time).map_err(|_| TimeError::Invalid),
         AmbiguousOffset::Gap { .. } => Err(TimeError::Gap),
-        AmbiguousOffset::Fold { before, after } => Err(TimeError::Fold(before.to_string(), after.to_string())),
+        AmbiguousOffset::Fold { before, after } => {
+            Err(TimeError::Fold(before.to_string(), after.to_string()))
+        }
     }
 }
 
 /// Many zones share abbreviations such as CST, so only that of the local zone counts.
 fn with_abbreviation(time: DateTime, local: &TimeZone, abbreviation: &str) -> Result<Timestamp, TimeError> {
     let fits = |at: &Timestamp| {
-        local.to_datetime(*at) == time && local.to_offset_info(*at).abbreviation().eq_ignore_ascii_case(abbreviation)
+        local.to_datetime(*at) == time
+            && local.to_offset_info(*at).abbreviation().eq_ignore_ascii_case(abbreviation)
     };
     let readings = [local.to_ambiguous_timestamp(time).earlier(), local.to_ambiguous_timestamp(time).later()];
     match readings.map(|reading| reading.ok().filter(fits)) {

@@ -43,7 +43,9 @@ pub enum TimeError {
     #[error("the time zone is unknown or ambiguous; write Z, +01:00 or Europe/Rome")]
     Zone,
     /// A time that the clocks have shown twice, first with one offset and then with the other.
-    #[error("this time is ambiguous, because the clocks were set back; add {0} for the first one or {1} for the second")]
+    #[error(
+        "this time is ambiguous, because the clocks were set back; add {0} for the first one or {1} for the second"
+    )]
     Fold(String, String),
     /// A time that the clocks have skipped.
     #[error("this time did not exist, because the clocks were set forward")]
@@ -113,7 +115,8 @@ fn timestamp(text: &str, now: Timestamp, zone: &TimeZone) -> Result<Timestamp, T
 fn span_ago(text: &str) -> Option<Span> {
     let one = text.strip_prefix("a ").or_else(|| text.strip_prefix("an ")).map(|unit| format!("1 {unit}"));
     // jiff would read `14:05:00` as a duration.
-    let span = SpanParser::new().parse_span(one.as_deref().unwrap_or(text)).ok().filter(|_| !text.contains(':'))?;
+    let span =
+        SpanParser::new().parse_span(one.as_deref().unwrap_or(text)).ok().filter(|_| !text.contains(':'))?;
     Some(if text.starts_with('+') { span.negate() } else { span.abs() })
 }
 

@@ -78,6 +78,10 @@ fn three_clusters(scheme: &str) {
     // Repeating the copy has nothing left to do.
     world.run(alpha, &["cp", "alpha:large/one", "beta:large/two"]).ok();
     world.run(alpha, &["cp", "-r", "beta:photos/", "gamma:more/"]).ok();
+    // Guests delete as usual, and see no history.
+    world.run(alpha, &["cp", "-r", "beta:photos/", "gamma:less/"]).ok();
+    assert!(!world.run(alpha, &["rm", "-r", "--yes", "gamma:less/"]).ok().stderr.contains("undo"));
+    world.run(alpha, &["undo", "--yes", "gamma:less/"]).exit(6);
     world.clusters[2].check(&world.client, "more/trips/a", 2, 10);
 
     // Both former leaders are still off: the ping reports their nodes as missing, but reaches all clusters. The ping is repeated, because

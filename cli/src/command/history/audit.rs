@@ -1,0 +1,47 @@
+//! How `gossamer audit` shows changes of buckets, snapshots, old versions and locks.
+
+use gossamer_proto::v1::{HistoryChange, ObjectLock, SetBucket, amend, history_change::Kind};
+
+use super::bucket::versioning;
+use super::lock::{self, ShownLock};
+use crate::command::key::shown;
+use crate::show::size;
+
+/// What has happened, to what, and the details. None for a change that only a later version audits.
+pub(crate) fn row(change: HistoryChange) -> Option<(&'static str, String, String)> {
+    Some(match change.kind? {
+        Kind::SetBucket(set) => ("bucket changed", format!("{}/", set.bucket), settings(&set)),
+        Kind::AddSnapshot(add) => {
+            let lifetime =
+                if add.for_ms == 0 { String::new() } else { format!(" for {}", size::retention(add.for_ms)) };
+            ("snapshot added", add.name, format!("of {}{lifetime}", shown(&add.folder)))
+        }
+        Kind::RemoveSnapshot(remove) => {
+            ("snapshot removed", remove.name, format!("of {}", shown(&remove.folder)))
+        }
+        Kind::Purge(purge) => ("purged", shown(&purge.scope).to_owned(), String::new()),
+        Kind::DropLost(lost) => ("lost file dropped", lost.name, format!("version {}", lost.version)),
+        Kind::RemoveVersion(remove) => {
+            ("locked version deleted", remove.name, format!("S3 version {}", remove.version_id))
+        }
+        Kind::Amend(amend) => match amend.change? {
+            amend::Change::LegalHold(false) => ("legal hold lifted", amend.name, String::new()),
+            amend::Change::Retention(retention) => {
+                let lock = ShownLock::of(ObjectLock { retention: Some(retention), legal_hold: None });
+                ("retention changed", amend.name, lock.map_or_else(|| "none".to_owned(), |lock| lock.text()))
+            }
+            _ => return None,
+        },
+        _ => return None,
+    })
+}
+
+fn settings(set: &SetBucket) -> String {
+    let changed = [
+        set.keep_ms.map(|ms| format!("keep {}", size::retention(ms))),
+        set.resets_keep.then(|| "keep default".to_owned()),
+        set.versioning.map(|_| format!("versioning {}", versioning(set.versioning()))),
+        set.locking.map(|_| format!("lock {}", lock::of_bucket(set.locking))),
+    ];
+    changed.into_iter().flatten().collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,135 @@
+//! `gossamer snapshot add`, `ls` and `rm`
+
+use std::time::Duration;
+
+use gossamer_client::folders::as_folder;
+use gossamer_client::history::FolderSnapshot;
+use serde::Serialize;
+
+use super::author;
+use crate::args::{Common, SnapshotAction, time};
+use crate::command::key::shown;
+use crate::command::{client, full_entry};
+use crate::failure::{Failure, NOT_FOUND};
+use crate::failures::one_by_one;
+use crate::show::{self, size, table, tell};
+
+/// A snapshot in JSON. Fields are only ever added.
+#[derive(Serialize)]
+struct Row<'a> {
+    name: &'a str,
+    folder: &'a str,
+    index: u64,
+    created: String,
+    created_ms: u64,
+    until: Option<String>,
+    by: Option<&'a str>,
+    /// At most this much is freed by removing this snapshot and all older ones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    frees_bytes: Option<u64>,
+}
+
+impl<'a> Row<'a> {
+    fn of(snapshot: &'a FolderSnapshot, frees_bytes: Option<u64>) -> Self {
+        Row {
+            name: &snapshot.name,
+            folder: shown(&snapshot.folder),
+            index: snapshot.index,
+            created: size::time(snapshot.created_ms),
+            created_ms: snapshot.created_ms,
+            until: (snapshot.until_ms > 0).then(|| size::time(snapshot.until_ms)),
+            by: author(&snapshot.by),
+            frees_bytes,
+        }
+    }
+}
+
+pub(super) async fn run(common: &Common, action: SnapshotAction) -> Result<(), Failure> {
+    match action {
+        SnapshotAction::Add { name, folder, lifetime } => {
+            add(common, &name, folder.as_deref().unwrap_or("/"), lifetime).await
+        }
+        SnapshotAction::Ls => list(common).await,
+        SnapshotAction::Rm { names } => remove(common, &names).await,
+    }
+}
+
+async fn add(common: &Common, name: &str, given: &str, lifetime: Option<Duration>) -> Result<(), Failure> {
+    let folder = if given == "/" { String::new() } else { as_folder(&full_entry(given)?) };
+    let client = client(common).await?;
+    let is_empty = !folder.is_empty() && !client.has_folder(&folder).await?;
+    if is_empty && !given.ends_with('/') {
+        return Err(Failure::new(
+            NOT_FOUND,
+            format!("{folder}: no such folder; a bucket is written with its slash"),
+        ));
+    }
+    let moment = client.add_snapshot(name, &folder, lifetime).await?;
+    if !common.quiet {
+        let what = if folder.is_empty() { "everything" } else { &folder };
+        let warning = if is_empty { "; there are no files in it" } else { "" };
+        tell!("gossamer: keeping {what} as of {}{warning}", time::shown(moment.unix_ms));
+    }
+    match common.json {
+        true => say(common, named(&client.snapshots().await?, name)?),
+        false => show::unless_closed(show::line(name)),
+    }
+}
+
+async fn list(common: &Common) -> Result<(), Failure> {
+    let snapshots = client(common).await?.snapshots().await?;
+    let mut freeing = snapshots.iter().scan(0_u64, |sum, snapshot| {
+        *sum = sum.saturating_add(snapshot.retained.unwrap_or_default().bytes);
+        Some((snapshot, *sum))
+    });
+    if common.json {
+        return freeing.try_for_each(|(snapshot, bytes)| show::json(&Row::of(snapshot, Some(bytes))));
+    }
+    if snapshots.is_empty() {
+        if !common.quiet {
+            tell!("gossamer: there are no snapshots; `gossamer snapshot add NAME` takes one");
+        }
+        return Ok(());
+    }
+    let mut rows = vec![["NAME", "FOLDER", "TAKEN", "BY", "UNTIL", "FREES"].map(str::to_owned).to_vec()];
+    rows.extend(freeing.map(|(snapshot, bytes)| {
+        vec![
+            snapshot.name.clone(),
+            shown(&snapshot.folder).to_owned(),
+            size::minute(snapshot.created_ms),
+            author(&snapshot.by).unwrap_or("-").to_owned(),
+            if snapshot.until_ms == 0 { "-".to_owned() } else { size::minute(snapshot.until_ms) },
+            size::bytes(bytes),
+        ]
+    }));
+    table::lines(&rows, &[5]).iter().try_for_each(|line| show::line(line))?;
+    if !common.quiet {
+        tell!("FREES: at most this much is freed by removing the snapshot and all older ones");
+    }
+    Ok(())
+}
+
+async fn remove(common: &Common, names: &[String]) -> Result<(), Failure> {
+    let client = client(common).await?;
+    let snapshots = client.snapshots().await?;
+    let remove = async |name: &str| {
+        let snapshot = named(&snapshots, name)?;
+        client.remove_snapshot(snapshot).await?;
+        Ok(snapshot.clone())
+    };
+    one_by_one(common, names, remove, |_, snapshot| say(common, &snapshot)).await
+}
+
+fn named<'a>(snapshots: &'a [FolderSnapshot], name: &str) -> Result<&'a FolderSnapshot, Failure> {
+    let missing =
+        || Failure::new(NOT_FOUND, format!("{name}: no such snapshot; `gossamer snapshot ls` shows them"));
+    snapshots.iter().find(|snapshot| snapshot.name == name).ok_or_else(missing)
+}
+
+fn say(common: &Common, snapshot: &FolderSnapshot) -> Result<(), Failure> {
+    show::unless_closed(if common.json {
+        show::json(&Row::of(snapshot, None))
+    } else {
+        show::line(&snapshot.name)
+    })
+}

@@ -1,0 +1,128 @@
+//! Undo with keys, and beside released programs.
+
+use gossamer_proto::level;
+
+use super::clients::Clients;
+use super::lab::Lab;
+use super::releases::{Release, level_of};
+use crate::cluster::wait;
+use crate::content::{self, MIB};
+use crate::program::CommandResult;
+
+/// Runs a command on the host without a node. None of its words has a space.
+#[track_caller]
+fn types(clients: &Clients<'_>, line: &str) -> CommandResult {
+    clients.run("h2", &line.split(' ').collect::<Vec<_>>())
+}
+
+fn key<'lab>(lab: &'lab Lab, clients: &Clients<'_>, options: &str) -> Clients<'lab> {
+    Clients::new(lab, types(clients, &format!("key add {options}")).ok().text().trim().to_owned())
+}
+
+fn wait_level(clients: &Clients<'_>, level: u32) {
+    wait("the level", || {
+        clients.status("h2").filter(|status| status["level"].as_u64() >= Some(level.into()))
+    });
+}
+
+/// A program with a writer's key overwrites, renames and deletes. It cannot destroy the history, and one command brings everything back.
+#[test]
+fn after_a_writer_has_overwritten_a_folder() {
+    let Some(lab) = Lab::start(2) else { return };
+    let owner = lab.found("h1", "lab");
+    wait_level(&owner, level::HISTORY);
+    let files = [("docs/a", 1, 100), ("docs/b", 2, 2 * MIB), ("docs/sub/c", 3, 100)];
+    files.into_iter().for_each(|(name, seed, length)| owner.put("h2", name, seed, length));
+    let writer = key(&lab, &owner, "writer --read docs/ --write docs/");
+    for seed in [8, 9] {
+        files.into_iter().for_each(|(name, _, length)| writer.put("h2", name, seed, length));
+    }
+    types(&writer, "mv docs/a docs/a.locked").ok();
+    let blind = key(&lab, &owner, "blind --write docs/");
+    let removed = types(&blind, "rm docs/a.locked docs/b").ok().stderr;
+    assert!(
+        removed.contains("may read and write")
+            && removed.contains("To undo")
+            && !removed.contains(&blind.token),
+        "{removed}"
+    );
+    assert_eq!(types(&writer, "ls --deleted --json docs/b").ok().json()[0]["ended_by"], "blind");
+    for line in ["purge --yes docs/", "bucket docs/ --keep off", "snapshot add s docs/"] {
+        types(&writer, line).exit(6);
+    }
+    let reader = key(&lab, &owner, "reader --read docs/");
+    for line in ["ls --deleted docs/", "undo docs/sub/c", "undo docs/b", "undo --yes docs/"] {
+        types(&reader, line).exit(6);
+    }
+    types(&reader, "ls --at now").ok();
+
+    types(&writer, "undo docs/ --since 1h --replace --yes").ok();
+    files.into_iter().for_each(|(name, seed, length)| reader.check("h2", name, seed, length));
+}
+
+/// The file is larger than what a download fetches ahead, and is replaced while the download waits for its pipe.
+#[test]
+fn a_download_outlasts_its_file() {
+    let Some(lab) = Lab::start(2) else { return };
+    let owner = lab.found("h1", "lab");
+    wait_level(&owner, level::HISTORY);
+    let reader = key(&lab, &owner, "reader --read films/");
+    let path = lab.path("h2").join("film");
+    let film = path.to_str().unwrap();
+    content::write(&path, 1, 128 * MIB);
+    let script = r#"gossamer --token "$1" cat films/a |
+        { dd bs=1 count=1 && echo new | gossamer --token "$2" put - films/a >&2 && cat; } | cmp - "$3""#;
+    for keep in ["3d", "0"] {
+        owner.run("h2", &["config", "set", "keep", keep]).ok();
+        owner.run("h2", &["put", film, "films/a"]).ok();
+        types(&owner, "purge --yes films/").ok();
+        lab.run("h2", &["sh", "-c", script, "sh", &reader.token, &owner.token, film]).ok();
+    }
+}
+
+/// Deleting works as before until undo is turned on. From then on it also retains what a released program deletes.
+#[test]
+fn in_an_upgraded_cluster() {
+    for release in Release::all() {
+        let Some(lab) = Lab::start(2) else { return };
+        let programs = tempfile::tempdir().unwrap();
+        let released = release.program(programs.path());
+        lab.up_with(&released, "h1", &["--cluster", "lab"]);
+        let clients = Clients::new(&lab, lab.token("h1"));
+        let assert_no_undo = || {
+            ["try/a", "try/b", "try/c"].into_iter().for_each(|name| clients.put("h2", name, 1, 10));
+            for line in ["rm try/a try/b", "rm -r --yes try/"] {
+                assert!(!types(&clients, line).ok().stderr.contains("undo"));
+            }
+        };
+        let assert_level_is_missing = || {
+            wait_level(&clients, level_of(&released));
+            assert_no_undo();
+            for line in
+                ["snapshot add s", "undo try/a", "ls --at now", "cat --version 7 try/a", "bucket try/"]
+            {
+                types(&clients, line).fails(6, "level 3");
+            }
+        };
+        assert_level_is_missing();
+        lab.end("h1");
+        lab.up("h1", &["--hold-level"]);
+        assert_level_is_missing();
+        lab.end("h1");
+        lab.up("h1", &[]);
+        wait_level(&clients, level_of(&released));
+        types(&clients, "config set level now").ok();
+        wait_level(&clients, level::HISTORY);
+
+        types(&clients, "snapshot add s").ok();
+        assert_eq!(types(&clients, "config get keep").ok().text(), "0\n");
+        assert_no_undo();
+        types(&clients, "undo try/a").fails(3, "undo is off");
+        assert_eq!(types(&clients, "config set keep 3d").ok().text(), "keep 3d\n");
+        clients.put("h2", "try/a", 2, 10);
+        let program = if level_of(&released) >= level::MACHINE_KEYS { &released } else { "gossamer" };
+        lab.run("h2", &[program, "--token", &clients.token, "rm", "try/a"]).ok();
+        types(&clients, "undo try/a").ok();
+        clients.check("h2", "try/a", 2, 10);
+    }
+}
