@@ -24,6 +24,9 @@ pub(super) fn read(text: &str, now: Timestamp, local: &TimeZone) -> Result<Times
     }
     let text = in_order(text);
     let (day, rest) = match split_day(&text) {
+        Some((Day::Weekday(weekday), "")) if weekday == local.to_datetime(now).weekday() => {
+            return Err(TimeError::SameWeekday);
+        }
         Some((day, "")) => {
             let beginning = day.date(local.to_datetime(now).date())?.to_zoned_datetime(local.clone());
             return beginning.map(|time| time.timestamp()).map_err(|_| TimeError::Invalid);
@@ -139,7 +142,8 @@ impl Day<'_> {
         let date = match self {
             Day::Today => Some(today),
             Day::Yesterday => today.yesterday().ok(),
-            Day::Weekday(weekday) if weekday == today.weekday() => return Err(TimeError::SameWeekday),
+            // `gossamer status` prints a time of today so.
+            Day::Weekday(weekday) if weekday == today.weekday() => Some(today),
             Day::Weekday(weekday) | Day::Last(weekday) => today.nth_weekday(-1, weekday).ok(),
             Day::Date(date, _) => date.parse().ok(),
         };

@@ -30,7 +30,7 @@ pub enum TimeError {
     /// A date such as `03/04/2026`.
     #[error("the order of day and month is ambiguous; write the date as 2026-12-24")]
     DateOrder,
-    /// The name of today's weekday.
+    /// The name of today's weekday alone.
     #[error("this can mean today or a week ago; write `today`, or `last` before the weekday")]
     SameWeekday,
     /// A date with a weekday that it does not have.
