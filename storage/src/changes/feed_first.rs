@@ -34,6 +34,10 @@ impl Backend for FeedFirst {
         self.below.scan(from, to, limit)
     }
 
+    fn drop_tombstones(&self) -> Result<bool, BackendError> {
+        self.below.drop_tombstones()
+    }
+
     fn flush(&self) -> Result<(), BackendError> {
         self.below.flush()
     }

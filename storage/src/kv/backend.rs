@@ -41,6 +41,10 @@ pub trait Backend: Send + Sync {
     fn write(&self, batch: Batch) -> Result<(), BackendError>;
     /// Returns at most `limit` rows with from <= key < to, in order. Returns none if `to` does not lie after `from`.
     fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError>;
+    /// Does a part of the work that rids scans of many removed rows, which otherwise only writes do. Returns whether there was any.
+    fn drop_tombstones(&self) -> Result<bool, BackendError> {
+        Ok(false)
+    }
     /// Passes all writes on to the operating system.
     fn flush(&self) -> Result<(), BackendError>;
     /// Returns the value of [`PROGRESS_KEY`] that would be found after a kill now.

@@ -47,6 +47,12 @@ impl<'a> MergedRuns<'a> {
         Ok(MergedRuns { below, runs: runs.map(begin).collect::<Result<_, BackendError>>()? })
     }
 
+    /// Continues at the key `from`.
+    pub(super) fn seek(&mut self, from: &[u8]) -> Result<(), BackendError> {
+        *self = MergedRuns::new(self.below, self.runs.iter().map(|cursor| cursor.run), from)?;
+        Ok(())
+    }
+
     /// Returns the next row. The row is a slice that keeps its block in memory.
     pub(super) fn next(&mut self) -> Result<Option<Row>, BackendError> {
         let nexts = self.runs.iter().enumerate().filter_map(|(at, run)| Some((&run.next.as_ref()?.0, at)));

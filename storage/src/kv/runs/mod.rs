@@ -3,7 +3,7 @@
 //!
 //! # Layout
 //! - `writer`: writes a run in blocks, which are the rows of the store below; `merged`: reads several runs as one
-//! - `filter`: tells in which runs a key may be; `plan`: which runs are merged
+//! - `filter`: tells in which runs a key may be; `plan`: which runs are merged; `gaps`: lets scans jump over tombstones
 //! - [`on_disk`]: the runs of a data folder
 //!
 //! # Invariants
@@ -14,6 +14,7 @@
 //! - A merge begins only if there is room for the new run beside the runs that it replaces.
 
 mod filter;
+mod gaps;
 mod merged;
 pub mod on_disk;
 mod plan;
@@ -29,6 +30,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 use bytes::{BufMut, Bytes, BytesMut};
 
 use self::filter::Filter;
+use self::gaps::Gaps;
 use self::merged::MergedRuns;
 use self::writer::{Writer, block_key};
 use super::backend::{Backend, BackendError, Batch, Row, after};
@@ -66,8 +68,7 @@ const REMOVE_BATCH_BLOCKS: usize = 64;
 struct Run {
     number: u32,
     rows: u64,
-    /// Number of tombstones among the rows.
-    removed: u64,
+    census: plan::Census,
     bytes: u64,
     /// The hashes of all keys, and of the prefixes of keys longer than [`PREFIX_BYTES`].
     filter: Filter,
@@ -76,13 +77,13 @@ struct Run {
 impl Run {
     /// Begins a run with at most `rows` rows.
     fn new(number: u32, rows: usize) -> Self {
-        Run { number, rows: 0, removed: 0, bytes: 0, filter: Filter::new(rows) }
+        Run { number, rows: 0, census: plan::Census::default(), bytes: 0, filter: Filter::new(rows) }
     }
 
     /// Notes that the run has this row, which is searched by `hashes`.
     fn note(&mut self, row: &Row, hashes: impl Iterator<Item = u64>) {
         self.rows += 1;
-        self.removed += u64::from(row.1.is_none());
+        self.census.note(row);
         self.bytes += packed::length(row) as u64;
         hashes.for_each(|hash| self.filter.add(hash));
     }
@@ -93,6 +94,8 @@ pub struct Runs {
     below: Arc<dyn Backend>,
     /// Oldest first. Locked for reading while blocks of the runs are read.
     runs: RwLock<Vec<Run>>,
+    /// Used only while `runs` is locked.
+    gaps: Gaps,
     /// Held during a write.
     work: Mutex<PendingWork>,
     hasher: RandomState,
@@ -146,7 +149,16 @@ impl Runs {
         }
         let (runs, work) = (RwLock::new(runs), Mutex::new(work));
         let (free, progress) = (Box::new(|| u64::MAX), AtomicU64::new(0));
-        Ok(Runs { below, runs, work, hasher, min_merge_step_bytes: MIN_MERGE_STEP_BYTES, free, progress })
+        Ok(Runs {
+            below,
+            runs,
+            gaps: Gaps::default(),
+            work,
+            hasher,
+            min_merge_step_bytes: MIN_MERGE_STEP_BYTES,
+            free,
+            progress,
+        })
     }
 
     fn runs(&self) -> RwLockReadGuard<'_, Vec<Run>> {
@@ -193,7 +205,9 @@ impl Runs {
         }
         blocks.push((block_key(RUN_LIST_NUMBER, b""), Some(list.freeze())));
         self.below.write(blocks)?;
-        self.runs.write().unwrap_or_else(PoisonError::into_inner).splice(former, new);
+        let mut runs = self.runs.write().unwrap_or_else(PoisonError::into_inner);
+        runs.splice(former, new);
+        self.gaps.clear();
         Ok(())
     }
 
@@ -202,10 +216,8 @@ impl Runs {
         if work.merge.is_none() {
             let runs = self.runs();
             let sizes: Vec<_> = runs.iter().map(|run| run.bytes).collect();
-            let sum = |of: fn(&Run) -> u64| runs.iter().map(of).sum::<u64>();
             let room = (self.free)() / MERGE_SPACE_FACTOR;
-            let is_sparse = plan::is_sparse(sum(|run| run.rows), sum(|run| run.removed));
-            let is_whole = is_sparse && sum(|run| run.bytes) <= room;
+            let is_whole = is_sparse(&runs) && sizes.iter().sum::<u64>() <= room;
             let from = if is_whole { Some(0) } else { plan::merged_from(&sizes, room) };
             let Some(from) = from else { return Ok(()) };
             let some = &runs[from..];
@@ -310,13 +322,23 @@ impl Backend for Runs {
         let runs = runs.iter().filter(|run| prefix.is_none_or(|hash| run.filter.may_have(hash)));
         let mut merged = MergedRuns::new(&*self.below, runs.map(|run| run.number), from)?;
         while rows.len() < limit
-            && let Some((key, value)) = merged.next()?
-            && key[..] < *to
+            && let Some((key, value)) = self.gaps.next_value(&mut merged, to)?
         {
-            let copied = |bytes: &Bytes| Bytes::copy_from_slice(bytes);
-            rows.extend(value.map(|value| (copied(&key), copied(&value))));
+            rows.push((Bytes::copy_from_slice(&key), Bytes::copy_from_slice(&value)));
         }
         Ok(rows)
+    }
+
+    fn drop_tombstones(&self) -> Result<bool, BackendError> {
+        let mut work = self.work();
+        let step = work.merge.as_ref().map_or(0, |merge| merge.step);
+        if !is_sparse(&self.runs()) || (self.free)() / MERGE_SPACE_FACTOR < step {
+            return Ok(false);
+        }
+        let before = self.progress.load(Ordering::Relaxed);
+        self.merge(&mut work)?;
+        self.remove(&mut work, MIN_REMOVED_BLOCKS)?;
+        Ok(self.progress.load(Ordering::Relaxed) > before)
     }
 
     fn flush(&self) -> Result<(), BackendError> {
@@ -326,6 +348,10 @@ impl Backend for Runs {
     fn write_activity(&self) -> Option<u64> {
         self.work.try_lock().is_err().then(|| self.progress.load(Ordering::Relaxed))
     }
+}
+
+fn is_sparse(runs: &[Run]) -> bool {
+    plan::is_sparse(&runs.iter().map(|run| run.census).collect::<Vec<_>>())
 }
 
 /// Returns the hashes by which a row is searched.

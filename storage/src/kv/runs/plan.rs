@@ -1,14 +1,56 @@
 //! Decides which runs are merged.
 
+use crate::kv::backend::Row;
+
 /// If there are more runs than this, some are merged. Each run is one more place in which to search for a row.
 const MAX_RUNS: usize = 12;
 /// All runs are merged once more than one in this many rows is a tombstone. By then, half of the files are gone. Scans have to skip
 /// tombstones, and the rows that they hide take space. The merge leaves no tombstone.
 const ROWS_PER_TOMBSTONE: u64 = 3;
+/// The kinds of rows that listings scan: files, S3 versions and old records. Their tombstones are also counted by themselves, because
+/// deleting a file adds more rows of other kinds than it removes.
+const LISTED_KINDS: [u8; 3] = *b"fnw";
+/// The tombstones of one kind are worth a merge that rewrites this many rows for each of them.
+const MERGED_ROWS_PER_TOMBSTONE: u64 = 64;
+
+/// Counts rows and tombstones: of each of the [`LISTED_KINDS`], and last of all other kinds.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Census([Count; LISTED_KINDS.len() + 1]);
+
+#[derive(Clone, Copy, Default)]
+struct Count {
+    rows: u64,
+    tombstones: u64,
+}
+
+impl Census {
+    pub(super) fn note(&mut self, (key, value): &Row) {
+        let kind = LISTED_KINDS.iter().position(|kind| key.first() == Some(kind));
+        let count = &mut self.0[kind.unwrap_or(LISTED_KINDS.len())];
+        count.rows += 1;
+        count.tombstones += u64::from(value.is_none());
+    }
+}
+
+impl Count {
+    fn sum(counts: impl Iterator<Item = Count>) -> Count {
+        counts.fold(Count::default(), |sum, it| Count {
+            rows: sum.rows + it.rows,
+            tombstones: sum.tombstones + it.tombstones,
+        })
+    }
+
+    fn is_sparse(self) -> bool {
+        self.tombstones * ROWS_PER_TOMBSTONE > self.rows
+    }
+}
 
 /// Returns whether all runs should be merged because many of their rows were removed.
-pub(super) fn is_sparse(rows: u64, removed: u64) -> bool {
-    removed * ROWS_PER_TOMBSTONE > rows
+pub(super) fn is_sparse(runs: &[Census]) -> bool {
+    let all = Count::sum(runs.iter().flat_map(|run| run.0));
+    let mut listed = (0..LISTED_KINDS.len()).map(|kind| Count::sum(runs.iter().map(|run| run.0[kind])));
+    all.is_sparse()
+        || listed.any(|kind| kind.is_sparse() && kind.tombstones * MERGED_ROWS_PER_TOMBSTONE > all.rows)
 }
 
 /// Returns the first of the runs to be merged; all newer runs are merged with it. `None` if there are few enough runs, or if even the two

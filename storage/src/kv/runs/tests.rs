@@ -1,11 +1,13 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Weak, mpsc};
+use std::time::Duration;
 
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
 use super::*;
 use crate::kv::memory::Memory;
+use crate::kv::write_behind::WriteBehind;
 
 type Rows = Vec<(Bytes, Bytes)>;
 
@@ -79,6 +81,46 @@ fn removed_rows() {
     assert!(runs.runs().iter().skip(1).all(|run| run.rows < 10));
     runs.write(rows(1, None)).unwrap();
     assert_eq!(all(&*below), [(block_key(RUN_LIST_NUMBER, b""), Bytes::new())]);
+}
+
+fn numbered(kind: u8, numbers: Range<u16>, value: Option<&'static str>) -> Batch {
+    numbers
+        .map(|number| ([&[kind][..], &number.to_be_bytes()].concat().into(), value.map(Bytes::from)))
+        .collect()
+}
+
+/// Deleted files leave more rows than they had. A listing has their tombstones passed on and merged away, without any further write.
+#[test]
+fn tombstones_among_old_records() {
+    let runs = Arc::new(open(Arc::<Memory>::default()));
+    runs.write(numbered(b'f', 0..5001, Some(""))).unwrap();
+    let store = WriteBehind::new(runs.clone()).unwrap();
+    let old = [b'e', b'w'].map(|kind| numbered(kind, 0..5000, Some(""))).concat();
+    store.write([numbered(b'f', 0..5000, None), old].concat()).unwrap();
+    assert_eq!(store.scan(b"f", b"g", 10).unwrap().len(), 1);
+    let is_merged = |_| {
+        std::thread::sleep(Duration::from_millis(10));
+        runs.runs().iter().map(|run| run.rows).eq([10_001])
+    };
+    assert!((0..6000).any(is_merged));
+}
+
+/// Only the first scan reads the blocks of a deleted folder. A row that is written there later is found.
+#[test]
+fn gaps() {
+    let below = Arc::<Memory>::default();
+    let runs = open(below.clone());
+    runs.write(numbered(b'f', 0..30_000, Some(""))).unwrap();
+    runs.write(numbered(b'f', 1..10_000, None)).unwrap();
+    let second = || runs.scan(b"f", b"g", 2).unwrap().remove(1).0;
+    let key = |number| numbered(b'f', number..number + 1, None).remove(0).0;
+    assert_eq!(second(), key(10_000));
+    let (at, block) = below.scan(&block_key(2, &key(5000)), b"\xff", 1).unwrap().remove(0);
+    below.write(vec![(at.clone(), Some(block.slice(1..)))]).unwrap();
+    assert_eq!(second(), key(10_000), "the damaged block is not read");
+    below.write(vec![(at, Some(block))]).unwrap();
+    runs.write(numbered(b'f', 5000..5001, Some(""))).unwrap();
+    assert_eq!([second(), second()], [key(5000), key(5000)]);
 }
 
 /// On a full disk nothing is merged, and nothing is lost. Once there is room again, runs are merged as usual.

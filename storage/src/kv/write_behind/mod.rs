@@ -36,6 +36,8 @@ const DROP_STEP_BATCHES: usize = 16;
 /// After each group, the thread rests this many times as long as it worked, unless there are many writes: concurrent reads need
 /// the processor.
 const REST_FACTOR: u32 = 9;
+/// If one scan has to skip this many buffered removals, the writes are passed on at once. The store below can get rid of them.
+const MAX_SKIPPED_REMOVALS: usize = 4096;
 
 /// A backend that buffers the writes to a slower one.
 pub struct WriteBehind {
@@ -62,6 +64,10 @@ struct BufferState {
     settled: Option<Bytes>,
     /// Whether batches are being passed to the store.
     is_writing_back: bool,
+    /// The batches before this number slow scans down.
+    hurried_upto: u64,
+    /// The number of batches at the last flush. The store is left alone until there are more, because the node may be stopping.
+    flushed: u64,
     failed: Option<String>,
     /// Whether the thread has to end.
     must_end: bool,
@@ -127,7 +133,28 @@ impl WriteBuffer {
             if must_end || self.write_back_with_pauses(upto).is_err() {
                 return;
             }
+            let began = Instant::now();
+            while began.elapsed() < IDLE_DELAY && self.drop_tombstones() {}
         }
+    }
+
+    /// Lets the store drop some tombstones, unless there is something more urgent. Returns whether it did.
+    fn drop_tombstones(&self) -> bool {
+        let _passing = self.passing.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state();
+        if state.is_urgent() || state.flushed == state.recent.written() {
+            return false;
+        }
+        state.is_writing_back = true;
+        drop(state);
+        let outcome = self.below.drop_tombstones();
+        let mut state = self.state();
+        state.is_writing_back = false;
+        outcome.unwrap_or_else(|error| {
+            state.failed = Some(error.to_string());
+            self.moved.notify_all();
+            false
+        })
     }
 
     /// Waits for the end of a burst of writes, unless there are many rows or the thread has to end.
@@ -136,7 +163,7 @@ impl WriteBuffer {
         loop {
             let state = self.gather(IDLE_DELAY);
             let goes_on = state.recent.written() > written && began.elapsed() < MAX_BUFFER_TIME;
-            if !goes_on || state.must_end || state.recent.bytes() >= WRITE_BACK_THRESHOLD_BYTES {
+            if !goes_on || state.is_urgent() {
                 return state;
             }
             written = state.recent.written();
@@ -145,8 +172,7 @@ impl WriteBuffer {
 
     /// Waits for `time`, unless there are many rows or the thread has to end.
     fn gather(&self, time: Duration) -> MutexGuard<'_, BufferState> {
-        let few =
-            |state: &mut BufferState| !state.must_end && state.recent.bytes() < WRITE_BACK_THRESHOLD_BYTES;
+        let few = |state: &mut BufferState| !state.is_urgent();
         self.moved.wait_timeout_while(self.state(), time, few).unwrap_or_else(PoisonError::into_inner).0
     }
 
@@ -167,6 +193,7 @@ impl WriteBuffer {
     /// Returns once everything written before the call is in the store.
     fn write_back(&self) -> Result<(), BackendError> {
         let upto = self.state().recent.written();
+        self.state().flushed = upto;
         // All batches go in one write, because the store merges runs in each write, and a stopping node has little time.
         while self.write_back_some(upto, usize::MAX)? {}
         Ok(())
@@ -221,6 +248,13 @@ impl WriteBuffer {
 }
 
 impl BufferState {
+    /// Whether the thread must not wait.
+    fn is_urgent(&self) -> bool {
+        self.must_end
+            || self.recent.bytes() >= WRITE_BACK_THRESHOLD_BYTES
+            || self.recent.below() < self.hurried_upto
+    }
+
     fn check(&self) -> Result<(), BackendError> {
         self.failed.as_ref().map_or(Ok(()), |why| Err(BackendError::Store(why.clone())))
     }
@@ -250,11 +284,20 @@ impl Backend for WriteBehind {
     }
 
     fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError> {
+        let mut removals = 0;
         overlay::scan(from, to, limit, |from, asked| {
             let _nothing_goes = self.shared.pages.read().unwrap_or_else(PoisonError::into_inner);
             let page = self.shared.below.scan(from, to, asked)?;
             let end = overlay::page_end(&page, asked, to);
-            Ok((overlay::merged(page, asked, self.shared.state().recent.range(from, &end)), end))
+            let mut state = self.shared.state();
+            let writes =
+                state.recent.range(from, &end).inspect(|(_, value)| removals += usize::from(value.is_none()));
+            let rows = overlay::merged(page, asked, writes);
+            if removals >= MAX_SKIPPED_REMOVALS {
+                (removals, state.hurried_upto) = (0, state.recent.written());
+                self.shared.moved.notify_all();
+            }
+            Ok((rows, end))
         })
     }
 
