@@ -17,7 +17,7 @@ use gossamer_proto::known_voters::vote_order;
 use gossamer_proto::level;
 use gossamer_proto::limits::{BEAT, SILENCE};
 use gossamer_proto::setting::Setting;
-use gossamer_proto::v1::{ClosedPort, NodeReport, Role};
+use gossamer_proto::v1::{ClosedPort, HistoryReport, NodeReport, Role};
 use gossamer_world::World;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -33,6 +33,7 @@ use crate::net::peers::Peers;
 use crate::net::reported_queues::ReportedQueues;
 use crate::raft::{self, View};
 use crate::storage::catalogue::nodes::Nodes;
+use crate::storage::catalogue::past::Reach;
 use crate::storage::catalogue::{Catalogue, FOUNDER};
 use crate::storage::extents::Chunks;
 use crate::storage::position::Position;
@@ -82,7 +83,7 @@ pub struct Sources {
 
 /// The report names a leader only if this node has heard from it within this time. A leader sends at least five heartbeats in this time.
 const LEADER_SILENCE_TIMEOUT: Duration = Duration::from_millis(500);
-/// How often the members are read. They change slowly, and reading them takes time.
+/// How often members and buckets are read. They change slowly, and reading them takes time.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a report is reused. There may be many queue servers, and each gets heartbeats of its own.
 const MAX_REPORT_AGE: Duration = Duration::from_millis(BEAT.as_millis() as u64 / 2);
@@ -91,6 +92,7 @@ const MAX_REPORT_AGE: Duration = Duration::from_millis(BEAT.as_millis() as u64 /
 #[derive(Clone, Default)]
 struct CachedValues {
     closed_ports: Vec<ClosedPort>,
+    reach: Reach,
     members: BTreeSet<u64>,
     /// The log position of the membership that held when the members were read.
     under: Option<Position>,
@@ -123,7 +125,7 @@ impl Reporter {
         let under = sources.view.borrow().membership_at;
         // If the members cannot be read, the first report has none.
         let members = sources.catalogue.nodes().map(|nodes| sources.learn(&nodes)).unwrap_or_default();
-        let cached = CachedValues { closed_ports: Vec::new(), members, under };
+        let cached = CachedValues { members, under, ..CachedValues::default() };
         let latest = watch::Sender::new(sources.report(&NodeReport::default(), &cached));
         let state = Mutex::new(ReporterState { cached, at: Instant::now() });
         Reporter(Arc::new(ReporterInner { sources, state, latest }))
@@ -265,6 +267,9 @@ impl Sources {
             stored_bytes: self.chunks.stored_bytes_now().unwrap_or(before.stored_bytes),
             freeing_bytes: outlook.freeing_bytes,
             needs_collect: outlook.needs_collect,
+            releasable_bytes: self.chunks.releasable_bytes(),
+            lacking_bytes: self.chunks.shortfall().lacking_bytes,
+            history: (level >= level::HISTORY).then(|| self.history(cached.reach)),
             reads_served: self.served.load(Ordering::Relaxed),
             writes_served: self.led.load(Ordering::Relaxed),
             files: self.catalogue.file_count(),
@@ -320,6 +325,27 @@ impl Sources {
 }
 
 impl Sources {
+    fn reach(&self) -> PendingRead<Option<Reach>> {
+        let (catalogue, blocking, now_ms) =
+            (self.catalogue.clone(), self.world.blocking, self.world.clock.unix_ms());
+        Box::pin(async move { blocking.run(move || catalogue.reach(now_ms).ok()).await })
+    }
+
+    fn history(&self, reach: Reach) -> HistoryReport {
+        let Reach { horizon_ms, undo_buckets, shortened_buckets, shortened_to_ms } = reach;
+        let keep_ms = self.catalogue.setting(Setting::Keep);
+        let kept_since_ms = self.world.clock.unix_ms().saturating_sub(keep_ms).max(horizon_ms);
+        HistoryReport {
+            retained: Some(self.catalogue.retained()),
+            keep_ms,
+            begins_ms: self.catalogue.history_begins_ms().map_or(0, |first_ms| first_ms.max(kept_since_ms)),
+            snapshots: self.catalogue.snapshot_count(),
+            undo_buckets,
+            shortened_buckets,
+            shortened_to_ms,
+        }
+    }
+
     /// The leader, as long as this node hears from it. Raft goes on naming the last leader if there is no majority to elect another one.
     fn followed(&self, view: &View) -> Option<u64> {
         let is_heard =
@@ -351,7 +377,7 @@ async fn take<T>(pending: &mut Option<PendingRead<T>>) -> Option<T> {
 pub async fn run(reporter: Reporter, shutdown: CancellationToken) {
     let sources = &reporter.0.sources;
     let (mut view, mut level) = (sources.view.clone(), sources.catalogue.access_changes());
-    let mut members = None;
+    let (mut members, mut reach) = (None, None);
     let mut polled_at = Instant::now();
     loop {
         tokio::select! {
@@ -366,7 +392,12 @@ pub async fn run(reporter: Reporter, shutdown: CancellationToken) {
         }
         if is_due {
             polled_at = Instant::now();
+            reach.get_or_insert_with(|| sources.reach());
         }
-        reporter.learn(take(&mut members).await);
+        let (members, reach) = tokio::join!(take(&mut members), take(&mut reach));
+        if let Some(reach) = reach.flatten() {
+            reporter.state().cached.reach = reach;
+        }
+        reporter.learn(members);
     }
 }

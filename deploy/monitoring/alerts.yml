@@ -47,7 +47,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: 'Node {{ $labels.node }} ({{ $labels.machine }}) is behind the log'}
       - alert: GossamerDiskFills
-        expr: (gossamer_node_disk_free_bytes / gossamer_node_disk_size_bytes < 0.1)
+        expr: ((gossamer_node_disk_free_bytes + gossamer_node_releasable_bytes) / gossamer_node_disk_size_bytes < 0.1)
           * on (job, instance, node) group_left (machine) gossamer_node_machine_info
         for: 5m
         labels: {severity: warning}

@@ -23,6 +23,7 @@ pub(crate) fn render(server: &Server) -> String {
     queues(&mut scrape, server);
     let description = server.describe();
     cluster(&mut scrape, &description);
+    history(&mut scrape, &description);
     nodes(&mut scrape, &description);
     scrape.to_string()
 }
@@ -88,6 +89,24 @@ fn cluster(scrape: &mut Scrape, description: &Description) {
     scrape.number("cluster_voters_up", "Voting nodes that are connected.", here as u64);
 }
 
+fn history(scrape: &mut Scrape, description: &Description) {
+    let Some(best) = best_informed(description) else { return };
+    let history = best.history.unwrap_or_default();
+    let retained = history.retained.unwrap_or_default();
+    for (name, help, usage) in [
+        ("undo_bytes", "Size of the deleted and replaced files that undo keeps.", retained.undo),
+        ("snapshot_bytes", "Size of the deleted and replaced files that snapshots keep.", retained.snapshots),
+        ("noncurrent_version_bytes", "Size of the noncurrent S3 versions.", retained.versions),
+    ] {
+        scrape.number(name, help, usage.unwrap_or_default().bytes);
+    }
+    let since_ms = history.begins_ms.max(history.shortened_to_ms);
+    let window_ms =
+        if since_ms == 0 { 0 } else { best.unix_ms.saturating_sub(since_ms).min(history.keep_ms) };
+    let help = "How far undo reaches back. If it has given way for lack of space, the shortest reach.";
+    scrape.number("undo_window_seconds", help, window_ms / 1000);
+}
+
 fn concerns(scrape: &mut Scrape, health: &Health) {
     let mut samples = Vec::new();
     for about in About::ALL {
@@ -111,7 +130,7 @@ fn reports(description: &Description) -> impl Iterator<Item = &NodeReport> {
 /// Name, help text, and a function that returns the value if there is one.
 type Column = (&'static str, &'static str, fn(&NodeReport) -> Option<u64>);
 
-const COLUMNS: [Column; 11] = [
+const COLUMNS: [Column; 12] = [
     ("can_store", "0 if its disk is full, hangs or fails.", |it| {
         Some(u64::from(matches!(DiskState::of(it), DiskState::Working)))
     }),
@@ -125,6 +144,9 @@ const COLUMNS: [Column; 11] = [
         (it.disk_total_bytes > 0).then_some(it.disk_total_bytes)
     }),
     ("stored_bytes", "Bytes of files that it holds.", |it| Some(it.stored_bytes)),
+    ("releasable_bytes", "Space that undo would give back; measured while its disk is nearly full.", |it| {
+        Some(it.releasable_bytes)
+    }),
     ("missing_chunks", "Chunks that it should have but lacks.", |it| Some(it.missing_chunks)),
     ("missing_bytes", "Maximum size of its missing chunks.", |it| Some(it.missing_bytes)),
     ("bad_found_total", "Places where its disk returned damaged data.", |it| Some(it.bad_found)),

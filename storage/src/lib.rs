@@ -12,6 +12,7 @@
 //! - [`repair`]: gets missing chunks from other nodes; [`refill`]: copies chunks from the log that did not fit on the disk before
 //! - [`collect`]: frees unreferenced chunks; [`verify`]: reads every chunk; [`scrub`]: re-reads everything, slowly
 //! - [`trim_log`]: shortens the log on a nearly full disk; `ballast`: space for a disk that another program has filled
+//! - [`undo_space`]: how much space undo could give back
 //! - [`watchdog`]: notices a store that hangs; `fatal`: why a store has failed
 //!
 //! # Invariants
@@ -37,5 +38,6 @@ pub mod repair;
 pub mod scrub;
 pub mod snapshot;
 pub mod trim_log;
+pub mod undo_space;
 pub mod verify;
 pub mod watchdog;

@@ -9,7 +9,8 @@ use super::history::{History, Past};
 use super::people::{Connect, Invite, SessionAction};
 use super::{
     Bench, Chat, Config, Cp, Dev, Discover, Doctor, Drip, Du, Find, Get, Hook, Key, Link, Ls, Mirror, Node,
-    Nodes, Ping, Pub, Put, Queue, Recover, Relay, Rescue, Rm, Stat, Status, Sub, Sync, Token, Up, Watch,
+    Nodes, Ping, Pub, Put, Queue, Recover, Relay, Rescue, Rm, Stat, Status, Sub, Sync, Token, Up, Verify,
+    Watch,
 };
 
 #[derive(Subcommand, Debug)]
@@ -227,10 +228,11 @@ pub(crate) enum Command {
     Doctor(Doctor),
     /// Compare all nodes' catalogues, and re-read every chunk from disk
     #[command(
-        after_help = "Example:\n  gossamer verify\n\nExit code 1: a catalogue or a chunk is wrong, or a node did \
+        after_help = "Examples:\n  gossamer verify\n  gossamer verify --drop-lost    (afterwards, if no node has a chunk)\n\
+        \nExit code 1: a catalogue or a chunk is wrong, or a node did \
         not answer. Damaged chunks are fetched again from other nodes."
     )]
-    Verify,
+    Verify(Verify),
     /// Go on when most voting machines are lost for ever
     #[command(
         after_help = "Examples:\n  gossamer recover                          (what is left, what was lost?)\n  \
@@ -244,7 +246,8 @@ pub(crate) enum Command {
     /// Get files out of the data folders of dead machines
     #[command(after_help = "Examples:\n  gossamer rescue /mnt/disk/var/lib/gossamer rescued\n  \
         gossamer rescue /mnt/one /mnt/two rescued     (they complete each other)\n  \
-        gossamer rescue --dry-run /mnt/one rescued    (what is missing?)\n\n\
+        gossamer rescue --dry-run /mnt/one rescued    (what is missing?)\n  \
+        gossamer rescue --at 14:05 /mnt/one rescued   (as the files were then)\n\n\
         It needs no cluster, and changes nothing in a FOLDER, which must not be in use. The file trips/rome.jpg is written to \
         OUT/trips/rome.jpg. Incomplete and damaged files are listed, and the exit code is 1.\n\
         Whether the very last changes were acknowledged cannot be known. They are applied, and what they replaced or deleted is \

@@ -102,12 +102,27 @@ pub(crate) struct Sync {
 }
 
 #[derive(Args, Debug)]
+pub(crate) struct Verify {
+    /// Do not verify, but drop the files and old versions whose content was found to be lost on all machines; asks first
+    #[arg(long)]
+    pub(crate) drop_lost: bool,
+    /// Do not ask
+    #[arg(short, long, requires = "drop_lost")]
+    pub(crate) yes: bool,
+}
+
+#[derive(Args, Debug)]
 pub(crate) struct Rescue {
     /// Data folders that `gossamer up` left on machines of one cluster; read-only disks work too
     #[arg(value_name = "FOLDER", required = true)]
     pub(crate) folders: Vec<PathBuf>,
     /// Folder to write the files to: a new one, or that of an earlier attempt
     pub(crate) out: PathBuf,
+    #[command(flatten)]
+    pub(crate) at: At,
+    /// Also deleted files and old versions, as NAME.~VERSION
+    #[arg(long, conflicts_with = "at")]
+    pub(crate) versions: bool,
     /// Start even if there seems to be too little space
     #[arg(short, long)]
     pub(crate) yes: bool,

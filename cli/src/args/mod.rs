@@ -32,7 +32,7 @@ pub(crate) use cluster::{
 };
 pub(crate) use command::Command;
 pub(crate) use drip::{Drip, DripAccess, DripAction, DripAt, DripServe};
-pub(crate) use files::{Choice, Cp, Du, Find, Get, Link, Ls, Put, Rescue, Rm, Stat, Sync, Watch};
+pub(crate) use files::{Choice, Cp, Du, Find, Get, Link, Ls, Put, Rescue, Rm, Stat, Sync, Verify, Watch};
 pub(crate) use history::{
     At, Bucket, History, Keep, Lock, Past, Purge, Since, SnapshotAction, Undo, Versioning, When,
 };

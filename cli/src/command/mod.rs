@@ -13,6 +13,7 @@ mod dev;
 mod discover;
 mod doctor;
 mod drip;
+mod drop_lost;
 mod dry_run;
 mod du;
 mod exposure;
@@ -269,7 +270,8 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Recover(recover) => recover::run(common, recover).await,
         Command::Rescue(rescue) => rescue::run(common, rescue).await,
         Command::Bench(bench) => bench::run(common, bench).await,
-        Command::Verify => verify::run(common).await,
+        Command::Verify(args) if args.drop_lost => drop_lost::run(common, &args).await,
+        Command::Verify(_) => verify::run(common).await,
         Command::Demo { file } => demo::run(common, file).await,
         Command::Trust(trust) => Box::pin(trust::run(common, trust)).await,
         Command::Token(token) => token::run(common, token).await,

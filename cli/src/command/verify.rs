@@ -1,5 +1,7 @@
 //! `gossamer verify`: compares the digests of all nodes at one log index, and re-reads and hashes every chunk.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use gossamer_client::NodeVerify;
 use gossamer_proto::hex;
@@ -89,6 +91,11 @@ pub(super) async fn run(common: &Common) -> Result<(), Failure> {
     if report.nodes.is_empty() {
         return Err(Failure::new(FAILED, "verify: no node answered; see `gossamer nodes`"));
     }
+    if is_bad_everywhere(&report.nodes) {
+        let what = "verify: some chunks are bad on every node; store the same content again, or give those files and their old \
+                    versions up: `gossamer verify --drop-lost`";
+        return Err(Failure::new(FAILED, what));
+    }
     if wrong > 0 {
         return Err(Failure::new(
             FAILED,
@@ -107,6 +114,12 @@ pub(super) async fn run(common: &Common) -> Result<(), Failure> {
         return Err(Failure::new(FAILED, what));
     }
     Ok(())
+}
+
+/// Whether there is a chunk that no node could repair for the others.
+fn is_bad_everywhere(nodes: &[NodeVerify]) -> bool {
+    let bad = nodes.iter().map(|node| node.bad.iter().map(|bad| &bad.hash).collect::<BTreeSet<_>>());
+    bad.reduce(|all, of_node| &all & &of_node).is_some_and(|all| !all.is_empty())
 }
 
 /// The digest that most catalogues have; those that differ from it are wrong. In a tie, the first digest wins.

@@ -11,7 +11,7 @@
 //!
 //! # Layout
 //! - `view`: a client that reads the past; `snapshots`; `buckets`: what each bucket retains
-//! - `list`: deleted files and versions; `undo`: brings them back, or purges them
+//! - `list`: deleted files and versions; `undo`: brings them back, or purges them; `lost`: records without content
 //! - [`time`]: times as people type them; `gone`: errors about moments that have expired
 //!
 //! # What it does not guarantee
@@ -20,6 +20,7 @@
 mod buckets;
 mod gone;
 mod list;
+mod lost;
 mod snapshots;
 pub mod time;
 mod undo;
@@ -86,12 +87,16 @@ impl Client {
         kind: read_history::Kind,
         budget: &mut RetryBudget<'_>,
     ) -> Result<outcome::Kind, AskError> {
-        self.ask_history(
-            Queue::ReadQueue,
-            task::Kind::ReadHistory(v1::ReadHistory { kind: Some(kind) }),
-            budget,
-        )
-        .await
+        let task = task::Kind::ReadHistory(v1::ReadHistory { kind: Some(kind) });
+        let had_history = self.has_history();
+        match self.ask_history(Queue::ReadQueue, task.clone(), budget).await {
+            Err(error) if error.code() == Some(Code::Refused) && !had_history => {
+                // Only the leader knows whether the cluster is just rising to the level. It answers once that has happened.
+                self.ask_history(Queue::LeaderQueue, task.clone(), budget).await?;
+                self.ask_history(Queue::ReadQueue, task, budget).await
+            }
+            answered => answered,
+        }
     }
 
     /// Sends a task that older nodes cannot read, and explains their answer.

@@ -24,7 +24,7 @@ pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
             if lead.agreed_ms().is_none() || compared.elapsed() >= COMPARE_INTERVAL {
                 compared = Instant::now();
                 let voters = lead.view.borrow().voters.clone();
-                let others = lead.reports(&voters).await.iter().map(|report| report.unix_ms).collect();
+                let others = other_clocks(&lead, &voters).await;
                 let own_ms = lead.config.world.clock.unix_ms();
                 lead.proposer.agreed_time().set(own_ms, agreed(own_ms, others, voters.len()));
             }
@@ -41,6 +41,25 @@ fn agreed(own_ms: u64, mut clocks: Vec<u64>, voters: usize) -> Option<u64> {
     clocks.iter().copied().find(|time| agreeing(*time) > voters / 2)
 }
 
+/// Returns the median time of the voters' clocks. `own_ms` is the time on this node. Unlike the agreed time, it exists however far they are
+/// apart: keys have to end, and people to sign in, even then.
+pub(super) async fn median_ms(lead: &Lead, own_ms: u64) -> Option<u64> {
+    let voters = lead.view.borrow().voters.clone();
+    median([other_clocks(lead, &voters).await, vec![own_ms]].concat(), voters.len())
+}
+
+/// The median of these clocks, or the earlier one of the two in the middle. None if they are not the clocks of a majority of the voters.
+fn median(mut clocks: Vec<u64>, voters: usize) -> Option<u64> {
+    clocks.sort_unstable();
+    let middle = clocks.len().checked_sub(1)? / 2;
+    (clocks.len() * 2 > voters).then(|| clocks[middle])
+}
+
+async fn other_clocks(lead: &Lead, voters: &[u64]) -> Vec<u64> {
+    // 0 stands for a clock that is set to a time before 1970.
+    lead.reports(voters).await.iter().map(|report| report.unix_ms).filter(|unix_ms| *unix_ms > 0).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -51,5 +70,14 @@ mod tests {
         assert_eq!(agreed(900_000, vec![1200, 1000], 3), Some(1200));
         assert_eq!(agreed(900_000, vec![1200], 3), None);
         assert_eq!(agreed(900_000, Vec::new(), 1), Some(900_000));
+    }
+
+    /// A clock that is ahead ends nothing as long as another voter answers. Without the clocks of a majority, the time is unknown.
+    #[test]
+    fn one_wrong_clock() {
+        assert_eq!(median(vec![9000, 1000, 1001], 3), Some(1001));
+        assert_eq!(median(vec![9000, 1000], 3), Some(1000));
+        assert_eq!(median(vec![9000], 3), None);
+        assert_eq!(median(vec![9000], 1), Some(9000));
     }
 }

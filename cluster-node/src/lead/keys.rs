@@ -16,6 +16,7 @@ use gossamer_proto::trust::Trust;
 use gossamer_proto::v1::{self, Code, change_key::Change, command::Kind, outcome};
 
 use super::Lead;
+use super::clock::median_ms;
 use super::level::lacks;
 use super::tasks::failed;
 use crate::raft::ProposeError;
@@ -36,7 +37,7 @@ pub(super) async fn end_due(lead: &Lead, term: u64) {
     if !access.clients.keys.values().any(|key| (1..=own_ms).contains(&key.record.until_ms)) {
         return;
     }
-    let Some(now_ms) = agreed_ms(lead, own_ms).await else { return };
+    let Some(now_ms) = median_ms(lead, own_ms).await else { return };
     let due = access.clients.keys.iter().filter(|(_, key)| (1..=now_ms).contains(&key.record.until_ms));
     for (number, key) in due {
         let name = key.record.name.clone();
@@ -46,22 +47,6 @@ pub(super) async fn end_due(lead: &Lead, term: u64) {
             other => tracing::info!(name, ?other, "a key is yet to be ended, because its date has come"),
         }
     }
-}
-
-/// Returns the median time of the voters' clocks. `own_ms` is the time on this node.
-async fn agreed_ms(lead: &Lead, own_ms: u64) -> Option<u64> {
-    let voters = lead.view.borrow().voters.clone();
-    let reports = lead.reports(&voters).await;
-    // 0 stands for a clock that is set to a time before 1970.
-    let told = reports.iter().map(|report| report.unix_ms).filter(|unix_ms| *unix_ms > 0);
-    median(told.chain([own_ms]).collect(), voters.len())
-}
-
-/// The median of these clocks, or the earlier one of the two in the middle. None if they are not the clocks of a majority of the voters.
-fn median(mut clocks: Vec<u64>, voters: usize) -> Option<u64> {
-    clocks.sort_unstable();
-    let middle = clocks.len().checked_sub(1)? / 2;
-    (clocks.len() * 2 > voters).then(|| clocks[middle])
 }
 
 /// Changes a key.
@@ -128,19 +113,5 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
             definite(Code::Unknown, format!("whether the key {name} was changed is unknown: {error}"))
         }
         other => failed(other),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// A clock that is ahead ends nothing as long as another voter answers. Without the clocks of a majority, the time is unknown.
-    #[test]
-    fn one_wrong_clock() {
-        assert_eq!(median(vec![9000, 1000, 1001], 3), Some(1001));
-        assert_eq!(median(vec![9000, 1000], 3), Some(1000));
-        assert_eq!(median(vec![9000], 3), None);
-        assert_eq!(median(vec![9000], 1), Some(9000));
     }
 }

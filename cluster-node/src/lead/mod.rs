@@ -160,6 +160,7 @@ pub async fn run(lead: Lead, claims: mpsc::Receiver<Claim>, shutdown: Cancellati
         lead.succession.clone().run(shutdown.clone()),
         Box::pin(address::run(lead.clone(), shutdown.clone())),
         Box::pin(clock::run(lead.clone(), shutdown.clone())),
+        Box::pin(history::run(lead.clone(), shutdown.clone())),
         links::run(lead, shutdown),
     );
 }

@@ -68,7 +68,8 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         task::Kind::Copy(copy) => lead.write.copy(copy, term).await,
         task::Kind::Delete(delete) => lead.write.delete(delete, term).await,
         task::Kind::ChangeHistory(change) => Box::pin(history::change(lead, change, term)).await,
-        task::Kind::ListLost(_) => definite(Code::Invalid, "this node cannot list lost files"),
+        task::Kind::ReadHistory(_) => Box::pin(history::await_level(lead)).await,
+        task::Kind::ListLost(list) => Box::pin(history::lost::list(lead, list)).await,
         task::Kind::Mark(_) => mark(lead, term).await,
         task::Kind::Join(join) => Box::pin(admit::admit(lead, join, term)).await,
         task::Kind::Configure(configure) => configure::configure(lead, configure, term).await,
@@ -91,7 +92,6 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         task::Kind::Read(_)
         | task::Kind::ReadMany(_)
         | task::Kind::ReadPast(_)
-        | task::Kind::ReadHistory(_)
         | task::Kind::Serve(_)
         | task::Kind::List(_)
         | task::Kind::Watch(_)

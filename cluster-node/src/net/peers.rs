@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gossamer_proto::channel::{Channels, ConnectError, Target, within_rpc};
+use gossamer_proto::hash::Hash;
 #[cfg(doc)]
 use gossamer_proto::limits::RPC;
 use gossamer_proto::v1::peer_client::PeerClient;
@@ -194,6 +195,13 @@ impl Peers {
     pub async fn report(&self, id: u64, request: StateRequest) -> Option<NodeReport> {
         let mut client = PeerClient::with_interceptor(self.channel(id)?, self.target(id));
         within_rpc(client.state(request)).await.ok()?.into_inner().report
+    }
+
+    /// Asks the node which of these chunks it needs and lacks. None if it does not answer within [`RPC`].
+    pub async fn lacking(&self, id: u64, hashes: &[Hash]) -> Option<Vec<Hash>> {
+        let mut client = PeerClient::with_interceptor(self.channel(id)?, self.target(id));
+        let request = StateRequest { chunks: Hash::join(hashes), ..StateRequest::default() };
+        Hash::list(&within_rpc(client.state(request)).await.ok()?.into_inner().lacking).ok()
     }
 
     /// Connects to this address, exchanges proofs and closes the connection.

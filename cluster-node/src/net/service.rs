@@ -116,7 +116,7 @@ impl Peer for Service {
     }
 
     async fn state(&self, request: Request<v1::StateRequest>) -> Answer<v1::StateAnswer> {
-        let v1::StateRequest { settled, probe_disk, .. } = request.into_inner();
+        let v1::StateRequest { settled, probe_disk, chunks } = request.into_inner();
         if probe_disk {
             let probed = tokio::time::timeout(RPC, self.disk.probe()).await;
             probed.map_err(|_| Status::deadline_exceeded("the disk has not answered"))?;
@@ -130,7 +130,7 @@ impl Peer for Service {
         report.applied_index = applied_index;
         report.missing_chunks = self.chunks.missing_count();
         Ok(Response::new(v1::StateAnswer {
-            lacking: bytes::Bytes::new(),
+            lacking: self.lacking(&chunks).await?,
             report: Some(report),
             collect_number: self.catalogue.collect_number(),
             digest: self.catalogue.digest().to_vec().into(),
@@ -204,6 +204,17 @@ impl Peer for Service {
 }
 
 impl Service {
+    /// Returns those of the chunks that this node needs and lacks.
+    async fn lacking(&self, hashes: &[u8]) -> Result<bytes::Bytes, Status> {
+        let mut hashes = Hash::list(hashes).map_err(|error| Status::invalid_argument(error.to_string()))?;
+        if !hashes.is_empty() {
+            let chunks = self.chunks.clone();
+            let lacking = self.world.blocking.run(move || chunks.lacking(&hashes)).await;
+            hashes = lacking.map_err(|error| Status::internal(error.to_string()))?;
+        }
+        Ok(Hash::join(&hashes))
+    }
+
     /// Makes this node go on alone in an epoch after `last`, and returns that new epoch. Refuses if a leader still has a majority.
     async fn go_on_alone(&self, last: u64) -> Result<u64, Status> {
         // A node that lags has a leader, too.

@@ -20,7 +20,7 @@ use crate::lead::succession::Reason;
 use crate::net::data_ports;
 use crate::raft::BarrierError;
 use crate::storage::kv::backend::Backend;
-use crate::storage::{collect, repair, scrub, trim_log, watchdog};
+use crate::storage::{collect, repair, scrub, trim_log, undo_space, watchdog};
 use crate::{access, data, fetch, lead, read, report, steal, topics};
 
 /// Number of queue servers that may hand out all offered credits at the same time.
@@ -100,6 +100,8 @@ impl Node {
         work.spawn(read::run(self.read_config(), read_tasks, stop.clone()));
         work.spawn(steal::run(self.steal_config(leader_claims, read_claims), stop.clone()));
         work.spawn(collect::run(self.config.world.clone(), self.storage.chunks.clone(), stop.clone()));
+        let (catalogue, chunks) = (self.storage.catalogue.clone(), self.storage.chunks.clone());
+        work.spawn(undo_space::run(self.config.world.clone(), catalogue, chunks, stop.clone()));
         let (storage, blocking) = (self.storage.clone(), self.config.world.blocking);
         work.spawn(trim_log::run(storage, blocking, self.scrub.cut.clone(), stop.clone()));
         work.spawn(scrub::run(self.scrub.clone(), stop.clone()));

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use gossamer_proto::hash::Hash;
-use gossamer_proto::limits::SEAL_PAUSE;
+use gossamer_proto::limits::{CHUNK_BYTES, SEAL_PAUSE};
 use gossamer_proto::v1::{self, Code, Failure};
 
 use super::WriteContext;
 use super::answer::chunks_failed;
 use super::pin::{PinError, pin, pin_durably};
+use crate::storage::extents::{ChunkError, Chunks};
 
 /// Answers within the time limit of the request.
 pub(super) async fn confirm(context: &WriteContext, request: v1::SealRequest) -> v1::SealAnswer {
@@ -64,10 +65,25 @@ async fn gather(
         if missing.is_empty() {
             continue;
         }
-        let arrived = context.fetcher.fetch(request.holder, &missing).await;
+        let arrived = match context.fetcher.fetch(request.holder, &missing).await {
+            Err(error) if error.is_lack_of_room() => {
+                let for_all = context.chunks(move |chunks| would_all_fit(chunks, &missing)).await;
+                return Err(chunks_failed(&for_all.err().unwrap_or(error)));
+            }
+            arrived => arrived,
+        };
         if arrived.map_err(|error| chunks_failed(&error))?.is_empty() {
             return Ok(v1::SealAnswer { missing: Hash::join(&missing), ..Default::default() });
         }
+    }
+}
+
+/// Asks for the room of all chunks that are still to come, so that it is made in one step or not at all. The last one may be short.
+fn would_all_fit(chunks: &Chunks, hashes: &[Hash]) -> Result<(), ChunkError> {
+    let absent = hashes.iter().filter(|hash| !chunks.has(hash).unwrap_or(false)).count();
+    match absent.saturating_sub(1) {
+        0 => Ok(()),
+        whole => chunks.would_fit(whole as u64 * CHUNK_BYTES as u64),
     }
 }
 

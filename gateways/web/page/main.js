@@ -114,11 +114,13 @@ function health() {
     $('advice').dataset.text = advice;
     $('advice').replaceChildren(...coded(advice));
   }
-  // A machine with an older program sends no such list.
-  const more = base === null ? [] : answer.health.more ?? [];
-  if ($('concerns').dataset.text !== more.join()) {
-    $('concerns').dataset.text = more.join();
-    $('concerns').replaceChildren(...more.map((concern) => el('li', {}, coded(concern))));
+  for (const [id, field] of [['concerns', 'more'], ['kept', 'facts']]) {
+    // A machine with an older program sends no such list.
+    const lines = base === null ? [] : answer.health[field] ?? [];
+    if ($(id).dataset.text !== lines.join()) {
+      $(id).dataset.text = lines.join();
+      $(id).replaceChildren(...lines.map((line) => el('li', {}, coded(line))));
+    }
   }
   say($('cluster-name'), answer?.name || 'Gossamer');
   const label = `${state === 'good' ? '' : '⚠ '}${answer?.name || 'Gossamer'}${state === 'good' ? '' : `: ${sentence}`}`;

@@ -33,6 +33,8 @@ pub struct Health {
     pub advice: String,
     /// Further problems and warnings, each with what to do.
     pub more: Vec<String>,
+    /// Lines about what can be brought back, such as how far undo reaches.
+    pub facts: Vec<String>,
     /// How many more machines may fail.
     #[serde(skip)]
     pub can_lose: usize,

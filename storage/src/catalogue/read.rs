@@ -12,7 +12,7 @@ use gossamer_records::{name, object, v1};
 use super::Catalogue;
 use super::applied::Applied;
 use super::client_keys::ClientKeys;
-use super::rows::{capacity, change, file, member, operation, retired, subscription};
+use super::rows::{capacity, change, file, member, old, operation, retired, subscription, versioned};
 use crate::extents::Owner;
 use crate::kv::backend::{BackendError, after as next_key, prefix_end};
 
@@ -178,38 +178,54 @@ impl Catalogue {
         self.backend.get(&capacity::key(node))?.map_or(Ok(TREE_CHILDREN), |row| capacity::decode(&row))
     }
 
-    /// Returns for each of these chunks the name of a file that contains it, for messages. Searches all files, but only once.
+    /// Returns for each of these chunks the name of a file that contains it, for messages. An old record is named, with its version, only
+    /// if no current one is found. Searches all records, but only once.
     pub(crate) fn files_of(&self, hashes: &[Hash]) -> Result<BTreeMap<Hash, String>, BackendError> {
         let _whole = self.whole()?;
         let mut wanted: BTreeMap<Owner, Vec<Hash>> = BTreeMap::new();
         for hash in hashes {
-            if let Some(owner) = self.owner_of(hash)? {
+            for owner in self.owners_of(hash)? {
                 wanted.entry(owner).or_default().push(*hash);
             }
         }
-        let (mut found, prefix) = (BTreeMap::new(), file::key(""));
-        for row in self.rows(prefix.clone(), prefix_end(&prefix)) {
-            if wanted.is_empty() {
+        let mut found = BTreeMap::new();
+        for row in self.rows_of_kind(file::KIND).chain(self.rows_of_kind(old::KIND)) {
+            if wanted.is_empty() || found.len() == hashes.len() {
                 break;
             }
             let (key, value) = row?;
-            if let Some(contained) = wanted.remove(&file::owner(&file::decode(value)?)) {
-                let name = file::name(&key)?;
-                found.extend(contained.into_iter().map(|hash| (hash, name.to_owned())));
+            let is_current = key.starts_with(&[file::KIND]);
+            let record = if is_current { file::decode(value)? } else { old::decode(value)?.record };
+            let Some(contained) = wanted.remove(&file::owner(&record)) else { continue };
+            let name = match is_current {
+                true => file::name(&key)?.to_owned(),
+                false => format!("{}, old version {}", versioned::parts(&key)?.0, record.version),
+            };
+            for hash in contained {
+                found.entry(hash).or_insert_with(|| name.clone());
             }
         }
         Ok(found)
     }
 
-    /// Returns a record that names this chunk, from the chunk index: `R` hash, version, ordinal.
-    fn owner_of(&self, hash: &Hash) -> Result<Option<Owner>, BackendError> {
+    /// Returns some records that name this chunk, from the chunk index: `R` hash, version, ordinal.
+    fn owners_of(&self, hash: &Hash) -> Result<Vec<Owner>, BackendError> {
         let prefix = [&b"R"[..], hash.as_bytes()].concat();
-        let rows = self.backend.scan(&prefix, &prefix_end(&prefix), 1)?;
-        let Some((key, _)) = rows.first() else { return Ok(None) };
-        let wrong = || BackendError::Row("a chunk's reference".to_owned());
-        let (version, ordinal) = key[prefix.len()..].split_first_chunk::<8>().ok_or_else(wrong)?;
-        let ordinal = ordinal.try_into().map_err(|_| wrong())?;
-        Ok(Some(Owner { version: u64::from_be_bytes(*version), ordinal: u32::from_be_bytes(ordinal) }))
+        let owner = |(key, _): (Bytes, Bytes)| {
+            let wrong = || BackendError::Row("a chunk's reference".to_owned());
+            let (version, ordinal) = key[prefix.len()..].split_first_chunk::<8>().ok_or_else(wrong)?;
+            let ordinal = ordinal.try_into().map_err(|_| wrong())?;
+            Ok(Owner { version: u64::from_be_bytes(*version), ordinal: u32::from_be_bytes(ordinal) })
+        };
+        self.backend.scan(&prefix, &prefix_end(&prefix), PAGE_ROWS)?.into_iter().map(owner).collect()
+    }
+
+    /// Returns all rows whose keys begin with this byte.
+    pub(super) fn rows_of_kind(
+        &self,
+        kind: u8,
+    ) -> impl Iterator<Item = Result<(Bytes, Bytes), BackendError>> + '_ {
+        self.rows(vec![kind].into(), prefix_end(&[kind]))
     }
 
     /// Locks the rows against replacement. Fails if they are incomplete.
@@ -219,7 +235,7 @@ impl Catalogue {
     }
 
     /// Returns the rows with from <= key < to, reading them page by page.
-    fn rows(
+    pub(super) fn rows(
         &self,
         from: Bytes,
         to: Bytes,

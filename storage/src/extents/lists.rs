@@ -47,6 +47,22 @@ impl Chunks {
         Ok(absent)
     }
 
+    /// Returns whether the chunks of a large file that was released still have to lose their references.
+    pub fn is_dereferencing(&self) -> Result<bool, BackendError> {
+        let lists = self.backend.scan(b"X", &rows::end(b'X'), PAGE_LISTS)?;
+        Ok(lists
+            .iter()
+            .any(|(_, state)| matches!(rows::read_list_progress(state), Ok(ListProgress::Dereference(_)))))
+    }
+
+    /// Returns the hashes in one chunk of a hash list, or none if this node lacks it.
+    pub(crate) fn listed_in(&self, list: &Hash) -> Result<Vec<Hash>, ChunkError> {
+        match self.get_checked(list) {
+            Err(ChunkError::Corrupt(_)) => Ok(Vec::new()),
+            held => Ok(held?.and_then(|content| Hash::list(&content).ok()).unwrap_or_default()),
+        }
+    }
+
     fn process_list(&self, owner: Owner, list: &Hash) -> Result<bool, ChunkError> {
         let held = match self.get_checked(list) {
             Ok(held) => held,

@@ -11,7 +11,7 @@
 //! - [`arriving`]: chunks that other nodes forward without being asked
 //! - [`walk`]: all chunks in disk order, for scrub; [`health`]: counts damaged and missing chunks and their repair
 //! - [`free`]: frees chunks after a Collect; [`compact`]: moves chunks out of extents with dead space
-//! - [`pressure`]: how urgent both are; [`unreferenced`]: counts what waits for a Collect
+//! - [`pressure`]: how urgent both are; [`unreferenced`]: counts what waits for a Collect; [`shortfall`]: what undo has to release
 //! - [`inventory`]: lists the records of each sealed extent, so that a start need not scan it
 //!
 //! # Invariants
@@ -46,6 +46,7 @@ mod reserve;
 mod reset;
 mod rows;
 mod scan;
+mod shortfall;
 mod small;
 mod space;
 mod sync;
@@ -72,6 +73,7 @@ pub use index::is_damage;
 pub use lock::IndexGuard;
 pub use pressure::Outlook;
 pub(crate) use pressure::Urgency;
+pub use shortfall::Shortfall;
 pub use space::Remedy;
 
 /// Why a chunk could not be stored, read or made durable.
@@ -204,6 +206,7 @@ pub struct Chunks {
     space: space::SpaceAccount,
     reserve_use: reserve::ReserveUse,
     pressure: Mutex<pressure::Pressure>,
+    undo: Mutex<shortfall::UndoAccount>,
     unreferenced: Mutex<unreferenced::Unreferenced>,
     refused: refused::RefusedEntries,
     counts: Counts,
@@ -249,6 +252,7 @@ impl Chunks {
             space: space::SpaceAccount::default(),
             reserve_use: reserve::ReserveUse::default(),
             pressure: Mutex::default(),
+            undo: Mutex::default(),
             unreferenced: Mutex::default(),
             refused: refused::RefusedEntries::default(),
             counts: Counts::default(),

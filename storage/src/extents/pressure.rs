@@ -85,6 +85,14 @@ struct Reclaimable {
     uploading: u64,
 }
 
+/// The space that returns without anybody's help, and what takes the rest.
+pub(super) struct Coming {
+    pub(super) bytes: u64,
+    pub(super) uploading: u64,
+    /// Of files, old records and uploads.
+    stored: u64,
+}
+
 impl Pressure {
     /// Notes that an extent is about to lose these bytes.
     pub(super) fn removing(&mut self, bytes: u64) {
@@ -110,24 +118,47 @@ impl Chunks {
 
     /// Returns the error for a write of `bytes` that does not fit, and starts to make room for it.
     pub(super) fn refusal(&self, free: u64, bytes: u64) -> ChunkError {
-        let (Reclaimable { dead, garbage, uploading }, reserve) = (self.reclaimable(free), self.min_free());
-        let stored = self.stored_bytes().saturating_sub(garbage);
-        let log = locked(&self.pressure).log.upgrade();
-        let of_log = log.map_or(0, |log| log.coming(free, free.saturating_sub(reserve)));
+        // Bytes move from old records through hash lists to garbage, and are read in that order.
+        let retained = self.retained();
+        let is_dereferencing = self.is_dereferencing().unwrap_or(false);
+        let (Coming { bytes: coming, uploading, stored }, reserve) = (self.coming(free), self.min_free());
+        let referenced = stored.saturating_sub(uploading);
+        let releasable =
+            if is_dereferencing { referenced } else { referenced.min(self.releasable_at_most(&retained)) };
         let mut pressure = locked(&self.pressure);
         (pressure.short_at, pressure.refused_bytes) = (Some(Instant::now()), bytes);
-        let removed = pressure.removed.filter(|(at, _)| at.elapsed() < REMOVAL_DELAY);
-        let coming = dead + garbage + of_log + removed.map_or(0, |(_, bytes)| bytes);
+        drop(pressure);
         let lacking = reserve.saturating_add(bytes).saturating_sub(free);
         if lacking <= coming {
             ChunkError::Freeing { bytes: coming }
-        } else if lacking <= coming + uploading {
+        } else if lacking <= coming + releasable {
+            self.wait_for_undo(bytes);
+            ChunkError::Freeing { bytes: lacking }
+        } else if lacking <= coming + releasable + uploading {
             ChunkError::FilledByUploads { free, reserve, uploading }
         } else {
-            let remedy =
-                if lacking <= coming + stored { Remedy::DeleteFiles } else { Remedy::FreeOtherSpace };
+            let remedy = if lacking <= coming + stored {
+                Remedy::for_stored(&retained)
+            } else {
+                Remedy::FreeOtherSpace
+            };
             ChunkError::NoSpace { free, reserve, remedy }
         }
+    }
+
+    /// Returns the space that is on its way back to a disk with `free` bytes.
+    pub(super) fn coming(&self, free: u64) -> Coming {
+        let Reclaimable { dead, garbage, uploading } = self.reclaimable(free);
+        let stored = self.stored_bytes().saturating_sub(garbage);
+        let log = locked(&self.pressure).log.upgrade();
+        let of_log = log.map_or(0, |log| log.coming(free, free.saturating_sub(self.min_free())));
+        let removed = locked(&self.pressure).removed.filter(|(at, _)| at.elapsed() < REMOVAL_DELAY);
+        Coming { bytes: dead + garbage + of_log + removed.map_or(0, |(_, bytes)| bytes), uploading, stored }
+    }
+
+    /// Until log and hash lists are read, chunks without a reference may well belong to files.
+    pub(super) fn knows_references(&self) -> bool {
+        self.counts.replayed.load(Ordering::Relaxed) && self.counts.unexpanded.load(Ordering::Relaxed) == 0
     }
 
     /// Judges the urgency for a disk with `free` bytes, and renews the [`Outlook`].
@@ -179,9 +210,7 @@ impl Chunks {
         let unreferenced = locked(&self.unreferenced);
         let (garbage, uploading) = (unreferenced.garbage(), unreferenced.bytes() - unreferenced.garbage());
         drop(unreferenced);
-        // Until log and hash lists are read, chunks without a reference may well belong to files.
-        let is_known = self.counts.replayed.load(Ordering::Relaxed)
-            && self.counts.unexpanded.load(Ordering::Relaxed) == 0;
+        let is_known = self.knows_references();
         let budget = self.copy_budget(free + locked(&self.pressure).copied_bytes);
         let layout = locked(&self.layout);
         let movable = layout.extents.values().filter(|extent| extent.blocked_by <= budget);

@@ -82,6 +82,25 @@ impl Chunks {
         self.index.collect_due.store(true, Ordering::Relaxed);
     }
 
+    /// Returns up to `limit` of the records that name a chunk.
+    pub(crate) fn owners(&self, hash: &Hash, limit: usize) -> Result<Vec<Owner>, BackendError> {
+        let references = self.backend.scan(&rows::of(b'R', hash), &rows::beyond(b'R', Some(hash)), limit)?;
+        references.iter().map(|(key, _)| rows::owner_of(key)).collect()
+    }
+
+    /// Returns those of `hashes` that a record names, and that are neither in an extent nor about to be copied there from the log.
+    pub fn lacking(&self, hashes: &[Hash]) -> Result<Vec<Hash>, BackendError> {
+        let mut lacking = Vec::new();
+        if self.refused().is_none() {
+            for hash in hashes {
+                if self.is_missing(hash)? && self.locate(hash)?.is_none() {
+                    lacking.push(*hash);
+                }
+            }
+        }
+        Ok(lacking)
+    }
+
     /// Adds one reference. `length` is the maximum length of the chunk in bytes.
     pub(super) fn reference_one(
         &self,

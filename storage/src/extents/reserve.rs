@@ -10,13 +10,17 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock};
 
-use gossamer_records::limits::WRITE_BEHIND_BYTES;
-use gossamer_world::files::Mode;
+use gossamer_records::limits::{RESERVE_BYTES, WRITE_BEHIND_BYTES};
+use gossamer_world::files::{Mode, Space};
 
 use super::{Chunks, locked};
 
 /// Disk space that the rows in memory may take. With less than this above the reserve, a disk is nearly full.
 const LATE_ROWS_BYTES: u64 = 2 * WRITE_BEHIND_BYTES as u64;
+/// What the default reserve has for each record: deleting a file adds rows, and a merge needs four times their size.
+const RESERVE_BYTES_PER_RECORD: u64 = 2 << 10;
+/// The default reserve grows to at most the disk's size divided by this.
+const MAX_RESERVE_DIVISOR: u64 = 10;
 
 /// The part of the reserve that the catalogue has taken.
 #[derive(Default)]
@@ -24,6 +28,10 @@ pub(super) struct ReserveUse {
     dirs: OnceLock<Vec<PathBuf>>,
     fullness: Mutex<Fullness>,
     bytes: AtomicU64,
+    /// Number of current and old records.
+    records: AtomicU64,
+    /// By how much they have made the default reserve grow.
+    growth_bytes: AtomicU64,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -38,7 +46,16 @@ enum Fullness {
 impl Chunks {
     /// Returns the free space in bytes below which uploads are refused, as of the last [`Chunks::space`]. Does not block.
     pub fn min_free(&self) -> u64 {
-        self.config.reserve_bytes - self.reserve_use.bytes.load(Ordering::Relaxed)
+        let ReserveUse { bytes, growth_bytes, .. } = &self.reserve_use;
+        (self.config.reserve_bytes + growth_bytes.load(Ordering::Relaxed))
+            .saturating_sub(bytes.load(Ordering::Relaxed))
+    }
+
+    /// Lets the default reserve grow with this number of current and old records.
+    pub(crate) fn reserve_for(&self, records: u64) {
+        if self.config.reserve_bytes == RESERVE_BYTES {
+            self.reserve_use.records.store(records, Ordering::Relaxed);
+        }
     }
 
     /// Lets the reserve pay for the growth of the files in these folders. Only the first call counts.
@@ -46,11 +63,14 @@ impl Chunks {
         self.reserve_use.dirs.get_or_init(|| dirs);
     }
 
-    /// Renews [`Chunks::min_free`] for a disk with `free` bytes.
-    pub(super) fn measure_reserve(&self, free: u64) {
-        let (ReserveUse { dirs, fullness, bytes }, whole) = (&self.reserve_use, self.config.reserve_bytes);
+    /// Renews [`Chunks::min_free`].
+    pub(super) fn measure_reserve(&self, &Space { free, total, .. }: &Space) {
+        let ReserveUse { dirs, fullness, bytes, records, growth_bytes } = &self.reserve_use;
         let Some(dirs) = dirs.get() else { return };
         let mut fullness = locked(fullness);
+        let for_records = records.load(Ordering::Relaxed).saturating_mul(RESERVE_BYTES_PER_RECORD);
+        let whole = for_records.min(total / MAX_RESERVE_DIVISOR).max(self.config.reserve_bytes);
+        growth_bytes.store(whole - self.config.reserve_bytes, Ordering::Relaxed);
         if free.saturating_sub(whole) >= LATE_ROWS_BYTES {
             *fullness = Fullness::Roomy;
             return bytes.store(0, Ordering::Relaxed);

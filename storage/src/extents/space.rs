@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use gossamer_records::v1;
 use gossamer_world::files::{self, Space};
 use tokio::time::Instant;
 
@@ -18,6 +19,18 @@ pub enum Remedy {
     /// Stored files take the space.
     #[error("delete files (this still works) or use larger disks")]
     DeleteFiles,
+    /// Snapshots take some of the space.
+    #[error(
+        "snapshots keep up to {0} bytes of deleted and replaced files: see `gossamer snapshot ls` and `gossamer snapshot rm`, or \
+         delete other files, or use larger disks"
+    )]
+    RemoveSnapshots(u64),
+    /// Noncurrent S3 versions take some of the space.
+    #[error(
+        "old S3 versions keep up to {0} bytes (`gossamer ls --versions` lists them): remove them with a lifecycle rule or \
+         `aws s3api delete-object --version-id`, or delete other files, or use larger disks"
+    )]
+    RemoveVersions(u64),
     /// Even an empty store would have no room.
     #[error("all stored files take less than is lacking, so free other space there or use larger disks")]
     FreeOtherSpace,
@@ -27,6 +40,17 @@ pub enum Remedy {
     /// The node's user may store no more.
     #[error("the disk quota is used up, so raise it")]
     RaiseQuota,
+}
+
+impl Remedy {
+    /// The remedy if stored content takes the space. Of snapshots and S3 versions, it names those that retain more.
+    pub(super) fn for_stored(retained: &v1::Retained) -> Remedy {
+        match (retained.snapshots.unwrap_or_default().bytes, retained.versions.unwrap_or_default().bytes) {
+            (0, 0) => Remedy::DeleteFiles,
+            (snapshots, versions) if snapshots >= versions => Remedy::RemoveSnapshots(snapshots),
+            (_, versions) => Remedy::RemoveVersions(versions),
+        }
+    }
 }
 
 /// The free space that the file system reported last, minus what was written since.
@@ -66,7 +90,7 @@ impl Chunks {
 
     /// Asks the file system for its space, and renews [`Chunks::min_free`].
     pub fn space(&self) -> io::Result<Space> {
-        self.files.space(&self.dir).inspect(|space| self.measure_reserve(space.free))
+        self.files.space(&self.dir).inspect(|space| self.measure_reserve(space))
     }
 
     /// Asks the file system for the free space above the reserve, in bytes.

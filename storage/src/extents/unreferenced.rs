@@ -19,6 +19,8 @@ pub(super) struct Unreferenced {
     bytes: u64,
     /// Bytes of the chunks that lost their last reference, by tag.
     released: BTreeMap<u64, u64>,
+    /// The same since the start, whether or not they were freed.
+    ever_released: u64,
     /// When an upload last stored or pinned one of the chunks.
     protected_at: Option<Instant>,
 }
@@ -35,6 +37,10 @@ impl Unreferenced {
         } else {
             self.bytes
         }
+    }
+
+    pub(super) fn ever_released(&self) -> u64 {
+        self.ever_released
     }
 
     pub(super) fn set(&mut self, bytes: u64) {
@@ -56,6 +62,7 @@ impl Unreferenced {
     /// Notes that a chunk lost its last reference.
     pub(super) fn release(&mut self, tag: u64, bytes: u64) {
         self.add(bytes);
+        self.ever_released += bytes;
         *self.released.entry(tag).or_default() += bytes;
     }
 

@@ -10,6 +10,8 @@ use crate::show::width::{COLUMNS, cut, wrap};
 
 /// How many lines the concerns may take, including the advice for a missing leader, so that status and prompt fit on one screen.
 const MAX_CONCERN_LINES: usize = 12;
+/// Lines of a screen that the prompt and the first line leave.
+const BODY_LINES: usize = 22;
 /// The column at which the text of a concern begins.
 const INDENT: usize = 12;
 /// Characters of a cluster's name that are always shown.
@@ -24,13 +26,14 @@ pub(super) fn lines(status: &Status, exact: bool) -> Vec<String> {
     if status.cluster_id.is_empty() || status.state == Some(Outage::Starting) {
         return lines;
     }
-    let waiting = waiting(status);
-    lines.extend(concerns(&status.concerns, MAX_CONCERN_LINES.saturating_sub(waiting.len())));
+    let (waiting, facts) = (waiting(status), facts(status, exact));
+    let concern_lines = MAX_CONCERN_LINES.min(BODY_LINES.saturating_sub(facts.len()));
+    lines.extend(concerns(&status.concerns, concern_lines.saturating_sub(waiting.len())));
     lines.splice(1..1, waiting);
     // What is wrong matters more than where the cluster is.
-    let room = (MAX_CONCERN_LINES + 1).saturating_sub(lines.len());
+    let room = (concern_lines + 1).saturating_sub(lines.len());
     lines.extend(status.endpoints.lines().iter().take(room).map(|line| cut(line, COLUMNS)));
-    lines.extend(facts(status, exact).iter().map(|line| cut(line, COLUMNS)));
+    lines.extend(facts.iter().map(|line| cut(line, COLUMNS)));
     lines
 }
 
@@ -148,6 +151,17 @@ fn facts(status: &Status, exact: bool) -> Vec<String> {
         format!("  reads     {} answered", status.reads.iter().map(|node| node.reads).sum::<u64>()),
         chunks(status, exact),
     ]);
+    for (label, text) in status.history.facts(exact) {
+        // What is in brackets stays together, on a line of its own if need be.
+        let line = format!("  {label:<width$}{text}", width = INDENT - 2);
+        match line.split_once(" (").filter(|_| line.chars().count() > COLUMNS) {
+            Some((first, rest)) => {
+                lines.push(first.to_owned());
+                lines.extend(wrap(&format!("({rest}"), INDENT));
+            }
+            None => lines.push(line),
+        }
+    }
     lines.extend(scrub(status));
     lines
 }

@@ -1,6 +1,7 @@
 //! `gossamer status`: is everything fine, and what may fail next? [`Health`] judges that. This file has the status for programs;
 //! [`lines`] prints it for people, [`page`] says it on the page, [`wait`] waits until the cluster is ready.
 
+mod history;
 mod lines;
 mod page;
 mod reached;
@@ -12,11 +13,13 @@ use gossamer_client::{Client, best_informed};
 use gossamer_machine::folders;
 use gossamer_proto::health::{Concern, Health, cluster_level, connected_reports};
 use gossamer_proto::hex;
+use gossamer_proto::limits::RPC;
 use gossamer_proto::machine_names::MachineNames;
 use gossamer_proto::outage::{Outage, replicas};
 use gossamer_proto::v1::{Description, NodeReport};
 use serde::{Serialize, Serializer};
 
+use history::History;
 pub(super) use lines::summary;
 pub(super) use page::health;
 use reached::Reached;
@@ -51,6 +54,8 @@ pub(in crate::command) struct Status {
     lag: u64,
     files: u64,
     stored_bytes: u64,
+    #[serde(flatten)]
+    history: History,
     disk_free_bytes: u64,
     disk_total_bytes: u64,
     /// Chunks that some node should hold but does not: they have too few copies until repair has fetched them.
@@ -202,6 +207,7 @@ impl Status {
             lag: live.iter().map(|report| log_index.saturating_sub(report.applied_index)).max().unwrap_or(0),
             files: best.map_or(0, |report| report.files),
             stored_bytes: live.iter().map(|report| report.stored_bytes).max().unwrap_or(0),
+            history: History::of(best),
             disk_free_bytes: fullest.map_or(0, |report| report.disk_free_bytes),
             disk_total_bytes: fullest.map_or(0, |report| report.disk_total_bytes),
             missing_chunks,
@@ -230,10 +236,14 @@ pub(super) async fn run(common: &Common, args: args::Status) -> Result<(), Failu
         folders::unmounted().iter().try_for_each(|line| show::safe_line(&show::escape::escaped(line)))?;
     }
     let client = client(common).await?;
-    let status = match args.wait {
+    let mut status = match args.wait {
         None => look(common, &client).await?,
         Some(voters) => wait_for(common, &client, voters).await?,
     };
+    if status.leader.is_some() {
+        // The status matters most when reads do not work.
+        let _ = tokio::time::timeout(RPC, status.history.name_shortest(&client)).await;
+    }
     if common.json {
         show::json(&status)?;
     } else {

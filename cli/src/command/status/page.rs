@@ -29,7 +29,20 @@ pub(in crate::command) fn health(description: &Description) -> Health {
     // With a leader, the sentence and the advice are about the first concern.
     let others = status.concerns.iter().skip(usize::from(status.leader.is_some()));
     let more = others.map(|concern| capital(&concern.to_string())).collect();
-    Health { state, sentence: sentence(&status), advice: capital(&advice), more, can_lose: status.tolerates }
+    let facts = status
+        .history
+        .facts(false)
+        .iter()
+        .map(|(label, text)| format!("{}: {text}", capital(label)))
+        .collect();
+    Health {
+        state,
+        sentence: sentence(&status),
+        advice: capital(&advice),
+        more,
+        facts,
+        can_lose: status.tolerates,
+    }
 }
 
 fn sentence(status: &Status) -> String {

@@ -352,6 +352,27 @@ fn healing() {
     assert!(line(&lab, "scrub").unwrap().ends_with("last finished 2023-10-31 10:13Z, 3 bad, 2 healed"));
 }
 
+/// An upgraded cluster is told how to turn undo on. Where undo has given way, the status says so.
+#[test]
+fn undo() {
+    let text = |history| {
+        let mut lab = cluster(1);
+        report(&mut lab, 1).history = history;
+        lines(&Status::of(&lab, false), false).join("\n")
+    };
+    let off = gossamer_proto::v1::HistoryReport::default();
+    assert!(text(None).contains("undo      off; at level 3, `gossamer config set keep 3d` turns it on"));
+    assert!(text(Some(off)).contains("undo      off; `gossamer config set keep 3d` turns it on"));
+    let mut on = off;
+    (on.keep_ms, on.begins_ms, on.snapshots) = (30 * DAY_MS, 1_700_000_000_000 - 30 * DAY_MS, 2);
+    (on.shortened_buckets, on.shortened_to_ms) = (1, 1_700_000_000_000 - DAY_MS / 4);
+    for part in
+        ["undo      back to 2023-10-1", "(1 bucket: only 6 h, for lack of space)", "snapshots 2; up to 0 B"]
+    {
+        assert!(text(Some(on)).contains(part), "{}", text(Some(on)));
+    }
+}
+
 /// With nine nodes, the longest name and everything wrong, the status still fits a screen: 24 lines with the prompt, 80
 /// columns.
 #[test]

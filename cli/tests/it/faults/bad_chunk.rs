@@ -83,3 +83,33 @@ fn reads_are_right() {
     cluster.wait("the bad chunks to be healed", || (cluster.run(&["verify"]).code == 0).then_some(()));
     cluster.verify();
 }
+
+/// Content that every node has lost can be given up, even if it is locked or in a snapshot. Nothing else can, and nothing while a
+/// member is silent.
+#[test]
+fn lost_everywhere() {
+    let cluster = prepare();
+    cluster.run(&["bucket", "worm/", "--versioning", "on", "--lock", "compliance:1d", "--yes"]).ok();
+    cluster.run(&["cp", "bad/small", "worm/small"]).ok();
+    cluster.run(&["snapshot", "add", "kept"]).ok();
+    cluster.run(&["rm", "bad/large"]).ok();
+    let version = cluster.run(&["stat", "worm/small", "--json"]).ok().json()[0]["version"].as_u64().unwrap();
+    let dropping = async { cluster.client().drop_lost("worm/small", version).await };
+    let refused = tokio::runtime::Runtime::new().unwrap().block_on(dropping).unwrap_err();
+    assert!(refused.to_string().contains("not lost"), "{refused}");
+
+    (0..3).for_each(|node| drop(flip_both(&cluster, node)));
+    let found = cluster.run(&["verify", "-v"]).exit(1);
+    assert!(found.stderr.contains("--drop-lost"), "{}", found.stderr);
+    assert!(found.text().contains("bad/large, old version"), "{}", found.text());
+    let follower = Who::Node(cluster.follower());
+    cluster.pause(follower);
+    cluster.run(&["verify", "--drop-lost", "--yes"]).fails(6, "does not answer");
+    cluster.resume(follower);
+    cluster.wait("all to answer", || (cluster.run(&["verify", "--drop-lost"]).code == 2).then_some(()));
+    let dropped = cluster.run(&["verify", "--drop-lost", "--yes", "--json"]).ok().json();
+    assert!(dropped.iter().map(|it| &it["name"]).eq(["bad/small", "worm/small", "bad/large"]), "{dropped:?}");
+    assert!(cluster.run(&["audit"]).ok().text().contains("worm/small"));
+    cluster.wait_caught_up();
+    cluster.verify();
+}

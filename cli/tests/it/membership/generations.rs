@@ -68,3 +68,35 @@ fn none_of_the_first_is_left() {
     acked.check(&cluster);
     large::check(&cluster, "old/large", 21, 24 * MIB);
 }
+
+/// Files that only a snapshot has reach every new machine, through Raft snapshots. Removing it frees their space there.
+#[test]
+fn a_snapshot_outlives_them() {
+    let mut cluster =
+        Cluster::tuned(1, 3, &["--snapshot-entries", "10", "--keep-entries", "2", "--collect-every", "1s"]);
+    cluster.run(&["config", "set", "replace-after", "2s"]).ok();
+    let sizes = [("try/small", 100), ("try/large", 3 * MIB)];
+    for (name, bytes) in sizes {
+        content::write(&cluster.dir().join("file"), 22, bytes);
+        cluster.run(&["put", "file", name]).ok();
+    }
+    cluster.run(&["snapshot", "add", "kept"]).ok();
+    cluster.run(&["rm", "-r", "--yes", "try/"]).ok();
+    cluster.run(&["purge", "--yes", "try/"]).ok();
+    for lost in 0..3 {
+        (0..12).for_each(|_| drop(cluster.verify()));
+        let id = cluster.id(lost);
+        cluster.kill(Who::Node(lost));
+        cluster.add_node();
+        cluster.wait_voters_are(&[lost + 1, lost + 2, lost + 3]);
+        cluster.run(&["node", "remove", &id.to_string(), "--timeout", "60s"]).ok();
+    }
+    for (name, bytes) in sizes {
+        assert!(
+            cluster.run(&["cat", "--at", "kept", name]).ok().stdout == content::bytes(22, bytes),
+            "{name}"
+        );
+    }
+    cluster.run(&["snapshot", "rm", "kept"]).ok();
+    cluster.wait("the space to be freed", || (cluster.status()["stored_bytes"] == 0).then_some(()));
+}

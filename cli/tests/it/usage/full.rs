@@ -105,6 +105,57 @@ fn of_the_nodes() {
     cluster.verify();
 }
 
+/// Undo gives way only as far as a write needs it, and only where that frees something. A snapshot never does.
+#[test]
+fn undo_gives_way() {
+    let mut cluster = Cluster::empty(1, &["--collect-every", "1s"]);
+    let mut disks = Disks::default();
+    for number in 0..3 {
+        let folder = cluster.dir().join(format!("node-{number}"));
+        std::fs::create_dir(&folder).unwrap();
+        if !disks.mount(&folder, NODE_MIB) {
+            return;
+        }
+        cluster.add_node();
+    }
+    cluster.wait_voters(3);
+    let put = |name: &str, seed: u64, mib: usize| {
+        content::write(&cluster.dir().join("file"), 7_400 + seed, mib * MIB);
+        cluster.run(&["put", "file", name])
+    };
+    let old_records = || {
+        cluster.wait_caught_up();
+        cluster.status()["undo"]["records"].clone()
+    };
+    cluster.wait("undo", || (cluster.status()["undo"]["keep_ms"] != 0).then_some(()));
+    // Renaming leaves old records whose sizes add up to more than the disk has, and that would free nothing.
+    put("moved/0", 0, 20).ok();
+    for number in 0..10 {
+        cluster.run(&["mv", &format!("moved/{number}"), &format!("moved/{}", number + 1)]).ok();
+    }
+    put("try/a", 1, 1).ok();
+    put("try/a", 2, 1).ok();
+    put("big/f", 3, 120).fails(1, "space");
+    assert_eq!(old_records(), 11, "a file that cannot fit costs no history");
+
+    for seed in 4..7 {
+        put("big/f", seed, 50).ok();
+        cluster.run(&["rm", "big/f"]).ok();
+    }
+    assert_eq!(old_records(), 12, "only big/ has given way");
+    let status = cluster.run(&["status"]).ok().text();
+    assert!(status.contains("(big/: only") && status.contains("for lack of space"), "{status}");
+
+    cluster.run(&["undo", "big/f"]).ok();
+    cluster.run(&["snapshot", "add", "kept", "big/"]).ok();
+    cluster.run(&["rm", "big/f"]).ok();
+    put("big/g", 7, 50).fails(1, "gossamer snapshot rm");
+    cluster.run(&["snapshot", "rm", "kept"]).ok();
+    put("big/g", 7, 50).ok();
+    cluster.run(&["undo", "try/a"]).ok();
+    assert!(cluster.run(&["cat", "try/a"]).ok().stdout == content::bytes(7_401, MIB));
+}
+
 /// The followers are full, the leader is not, and Collects are ten minutes apart. After a third of the files was deleted, the next upload
 /// waits for their space instead of being refused.
 #[test]

@@ -6,6 +6,7 @@ mod conditions;
 mod copying;
 mod dev;
 mod doctor;
+mod expiry;
 mod fill;
 mod finding;
 mod folders;

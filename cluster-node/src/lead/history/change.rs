@@ -41,6 +41,11 @@ pub(in crate::lead) async fn change(lead: &Lead, task: v1::ChangeHistory, term: 
     if let Some(answer) = lacks(lead, level::HISTORY, "this").await {
         return answer;
     }
+    if let Kind::DropLost(drop) = &kind
+        && let Err(error) = super::lost::check(lead, drop.clone()).await
+    {
+        return error.into();
+    }
     let missing = match kind {
         Kind::RemoveSnapshot(_) | Kind::RenewSnapshot(_) => "there is no such snapshot",
         _ => "there is no such version",
@@ -85,8 +90,8 @@ fn check(kind: &Kind) -> Result<(), Invalid> {
         Kind::Purge(purge) => name::check_scope(&purge.scope)?,
         Kind::RemoveVersion(remove) => name::check_entry(&remove.name)?,
         Kind::Amend(amend) => name::check_entry(&amend.name)?,
-        Kind::RemoveSnapshot(_) | Kind::RenewSnapshot(_) => {}
-        Kind::DropLost(_) | Kind::TrimUndo(_) | Kind::TrimSnapshot(_) | Kind::TrimTimeline(_) => {
+        Kind::RemoveSnapshot(_) | Kind::RenewSnapshot(_) | Kind::DropLost(_) => {}
+        Kind::TrimUndo(_) | Kind::TrimSnapshot(_) | Kind::TrimTimeline(_) => {
             return Err(Invalid::OnlyLeader);
         }
     }

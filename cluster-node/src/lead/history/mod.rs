@@ -1,8 +1,68 @@
 //! The leader's part in undo, snapshots, S3 versions and object locks.
 //!
 //! # Layout
-//! - `change`: proposes the changes that clients ask for
+//! - `change`: proposes the changes that clients ask for; `lost`: finds records whose content no member has
+//! - `expiry`: releases what has had its time; `room`: lets undo give way on full disks
 
 mod change;
+mod expiry;
+pub(super) mod lost;
+mod room;
 
+use gossamer_proto::level;
+use gossamer_proto::v1::{self, command, history_change::Kind, outcome};
+use tokio_util::sync::CancellationToken;
+
+use super::Lead;
+use super::level::lacks;
+use crate::raft::ProposeError;
+use crate::steal::answer::Answer;
+use crate::storage::catalogue::{Applied, Catalogue};
+use crate::storage::extents::{ChunkError, Chunks};
+use crate::storage::kv::backend::BackendError;
 pub(super) use change::change;
+
+/// Why old records were not released. It is tried again.
+#[derive(Debug, thiserror::Error)]
+enum TrimError {
+    #[error(transparent)]
+    Catalogue(#[from] BackendError),
+    #[error(transparent)]
+    Chunks(#[from] ChunkError),
+    #[error(transparent)]
+    Propose(#[from] ProposeError),
+}
+
+/// Releases old records while this node leads, until shutdown.
+pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
+    shutdown.run_until_cancelled(async { tokio::join!(expiry::run(&lead), room::run(&lead)) }).await;
+}
+
+/// `ReadHistory` in the leader queue reads nothing. It lets a client whose read was refused wait while the level rises.
+pub(super) async fn await_level(lead: &Lead) -> Answer {
+    let nothing = Answer::Done(outcome::Kind::HistoryPage(v1::HistoryPage::default()));
+    lacks(lead, level::HISTORY, "this").await.unwrap_or(nothing)
+}
+
+/// Proposes a change of the leader's own, and returns what it has released.
+async fn propose(lead: &Lead, kind: Kind, term: u64) -> Result<v1::Released, ProposeError> {
+    let kind = Some(command::Kind::History(v1::HistoryChange { kind: Some(kind) }));
+    Ok(match lead.proposer.propose(v1::Command { operation: None, kind }, term).await? {
+        Applied::Released(released) => *released,
+        _ => v1::Released::default(),
+    })
+}
+
+/// The change that releases the oldest records of a bucket before their time.
+fn early_trim(bucket: &str, at_least: v1::Usage) -> Kind {
+    Kind::TrimUndo(v1::TrimUndo { bucket: bucket.to_owned(), upto: 0, at_least: Some(at_least) })
+}
+
+/// Reads the stores on a thread that may block.
+async fn read<T: Send + 'static>(
+    lead: &Lead,
+    call: impl FnOnce(&Catalogue, &Chunks) -> T + Send + 'static,
+) -> T {
+    let (catalogue, chunks) = (lead.catalogue.clone(), lead.chunks.clone());
+    lead.config.world.blocking.run(move || call(&catalogue, &chunks)).await
+}

@@ -7,8 +7,8 @@ use gossamer_proto::login::{MAX_PER_CLUSTER, MAX_PER_KEY};
 use gossamer_proto::v1::{self, Code, change_login::Change, command::Kind, outcome};
 use gossamer_proto::{date, level};
 
-use super::agreed_ms;
 use crate::lead::Lead;
+use crate::lead::clock::median_ms;
 use crate::lead::level::lacks;
 use crate::lead::tasks::failed;
 use crate::raft::ProposeError;
@@ -71,7 +71,7 @@ async fn prepare(lead: &Lead, by: u64, change: &mut v1::ChangeLogin) -> Option<A
         );
         return Some(definite(Code::Refused, why));
     }
-    let Some(now_ms) = agreed_ms(lead, lead.config.world.clock.unix_ms()).await else {
+    let Some(now_ms) = median_ms(lead, lead.config.world.clock.unix_ms()).await else {
         return Some(unavailable("the clocks of most voters are not known"));
     };
     change.now_ms = now_ms;
@@ -139,7 +139,7 @@ pub(in crate::lead) async fn end_due(lead: &Lead, term: u64) {
     if next_removal_ms(lead).is_none_or(|next_ms| own_ms < next_ms) {
         return;
     }
-    let Some((now_ms, access)) = agreed_ms(lead, own_ms).await.zip(lead.catalogue.access()) else { return };
+    let Some((now_ms, access)) = median_ms(lead, own_ms).await.zip(lead.catalogue.access()) else { return };
     for key in access.clients.keys.values() {
         let due = key
             .logins

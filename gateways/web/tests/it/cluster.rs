@@ -165,6 +165,7 @@ impl Words for StubWords {
             sentence: "fine".to_owned(),
             advice: String::new(),
             more: Vec::new(),
+            facts: Vec::new(),
             can_lose: 0,
         }
     }

@@ -4,16 +4,20 @@
 //! - [`Past`]: the entry point; `moment`: times and snapshots, and whether their states are complete; `file`: one record
 //! - `list`: pages of records; `walk`: visits names in order
 //! - `due`: what the leader has to release; `recent`: records that running downloads may still need
+//! - `reach`: how far undo reaches back; `releasable`: the space that it holds; `damaged`: records that lack chunks
 //!
 //! # Invariants
 //! - Apply waits while a [`Past`] exists, so all its reads see one state. Each of them visits a limited number of rows.
 //! - Snapshots and S3 versions need the right to read. What undo retains needs the right to write, too. Guests and links get none of it.
 
+mod damaged;
 mod due;
 mod file;
 mod list;
 mod moment;
+mod reach;
 pub(super) mod recent;
+mod releasable;
 mod walk;
 
 use std::sync::{Arc, MutexGuard};
@@ -30,6 +34,9 @@ use super::freeze::Freeze;
 use super::rows::{bucket, noncurrent, snapshot};
 use crate::kv::backend::{BackendError, after, prefix_end};
 use crate::kv::transaction::Transaction;
+pub use damaged::Damaged;
+pub use reach::Reach;
+pub use releasable::Releasable;
 
 /// Why old records cannot be read.
 #[derive(Debug, thiserror::Error)]

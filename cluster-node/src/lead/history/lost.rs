@@ -1,0 +1,105 @@
+//! Finds records whose content is lost. Only they may be dropped whatever retains or locks them.
+//!
+//! # Invariants
+//! - A chunk is lost only if every member has just said that it lacks it. A silent member may have the last copy.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::join_all;
+use gossamer_proto::hash::Hash;
+use gossamer_proto::level;
+use gossamer_proto::limits::{HAVE_HASHES, RPC};
+use gossamer_proto::v1::{self, Code, outcome};
+
+use super::read;
+use crate::lead::Lead;
+use crate::lead::level::lacks;
+use crate::raft::BarrierError;
+use crate::steal::answer::{Answer, definite, unavailable};
+use crate::storage::catalogue::nodes::Nodes;
+use crate::storage::extents::ChunkError;
+use crate::storage::kv::backend::BackendError;
+
+/// Why a record does not count as lost.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum NotLost {
+    #[error(
+        "node {0} does not answer, and may have what the others lack; start it or, if it is gone for ever, `gossamer node remove {0}`"
+    )]
+    Silent(u64),
+    #[error("this version is not lost")]
+    Held,
+    #[error(transparent)]
+    Barrier(#[from] BarrierError),
+    #[error(transparent)]
+    Catalogue(#[from] BackendError),
+    #[error(transparent)]
+    Chunks(#[from] ChunkError),
+}
+
+impl From<NotLost> for Answer {
+    fn from(error: NotLost) -> Answer {
+        match error {
+            NotLost::Silent(_) | NotLost::Held => definite(Code::Refused, error),
+            NotLost::Barrier(_) | NotLost::Catalogue(_) | NotLost::Chunks(_) => unavailable(error),
+        }
+    }
+}
+
+/// `ListLost`.
+pub(in crate::lead) async fn list(lead: &Lead, task: v1::ListLost) -> Answer {
+    if let Some(answer) = lacks(lead, level::HISTORY, "this").await {
+        return answer;
+    }
+    let page = page(lead, task.after.unwrap_or_default()).await;
+    page.map_or_else(Answer::from, |page| Answer::Done(outcome::Kind::HistoryPage(page)))
+}
+
+async fn page(lead: &Lead, after: v1::HistoryCursor) -> Result<v1::HistoryPage, NotLost> {
+    lead.raft.barrier(RPC).await?;
+    if lead.chunks.missing_count() == 0 {
+        return Ok(v1::HistoryPage::default());
+    }
+    let (mut damaged, next) = read(lead, move |catalogue, chunks| catalogue.damaged(chunks, &after)).await?;
+    let lacking: Vec<Hash> = damaged.iter().flat_map(|record| &record.lacking).copied().collect();
+    let lost = lacking_everywhere(lead, &lacking).await?;
+    damaged.retain(|record| record.lacking.iter().any(|hash| lost.contains(hash)));
+    Ok(v1::HistoryPage { entries: damaged.into_iter().map(|record| record.entry).collect(), next })
+}
+
+/// Checks that a `DropLost` may be proposed.
+pub(super) async fn check(lead: &Lead, v1::DropLost { name, version }: v1::DropLost) -> Result<(), NotLost> {
+    lead.raft.barrier(RPC).await?;
+    let is_past = lead.catalogue.applied().at.is_some_and(|at| version <= at.index);
+    let may_drop =
+        match read(lead, move |catalogue, chunks| catalogue.lacking_of(chunks, &name, version)).await? {
+            Some(lacking) => !lacking_everywhere(lead, &lacking).await?.is_empty(),
+            // It cannot come back. Apply knows whether an earlier attempt has dropped it.
+            None => is_past,
+        };
+    if may_drop { Ok(()) } else { Err(NotLost::Held) }
+}
+
+/// Returns those of the chunks that this node lacks that all other members lack, too.
+async fn lacking_everywhere(lead: &Lead, lacking: &[Hash]) -> Result<BTreeSet<Hash>, NotLost> {
+    let nodes = Nodes::of(&lead.catalogue, lead.config.world.blocking).await?;
+    // Voters that are being removed are no members any more, but still have their chunks.
+    let mut others: BTreeSet<u64> = nodes.members.iter().map(|member| member.id).collect();
+    let silent = lead.raft.silent(RPC);
+    others.extend(lead.nearest_nodes().into_iter().filter(|node| !silent.contains(node)));
+    others.remove(&lead.raft.id());
+    let mut lost = BTreeSet::new();
+    for asked in lacking.chunks(HAVE_HASHES) {
+        let answers = join_all(others.iter().map(|node| lead.peers.lacking(*node, asked))).await;
+        let mut nowhere: BTreeSet<Hash> = asked.iter().copied().collect();
+        for (node, answer) in others.iter().zip(answers) {
+            nowhere = answer
+                .ok_or(NotLost::Silent(*node))?
+                .into_iter()
+                .filter(|hash| nowhere.contains(hash))
+                .collect();
+        }
+        lost.append(&mut nowhere);
+    }
+    Ok(lost)
+}

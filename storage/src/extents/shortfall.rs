@@ -1,0 +1,148 @@
+//! Judges how many bytes undo has to release so that a write fits on this node (ADR 64). The leader decides whether it does.
+//!
+//! # Invariants
+//! - Space that is already on its way back counts as free, so its delay costs no history.
+//! - A write is refused for good only if a recent measurement, or the sizes of all old records, show that undo cannot make room for it.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use gossamer_records::limits::CHUNK_BYTES;
+use gossamer_records::v1;
+use tokio::time::Instant;
+
+use super::{ChunkError, Chunks, locked};
+use crate::catalogue::Catalogue;
+
+/// How long a refused write counts as waiting. Clients ask again much sooner.
+const REFUSAL_MEMORY: Duration = Duration::from_secs(5);
+/// How long a measurement decides about refusals. Content may cease to be shared without any counter showing it.
+const MEASUREMENT_TTL: Duration = Duration::from_secs(10);
+/// The room that is wanted even if no write waits: one chunk and its header. With less, the node counts as unable to store.
+const MIN_WANTED_BYTES: u64 = CHUNK_BYTES as u64 + 4096;
+
+/// What a node needs from undo.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Shortfall {
+    /// The size of the write that does not fit.
+    pub wanted_bytes: u64,
+    /// What has to be released for it. 0 if nothing, or if everything would not be enough.
+    pub lacking_bytes: u64,
+}
+
+/// What is remembered between two judgements. Its lock is never held during a call to the disk.
+#[derive(Default)]
+pub(super) struct UndoAccount {
+    catalogue: Weak<Catalogue>,
+    measured: Option<Measurement>,
+    /// When the largest write that waits for undo was refused, and its size.
+    waiting: Option<(Instant, u64)>,
+    /// The last two judgements. A single one may have missed bytes that were just being freed.
+    judged: [Shortfall; 2],
+    /// The counters as of the last judgement.
+    judged_with: v1::Retained,
+}
+
+#[derive(Clone, Copy)]
+struct Measurement {
+    at: Instant,
+    of: v1::Retained,
+    bytes: u64,
+}
+
+/// The sizes of all old records that may give way. Temporary snapshots have no counter of their own.
+fn upper_bound(retained: &v1::Retained) -> u64 {
+    retained.undo.unwrap_or_default().bytes.saturating_add(retained.snapshots.unwrap_or_default().bytes)
+}
+
+impl UndoAccount {
+    fn waiting_bytes(&self) -> Option<u64> {
+        self.waiting.filter(|(at, _)| at.elapsed() < REFUSAL_MEMORY).map(|(_, bytes)| bytes)
+    }
+
+    fn recently_measured(&self, retained: &v1::Retained) -> Option<u64> {
+        self.measured.filter(|it| it.of == *retained && it.at.elapsed() < MEASUREMENT_TTL).map(|it| it.bytes)
+    }
+}
+
+impl Chunks {
+    /// Lets refusals count on the old records of this catalogue.
+    pub(crate) fn count_on_undo(&self, catalogue: &Arc<Catalogue>) {
+        locked(&self.undo).catalogue = Arc::downgrade(catalogue);
+    }
+
+    /// Returns what this node needed a moment ago, unless records were released since. Does not block.
+    pub fn shortfall(&self) -> Shortfall {
+        let (retained, undo) = (self.retained(), locked(&self.undo));
+        if upper_bound(&retained) < upper_bound(&undo.judged_with) {
+            return Shortfall::default();
+        }
+        undo.judged.into_iter().min_by_key(|judged| judged.lacking_bytes).unwrap_or_default()
+    }
+
+    /// Returns the bytes that undo could free when that was last measured. Does not block.
+    pub fn releasable_bytes(&self) -> u64 {
+        let most = upper_bound(&self.retained());
+        locked(&self.undo).measured.map_or(0, |measured| measured.bytes.min(most))
+    }
+
+    /// Returns the bytes of all chunks that have lost their last reference since the start. Does not block.
+    pub fn released_bytes(&self) -> u64 {
+        locked(&self.unreferenced).ever_released()
+    }
+
+    pub(super) fn retained(&self) -> v1::Retained {
+        let catalogue = locked(&self.undo).catalogue.upgrade();
+        catalogue.map(|catalogue| catalogue.retained()).unwrap_or_default()
+    }
+
+    /// Returns the most that undo may be able to free.
+    pub(super) fn releasable_at_most(&self, retained: &v1::Retained) -> u64 {
+        locked(&self.undo).recently_measured(retained).unwrap_or_else(|| upper_bound(retained))
+    }
+
+    /// Notes that a write of this size was told to wait for undo.
+    pub(super) fn wait_for_undo(&self, bytes: u64) {
+        let mut undo = locked(&self.undo);
+        if undo.waiting_bytes() <= Some(bytes) {
+            undo.waiting = Some((Instant::now(), bytes));
+        }
+    }
+
+    /// Whether a write waits for undo, and it is not known whether that can help.
+    pub(crate) fn awaits_measurement(&self, retained: &v1::Retained) -> bool {
+        let undo = locked(&self.undo);
+        undo.waiting_bytes().is_some() && undo.recently_measured(retained).is_none()
+    }
+
+    /// Notes that undo could free `bytes` while the counters were these.
+    pub(crate) fn note_releasable(&self, of: v1::Retained, bytes: u64) {
+        locked(&self.undo).measured = Some(Measurement { at: Instant::now(), of, bytes });
+    }
+
+    /// Renews [`Chunks::shortfall`].
+    pub(crate) fn judge_shortfall(&self) -> Result<(), ChunkError> {
+        let (retained, mut shortfall) = (self.retained(), Shortfall::default());
+        if upper_bound(&retained) == 0 {
+            locked(&self.undo).waiting = None;
+        } else if self.knows_references() && !self.is_dereferencing()? {
+            let free = self.space()?.free;
+            let coming = self.coming(free);
+            let waiting = locked(&self.undo).waiting_bytes();
+            // Uploads that have filled the disk may yet be given up.
+            let undecided = if waiting.is_some() { 0 } else { coming.uploading };
+            let expected = free + coming.bytes + undecided + locked(&self.pressure).copied_bytes;
+            let wanted_bytes = waiting.unwrap_or(MIN_WANTED_BYTES);
+            let lacking_bytes = self.min_free().saturating_add(wanted_bytes).saturating_sub(expected);
+            if (1..=self.releasable_bytes()).contains(&lacking_bytes) {
+                shortfall = Shortfall { wanted_bytes, lacking_bytes };
+            } else if lacking_bytes == 0 || !self.awaits_measurement(&retained) {
+                // Once the write has begun, it must not ask for its size a second time.
+                locked(&self.undo).waiting = None;
+            }
+        }
+        let mut undo = locked(&self.undo);
+        (undo.judged, undo.judged_with) = ([undo.judged[1], shortfall], retained);
+        Ok(())
+    }
+}
