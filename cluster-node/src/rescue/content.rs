@@ -13,8 +13,8 @@ use gossamer_proto::limits::CHUNK_BYTES;
 use gossamer_proto::v1;
 
 use super::Rescue;
+use crate::storage::catalogue::past::PastError;
 use crate::storage::extents::{ChunkError, Chunks};
-use crate::storage::kv::backend::BackendError;
 
 /// Number of chunks of one file that are read and hashed ahead while earlier ones are written.
 const READ_AHEAD_CHUNKS: usize = 4;
@@ -40,7 +40,7 @@ pub enum ContentError {
     Disk(PathBuf, String),
     /// The scratch space failed.
     #[error(transparent)]
-    Store(#[from] BackendError),
+    Store(#[from] PastError),
     /// The file cannot be written.
     #[error("{0}")]
     Sink(io::Error),
@@ -217,7 +217,7 @@ fn has(folders: &[Arc<Chunks>], hash: &Hash) -> Result<bool, ContentError> {
         match chunks.has(hash) {
             Ok(true) => return Ok(true),
             Ok(false) => {}
-            Err(ChunkError::Index(error)) => return Err(error.into()),
+            Err(ChunkError::Index(error)) => return Err(ContentError::Store(error.into())),
             // The error will be reported when the chunk is read.
             Err(_) => return Ok(true),
         }

@@ -3,7 +3,7 @@
 //! # Data path
 //! - `dead`: opens a folder as at a start of the node, over a layer that takes all writes ([`gossamer_world::overlay`])
 //! - `journal`: reads the folder's log as far as possible; `store`: keeps catalogue and chunk index in scratch space
-//! - `names`: rebuilds the catalogue from snapshot and log; of several folders, the newest counts
+//! - `names`: rebuilds the catalogue from snapshot and log; of several folders, the newest counts; `state`: its latest or past files
 //! - [`content`]: reads chunks from any of the folders
 //!
 //! # Invariants
@@ -19,6 +19,7 @@ pub mod content;
 mod dead;
 mod journal;
 mod names;
+mod state;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -34,10 +35,11 @@ use gossamer_world::World;
 use tokio::sync::mpsc;
 
 use crate::folder::FolderError;
-use crate::storage::kv::backend::BackendError;
+use crate::storage::catalogue::past::PastError;
 use crate::storage::position::Position;
 use dead::{DeadFolder, LockedFolder};
 use names::Names;
+pub use state::{Selection, SelectionError};
 
 /// Number of pages of names that are read ahead.
 const READ_AHEAD_PAGES: usize = 2;
@@ -76,6 +78,9 @@ pub enum RescueError {
         /// The name of its cluster.
         other_cluster: String,
     },
+    /// The folders do not know the selected files.
+    #[error(transparent)]
+    Selection(#[from] SelectionError),
     /// The folder cannot be read.
     #[error("{0}: {1}")]
     Damaged(PathBuf, String),
@@ -111,7 +116,12 @@ pub struct Rescue {
 
 impl Rescue {
     /// Opens `folders`, at least one. `scratch` is an empty folder, which may be removed after this value is dropped.
-    pub async fn open(world: &World, folders: &[PathBuf], scratch: &Path) -> Result<Rescue, RescueError> {
+    pub async fn open(
+        world: &World,
+        folders: &[PathBuf],
+        scratch: &Path,
+        selection: Selection,
+    ) -> Result<Rescue, RescueError> {
         let mut found = Vec::new();
         for (number, dir) in folders.iter().enumerate() {
             let (outside, dir, scratch) = (world.clone(), dir.clone(), scratch.join(number.to_string()));
@@ -136,13 +146,14 @@ impl Rescue {
             return Err(error);
         }
         let (names, mut problems) = newest(&opened).await?;
+        let names = world.blocking.run(move || names.select(selection)).await?;
         // The other folders may or may not have everything.
         problems.extend(failed.into_iter().map(|(dir, error)| (dir, error.to_string())));
         Ok(Rescue { world: world.clone(), folders: opened, names: Arc::new(names), problems })
     }
 
     /// Calls `each` for every file and folder, in the order of names.
-    pub async fn each(&self, mut each: impl FnMut(Info)) -> Result<(), BackendError> {
+    pub async fn each(&self, mut each: impl FnMut(Info)) -> Result<(), PastError> {
         let (sender, mut pages) = mpsc::channel(READ_AHEAD_PAGES);
         let names = self.names.clone();
         let list = self.world.blocking.run(move || {
@@ -163,6 +174,16 @@ impl Rescue {
             }
         };
         tokio::join!(list, listen).0
+    }
+
+    /// Returns the time of the past state that was selected.
+    pub fn moment_ms(&self) -> Option<u64> {
+        self.names.state.moment.map(|moment| moment.unix_ms)
+    }
+
+    /// Returns the buckets that are left out, because undo does not reach back to that time there.
+    pub fn incomplete_buckets(&self) -> &[String] {
+        &self.names.state.incomplete
     }
 
     /// Returns folders whose damage may hide files, each with a description.

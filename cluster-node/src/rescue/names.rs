@@ -7,11 +7,13 @@ use std::sync::Arc;
 use gossamer_client::Info;
 use gossamer_proto::limits::LIST_PAGE;
 use gossamer_proto::name::{self, internal};
-use gossamer_proto::v1::{self, command::Kind};
+use gossamer_proto::v1::{self, command::Kind, history_change};
 
 use super::RescueError;
 use super::dead::DeadFolder;
+use super::state::{Selection, SelectionError, State};
 use super::store::{NoChunkRefs, copy_store, open_store};
+use crate::storage::catalogue::past::PastError;
 use crate::storage::catalogue::{Catalogue, Entry, Payload};
 use crate::storage::kv::backend::{Backend, BackendError};
 use crate::storage::position::Position;
@@ -25,7 +27,7 @@ type ReplacedFiles = Vec<(String, v1::FileRecord)>;
 
 /// The files that can be recovered, by the names under which they will be written.
 pub(super) struct Names {
-    catalogue: Arc<Catalogue>,
+    pub(super) state: State,
     /// Files that are written under another name than in the catalogue, or that are no longer in it.
     apart: BTreeMap<String, v1::FileRecord>,
     /// Files of the catalogue that are in `apart` under another name.
@@ -39,14 +41,14 @@ pub(super) struct Names {
 impl Names {
     pub(super) fn new(catalogue: Catalogue) -> Self {
         let (apart, moved) = Default::default();
-        Names { catalogue: Arc::new(catalogue), apart, moved, damage: None, is_patched: false }
+        Names { state: State::latest(Arc::new(catalogue)), apart, moved, damage: None, is_patched: false }
     }
 
     /// Collects the names that a folder knows. Entries up to `committed` are certain.
     pub(super) async fn of(dead: &DeadFolder, committed: Option<Position>) -> Result<Names, RescueError> {
         let (catalogue, damage) = catalogue(dead).await?;
         let mut names = Names { damage, ..Names::new(catalogue) };
-        let certain = committed.max(names.catalogue.applied().at).map_or(0, |at| at.index + 1);
+        let certain = committed.max(names.state.catalogue.applied().at).map_or(0, |at| at.index + 1);
         names.apply(dead, certain).await?;
         let replaced = names.apply_rest(dead).await?;
         let completed = dead.world.blocking.run(move || names.with(replaced)).await;
@@ -54,17 +56,36 @@ impl Names {
     }
 
     /// Adds files that were replaced or deleted, and gives each file a name that is possible on disk.
-    pub(super) fn with(mut self, replaced: ReplacedFiles) -> Result<Names, BackendError> {
+    pub(super) fn with(mut self, replaced: ReplacedFiles) -> Result<Names, PastError> {
         let mut known = BTreeSet::new();
         for (name, record) in replaced {
-            let now = self.catalogue.file(&name)?;
+            let now = self.state.file(&name)?;
             let is_new = known.insert((name.clone(), record.blake3.clone()));
             if is_new && !now.is_some_and(|now| is_same(&now, &record)) {
-                self.set_apart(&name, record)?;
+                self.set_apart(&name, REPLACED_SUFFIX, record)?;
             }
         }
         self.part_files_from_folders()?;
         Ok(self)
+    }
+
+    /// Goes from the latest files to the selected ones.
+    pub(super) fn select(mut self, selection: Selection) -> Result<Names, SelectionError> {
+        let catalogue = self.state.catalogue.clone();
+        let state = match selection {
+            Selection::Latest => return Ok(self),
+            Selection::Versions => {
+                for (name, record) in
+                    self.state.old_records()?.into_iter().filter(|(it, _)| !name::is_folder(it))
+                {
+                    self.set_apart(&name, &format!(".~{}", record.version), record)?;
+                }
+                return Ok(self);
+            }
+            Selection::Snapshot(name) => State::of_snapshot(catalogue, name)?,
+            Selection::Time(unix_ms) => State::at_time(catalogue, unix_ms)?,
+        };
+        Ok(Names { state, apart: BTreeMap::new(), moved: BTreeSet::new(), ..self }.with(Vec::new())?)
     }
 
     /// Applies entries before `end`, in large groups.
@@ -85,7 +106,7 @@ impl Names {
         end: u64,
         apply: fn(&Catalogue, Vec<Entry>) -> Result<ReplacedFiles, BackendError>,
     ) -> Result<ReplacedFiles, RescueError> {
-        let (mut next, end) = (next(&self.catalogue), end.min(dead.journal.end()));
+        let (mut next, end) = (next(&self.state.catalogue), end.min(dead.journal.end()));
         let mut replaced = Vec::new();
         if next < dead.journal.begins() {
             // Files written in this gap are lost, but later ones need not be.
@@ -100,9 +121,9 @@ impl Names {
                 break;
             }
             if self.is_patched {
-                entries = assume_membership(&self.catalogue, entries);
+                entries = assume_membership(&self.state.catalogue, entries);
             }
-            let catalogue = self.catalogue.clone();
+            let catalogue = self.state.catalogue.clone();
             let applied = dead.world.blocking.run(move || apply(&catalogue, entries)).await;
             replaced.extend(applied.map_err(|error| RescueError::damaged(&dead.dir, error))?);
         }
@@ -110,12 +131,12 @@ impl Names {
     }
 
     /// Adds a file under the first free name that resembles its own.
-    fn set_apart(&mut self, name: &str, record: v1::FileRecord) -> Result<(), BackendError> {
+    fn set_apart(&mut self, name: &str, mark: &str, record: v1::FileRecord) -> Result<(), PastError> {
         // The folder that contained the file may have been replaced by a file.
         let mut end = name.len();
         for (at, _) in name.match_indices('/') {
             let above = &name[..at];
-            if self.catalogue.file(above)?.is_some() && !self.moved.contains(above) {
+            if self.state.file(above)?.is_some() && !self.moved.contains(above) {
                 end = at;
                 break;
             }
@@ -123,7 +144,7 @@ impl Names {
         let (itself, below) = name.split_at(end);
         for number in 1u64.. {
             let suffix = if number == 1 { String::new() } else { format!("-{number}") };
-            let changed = format!("{itself}{REPLACED_SUFFIX}{suffix}");
+            let changed = format!("{itself}{mark}{suffix}");
             let free = format!("{changed}{below}");
             if !self.is_taken(&changed, &free)? {
                 self.apart.insert(free, record);
@@ -134,7 +155,7 @@ impl Names {
     }
 
     /// Returns whether the name `free`, which is `changed` or lies below it, would conflict with an existing file or folder.
-    fn is_taken(&self, changed: &str, free: &str) -> Result<bool, BackendError> {
+    fn is_taken(&self, changed: &str, free: &str) -> Result<bool, PastError> {
         let inside = format!("{changed}/");
         let in_apart = if free == changed {
             let next = self.apart.range(inside.clone()..).next();
@@ -144,23 +165,23 @@ impl Names {
         };
         Ok(in_apart
             || self.apart.contains_key(free)
-            || self.catalogue.file(changed)?.is_some()
-            || !self.catalogue.list(&inside, "", 1)?.0.is_empty())
+            || self.state.file(changed)?.is_some()
+            || !self.state.list(&inside, "", 1)?.is_empty())
     }
 
     /// Renames files that have the same name as a folder. That is impossible on a disk but possible in the store, if two clients wrote
     /// both at the same time.
-    fn part_files_from_folders(&mut self) -> Result<(), BackendError> {
+    fn part_files_from_folders(&mut self) -> Result<(), PastError> {
         let (mut after, mut more, mut files) = (String::new(), true, BTreeSet::new());
         while more {
-            let page;
-            (page, more) = self.catalogue.list("", &after, LIST_PAGE)?;
+            let page = self.state.list("", &after, LIST_PAGE)?;
+            more = !page.is_empty();
             for listed in page {
                 let same =
                     after.bytes().zip(listed.name.bytes()).take_while(|(one, other)| one == other).count();
                 // Only folders that did not contain the previous name.
                 for (at, _) in listed.name.match_indices('/').filter(|(at, _)| *at >= same) {
-                    if self.catalogue.file(&listed.name[..at])?.is_some() {
+                    if self.state.file(&listed.name[..at])?.is_some() {
                         files.insert(listed.name[..at].to_owned());
                     }
                 }
@@ -168,8 +189,8 @@ impl Names {
             }
         }
         for name in files {
-            if let Some(record) = self.catalogue.file(&name)? {
-                self.set_apart(&name, record)?;
+            if let Some(record) = self.state.file(&name)? {
+                self.set_apart(&name, REPLACED_SUFFIX, record)?;
                 self.moved.insert(name);
             }
         }
@@ -177,20 +198,20 @@ impl Names {
     }
 
     /// Returns the record of the file that will be written under a name.
-    pub(super) fn record(&self, name: &str) -> Result<Option<v1::FileRecord>, BackendError> {
+    pub(super) fn record(&self, name: &str) -> Result<Option<v1::FileRecord>, PastError> {
         match self.apart.get(name) {
             Some(record) => Ok(Some(record.clone())),
-            None => self.catalogue.file(name),
+            None => self.state.file(name),
         }
     }
 
     /// Calls `each` for every file and folder, in the order of names.
-    pub(super) fn each(&self, mut each: impl FnMut(Info)) -> Result<(), BackendError> {
+    pub(super) fn each(&self, mut each: impl FnMut(Info)) -> Result<(), PastError> {
         let mut apart = self.apart.iter().peekable();
         let (mut after, mut more) = (String::new(), true);
         while more {
-            let page;
-            (page, more) = self.catalogue.list("", &after, LIST_PAGE)?;
+            let page = self.state.list("", &after, LIST_PAGE)?;
+            more = !page.is_empty();
             for file in page {
                 after.clone_from(&file.name);
                 while let Some((name, record)) = apart.next_if(|(name, _)| **name < file.name) {
@@ -324,6 +345,11 @@ fn changed(entry: &Entry) -> BTreeSet<String> {
         Some(Kind::Commit(commit)) => vec![&commit.name],
         Some(Kind::Remove(remove)) => vec![&remove.name],
         Some(Kind::CopyFile(copy)) => vec![&copy.from, &copy.to],
+        Some(Kind::History(change)) => match &change.kind {
+            Some(history_change::Kind::RemoveVersion(remove)) => vec![&remove.name],
+            Some(history_change::Kind::DropLost(lost)) => vec![&lost.name],
+            _ => Vec::new(),
+        },
         _ => Vec::new(),
     });
     let is_file = |name: &&String| !name::is_folder(name) && !internal::is_internal(name);

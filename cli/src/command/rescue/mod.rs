@@ -14,16 +14,18 @@ use std::path::{Component, Path};
 
 use gossamer_client::{Attributes, Info};
 use gossamer_cluster_node::folder::FolderError;
-use gossamer_cluster_node::rescue::{self as dead, RescueError};
+use gossamer_cluster_node::rescue::{self as dead, RescueError, Selection, SelectionError};
+use gossamer_cluster_node::storage::catalogue::past::PastError;
 use gossamer_sync::{Entry, Error, Failures, Pair, Plan, survey, there};
 use gossamer_world::World;
 
 use self::origin::Folders;
 use self::paths::Scratch;
-use crate::args::{Common, Rescue};
+use crate::args::{Common, Rescue, When, time};
 use crate::copier::Copier;
-use crate::failure::{FAILED, Failure, NOT_FOUND, REFUSED};
+use crate::failure::{COMPACTED, FAILED, Failure, NOT_FOUND, REFUSED};
 use crate::show::progress::Bar;
+use crate::show::tell;
 
 pub(super) async fn run(common: &Common, rescue: Rescue) -> Result<(), Failure> {
     let copier = Copier::new(common, &rescue.choice)?;
@@ -31,13 +33,25 @@ pub(super) async fn run(common: &Common, rescue: Rescue) -> Result<(), Failure> 
     let scratch = Scratch::begin(&out)?;
     let world = World::real();
     let looking = Bar::looking(common.quiet);
-    let opened = Box::pin(dead::Rescue::open(&world, &folders, scratch.path())).await;
+    let opened = Box::pin(dead::Rescue::open(&world, &folders, scratch.path(), selection(&rescue))).await;
     let opened = opened.map_err(|error| refused(&error))?;
+    if let Some(unix_ms) = opened.moment_ms().filter(|_| !common.quiet) {
+        tell!("gossamer: as of {}", time::shown(unix_ms));
+    }
     let ended = Box::pin(write(&rescue, &copier, &opened, &out, looking)).await;
     // This closes the files in the scratch space before it is removed.
     world.blocking.run(move || drop(opened)).await;
     drop(scratch);
     ended
+}
+
+fn selection(rescue: &Rescue) -> Selection {
+    match rescue.at.when.clone() {
+        None if rescue.versions => Selection::Versions,
+        None | Some(When::Now) => Selection::Latest,
+        Some(When::Time { unix_ms }) => Selection::Time(unix_ms),
+        Some(When::Snapshot(name)) => Selection::Snapshot(name),
+    }
 }
 
 async fn write(
@@ -51,6 +65,11 @@ async fn write(
     for (dir, what) in opened.problems() {
         let lost = format!("{}: {what}; what was written last may be missing", dir.display());
         failures.add(Failure::new(FAILED, lost).named(None, Some(dir)));
+    }
+    for bucket in opened.incomplete_buckets() {
+        let why =
+            "undo does not reach that far back there, so it is left out; --versions writes what is left";
+        failures.add(Error::because(bucket, why).with(Some(bucket), None));
     }
     let pair = Pair { here: out.to_owned(), there: String::new() };
     let (mut entries, exclude) = (Vec::new(), options.exclude.of(&pair));
@@ -105,7 +124,16 @@ fn refused(error: &RescueError) -> Failure {
             let next = "stop it first or, if its cluster works, fetch the files with `gossamer get -r`";
             Failure::new(REFUSED, format!("{} is in use by {user}; {next}", dir.display()))
         }
-        RescueError::Absent(_) => Failure::new(NOT_FOUND, error),
+        RescueError::Selection(SelectionError::Past(PastError::Forgotten { first_ms })) => Failure::new(
+            COMPACTED,
+            format!("the history in these folders reaches back only to {}", time::shown(*first_ms)),
+        ),
+        RescueError::Selection(
+            SelectionError::NoHistory | SelectionError::Past(PastError::BeforeHorizon { .. }),
+        ) => Failure::new(COMPACTED, error),
+        RescueError::Absent(_) | RescueError::Selection(SelectionError::NoSnapshot { .. }) => {
+            Failure::new(NOT_FOUND, error)
+        }
         RescueError::TwoClusters { .. } => Failure::new(REFUSED, error),
         error => Failure::new(FAILED, error),
     }

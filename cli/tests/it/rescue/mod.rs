@@ -3,6 +3,7 @@
 mod damage;
 mod disks;
 mod machine;
+mod past;
 mod refused;
 mod tail;
 
