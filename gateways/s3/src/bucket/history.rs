@@ -1,6 +1,8 @@
 //! Versioning and object lock of buckets. They are in the catalogue and not among the stored settings, because they bind every interface.
+//!
+//! A cluster below level 3 has neither, and is not asked for them. Each of its answers names the level, so callers read something else first.
 
-use gossamer_client::{AskError, Kind};
+use gossamer_client::AskError;
 use gossamer_proto::v1::{BucketHistory, SetBucket, Versioning, history_change};
 use hyper::StatusCode;
 
@@ -11,13 +13,17 @@ use crate::error::S3Error;
 impl Buckets {
     /// What a bucket retains now.
     pub(crate) async fn history(&self, bucket: &str) -> Result<BucketHistory, S3Error> {
-        or_nothing(self.member.bucket_history(bucket).await.map(|found| found.history))
+        if !self.member.has_history() {
+            return Ok(BucketHistory::default());
+        }
+        Ok(self.member.bucket_history(bucket).await?.history)
     }
 
     /// The names of the buckets with versioning, enabled or suspended.
     pub(super) async fn versioned(&self) -> Result<impl Iterator<Item = String>, S3Error> {
-        let all = or_nothing(self.member.bucket_histories().await)?.into_iter();
-        Ok(all.filter(|bucket| bucket.history.versioning() != Versioning::Off).map(|bucket| bucket.name))
+        let all = if self.member.has_history() { self.member.bucket_histories().await? } else { Vec::new() };
+        let versioned = all.into_iter().filter(|bucket| bucket.history.versioning() != Versioning::Off);
+        Ok(versioned.map(|bucket| bucket.name))
     }
 
     /// Changes the bucket of a request once, however many attempts that takes. Ignores `set.bucket`.
@@ -41,13 +47,5 @@ impl Buckets {
             }
             checked => Ok(checked?),
         }
-    }
-}
-
-/// The cluster refuses a member only at a level at which no bucket retains anything.
-fn or_nothing<T: Default>(read: Result<T, AskError>) -> Result<T, S3Error> {
-    match read {
-        Err(error) if error.kind() == Kind::Refused => Ok(T::default()),
-        read => Ok(read?),
     }
 }

@@ -290,7 +290,7 @@ pub(crate) async fn buckets(gateway: &Gateway, call: &Call) -> Result<String, S3
 
 /// The names of all buckets: of those with files, settings or versioning.
 pub(crate) async fn all(gateway: &Gateway) -> Result<BTreeSet<String>, S3Error> {
-    let mut names: BTreeSet<String> = gateway.buckets.versioned().await?.collect();
+    let mut names = BTreeSet::new();
     for prefix in ["".to_owned(), internal::MARK.to_string()] {
         let mut list = Some(List { prefix, delimiter: "/".to_owned(), ..List::default() });
         while let Some(groups) = gateway.accounts.member().next_page(&mut list).await? {
@@ -298,6 +298,7 @@ pub(crate) async fn all(gateway: &Gateway) -> Result<BTreeSet<String>, S3Error> 
             names.extend(names_of.map(|name| name.trim_end_matches('/').to_owned()));
         }
     }
+    names.extend(gateway.buckets.versioned().await?);
     Ok(names)
 }
 

@@ -124,7 +124,14 @@ impl Buckets {
 
     /// The settings of a bucket if it exists now, and their version if any are stored.
     async fn find(&self, bucket: &str) -> Result<Option<(Option<u64>, Settings)>, S3Error> {
-        let (stored, history) = Box::pin(try_join(self.stored(bucket), self.history(bucket))).await?;
+        if name::check_record(&internal::settings(bucket)).is_err() {
+            return Ok(None);
+        }
+        let (stored, history) = if self.member.has_history() {
+            Box::pin(try_join(self.stored(bucket), self.history(bucket))).await?
+        } else {
+            (self.stored(bucket).await?, self.history(bucket).await?)
+        };
         let (version, stored) = stored.unzip();
         let settings = Settings {
             versioning: history.versioning(),
