@@ -48,6 +48,7 @@
 
 mod ask;
 mod attributes;
+mod backups;
 mod config;
 pub mod connect;
 mod copy;

@@ -12,12 +12,12 @@ use gossamer_registry::MemberPort;
 use gossamer_world::World;
 use tokio::sync::watch;
 
-use crate::exposure;
 use crate::identity::Member;
 use crate::raft::Compaction;
 use crate::storage::open;
 pub use crate::storage::open::BackendKind;
 use crate::witness::Witness;
+use crate::{backup, exposure};
 
 /// Settings of a node. Its identity is kept in its [`crate::folder::Folder`].
 #[derive(Clone)]
@@ -69,6 +69,8 @@ pub struct Config {
     pub page: Option<(u16, bool)>,
     /// The connection to the listeners of this machine. Without it, a leader makes no authorities and names no address owner.
     pub exposure: Option<exposure::Link>,
+    /// The connection to the backup jobs of this machine.
+    pub backup: backup::Link,
     /// Observer that is told what the node does.
     pub witness: Option<Arc<dyn Witness>>,
 }
@@ -99,6 +101,7 @@ impl Config {
             broker: None,
             page: None,
             exposure: None,
+            backup: backup::Link::default(),
             witness: None,
         }
     }

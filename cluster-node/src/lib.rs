@@ -16,7 +16,7 @@
 //!   cluster
 //! - [`agreement`]: the level of log entries to which the nodes agree; [`access`]: the keys by which they recognize each other; `rights`:
 //!   what clients with keys and guests may ask for
-//! - [`rescue`]: recovers files from the folders of dead nodes
+//! - [`rescue`]: recovers files from the folders of dead nodes; [`backup`]: what the backup jobs of this machine need
 //! - [`disk`]: whether its disk has room, answers and takes files
 //! - [`report`]: what the node reports about itself; [`witness`]: observer of what it does
 //!
@@ -30,6 +30,7 @@
 
 pub mod access;
 pub mod agreement;
+pub mod backup;
 pub mod config;
 pub mod data;
 pub mod disk;

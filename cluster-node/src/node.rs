@@ -6,6 +6,7 @@ mod error;
 mod judge;
 mod parts;
 mod recover;
+pub mod restore;
 mod serve;
 mod standing;
 mod start;

@@ -5,19 +5,20 @@
 //! - Run, vote and confirmed entry are on the disk before they are reported, and only grow. Others remember them. If a folder holds less
 //!   than that at a later start, it was set back.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use bytes::Bytes;
 use gossamer_broker::Broker;
 use gossamer_proto::health::reported_alerts;
 use gossamer_proto::known_voters::vote_order;
 use gossamer_proto::level;
 use gossamer_proto::limits::{BEAT, SILENCE};
 use gossamer_proto::setting::Setting;
-use gossamer_proto::v1::{ClosedPort, HistoryReport, NodeReport, Role};
+use gossamer_proto::v1::{BackupProgress, Backups, ClosedPort, HistoryReport, NodeReport, Role};
 use gossamer_world::World;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -79,6 +80,8 @@ pub struct Sources {
     pub reported: ReportedQueues,
     /// The MQTT broker of this machine, if it has one.
     pub broker: Option<Broker>,
+    /// The backup jobs that this machine runs.
+    pub backup_progress: watch::Receiver<BTreeMap<Bytes, BackupProgress>>,
 }
 
 /// The report names a leader only if this node has heard from it within this time. A leader sends at least five heartbeats in this time.
@@ -244,6 +247,8 @@ impl Sources {
         let host = control_addr.rsplit_once(':').map_or("", |(host, _)| host);
         let mqtt_addr = self.broker.as_ref().and_then(|broker| broker.address(host)).unwrap_or_default();
         let access = self.catalogue.access();
+        let backups =
+            access.as_ref().filter(|_| view.voters.contains(&view.id)).map(|access| access.backups.clone());
         let outlook = self.chunks.outlook();
         let (healing, scrub) = (self.chunks.healing(), self.scrub.standing());
         let (vote, confirmed) = (self.raft.saved_vote(), self.raft.confirmed());
@@ -315,6 +320,8 @@ impl Sources {
             older_queue_servers,
             alerts: reported_alerts(&self.world.alerts),
             closed_ports: cached.closed_ports.clone(),
+            backups: backups.filter(|backups| *backups != Backups::default()),
+            backup_progress: self.backup_progress.borrow().values().cloned().collect(),
             mqtt_addr,
             relays: self.broker.as_ref().map(Broker::relays).unwrap_or_default(),
             mqtt_clients: counts.clients,

@@ -62,6 +62,11 @@ groups:
           * on (job, instance, node) group_left (machine) gossamer_node_machine_info
         labels: {severity: warning}
         annotations: {summary: 'Node {{ $labels.node }} ({{ $labels.machine }}) has not checked its data for two weeks'}
+      - alert: GossamerBackupAtRisk
+        expr: max by (job) (gossamer_cluster_concerns{about="backup"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: 'A backup is overdue, keeps failing or needs attention: see `gossamer status`'}
       - alert: GossamerDiskSlow
         expr: histogram_quantile(0.99, rate(gossamer_disk_sync_duration_seconds_bucket[5m])) > 1
         for: 15m

@@ -32,6 +32,19 @@ pub enum Error {
          another --dir"
     )]
     InTheWay { dir: PathBuf, entry: PathBuf },
+    #[error("{0} is not empty, and a restore overwrites nothing; move it away, or use another --dir")]
+    NotEmpty(PathBuf),
+    #[error(
+        "the restore into {0} has not finished; run `gossamer backup restore` again, or empty the folder"
+    )]
+    HalfRestored(PathBuf),
+    #[error(
+        "cluster {name} still answers at {at}, and a restore would make a second one; stop all of its machines, \
+         or fetch files with `gossamer backup get`"
+    )]
+    StillAnswers { name: String, at: String },
+    #[error(transparent)]
+    Backup(#[from] gossamer_backup::Error),
     #[error("another process has started in {0} in the meantime")]
     Overtaken(PathBuf),
     #[error("{0}: {1}")]
@@ -85,6 +98,9 @@ impl Error {
             Error::Bind(BindError::Io(..)) => Kind::Failed,
             Error::Folder(FolderError::Newer { .. })
             | Error::Unmounted { .. }
+            | Error::NotEmpty(_)
+            | Error::HalfRestored(_)
+            | Error::StillAnswers { .. }
             | Error::OtherCluster { .. }
             | Error::ClientKey(_)
             | Error::GivenQueue { .. }

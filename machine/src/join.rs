@@ -8,6 +8,7 @@ use gossamer_proto::token::{NameError, Token};
 use gossamer_world::World;
 use gossamer_world::random::Kernel;
 
+use crate::backup::restore;
 use crate::config::{DEFAULT_CLUSTER_NAME, GivenToken};
 use crate::credentials::{self, FolderToken};
 use crate::folders::{self, FolderState};
@@ -71,6 +72,7 @@ pub async fn token(config: &Config) -> Result<FolderToken, Error> {
 
 /// Checks that a node may start in the folder. To start over, moves a diverged one out of the way.
 pub(crate) fn prepare_node_folder(config: &Config) -> Result<FolderState, Error> {
+    restore::check_finished(&config.dir)?;
     let mut found = folders::look(&config.dir, config.role, config.token.get().is_some(), config.start_over)?;
     folders::check_names(&config.dir)?;
     if config.start_over && folders::replace_diverged(&World::real(), &config.dir, &config.events)? {

@@ -11,6 +11,7 @@
 //! - [`folders`]: detects disks that are not mounted; [`owner_only`]: keeps data folders private
 //! - [`place`]: default folders and ports; `lan`: tracks queue servers and this machine's address
 //! - `exposure`: ports, certificates, name and floating address for browsers and clients of S3 and MQTT
+//! - [`backup`]: runs the backup jobs of this machine, and restores a cluster into its folder
 //! - [`notify`]: reports to systemd; [`hangup`]: reloads certificates
 //! - [`relay`]: forwards MQTT clients from a machine that stores no files
 //!
@@ -21,6 +22,7 @@
 //! # What it does not guarantee
 //! - That messages are safe for a terminal: they repeat paths and names as they are.
 
+pub mod backup;
 mod bind;
 pub mod config;
 pub mod credentials;

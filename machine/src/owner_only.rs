@@ -16,8 +16,9 @@ const NON_OWNER_BITS: u32 = 0o077;
 const STICKY_BIT: u32 = 0o1000;
 
 /// What `gossamer up`, `queue` and `node` create in their folders, and what a newly formatted disk contains.
-const OWN_NAMES: [&str; 33] = [
+const OWN_NAMES: [&str; 35] = [
     "access",
+    "backup-jobs",
     "catalogue",
     "cluster",
     "diverged",
@@ -39,6 +40,7 @@ const OWN_NAMES: [&str; 33] = [
     "program",
     "queue-server",
     "recover",
+    "restoring",
     "running",
     "scrub",
     "snapshots",

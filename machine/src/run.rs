@@ -6,10 +6,12 @@ use gossamer_client::Client;
 use gossamer_client::connect::HintFile;
 use gossamer_discovery as discovery;
 use gossamer_proto::standing::Standing;
+use gossamer_proto::trust::Trust;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
+use crate::backup::runner::Runner;
 use crate::config::Role;
 use crate::credentials::members;
 use crate::exposure::Context;
@@ -127,6 +129,16 @@ impl Machine {
                     tell_endpoints(client(), node.config.standing.subscribe(), config.events.clone());
                 tokio::spawn(shutdown.clone().run_until_cancelled_owned(Box::pin(telling)));
             }
+            if let (Some(node), Trust::Cluster(credentials)) = (own_node, &trust) {
+                let backups = Runner {
+                    world: node.config.world.clone(),
+                    dir: config.dir.clone(),
+                    link: node.config.backup.clone(),
+                    client: Client::new(client()).map_err(Error::part)?,
+                    credentials: credentials.clone(),
+                };
+                tokio::spawn(shutdown.clone().run_until_cancelled_owned(Box::pin(backups.run())));
+            }
             if let Some(registry) = &config.registry {
                 registry.start(client(), shutdown)?;
             }
@@ -165,7 +177,6 @@ mod tests {
     use std::time::Duration;
 
     use gossamer_proto::outage::Outage;
-    use gossamer_proto::trust::Trust;
 
     use super::*;
     use crate::Config;

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use gossamer_proto::backup::JobStatus;
 use gossamer_proto::disk::DiskState;
 use gossamer_proto::health::{About, Health, Severity};
 use gossamer_proto::machine_names::MachineNames;
@@ -77,6 +78,7 @@ fn cluster(scrape: &mut Scrape, description: &Description) {
     let help = "How many more machines may fail without stopping writes.";
     scrape.number("cluster_tolerated_failures", help, health.tolerates as u64);
     concerns(scrape, &health);
+    backups(scrape, &JobStatus::all(description));
     let has_leader = u64::from(health.leader.is_some());
     scrape.number(
         "cluster_has_leader",
@@ -105,6 +107,22 @@ fn history(scrape: &mut Scrape, description: &Description) {
         if since_ms == 0 { 0 } else { best.unix_ms.saturating_sub(since_ms).min(history.keep_ms) };
     let help = "How far undo reaches back. If it has given way for lack of space, the shortest reach.";
     scrape.number("undo_window_seconds", help, window_ms / 1000);
+}
+
+fn backups(scrape: &mut Scrape, jobs: &[JobStatus<'_>]) {
+    let mut add = |name: &str, help: &str, value: fn(&JobStatus<'_>) -> u64| {
+        scrape.numbers(name, help, jobs.iter().map(|it| (vec![("name", it.job.name.clone())], value(it))));
+    };
+    let help = "Time of the state that the last good backup has; 0 before the first.";
+    add("backup_last_success_timestamp_seconds", help, |it| it.job.succeeded_ms().unwrap_or(0) / 1000);
+    let help = "Age of the last good backup or, before the first, of the job.";
+    add("backup_age_seconds", help, |it| {
+        it.age_ms().unwrap_or_else(|| it.now_ms.saturating_sub(it.job.added_ms)) / 1000
+    });
+    add("backup_overdue", "Whether two intervals have passed without a good backup.", |it| {
+        it.is_overdue().into()
+    });
+    add("backup_failed", "Whether the last run has failed.", |it| it.job.failed.is_some().into());
 }
 
 fn concerns(scrape: &mut Scrape, health: &Health) {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use clap_complete::Shell;
 
+use super::backup::BackupAction;
 use super::history::{History, Past};
 use super::people::{Connect, Invite, SessionAction};
 use super::{
@@ -254,6 +255,14 @@ pub(crate) enum Command {
         kept as NAME.~before.\n\
         Interrupted? Run the same command again to resume.")]
     Rescue(Rescue),
+    /// Back up the whole cluster to a folder or an S3 store, and restore it
+    #[command(
+        subcommand,
+        after_help = "Examples:\n  gossamer backup add usb /mnt/usb --every 6h > usb.key\n  gossamer backup run usb\n  \
+        gossamer backup get /mnt/usb trips/ out --key-file usb.key\n  gossamer backup restore /mnt/usb --key-file usb.key\n\n\
+        A backup is the cluster at one moment, with its keys and settings. It is encrypted, and only what has changed is written."
+    )]
+    Backup(Box<BackupAction>),
     /// Measure how fast files are stored and fetched
     #[command(
         after_help = "Examples:\n  gossamer bench\n  gossamer bench --size 4KiB --count 5000 --concurrency 32\n  \

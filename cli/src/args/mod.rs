@@ -1,6 +1,7 @@
 //! The command-line arguments. This file has the options that all commands share, and [`command`] lists the commands with their help. The
 //! options of individual commands are in one file per subject.
 
+mod backup;
 mod cluster;
 mod command;
 mod drip;
@@ -26,6 +27,7 @@ use gossamer_proto::address;
 
 use crate::epilogue::Epilogue;
 
+pub(crate) use backup::{BackupAccess, BackupAction, BackupAdd, BackupGet, BackupRestore};
 pub(crate) use cluster::{
     Bench, Config, ConfigAction, Discover, Doctor, Grants, Key, KeyAction, Login, Nodes, Ping, Recover,
     Status, Token, TokenAction,

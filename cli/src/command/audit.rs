@@ -4,6 +4,7 @@ use gossamer_client::{Client, Effect, Kind as ErrorKind, LastingEffect};
 use gossamer_proto::login::ChildId;
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::setting::Setting;
+use gossamer_proto::v1::backup_change::Kind as BackupKind;
 use gossamer_proto::v1::{
     AuthorityStep, ChildKey, Grant, NotedChange, change_login::Change, command::Kind, subscription::Target,
 };
@@ -150,6 +151,10 @@ impl Row {
                 };
                 (what, String::new(), String::new())
             }
+            Some(Kind::Backup(change)) => {
+                let (what, details) = backup_change(change.kind);
+                (what, change.name, details)
+            }
             Some(Kind::AddQueueServer(add)) => {
                 ("queue server added", add.server.unwrap_or_default().addr, String::new())
             }
@@ -210,6 +215,18 @@ impl Row {
         };
         let parts = [self.change, self.object.as_str(), details.as_str()];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
+    }
+}
+
+fn backup_change(change: Option<BackupKind>) -> (&'static str, String) {
+    match change {
+        Some(BackupKind::Add(plan)) => ("backup added", format!("on {}", plan.machine)),
+        Some(BackupKind::Remove(_)) => ("backup ended", String::new()),
+        Some(BackupKind::RestoredMs(unix_ms)) => {
+            ("cluster restored", format!("from the backup of {}", size::time(unix_ms)))
+        }
+        Some(BackupKind::Resume(_)) => ("expiry resumed", String::new()),
+        _ => ("unknown to this version", String::new()),
     }
 }
 

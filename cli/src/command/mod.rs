@@ -2,6 +2,7 @@
 //! `noise` generates content for `bench` and `demo`, and `prefix` completes the prefix of `ls` and `du`.
 
 mod audit;
+mod backup;
 mod bench;
 mod chat;
 mod clusters;
@@ -216,6 +217,13 @@ fn interrupted(command: &Command) -> &'static str {
         Command::History(History::Undo(_)) => {
             "interrupted; files may still be brought back, see `gossamer ls --versions`"
         }
+        Command::Backup(action) => match **action {
+            args::BackupAction::Run { .. } => "interrupted; the backup goes on, see `gossamer backup ls`",
+            args::BackupAction::Get(_) | args::BackupAction::Restore(_) => {
+                "interrupted; run the same command again to resume"
+            }
+            _ => "interrupted",
+        },
         Command::Bench(_) => "interrupted; `gossamer rm -r bench/` removes what was stored",
         Command::Rm(_) => "interrupted; the files may still be removed, see `gossamer ls`",
         Command::Recover(_) => "interrupted; the cluster may still be recovered, see `gossamer status`",
@@ -269,6 +277,7 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         }
         Command::Recover(recover) => recover::run(common, recover).await,
         Command::Rescue(rescue) => rescue::run(common, rescue).await,
+        Command::Backup(action) => backup::run(common, *action).await,
         Command::Bench(bench) => bench::run(common, bench).await,
         Command::Verify(args) if args.drop_lost => drop_lost::run(common, &args).await,
         Command::Verify(_) => verify::run(common).await,

@@ -85,6 +85,14 @@ impl Bar {
         self.say_files();
     }
 
+    /// Shows progress that is counted elsewhere, once its total is known.
+    pub(crate) fn set(&self, done_bytes: u64, total_bytes: u64) {
+        if total_bytes > 0 {
+            self.bar.set_length(total_bytes);
+            self.bar.set_position(done_bytes);
+        }
+    }
+
     /// Counts a file as done, in a bar from [`Bar::of_files`].
     pub(crate) fn step(&self) {
         self.bar.inc(1);

@@ -100,7 +100,7 @@ impl Client {
     }
 
     /// Sends a task that older nodes cannot read, and explains their answer.
-    async fn ask_history(
+    pub(crate) async fn ask_history(
         &self,
         queue: Queue,
         task: task::Kind,

@@ -131,7 +131,7 @@ fn make_room(files: &dyn Files, dir: &Path, before: &str) -> io::Result<()> {
 }
 
 /// Makes a new log, which begins after the snapshot.
-async fn begin_log(config: &Config, dir: &Path, node: u64) -> io::Result<()> {
+pub(super) async fn begin_log(config: &Config, dir: &Path, node: u64) -> io::Result<()> {
     let (world, snapshots) = (config.world.clone(), dir.join("snapshots"));
     let snapshots = config.world.blocking.run(move || Snapshots::open(&world, &snapshots)).await;
     let current = snapshots.map_err(io::Error::other)?.current();

@@ -15,6 +15,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::{Lacks, Node, RunError, recover, standing};
+use crate::backup::ServingNode;
 use crate::enter::{EnterError, Expulsion};
 use crate::lead::succession::Reason;
 use crate::net::data_ports;
@@ -37,6 +38,12 @@ impl Node {
         let stop = CancellationToken::new();
         let mut work = JoinSet::new();
         let mut server = std::pin::pin!(self.spawn(&mut work, control, data, &stop));
+        let offer = self.config.backup.offer(ServingNode {
+            raft: self.raft.clone(),
+            catalogue: self.storage.catalogue.clone(),
+            chunks: self.storage.chunks.clone(),
+            epoch: self.member.epoch,
+        });
         let ended = tokio::select! {
             biased;
             // This comes first, because Raft fails for the same reason.
@@ -57,6 +64,7 @@ impl Node {
                 Err(error) => Err(error.into()),
             },
         };
+        drop(offer);
         if ended.is_err() {
             // The node waits for nothing here: until the error is noted, the next start would trust files that may be damaged.
             stop.cancel();

@@ -136,6 +136,7 @@ impl Node {
             agreement: agreement.clone(),
             others: others.clone(),
             broker: config.broker.clone(),
+            backup_progress: config.backup.progress.subscribe(),
         };
         let guests = Guests::default();
         let neighbours = Neighbours::new(neighbours::Config {

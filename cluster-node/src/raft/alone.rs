@@ -25,7 +25,7 @@ use crate::storage::position::Position;
 use crate::storage::refill::Refill;
 
 /// The snapshot's index is a multiple of this.
-const INDEX_STEP: u64 = 10_000_000_000;
+pub(crate) const INDEX_STEP: u64 = 10_000_000_000;
 
 /// Applies the log and builds the snapshot, for `node` with the folder `dir`. Raft must not run meanwhile. `decide` is called before the
 /// first change that cannot be taken back: until then only the catalogue differs, which can be rebuilt.
@@ -62,6 +62,23 @@ pub async fn go_on_alone(
         };
         world.blocking.run(apply).await?;
     }
+    build_snapshot(world, storage).await
+}
+
+/// Writes the history of terms for a log that begins anew after these entries. Blocks.
+pub(crate) fn note_terms(
+    world: &World,
+    dir: &Path,
+    storage_id: [u8; 16],
+    entries: [Position; 2],
+) -> io::Result<()> {
+    let terms = Terms::open(world, dir, storage_id);
+    terms.note(entries);
+    terms.write()
+}
+
+/// Makes the catalogue and its chunks durable.
+pub(crate) async fn build_snapshot(world: &World, storage: &Storage) -> io::Result<()> {
     let Storage { catalogue, snapshots, chunks, .. } = storage.clone();
     let build = move || snapshots.build(&catalogue, &|| chunks.sync().map_err(io::Error::other));
     world.blocking.run(build).await.map_err(io::Error::other)?;

@@ -100,7 +100,7 @@ pub fn keep(dir: &Path, kept: &FolderToken) -> Result<(), Error> {
 }
 
 /// Replaces a file in a folder, durably. Only its owner can read it.
-fn replace(dir: &Path, name: &str, content: &[u8]) -> io::Result<()> {
+pub(crate) fn replace(dir: &Path, name: &str, content: &[u8]) -> io::Result<()> {
     let new = dir.join(format!("{name}.new"));
     let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
     // A file left by an earlier attempt may have had other permissions.

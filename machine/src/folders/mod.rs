@@ -129,6 +129,18 @@ pub fn check_mounted(dir: &Path) -> Result<(), Error> {
     look(dir, config::Role::Up, true, false).map(drop)
 }
 
+/// Fails if `/etc/fstab` has a disk for this folder, and that disk is not mounted.
+pub fn check_fstab(dir: &Path) -> Result<(), Error> {
+    let Some(disk) = missing(&resolved(dir)) else { return Ok(()) };
+    let found = format!("lies below {}, for which /etc/fstab has a disk", disk.display());
+    Err(Error::Unmounted { dir: dir.to_owned(), found, advice: "Nothing was written" })
+}
+
+/// The folders in which this user has run nodes on this machine, the latest first.
+pub fn of_nodes() -> impl Iterator<Item = PathBuf> {
+    of_this_machine().into_iter().rev().filter(|note| matches!(note.role, Role::Node(_))).map(|note| note.at)
+}
+
 /// Whether a node has used the folder.
 pub fn has_node(dir: &Path) -> bool {
     names::FIRST_FILES.iter().any(|name| dir.join(name).exists())

@@ -68,6 +68,11 @@ impl Connector {
         tls.connect(name, stream).await.map_err(explained)
     }
 
+    /// Returns the same trust for a library that makes its own connections.
+    pub async fn client_config(&self) -> Result<rustls::ClientConfig, CertificateError> {
+        Ok(rustls::ClientConfig::clone(self.current().await?.config()))
+    }
+
     async fn current(&self) -> Result<TlsConnector, CertificateError> {
         let mut loaded = self.loaded.lock().await;
         let reloads = RELOADS.load(Ordering::Relaxed);

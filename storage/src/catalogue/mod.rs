@@ -11,7 +11,7 @@
 //! - [`freeze`]: a view of the rows as of one entry, while apply continues
 //! - `read`: look-ups; `groups`: listings in which names are grouped; [`nodes`]: the nodes that the log names, kept in memory
 //! - [`past`]: look-ups of old records
-//! - `replace`: replaces all rows by those of a snapshot
+//! - `replace`: replaces all rows by those of a snapshot; [`backup`]: exports them, and imports them into a restored cluster
 //! - [`chunk_refs`]: what the catalogue needs from the chunk store
 //!
 //! # Invariants
@@ -24,6 +24,7 @@
 pub mod access;
 pub mod applied;
 mod apply;
+pub mod backup;
 pub mod chunk_refs;
 pub mod client_keys;
 pub(crate) mod digest;

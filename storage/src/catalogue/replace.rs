@@ -33,13 +33,23 @@ impl Catalogue {
         digest: [u8; 32],
         rows: impl Iterator<Item = Result<(Bytes, Bytes), E>>,
     ) -> Result<(), E> {
+        self.replace_checked(applied, Some(digest), rows)
+    }
+
+    /// Replaces all rows like [`Catalogue::replace`]. Without a digest, the caller has checked them.
+    pub(super) fn replace_checked<E: From<BackendError>>(
+        &self,
+        applied: AppliedState,
+        digest: Option<[u8; 32]>,
+        rows: impl Iterator<Item = Result<(Bytes, Bytes), E>>,
+    ) -> Result<(), E> {
         let _lock = self.lock_unfrozen();
         let mut whole = self.whole.write().unwrap_or_else(PoisonError::into_inner);
         *whole = false;
         self.remove_all()?;
         self.set_head(Arc::default());
         let found = self.write_all(rows)?;
-        if found.to_bytes() != digest {
+        if digest.is_some_and(|digest| found.to_bytes() != digest) {
             return Err(
                 BackendError::Row("the rows of the snapshot do not match its digest".to_owned()).into()
             );

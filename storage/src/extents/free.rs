@@ -24,7 +24,7 @@ impl Chunks {
     }
 
     fn may_free_after(&self, number: u64) -> bool {
-        self.may_free() && self.counts.floor.load(Ordering::Relaxed) + 2 <= number
+        self.may_free() && !self.is_held() && self.counts.floor.load(Ordering::Relaxed) + 2 <= number
     }
 
     /// Examines up to `limit` unreferenced chunks after `after`. Removes those from the index whose tag is at most the number of

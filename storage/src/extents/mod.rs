@@ -12,6 +12,7 @@
 //! - [`walk`]: all chunks in disk order, for scrub; [`health`]: counts damaged and missing chunks and their repair
 //! - [`free`]: frees chunks after a Collect; [`compact`]: moves chunks out of extents with dead space
 //! - [`pressure`]: how urgent both are; [`unreferenced`]: counts what waits for a Collect; [`shortfall`]: what undo has to release
+//! - [`hold`]: keeps chunks from being freed while a backup reads them
 //! - [`inventory`]: lists the records of each sealed extent, so that a start need not scan it
 //!
 //! # Invariants
@@ -32,6 +33,7 @@ mod compact;
 mod free;
 mod handles;
 mod health;
+mod hold;
 mod index;
 mod inventory;
 mod lists;
@@ -69,6 +71,7 @@ use tokio::sync::Notify;
 use super::kv::backend::{Backend, BackendError};
 pub(crate) use compact::Vacated;
 pub use health::Healing;
+pub use hold::BackupHold;
 pub use index::is_damage;
 pub use lock::IndexGuard;
 pub use pressure::Outlook;
@@ -226,6 +229,8 @@ struct Counts {
     floor: AtomicU64,
     /// Number of Collects that must still be applied after a reset before anything is freed.
     grace: AtomicU64,
+    /// Number of backups that are reading chunks.
+    backup_holds: AtomicU64,
     replayed: AtomicBool,
 }
 

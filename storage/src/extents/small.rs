@@ -72,7 +72,7 @@ impl Chunks {
 
     /// Stores chunks that were fetched from other nodes and whose hashes the caller has checked, like [`Chunks::put`] does. All small
     /// chunks share one write and one batch of rows.
-    pub(crate) fn put_fetched(&self, chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
+    pub fn put_fetched(&self, chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
         let is_small = |(_, data): &&(Hash, Bytes)| data.len() <= INLINE_BYTES;
         let (small, large): (Vec<_>, Vec<_>) = chunks.iter().partition(is_small);
         large.into_iter().try_for_each(|(hash, data)| self.put(*hash, data, Purpose::Repair))?;

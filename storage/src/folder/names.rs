@@ -7,7 +7,8 @@
 pub const FIRST_FILES: [&str; 2] = ["format", "identity"];
 
 /// Entries that a node deletes, moves or replaces when it starts. It creates none of them before its [`FIRST_FILES`].
-const TAKEN_OVER: [&str; 15] = [
+const TAKEN_OVER: [&str; 17] = [
+    "backup-jobs",
     "catalogue",
     "entering",
     "extents",
@@ -16,6 +17,7 @@ const TAKEN_OVER: [&str; 15] = [
     "neighbours",
     "ports",
     "program",
+    "restoring",
     "running",
     "scrub",
     "snapshots",

@@ -9,6 +9,7 @@
 //! - [`relay`]: frames between MQTT relays
 //! - [`body`], [`document`], [`header`]: requests of S3 clients and browsers
 //! - [`exclude_list`]: files of `--exclude-from`; [`time`]: what follows `--at`
+//! - [`backup`]: the files of a backup, its key, and the address and credentials of its target
 //! - [`fstab`]: what a machine reports about its mounts; [`certificate`]: files with certificates and keys
 //! - [`neighbour`]: ARP and neighbour discovery
 //! - `libfuzzer/`: one program for each target, which only cargo-fuzz builds; the script `run` runs them
@@ -27,6 +28,7 @@
 
 pub mod address;
 pub mod apply;
+pub mod backup;
 pub mod body;
 pub mod certificate;
 pub mod datagram;
@@ -60,9 +62,10 @@ pub mod token;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 29] = [
+pub const TARGETS: [FuzzTarget; 30] = [
     ("address", address::run),
     ("apply", apply::run),
+    ("backup", backup::run),
     ("body", body::run),
     ("certificate", certificate::run),
     ("datagram", datagram::run),

@@ -97,7 +97,7 @@ async fn write(
 
 /// Whether a name, as a path, stays within the folder that it is written to. No cluster accepts a name that leads outside, but a damaged or
 /// forged data folder may contain one.
-fn is_within(name: &str) -> bool {
+pub(super) fn is_within(name: &str) -> bool {
     Path::new(name).components().all(|part| matches!(part, Component::Normal(_)))
 }
 

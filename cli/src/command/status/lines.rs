@@ -162,6 +162,7 @@ fn facts(status: &Status, exact: bool) -> Vec<String> {
             None => lines.push(line),
         }
     }
+    lines.extend(status.backups.iter().map(|job| format!("  backup    {}", job.line)));
     lines.extend(scrub(status));
     lines
 }

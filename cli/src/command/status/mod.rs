@@ -11,6 +11,7 @@ mod wait;
 
 use gossamer_client::{Client, best_informed};
 use gossamer_machine::folders;
+use gossamer_proto::backup::JobStatus;
 use gossamer_proto::health::{Concern, Health, cluster_level, connected_reports};
 use gossamer_proto::hex;
 use gossamer_proto::limits::RPC;
@@ -25,6 +26,7 @@ pub(super) use page::health;
 use reached::Reached;
 pub(super) use wait::{wait_for, wait_until_caught_up};
 
+use super::backup::JobRow;
 use super::{client, nodes};
 use crate::args::{self, Common};
 use crate::failure::{Failure, UNAVAILABLE};
@@ -56,6 +58,7 @@ pub(in crate::command) struct Status {
     stored_bytes: u64,
     #[serde(flatten)]
     history: History,
+    backups: Vec<JobRow>,
     disk_free_bytes: u64,
     disk_total_bytes: u64,
     /// Chunks that some node should hold but does not: they have too few copies until repair has fetched them.
@@ -208,6 +211,7 @@ impl Status {
             files: best.map_or(0, |report| report.files),
             stored_bytes: live.iter().map(|report| report.stored_bytes).max().unwrap_or(0),
             history: History::of(best),
+            backups: JobStatus::all(description).iter().map(JobRow::of).collect(),
             disk_free_bytes: fullest.map_or(0, |report| report.disk_free_bytes),
             disk_total_bytes: fullest.map_or(0, |report| report.disk_total_bytes),
             missing_chunks,

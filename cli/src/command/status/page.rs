@@ -34,6 +34,7 @@ pub(in crate::command) fn health(description: &Description) -> Health {
         .facts(false)
         .iter()
         .map(|(label, text)| format!("{}: {text}", capital(label)))
+        .chain(status.backups.iter().map(|job| format!("Backup: {}", job.line)))
         .collect();
     Health {
         state,

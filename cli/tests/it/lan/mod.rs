@@ -3,6 +3,7 @@
 //! `socat`, and one of them `tcpdump`.
 
 mod address;
+mod backup;
 mod clients;
 mod clusters;
 mod cold_start;

@@ -78,6 +78,11 @@ async fn round(gateway: &Gateway, day: Duration) -> Result<(), S3Error> {
             }
             // Checked for each rule: a large bucket takes a while, and a clock may go wrong meanwhile.
             let described = member.describe().await.map_err(|error| S3Error::slow_down(error.to_string()))?;
+            // After a restore, the rules wait for a person.
+            let backups = gossamer_client::best_informed(&described).and_then(|best| best.backups.as_ref());
+            if backups.is_some_and(|backups| backups.is_expiry_paused()) {
+                return Ok(());
+            }
             let agreed =
                 agreed_time_ms(&described).inspect_err(|why| tracing::warn!("lifecycle rules wait: {why}"));
             let Ok(now_ms) = agreed else {

@@ -25,7 +25,7 @@ pub(super) fn apply(
     // Decoded again, so that the buffer of the log entry is not kept alive.
     draft.access().backups = backups::decode(Some(row.clone()))?;
     draft.set(backups::KEY, row)?;
-    if let Some(Kind::Add(_) | Kind::Remove(_) | Kind::Resume(_)) = change.kind {
+    if let Some(Kind::Add(_) | Kind::Remove(_) | Kind::Resume(_) | Kind::RestoredMs(_)) = change.kind {
         note(draft, context, command::Kind::Backup(change.clone()), 0)?;
     }
     Ok(Applied::Configured)
@@ -34,11 +34,11 @@ pub(super) fn apply(
 fn update(all: &mut v1::Backups, context: CommandContext, change: &v1::BackupChange) -> Result<(), Applied> {
     let found = all.jobs.iter().position(|job| job.name == change.name && job.id == change.id);
     match (change.kind.clone().ok_or(Applied::Invalid)?, found) {
-        (Kind::RestoredMs(_), _) => return Err(Applied::Invalid),
         (Kind::Add(plan), _) if plan.machine.len() > MAX_TEXT_BYTES => return Err(Applied::Invalid),
         (Kind::Succeeded(run) | Kind::Failed(run), _) if run.problem.len() > MAX_TEXT_BYTES => {
             return Err(Applied::Invalid);
         }
+        (Kind::RestoredMs(unix_ms), _) => all.restored_ms = unix_ms,
         (Kind::Resume(_), _) => all.restored_ms = 0,
         (Kind::Add(plan), None) => {
             if all.job(&change.name).is_some() {

@@ -20,8 +20,14 @@ impl Catalogue {
         if !head.has_history() {
             return Ok(Vec::new());
         }
-        let mut due: Vec<Kind> =
-            self.snapshots()?.into_iter().filter_map(|row| of_snapshot(row, agreed_ms)).collect();
+        let is_paused = head.access.as_ref().is_some_and(|access| access.backups.is_expiry_paused());
+        let may_go = |row: &v1::FolderSnapshot| !is_paused || row.is_removed || row.name.is_empty();
+        let mut due: Vec<Kind> = self
+            .snapshots()?
+            .into_iter()
+            .filter(may_go)
+            .filter_map(|row| of_snapshot(row, agreed_ms))
+            .collect();
         let buckets = self.buckets("", usize::MAX)?;
         let _whole = self.whole()?;
         let (txn, timeline) = (Transaction::new(&*self.backend), head.timeline());

@@ -39,6 +39,6 @@ use crate::kv::backend::BackendError;
 pub(super) const REPLICATED_RANGE: (&[u8], &[u8]) = (b"a", b"{");
 
 /// Decodes the value of a row. `what` names it in the error.
-fn message<T: Message + Default>(value: Bytes, what: &str) -> Result<T, BackendError> {
+pub(super) fn message<T: Message + Default>(value: Bytes, what: &str) -> Result<T, BackendError> {
     T::decode(value).map_err(|error| BackendError::Row(format!("{what}: {error}")))
 }

@@ -101,3 +101,20 @@ async fn freed_in_the_background() {
     shutdown.cancel();
     task.await.unwrap();
 }
+
+/// A backup hold outlasts any number of Collects, and no further one is needed after it.
+#[test]
+fn held_for_a_backup() {
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
+    chunks.replayed();
+    let hash = put(&chunks, 1, 100);
+    fixture.reference(&chunks, 1, &[hash], 0);
+    let hold = chunks.hold();
+    fixture.dereference(&chunks, 1, &[hash], 0);
+    (1..=5).for_each(|number| fixture.collect(&chunks, number));
+    assert!(chunks.has(&hash).unwrap());
+    drop(hold);
+    fixture.sweep(&chunks);
+    assert!(!chunks.has(&hash).unwrap());
+}

@@ -1,0 +1,92 @@
+//! The stores of the node that is backed up. They are held weakly, so that a target that hangs cannot keep the node from closing them.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use gossamer_proto::hash::Hash;
+use gossamer_storage::catalogue::Catalogue;
+use gossamer_storage::extents::{BackupHold, ChunkError, Chunks};
+
+use crate::{Error, Meter};
+
+/// A missing chunk counts as lost when repair has gained nothing for this long.
+const REPAIR_PATIENCE: Duration = Duration::from_secs(30);
+/// How often a missing chunk is looked for.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Reads the rows and chunks of a node, for one run.
+pub struct Source {
+    catalogue: Weak<Catalogue>,
+    chunks: Weak<Chunks>,
+    pub(crate) patience: Duration,
+    /// The fewest missing chunks that the node has had while this run waited, and since when.
+    fewest_missing: Mutex<Option<(u64, Instant)>>,
+    lost: Mutex<BTreeSet<Hash>>,
+}
+
+impl Source {
+    /// A source for one run.
+    pub fn new(catalogue: &Arc<Catalogue>, chunks: &Arc<Chunks>) -> Self {
+        let (catalogue, chunks) = (Arc::downgrade(catalogue), Arc::downgrade(chunks));
+        Source {
+            catalogue,
+            chunks,
+            patience: REPAIR_PATIENCE,
+            fewest_missing: Mutex::default(),
+            lost: Mutex::default(),
+        }
+    }
+
+    pub(super) fn catalogue(&self) -> Result<Arc<Catalogue>, Error> {
+        self.catalogue.upgrade().ok_or(Error::Stopped)
+    }
+
+    pub(super) fn hold(&self) -> Result<BackupHold, Error> {
+        Ok(self.chunks.upgrade().ok_or(Error::Stopped)?.hold())
+    }
+
+    /// The chunks that have not come.
+    pub(super) fn lost(&self) -> MutexGuard<'_, BTreeSet<Hash>> {
+        self.lost.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns a checked chunk. If the node lacks it, waits while it fetches chunks from the others. `None` if it does not come.
+    pub(super) fn chunk(&self, hash: Hash, meter: &Meter) -> Result<Option<Bytes>, Error> {
+        let fewest_missing = || self.fewest_missing.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut has_waited = false;
+        loop {
+            meter.check()?;
+            let chunks = self.chunks.upgrade().ok_or(Error::Stopped)?;
+            match chunks.get_checked(&hash) {
+                Ok(Some(chunk)) => {
+                    if has_waited {
+                        *fewest_missing() = None;
+                    }
+                    return Ok(Some(chunk));
+                }
+                Ok(None) => {}
+                // Its repair begins only now.
+                Err(ChunkError::Corrupt(_)) => *fewest_missing() = None,
+                Err(error) => return Err(error.into()),
+            }
+            let (missing, mut fewest) = (chunks.missing_count(), fewest_missing());
+            fewest.take_if(|(fewest, _)| missing < *fewest);
+            let is_stuck =
+                fewest.get_or_insert_with(|| (missing, Instant::now())).1.elapsed() >= self.patience;
+            drop(fewest);
+            // A chunk that no record names may still be in a hash list that waits to be expanded.
+            match chunks.is_missing(&hash)? {
+                true if is_stuck => {
+                    self.lost().insert(hash);
+                    return Ok(None);
+                }
+                false if (is_stuck || missing == 0) && !chunks.has(&hash)? => return Err(Error::Freed),
+                _ => drop(chunks),
+            }
+            has_waited = true;
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+}

@@ -1,0 +1,224 @@
+//! `gossamer backup run`, `ls`, `rm` and `resume`. They go through the cluster, so they work on any machine.
+
+use std::time::{Duration, Instant};
+
+use gossamer_client::Client;
+use gossamer_proto::backup::JobStatus;
+use gossamer_proto::v1::{BackupJob, BackupRun, Backups, Description, backup_change::Kind};
+use gossamer_world::World;
+use serde::Serialize;
+
+use super::opened::{PROGRESS_INTERVAL, own_job};
+use crate::args::{BackupAccess, Common};
+use crate::command::{client_of, own_client};
+use crate::failure::{FAILED, Failure, NOT_FOUND, UNAVAILABLE};
+use crate::show::progress::Bar;
+use crate::show::{self, size, table, tell};
+use crate::whereabouts;
+
+const NO_JOBS: &str = "there is no backup job; `gossamer backup add` makes one";
+
+/// A job in JSON, also as a part of the status. Fields are only ever added.
+#[derive(Serialize)]
+pub(in crate::command) struct JobRow {
+    name: String,
+    machine: String,
+    /// Known only to `backup ls` on that machine.
+    target: Option<String>,
+    every_ms: Option<u64>,
+    last_success_ms: Option<u64>,
+    age_ms: Option<u64>,
+    overdue: bool,
+    running: bool,
+    problem: Option<String>,
+    /// All of it for people.
+    #[serde(skip)]
+    pub(in crate::command) line: String,
+}
+
+/// The result of a run in JSON. Fields are only ever added.
+#[derive(Serialize)]
+struct Made<'a> {
+    name: &'a str,
+    /// As `--at` takes it.
+    backup: String,
+    time: String,
+    unix_ms: u64,
+    files: u64,
+    bytes: u64,
+    written_bytes: u64,
+    lost_files: u64,
+    warning: Option<&'a str>,
+    seconds: f64,
+}
+
+impl JobRow {
+    pub(in crate::command) fn of(status: &JobStatus<'_>) -> JobRow {
+        JobRow {
+            name: status.job.name.clone(),
+            machine: status.job.machine().to_owned(),
+            target: None,
+            every_ms: status.job.every_ms(),
+            last_success_ms: status.job.succeeded_ms(),
+            age_ms: status.age_ms(),
+            overdue: status.is_overdue(),
+            running: status.is_running(),
+            problem: status.problem(),
+            line: status.line(),
+        }
+    }
+}
+
+pub(super) async fn list(common: &Common, access: &BackupAccess) -> Result<(), Failure> {
+    let cluster = whereabouts::cluster_of_folder(common, access.dir.as_deref()).await?;
+    let client = client_of(common, cluster.queues, cluster.trust)?;
+    // The description may be a heartbeat behind.
+    let (backups, description) = (client.backups().await?, describe(&client).await?);
+    let reported = JobStatus::all(&description);
+    let mut lines =
+        vec![["NAME", "MACHINE", "TARGET", "EVERY", "LAST GOOD BACKUP"].map(str::to_owned).to_vec()];
+    for job in &backups.jobs {
+        let unreported = JobStatus { job, progress: None, now_ms: World::real().clock.unix_ms() };
+        let status = JobStatus {
+            job,
+            ..*reported.iter().find(|status| status.job.id == job.id).unwrap_or(&unreported)
+        };
+        let own = own_job(common, &job.name, access).ok().flatten().filter(|own| own.id[..] == job.id);
+        let row = JobRow { target: own.map(|own| own.location.to_string()), ..JobRow::of(&status) };
+        if common.json {
+            show::json(&row)?;
+        }
+        let every = row.every_ms.map(|ms| humantime::format_duration(Duration::from_millis(ms)).to_string());
+        let [target, every] = [row.target, every].map(|text| text.unwrap_or_else(|| "-".to_owned()));
+        let state = row.line[row.name.len()..].trim_start().to_owned();
+        lines.push(vec![row.name, row.machine, target, every, state]);
+    }
+    if backups.jobs.is_empty() && !common.quiet {
+        tell!("gossamer: {NO_JOBS}");
+    }
+    if common.json || backups.jobs.is_empty() {
+        return Ok(());
+    }
+    table::lines(&lines, &[]).iter().try_for_each(|line| show::line(line))
+}
+
+pub(super) async fn run(common: &Common, name: Option<String>) -> Result<(), Failure> {
+    let client = own_client(common).await?;
+    let backups = client.backups().await?;
+    let jobs = match name {
+        Some(name) => vec![find(&backups, &name)?],
+        None if backups.jobs.is_empty() => return Err(Failure::new(NOT_FOUND, NO_JOBS)),
+        None => backups.jobs,
+    };
+    let mut last_failure = None;
+    for job in &jobs {
+        let began = Instant::now();
+        let made = Box::pin(request(common, &client, job))
+            .await
+            .and_then(|run| print(common, &job.name, &run, began));
+        if let Some(earlier) = made.err().and_then(|failure| last_failure.replace(failure)) {
+            earlier.tell();
+        }
+    }
+    last_failure.map_or(Ok(()), Err)
+}
+
+/// Asks for a run, and waits for the first one that begins afterwards.
+async fn request(common: &Common, client: &Client, job: &BackupJob) -> Result<BackupRun, Failure> {
+    let name = &job.name;
+    let requested = find(&client.change_backup(job, Kind::Request(true)).await?, name)?.requested;
+    let (bar, mut heard) = (Bar::new(name, common.quiet), Instant::now());
+    while heard.elapsed() < common.timeout {
+        tokio::time::sleep(PROGRESS_INTERVAL).await;
+        let now = find(&client.backups().await?, name)?;
+        match [now.succeeded, now.failed].map(|run| run.filter(|run| run.index >= requested)) {
+            [Some(run), _] => return Ok(run),
+            [_, Some(run)] => return Err(Failure::new(FAILED, format!("backup {name}: {}", run.problem))),
+            [None, None] => {}
+        }
+        let description = describe(client).await?;
+        if let Some(progress) = JobStatus::all(&description)
+            .iter()
+            .filter_map(|status| status.progress)
+            .find(|it| it.id == job.id)
+        {
+            bar.set(progress.done_bytes, progress.total_bytes);
+            heard = Instant::now();
+        }
+    }
+    let why = "is not heard, or has lost the job with its data folder; the backup is made when it is back";
+    Err(Failure::new(UNAVAILABLE, format!("backup {name}: its machine, {}, {why}", job.machine())))
+}
+
+fn print(common: &Common, name: &str, run: &BackupRun, began: Instant) -> Result<(), Failure> {
+    let BackupRun { index, unix_ms, files, bytes, written_bytes, lost_files, .. } = *run;
+    let backup = gossamer_backup::format::BackupId::new(index, unix_ms).to_string();
+    let (warning, seconds) =
+        (Some(run.problem.as_str()).filter(|text| !text.is_empty()), began.elapsed().as_secs_f64());
+    if common.json {
+        show::json(&Made {
+            name,
+            backup,
+            time: size::time(unix_ms),
+            unix_ms,
+            files,
+            bytes,
+            written_bytes,
+            lost_files,
+            warning,
+            seconds,
+        })?;
+    } else if !common.quiet {
+        let (files, bytes, written) = (size::files(files), size::bytes(bytes), size::bytes(written_bytes));
+        tell!("gossamer: backup {backup} in {name} has {files}, {bytes}; wrote {written}; {seconds:.1} s");
+    }
+    match warning {
+        Some(warning) if lost_files > 0 => return Err(Failure::new(FAILED, warning)),
+        Some(warning) => tell!("gossamer: {warning}"),
+        None => {}
+    }
+    Ok(())
+}
+
+pub(super) async fn remove(common: &Common, name: &str) -> Result<(), Failure> {
+    let client = own_client(common).await?;
+    client.change_backup(&find(&client.backups().await?, name)?, Kind::Remove(true)).await?;
+    let done = format!(
+        "ended the job {name}; its backups stay in the target, and only your copy of the key opens them"
+    );
+    confirm(common, &serde_json::json!({ "name": name, "removed": true }), &done)
+}
+
+pub(super) async fn resume(common: &Common) -> Result<(), Failure> {
+    let client = own_client(common).await?;
+    let was_paused = client.backups().await?.is_expiry_paused();
+    if was_paused {
+        client.change_backup(&BackupJob::default(), Kind::Resume(true)).await?;
+    }
+    let done = if was_paused {
+        "lifecycle rules and the expiry of snapshots go on"
+    } else {
+        "nothing was paused by a restore"
+    };
+    confirm(common, &serde_json::json!({ "resumed": was_paused }), done)
+}
+
+fn confirm(common: &Common, json: &serde_json::Value, done: &str) -> Result<(), Failure> {
+    if common.json {
+        return show::unless_closed(show::json(json));
+    }
+    if !common.quiet {
+        tell!("gossamer: {done}");
+    }
+    Ok(())
+}
+
+fn find(backups: &Backups, name: &str) -> Result<BackupJob, Failure> {
+    let missing =
+        || Failure::new(NOT_FOUND, format!("there is no backup job {name}; `gossamer backup ls` lists them"));
+    backups.job(name).cloned().ok_or_else(missing)
+}
+
+async fn describe(client: &Client) -> Result<Description, Failure> {
+    client.describe().await.map_err(|error| Failure::client(error.kind(), &error))
+}

@@ -1,0 +1,34 @@
+//! `gossamer backup`.
+//!
+//! - With the cluster: [`add`], and [`jobs`] for `run`, `ls`, `rm` and `resume`
+//! - Without it: [`inspect`] for `ls TARGET` and `check`, [`get`] with its [`origin`], and [`restore`]
+//! - [`opened`]: finds the job or target that was typed
+
+mod add;
+mod get;
+mod inspect;
+mod jobs;
+mod opened;
+mod origin;
+mod restore;
+
+pub(super) use jobs::JobRow;
+
+use crate::args::{BackupAction, Common};
+use crate::failure::Failure;
+
+pub(super) async fn run(common: &Common, action: BackupAction) -> Result<(), Failure> {
+    match action {
+        BackupAction::Add(add) => Box::pin(add::run(common, add)).await,
+        BackupAction::Run { name } => Box::pin(jobs::run(common, name)).await,
+        BackupAction::Ls { target: None, access } => Box::pin(jobs::list(common, &access)).await,
+        BackupAction::Ls { target: Some(target), access } => {
+            Box::pin(inspect::list(common, &target, &access)).await
+        }
+        BackupAction::Check { target, access } => Box::pin(inspect::check(common, &target, &access)).await,
+        BackupAction::Rm { name } => Box::pin(jobs::remove(common, &name)).await,
+        BackupAction::Get(get) => Box::pin(get::run(common, get)).await,
+        BackupAction::Restore(restore) => Box::pin(restore::run(common, restore)).await,
+        BackupAction::Resume => Box::pin(jobs::resume(common)).await,
+    }
+}

@@ -1,0 +1,146 @@
+//! Fills an empty data folder from a backup, so that `gossamer up` there brings the cluster back.
+//!
+//! # Invariants
+//! - The file `restoring` is there from the first write to the last, and no server starts in a folder that has it.
+//! - A restore is not completed while a machine of the cluster answers: clients would use the two in turn.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{fs, io};
+
+use futures_util::FutureExt;
+use futures_util::future::join_all;
+use gossamer_backup::format::Manifest;
+use gossamer_backup::{Damage, LostRecord, Reader, Repository};
+use gossamer_client::Silent;
+use gossamer_client::connect::{self, Wanted};
+use gossamer_cluster_node::config::Config;
+use gossamer_cluster_node::folder::Folder;
+use gossamer_cluster_node::node::restore::{Restoring, Saved};
+use gossamer_proto::channel::Channels;
+use gossamer_proto::token::Token;
+use gossamer_proto::trust::Trust;
+use gossamer_proto::{address, v1};
+use gossamer_world::World;
+use tokio::time::timeout;
+
+use crate::credentials::{self, FolderToken};
+use crate::{Error, Events, folders, owner_only};
+
+const MARKER_FILE: &str = "restoring";
+/// How long the cluster is searched for, while the restore works. Machines answer each sender once a second.
+const SEARCH_TIME: Duration = Duration::from_millis(1200);
+/// How long the first write waits for that search. A living cluster usually answers within this time, and then nothing is left behind.
+const SEARCH_HEAD_START: Duration = Duration::from_millis(200);
+
+/// What to restore, and where.
+pub struct Restore {
+    /// The data folder.
+    pub dir: PathBuf,
+    /// Addresses at which the cluster might still answer, besides those on the LAN.
+    pub queues: Vec<String>,
+    /// Disk space to leave free, if not the default of a node.
+    pub reserve_bytes: Option<u64>,
+    /// The backup.
+    pub manifest: Manifest,
+}
+
+/// What a complete restore has found wrong.
+pub struct Restored {
+    /// The records that were left out.
+    pub lost: Vec<LostRecord>,
+    /// The files of the target that were damaged.
+    pub damage: Vec<Damage>,
+}
+
+impl Restore {
+    /// Restores all that is whole. After an error, another call resumes.
+    pub async fn run(self, repository: Repository) -> Result<Restored, Error> {
+        let (Restore { dir, queues, reserve_bytes, manifest }, world) = (self, World::real());
+        check_empty(&dir)?;
+        let name = manifest.token.name().to_owned();
+        let refuse = |found: Option<String>| {
+            found.map_or(Ok(()), |at| Err(Error::StillAnswers { name: name.clone(), at }))
+        };
+        let search = tokio::spawn(find_cluster(manifest.token.clone(), queues))
+            .map(|found| found.ok().flatten())
+            .shared();
+        let (early, reader) = tokio::join!(
+            timeout(SEARCH_HEAD_START, search.clone()),
+            world.blocking.run(|| Reader::open(repository))
+        );
+        refuse(early.unwrap_or_default())?;
+        let reader = reader?;
+
+        let (in_folder, of_node) =
+            (|error| Error::File(dir.clone(), error), |error| Error::Node(Box::new(error)));
+        world.files.create_dir_durably(&dir).map_err(in_folder)?;
+        owner_only::close(&dir, &Events::default());
+        // A server may have started there meanwhile.
+        check_empty(&dir)?;
+        fs::write(dir.join(MARKER_FILE), "").and_then(|()| world.files.sync_dir(&dir)).map_err(in_folder)?;
+        let mut config = Config::new(world.clone(), Vec::new(), String::new());
+        config.reserve_bytes = reserve_bytes.unwrap_or(config.reserve_bytes);
+        let saved = Saved {
+            token: manifest.token.clone(),
+            epoch: manifest.epoch,
+            state: manifest.state(),
+            unix_ms: manifest.unix_ms,
+        };
+        let restoring =
+            Box::pin(Restoring::begin(config, Folder::open(&world, &dir)?, saved)).await.map_err(of_node)?;
+        let filling = world
+            .blocking
+            .run(move || fill(&restoring, &reader, &manifest).map(|restored| (restoring, restored)));
+        let finishing = async {
+            let (restoring, restored) = filling.await?;
+            let token = restoring.token();
+            Box::pin(restoring.finish()).await.map_err(of_node)?;
+            Ok((token, restored))
+        };
+        let ((token, restored), ()) = tokio::try_join!(Box::pin(finishing), search.map(refuse))?;
+
+        credentials::keep(&dir, &FolderToken { token, founder: false, is_new: false, is_kept: false })?;
+        fs::remove_file(dir.join(MARKER_FILE))
+            .and_then(|()| world.files.sync_dir(&dir))
+            .map_err(in_folder)?;
+        Ok(restored)
+    }
+}
+
+fn fill(restoring: &Restoring, reader: &Reader, manifest: &Manifest) -> Result<Restored, Error> {
+    let lost = reader.restore(manifest, restoring.chunks())?;
+    // The old ones come first, so that dropping a current S3 version never uncovers a lost one.
+    let drops = lost.iter().map(|record| v1::DropLost { name: record.name.clone(), version: record.version });
+    restoring.import(reader.rows(manifest), drops)?;
+    Ok(Restored { lost, damage: reader.damage(manifest) })
+}
+
+/// Fails if a restore into this folder has not finished.
+pub(crate) fn check_finished(dir: &Path) -> Result<(), Error> {
+    if dir.join(MARKER_FILE).exists() { Err(Error::HalfRestored(dir.to_owned())) } else { Ok(()) }
+}
+
+fn check_empty(dir: &Path) -> Result<(), Error> {
+    folders::check_fstab(dir)?;
+    match fs::read_dir(dir).map(|entries| entries.flatten().any(|entry| entry.file_name() != "lost+found")) {
+        Ok(true) if !dir.join(MARKER_FILE).exists() => Err(Error::NotEmpty(dir.to_owned())),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(Error::File(dir.to_owned(), error)),
+        _ => Ok(()),
+    }
+}
+
+/// Returns the address of a machine that answers to the token.
+async fn find_cluster(token: Token, queues: Vec<String>) -> Option<String> {
+    let channels = &Channels::new(&World::real(), Trust::Cluster(token.clone().into()));
+    let probes = queues.into_iter().map(|queue| async move {
+        let at = address::reached(&queue).ok()?;
+        timeout(SEARCH_TIME, channels.probe(&at)).await.ok()?.ok().map(|()| queue)
+    });
+    match join_all(probes).await.into_iter().flatten().next() {
+        None => {
+            Box::pin(connect::find(&token.into(), Wanted::Fastest, SEARCH_TIME, &Silent)).await.ok()?.pop()
+        }
+        given => given,
+    }
+}
