@@ -5,6 +5,8 @@ use std::sync::Arc;
 use gossamer_client::Client;
 use gossamer_client::connect::HintFile;
 use gossamer_discovery as discovery;
+use gossamer_proto::health::connected_reports;
+use gossamer_proto::limits::BEAT;
 use gossamer_proto::standing::Standing;
 use gossamer_proto::trust::Trust;
 use tokio::sync::watch;
@@ -166,6 +168,10 @@ async fn tell_endpoints(
         return;
     }
     let Ok(client) = Client::new(client) else { return };
+    // After a restore, the queue server listens for a former majority before it accepts the node.
+    while client.describe().await.is_ok_and(|cluster| connected_reports(&cluster).next().is_none()) {
+        tokio::time::sleep(BEAT).await;
+    }
     match Box::pin(client.endpoints()).await {
         Ok(endpoints) => events.send(Event::Reachable(&endpoints)),
         Err(error) => tracing::info!(%error, "it is not known where other machines reach the cluster"),
