@@ -41,6 +41,12 @@ pub(super) async fn run(common: &Common, args: args::Bucket) -> Result<(), Failu
     }
     let client = client(common).await?;
     let before = client.bucket_history(name).await?;
+    if before.history == Default::default()
+        && !common.quiet
+        && client.has_folder(&folder).await.is_ok_and(|has| !has)
+    {
+        tell!("gossamer: there are no files in {folder} yet");
+    }
     if args.keep.is_none() && args.versioning.is_none() && args.lock.is_none() {
         return print(common, [before]);
     }

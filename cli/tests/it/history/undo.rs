@@ -109,6 +109,18 @@ fn after_sync() {
     assert_eq!(user.types("cat undo-sync/docs/b").ok().text(), "docs/b");
 }
 
+/// A name was first a file and then a folder, or the other way round, and both were deleted.
+#[test]
+fn the_later_of_file_and_folder() {
+    let user = User::with_history();
+    for names in [["undo-both/a", "undo-both/b/x"], ["undo-both/a/x", "undo-both/b"]] {
+        user.fill(names.map(str::to_owned));
+        user.types("rm -r --yes undo-both/").ok();
+    }
+    assert!(user.types("undo --yes undo-both/").exit(1).stderr.contains("2 failures; brought back 2 files"));
+    user.types("cat undo-both/a/x undo-both/b").ok();
+}
+
 /// No file comes back beside a folder of its name, nor the other way round.
 #[test]
 fn names_that_are_taken() {

@@ -21,7 +21,7 @@ use serde::Serialize;
 use super::{scopes, view};
 use crate::args::{Common, Undo};
 use crate::command::{client, full_entry, prefix};
-use crate::failure::{Failure, NOT_FOUND, combine};
+use crate::failure::{COMPACTED, Failure, NOT_FOUND, combine};
 use crate::failures::one_by_one;
 use crate::show;
 
@@ -72,7 +72,12 @@ pub(super) async fn run(common: &Common, undo: Undo) -> Result<(), Failure> {
     let one = async |name: &str| previous::run(common, &client, &undo, name).await;
     failures.extend(one_by_one(common, &files, one, |_, ()| Ok(())).await.err());
     if !many.is_empty() {
-        let undone = Box::pin(folders::run(common, &client, &undo, many)).await;
+        let undone = Box::pin(folders::run(common, &client, &undo, many)).await.map_err(|mut failure| {
+            if failure.code == COMPACTED && !failure.message.is_empty() {
+                failure.message += "; give a later --since, or none for all deleted files that are left";
+            }
+            failure
+        });
         undone.inspect_err(|_| failures.iter().for_each(Failure::tell))?;
     }
     combine(failures)

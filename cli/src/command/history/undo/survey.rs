@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use futures_util::TryStreamExt;
+use futures_util::{StreamExt, TryStreamExt};
 use gossamer_client::folders::{Beside, Sum, TakenError, ancestors};
+use gossamer_client::history::{self, HistorySelection};
 use gossamer_client::{Client, Listing};
 
 use super::changes::{Restores, record};
@@ -59,13 +60,37 @@ impl Survey {
             ahead = present.next().await?;
         }
         for name in contested {
-            // S3 clients can store both. So both come back if both were deleted, and nothing is in the way if both are there.
+            // S3 clients can store both. So nothing is in the way if both are there.
             match (record(client, &name).await?.is_some(), client.has_folder(&name).await?) {
                 (true, false) => self.new_files.extend([name]),
                 (false, true) => self.new_folders.extend([name]),
-                _ => {}
+                (false, false) => self.prefer_later(client, name).await?,
+                (true, true) => {}
             }
         }
+        Ok(())
+    }
+
+    /// Of a deleted file and a deleted folder with one name, only the later comes back, unless they have existed side by side.
+    async fn prefer_later(&mut self, client: &Client, name: String) -> Result<(), Failure> {
+        let spans = |scope: &str| {
+            let deleted = client.history(history::of(scope, HistorySelection::Deleted));
+            deleted
+                .map_ok(|entry| {
+                    entry.file.unwrap_or_default().version..entry.ending.unwrap_or_default().index
+                })
+                .boxed()
+        };
+        let Some(file) = spans(&name).try_next().await? else { return Ok(()) };
+        let (mut within, mut is_folder_later) = (spans(&format!("{name}/")), false);
+        while let Some(span) = within.try_next().await? {
+            if span.start < file.end && file.start < span.end {
+                return Ok(());
+            }
+            is_folder_later |= span.start >= file.end;
+        }
+        let later = if is_folder_later { &mut self.new_folders } else { &mut self.new_files };
+        later.insert(name);
         Ok(())
     }
 
