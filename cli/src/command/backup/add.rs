@@ -41,6 +41,11 @@ pub(super) async fn run(common: &Common, add: BackupAdd) -> Result<(), Failure> 
         .ok_or_else(|| Failure::new(REFUSED, elsewhere))?;
     if let Location::Folder(root) = &location {
         check_folder(root, &dir)?;
+        let key_file = add.access.key_file.as_deref().filter(|file| *file != "-" && !is_key(file));
+        if key_file.is_some_and(|file| resolved(file).starts_with(resolved(root))) {
+            let why = "--key-file lies in the target, so whoever has that disk could read the backups; choose another place";
+            return Err(Failure::new(USAGE, why));
+        }
     }
     let given = add.access.key_file.as_deref().filter(|file| file.exists() || *file == "-" || is_key(file));
     let key = given.map_or_else(|| Ok(Key::generate()), read_key)?;

@@ -152,5 +152,14 @@ fn folder() {
     lab.up("h1", &[]);
     clients.check("h1", "trips/ä/small", 1, 100);
     clients.run("h1", &["stat", "trips/large"]).exit(3);
+
+    let add =
+        |key: &str| clients.run("h1", &["backup", "add", "new", &usb, "--every", "never", "--key-file", key]);
+    add(&format!("{usb}/key")).fails(2, "lies in the target");
+    add(&key).ok();
+    clients.run("h1", &["backup", "run", "new"]).ok();
+    fs::write(format!("{usb}/owner"), "?").unwrap();
+    assert!(clients.run("h1", &["backup", "check", "new"]).exit(1).output().contains("added again"));
+    wait("the warning", || clients.status("h1")?["backups"][0]["problem"].as_str()?.find("found damage"));
     clients.verify("h1", 1);
 }
