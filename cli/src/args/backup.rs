@@ -15,7 +15,7 @@ pub(crate) enum BackupAction {
     /// Let this machine back up the cluster regularly, and print the key
     #[command(
         after_help = "Examples:\n  gossamer backup add usb /mnt/usb --every 6h --keep-daily 7 --keep-monthly 12\n  \
-        gossamer backup add far https://HOST/BUCKET/lab --credentials FILE --limit-rate 2MiB\n\n\
+        gossamer backup add far https://HOST/BUCKET/lab --credentials FILE\n\n\
         Without any --keep option, the last 24 backups stay, and 7 daily, 4 weekly and 12 monthly ones.\n\
         To go on with a target that has backups, give their key with --key-file."
     )]
@@ -53,10 +53,8 @@ pub(crate) enum BackupAction {
         name: String,
     },
     /// Fetch files from a backup; needs no cluster
-    #[command(
-        after_help = "Examples:\n  gossamer backup get /mnt/usb trips/ out --key-file K    (trips/a.jpg becomes out/a.jpg)\n  \
-        gossamer backup get usb trips/a.jpg . --at 2d"
-    )]
+    #[command(after_help = "Examples:\n  gossamer backup get /mnt/usb trips/ out --key-file K\n  \
+        gossamer backup get usb trips/a.jpg . --at 2d")]
     Get(BackupGet),
     /// Rebuild the cluster in an empty data folder
     #[command(after_help = "Example:\n  gossamer backup restore /mnt/usb --key-file K\n  gossamer up\n\n\

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use gossamer_records::level;
-use gossamer_records::setting::Setting;
 use gossamer_world::World;
 use gossamer_world::files::Mode;
 
@@ -93,7 +92,7 @@ fn there_and_back() {
     assert_eq!(received.meta, built.meta);
     to.snapshots.install(received, &to.catalogue).unwrap();
     assert!(to.state() == Node::new(1, 500).state());
-    for setting in Setting::ALL {
+    for &(setting, _) in level::rules(to.catalogue.level()).settings.numbers {
         let expected = Node::new(1, 500).catalogue.set_to(setting);
         assert!(expected.is_some() && to.catalogue.set_to(setting) == expected, "{setting:?}: {expected:?}");
     }

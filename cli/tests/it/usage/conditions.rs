@@ -63,7 +63,8 @@ fn not_found() {
     }
     let ran = user.run(&["rm", "several/a", "several/b", "several/c"]).exit(3);
     assert_eq!(ran.text(), "several/a\nseveral/c\n", "standard output has what was removed");
-    assert!(ran.stderr.contains("several/b") && !ran.stderr.contains("several/a"), "{}", ran.stderr);
+    let errors = ran.stderr.split("To undo").next().unwrap();
+    assert!(errors.contains("several/b") && !errors.contains("several/a"), "{}", ran.stderr);
     assert_eq!(user.run(&["ls", "several/"]).ok().text(), "");
 }
 
