@@ -28,9 +28,9 @@ fn last_found_by(bug: KnownBug) -> u64 {
         KnownBug::AcknowledgedBeforeSync => 0,
         KnownBug::BarrierBeforeClaim => 12,
         KnownBug::SealedUnderAnotherMembership => 0,
-        KnownBug::CollectedUnderUncommitted => 14,
+        KnownBug::CollectedUnderUncommitted => 11,
         KnownBug::IdUsedTwice => 0,
-        KnownBug::LateResultAccepted => 11,
+        KnownBug::LateResultAccepted => 4,
         KnownBug::LeadsWithoutDisk => 0,
         KnownBug::NewBeforeLevel => 1,
     }
