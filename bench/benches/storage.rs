@@ -111,7 +111,7 @@ fn apply(group: &mut BenchmarkGroup<'_, WallTime>) {
                 let put = PutSmall { name, data, blake3, ..PutSmall::default() };
                 Command { operation: None, kind: Some(command::Kind::Put(put)) }
             };
-            let batch = Batch { commands: (0..GROUP_SIZE).map(put).collect(), now_ms: index };
+            let batch = Batch { commands: (0..GROUP_SIZE).map(put).collect(), now_ms: index, agreed_ms: 0 };
             vec![Entry { at: Position { term: 1, node: 1, index }, payload: Payload::Batch(batch) }]
         };
         let apply = |entries| drop(catalogue.apply(entries).expect("an apply"));
