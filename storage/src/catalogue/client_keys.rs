@@ -207,7 +207,7 @@ impl ClientKeys {
             Some(Kind::SetBucket(set)) => self.check(by, Rights::OWN, &format!("{}/", set.bucket)),
             Some(Kind::Purge(purge)) => self.check(by, Rights::OWN, &purge.scope),
             Some(Kind::RemoveVersion(remove)) => self.check(by, Rights::OWN, &remove.name),
-            // Who makes an object public can then read it.
+            // A key could otherwise read an object by making it public.
             Some(Kind::Amend(v1::Amend { name, change: Some(v1::amend::Change::Acl(_)), .. })) => {
                 self.check(by, Rights::WRITE, name).and_then(|()| self.check(by, Rights::READ, name))
             }
