@@ -99,6 +99,7 @@ use std::time::Duration;
 
 use gossamer_proto::address;
 use gossamer_proto::channel::Channels;
+use gossamer_proto::rights::{ANONYMOUS, MEMBER};
 use gossamer_proto::v1::View;
 
 pub use attributes::{Attributes, Modified};
@@ -167,6 +168,17 @@ impl Client {
     /// Makes a client, which connects when it is first used. Must be called within a tokio runtime. Fails only for addresses that
     /// are invalid or not allowed.
     pub fn new(config: Config) -> Result<Client, ConnectError> {
+        Client::with_requester(config, MEMBER)
+    }
+
+    /// Like [`Client::new`], but a member of the cluster acts as [`ANONYMOUS`]. The cluster has to be at
+    /// [`POLICIES`](gossamer_proto::level::POLICIES) or higher.
+    pub fn anonymous(config: Config) -> Result<Client, ConnectError> {
+        Client::with_requester(config, ANONYMOUS)
+    }
+
+    /// The cluster ignores `by` unless the credentials are those of a member.
+    fn with_requester(config: Config, by: u64) -> Result<Client, ConnectError> {
         let Config {
             world,
             mut queues,
@@ -185,7 +197,9 @@ impl Client {
         let reached = |typed: String| address::reached(&typed).map_err(|_| ConnectError::Address(typed));
         let queues = queues.into_iter().map(reached).collect::<Result<Vec<_>, _>>()?;
         let channels = Channels::new(&world, trust);
-        let queue_servers = Arc::new(queue_servers::QueueServers::new(&channels, &queues, &cluster, near)?);
+        let mut queue_servers = queue_servers::QueueServers::new(&channels, &queues, &cluster, near)?;
+        queue_servers.is_anonymous = by == ANONYMOUS;
+        let queue_servers = Arc::new(queue_servers);
         let operations = operation::Operations::new(session, || world.random.id(), world.clock.clone());
         let pace = get::Pace::default();
         let threads = if own_threads { get::Threads::Own } else { get::Threads::Callers(world.blocking) };

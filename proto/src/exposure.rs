@@ -42,7 +42,8 @@ impl Settings {
     pub fn default_of(&self, setting: TextSetting) -> &str {
         match (setting, self.is_open_by_default) {
             (TextSetting::Lan, true) => TLS_LAN,
-            (TextSetting::S3 | TextSetting::Mdns, true) | (TextSetting::Mqtt, _) => ON,
+            (TextSetting::S3 | TextSetting::Mdns, true)
+            | (TextSetting::Mqtt | TextSetting::S3PublicAcls, _) => ON,
             (TextSetting::Lan | TextSetting::S3 | TextSetting::Mdns, false) => OFF,
             (TextSetting::Names, _) => &self.default_name,
             _ => "",

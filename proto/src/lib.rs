@@ -6,7 +6,7 @@
 //!   the crate `records`, which needs no network
 //! - [`address`]: network addresses as people type them; [`networks`]: several of them together; [`typed`]: strips stray blanks and quotes
 //!   from input, quotes text for a shell, parses numbers; [`date`]: reads and prints dates
-//! - [`public_url`]: the address of the page behind a reverse proxy
+//! - [`public_url`]: the address of the page behind a reverse proxy; [`origins`]: the web pages that may use S3
 //! - [`token`]: what makes a machine part of a cluster; [`machine_key`]: the key that identifies a machine after it has joined;
 //!   [`credentials`]: both, as a member holds them
 //! - [`task`]: decodes what a client asks for; [`operation`]: the id that makes a repeated change apply once
@@ -64,6 +64,7 @@ pub mod machine_key;
 pub mod machine_names;
 pub mod networks;
 pub mod operation;
+pub mod origins;
 pub mod outage;
 pub mod outside;
 pub mod pinned;

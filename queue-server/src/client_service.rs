@@ -5,7 +5,7 @@ use std::sync::Arc;
 use gossamer_proto::channel::EPOCH_HEADER;
 use gossamer_proto::limits::{BEAT, MESSAGE_BYTES, QUEUE_BYTES, REQUEST_BYTES};
 use gossamer_proto::listener::Origin;
-use gossamer_proto::rights::GUESTS;
+use gossamer_proto::rights::{ANONYMOUS, GUESTS, MEMBER};
 use gossamer_proto::source::Source;
 use gossamer_proto::v1::door_server::{Door, DoorServer};
 use gossamer_proto::v1::{self, Answer, Code, DescribeRequest, Description, Failure, Request};
@@ -119,6 +119,7 @@ fn handle_request(server: &Server, client: ClientId, (source, by): (Source, u64)
         return server.dispatcher.reject(client, request.id, Failure::new(Code::Invalid, why));
     }
     let deadline = Instant::now() + Duration::from_millis(request.time_left_ms).min(MAX_WAIT);
+    let by = if request.is_anonymous && by == MEMBER { ANONYMOUS } else { by };
     let Request { id: request, task, exclude, prefer, .. } = request;
     server
         .dispatcher

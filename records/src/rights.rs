@@ -2,7 +2,7 @@
 //!
 //! A right is valid in a *scope*: the whole store (`""`), a bucket (`photos/`), a folder (`photos/2024/`) or one file
 //! (`photos/2024/a.jpg`). The topics of an MQTT filter are a scope, too (`$topics/home/#`): to read there is to subscribe, to write is to
-//! publish. Each requester has a number: [`MEMBER`], [`GUESTS`], or that of a key.
+//! publish. Each requester has a number: [`MEMBER`], [`GUESTS`], [`ANONYMOUS`], or that of a key.
 //!
 //! Nodes apply log entries by these definitions. So once they are released, they change only with a [`level`](crate::level).
 
@@ -17,6 +17,11 @@ pub const MEMBER: u64 = 0;
 pub const GUESTS: u64 = 1;
 /// Name by which rights are granted to [`GUESTS`]. No key can have it.
 pub const GUESTS_NAME: &str = "@guests";
+/// The number of S3 clients that act by a bucket's policy, and not by a key. Only a member can ask in their name, and it checks the policy.
+/// They own nothing. The numbers of keys are log indexes, which never get this high.
+pub const ANONYMOUS: u64 = 1 << 62;
+/// The author of the changes by [`ANONYMOUS`]. No key can have this name.
+pub const ANONYMOUS_NAME: &str = "@anonymous";
 /// The scope that contains everything.
 pub const EVERYTHING: &str = "";
 /// What precedes the filter in a scope of topics. No bucket has such a name.

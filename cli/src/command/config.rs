@@ -50,6 +50,8 @@ impl Row {
                 | TextSetting::Names
                 | TextSetting::Address
                 | TextSetting::Proxies
+                | TextSetting::S3Origins
+                | TextSetting::S3PublicAcls
                 | TextSetting::PublicUrl => info.text,
                 TextSetting::RegistryKey => if info.is_set { "(secret)" } else { "" }.to_owned(),
             };
@@ -239,6 +241,12 @@ fn text_explanation(setting: TextSetting) -> &'static str {
         TextSetting::Relays => "keys whose MQTT relays get other relays below them, and clients from /broker",
         TextSetting::S3Domains => {
             "domains under which S3 clients may put the bucket into the host name: s3.example.org"
+        }
+        TextSetting::S3Origins => {
+            "web pages that may use buckets without CORS rules: https://app.lan, or * for all"
+        }
+        TextSetting::S3PublicAcls => {
+            "whether S3 clients can make files public by access control lists: on or off"
         }
         TextSetting::Topics => "who may use MQTT topics: clients with keys, or open to everybody",
     }

@@ -36,7 +36,7 @@ pub(super) fn settings(common: &Common, typed: &RegistryArgs) -> Result<Registry
 pub(super) fn text(setting: TextSetting, typed: &str) -> Result<String, Failure> {
     let text = match setting {
         _ if typed.trim().is_empty() => String::new(),
-        TextSetting::Chunks | TextSetting::Topics => typed::plain(typed),
+        TextSetting::Chunks | TextSetting::Topics | TextSetting::S3PublicAcls => typed::plain(typed),
         TextSetting::Lan | TextSetting::S3 | TextSetting::Mqtt | TextSetting::Mdns => typed::plain(typed),
         TextSetting::Names => domain::cluster_names(typed)
             .map_err(|why| Failure::new(USAGE, format!("names: {why}")))?
@@ -68,6 +68,8 @@ pub(super) fn text(setting: TextSetting, typed: &str) -> Result<String, Failure>
             }
             names.join(",")
         }
+        TextSetting::S3Origins => gossamer_proto::origins::parse(typed)
+            .map_err(|why| Failure::new(USAGE, format!("{}: {why}", setting.key())))?,
         TextSetting::S3Domains => {
             let domains: Result<Vec<String>, _> =
                 gossamer_proto::address::each(typed).map(domain::parse).collect();

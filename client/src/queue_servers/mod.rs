@@ -51,6 +51,8 @@ pub(crate) struct QueueServers {
     current: AtomicUsize,
     /// The node on this machine: [`Config::near`](crate::Config::near).
     near: Arc<AtomicU64>,
+    /// Whether requests are made as `@anonymous`.
+    pub(crate) is_anonymous: bool,
     comparisons: Comparisons,
     search: Search,
     /// The epoch of the cluster that this user's commands used last, if known: after a recovery there may be two clusters.
@@ -81,6 +83,7 @@ impl QueueServers {
             configured: queues.len(),
             current: AtomicUsize::new(0),
             near,
+            is_anonymous: false,
             comparisons: Comparisons::new(),
             search: Search::default(),
             epoch: watch::Sender::default(),
@@ -196,7 +199,15 @@ impl QueueServers {
         let is_for_all = exclude.is_empty();
         let (time_left_ms, exclude) = (time_left.as_millis() as u64, exclude.to_vec());
         let (queue, prefer) = (queue as i32, self.near.load(Ordering::Relaxed));
-        let request = Request { queue, time_left_ms, exclude, task, prefer, ..Request::default() };
+        let request = Request {
+            queue,
+            time_left_ms,
+            exclude,
+            task,
+            prefer,
+            is_anonymous: self.is_anonymous,
+            ..Request::default()
+        };
         // The queue server answers when `time_left` is over; only one that hangs takes longer.
         let answer = stream.ask_within(time_left + RPC, request).await.unwrap_or_else(|| {
             let why = "the queue server did not answer in time";

@@ -33,6 +33,8 @@ pub(super) fn settings(catalogue: &Catalogue, in_effect: &Settings) -> Answer {
             | TextSetting::Names
             | TextSetting::Address
             | TextSetting::Proxies
+            | TextSetting::S3Origins
+            | TextSetting::S3PublicAcls
             | TextSetting::PublicUrl => in_effect.get(setting).to_owned(),
             TextSetting::Registry => without_password(&text),
             TextSetting::RegistryKey => String::new(),

@@ -50,6 +50,9 @@ pub const LOGINS: u32 = 3;
 /// The first level at which a cluster has domains below which host names stand for buckets.
 pub const S3_DOMAINS: u32 = 3;
 
+/// The first level at which every S3 gateway obeys bucket policies, and there is the requester [`ANONYMOUS`](crate::rights::ANONYMOUS).
+pub const POLICIES: u32 = 3;
+
 /// The first level at which a cluster has names, a floating address and certificate authorities.
 pub const ADDRESS: u32 = 3;
 
@@ -163,6 +166,8 @@ const THIRD_RULES: Rules = Rules {
             TextSetting::Address,
             TextSetting::Proxies,
             TextSetting::PublicUrl,
+            TextSetting::S3Origins,
+            TextSetting::S3PublicAcls,
         ],
         ..SECOND_RULES.settings
     },

@@ -134,7 +134,8 @@ impl Rules {
                 "" | OFF | TLS_LAN | PLAIN_LAN => true,
                 _ => return Err(SettingError::Lan),
             },
-            TextSetting::S3 | TextSetting::Mqtt | TextSetting::Mdns => match text {
+            TextSetting::S3 | TextSetting::Mqtt | TextSetting::Mdns | TextSetting::S3PublicAcls => match text
+            {
                 "" | ON | OFF => true,
                 _ => return Err(SettingError::Switch),
             },
@@ -143,6 +144,7 @@ impl Rules {
             | TextSetting::Registry
             | TextSetting::Relays
             | TextSetting::S3Domains
+            | TextSetting::S3Origins
             | TextSetting::Names
             | TextSetting::Address
             | TextSetting::Proxies

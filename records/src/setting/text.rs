@@ -55,11 +55,15 @@ pub enum TextSetting {
     Proxies,
     /// The URL under which a reverse proxy offers the page.
     PublicUrl,
+    /// Origins whose web pages may use buckets that have no CORS rules: separated by commas, with `*` for any text.
+    S3Origins,
+    /// Whether access control lists can make buckets and objects public: [`ON`] or [`OFF`].
+    S3PublicAcls,
 }
 
 impl TextSetting {
     /// All settings that are texts, in the order in which they are shown.
-    pub const ALL: [TextSetting; 15] = [
+    pub const ALL: [TextSetting; 17] = [
         TextSetting::Chunks,
         TextSetting::HookTargets,
         TextSetting::Registry,
@@ -75,6 +79,8 @@ impl TextSetting {
         TextSetting::Address,
         TextSetting::Proxies,
         TextSetting::PublicUrl,
+        TextSetting::S3Origins,
+        TextSetting::S3PublicAcls,
     ];
 
     /// The name in commands and messages.
@@ -95,6 +101,8 @@ impl TextSetting {
             TextSetting::Address => "address",
             TextSetting::Proxies => "proxies",
             TextSetting::PublicUrl => "public-url",
+            TextSetting::S3Origins => "s3-origins",
+            TextSetting::S3PublicAcls => "s3-public-acls",
         }
     }
 

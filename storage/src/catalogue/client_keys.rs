@@ -8,7 +8,9 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use gossamer_records::name::internal;
-use gossamer_records::rights::{self, EVERYTHING, GUESTS, GUESTS_NAME, MEMBER, Rights};
+use gossamer_records::rights::{
+    self, ANONYMOUS, ANONYMOUS_NAME, EVERYTHING, GUESTS, GUESTS_NAME, MEMBER, Rights,
+};
 use gossamer_records::subscription;
 use gossamer_records::v1::{self, command::Kind, history_change, subscription::Target};
 
@@ -85,7 +87,7 @@ impl ClientKeys {
         match self.keys.get(&by) {
             _ if by == MEMBER => Rights::OWN,
             Some(key) => key.rights(name),
-            None if by == GUESTS => Rights::READ | Rights::WRITE,
+            None if by == GUESTS || by == ANONYMOUS => Rights::READ | Rights::WRITE,
             None => Rights::NONE,
         }
     }
@@ -224,6 +226,7 @@ impl ClientKeys {
         match self.keys.get(&by) {
             Some(key) => &key.record.name,
             None if by == GUESTS => GUESTS_NAME,
+            None if by == ANONYMOUS => ANONYMOUS_NAME,
             None => "",
         }
     }

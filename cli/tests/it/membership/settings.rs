@@ -36,6 +36,7 @@ fn survive_everything() {
         (["set", "s3-domains", "*.a.org"], "wildcard"),
         (["set", "s3-domains", "10.0.0.1"], "is an address"),
         (["set", "s3-domains", "a..org"], "no DNS name"),
+        (["set", "s3-origins", "app.lan"], "no origin"),
         (["set", "names", "lan"], "other machines below it"),
         (["set", "address", "10.0.0.5/24"], "no IP address"),
         (["set", "lan", "on"], "off, tls or plain"),
@@ -75,6 +76,8 @@ fn survive_everything() {
         ("address", None),
         ("proxies", None),
         ("public-url", None),
+        ("s3-origins", None),
+        ("s3-public-acls", None),
     ];
     assert_eq!(short, expected.map(|(key, number)| (Some(key), number)));
     let set: Vec<bool> = json.iter().map(|row| row["is_default"] == false).collect();
