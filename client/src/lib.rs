@@ -30,6 +30,7 @@
 //! - `ask`, `retry`, `queue_servers`, `operation`: send a task through a queue server, repeat it if necessary, and have it done once
 //! - `next_request`: lets concurrent operations share a request
 //! - `object`: files with their S3 metadata; [`parts`]: uploads in parts; [`memory`]: limits the memory of concurrent operations
+//! - [`bucket_access`]: what policies and access control lists allow to S3 clients
 //! - [`link`]: lets somebody without a key read a file or folder
 //! - [`topics`]: a client of the MQTT brokers; [`endpoints`]: where browsers and other programs reach the cluster
 //! - `http`: the code that uploads and reports of corrupt chunks share
@@ -48,6 +49,7 @@
 
 mod ask;
 mod attributes;
+pub mod bucket_access;
 mod config;
 pub mod connect;
 mod copy;

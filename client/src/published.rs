@@ -1,13 +1,17 @@
-//! What S3 clients have set up, and what stays in effect when their keys end: public objects and buckets, and lifecycle rules.
+//! What S3 clients have set up, and what stays in effect when their keys end: public objects and buckets, policies, and lifecycle rules.
 //!
 //! They are found in the records of the files. If they were noted changes, any writer could push all others out of that list.
 
+use std::collections::BTreeSet;
+
+use gossamer_proto::history::bucket_of;
 use gossamer_proto::name::internal;
-use gossamer_proto::object::{ACL, PUBLIC};
+use gossamer_proto::setting::{OFF, TextSetting};
 use gossamer_proto::v1::{Published, Queue, ReadPublished, outcome, task};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
+use crate::bucket_access::{Acl, Action, Attempt, BucketAccess, Context, Verdict};
 use crate::{Client, Kind, Object, StatError};
 
 /// What works without a key.
@@ -15,10 +19,12 @@ use crate::{Client, Kind, Object, StatError};
 pub enum Effect {
     /// Everybody may read the object.
     PublicObject,
-    /// Everybody may list the bucket and read its objects.
+    /// The access control list opens the bucket to everybody, or to every key.
     PublicBucket,
     /// Rules delete objects of the bucket.
     LifecycleRules,
+    /// The policy of the bucket allows something.
+    BucketPolicy,
 }
 
 /// An object or bucket with such an effect.
@@ -41,10 +47,22 @@ pub struct LastingEffect {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct BucketSettings {
-    is_public: bool,
+    #[serde(flatten)]
+    access: BucketAccess,
     lifecycle: Vec<IgnoredAny>,
-    public_by: Option<String>,
     lifecycle_by: Option<String>,
+}
+
+impl BucketSettings {
+    /// The effects, with their authors where these are recorded.
+    fn effects(self) -> Vec<(Effect, Option<String>)> {
+        let policy =
+            self.access.granting_policy().map(|policy| (Effect::BucketPolicy, Some(policy.by.clone())));
+        let public =
+            (self.access.acl(None) != Acl::Private).then_some((Effect::PublicBucket, self.access.public_by));
+        let rules = (!self.lifecycle.is_empty()).then_some((Effect::LifecycleRules, self.lifecycle_by));
+        [public, policy, rules].into_iter().flatten().collect()
+    }
 }
 
 impl Client {
@@ -55,6 +73,7 @@ impl Client {
         folder: &str,
         mut found: impl FnMut(LastingEffect),
     ) -> Result<(), StatError> {
+        let (cluster_ignores_acls, mut buckets_without_acls) = (self.ignores_acls().await, BTreeSet::new());
         for prefix in [format!("{}{folder}", internal::MARK), folder.to_owned()] {
             let mut next = Some(String::new());
             while let Some(after) = next {
@@ -65,7 +84,19 @@ impl Client {
                     return Err(StatError::Ask(budget.nonsense("no objects in the answer")));
                 };
                 for Published { name, by, modified_ms: stored_ms } in page.found {
-                    for (effect, author) in self.effects(&name).await? {
+                    let bucket = bucket_of(internal::owner(&name));
+                    let effects = if internal::are_settings(&name) {
+                        let mut settings = self.bucket_settings(bucket).await?;
+                        settings.access.cluster_ignores_acls = cluster_ignores_acls;
+                        buckets_without_acls
+                            .extend(settings.access.ignores_acls().then(|| bucket.to_owned()));
+                        settings.effects()
+                    } else if cluster_ignores_acls || buckets_without_acls.contains(bucket) {
+                        continue;
+                    } else {
+                        vec![(Effect::PublicObject, None)]
+                    };
+                    for (effect, author) in effects {
                         let named = |key: &String| (!key.is_empty()).then(|| key.clone());
                         found(LastingEffect {
                             effect,
@@ -82,38 +113,39 @@ impl Client {
         Ok(())
     }
 
-    /// Whether everybody may read this object through S3. `None` if its bucket decides that, and this client may not read all of the bucket.
+    /// Whether everybody may read this object through S3. If this client may not read all of the bucket, it knows only the object's own
+    /// access control list, and returns `None` if there is none.
     pub async fn is_public(&self, object: &Object) -> Result<Option<bool>, StatError> {
-        if let Some(own) = object.given.headers.iter().find(|property| property.name == ACL) {
-            return Ok(Some(own.value == PUBLIC));
-        }
-        let bucket = object.info.name.split('/').next().unwrap_or_default();
-        match self.effects(&internal::settings(bucket)).await {
-            Ok(effects) => Ok(Some(effects.iter().any(|(effect, _)| *effect == Effect::PublicBucket))),
-            Err(error) if error.kind() == Kind::Refused => Ok(None),
-            Err(error) => Err(error),
-        }
-    }
-
-    /// The effects of a public object, or of the settings of a bucket, with their authors where these are recorded.
-    async fn effects(&self, name: &str) -> Result<Vec<(Effect, Option<String>)>, StatError> {
-        if !internal::are_settings(name) {
-            return Ok(vec![(Effect::PublicObject, None)]);
-        }
-        let stored = match self.object(name, true).await {
-            Ok(object) => object.data().unwrap_or_default(),
-            // For release 0.1.0, which has no such settings, the name is invalid.
-            Err(error) if matches!(error.kind(), Kind::NotFound | Kind::Usage) => return Ok(Vec::new()),
+        let (resource, given) = (object.info.name.as_str(), &object.given);
+        let mut access = match self.bucket_settings(bucket_of(resource)).await {
+            Ok(settings) => settings.access,
+            Err(error) if error.kind() == Kind::Refused => {
+                return Ok(Acl::of(given).map(Acl::is_for_everybody));
+            }
             Err(error) => return Err(error),
         };
-        // The gateway, too, takes the defaults for what it cannot read.
-        let settings: BucketSettings = serde_json::from_slice(&stored).unwrap_or_default();
-        let public = settings.is_public.then_some((Effect::PublicBucket, settings.public_by));
-        Ok(public
-            .into_iter()
-            .chain(
-                (!settings.lifecycle.is_empty()).then_some((Effect::LifecycleRules, settings.lifecycle_by)),
-            )
-            .collect())
+        access.cluster_ignores_acls = access.acl(Some(given)).is_for_everybody() && self.ignores_acls().await;
+        let context = Context { is_encrypted: true, ..Context::default() };
+        let attempt =
+            Attempt { key_name: None, action: Action::GetObject, resource, object: Some(given), context };
+        Ok(Some(access.verdict(&attempt) == Verdict::Allow))
+    }
+
+    /// Whether `s3-public-acls` is known to be off. Keys cannot read settings, and then rather report too much as public.
+    async fn ignores_acls(&self) -> bool {
+        let settings = self.settings().await.unwrap_or_default();
+        settings.iter().any(|setting| setting.key == TextSetting::S3PublicAcls.key() && setting.text == OFF)
+    }
+
+    async fn bucket_settings(&self, bucket: &str) -> Result<BucketSettings, StatError> {
+        match self.object(&internal::settings(bucket), true).await {
+            // The gateway, too, takes the defaults for what it cannot read.
+            Ok(object) => Ok(serde_json::from_slice(&object.data().unwrap_or_default()).unwrap_or_default()),
+            // For release 0.1.0, which has no such settings, the name is invalid.
+            Err(error) if matches!(error.kind(), Kind::NotFound | Kind::Usage) => {
+                Ok(BucketSettings::default())
+            }
+            Err(error) => Err(error),
+        }
     }
 }

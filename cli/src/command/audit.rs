@@ -121,6 +121,7 @@ impl Row {
         let change = match effect {
             Effect::PublicObject => "public object",
             Effect::PublicBucket => "public bucket",
+            Effect::BucketPolicy => "bucket policy",
             Effect::LifecycleRules => "lifecycle rules",
         };
         Row { number: 0, time: size::time(unix_ms), unix_ms, by, change, object, details }

@@ -6,8 +6,8 @@ use gossamer_proto::v1::Written;
 use hyper::HeaderMap;
 use hyper::http::request::Parts;
 
-use crate::address::Style;
-use crate::auth::Requester;
+use crate::address::{Style, stored_key};
+use crate::auth::{Payload, Requester};
 use crate::error::S3Error;
 use crate::operation::Operation;
 use crate::text::{self, Query};
@@ -30,17 +30,38 @@ pub(crate) struct Call {
     pub(crate) version: Option<VersionId>,
     pub(crate) style: Style,
     pub(crate) requester: Requester,
+    /// Whether it acts by the policy or list of the bucket, and needs no right.
+    pub(crate) is_allowed_by_bucket: bool,
 }
 
 impl Call {
-    /// The client that acts with the key of the requester.
+    /// The same request, for a key that its body names.
+    pub(crate) fn for_key(&self, key: &str) -> Call {
+        let (client, account) = (self.requester.client.clone(), self.requester.account.clone());
+        Call {
+            parts: self.parts.clone(),
+            query: Query(Vec::new()),
+            bucket: self.bucket.clone(),
+            key: stored_key(key).into_owned(),
+            style: self.style.clone(),
+            requester: Requester { client, account, payload: Payload::Unsigned },
+            ..*self
+        }
+    }
+
+    /// The name of the key that has signed.
+    pub(crate) fn signer(&self) -> Option<&str> {
+        self.requester.account.as_ref().map(|account| account.name.as_str())
+    }
+
+    /// The client that acts for the requester.
     pub(crate) fn client(&self) -> &Client {
         &self.requester.client
     }
 
     /// The name of the requester's key; empty if it has none.
     pub(crate) fn key_name(&self) -> &str {
-        self.requester.account.as_ref().map_or("", |account| account.name.as_str())
+        self.signer().unwrap_or_default()
     }
 
     /// The name of the file.

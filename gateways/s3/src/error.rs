@@ -1,5 +1,6 @@
 //! Errors as S3 clients know them.
 
+use gossamer_client::bucket_access::PolicyError;
 use gossamer_client::parts::JoinError;
 use gossamer_client::{
     AskError, DeleteError, DescribeError, GetError, Kind, ListError, PutError, SettingsError, StatError,
@@ -194,6 +195,16 @@ impl From<HistoryRefusal> for S3Error {
             MetadataTooLong => S3Error::new(StatusCode::BAD_REQUEST, "MetadataTooLarge", why),
             _ => S3Error::denied(why),
         }
+    }
+}
+
+impl From<PolicyError> for S3Error {
+    fn from(error: PolicyError) -> Self {
+        let (status, code) = match error {
+            PolicyError::Malformed(_) => (StatusCode::BAD_REQUEST, "MalformedPolicy"),
+            PolicyError::Unsupported(_) => (StatusCode::NOT_IMPLEMENTED, "NotImplemented"),
+        };
+        S3Error::new(status, code, error.to_string())
     }
 }
 

@@ -11,7 +11,7 @@ use crate::address::Address;
 use crate::address::hosts::{Host, Hosts, dotted_name};
 use crate::auth::Payload;
 use crate::body::Content;
-use crate::bucket::cors;
+use crate::bucket::{block, cors};
 use crate::lock::documents as lock;
 use crate::object::properties::MAX_BUCKET_TAGS;
 use crate::object::tags;
@@ -59,7 +59,8 @@ type Rewrite = fn(&[u8]) -> Option<String>;
 /// whether the parts of an upload are in order. Refusing the document is fine, too.
 pub fn is_document_kept(document: &[u8]) -> bool {
     // The first round trip makes the document canonical; the second must change nothing.
-    let rewrites: [Rewrite; 8] = [
+    let rewrites: [Rewrite; 9] = [
+        |document| block::read(document).ok().map(block::to_xml),
         |document| versioning::read(document).ok().map(versioning::to_xml),
         |document| lock::read_configuration(document).ok().map(lock::configuration),
         |document| lock::read_retention(document).ok().map(lock::retention),
@@ -102,8 +103,7 @@ pub fn is_operation_safe(target: &str) -> bool {
                 Some(PutObject | CopyObject | DeleteObject | CreateBucket | DeleteBucket)
             )
         };
-        !matches!(need, Some(Need::Nothing | Need::PublicOrKey | Need::PublicOrAnyRight))
-            && !["acl", "website", "partNumber", "invented"].into_iter().any(is_whole)
+        need != Some(Need::Nothing) && !["acl", "website", "partNumber", "invented"].into_iter().any(is_whole)
     })
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gossamer_client::bucket_access::{Action, Verdict};
 use gossamer_client::memory::{Memory, Room};
 use gossamer_client::{Client, Config, ConnectError, Object};
 use gossamer_proto::exposure::Exposure;
@@ -12,13 +13,13 @@ use tokio::sync::{Semaphore, SemaphorePermit, watch};
 use tokio::time::timeout;
 
 use crate::Transport;
+use crate::access::{Question, Subject};
 use crate::address::KnownHosts;
 use crate::auth::Accounts;
 use crate::bucket::Buckets;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::metrics::RequestMetrics;
-use crate::object::properties;
 use crate::text::header;
 use crate::upload::whole::RechunkJobs;
 
@@ -110,19 +111,19 @@ impl Gateway {
         self.world.blocking.run(parse).await
     }
 
-    /// Whether everybody may read an object: as its own list says, or else that of its bucket.
-    pub(crate) async fn is_open(&self, bucket: &str, object: &Object) -> Result<bool, S3Error> {
-        match properties::own_acl(&object.given) {
-            Some(is_public) => Ok(is_public),
-            None => Ok(self.buckets.settings(bucket).await?.is_public),
-        }
-    }
-
     /// The client with which to read an object that the request may read. For a public object this is the gateway's own client, so the key
     /// needs no right to it.
     pub(crate) async fn reader(&self, call: &Call, object: &Object) -> Result<Client, S3Error> {
-        let bucket = object.info.name.split('/').next().unwrap_or_default();
-        let client = if self.is_open(bucket, object).await? { self.accounts.member() } else { call.client() };
+        let (bucket, key) = object.info.name.split_once('/').unwrap_or_default();
+        let mut client = call.client();
+        for action in [Action::GetObject, Action::GetObjectVersion] {
+            let question =
+                Question { action, bucket, subject: Subject::Key(key, Some(object)), names_versions: false };
+            if question.verdict(self, call).await? == Verdict::Allow {
+                client = self.accounts.member();
+                break;
+            }
+        }
         // A read that has to wait goes on as long as its version exists, even if that is not the current one.
         Ok(if client.has_history() { client.at_version_id(object.version_id()) } else { client.clone() })
     }

@@ -3,7 +3,8 @@
 //! # Layout
 //! - this file: accepts connections; `request`: the way of a request, through the next five
 //! - `address`: its bucket and key; `operation`: what it asks for; `auth`: who sent it; `rights`: whether they may; `route`: its handler
-//! - `call`: a parsed request; `gateway`: what all requests share; `acl`: what everybody may read; `late`: answers that take long
+//! - `call`: a parsed request; `gateway`: what all requests share; `late`: answers that take long
+//! - `access`: what a bucket allows and forbids apart from rights; `acl`: access control lists
 //! - `skew`: warns of wrong clocks; `metrics`: counts and times requests
 //! - `body`: the content of a request, and the checks of its length, signatures and checksums
 //! - `object`, `form`, `upload`, `bucket`, `version`, `lock`: carry out requests; `lifecycle`: removes expired objects
@@ -17,6 +18,7 @@
 //! # What it does not guarantee
 //! - Over plain HTTP, others on the network can read requests, and replace content that the client has not signed.
 
+mod access;
 mod acl;
 mod address;
 mod answer;
@@ -154,21 +156,23 @@ async fn connection(
         } else {
             Transport::PlainNetwork
         };
-        return requests(gateway, stream, transport).await;
+        return requests(gateway, from, stream, transport).await;
     };
     let accepting = certificate.accept(from, stream);
     if let Ok(Ok(stream)) = timeout(HEAD_TIMEOUT, Box::pin(accepting)).await {
-        requests(gateway, stream, Transport::Tls).await;
+        requests(gateway, from, stream, Transport::Tls).await;
     }
 }
 
 async fn requests(
     gateway: Arc<Gateway>,
+    from: IpAddr,
     stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
     transport: Transport,
 ) {
     let service = service_fn(move |mut request: hyper::Request<_>| {
         request.extensions_mut().insert(transport);
+        request.extensions_mut().insert(access::sender::Peer(from));
         let gateway = gateway.clone();
         async move { Ok::<_, Infallible>(Box::pin(request::answer(&gateway, request)).await) }
     });
@@ -187,6 +191,8 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
+
+    const FROM: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
 
     /// A gateway, and its queue server, which does not answer.
     async fn gateway() -> (Arc<Gateway>, TcpListener) {
@@ -207,7 +213,7 @@ mod tests {
             drop(client);
             asked
         };
-        let served = timeout(Duration::from_secs(5), requests(gateway.clone(), stream, Transport::Tls));
+        let served = timeout(Duration::from_secs(5), requests(gateway.clone(), FROM, stream, Transport::Tls));
         let (served, _asked) = tokio::join!(served, leave);
         served.unwrap();
         let metrics = gateway.world.metrics.scrape().to_string();
@@ -226,7 +232,7 @@ mod tests {
             client.read_exact(&mut status).await.unwrap();
             status
         };
-        let served = timeout(Duration::from_secs(5), requests(gateway, stream, Transport::Tls));
+        let served = timeout(Duration::from_secs(5), requests(gateway, FROM, stream, Transport::Tls));
         let (served, status) = tokio::join!(served, send);
         served.unwrap();
         assert_eq!(&status, b"HTTP/1.1 403");
@@ -240,7 +246,7 @@ mod tests {
         let head = b"PUT / HTTP/1.1\r\nhost: s3\r\nexpect: 100-continue\r\ncontent-length: 9\r\n\r\n";
         client.write_all(head).await.unwrap();
         let mut answer = String::new();
-        let served = timeout(Duration::from_secs(5), requests(gateway, stream, Transport::Tls));
+        let served = timeout(Duration::from_secs(5), requests(gateway, FROM, stream, Transport::Tls));
         let (served, read) = tokio::join!(served, client.read_to_string(&mut answer));
         served.unwrap();
         read.unwrap();

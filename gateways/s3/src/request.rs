@@ -128,7 +128,11 @@ async fn admit(
     if let Style::Refused(ambiguity) = &address.style {
         // A stranger who would be refused anyway cannot put a warning into `status`.
         if requester.is_ok_and(|requester| requester.account.is_some())
-            || gateway.buckets.settings(&address.bucket).await.is_ok_and(|settings| settings.is_public)
+            || gateway
+                .buckets
+                .settings(&address.bucket)
+                .await
+                .is_ok_and(|settings| settings.access.is_public())
         {
             ambiguity.warn(gateway, "S3 refuses requests to an ambiguous host");
         }
@@ -142,11 +146,13 @@ async fn admit(
     let Address { bucket, key, style } = address;
     let version = query.value(version::PARAMETER).filter(|_| operation.takes_version());
     let version = version.map(version::read_id).transpose()?;
-    let call = Call { operation, parts, query, bucket, key, version, style, requester };
-    rights::check(gateway, &call).await?;
+    let key = address::stored_key(&key).into_owned();
+    let mut call =
+        Call { operation, parts, query, bucket, key, version, style, requester, is_allowed_by_bucket: false };
+    rights::check(gateway, &mut call).await?;
     operation::headers::check(operation, &call.parts.method, &call.parts.headers)?;
     if matches!(operation, Operation::PutObject | Operation::CopyObject | Operation::CreateMultipartUpload) {
-        acl::check_allowed(gateway, &call.bucket, header(&call.parts.headers, acl::HEADER)).await?;
+        acl::admit(gateway, &mut call).await?;
     }
     Ok(call)
 }

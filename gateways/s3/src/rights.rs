@@ -1,7 +1,7 @@
 //! Checks the rights of a request before its body is read, so that only those who may make a change can cause the work for it.
 //!
 //! # Invariants
-//! - An unsigned request has the gateway's own client, so it never gets past here with an operation that would change something with it.
+//! - An unsigned change gets past here only if the bucket [allows](crate::access) it, or if its handler asks the bucket for each name.
 //!
 //! # What it does not guarantee
 //! - That a change which passes is allowed. The cluster decides that, in the order of its log.
@@ -9,6 +9,7 @@
 use gossamer_proto::rights::{EVERYTHING, Rights, scopes_of};
 use hyper::StatusCode;
 
+use crate::access::{self, actions};
 use crate::auth::{Account, Grants};
 use crate::bucket::settings::check_owner;
 use crate::call::Call;
@@ -26,12 +27,8 @@ pub(crate) enum Need {
     Nothing,
     /// Any key. The cluster checks its rights at the first step, and no document is parsed.
     Key,
-    /// The same, unless the bucket is public.
-    PublicOrKey,
     /// Any right in the bucket. The cluster cannot check it, because the gateway reads settings with its own client.
     AnyRight,
-    /// The same, unless the bucket is public.
-    PublicOrAnyRight,
     WriteObject,
     /// The right to write anything in the bucket, because the names are in the body.
     WriteInBucket,
@@ -39,12 +36,15 @@ pub(crate) enum Need {
 }
 
 /// Refuses a request whose sender lacks what the operation needs.
-pub(crate) async fn check(gateway: &Gateway, call: &Call) -> Result<(), S3Error> {
+pub(crate) async fn check(gateway: &Gateway, call: &mut Call) -> Result<(), S3Error> {
     let need = call.operation.need();
-    let is_open = match need {
-        Need::Nothing => true,
-        Need::PublicOrKey | Need::PublicOrAnyRight => gateway.buckets.settings(&call.bucket).await?.is_public,
-        _ => false,
+    let is_open = match (need, actions::of(call.operation)) {
+        (Need::Nothing, _) => true,
+        (_, None) => false,
+        (Need::WriteInBucket, Some(action)) => access::may_allow(gateway, call, &call.bucket, action).await?,
+        (_, Some(action)) => {
+            access::admit(gateway, call, action).await.map(|()| call.is_allowed_by_bucket)?
+        }
     };
     let checked = match &call.requester.account {
         _ if is_open => Ok(()),
@@ -68,12 +68,21 @@ pub(crate) async fn check(gateway: &Gateway, call: &Call) -> Result<(), S3Error>
     }
 }
 
+/// Whether a key has these rights for a file, or had them a moment ago.
+pub(crate) async fn has(account: &Account, wanted: Rights, name: &str) -> Result<bool, S3Error> {
+    let suffice = |grants: Grants| {
+        let counting = grants.iter().filter(|(scope, _)| scopes_of(name).any(|above| above == scope));
+        counting.fold(Rights::NONE, |all, (_, rights)| all | *rights).has(wanted)
+    };
+    Ok(account.recent_grants().is_some_and(suffice) || suffice(account.grants().await?))
+}
+
 /// Refuses a key that lacks what is needed for the bucket or object of a request.
 pub(crate) async fn check_key(account: &Account, need: Need, call: &Call) -> Result<(), S3Error> {
     let bucket = || format!("{}/", call.bucket);
     let (wanted, name) = match need {
-        Need::Nothing | Need::Key | Need::PublicOrKey => return Ok(()),
-        Need::AnyRight | Need::PublicOrAnyRight => (Rights::NONE, bucket()),
+        Need::Nothing | Need::Key => return Ok(()),
+        Need::AnyRight => (Rights::NONE, bucket()),
         Need::WriteObject => (Rights::WRITE, call.name()),
         Need::WriteInBucket => (Rights::WRITE, bucket()),
         Need::OwnBucket => (Rights::OWN, bucket()),

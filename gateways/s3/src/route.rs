@@ -5,7 +5,7 @@ use hyper::Response;
 
 use crate::answer::{document, no_content, ok};
 use crate::body::Content;
-use crate::bucket::{cors, list, make, policy, settings};
+use crate::bucket::{block, cors, list, make, policy, settings};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
@@ -33,8 +33,13 @@ pub(crate) async fn carry_out(
         PutBucketAcl => settings::put_acl(gateway, call, content).await.map(ok),
         GetBucketPolicy => policy::show(gateway, call).await,
         GetBucketPolicyStatus => policy::status(gateway, call).await.map(document),
+        PutBucketPolicy => policy::put(gateway, call, content).await.map(no_content),
         DeleteBucketPolicy => policy::delete(gateway, call).await.map(no_content),
+        GetPublicAccessBlock => block::show(gateway, call).await.map(document),
+        PutPublicAccessBlock => block::put(gateway, call, content).await.map(ok),
+        DeletePublicAccessBlock => block::delete(gateway, call).await.map(no_content),
         GetBucketOwnershipControls => settings::ownership(gateway, call).await.map(document),
+        PutBucketOwnershipControls => settings::put_ownership(gateway, call, content).await.map(ok),
         DeleteBucketOwnershipControls => settings::delete_ownership(gateway, call).await.map(no_content),
         GetBucketCors => cors::show(gateway, call).await.map(document),
         PutBucketCors => cors::put(gateway, call, content).await.map(ok),

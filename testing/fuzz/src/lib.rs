@@ -7,7 +7,7 @@
 //! - [`log`], [`snapshot`], [`extent`], [`runs`]: what a disk returns; [`disk`]: a disk in memory, which the input damages
 //! - [`mqtt`]: packets of MQTT clients; [`journal`], [`saved`]: what their broker has saved
 //! - [`relay`]: frames between MQTT relays
-//! - [`body`], [`document`], [`header`]: requests of S3 clients and browsers
+//! - [`body`], [`document`], [`header`], [`policy`]: requests of S3 clients and browsers
 //! - [`exclude_list`]: files of `--exclude-from`
 //! - [`fstab`]: what a machine reports about its mounts; [`certificate`]: files with certificates and keys
 //! - [`neighbour`]: ARP and neighbour discovery
@@ -44,6 +44,7 @@ pub mod message;
 pub mod mqtt;
 pub mod name;
 pub mod neighbour;
+pub mod policy;
 pub mod proof;
 pub mod question;
 pub mod record;
@@ -59,7 +60,7 @@ pub mod token;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 28] = [
+pub const TARGETS: [FuzzTarget; 29] = [
     ("address", address::run),
     ("apply", apply::run),
     ("body", body::run),
@@ -78,6 +79,7 @@ pub const TARGETS: [FuzzTarget; 28] = [
     ("mqtt", mqtt::run),
     ("name", name::run),
     ("neighbour", neighbour::run),
+    ("policy", policy::run),
     ("proof", proof::run),
     ("question", question::run),
     ("record", record::run),

@@ -11,6 +11,8 @@ pub(crate) mod hosts;
 mod known;
 pub(crate) mod warning;
 
+use std::borrow::Cow;
+
 use gossamer_proto::name::internal;
 use gossamer_proto::public_url::PublicUrl;
 use gossamer_proto::setting::TextSetting;
@@ -63,6 +65,15 @@ impl Address {
         let key = decode(path.strip_prefix('/').unwrap_or(path))?;
         Ok(Address { bucket: bucket.to_owned(), key, style: Style::VirtualHosted })
     }
+}
+
+/// The key under which an object is stored. As with MinIO, one that begins with a slash loses its empty components. A key of slashes alone
+/// stays invalid, and never comes to stand for the bucket.
+pub(crate) fn stored_key(sent: &str) -> Cow<'_, str> {
+    if !sent.starts_with('/') || sent.bytes().all(|byte| byte == b'/') {
+        return sent.into();
+    }
+    sent.split_inclusive('/').filter(|component| *component != "/").collect()
 }
 
 /// The address of a request.

@@ -71,6 +71,7 @@ impl Account {
 pub(crate) struct Accounts {
     config: Config,
     member: Client,
+    anonymous: Client,
     known: Mutex<BTreeMap<String, (Instant, Arc<Account>)>>,
 }
 
@@ -78,12 +79,18 @@ impl Accounts {
     /// `config` must have the credentials of a cluster member.
     pub(crate) fn new(config: Config) -> Result<Self, ConnectError> {
         let member = Client::new(config.clone())?;
-        Ok(Accounts { config, member, known: Mutex::default() })
+        let anonymous = Client::anonymous(config.clone())?;
+        Ok(Accounts { config, member, anonymous, known: Mutex::default() })
     }
 
     /// A client that may do everything, for work that is not done on behalf of a key.
     pub(crate) fn member(&self) -> &Client {
         &self.member
+    }
+
+    /// A client whose changes have the author `@anonymous`. It reads and writes everywhere, so the bucket has to be asked first.
+    pub(crate) fn anonymous(&self) -> &Client {
+        &self.anonymous
     }
 
     /// The account with this id.

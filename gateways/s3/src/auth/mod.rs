@@ -40,7 +40,7 @@ pub(crate) struct Requester {
 
 impl Requester {
     pub(crate) fn anonymous(accounts: &Accounts) -> Self {
-        Requester { client: accounts.member().clone(), account: None, payload: Payload::Unsigned }
+        Requester { client: accounts.anonymous().clone(), account: None, payload: Payload::Unsigned }
     }
 }
 
@@ -188,11 +188,16 @@ async fn check(
     } else {
         None
     };
-    let client = account.as_ref().map_or_else(|| accounts.member().clone(), |account| account.client.clone());
+    let client =
+        account.as_ref().map_or_else(|| accounts.anonymous().clone(), |account| account.client.clone());
     let payload = match payload {
         _ if payload.starts_with("STREAMING-UNSIGNED") => Payload::Chunked(None),
         // Every signature covers this header. If its value is not a valid hash, no body matches it.
-        hash if hash != "UNSIGNED-PAYLOAD" && account.is_some() => Payload::Hashed(hash.to_owned()),
+        hash if hash != "UNSIGNED-PAYLOAD"
+            && (account.is_some() || matches!(parts.method.as_str(), "PUT" | "POST")) =>
+        {
+            Payload::Hashed(hash.to_owned())
+        }
         _ => Payload::Unsigned,
     };
     Ok(Requester { client, account, payload })

@@ -1,6 +1,8 @@
 //! CORS: which web pages may use a bucket. Browsers ask before they send a request for a page of another origin.
 
+use gossamer_client::bucket_access;
 use gossamer_proto::channel::{Body, full};
+use gossamer_proto::setting::TextSetting;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue, ORIGIN, VARY};
 use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
@@ -17,6 +19,8 @@ use crate::xml::{self, Xml};
 const MAX_RULES: usize = 100;
 /// Maximum number of headers that a preflight request asks for. Anybody can send one, and each header is compared with each pattern.
 const MAX_REQUESTED_HEADERS: usize = 100;
+/// What the default rule exposes even if an answer does not have it yet.
+const ALWAYS_EXPOSED: [&str; 4] = ["ETag", "Location", "Date", "x-amz-request-id"];
 
 /// What pages from certain origins may do.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -77,7 +81,8 @@ pub(crate) async fn preflight(
     let mut response = Response::new(full(Default::default()));
     let allowed = allow(gateway, bucket, request_headers, method, &headers, response.headers_mut()).await;
     if !allowed {
-        let why = "no CORS rule of the bucket allows this";
+        let why =
+            "no CORS rule of the bucket allows this; for buckets without rules, see the setting s3-origins";
         return Err(S3Error::new(StatusCode::FORBIDDEN, "AccessForbidden", why));
     }
     *response.status_mut() = StatusCode::OK;
@@ -96,8 +101,15 @@ pub(crate) async fn allow(
     let Some(origin) = request_headers.get(ORIGIN).and_then(|origin| origin.to_str().ok()) else {
         return false;
     };
-    let Ok(settings) = gateway.buckets.settings(bucket).await else { return false };
-    let Some(rule) = settings.cors.iter().find(|rule| rule.allows(origin, method, headers)) else {
+    let settings = match gateway.buckets.settings(bucket).await {
+        Ok(settings) => settings,
+        // A page may create the bucket, or list all buckets.
+        Err(error) if error.status == StatusCode::NOT_FOUND => Default::default(),
+        Err(_) => return false,
+    };
+    let default = if settings.cors.is_empty() { default_rule(gateway, origin, answer) } else { None };
+    let Some(rule) = settings.cors.iter().chain(&default).find(|rule| rule.allows(origin, method, headers))
+    else {
         return false;
     };
     let is_for_all = rule.origins.iter().any(|known| known == "*");
@@ -119,6 +131,22 @@ pub(crate) async fn allow(
     }
     answer.insert(VARY, HeaderValue::from_static("Origin"));
     true
+}
+
+/// The rule for a bucket that has none, if the setting `s3-origins` has this origin. It exposes all headers of the answer.
+fn default_rule(gateway: &Gateway, origin: &str, answer: &HeaderMap) -> Option<Rule> {
+    let (exposure, lower) = (gateway.exposure.borrow(), origin.to_ascii_lowercase());
+    let mut patterns = exposure.setting(TextSetting::S3Origins).split_terminator(',');
+    let pattern = patterns.find(|pattern| bucket_access::fits(pattern, &lower))?;
+    let is_further = |name: &&str| !ALWAYS_EXPOSED.iter().any(|always| always.eq_ignore_ascii_case(name));
+    let exposed = ALWAYS_EXPOSED.into_iter().chain(answer.keys().map(HeaderName::as_str).filter(is_further));
+    Some(Rule {
+        origins: vec![if pattern == "*" { pattern } else { origin }.to_owned()],
+        methods: ["GET", "HEAD", "PUT", "POST", "DELETE"].map(str::to_owned).into(),
+        headers: vec!["*".to_owned()],
+        exposed: exposed.map(str::to_owned).collect(),
+        ..Rule::default()
+    })
 }
 
 /// Reads the rules of a bucket.

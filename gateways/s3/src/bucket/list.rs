@@ -54,11 +54,10 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, api: ListApi) -> Res
     };
     let (prefix, delimiter) = (parameter("prefix"), parameter("delimiter"));
     let limit = limit(call.query.get("max-keys"))?;
-    // In a public bucket, a key lists everything, whatever its rights are.
-    let client = if settings.is_public { gateway.accounts.member() } else { call.client() };
-    let page = page(client, &call.bucket, (prefix, delimiter), after, limit, token.is_some()).await?;
+    let page = page(call.client(), &call.bucket, (prefix, delimiter), after, limit, token.is_some()).await?;
     // A list leaves out what the key may not read, so an empty one may only mean that a right is missing.
-    if let Some(account) = call.requester.account.as_ref().filter(|_| page.is_empty() && !settings.is_public)
+    if let Some(account) =
+        call.requester.account.as_ref().filter(|_| page.is_empty() && !call.is_allowed_by_bucket)
     {
         rights::check_key(account, Need::AnyRight, call).await?;
     }

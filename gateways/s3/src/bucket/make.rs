@@ -12,6 +12,7 @@ use gossamer_proto::v1::{
 use hyper::{Response, StatusCode};
 
 use super::Settings;
+use super::settings::forbid_acls;
 use crate::acl;
 use crate::answer::{empty, with_header};
 use crate::body::{Content, document};
@@ -37,16 +38,16 @@ pub(crate) async fn create(
         return Err(invalid("a bucket name is no IP address, and has no dot beside a dash".to_owned()));
     }
     let owner = call.key_name().to_owned();
-    let is_public = acl::is_public(&call.parts.headers)?.unwrap_or_default();
+    let acl = acl::named(&call.parts.headers)?.unwrap_or_default();
+    acl::check_level(gateway, acl).await?;
     let forbids_acls = header(&call.parts.headers, acl::OWNERSHIP_HEADER) == Some(acl::OWNER_ENFORCED);
-    if forbids_acls && is_public {
-        let why = "a bucket with BucketOwnerEnforced cannot be public";
-        return Err(S3Error::new(StatusCode::BAD_REQUEST, "InvalidBucketAclWithObjectOwnership", why));
-    }
     let made_ms = gateway.world.clock.unix_ms();
     let asked = document(gateway, call, content, requested_settings).await?;
-    let public_by = is_public.then(|| owner.clone());
-    let settings = Settings { made_ms, owner, is_public, public_by, forbids_acls, ..asked };
+    let mut settings = Settings { made_ms, owner, ..asked };
+    settings.access.set_acl(acl, call.key_name());
+    if forbids_acls {
+        forbid_acls(&mut settings)?;
+    }
     let created = || with_header(empty(StatusCode::OK), "location", &format!("/{bucket}"));
     if is_true(&call.parts.headers, BUCKET_ENABLED) {
         create_with_locking(gateway, call).await?;
@@ -56,7 +57,7 @@ pub(crate) async fn create(
             // Programs create a bucket again to make sure that it exists. They accept both answers, but success would say that the bucket
             // is as they have described it.
             let has_tags = settings.tags.is_empty() || settings.tags == there.tags;
-            let has_access = there.is_public == is_public && (there.forbids_acls || !forbids_acls);
+            let has_access = there.access.stored_acl() == acl && (there.access.forbids_acls || !forbids_acls);
             if there.owner == settings.owner && has_access && has_tags {
                 return Ok(created());
             }

@@ -3,12 +3,13 @@
 //! # Layout
 //! - this file: the settings of buckets; `history`: their versioning and object lock; `make`: creates and deletes them
 //! - `list`: objects in a bucket, and all buckets; `cors`: which web pages may use it; `settings`: requests about the other settings
-//! - `policy`: the access control list as a policy; `unset`: settings that no bucket has; `encoding`: names in lists
+//! - `policy`, `block`: its policy and public access block; `unset`: settings that no bucket has; `encoding`: names in lists
 //!
 //! # What it does not guarantee
 //! - A bucket that is deleted on another machine may still accept objects here for two seconds. It then exists again, with default
 //!   settings.
 
+pub(crate) mod block;
 pub(crate) mod cors;
 pub(crate) mod encoding;
 mod history;
@@ -22,11 +23,15 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures_util::future::try_join;
+use futures_util::future::try_join3;
+use gossamer_client::bucket_access::BucketAccess;
 use gossamer_client::{BytesSource, Client, Condition, Kind, ObjectOptions, StatError};
+use gossamer_proto::level;
 use gossamer_proto::limits::INLINE_BYTES;
 use gossamer_proto::name::{self, internal};
+use gossamer_proto::setting::{OFF, TextSetting};
 use gossamer_proto::v1::{DefaultRetention, List, Versioning};
+use hyper::StatusCode;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
@@ -50,19 +55,14 @@ pub(crate) struct Settings {
     pub(crate) made_ms: u64,
     /// The key that has made it; empty for the token.
     pub(crate) owner: String,
-    /// Everybody may read and list its objects, without any signature.
-    pub(crate) is_public: bool,
-    /// Neither the bucket nor an object in it can be made public.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) forbids_acls: bool,
+    #[serde(flatten)]
+    pub(crate) access: BucketAccess,
     /// The region that was asked for when the bucket was created.
     pub(crate) location: String,
     pub(crate) tags: Vec<(String, String)>,
     pub(crate) cors: Vec<cors::Rule>,
     pub(crate) lifecycle: Vec<Rule>,
-    /// The key that has made it public; empty for the token. Gateways up to 0.2.0 drop this field and the next.
-    pub(crate) public_by: Option<String>,
-    /// The key that has set the lifecycle rules.
+    /// The key that has set the lifecycle rules; empty for the token. Gateways up to 0.2.0 drop this field.
     pub(crate) lifecycle_by: Option<String>,
     /// This and the next are copied from the catalogue. [`Buckets::stored`] leaves them out.
     #[serde(skip)]
@@ -124,15 +124,33 @@ impl Buckets {
 
     /// The settings of a bucket if it exists now, and their version if any are stored.
     async fn find(&self, bucket: &str) -> Result<Option<(Option<u64>, Settings)>, S3Error> {
-        let (stored, history) = Box::pin(try_join(self.stored(bucket), self.history(bucket))).await?;
+        let reads = try_join3(self.stored(bucket), self.history(bucket), self.ignores_acls());
+        let (stored, history, ignores_acls) = Box::pin(reads).await?;
         let (version, stored) = stored.unzip();
-        let settings = Settings {
+        let mut settings = Settings {
             versioning: history.versioning(),
             locking: history.locking,
             ..stored.unwrap_or_default()
         };
+        settings.access.cluster_ignores_acls = ignores_acls;
         let exists = version.is_some() || settings.is_versioned() || self.has_files(bucket).await?;
         Ok(exists.then_some((version, settings)))
+    }
+
+    /// Asks the cluster, because a machine that has just joined does not know the setting yet.
+    async fn ignores_acls(&self) -> Result<bool, S3Error> {
+        let all = self.member.settings().await?;
+        Ok(all.iter().any(|setting| setting.key == TextSetting::S3PublicAcls.key() && setting.text == OFF))
+    }
+
+    /// Fails while the cluster may have gateways that would ignore a policy or block, and drop it with their next change.
+    pub(crate) async fn check_policy_level(&self) -> Result<(), S3Error> {
+        const { assert!(level::POLICIES == level::HISTORY) };
+        self.check_level().await.map_err(|error| match error.status {
+        StatusCode::NOT_IMPLEMENTED => S3Error::unsupported(&format!(
+            "policies, public access blocks and further access control lists below level {}: see `gossamer status`", level::POLICIES)),
+        _ => error,
+    })
     }
 
     pub(crate) async fn exists(&self, bucket: &str) -> Result<bool, S3Error> {
@@ -184,13 +202,27 @@ impl Buckets {
         &self,
         client: &Client,
         bucket: &str,
-        change: impl Fn(&mut Settings),
+        change: impl Fn(&mut Settings) + Sync,
+    ) -> Result<(), S3Error> {
+        let change = |settings: &mut Settings| {
+            change(settings);
+            Ok(())
+        };
+        self.try_change(client, bucket, change).await
+    }
+
+    /// The same, for a change that the current settings may forbid.
+    pub(crate) async fn try_change(
+        &self,
+        client: &Client,
+        bucket: &str,
+        change: impl Fn(&mut Settings) -> Result<(), S3Error>,
     ) -> Result<(), S3Error> {
         loop {
             let (version, mut settings) =
                 self.find(bucket).await?.ok_or_else(|| S3Error::no_bucket(bucket))?;
             let condition = version.map_or(Condition::IfAbsent, Condition::IfVersion);
-            change(&mut settings);
+            change(&mut settings)?;
             match self.store(client, bucket, &settings, condition).await {
                 // Another request has changed them in the meantime.
                 Err(error) if error.code == S3Error::condition().code => {}
@@ -210,7 +242,7 @@ impl Buckets {
         let json = serde_json::to_vec(settings).map_err(|error| S3Error::invalid(error.to_string()))?;
         // Longer settings would not be stored inline in the record, and would be read as empty.
         if json.len() > INLINE_BYTES {
-            return Err(S3Error::invalid("the rules and tags of a bucket may have 64 KiB in total"));
+            return Err(S3Error::invalid("the policy, rules and tags of a bucket may have 64 KiB in total"));
         }
         let options = ObjectOptions { condition: Some(condition), ..Default::default() };
         client.put_object(&internal::settings(bucket), BytesSource::new(json.into()), options).await?;

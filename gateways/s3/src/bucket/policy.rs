@@ -1,47 +1,85 @@
-//! The policy of a bucket. None can be stored, but tools such as `mc` read it to learn whether a bucket is public, and delete it to make the
-//! bucket private. So the policy shows the access control list.
+//! Requests about the policy of a bucket. Tools such as `mc` read it to learn whether a bucket is public, and delete it to make the bucket
+//! private. So it also shows a public access control list, and is never read from the cache.
 
+use gossamer_client::bucket_access::{Acl, Action, Policy, PolicyError};
 use gossamer_proto::channel::{Body, full};
 use hyper::{Response, StatusCode};
-use serde_json::json;
+use serde_json::{Map, Value, json};
 
+use super::Settings;
 use crate::answer::with_header;
+use crate::body::{Content, document};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::xml::Xml;
 
 pub(crate) async fn show(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
-    if !is_public(gateway, call).await? {
-        return Err(S3Error::new(StatusCode::NOT_FOUND, "NoSuchBucketPolicy", "the bucket has no policy"));
-    }
-    let allow = |actions: &[&str], within: &str| {
-        let resource = format!("arn:aws:s3:::{}{within}", call.bucket);
-        json!({ "Effect": "Allow", "Principal": { "AWS": ["*"] }, "Action": actions, "Resource": [resource] })
+    let access = &gateway.buckets.current(&call.bucket).await?.access;
+    let text = match (access.policy.as_ref().map(|policy| policy.document.text()), access.acl(None)) {
+        (stored, acl) if acl.is_for_everybody() => with_acl(stored, acl, &call.bucket),
+        (Some(stored), _) => stored.to_owned(),
+        (None, _) => {
+            return Err(S3Error::new(
+                StatusCode::NOT_FOUND,
+                "NoSuchBucketPolicy",
+                "the bucket has no policy",
+            ));
+        }
     };
-    let statements = [allow(&["s3:GetBucketLocation", "s3:ListBucket"], ""), allow(&["s3:GetObject"], "/*")];
-    let policy = json!({ "Version": "2012-10-17", "Statement": statements }).to_string();
-    Ok(with_header(Response::new(full(policy.into())), "content-type", "application/json"))
+    Ok(with_header(Response::new(full(text.into())), "content-type", "application/json"))
+}
+
+/// The stored document, and statements that allow what the list does.
+fn with_acl(stored: Option<&str>, acl: Acl, bucket: &str) -> String {
+    let mut policy: Map<String, Value> =
+        stored.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
+    let mut statements = match policy.remove("Statement") {
+        Some(Value::Array(all)) => all,
+        one => Vec::from_iter(one),
+    };
+    let allowed = Action::ALL.iter().filter(|action| acl.allows(None, **action)).map(|action| action.name());
+    let (on_bucket, on_objects): (Vec<_>, Vec<_>) = allowed.partition(|name| name.contains("Bucket"));
+    statements.extend([(on_bucket, ""), (on_objects, "/*")].map(|(actions, within)| {
+        let resource = format!("arn:aws:s3:::{bucket}{within}");
+        json!({ "Effect": "Allow", "Principal": { "AWS": ["*"] }, "Action": actions, "Resource": [resource] })
+    }));
+    policy.extend([("Version".to_owned(), "2012-10-17".into()), ("Statement".to_owned(), statements.into())]);
+    Value::Object(policy).to_string()
 }
 
 pub(crate) async fn status(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
-    let is_public = is_public(gateway, call).await?;
+    let is_public = gateway.buckets.current(&call.bucket).await?.access.is_public();
     Ok(Xml::document("PolicyStatus", true, |xml| {
         xml.text("IsPublic", is_public);
     }))
 }
 
-pub(crate) async fn delete(gateway: &Gateway, call: &Call) -> Result<(), S3Error> {
-    if !is_public(gateway, call).await? {
-        return Ok(());
-    }
-    gateway.buckets.change(call.client(), &call.bucket, |settings| settings.is_public = false).await
+pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
+    gateway.buckets.settings(&call.bucket).await?;
+    gateway.buckets.check_policy_level().await?;
+    let bucket = call.bucket.clone();
+    let read = move |document: &[u8]| {
+        let text =
+            std::str::from_utf8(document).map_err(|error| PolicyError::Malformed(error.to_string()))?;
+        Ok(Policy::for_bucket(text, &bucket)?)
+    };
+    let policy = document(gateway, call, content, read).await?;
+    let change = |settings: &mut Settings| {
+        if policy.is_public() && settings.access.block.is_some_and(|block| block.blocks_policy) {
+            return Err(S3Error::denied("the policy is public, and the bucket has BlockPublicPolicy"));
+        }
+        settings.access.set_policy(Some(policy.clone()), call.key_name());
+        Ok(())
+    };
+    gateway.buckets.try_change(call.client(), &call.bucket, change).await
 }
 
-/// Asks the cluster, because another machine may just have published the bucket.
-async fn is_public(gateway: &Gateway, call: &Call) -> Result<bool, S3Error> {
-    match gateway.buckets.stored(&call.bucket).await? {
-        Some((_, settings)) => Ok(settings.is_public),
-        None => gateway.buckets.settings(&call.bucket).await.map(|_| false),
+pub(crate) async fn delete(gateway: &Gateway, call: &Call) -> Result<(), S3Error> {
+    let access = &gateway.buckets.current(&call.bucket).await?.access;
+    if access.policy.is_none() && !access.stored_acl().is_for_everybody() {
+        return Ok(());
     }
+    let change = |settings: &mut Settings| settings.access.set_policy(None, call.key_name());
+    gateway.buckets.change(call.client(), &call.bucket, change).await
 }

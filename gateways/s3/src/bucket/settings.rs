@@ -1,6 +1,8 @@
 //! Requests about the settings of a bucket.
 
+use gossamer_client::bucket_access::Acl;
 use gossamer_proto::channel::Body;
+use gossamer_proto::v1;
 use hyper::{HeaderMap, Response, StatusCode};
 
 use super::Settings;
@@ -13,7 +15,7 @@ use crate::gateway::Gateway;
 use crate::object::properties::{MAX_BUCKET_TAGS, checked_tags};
 use crate::object::tags;
 use crate::text::value;
-use crate::xml::Xml;
+use crate::xml::{self, Xml};
 
 /// Says that a bucket exists, and in which region.
 pub(crate) async fn head(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
@@ -26,11 +28,11 @@ pub(crate) async fn location(gateway: &Gateway, call: &Call) -> Result<String, S
     Ok(Xml::document("LocationConstraint", true, |xml| xml.content(&settings.location)))
 }
 
-/// Whether a request makes the bucket or object public: by a header, or else by a document.
-pub(crate) async fn requested_acl(gateway: &Gateway, call: &Call, content: Content) -> Result<bool, S3Error> {
+/// The list that a request gives the bucket or object: by a header, or else by a document.
+pub(crate) async fn requested_acl(gateway: &Gateway, call: &Call, content: Content) -> Result<Acl, S3Error> {
     let headers = &call.parts.headers;
     // A list like `bucket-owner-read` takes the place of a public one, too.
-    let named = acl::is_public(headers)?.or_else(|| value(headers, acl::HEADER).map(|_| false));
+    let named = acl::named(headers)?.or_else(|| value(headers, acl::HEADER).map(|_| Acl::Private));
     let settings = gateway.buckets.settings(&call.bucket).await?;
     let read = move |document: &[u8]| match (named, acl::read(document, display_name(&settings.owner))) {
         (Some(named), _) if document.is_empty() => Ok(named),
@@ -39,30 +41,31 @@ pub(crate) async fn requested_acl(gateway: &Gateway, call: &Call, content: Conte
         }
         (_, sent) => sent,
     };
-    let is_public = document(gateway, call, content, read).await?;
-    acl::check_allowed(gateway, &call.bucket, Some(acl::name(is_public))).await?;
-    Ok(is_public)
+    let acl = document(gateway, call, content, read).await?;
+    acl::check_allowed(&gateway.buckets.current(&call.bucket).await?.access, acl).map(|()| acl)
 }
 
 pub(crate) async fn put_acl(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
-    let is_public = requested_acl(gateway, call, content).await?;
+    let acl = requested_acl(gateway, call, content).await?;
+    acl::check_level(gateway, acl).await?;
     let change = |settings: &mut Settings| {
-        if is_public && !settings.is_public {
-            settings.public_by = Some(call.key_name().to_owned());
-        }
-        settings.is_public = is_public;
+        acl::check_allowed(&settings.access, acl).map(|()| settings.access.set_acl(acl, call.key_name()))
     };
-    gateway.buckets.change(call.client(), &call.bucket, change).await
+    gateway.buckets.try_change(call.client(), &call.bucket, change).await
 }
 
-/// The access control list of a bucket or object. `is_public` is set for an object with a list of its own.
-pub(crate) async fn acl(gateway: &Gateway, call: &Call, is_public: Option<bool>) -> Result<String, S3Error> {
+/// The access control list in effect for a bucket or object.
+pub(crate) async fn acl(
+    gateway: &Gateway,
+    call: &Call,
+    object: Option<&v1::Object>,
+) -> Result<String, S3Error> {
     let settings = gateway.buckets.settings(&call.bucket).await?;
-    Ok(acl::to_xml(display_name(&settings.owner), is_public.unwrap_or(settings.is_public)))
+    Ok(acl::to_xml(display_name(&settings.owner), settings.access.acl(object)))
 }
 
 pub(crate) async fn ownership(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
-    if !gateway.buckets.settings(&call.bucket).await?.forbids_acls {
+    if !gateway.buckets.settings(&call.bucket).await?.access.forbids_acls {
         let why = "the bucket has no ownershipControls";
         return Err(S3Error::new(StatusCode::NOT_FOUND, "OwnershipControlsNotFoundError", why));
     }
@@ -73,8 +76,35 @@ pub(crate) async fn ownership(gateway: &Gateway, call: &Call) -> Result<String, 
     }))
 }
 
+pub(crate) async fn put_ownership(gateway: &Gateway, call: &Call, content: Content) -> Result<(), S3Error> {
+    gateway.buckets.check_policy_level().await?;
+    let read = |document: &[u8]| {
+        xml::read(document, "OwnershipControls", |root| {
+            xml::check_elements(root, &["Rule"], &[])?;
+            xml::all(root, "Rule")
+                .find_map(|rule| xml::text(rule, "ObjectOwnership"))
+                .ok_or_else(S3Error::xml)
+        })
+    };
+    if document(gateway, call, content, read).await? != acl::OWNER_ENFORCED {
+        return Err(S3Error::unsupported(
+            "ownership but BucketOwnerEnforced: delete the controls to allow lists",
+        ));
+    }
+    gateway.buckets.try_change(call.client(), &call.bucket, forbid_acls).await
+}
+
+pub(super) fn forbid_acls(settings: &mut Settings) -> Result<(), S3Error> {
+    if settings.access.stored_acl() != Acl::Private {
+        let why = "a bucket with BucketOwnerEnforced cannot have a public access control list";
+        return Err(S3Error::new(StatusCode::BAD_REQUEST, "InvalidBucketAclWithObjectOwnership", why));
+    }
+    settings.access.forbids_acls = true;
+    Ok(())
+}
+
 pub(crate) async fn delete_ownership(gateway: &Gateway, call: &Call) -> Result<(), S3Error> {
-    gateway.buckets.change(call.client(), &call.bucket, |settings| settings.forbids_acls = false).await
+    gateway.buckets.change(call.client(), &call.bucket, |settings| settings.access.forbids_acls = false).await
 }
 
 /// Refuses a request if `header` names an expected owner, and the bucket belongs to somebody else.

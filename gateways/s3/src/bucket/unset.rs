@@ -36,7 +36,6 @@ const ALL: &[(&str, Absence)] = &[
     ("logging", Absence::Document("BucketLoggingStatus", &[])),
     ("metrics", Absence::List("ListMetricsConfigurationsResult")),
     ("notification", Absence::Document("NotificationConfiguration", &[])),
-    ("publicAccessBlock", Absence::Error("NoSuchPublicAccessBlockConfiguration")),
     ("replication", Absence::Error("ReplicationConfigurationNotFoundError")),
     ("requestPayment", Absence::Document("RequestPaymentConfiguration", &[("Payer", "BucketOwner")])),
     ("website", Absence::Error("NoSuchWebsiteConfiguration")),

@@ -1,16 +1,21 @@
-//! `PostObject`: an upload by the form of a web page. The form contains a signed [`policy`], which says what may be sent.
+//! `PostObject`: an upload by the form of a web page. The form contains a signed [`policy`], which says what may be sent, unless the
+//! bucket lets everybody write.
 
 mod policy;
 
+use std::sync::Arc;
+
 use gossamer_client::ObjectOptions;
+use gossamer_client::bucket_access::Action;
 use gossamer_proto::channel::Body;
 use hyper::header::CONTENT_TYPE;
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Method, Response, StatusCode};
 
+use crate::access::{self, Question, sender};
 use crate::address::Style;
 use crate::answer::{document, empty, with_header};
-use crate::auth::authenticate_form;
+use crate::auth::{Account, authenticate_form};
 use crate::body::{BodySource, Content, ExpectedContent, MAX_FIELDS_BYTES};
 use crate::bucket::settings::check_owner;
 use crate::call::Call;
@@ -18,7 +23,7 @@ use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::object::{properties, tags};
 use crate::rights::{self, Need, OWNER_HEADER};
-use crate::text::{Query, as_header, encode, encode_path, header};
+use crate::text::{Query, as_header, encode, encode_path};
 use crate::xml::Xml;
 use crate::{acl, lock, operation, version};
 
@@ -45,12 +50,21 @@ pub(crate) async fn post(
         ));
     }
     let fields = Query(fields);
-    let account = authenticate_form(&gateway.accounts, &fields).await?;
-    rights::check_key(&account, Need::WriteInBucket, call).await?;
+    let is_open = access::may_allow(gateway, call, &call.bucket, Action::PutObject).await?;
+    let is_unsigned = ["policy", "signature", "x-amz-signature"].iter().all(|name| !fields.has(name));
+    let account = if is_open && is_unsigned {
+        None
+    } else {
+        Some(authenticate_form(&gateway.accounts, &fields).await?)
+    };
+    if let Some(account) = account.as_ref().filter(|_| !is_open) {
+        rights::check_key(account, Need::WriteInBucket, call).await?;
+    }
     let (bucket, now) = (call.bucket.clone(), gateway.world.clock.unix_ms());
     let read = move || {
         let fields = with_filename(fields, &filename)?;
-        let lengths = policy::check(fields.get("policy").unwrap_or_default(), &bucket, &fields.0, now)?;
+        let check = |policy| policy::check(policy, &bucket, &fields.0, now);
+        let lengths = fields.get("policy").map_or(Ok(0..=u64::MAX), check)?;
         let tags =
             fields.value("tagging").map(|tags| tags::read(tags.as_bytes(), properties::MAX_OBJECT_TAGS));
         Ok((fields, lengths, tags.transpose()?))
@@ -61,24 +75,52 @@ pub(crate) async fn post(
     if fields.value("bucket").is_some_and(|bucket| bucket != call.bucket) {
         return Err(S3Error::denied("the form names another bucket than its URL"));
     }
-    let headers = headers(&fields)?;
-    operation::headers::check(call.operation, &call.parts.method, &headers)?;
-    check_owner(gateway, &headers, OWNER_HEADER, &call.bucket).await?;
-    acl::check_allowed(gateway, &call.bucket, header(&headers, acl::HEADER)).await?;
-    let mut given = properties::given(&headers)?;
+    let call = &admit(gateway, call.for_key(key), account, &fields).await?;
+    let (headers, key) = (&call.parts.headers, call.key.as_str());
+    let mut given = properties::given(headers)?;
     given.tags = tags.unwrap_or(given.tags);
-    let (name, expected) = (format!("{}/{key}", call.bucket), ExpectedContent::of_form(&headers, lengths)?);
-    let lock = lock::headers::requested(gateway, &call.bucket, &headers).await?;
+    let (name, expected) = (call.name(), ExpectedContent::of_form(headers, lengths)?);
+    let lock = lock::headers::requested(gateway, &call.bucket, headers).await?;
     let options = ObjectOptions { attributes: properties::attributes(&given), ..Default::default() };
     let mut source =
         BodySource::new(content, expected, given, None, gateway.room().await?, gateway.world.blocking);
-    let stored = account.client.put_version(&name, &mut source, options.with_lock(lock)).await;
+    let stored = call.client().put_version(&name, &mut source, options.with_lock(lock)).await;
     let stored = stored.map_err(|error| source.error().unwrap_or_else(|| error.into()))?;
     let etag = format!("\"{}\"", source.sums().md5);
     let path = encode_path(if call.style == Style::VirtualHosted { key } else { &name });
     let location = gateway.url(&call.parts, &format!("/{path}"));
     let response = with_header(answer(&fields, &call.bucket, key, &etag, &location), "etag", &etag);
     Ok(version::with_new_id(response, stored.id))
+}
+
+/// Gives a request the signer of its form, and the fields as headers, and checks it like a `PutObject`.
+async fn admit(
+    gateway: &Gateway,
+    mut call: Call,
+    account: Option<Arc<Account>>,
+    fields: &Query,
+) -> Result<Call, S3Error> {
+    let sent = std::mem::replace(&mut call.parts.headers, headers(fields)?);
+    for name in sender::HEADERS.into_iter().chain(["host"]) {
+        call.parts.headers.remove(name);
+        for value in sent.get_all(name) {
+            call.parts.headers.append(name, value.clone());
+        }
+    }
+    if let Some(account) = account {
+        (call.requester.client, call.requester.account) = (account.client.clone(), Some(account));
+    }
+    access::admit(gateway, &mut call, Action::PutObject).await?;
+    if call.signer().is_none() && !call.is_allowed_by_bucket {
+        return Err(S3Error::unsigned());
+    }
+    if fields.value("tagging").is_some() {
+        Question::of(&call, Action::PutObjectTagging).is_allowed(gateway, &call).await?;
+    }
+    operation::headers::check(call.operation, &call.parts.method, &call.parts.headers)?;
+    check_owner(gateway, &call.parts.headers, OWNER_HEADER, &call.bucket).await?;
+    acl::admit(gateway, &mut call).await?;
+    Ok(call)
 }
 
 /// The answer that the form asks for. `location` is the URL of the object.

@@ -9,7 +9,7 @@ use hyper::Response;
 use super::find::{self, Wanted};
 use super::properties::{REDIRECT, attributes, checksum, etag_of, given, is_hidden, own_acl, set_acl};
 use super::{class, conditions, stored};
-use crate::address::Address;
+use crate::address::{Address, stored_key};
 use crate::answer::{document, with_header};
 use crate::body::checksum::{ALGORITHM_HEADER, Algorithm};
 use crate::bucket::settings;
@@ -144,6 +144,7 @@ pub(crate) async fn source(gateway: &Gateway, call: &Call) -> Result<Source, S3E
         None => (source, None),
     };
     let Address { bucket, key, .. } = Address::in_path(path)?;
+    let key = stored_key(&key);
     if key.is_empty() {
         return Err(S3Error::invalid("x-amz-copy-source has to be BUCKET/KEY"));
     }

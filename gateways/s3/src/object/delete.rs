@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use futures_util::StreamExt;
 use futures_util::stream;
+use gossamer_client::bucket_access::Action;
 use gossamer_client::{Client, Condition, Kind};
 use gossamer_proto::channel::Body;
 use gossamer_proto::history::VersionId;
@@ -12,6 +13,7 @@ use hyper::Response;
 use roxmltree::Node;
 
 use super::conditions::DeleteConditions;
+use crate::access;
 use crate::answer::{no_content, with_header};
 use crate::body::{Content, document};
 use crate::bucket::Settings;
@@ -63,6 +65,23 @@ impl<'a> Deletions<'a> {
         let (buckets, name) = (&gateway.buckets, &call.bucket);
         let bucket = if names_versions { buckets.current(name).await } else { buckets.settings(name).await };
         Deletions { gateway, call, bucket }
+    }
+
+    /// Deletes an object of a list, as a request of its own would.
+    async fn delete_listed(
+        &self,
+        requested: &Requested,
+        version: Option<VersionId>,
+    ) -> Result<Deleted, S3Error> {
+        // A thousand refusals by a long policy would otherwise keep the thread from other requests.
+        tokio::task::yield_now().await;
+        let mut call = Call { version, ..self.call.for_key(&requested.key) };
+        access::admit(self.gateway, &mut call, Action::DeleteObject).await?;
+        if call.signer().is_none() && !call.is_allowed_by_bucket {
+            return Err(S3Error::unsigned());
+        }
+        let one = Deletions { gateway: self.gateway, call: &call, bucket: self.bucket.clone() };
+        one.delete(&call.key, version, &requested.wanted).await
     }
 
     async fn delete(
@@ -184,7 +203,7 @@ pub(crate) async fn many(gateway: &Gateway, call: &Call, content: Content) -> Re
     let deletions = &Deletions::new(gateway, call, keys.iter().any(|key| key.version.is_some())).await;
     let delete = |requested: Requested| async move {
         let deleted = match requested.version.as_deref().map(read_id).transpose() {
-            Ok(version) => deletions.delete(&requested.key, version, &requested.wanted).await,
+            Ok(version) => deletions.delete_listed(&requested, version).await,
             Err(error) => Err(error),
         };
         (requested, deleted)

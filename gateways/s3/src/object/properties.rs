@@ -54,7 +54,7 @@ const MAX_PART_CHECKSUMS_BYTES: usize = 4 << 10;
 
 /// Reads the headers, metadata and tags that a request sets on an object.
 pub(crate) fn given(headers: &HeaderMap) -> Result<v1::Object, S3Error> {
-    let is_public = acl::is_public(headers)?;
+    let is_public = acl::named(headers)?.map(acl::publishes_object).transpose()?;
     let mut kept: Vec<Property> = is_public.map(of_acl).into_iter().chain(class::given(headers)?).collect();
     for name in headers.keys().map(HeaderName::as_str) {
         if !STORED_HEADERS.contains(&name) && !name.starts_with(METADATA_PREFIX) {

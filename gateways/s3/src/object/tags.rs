@@ -50,7 +50,7 @@ async fn set(gateway: &Gateway, call: &Call, tags: Vec<Property>) -> Result<Resp
 
 pub(crate) async fn show_acl(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
     let object = find::look_up(gateway, call, false).await?;
-    let list = settings::acl(gateway, call, properties::own_acl(&object.given)).await?;
+    let list = settings::acl(gateway, call, Some(&object.given)).await?;
     Ok(version::with_id(answer::document(list), find::shown_id(gateway, &object).await?))
 }
 
@@ -60,7 +60,7 @@ pub(crate) async fn put_acl(
     call: &Call,
     content: Content,
 ) -> Result<Response<Body>, S3Error> {
-    let is_public = settings::requested_acl(gateway, call, content).await?;
+    let is_public = acl::publishes_object(settings::requested_acl(gateway, call, content).await?)?;
     if gateway.buckets.current(&call.bucket).await?.is_versioned() {
         return amend(call, Change::Acl(acl::name(is_public).to_owned())).await;
     }

@@ -10,6 +10,7 @@ use crate::lock::headers::{BUCKET_ENABLED, BYPASS, LEGAL_HOLD, MODE, UNTIL};
 
 /// Beginnings of headers by which a change asks for a feature that the gateway lacks, and the name of the feature.
 const MISSING_FEATURES: &[(&str, &str)] = &[
+    ("x-amz-confirm-remove-self-bucket-access", "policies that an owner cannot change"),
     ("x-amz-rename-source", "renaming by S3: copy and delete"),
     ("x-amz-write-offset-bytes", "writes that append to an object"),
     ("x-amz-meta-snowball-auto-extract", "unpacking of archives"),

@@ -40,8 +40,13 @@ pub(crate) enum Operation {
     PutBucketAcl,
     GetBucketPolicy,
     GetBucketPolicyStatus,
+    PutBucketPolicy,
     DeleteBucketPolicy,
+    GetPublicAccessBlock,
+    PutPublicAccessBlock,
+    DeletePublicAccessBlock,
     GetBucketOwnershipControls,
+    PutBucketOwnershipControls,
     DeleteBucketOwnershipControls,
     GetBucketCors,
     PutBucketCors,
@@ -89,16 +94,16 @@ pub(crate) enum Operation {
 }
 
 impl Operation {
-    /// What the sender needs before the body is read.
+    /// What the sender needs before the body is read, unless the bucket allows the request.
     pub(crate) fn need(self) -> Need {
         use Operation::*;
         match self {
             // A form has its signature in the body, and an object itself says whether it is public.
             Preflight | ListBuckets | PostObject | GetObject | HeadObject => Need::Nothing,
-            ListObjects(_) => Need::PublicOrKey,
-            HeadBucket | GetBucketLocation => Need::PublicOrAnyRight,
+            GetObjectAttributes | GetObjectAcl | GetObjectTagging => Need::Nothing,
+            ListObjects(_) => Need::Key,
+            HeadBucket | GetBucketLocation | GetPublicAccessBlock => Need::AnyRight,
             PutObject | DeleteObject | DeleteObjectTagging => Need::Key,
-            GetObjectAttributes | GetObjectAcl | GetObjectTagging => Need::Key,
             GetObjectRetention | GetObjectLegalHold => Need::Key,
             CreateMultipartUpload | UploadPart | AbortMultipartUpload | ListParts => Need::Key,
             GetBucketAcl | GetBucketPolicy | GetBucketPolicyStatus | GetBucketCors => Need::AnyRight,
@@ -112,7 +117,8 @@ impl Operation {
             PutBucketCors | DeleteBucketCors | PutBucketLifecycle | DeleteBucketLifecycle => Need::OwnBucket,
             PutBucketTagging | DeleteBucketTagging | PutUnset(_) | DeleteUnset(_) => Need::OwnBucket,
             PutBucketVersioning | PutObjectLockConfiguration => Need::OwnBucket,
-            DeleteBucketOwnershipControls => Need::OwnBucket,
+            PutBucketOwnershipControls | DeleteBucketOwnershipControls => Need::OwnBucket,
+            PutBucketPolicy | PutPublicAccessBlock | DeletePublicAccessBlock => Need::OwnBucket,
         }
     }
 

@@ -25,6 +25,7 @@ const SUBRESOURCES: &[&str] = &[
     "partNumber",
     "policy",
     "policyStatus",
+    "publicAccessBlock",
     "retention",
     "tagging",
     "uploadId",

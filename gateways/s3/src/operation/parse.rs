@@ -48,13 +48,14 @@ fn of_bucket(parts: &Parts, subresources: &[&str], query: &Query) -> Result<Oper
         ("GET", ["acl"]) => GetBucketAcl,
         ("PUT", ["acl"]) => PutBucketAcl,
         ("GET", ["policy"]) => GetBucketPolicy,
-        ("PUT", ["policy"]) => {
-            return Err(S3Error::unsupported("policies: use `gossamer key grant`, or the ACL public-read"));
-        }
+        ("PUT", ["policy"]) => PutBucketPolicy,
         ("DELETE", ["policy"]) => DeleteBucketPolicy,
         ("GET", ["policyStatus"]) => GetBucketPolicyStatus,
+        ("GET", ["publicAccessBlock"]) => GetPublicAccessBlock,
+        ("PUT", ["publicAccessBlock"]) => PutPublicAccessBlock,
+        ("DELETE", ["publicAccessBlock"]) => DeletePublicAccessBlock,
         ("GET", ["ownershipControls"]) => GetBucketOwnershipControls,
-        ("PUT", ["ownershipControls"]) => return Err(S3Error::unsupported("changes of ownershipControls")),
+        ("PUT", ["ownershipControls"]) => PutBucketOwnershipControls,
         ("DELETE", ["ownershipControls"]) => DeleteBucketOwnershipControls,
         ("GET", ["cors"]) => GetBucketCors,
         ("PUT", ["cors"]) => PutBucketCors,

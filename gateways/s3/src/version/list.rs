@@ -1,11 +1,13 @@
 //! `ListObjectVersions`.
 
-use gossamer_client::Kind;
+use gossamer_client::bucket_access::Action;
+use gossamer_client::{Client, Kind};
 use gossamer_proto::history::VersionId;
 use gossamer_proto::limits::NAME_BYTES;
 use gossamer_proto::v1::{HistoryCursor, HistoryPage, HistorySelection, ListHistory};
 
 use super::{id_text, read_id};
+use crate::access::Question;
 use crate::bucket::encoding::{Encoding, read_marker};
 use crate::bucket::list::{self, ListApi, limit, list_start};
 use crate::bucket::settings::owner;
@@ -24,11 +26,17 @@ pub(crate) async fn versions(gateway: &Gateway, call: &Call) -> Result<String, S
     if !settings.is_versioned() {
         return list::objects(gateway, call, ListApi::Versions).await;
     }
-    if call.requester.account.is_none() {
-        return Err(S3Error::denied("the request is not signed, and only current objects are public"));
-    }
+    // The request may have been admitted before this machine knew of the versioning.
+    let is_allowed = Question::of(call, Action::ListBucket).is_allowed(gateway, call).await?;
+    let client = match &call.requester.account {
+        _ if is_allowed => gateway.accounts.member(),
+        Some(account) => &account.client,
+        None => {
+            return Err(S3Error::denied("the request is not signed, and only current objects are public"));
+        }
+    };
     let (encoding, limit) = (Encoding::of(&call.query)?, limit(call.query.get("max-keys"))?);
-    let page = page(call, limit).await?;
+    let page = page(client, call, limit).await?;
     let parameter = |name: &str| call.query.get(name).unwrap_or_default();
     let key_start = call.bucket.len() + 1;
     let (groups, versions): (Vec<_>, Vec<_>) = page
@@ -72,7 +80,7 @@ pub(crate) async fn versions(gateway: &Gateway, call: &Call) -> Result<String, S
     }))
 }
 
-async fn page(call: &Call, limit: usize) -> Result<HistoryPage, S3Error> {
+async fn page(client: &Client, call: &Call, limit: usize) -> Result<HistoryPage, S3Error> {
     let list = ListHistory {
         selection: HistorySelection::S3Versions.into(),
         prefix: format!("{}/{}", call.bucket, call.query.get("prefix").unwrap_or_default()),
@@ -84,7 +92,7 @@ async fn page(call: &Call, limit: usize) -> Result<HistoryPage, S3Error> {
     if limit == 0 {
         return Ok(HistoryPage::default());
     }
-    match call.client().history_page(list).await {
+    match client.history_page(list).await {
         // The prefix is not valid in names, so no name has it.
         Err(error) if error.kind() == Kind::Usage => Ok(HistoryPage::default()),
         page => Ok(page?),

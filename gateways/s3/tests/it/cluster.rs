@@ -7,6 +7,7 @@ use gossamer_client::{Client, Config as ClientConfig};
 use gossamer_cluster_node::config::Config;
 use gossamer_cluster_node::{folder::Folder, node};
 use gossamer_proto::credentials::Credentials;
+use gossamer_proto::exposure::Exposure;
 use gossamer_proto::level;
 use gossamer_proto::listener::Bound;
 use gossamer_proto::machine_key::MachineKey;
@@ -16,6 +17,7 @@ use gossamer_proto::trust::Trust;
 use gossamer_queue_server as queue_server;
 use gossamer_world::World;
 use tempfile::TempDir;
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
@@ -30,6 +32,8 @@ const RESERVE_BYTES: u64 = 16 << 20;
 pub(crate) struct Cluster {
     /// A client that may do everything.
     pub(crate) client: Client,
+    /// The settings as the machine knows them.
+    pub(crate) exposure: watch::Sender<Exposure>,
     token: Token,
     gateway: SocketAddr,
     _shutdown: DropGuard,
@@ -88,8 +92,8 @@ impl Cluster {
 
         let config = ClientConfig { trust, ..ClientConfig::new(world, queues) };
         let client = Client::new(config.clone()).unwrap();
-        let (exposure, stop) = (tokio::sync::watch::Sender::default().subscribe(), shutdown.clone());
-        let server = gossamer_s3::Server::new(config, None, exposure, day).unwrap();
+        let (exposure, stop) = (watch::Sender::default(), shutdown.clone());
+        let server = gossamer_s3::Server::new(config, None, exposure.subscribe(), day).unwrap();
         tokio::spawn(async move { server.serve(s3, stop).await });
         client.configure_level(level::Wish::Now).await.unwrap();
         wait("the highest level", async || {
@@ -98,7 +102,8 @@ impl Cluster {
         })
         .await;
 
-        let cluster = Cluster { client, token, gateway, _shutdown: shutdown.drop_guard(), _dir: dir };
+        let cluster =
+            Cluster { client, exposure, token, gateway, _shutdown: shutdown.drop_guard(), _dir: dir };
         let main = cluster.key("main", EVERYTHING, Rights::OWN).await;
         main.ask("PUT /photos").gets(200).await;
         main.ask("PUT /photos/a").body("first").gets(200).await;

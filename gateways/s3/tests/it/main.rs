@@ -9,6 +9,7 @@ mod forms;
 mod lifecycle;
 mod locks;
 mod objects;
+mod policies;
 mod program;
 mod rights;
 mod signatures;

@@ -1,0 +1,140 @@
+//! The conditions of a statement.
+
+use std::net::IpAddr;
+
+use gossamer_proto::networks::Network;
+
+use super::PolicyError::{self, Malformed, Unsupported};
+use super::{Attempt, fits};
+
+/// Begins a condition key, which goes on with the name of a tag.
+const TAG_KEY: &str = "s3:existingobjecttag/";
+/// A statement for a larger IPv4 network than this counts as public.
+const MIN_IPV4_PREFIX_BITS: u32 = 8;
+/// The same for IPv6.
+const MIN_IPV6_PREFIX_BITS: u32 = 32;
+
+/// The values of a request for the condition keys.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Context<'a> {
+    /// `s3:prefix`.
+    pub prefix: Option<&'a str>,
+    /// `s3:delimiter`.
+    pub delimiter: Option<&'a str>,
+    /// `s3:x-amz-acl`.
+    pub acl: Option<&'a str>,
+    /// `aws:Referer`.
+    pub referer: Option<&'a str>,
+    /// `aws:SourceIp`.
+    pub source: Option<IpAddr>,
+    /// `aws:SecureTransport`.
+    pub is_encrypted: bool,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Condition {
+    test: Test,
+    is_negated: bool,
+    /// Whether it holds for a request that has no value for the key.
+    holds_if_absent: bool,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+enum Test {
+    Equals(TextKey, Vec<String>),
+    Like(TextKey, Vec<String>),
+    IsAbsent(TextKey, bool),
+    IsEncrypted(bool),
+    ComesFrom(Vec<Network>),
+}
+
+#[derive(Clone, Debug, PartialEq)]
+enum TextKey {
+    Prefix,
+    Delimiter,
+    Acl,
+    Referer,
+    Tag(String),
+}
+
+impl TextKey {
+    fn named(key: &str) -> Option<TextKey> {
+        Some(match key.to_ascii_lowercase().as_str() {
+            "s3:prefix" => TextKey::Prefix,
+            "s3:delimiter" => TextKey::Delimiter,
+            "s3:x-amz-acl" => TextKey::Acl,
+            "aws:referer" => TextKey::Referer,
+            lower if lower.starts_with(TAG_KEY) => TextKey::Tag(key[TAG_KEY.len()..].to_owned()),
+            _ => return None,
+        })
+    }
+
+    fn value<'a>(&self, attempt: &Attempt<'a>) -> Option<&'a str> {
+        match self {
+            TextKey::Prefix => attempt.context.prefix,
+            TextKey::Delimiter => attempt.context.delimiter,
+            TextKey::Acl => attempt.context.acl,
+            TextKey::Referer => attempt.context.referer,
+            TextKey::Tag(name) => Some(&attempt.object?.tags.iter().find(|tag| tag.name == *name)?.value),
+        }
+    }
+}
+
+impl Condition {
+    pub(super) fn new(operator: &str, key: &str, values: Vec<String>) -> Result<Condition, PolicyError> {
+        let plain = operator.strip_suffix("IfExists").unwrap_or(operator);
+        let truth = || match &values[..] {
+            [one] if one.eq_ignore_ascii_case("true") => Ok(true),
+            [one] if one.eq_ignore_ascii_case("false") => Ok(false),
+            _ => Err(Malformed(format!("{operator} takes true or false"))),
+        };
+        let test = match (plain, TextKey::named(key)) {
+            ("StringEquals" | "StringNotEquals", Some(key)) => Test::Equals(key, values),
+            ("StringLike" | "StringNotLike", Some(key)) => Test::Like(key, values),
+            ("Null", Some(key)) if plain == operator => Test::IsAbsent(key, truth()?),
+            ("Bool", _) if key.eq_ignore_ascii_case("aws:SecureTransport") => Test::IsEncrypted(truth()?),
+            ("IpAddress" | "NotIpAddress", _) if key.eq_ignore_ascii_case("aws:SourceIp") => {
+                let networks: Result<_, _> = values.iter().map(|value| value.parse::<Network>()).collect();
+                Test::ComesFrom(networks.map_err(|error| Malformed(error.to_string()))?)
+            }
+            _ => return Err(Unsupported(format!("the condition {operator} on {key}"))),
+        };
+        let is_negated = plain.contains("Not");
+        Ok(Condition { test, is_negated, holds_if_absent: is_negated || plain != operator })
+    }
+
+    pub(super) fn holds(&self, attempt: &Attempt<'_>) -> bool {
+        let passes = match &self.test {
+            Test::Equals(key, texts) => {
+                key.value(attempt).map(|value| texts.iter().any(|text| text == value))
+            }
+            Test::Like(key, patterns) => {
+                key.value(attempt).map(|value| patterns.iter().any(|pattern| fits(pattern, value)))
+            }
+            Test::IsAbsent(key, wanted) => Some(key.value(attempt).is_none_or(str::is_empty) == *wanted),
+            Test::IsEncrypted(wanted) => Some(attempt.context.is_encrypted == *wanted),
+            Test::ComesFrom(networks) => {
+                attempt.context.source.map(|ip| networks.iter().any(|network| network.contains(ip)))
+            }
+        };
+        passes.map_or(self.holds_if_absent, |passes| passes != self.is_negated)
+    }
+
+    pub(super) fn reads_tags(&self) -> bool {
+        use Test::*;
+        matches!(
+            self.test,
+            Equals(TextKey::Tag(_), _) | Like(TextKey::Tag(_), _) | IsAbsent(TextKey::Tag(_), _)
+        )
+    }
+
+    /// Whether it holds only for certain networks. Anybody can meet the other conditions.
+    pub(super) fn limits_senders(&self) -> bool {
+        let is_small = |network: &Network| match network.prefix() {
+            (IpAddr::V4(_), bits) => bits >= MIN_IPV4_PREFIX_BITS,
+            (IpAddr::V6(_), bits) => bits >= MIN_IPV6_PREFIX_BITS,
+        };
+        !self.holds_if_absent
+            && matches!(&self.test, Test::ComesFrom(networks) if networks.iter().all(is_small))
+    }
+}

@@ -1,0 +1,125 @@
+//! Policies compared with a naive model, their conditions, and what is refused.
+
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+use serde_json::{Value, json};
+
+use super::*;
+
+fn statement(effect: &str, action: &str, key: &str) -> Value {
+    json!({ "Effect": effect, "Principal": "*", "Action": action, "Resource": format!("arn:aws:s3:::app/{key}") })
+}
+
+fn read(statements: &Value) -> Result<Policy, PolicyError> {
+    Policy::for_bucket(&json!({ "Statement": statements }).to_string(), "app")
+}
+
+/// A policy that lets everybody read, with one element replaced.
+fn with(element: &str, value: Value) -> Result<Policy, PolicyError> {
+    let mut statement = statement("Allow", "s3:GetObject", "*");
+    statement[element] = value;
+    read(&statement)
+}
+
+fn get(resource: &str) -> Attempt<'_> {
+    Attempt { key_name: None, action: Action::GetObject, resource, object: None, context: Context::default() }
+}
+
+fn fits_naively(pattern: &[char], text: &[char]) -> bool {
+    match (pattern, text) {
+        (['*', rest @ ..], _) => (0..=text.len()).any(|at| fits_naively(rest, &text[at..])),
+        ([wanted, pattern @ ..], [found, text @ ..]) => {
+            [*found, '?'].contains(wanted) && fits_naively(pattern, text)
+        }
+        _ => pattern.is_empty() && text.is_empty(),
+    }
+}
+
+/// Random policies decide as the model does, also after they were stored.
+#[test]
+fn random_policies() {
+    for seed in 0..1000 {
+        let random = &mut SmallRng::seed_from_u64(seed);
+        let word = |random: &mut SmallRng, pieces: &[&str]| -> Vec<char> {
+            (0..random.random_range(0..6))
+                .flat_map(|_| pieces[random.random_range(0..pieces.len())].chars())
+                .collect()
+        };
+        let mut model = Vec::new();
+        for _ in 0..random.random_range(0..5) {
+            let effect = if random.random_bool(0.3) { "Deny" } else { "Allow" };
+            let action = ["s3:PutObject", "s3:getobject", "s3:Get*", "*"][random.random_range(0..4)];
+            model.push((effect, action, word(random, &["a", "ü", "a/", "*", "*", "?"])));
+        }
+        let statements =
+            model.iter().map(|(effect, action, key)| statement(effect, action, &String::from_iter(key)));
+        let mut access = BucketAccess::default();
+        access.set_policy(Some(read(&statements.collect()).unwrap()), "anna");
+        let access: BucketAccess = serde_json::from_value(json!(access)).unwrap();
+        for _ in 0..20 {
+            let key = word(random, &["a", "ü", "a/"]);
+            let says = |wanted| {
+                model.iter().any(|(effect, action, pattern)| {
+                    *effect == wanted && *action != "s3:PutObject" && fits_naively(pattern, &key)
+                })
+            };
+            let expected = match (says("Deny"), says("Allow")) {
+                (true, _) => Verdict::Deny,
+                (_, true) => Verdict::Allow,
+                _ => Verdict::Silent,
+            };
+            let name = format!("app/{}", String::from_iter(&key));
+            assert_eq!(access.verdict(&get(&name)), expected, "seed {seed}: {name} with {model:?}");
+            assert_ne!(
+                access.verdict(&Attempt { action: Action::PutObjectAcl, ..get(&name) }),
+                Verdict::Allow
+            );
+        }
+    }
+}
+
+#[test]
+fn conditions() {
+    let context = Context { prefix: Some("pub/a"), source: "10.1.2.3".parse().ok(), ..Context::default() };
+    for (operator, key, value, holds, is_public) in [
+        ("StringEquals", "s3:prefix", "pub/*", false, true),
+        ("StringLike", "S3:Prefix", "pub/*", true, true),
+        ("StringNotLike", "s3:prefix", "pub/*", false, true),
+        ("StringLike", "aws:Referer", "*", false, true),
+        ("StringLikeIfExists", "aws:Referer", "a", true, true),
+        ("StringNotEquals", "s3:ExistingObjectTag/a", "b", true, true),
+        ("Null", "s3:x-amz-acl", "true", true, true),
+        ("Bool", "aws:SecureTransport", "true", false, true),
+        ("IpAddress", "aws:SourceIp", "10.1.0.0/16", true, false),
+        ("IpAddress", "aws:SourceIp", "0.0.0.0/0", true, true),
+        ("NotIpAddress", "aws:SourceIp", "10.1.0.0/16", false, true),
+    ] {
+        let policy = with("Condition", json!({ operator: { key: value } })).unwrap();
+        let verdict = policy.verdict(&Attempt { context, ..get("app/a") });
+        assert_eq!((verdict == Verdict::Allow, policy.is_public()), (holds, is_public), "{operator} {key}");
+    }
+}
+
+#[test]
+fn refusals_name_their_cause() {
+    for (element, value, named) in [
+        ("Effect", json!("deny"), "deny"),
+        ("Conditions", json!({}), "Conditions"),
+        ("NotResource", json!("*"), "NotResource"),
+        ("Principal", json!({ "Service": "a" }), "Service"),
+        ("Principal", json!({ "AWS": "arn:aws:iam::123456789012:root" }), "123456789012"),
+        ("Action", json!([]), "Action"),
+        ("Action", json!(["s3:GetObject", "s3:GetObjects"]), "s3:GetObjects"),
+        ("Action", json!("s3:PutObjectAcl"), "s3:PutObjectAcl"),
+        ("Resource", json!("arn:aws:s3:::apples/*"), "apples"),
+        ("Resource", json!("arn:aws:s3:::app/${aws:username}"), "variables"),
+        ("Condition", json!({ "DateLessThan": { "aws:CurrentTime": "2030" } }), "DateLessThan"),
+        ("Sid", json!("a".repeat(21_000)), "longer"),
+    ] {
+        let error = with(element, value).unwrap_err().to_string();
+        assert!(error.contains(named), "{error}");
+    }
+    let twice = r#"{"Statement": [], "Statement": []}"#;
+    assert!(Policy::for_bucket(twice, "app").unwrap_err().to_string().contains("twice"));
+    assert_eq!(Policy::from(twice.to_owned()).verdict(&get("app/a")), Verdict::Deny);
+}
