@@ -49,6 +49,7 @@
 
 mod ask;
 mod attributes;
+mod backups;
 pub mod bucket_access;
 mod config;
 pub mod connect;

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use gossamer_proto::backup::JobStatus;
 use gossamer_proto::disk::DiskState;
 use gossamer_proto::health::{About, Health, Severity};
 use gossamer_proto::machine_names::MachineNames;
@@ -23,6 +24,7 @@ pub(crate) fn render(server: &Server) -> String {
     queues(&mut scrape, server);
     let description = server.describe();
     cluster(&mut scrape, &description);
+    history(&mut scrape, &description);
     nodes(&mut scrape, &description);
     scrape.to_string()
 }
@@ -76,6 +78,7 @@ fn cluster(scrape: &mut Scrape, description: &Description) {
     let help = "How many more machines may fail without stopping writes.";
     scrape.number("cluster_tolerated_failures", help, health.tolerates as u64);
     concerns(scrape, &health);
+    backups(scrape, &JobStatus::all(description));
     let has_leader = u64::from(health.leader.is_some());
     scrape.number(
         "cluster_has_leader",
@@ -86,6 +89,40 @@ fn cluster(scrape: &mut Scrape, description: &Description) {
     let here = reports(description).filter(|report| voters.contains(&report.id)).count();
     scrape.number("cluster_voters", "Voting nodes, connected or not.", voters.len() as u64);
     scrape.number("cluster_voters_up", "Voting nodes that are connected.", here as u64);
+}
+
+fn history(scrape: &mut Scrape, description: &Description) {
+    let Some(best) = best_informed(description) else { return };
+    let history = best.history.unwrap_or_default();
+    let retained = history.retained.unwrap_or_default();
+    for (name, help, usage) in [
+        ("undo_bytes", "Size of the deleted and replaced files that undo keeps.", retained.undo),
+        ("snapshot_bytes", "Size of the deleted and replaced files that snapshots keep.", retained.snapshots),
+        ("noncurrent_version_bytes", "Size of the noncurrent S3 versions.", retained.versions),
+    ] {
+        scrape.number(name, help, usage.unwrap_or_default().bytes);
+    }
+    let since_ms = history.begins_ms.max(history.shortened_to_ms);
+    let window_ms =
+        if since_ms == 0 { 0 } else { best.unix_ms.saturating_sub(since_ms).min(history.keep_ms) };
+    let help = "How far undo reaches back. If it has given way for lack of space, the shortest reach.";
+    scrape.number("undo_window_seconds", help, window_ms / 1000);
+}
+
+fn backups(scrape: &mut Scrape, jobs: &[JobStatus<'_>]) {
+    let mut add = |name: &str, help: &str, value: fn(&JobStatus<'_>) -> u64| {
+        scrape.numbers(name, help, jobs.iter().map(|it| (vec![("name", it.job.name.clone())], value(it))));
+    };
+    let help = "Time of the state that the last good backup has; 0 before the first.";
+    add("backup_last_success_timestamp_seconds", help, |it| it.job.succeeded_ms().unwrap_or(0) / 1000);
+    let help = "Age of the last good backup or, before the first, of the job.";
+    add("backup_age_seconds", help, |it| {
+        it.age_ms().unwrap_or_else(|| it.now_ms.saturating_sub(it.job.added_ms)) / 1000
+    });
+    add("backup_overdue", "Whether two intervals have passed without a good backup.", |it| {
+        it.is_overdue().into()
+    });
+    add("backup_failed", "Whether the last run has failed.", |it| it.job.failed.is_some().into());
 }
 
 fn concerns(scrape: &mut Scrape, health: &Health) {
@@ -111,7 +148,7 @@ fn reports(description: &Description) -> impl Iterator<Item = &NodeReport> {
 /// Name, help text, and a function that returns the value if there is one.
 type Column = (&'static str, &'static str, fn(&NodeReport) -> Option<u64>);
 
-const COLUMNS: [Column; 11] = [
+const COLUMNS: [Column; 12] = [
     ("can_store", "0 if its disk is full, hangs or fails.", |it| {
         Some(u64::from(matches!(DiskState::of(it), DiskState::Working)))
     }),
@@ -125,6 +162,9 @@ const COLUMNS: [Column; 11] = [
         (it.disk_total_bytes > 0).then_some(it.disk_total_bytes)
     }),
     ("stored_bytes", "Bytes of files that it holds.", |it| Some(it.stored_bytes)),
+    ("releasable_bytes", "Space that undo would give back; measured while its disk is nearly full.", |it| {
+        Some(it.releasable_bytes)
+    }),
     ("missing_chunks", "Chunks that it should have but lacks.", |it| Some(it.missing_chunks)),
     ("missing_bytes", "Maximum size of its missing chunks.", |it| Some(it.missing_bytes)),
     ("bad_found_total", "Places where its disk returned damaged data.", |it| Some(it.bad_found)),

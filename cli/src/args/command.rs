@@ -5,10 +5,13 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use clap_complete::Shell;
 
+use super::backup::BackupAction;
+use super::history::{History, Past};
 use super::people::{Connect, Invite, SessionAction};
 use super::{
     Bench, Chat, Config, Cp, Dev, Discover, Doctor, Drip, Du, Find, Get, Hook, Key, Link, Ls, Mirror, Node,
-    Nodes, Ping, Pub, Put, Queue, Recover, Relay, Rescue, Rm, Stat, Status, Sub, Sync, Token, Up, Watch,
+    Nodes, Ping, Pub, Put, Queue, Recover, Relay, Rescue, Rm, Stat, Status, Sub, Sync, Token, Up, Verify,
+    Watch,
 };
 
 #[derive(Subcommand, Debug)]
@@ -65,6 +68,8 @@ pub(crate) enum Command {
         /// Files to write
         #[arg(value_name = "NAME", required = true)]
         names: Vec<String>,
+        #[command(flatten)]
+        past: Past,
     },
     /// List buckets, folders and files
     #[command(
@@ -103,7 +108,12 @@ pub(crate) enum Command {
         A folder goes into FOLDER/ under its own name; with a slash at the end (trips/2026/), only its contents do.\n\
         Each file is copied in one step, a folder file by file. Within the store, no data is transferred."
     )]
-    Cp(Cp),
+    Cp {
+        #[command(flatten)]
+        cp: Cp,
+        #[command(flatten)]
+        past: Past,
+    },
     /// Move or rename files within the store
     #[command(
         override_usage = "gossamer mv [OPTIONS] NAME NAME\n       gossamer mv [OPTIONS] NAME... FOLDER/",
@@ -116,9 +126,12 @@ pub(crate) enum Command {
     #[command(
         after_help = "Examples:\n  gossamer rm photo.jpg trips/2026/rome.jpg\n  gossamer rm -r trips/2026/      \
         (asks first)\n  gossamer rm -r --yes trips/2026/\n  gossamer rm -r --dry-run trips/2026/\n\n\
-        With -r, the files are counted first, and only those are removed: files written in the meantime are kept and reported."
+        With -r, the files are counted first, and only those are removed: files written in the meantime are kept and reported.\n\
+        `gossamer undo` brings them back for as long as `gossamer bucket` shows; `gossamer purge` drops them for good."
     )]
     Rm(Rm),
+    #[command(flatten)]
+    History(History),
     /// Let somebody without a key open a file or folder
     #[command(
         after_help = "Examples:\n  gossamer link docs/offer.pdf\n  gossamer link photos/rome/ --for 30d\n\n\
@@ -216,10 +229,11 @@ pub(crate) enum Command {
     Doctor(Doctor),
     /// Compare all nodes' catalogues, and re-read every chunk from disk
     #[command(
-        after_help = "Example:\n  gossamer verify\n\nExit code 1: a catalogue or a chunk is wrong, or a node did \
+        after_help = "Examples:\n  gossamer verify\n  gossamer verify --drop-lost    (afterwards, if no node has a chunk)\n\
+        \nExit code 1: a catalogue or a chunk is wrong, or a node did \
         not answer. Damaged chunks are fetched again from other nodes."
     )]
-    Verify,
+    Verify(Verify),
     /// Go on when most voting machines are lost for ever
     #[command(
         after_help = "Examples:\n  gossamer recover                          (what is left, what was lost?)\n  \
@@ -233,13 +247,22 @@ pub(crate) enum Command {
     /// Get files out of the data folders of dead machines
     #[command(after_help = "Examples:\n  gossamer rescue /mnt/disk/var/lib/gossamer rescued\n  \
         gossamer rescue /mnt/one /mnt/two rescued     (they complete each other)\n  \
-        gossamer rescue --dry-run /mnt/one rescued    (what is missing?)\n\n\
+        gossamer rescue --dry-run /mnt/one rescued    (what is missing?)\n  \
+        gossamer rescue --at 14:05 /mnt/one rescued   (as the files were then)\n\n\
         It needs no cluster, and changes nothing in a FOLDER, which must not be in use. The file trips/rome.jpg is written to \
         OUT/trips/rome.jpg. Incomplete and damaged files are listed, and the exit code is 1.\n\
         Whether the very last changes were acknowledged cannot be known. They are applied, and what they replaced or deleted is \
         kept as NAME.~before.\n\
         Interrupted? Run the same command again to resume.")]
     Rescue(Rescue),
+    /// Back up the whole cluster to a folder or an S3 store, and restore it
+    #[command(
+        subcommand,
+        after_help = "Examples:\n  gossamer backup add usb /mnt/usb --every 6h > usb.key\n  gossamer backup run usb\n  \
+        gossamer backup get /mnt/usb trips/ out --key-file usb.key\n  gossamer backup restore /mnt/usb --key-file usb.key\n\n\
+        A backup is the cluster at one moment, with its keys and settings. It is encrypted, and only what has changed is written."
+    )]
+    Backup(Box<BackupAction>),
     /// Measure how fast files are stored and fetched
     #[command(
         after_help = "Examples:\n  gossamer bench\n  gossamer bench --size 4KiB --count 5000 --concurrency 32\n  \

@@ -4,18 +4,21 @@ use gossamer_client::{Client, Effect, Kind as ErrorKind, LastingEffect};
 use gossamer_proto::login::ChildId;
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::setting::Setting;
+use gossamer_proto::v1::backup_change::Kind as BackupKind;
 use gossamer_proto::v1::{
     AuthorityStep, ChildKey, Grant, NotedChange, change_login::Change, command::Kind, subscription::Target,
 };
 use serde::Serialize;
 
 use super::key::shown;
-use super::{config, own_client};
+use super::{config, history, own_client};
 use crate::args::Common;
 use crate::failure::{Failure, REFUSED};
 use crate::show::{self, size, table, tell};
 
 const SETTING_CHANGED: &str = "setting changed";
+/// A change that only a later version knows.
+const UNKNOWN: (&str, String, String) = ("unknown to this version", String::new(), String::new());
 /// Number of public objects and buckets that are shown after the changes.
 const MAX_PUBLIC_ROWS: usize = 1000;
 
@@ -149,6 +152,10 @@ impl Row {
                 };
                 (what, String::new(), String::new())
             }
+            Some(Kind::Backup(change)) => {
+                let (what, details) = backup_change(change.kind);
+                (what, change.name, details)
+            }
             Some(Kind::AddQueueServer(add)) => {
                 ("queue server added", add.server.unwrap_or_default().addr, String::new())
             }
@@ -161,7 +168,9 @@ impl Row {
                 retire.node.to_string(),
                 if retire.stolen { "stolen" } else { "" }.to_owned(),
             ),
-            Some(Kind::SetSetting(set)) if set.value > 0 => (SETTING_CHANGED, set.key, set.value.to_string()),
+            Some(Kind::SetSetting(set)) if set.value > 0 || Setting::of_key(&set.key).is_ok() => {
+                (SETTING_CHANGED, set.key, set.value.to_string())
+            }
             Some(Kind::SetSetting(set)) => (SETTING_CHANGED, set.key, set.text),
             Some(Kind::ChangeToken(token)) => {
                 let leaked = token.leaked.then(|| "after a leak".to_owned());
@@ -185,8 +194,8 @@ impl Row {
             Some(Kind::Unsubscribe(end)) => {
                 ("hook or mirror ended", shown(&end.prefix).to_owned(), end.number.to_string())
             }
-            // A change that only a later version knows.
-            _ => ("unknown to this version", String::new(), String::new()),
+            Some(Kind::History(change)) => history::audit::row(change).unwrap_or(UNKNOWN),
+            _ => UNKNOWN,
         };
         Row {
             number: change.number,
@@ -207,6 +216,18 @@ impl Row {
         };
         let parts = [self.change, self.object.as_str(), details.as_str()];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
+    }
+}
+
+fn backup_change(change: Option<BackupKind>) -> (&'static str, String) {
+    match change {
+        Some(BackupKind::Add(plan)) => ("backup added", format!("on {}", plan.machine)),
+        Some(BackupKind::Remove(_)) => ("backup ended", String::new()),
+        Some(BackupKind::RestoredMs(unix_ms)) => {
+            ("cluster restored", format!("from the backup of {}", size::time(unix_ms)))
+        }
+        Some(BackupKind::Resume(_)) => ("expiry resumed", String::new()),
+        _ => ("unknown to this version", String::new()),
     }
 }
 
@@ -248,6 +269,7 @@ mod tests {
             ("replace-after", 300_000, "5m"),
             ("scrub-rate", 20 << 20, "20MiB"),
             ("voters", 3, "3"),
+            ("keep", 0, "0"),
             ("of-a-later-version", 7, "7"),
         ] {
             let set = SetSetting { key: key.to_owned(), value, text: String::new() };

@@ -11,14 +11,18 @@
 //!
 //! # Layout
 //! - `view`: a client that reads the past; `snapshots`; `buckets`: what each bucket retains
-//! - `list`: deleted files and versions; `undo`: brings them back, or purges them
+//! - `list`: deleted files and versions; `undo`: brings them back, or purges them; `lost`: records without content
+//! - [`time`]: times as people type them; `gone`: errors about moments that have expired
 //!
 //! # What it does not guarantee
 //! - Only a snapshot keeps a moment from expiring. A read of a moment that is no longer complete fails: [`AskError::is_gone`].
 
 mod buckets;
+mod gone;
 mod list;
+mod lost;
 mod snapshots;
+pub mod time;
 mod undo;
 mod view;
 
@@ -30,6 +34,7 @@ pub use gossamer_proto::history::VersionId;
 pub use gossamer_proto::v1::{
     FolderSnapshot, HistoryRefusal, HistorySelection, ListHistory, ListedVersion, Moment, SetBucket, Usage,
 };
+pub use list::of;
 pub use snapshots::TemporarySnapshot;
 pub use undo::{Purged, Undone};
 
@@ -82,16 +87,20 @@ impl Client {
         kind: read_history::Kind,
         budget: &mut RetryBudget<'_>,
     ) -> Result<outcome::Kind, AskError> {
-        self.ask_history(
-            Queue::ReadQueue,
-            task::Kind::ReadHistory(v1::ReadHistory { kind: Some(kind) }),
-            budget,
-        )
-        .await
+        let task = task::Kind::ReadHistory(v1::ReadHistory { kind: Some(kind) });
+        let had_history = self.has_history();
+        match self.ask_history(Queue::ReadQueue, task.clone(), budget).await {
+            Err(error) if error.code() == Some(Code::Refused) && !had_history => {
+                // Only the leader knows whether the cluster is just rising to the level. It answers once that has happened.
+                self.ask_history(Queue::LeaderQueue, task.clone(), budget).await?;
+                self.ask_history(Queue::ReadQueue, task, budget).await
+            }
+            answered => answered,
+        }
     }
 
     /// Sends a task that older nodes cannot read, and explains their answer.
-    async fn ask_history(
+    pub(crate) async fn ask_history(
         &self,
         queue: Queue,
         task: task::Kind,

@@ -15,12 +15,13 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::{Lacks, Node, RunError, recover, standing};
+use crate::backup::ServingNode;
 use crate::enter::{EnterError, Expulsion};
 use crate::lead::succession::Reason;
 use crate::net::data_ports;
 use crate::raft::BarrierError;
 use crate::storage::kv::backend::Backend;
-use crate::storage::{collect, repair, scrub, trim_log, watchdog};
+use crate::storage::{collect, repair, scrub, trim_log, undo_space, watchdog};
 use crate::{access, data, fetch, lead, read, report, steal, topics};
 
 /// Number of queue servers that may hand out all offered credits at the same time.
@@ -37,6 +38,12 @@ impl Node {
         let stop = CancellationToken::new();
         let mut work = JoinSet::new();
         let mut server = std::pin::pin!(self.spawn(&mut work, control, data, &stop));
+        let offer = self.config.backup.offer(ServingNode {
+            raft: self.raft.clone(),
+            catalogue: self.storage.catalogue.clone(),
+            chunks: self.storage.chunks.clone(),
+            epoch: self.member.epoch,
+        });
         let ended = tokio::select! {
             biased;
             // This comes first, because Raft fails for the same reason.
@@ -57,6 +64,7 @@ impl Node {
                 Err(error) => Err(error.into()),
             },
         };
+        drop(offer);
         if ended.is_err() {
             // The node waits for nothing here: until the error is noted, the next start would trust files that may be damaged.
             stop.cancel();
@@ -100,6 +108,8 @@ impl Node {
         work.spawn(read::run(self.read_config(), read_tasks, stop.clone()));
         work.spawn(steal::run(self.steal_config(leader_claims, read_claims), stop.clone()));
         work.spawn(collect::run(self.config.world.clone(), self.storage.chunks.clone(), stop.clone()));
+        let (catalogue, chunks) = (self.storage.catalogue.clone(), self.storage.chunks.clone());
+        work.spawn(undo_space::run(self.config.world.clone(), catalogue, chunks, stop.clone()));
         let (storage, blocking) = (self.storage.clone(), self.config.world.blocking);
         work.spawn(trim_log::run(storage, blocking, self.scrub.cut.clone(), stop.clone()));
         work.spawn(scrub::run(self.scrub.clone(), stop.clone()));

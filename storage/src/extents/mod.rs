@@ -11,7 +11,8 @@
 //! - [`arriving`]: chunks that other nodes forward without being asked
 //! - [`walk`]: all chunks in disk order, for scrub; [`health`]: counts damaged and missing chunks and their repair
 //! - [`free`]: frees chunks after a Collect; [`compact`]: moves chunks out of extents with dead space
-//! - [`pressure`]: how urgent both are; [`unreferenced`]: counts what waits for a Collect
+//! - [`pressure`]: how urgent both are; [`unreferenced`]: counts what waits for a Collect; [`shortfall`]: what undo has to release
+//! - [`hold`]: keeps chunks from being freed while a backup reads them
 //! - [`inventory`]: lists the records of each sealed extent, so that a start need not scan it
 //!
 //! # Invariants
@@ -32,6 +33,7 @@ mod compact;
 mod free;
 mod handles;
 mod health;
+mod hold;
 mod index;
 mod inventory;
 mod lists;
@@ -46,6 +48,7 @@ mod reserve;
 mod reset;
 mod rows;
 mod scan;
+mod shortfall;
 mod small;
 mod space;
 mod sync;
@@ -68,10 +71,12 @@ use tokio::sync::Notify;
 use super::kv::backend::{Backend, BackendError};
 pub(crate) use compact::Vacated;
 pub use health::Healing;
+pub use hold::BackupHold;
 pub use index::is_damage;
 pub use lock::IndexGuard;
 pub use pressure::Outlook;
 pub(crate) use pressure::Urgency;
+pub use shortfall::Shortfall;
 pub use space::Remedy;
 
 /// Why a chunk could not be stored, read or made durable.
@@ -204,6 +209,7 @@ pub struct Chunks {
     space: space::SpaceAccount,
     reserve_use: reserve::ReserveUse,
     pressure: Mutex<pressure::Pressure>,
+    undo: Mutex<shortfall::UndoAccount>,
     unreferenced: Mutex<unreferenced::Unreferenced>,
     refused: refused::RefusedEntries,
     counts: Counts,
@@ -223,6 +229,8 @@ struct Counts {
     floor: AtomicU64,
     /// Number of Collects that must still be applied after a reset before anything is freed.
     grace: AtomicU64,
+    /// Number of backups that are reading chunks.
+    backup_holds: AtomicU64,
     replayed: AtomicBool,
 }
 
@@ -249,6 +257,7 @@ impl Chunks {
             space: space::SpaceAccount::default(),
             reserve_use: reserve::ReserveUse::default(),
             pressure: Mutex::default(),
+            undo: Mutex::default(),
             unreferenced: Mutex::default(),
             refused: refused::RefusedEntries::default(),
             counts: Counts::default(),

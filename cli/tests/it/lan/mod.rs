@@ -3,6 +3,7 @@
 //! `socat`, and one of them `tcpdump`.
 
 mod address;
+mod backup;
 mod clients;
 mod clusters;
 mod cold_start;
@@ -42,6 +43,7 @@ mod slow_voters;
 mod sniffed;
 mod tokens;
 mod two_clusters;
+mod undo;
 mod unmounted;
 mod wrong_clock;
 mod wrong_token;

@@ -124,8 +124,14 @@ impl Buckets {
 
     /// The settings of a bucket if it exists now, and their version if any are stored.
     async fn find(&self, bucket: &str) -> Result<Option<(Option<u64>, Settings)>, S3Error> {
-        let reads = try_join3(self.stored(bucket), self.history(bucket), self.ignores_acls());
-        let (stored, history, ignores_acls) = Box::pin(reads).await?;
+        if name::check_record(&internal::settings(bucket)).is_err() {
+            return Ok(None);
+        }
+        let (stored, history, ignores_acls) = if self.member.has_history() {
+            Box::pin(try_join3(self.stored(bucket), self.history(bucket), self.ignores_acls())).await?
+        } else {
+            (self.stored(bucket).await?, self.history(bucket).await?, self.ignores_acls().await?)
+        };
         let (version, stored) = stored.unzip();
         let mut settings = Settings {
             versioning: history.versioning(),
