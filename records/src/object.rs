@@ -17,6 +17,7 @@ pub const PUBLIC: &str = "public-read";
 const HEADERS_FIELD: u32 = 2;
 const TAGS_FIELD: u32 = 3;
 const STORED_MS_FIELD: u32 = 5;
+const IMPORTED_MS_FIELD: u32 = 6;
 /// Numbers of a property's fields.
 const NAME_FIELD: u32 = 1;
 const VALUE_FIELD: u32 = 2;
@@ -60,7 +61,16 @@ fn without(object: &[u8], is_dropped: impl Fn(&Part<'_>) -> bool) -> Vec<u8> {
 
 /// Returns when the content was stored, if an object says so.
 pub fn stored_ms(object: &[u8]) -> Option<u64> {
-    let mut field = parts(object).find(|part| part.number() == STORED_MS_FIELD)?.whole;
+    number(object, STORED_MS_FIELD)
+}
+
+/// Returns when the content was stored in another store, if it was imported.
+pub fn imported_ms(object: &[u8]) -> Option<u64> {
+    number(object, IMPORTED_MS_FIELD)
+}
+
+fn number(object: &[u8], field: u32) -> Option<u64> {
+    let mut field = parts(object).find(|part| part.number() == field)?.whole;
     decode_varint(&mut field).ok()?;
     decode_varint(&mut field).ok()
 }

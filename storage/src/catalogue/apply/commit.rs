@@ -27,12 +27,13 @@ pub(super) fn apply(
     if !is_sealed(draft, commit) {
         return Ok(Applied::SealAgain);
     }
+    let created_ms = overwrite::created_ms(draft, context, &commit.name, &commit.object);
     let record = v1::FileRecord {
         version: context.at.index,
         ordinal: context.ordinal,
         size: commit.size,
         blake3: commit.blake3.clone(),
-        modified_ms: overwrite::stored_ms(context.now_ms, &commit.blake3, &commit.object, found.as_ref()),
+        modified_ms: overwrite::stored_ms(created_ms, &commit.blake3, &commit.object, found.as_ref()),
         chunks: commit.chunks.clone(),
         depth: commit.depth,
         attributes: commit.attributes,

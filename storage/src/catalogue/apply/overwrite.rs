@@ -5,6 +5,7 @@ use gossamer_records::history::bucket_of;
 use gossamer_records::limits::INLINE_BYTES;
 use gossamer_records::name::{self, internal};
 use gossamer_records::object;
+use gossamer_records::rights::Rights;
 use gossamer_records::v1::{self, ChangeKind, EndingKind, Versioning, condition};
 use prost::Message;
 
@@ -37,11 +38,18 @@ pub(super) fn has_object(record: Option<&v1::FileRecord>, hash: &[u8]) -> bool {
     hash.is_empty() || record.is_some_and(|record| Hash::of(&record.object).as_bytes() == hash)
 }
 
+/// Returns the time of new content: now, or the time that it had where it was imported from. Only owners choose it, because an early time
+/// makes the older versions of a name expire.
+pub(super) fn created_ms(draft: &Draft<'_>, context: CommandContext, name: &str, object: &[u8]) -> u64 {
+    let may_choose = || draft.head.has_history() && draft.has_rights(context.by, Rights::OWN, name);
+    object::imported_ms(object).filter(|_| may_choose()).unwrap_or(context.now_ms)
+}
+
 /// Returns when the content of a new record was stored. If only the metadata from S3 clients has changed, that is when the content of `old`
 /// was stored: new tags do not postpone the day on which an object expires.
-pub(super) fn stored_ms(now_ms: u64, blake3: &[u8], object: &[u8], old: Option<&v1::FileRecord>) -> u64 {
+pub(super) fn stored_ms(created_ms: u64, blake3: &[u8], object: &[u8], old: Option<&v1::FileRecord>) -> u64 {
     let same = old.filter(|old| old.blake3 == *blake3 && object::stored_ms(object) == Some(old.modified_ms));
-    same.map_or(now_ms, |old| old.modified_ms)
+    same.map_or(created_ms, |old| old.modified_ms)
 }
 
 /// Returns what the bucket of a name retains. `None` if the name has no history.

@@ -20,12 +20,13 @@ pub(super) fn apply(
     if let Some(refusal) = overwrite::refusal(put.condition.as_ref(), found.as_ref()) {
         return Ok(refusal);
     }
+    let created_ms = overwrite::created_ms(draft, context, &put.name, &put.object);
     let record = v1::FileRecord {
         version: context.at.index,
         ordinal: context.ordinal,
         size: put.data.len() as u64,
         blake3: put.blake3.clone(),
-        modified_ms: overwrite::stored_ms(context.now_ms, &put.blake3, &put.object, found.as_ref()),
+        modified_ms: overwrite::stored_ms(created_ms, &put.blake3, &put.object, found.as_ref()),
         // The only chunk is the whole content. An empty file has none.
         chunks: if put.data.is_empty() { Bytes::new() } else { put.blake3.clone() },
         depth: 0,

@@ -292,3 +292,24 @@ fn rows() {
     let (_, recomputed, kept) = store.catalogue.recompute_digest().unwrap();
     assert_eq!(recomputed, kept);
 }
+
+/// An imported file keeps its time from level 3 on, and only if an owner writes it.
+#[test]
+fn time_of_an_import() {
+    let mut store = Store::new();
+    let owner = store.add("owner", &[("aaa/", Rights::OWN)]);
+    let writer = store.add("writer", &[("aaa/", Rights::WRITE)]);
+    let keeps_time = |store: &mut Store, by| {
+        let object =
+            prost::Message::encode_to_vec(&v1::Object { imported_ms: 1, ..v1::Object::default() }).into();
+        match store.apply(by, Kind::Put(v1::PutSmall { object, ..put("aaa/a", b"a") })) {
+            Applied::Written { modified_ms, .. } => modified_ms == 1,
+            other => panic!("{other:?}"),
+        }
+    };
+    assert!(!keeps_time(&mut store, owner));
+    store.next += 1;
+    let raise = v1::Raise { level: 3, members: Vec::new(), founding: true };
+    store.catalogue.apply(vec![Entry { at: at(store.next), payload: Payload::Raise(raise) }]).unwrap();
+    assert_eq!([0, owner, writer].map(|by| keeps_time(&mut store, by)), [true, true, false]);
+}
