@@ -5,6 +5,7 @@
 //! - [`command`]: one file per command; clients use `gossamer-client`, servers `gossamer-machine`
 //! - [`copier`]: runs the plans of `gossamer-sync`, and prints what happens
 //! - [`undo_line`]: says how to undo a command; [`epilogue`]: what follows a command, however it ends
+//! - [`mc`]: what the program does under that name
 //! - [`look_alike`]: names that look like a missing one
 //! - [`show`]: output for people and as JSON, with progress, sizes and times
 //! - [`failure`]: errors with their exit codes; [`failures`]: those of many files, which [`cause`] groups
@@ -30,6 +31,7 @@ mod failures;
 mod here;
 mod look_alike;
 mod lookup;
+mod mc;
 mod question;
 mod runtime;
 mod saved_login;
@@ -64,6 +66,9 @@ pub static ALLOCATOR_OPTIONS: &[u8] =
 
 fn main() -> ExitCode {
     lookup::without_modules();
+    if std::env::args_os().next().is_some_and(|program| std::path::Path::new(&program).ends_with("mc")) {
+        return mc::main(std::env::args_os().skip(1).collect());
+    }
     let mut arguments = match Arguments::typed() {
         Ok(arguments) => arguments,
         Err(error) => {

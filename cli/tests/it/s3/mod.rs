@@ -1,5 +1,7 @@
 //! The S3 gateway, used by the programs that people use.
 
+mod mc;
+
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};

@@ -1,0 +1,181 @@
+//! The names of stores: from `MC_HOST_NAME`, or else from `config.json`, which MinIO's client can share.
+
+use std::collections::BTreeMap;
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, IsTerminal, Write};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use gossamer_s3_client::{Config, Credentials, Endpoint, Store, Trust};
+use rustix::fs::{Access, access};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+
+use super::args::{Alias, Options, SetAlias};
+use super::failed;
+use crate::failure::Failure;
+
+const FILE: &str = "config.json";
+/// Many init jobs start together with their server, and do not wait for it.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+#[derive(Serialize, Deserialize)]
+struct Saved {
+    version: String,
+    aliases: BTreeMap<String, Host>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Host {
+    url: String,
+    access_key: String,
+    secret_key: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    session_token: Option<String>,
+    /// What only MinIO's client reads.
+    #[serde(flatten)]
+    other: Map<String, Value>,
+}
+
+impl Host {
+    fn at(url: &str) -> Host {
+        let other = Map::from_iter([("api".into(), "S3v4".into()), ("path".into(), "auto".into())]);
+        Host { url: url.trim_end_matches('/').to_owned(), other, ..Host::default() }
+    }
+
+    fn config(&self, options: &Options) -> Result<Config, Failure> {
+        let (endpoint, in_url) = Endpoint::parse(&self.url).map_err(failed)?;
+        let key = in_url.unwrap_or_else(|| Credentials {
+            id: self.access_key.clone(),
+            secret: self.secret_key.clone(),
+            session_token: self.session_token.clone(),
+        });
+        Ok(Config {
+            endpoint,
+            credentials: Some(key).filter(|key| !key.id.is_empty()),
+            region: std::env::var("MC_REGION").ok().filter(|region| !region.is_empty()),
+            trust: if options.insecure { Trust::Any } else { Trust::Machine },
+            patience: PATIENCE,
+        })
+    }
+}
+
+/// How to reach the store with this name, if there is one.
+pub(super) fn find(options: &Options, name: &str) -> Result<Option<Config>, Failure> {
+    let variable = format!("MC_HOST_{name}");
+    match std::env::var(&variable) {
+        Ok(url) => Host::at(&url)
+            .config(options)
+            .map(Some)
+            .map_err(|failure| failed(format!("{variable}: {}", failure.message))),
+        Err(_) => load(&folder(options)?)?.aliases.get(name).map(|host| host.config(options)).transpose(),
+    }
+}
+
+pub(super) fn unknown(name: &str) -> Failure {
+    failed(format!("there is no alias `{name}`; `mc alias set` makes one"))
+}
+
+pub(super) async fn run(options: &Options, action: Alias) -> Result<(), Failure> {
+    match action {
+        Alias::Set(given) => set(options, given).await,
+        Alias::Remove { name } => {
+            change(options, |saved| saved.aliases.remove(&name))?.ok_or_else(|| unknown(&name))?;
+            options.confirm(&format!("Removed the alias `{name}`."), json!({"alias": name}))
+        }
+        Alias::List { name } => {
+            let mut aliases = load(&folder(options)?)?.aliases;
+            if let Some(name) = name {
+                aliases = [aliases.remove_entry(&name).ok_or_else(|| unknown(&name))?].into();
+            }
+            aliases.iter().try_for_each(|(name, host)| {
+                let (url, id) = (host.config(options)?.endpoint.to_string(), &host.access_key);
+                options
+                    .print(&format!("{name} {url} {id}"), json!({"alias": name, "URL": url, "accessKey": id}))
+            })
+        }
+    }
+}
+
+async fn set(options: &Options, given: SetAlias) -> Result<(), Failure> {
+    let name = given.name.trim_end_matches('/');
+    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-_".contains(letter);
+    if !name.starts_with(|first: char| first.is_ascii_alphabetic()) || !name.chars().all(is_allowed) {
+        return Err(failed("an alias begins with a letter, and has only letters, digits, `-` and `_`"));
+    }
+    let access_key = given.access_key.map_or_else(|| ask("Access key: "), Ok)?;
+    let secret_key = given.secret_key.map_or_else(|| ask("Secret key: "), Ok)?;
+    let host = Host { access_key, secret_key, ..Host::at(&given.url) };
+    let store = Store::new(host.config(options)?).await?;
+    // Scripts repeat this command to wait for their server. A valid key need not have the right to list buckets.
+    if given.api.or(given.signature).is_none()
+        && let Err(error) = store.buckets().await
+        && error.code() != "AccessDenied"
+    {
+        return Err(failed(format!("the alias `{name}` was not saved: {error}")));
+    }
+    change(options, |saved| saved.aliases.insert(name.to_owned(), host))?;
+    options.confirm(
+        &format!("Added the alias `{name}`."),
+        json!({"alias": name, "URL": store.endpoint().to_string()}),
+    )
+}
+
+fn ask(prompt: &str) -> Result<String, Failure> {
+    if io::stdin().is_terminal() {
+        return rpassword::prompt_password(prompt).map_err(failed);
+    }
+    Ok(io::stdin().lines().next().transpose().map_err(failed)?.unwrap_or_default())
+}
+
+fn folder(options: &Options) -> Result<PathBuf, Failure> {
+    let is_usable = |home: &PathBuf| home.join(".mc").exists() || access(home, Access::WRITE_OK).is_ok();
+    if let Some(folder) =
+        options.config_dir.clone().or_else(|| Some(std::env::home_dir().filter(is_usable)?.join(".mc")))
+    {
+        return Ok(folder);
+    }
+    // A container may run as a user who has no home.
+    let user = rustix::process::geteuid().as_raw();
+    let folder = std::env::temp_dir().join(format!(".mc-{user}"));
+    // Reading needs no folder, and writing reports why there is none.
+    let _ = DirBuilder::new().mode(0o700).create(&folder);
+    if fs::symlink_metadata(&folder).is_ok_and(|found| found.uid() != user) {
+        return Err(failed(format!("{} belongs to another user; set MC_CONFIG_DIR", folder.display())));
+    }
+    Ok(folder)
+}
+
+fn load(folder: &Path) -> Result<Saved, Failure> {
+    let file = folder.join(FILE);
+    match fs::read(&file).and_then(|content| Ok(serde_json::from_slice(&content)?)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Saved {
+            version: "10".to_owned(),
+            aliases: [("local".to_owned(), Host::at("http://localhost:9000"))].into(),
+        }),
+        loaded => loaded.map_err(|error| failed(format!("{}: {error}", file.display()))),
+    }
+}
+
+/// Replaces the file in one step, because a health check may read it at any time.
+fn change<T>(options: &Options, change: impl FnOnce(&mut Saved) -> T) -> Result<T, Failure> {
+    let folder = folder(options)?;
+    let unwritable = |error: io::Error| {
+        failed(format!("{}: {error}; MC_CONFIG_DIR names another folder", folder.display()))
+    };
+    DirBuilder::new().recursive(true).mode(0o700).create(&folder).map_err(unwritable)?;
+    let locked = File::open(&folder).map_err(unwritable)?;
+    locked.lock().map_err(unwritable)?;
+    let mut saved = load(&folder)?;
+    let outcome = change(&mut saved);
+    let write = || {
+        let draft = folder.join(format!("{FILE}.new"));
+        let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
+        file.write_all(&serde_json::to_vec_pretty(&saved)?)?;
+        file.sync_all()?;
+        fs::rename(draft, folder.join(FILE))
+    };
+    write().map(|()| outcome).map_err(unwritable)
+}

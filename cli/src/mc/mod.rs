@@ -1,0 +1,155 @@
+//! A small `mc`: the commands of MinIO's client that health checks and init jobs use. It speaks only S3, so it works with any store.
+//!
+//! # Layout
+//! - [`args`]: the arguments; [`alias`]: the names of stores; [`place`]: what a path stands for
+//! - [`health`], [`bucket`], [`anonymous`], [`lifecycle`], [`list`], [`copy`], [`remove`]: the commands; [`canned`]: the usual policies
+//!
+//! # Invariants
+//! - As with MinIO's client, every failure exits with 1, and a path that does not begin with an alias is local.
+//! - A command or flag that it lacks fails. Only flags about the look of the output are ignored.
+//!
+//! # What it does not guarantee
+//! - The wording of MinIO's client, or all fields of its JSON.
+
+mod alias;
+mod anonymous;
+mod args;
+mod bucket;
+mod canned;
+mod copy;
+mod health;
+mod lifecycle;
+mod list;
+mod place;
+mod remove;
+
+use std::ffi::OsString;
+use std::fmt::Display;
+use std::process::ExitCode;
+
+use clap::Parser;
+use serde_json::{Value, json};
+
+use self::args::{Admin, Arguments, Command, Config, Options};
+use crate::failure::{FAILED, Failure};
+use crate::{runtime, show};
+
+/// Runs `mc` with these arguments, which do not include the program's name.
+pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
+    let Arguments { options, command } =
+        match Arguments::try_parse_from(std::iter::once("mc".into()).chain(arguments)) {
+            Ok(arguments) => arguments,
+            Err(error) => {
+                let _ = error.print();
+                return ExitCode::from(u8::from(error.use_stderr()));
+            }
+        };
+    let ended =
+        runtime::run_brief(Box::pin(run(&options, command))).unwrap_or_else(|error| Err(failed(error)));
+    let code =
+        ended.inspect_err(|failure| options.complain(failure)).map_or_else(|failure| failure.code, |()| 0);
+    show::flush();
+    ExitCode::from(code)
+}
+
+async fn run(options: &Options, command: Command) -> Result<(), Failure> {
+    match command {
+        Command::Alias(action) | Command::Config(Config::Host(action)) => alias::run(options, action).await,
+        Command::Ready { alias } => health::ready(options, &alias).await,
+        Command::Ping(ping) => health::ping(options, &ping).await,
+        Command::Admin(Admin::Info { alias }) => health::info(options, &alias).await,
+        Command::Mb(mb) => {
+            each(options, &mb.paths, async |path| bucket::make(options, &mb, path).await).await
+        }
+        Command::Rb(rb) => {
+            each(options, &rb.paths, async |path| remove::bucket(options, &rb, path).await).await
+        }
+        Command::Rm(rm) => {
+            each(options, &rm.paths, async |path| remove::objects(options, &rm, path).await).await
+        }
+        Command::Version(action) => bucket::versioning(options, action).await,
+        Command::Cors(action) => bucket::cors(options, action).await,
+        Command::Anonymous(action) => anonymous::run(options, action).await,
+        Command::Ilm(action) => lifecycle::run(options, action).await,
+        Command::Ls(ls) => each(options, &ls.paths, async |path| list::ls(options, &ls, path).await).await,
+        Command::Find { path } => list::find(options, &path).await,
+        Command::Stat { paths } => each(options, &paths, async |path| list::stat(options, path).await).await,
+        Command::Cp(cp) => {
+            each(options, &cp.sources, async |source| copy::cp(options, &cp, source).await).await
+        }
+        Command::Mirror(mirror) => copy::mirror(options, &mirror).await,
+        Command::Cat { paths } => each(options, &paths, async |path| copy::cat(options, path).await).await,
+        Command::Pipe { path } => copy::pipe(options, &path).await,
+        Command::Admin(Admin::Other(words)) => Err(missing(&format!("admin {}", words[0]))),
+        Command::Other(words) => Err(missing(&words[0])),
+    }
+}
+
+/// Runs a command for each path, also after it has failed for one.
+async fn each(
+    options: &Options,
+    paths: &[String],
+    run: impl AsyncFn(&str) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let mut outcome = Ok(());
+    for path in paths {
+        // The code is 0 if the output was closed.
+        if let Err(failure) = Box::pin(run(path)).await
+            && failure.code != 0
+        {
+            options.complain(&failed(format!("`{path}`: {}", failure.message)));
+            outcome = Err(failed(""));
+        }
+    }
+    outcome
+}
+
+fn missing(command: &str) -> Failure {
+    let instead = match command {
+        "admin user" | "admin accesskey" | "admin group" | "admin policy" => {
+            "`gossamer key` makes keys and gives them rights"
+        }
+        "admin config" => "`gossamer config` changes settings",
+        "admin heal" => "`gossamer verify` checks all data",
+        "admin trace" | "admin logs" => "`gossamer audit` shows who changed what",
+        "event" => "`gossamer hook` reports changes",
+        "replicate" | "admin replicate" => "`gossamer mirror` copies to another cluster",
+        "share" => "`gossamer link` shares a file",
+        "encrypt" | "admin kms" => "Gossamer has no server-side encryption",
+        "du" | "get" | "mv" | "put" | "undo" | "watch" => &format!("use `gossamer {command}`"),
+        _ => "see `mc --help` and `gossamer --help`",
+    };
+    failed(format!("Gossamer's small mc has no command `{command}`; {instead}"))
+}
+
+fn failed(why: impl Display) -> Failure {
+    Failure::new(FAILED, why)
+}
+
+impl From<gossamer_s3_client::Error> for Failure {
+    fn from(error: gossamer_s3_client::Error) -> Self {
+        failed(error)
+    }
+}
+
+impl Options {
+    /// Prints a line of a listing. With `--json`, prints the object `fields`.
+    fn print(&self, line: &str, mut fields: Value) -> Result<(), Failure> {
+        fields["status"] = "success".into();
+        if self.json { show::json(&fields) } else { show::line(line) }
+    }
+
+    /// Like [`Options::print`], for a change. The command goes on if nobody reads its output.
+    fn confirm(&self, line: &str, fields: Value) -> Result<(), Failure> {
+        show::unless_closed(self.print(line, fields))
+    }
+
+    fn complain(&self, Failure { message, .. }: &Failure) {
+        if message.is_empty() {
+            return;
+        }
+        if !self.json || show::json(&json!({"status": "error", "error": {"message": message}})).is_err() {
+            show::tell_safe(&format!("mc: <ERROR> {message}"));
+        }
+    }
+}

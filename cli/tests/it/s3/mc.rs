@@ -1,0 +1,70 @@
+//! The small `mc`, as init jobs use it.
+
+use std::process::Command;
+
+use super::Dev;
+use crate::program::PROGRAM;
+
+/// Lines of a shell, with the exit codes that scripts expect of them.
+const SCRIPT: &[(i32, &str)] = &[
+    (1, "mc ready m"),
+    (1, "mc alias set m $URL $ID wrong-secret"),
+    (1, "mc alias list m"),
+    (0, "mc alias set --api S3v4 unchecked $URL $ID -wrong-secret && mc alias rm unchecked"),
+    (
+        0,
+        "mc config host add --quiet --no-color m $URL/ $ID $SECRET && test $(stat -c %a .mc/config.json) = 600",
+    ),
+    (0, "timeout 60 mc ready m && mc ping -c 1 m && mc admin info m"),
+    (1, "mc rm -r --force m/one"),
+    (0, "mc mb m/one m/two/folder && mc mb -p m/one && mc mb m/one --ignore-existing"),
+    (1, "mc mb m/one m/three"),
+    (0, "test \"$(mc ls m | awk '{printf $5}')\" = one/three/two/"),
+    (0, "MC_HOST_e=http://$ID:$SECRET@${URL#http://} mc stat e/two/folder"),
+    (1, "mc ls m/none"),
+    (1, "mc stat m/one/none"),
+    (0, "mc mb -p seed/pub && echo text >'seed/pub/a +%é?' && head -c 17M /dev/urandom >seed/large"),
+    (0, "mc cp -r seed/ m/one && mc mirror m/one back && diff -r seed back"),
+    (1, "mc rm -r --force seed"),
+    (0, "echo secret | mc pipe m/one/public && mc anonymous set download m/one/pub/"),
+    (0, "mc cat 'stranger/one/pub/a +%é?' | grep -x text"),
+    (1, "mc cat stranger/one/public"),
+    (1, "echo new | mc pipe stranger/one/pub/new"),
+    (0, "mc policy public m/one/pub/ && echo new | mc pipe stranger/one/pub/new"),
+    (0, "mc anonymous set none m/one/pub/ && mc anonymous get m/one | grep private"),
+    (1, "mc cat stranger/one/pub/new"),
+    (0, "mc version enable m/one && mc version info m/one | grep enabled"),
+    (
+        0,
+        r#"echo '{"Rules": [{"ID": "a", "Status": "Enabled", "Expiration": {"Days": 9}}]}' | mc ilm import m/one"#,
+    ),
+    (
+        0,
+        "for _ in 1 2; do mc ilm rule add --expire-days 3 m/one/tmp/; done; test $(mc ilm ls m/one | wc -l) = 2",
+    ),
+    (1, "mc rm -r m/one"),
+    (0, "mc rm -r --force m/one/pub && test \"$(mc find m/one | xargs)\" = 'm/one/large m/one/public'"),
+    (1, "mc rb m/one"),
+    (0, "mc rb --force m/one m/none && ! mc stat m/one"),
+    (0, "! mc admin user add m app secret 2>said && grep 'gossamer key' said"),
+];
+
+#[test]
+fn init_job() {
+    let (dev, home) = (Dev::start(), tempfile::tempdir().unwrap());
+    std::os::unix::fs::symlink(PROGRAM, home.path().join("mc")).unwrap();
+    let url = dev.word("AWS_ENDPOINT_URL=", ' ');
+    for (code, line) in SCRIPT {
+        let mut shell = Command::new("/bin/sh");
+        shell.args(["-c", line]).current_dir(&home).env_clear().env("HOME", home.path());
+        shell
+            .env("PATH", format!("{}:/usr/bin:/bin", home.path().display()))
+            .env("URL", url)
+            .env("MC_HOST_stranger", url);
+        shell
+            .env("ID", dev.word("AWS_ACCESS_KEY_ID=", ' '))
+            .env("SECRET", dev.word("AWS_SECRET_ACCESS_KEY=", '\n'));
+        let output = shell.output().unwrap();
+        assert_eq!(output.status.code(), Some(*code), "{line}\n{output:?}");
+    }
+}
