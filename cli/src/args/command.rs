@@ -166,6 +166,12 @@ pub(crate) enum Command {
         What is written, moved and deleted in SOURCE/ soon is in TARGET/. Files that only TARGET/ has are deleted."
     )]
     Mirror(Mirror),
+    /// Copy buckets from MinIO or another running S3 store
+    #[command(after_help = "Examples:\n  export AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=…\n  \
+        gossamer import http://minio:9000\n  gossamer import http://minio:9000 photos --check\n\n\
+        The store is only read. Objects keep their headers, tags, ETags and times, and buckets their policies and \
+        lifecycle rules. A second run copies only the differences. Exits with 1 if anything is missing.")]
+    Import(super::Import),
     /// Print the messages of topics
     #[command(
         after_help = "Examples:\n  gossamer sub home/1/temperature\n  gossamer sub 'home/+/temperature' 'alarms/#'\n  \

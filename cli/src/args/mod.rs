@@ -8,6 +8,7 @@ mod drip;
 mod files;
 mod given;
 mod history;
+mod import;
 pub(crate) mod number;
 mod people;
 pub(crate) mod secret;
@@ -38,6 +39,7 @@ pub(crate) use files::{Choice, Cp, Du, Find, Get, Link, Ls, Put, Rescue, Rm, Sta
 pub(crate) use history::{
     At, Bucket, History, Keep, Lock, Past, Purge, Since, SnapshotAction, Undo, Versioning, When,
 };
+pub(crate) use import::Import;
 pub(crate) use people::{Connect, Invite, SessionAction};
 pub(crate) use servers::{
     Certified, Dev, Node, NodeAction, Queue, QueueAction, RegistryArgs, RemoveNode, Tuning, Up,

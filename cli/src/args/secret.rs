@@ -15,6 +15,7 @@ use std::process::Command;
 use gossamer_client::Token;
 use gossamer_client::logins::INVITATION_FRAGMENT;
 use gossamer_registry::without_password;
+use gossamer_s3_client::Endpoint;
 
 use crate::show::tell;
 
@@ -63,13 +64,14 @@ fn before(arguments: &[OsString], at: usize) -> &OsStr {
 fn hide(before: &OsStr, argument: &OsStr) -> OsString {
     let Some(text) = argument.to_str().filter(|text| !text.is_empty()) else { return argument.to_owned() };
     match (before.to_str(), text.split_once('=')) {
-        (Some("--token"), _) => TOKEN_PLACEHOLDER.into(),
+        (Some("--token" | "--secret-key"), _) => TOKEN_PLACEHOLDER.into(),
         (Some("login"), _) if text.contains(INVITATION_FRAGMENT) || Token::find(text).is_ok() => {
             TOKEN_PLACEHOLDER.into()
         }
         (Some("--registry" | "registry"), _) => without_password(text).into(),
-        (_, Some(("--token", _))) => format!("--token={TOKEN_PLACEHOLDER}").into(),
+        (_, Some((flag @ ("--token" | "--secret-key"), _))) => format!("{flag}={TOKEN_PLACEHOLDER}").into(),
         (_, Some(("--registry", url))) => format!("--registry={}", without_password(url)).into(),
+        _ if Endpoint::parse(text).is_ok_and(|(_, key)| key.is_some()) => without_password(text).into(),
         _ => text.into(),
     }
 }
@@ -102,6 +104,8 @@ mod tests {
             ("up", "--registry=redis://me:a/secret@h", "--registry=redis://me:***@h"),
             ("--registry", "redis://h", "redis://h"),
             ("login", "https://lab.local/#/invitation/secret", "***"),
+            ("import", "http://me:secret@h:9000", "http://me:***@h:9000"),
+            ("--secret-key", "secret", "***"),
             ("put", "a=b", "a=b"),
             ("--token", "", ""),
         ] {

@@ -22,6 +22,7 @@ mod find;
 mod get;
 mod history;
 mod hook;
+mod import;
 mod invite;
 mod key;
 mod left_behind;
@@ -205,7 +206,7 @@ fn interrupted(command: &Command) -> &'static str {
         Command::Put(put) if !put.tree.recursive && put.paths.len() + usize::from(put.to.is_some()) < 3 => {
             "interrupted; probably nothing was stored; run the same command again to resume"
         }
-        Command::Put(_) | Command::Sync(_) | Command::Rescue(_) => {
+        Command::Put(_) | Command::Sync(_) | Command::Import(_) | Command::Rescue(_) => {
             "interrupted; run the same command again to resume"
         }
         Command::Get(_) => {
@@ -259,6 +260,7 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Watch(watch) => watch::run(common, watch).await,
         Command::Hook(hook) => hook::run(common, hook.action).await,
         Command::Mirror(mirror) => mirror::run(common, mirror).await,
+        Command::Import(args) => Box::pin(import::run(common, args)).await,
         Command::Sub(sub) => subscribe::run(common, sub).await,
         Command::Pub(publish) => publish::run(common, publish).await,
         Command::Chat(chat) => Box::pin(chat::run(common, chat)).await,

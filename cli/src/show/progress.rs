@@ -55,6 +55,14 @@ impl Bar {
         bar
     }
 
+    /// A bar for a comparison of this many files, see [`Bar::file_done`].
+    pub(crate) fn comparing(files: u64, quiet: bool) -> Self {
+        let bar = Bar::drawn(String::new(), "comparing, {msg}", quiet);
+        bar.files_left.store(files, Ordering::Relaxed);
+        bar.say_files();
+        bar
+    }
+
     fn drawn(message: String, template: &str, quiet: bool) -> Self {
         let bar = ProgressBar::hidden();
         bar.set_message(message);
@@ -75,7 +83,7 @@ impl Bar {
 
     /// A bar for the time until it is known what there is to do.
     pub(crate) fn looking(quiet: bool) -> Self {
-        Bar::drawn("looking at what there is".to_owned(), "{msg}, {elapsed}", quiet)
+        Bar::drawn(String::new(), "looking at what there is, {elapsed}", quiet)
     }
 
     /// Counts a file as done, in a bar from [`Bar::of_many`]. More files may be done than were counted, if some were written later.

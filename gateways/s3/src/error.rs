@@ -21,7 +21,7 @@ use crate::xml::Xml;
 pub(crate) struct S3Error {
     pub(crate) status: StatusCode,
     pub(crate) code: &'static str,
-    message: String,
+    pub(crate) message: String,
     headers: Vec<(&'static str, String)>,
 }
 

@@ -8,7 +8,7 @@
 //! - `skew`: warns of wrong clocks; `metrics`: counts and times requests
 //! - `body`: the content of a request, and the checks of its length, signatures and checksums
 //! - `object`, `form`, `upload`, `bucket`, `version`, `lock`: carry out requests; `lifecycle`: removes expired objects
-//! - `answer`, `error`, `xml`, `text`: the formats of S3
+//! - `answer`, `error`, `xml`, `text`: the formats of S3; [`import`]: reads them for `gossamer import`
 //!
 //! # Invariants
 //! - The gateway is a client of the cluster, as the command line is. It keeps no state, so any machine can answer any request.
@@ -31,6 +31,7 @@ mod form;
 #[doc(hidden)]
 pub mod fuzz;
 mod gateway;
+pub mod import;
 mod late;
 mod lifecycle;
 mod lock;

@@ -1,5 +1,6 @@
 //! The S3 gateway, used by the programs that people use.
 
+mod import;
 mod mc;
 
 use std::fs::{self, File, Permissions};

@@ -123,7 +123,7 @@ impl Buckets {
     }
 
     /// The settings of a bucket if it exists now, and their version if any are stored.
-    async fn find(&self, bucket: &str) -> Result<Option<(Option<u64>, Settings)>, S3Error> {
+    pub(crate) async fn find(&self, bucket: &str) -> Result<Option<(Option<u64>, Settings)>, S3Error> {
         if name::check_record(&internal::settings(bucket)).is_err() {
             return Ok(None);
         }

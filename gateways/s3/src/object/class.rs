@@ -7,7 +7,7 @@ use crate::error::S3Error;
 use crate::text::header;
 
 /// The header with the class. Its value is stored under the same name.
-pub(super) const HEADER: &str = "x-amz-storage-class";
+pub(crate) const HEADER: &str = "x-amz-storage-class";
 const STANDARD: &str = "STANDARD";
 /// Other classes whose objects can be read at any time.
 const READABLE_CLASSES: [&str; 5] =
@@ -16,7 +16,7 @@ const READABLE_CLASSES: [&str; 5] =
 const ARCHIVE_CLASSES: [&str; 2] = ["DEEP_ARCHIVE", "GLACIER"];
 
 /// The class that a request gives an object. None if it is the standard one.
-pub(super) fn given(headers: &HeaderMap) -> Result<Option<Property>, S3Error> {
+pub(crate) fn given(headers: &HeaderMap) -> Result<Option<Property>, S3Error> {
     let class = header(headers, HEADER).unwrap_or_default();
     if class.is_empty() || class == STANDARD || ARCHIVE_CLASSES.contains(&class) {
         return Ok(None);

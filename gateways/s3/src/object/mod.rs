@@ -1,7 +1,7 @@
 //! What requests do with a single object.
 
 pub(crate) mod amend;
-mod class;
+pub(crate) mod class;
 pub(crate) mod conditions;
 pub(crate) mod copy;
 pub(crate) mod delete;

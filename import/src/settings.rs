@@ -1,0 +1,160 @@
+//! Reads the settings of a bucket from the source, and stores them here. A setting is taken over whole, or reported.
+
+use gossamer_s3::import::{BucketSettings, Setting};
+use gossamer_s3_client::{StatusCode, xml};
+
+use crate::{BucketImport, Error, Import, Observer, Plan};
+
+#[derive(Default)]
+pub(crate) struct SourceSettings {
+    wanted: BucketSettings,
+    /// What the source has and the cluster would not obey, with the reason.
+    refused: Vec<(Setting, String)>,
+    /// What the source does not show to this key.
+    hidden: Vec<Setting>,
+}
+
+impl SourceSettings {
+    pub(crate) async fn read(import: &Import, bucket: &str) -> Result<Self, Error> {
+        let mut all = SourceSettings::default();
+        for setting in Setting::ALL {
+            match import.source.setting(bucket, setting.parameter()).await {
+                // A store that does not know a parameter may answer with a listing.
+                Ok(Some(document)) if xml::read(&document, "ListBucketResult", |_| Ok(())).is_err() => {
+                    if let Err(why) = all.take(import, bucket, setting, &document) {
+                        all.refused.push((setting, why));
+                    }
+                }
+                Err(error) if error.code() == "AccessDenied" => all.hidden.push(setting),
+                Err(error) if !is_unsupported(&error) => return Err(error.into()),
+                _ => {}
+            }
+        }
+        Ok(all)
+    }
+
+    fn take(
+        &mut self,
+        import: &Import,
+        bucket: &str,
+        setting: Setting,
+        document: &[u8],
+    ) -> Result<(), String> {
+        let mut wanted = self.wanted.clone();
+        wanted.read(bucket, setting, document).map_err(|error| error.to_string())?;
+        if wanted.has(setting) && setting.needs_level_3() && !import.client.has_history() {
+            return Err("not all machines of the cluster are upgraded".to_owned());
+        }
+        if setting == Setting::Policy && !self.is_known(Setting::PublicAccessBlock) {
+            return Err("the public access block, which may restrict it, cannot be read".to_owned());
+        }
+        self.wanted = wanted;
+        Ok(())
+    }
+
+    pub(crate) fn may_have(&self, setting: Setting) -> bool {
+        self.wanted.has(setting) || !self.is_known(setting)
+    }
+
+    fn is_known(&self, setting: Setting) -> bool {
+        !self.hidden.contains(&setting) && self.refused.iter().all(|(refused, _)| *refused != setting)
+    }
+}
+
+/// Whether a store says that it has no such feature.
+pub(crate) fn is_unsupported(error: &gossamer_s3_client::Error) -> bool {
+    matches!(error.status(), Some(StatusCode::NOT_IMPLEMENTED | StatusCode::METHOD_NOT_ALLOWED))
+        || ["InvalidArgument", "InvalidRequest", "NotImplemented"].contains(&error.code())
+}
+
+impl BucketImport<'_> {
+    pub(crate) async fn plan_settings(&self, plan: &mut Plan, observer: &dyn Observer) -> Result<(), Error> {
+        let SourceSettings { wanted, refused, hidden } = &self.settings;
+        for (setting, why) in refused {
+            observer.problem(&self.name, &format!("its {setting} cannot be imported: {why}"));
+        }
+        if !hidden.is_empty() {
+            let hidden: Vec<String> = hidden.iter().map(Setting::to_string).collect();
+            plan.warnings.push(format!(
+                "not imported, because the source does not show them to this key: {}",
+                hidden.join(", ")
+            ));
+        }
+        let here = self.target.settings().await?.unwrap_or_default();
+        for setting in Setting::ALL {
+            match (wanted.has(setting), here.has(setting)) {
+                (true, _) => plan.settings.push(setting.to_string()),
+                (false, true) if self.is_due(setting, &here) => {
+                    plan.warnings.push(format!("it will lose its {setting}"))
+                }
+                (false, true) => plan.warnings.push(format!("it keeps the {setting} that it has only here")),
+                (false, false) => {}
+            }
+        }
+        if here.is_public() && !wanted.is_public() && !self.is_due(Setting::Policy, &here) {
+            plan.warnings.push("it is public here, and so will the imported objects be".to_owned());
+        }
+        Ok(())
+    }
+
+    /// Creates the bucket, with the settings that have to be there before its objects.
+    pub(crate) async fn prepare(&self, observer: &dyn Observer) -> Result<(), Error> {
+        self.target.create(self.made_ms).await?;
+        let here = self.target.settings().await?.unwrap_or_default();
+        for setting in Setting::ALL.into_iter().filter(|setting| self.is_due(*setting, &here)) {
+            match setting {
+                Setting::ObjectLock if !here.has(setting) => self.target.enable_locks().await?,
+                Setting::ObjectLock | Setting::Lifecycle => {}
+                _ => self.set(setting, observer).await?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Stores the settings that come last. A default retention would lock objects that are free in the source. Lifecycle rules count the
+    /// age only of objects that were stored before them, so they are stored again in each run.
+    pub async fn finish(&self, observer: &dyn Observer) -> Result<(), Error> {
+        let here = self.target.settings().await?.unwrap_or_default();
+        if self.is_due(Setting::ObjectLock, &here) {
+            self.set(Setting::ObjectLock, observer).await?;
+        }
+        if self.is_due(Setting::Lifecycle, &here) || self.settings.wanted.has(Setting::Lifecycle) {
+            self.set(Setting::Lifecycle, observer).await?;
+        }
+        Ok(())
+    }
+
+    /// Reports the settings that are not as in the source.
+    pub async fn compare_settings(&self, observer: &dyn Observer) -> Result<(), Error> {
+        let Some(here) = self.target.settings().await? else {
+            observer.problem(&self.name, &Error::Missing.to_string());
+            return Ok(());
+        };
+        for setting in Setting::ALL.into_iter().filter(|setting| self.is_due(*setting, &here)) {
+            observer.problem(&self.name, &format!("it differs in its {setting}"));
+        }
+        Ok(())
+    }
+
+    /// Whether a setting has to be changed here.
+    fn is_due(&self, setting: Setting, here: &BucketSettings) -> bool {
+        let wanted = &self.settings.wanted;
+        // A block that is only here protects, and most stores cannot have one.
+        let may_remove =
+            self.options.delete && setting.is_removable() && setting != Setting::PublicAccessBlock;
+        self.settings.is_known(setting)
+            && !wanted.is_same(here, setting)
+            && (wanted.has(setting) || may_remove)
+    }
+
+    async fn set(&self, setting: Setting, observer: &dyn Observer) -> Result<(), Error> {
+        match self.target.set(setting, &self.settings.wanted).await.map_err(Error::from) {
+            // Without its block, the policy that comes next could publish too much.
+            Err(error) if !error.ends_import() && setting != Setting::PublicAccessBlock => {
+                observer.problem(&self.name, &format!("its {setting} cannot be imported: {error}"));
+                Ok(())
+            }
+            stored => stored,
+        }
+    }
+}
