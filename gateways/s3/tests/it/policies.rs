@@ -128,7 +128,7 @@ async fn writing() {
     main.ask("PUT /photos/in/d").gets(200).await;
     for (key, author) in [("b", "@anonymous"), ("c", "@anonymous"), ("d", "main")] {
         let object = cluster.client.object(&format!("photos/in/{key}"), false).await.unwrap();
-        assert_eq!(object.info.by.as_deref(), Some(author));
+        assert_eq!(object.by(), Some(author));
     }
 }
 

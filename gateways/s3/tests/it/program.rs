@@ -24,7 +24,7 @@ pub(crate) struct Program {
 }
 
 /// A request that was not sent yet.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Request {
     by: Program,
     method: String,
