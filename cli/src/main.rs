@@ -66,8 +66,8 @@ pub static ALLOCATOR_OPTIONS: &[u8] =
 
 fn main() -> ExitCode {
     lookup::without_modules();
-    if std::env::args_os().next().is_some_and(|program| std::path::Path::new(&program).ends_with("mc")) {
-        return mc::main(std::env::args_os().skip(1).collect());
+    if let Some(arguments) = args::minio::for_mc() {
+        return mc::main(arguments);
     }
     let mut arguments = match Arguments::typed() {
         Ok(arguments) => arguments,

@@ -44,7 +44,7 @@ pub(crate) async fn cluster(common: &Common) -> Result<ClusterAccess, Failure> {
 pub(crate) async fn cluster_of_folder(common: &Common, dir: Option<&Path>) -> Result<ClusterAccess, Failure> {
     let given = common.given_token()?;
     // A user who can read the folder of this machine's `gossamer up` belongs to its cluster.
-    let kept = || dir.and_then(kept_in).or_else(|| kept_in(&place::base().ok()?));
+    let kept = || dir.and_then(kept_in).or_else(|| kept_in(&place::local().ok()?));
     match (common.queue.is_empty(), given) {
         (false, Some(token)) => {
             let trust = Trust::Cluster(key::of_client(token, common.token_file.as_deref()));

@@ -8,8 +8,8 @@ use gossamer_proto::v1::{
     change_key::Change, outcome, task,
 };
 
-use crate::Client;
 use crate::retry::AskError;
+use crate::{Client, Login};
 
 /// The key of a person or program. [`GUESTS_NAME`](gossamer_proto::rights::GUESTS_NAME) stands for guests, once their rights have been set.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,6 +46,18 @@ impl Client {
         grants: &[(String, Rights)],
         until_ms: Option<u64>,
     ) -> Result<(), AskError> {
+        let login = Login::unsalted(key.client().unwrap_or_default(), secret);
+        self.add_key_of(key, (id, &login), grants, until_ms).await
+    }
+
+    /// As [`Client::add_login`], for a key that [`Login::key`] has derived.
+    pub async fn add_key_of(
+        &self,
+        key: &Token,
+        (id, login): (&str, &Login),
+        grants: &[(String, Rights)],
+        until_ms: Option<u64>,
+    ) -> Result<(), AskError> {
         let Some((name, pair)) = key.client().zip(key.client_key()) else {
             let failure = Failure::new(Code::Invalid, "this is no key of a person or program");
             return Err(AskError::Failure { doing: "add a key".to_owned(), failure });
@@ -57,19 +69,25 @@ impl Client {
             grants: to_wire(grants),
             until_ms: until_ms.unwrap_or_default(),
             id: id.to_owned(),
-            secret: secret.to_owned(),
+            secret: login.secret.clone(),
+            salt: login.salt.clone(),
         };
         self.change_key(format!("add the key {name}"), Change::Add(add)).await
     }
 
     /// Name and secret of the key with this id. Only members of the cluster may ask.
     pub async fn login(&self, id: &str) -> Result<Option<(String, String)>, AskError> {
+        Ok(self.look_up_login(id).await?.map(|login| (login.name, login.secret)))
+    }
+
+    /// The login with this id. Only members of the cluster may ask.
+    pub async fn look_up_login(&self, id: &str) -> Result<Option<Login>, AskError> {
         let mut budget = self.budget(&*self.0.progress, "look up a key".to_owned());
         let read = ReadKeys { id: id.to_owned(), ..ReadKeys::default() };
         match self.ask(Queue::ReadQueue, task::Kind::ReadKeys(read), &mut budget).await?.kind {
             outcome::Kind::Keys(found) => {
                 let mut keys = found.keys.into_iter().filter(|key| key.id == id && !key.secret.is_empty());
-                Ok(keys.next().map(|key| (key.name, key.secret)))
+                Ok(keys.next().map(|key| Login { name: key.name, secret: key.secret, salt: key.salt }))
             }
             _ => Err(budget.nonsense("no keys in the answer")),
         }

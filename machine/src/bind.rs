@@ -9,22 +9,28 @@ use gossamer_world::World;
 
 use crate::config::Role;
 use crate::credentials::{self, key};
+use crate::minio::Setup;
 use crate::servers::client_config;
 use crate::servers::node::{self, Node};
 use crate::servers::queue::QueueServer;
 use crate::servers::s3::Gateway;
-use crate::{Config, Error, Machine, folders, join, owner_only, place, wrong_cluster};
+use crate::{Config, Error, Machine, container, folders, join, owner_only, place, wrong_cluster};
 
 impl Machine {
     /// Checks the data folder, settles the token and binds all ports. Nothing is served yet.
     pub async fn bind(config: Config) -> Result<Machine, Error> {
         let world = &World::real();
-        match config.role {
+        if let Some(mode) = &config.minio {
+            mode.check(&config)?;
+        }
+        container::leave_root(&config);
+        let bound = match config.role {
             Role::Up => up(world, config).await,
             Role::Node => only_node(world, config).await,
             Role::Queue => only_queue_server(world, config).await,
             Role::Dev { nodes } => dev(world, config, nodes).await,
-        }
+        };
+        bound.inspect(container::note)
     }
 }
 
@@ -53,7 +59,7 @@ async fn up(world: &World, config: Config) -> Result<Machine, Error> {
 
     let mut queue = QueueServer::bind(world, &config, &trust).await?;
     let node = Node::bind(world, &config, folder, &trust).await?;
-    let s3 = Some(Gateway::bind(world, &config, &trust).await?);
+    let s3 = Some(Gateway::bind(world, &config, &trust, Setup::of(&config, kept.founder)).await?);
     queues.insert(0, queue.local_address());
 
     if kept.is_new {

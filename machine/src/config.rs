@@ -49,6 +49,8 @@ pub struct Config {
     pub registry: Option<RegistrySettings>,
     /// How the page describes the cluster and parses input. Without it there is no page.
     pub words: Option<Arc<dyn Words>>,
+    /// Makes [`Role::Up`] stand in for a MinIO server.
+    pub minio: Option<crate::minio::Mode>,
     /// Receives what the user should know.
     pub events: Events,
 }

@@ -45,6 +45,18 @@ pub enum Error {
     StillAnswers { name: String, at: String },
     #[error(transparent)]
     Backup(#[from] gossamer_backup::Error),
+    #[error(
+        "{0} has MinIO's data (.minio.sys), which gossamer cannot read; nothing was changed. Give gossamer a \
+         folder of its own, and copy the objects with `gossamer import`: see docs/from-minio.md"
+    )]
+    MinioData(PathBuf),
+    #[error(
+        "{0} has files, which would not be served: only an empty folder becomes a bucket. Move it away, and \
+         upload the files with an S3 client"
+    )]
+    FolderWithFiles(PathBuf),
+    #[error("set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD: there is no default password")]
+    NoRootUser,
     #[error("another process has started in {0} in the meantime")]
     Overtaken(PathBuf),
     #[error("{0}: {1}")]
@@ -94,6 +106,7 @@ impl Error {
             Error::Founding(error) => error.kind(),
             Error::InTheWay { .. }
             | Error::TokenFile(..)
+            | Error::NoRootUser
             | Error::GivenQueue { error: ConnectError::Address(_), .. } => Kind::Usage,
             Error::Bind(BindError::Io(..)) => Kind::Failed,
             Error::Folder(FolderError::Newer { .. })
@@ -101,6 +114,8 @@ impl Error {
             | Error::NotEmpty(_)
             | Error::HalfRestored(_)
             | Error::StillAnswers { .. }
+            | Error::MinioData(_)
+            | Error::FolderWithFiles(_)
             | Error::OtherCluster { .. }
             | Error::ClientKey(_)
             | Error::GivenQueue { .. }

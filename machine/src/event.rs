@@ -33,6 +33,10 @@ pub enum Event<'a> {
     MqttPortTaken(u16),
     /// The machine has caught up with its cluster, which other machines reach here.
     Reachable(&'a Endpoints),
+    /// A server in the container image goes on as root, for this reason.
+    StaysRoot(io::Error),
+    /// A machine that has joined in MinIO mode was given a root user that the cluster does not have.
+    RootUserIgnored,
     /// A cluster answered only after the machine had founded its own in this folder.
     LateCluster(Heard, &'a Path),
 }

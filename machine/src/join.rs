@@ -73,7 +73,9 @@ pub async fn token(config: &Config) -> Result<FolderToken, Error> {
 /// Checks that a node may start in the folder. To start over, moves a diverged one out of the way.
 pub(crate) fn prepare_node_folder(config: &Config) -> Result<FolderState, Error> {
     restore::check_finished(&config.dir)?;
-    let mut found = folders::look(&config.dir, config.role, config.token.get().is_some(), config.start_over)?;
+    // People empty the volume of a MinIO to begin anew.
+    let may_be_emptied = config.start_over || config.minio.is_some();
+    let mut found = folders::look(&config.dir, config.role, config.token.get().is_some(), may_be_emptied)?;
     folders::check_names(&config.dir)?;
     if config.start_over && folders::replace_diverged(&World::real(), &config.dir, &config.events)? {
         found.is_member = false;
@@ -97,6 +99,9 @@ async fn new_token(config: &Config, found: FolderState) -> Result<Token, Foundin
     }
     let name = config.cluster_name.as_deref();
     let token = Token::draw(name.unwrap_or(DEFAULT_CLUSTER_NAME), &Kernel)?;
-    wrong_cluster::may_found(&config.queues, name).await?;
+    // In MinIO mode, other clusters on the network belong to other applications.
+    if config.minio.is_none() || !config.queues.addresses.is_empty() {
+        wrong_cluster::may_found(&config.queues, name).await?;
+    }
     Ok(token)
 }

@@ -13,6 +13,7 @@
 //! - `exposure`: ports, certificates, name and floating address for browsers and clients of S3 and MQTT
 //! - [`backup`]: runs the backup jobs of this machine, and restores a cluster into its folder
 //! - [`notify`]: reports to systemd; [`hangup`]: reloads certificates
+//! - [`minio`]: stands in for a MinIO server; `container`: user and health check in the image
 //! - [`relay`]: forwards MQTT clients from a machine that stores no files
 //!
 //! # Invariants
@@ -25,6 +26,7 @@
 pub mod backup;
 mod bind;
 pub mod config;
+mod container;
 pub mod credentials;
 mod error;
 mod event;
@@ -33,6 +35,7 @@ pub mod folders;
 pub mod hangup;
 pub mod join;
 mod lan;
+pub mod minio;
 pub mod notify;
 pub mod owner_only;
 pub mod place;
@@ -107,7 +110,7 @@ impl Machine {
 
     /// Where S3 is served from the start.
     pub fn s3_url(&self) -> Option<String> {
-        self.s3.as_ref()?.0.addr().map(|addr| self.url(addr))
+        self.s3.as_ref()?.listener.addr().map(|addr| self.url(addr))
     }
 
     fn url(&self, addr: SocketAddr) -> String {

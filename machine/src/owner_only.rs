@@ -13,7 +13,7 @@ use crate::{Event, Events};
 /// The permissions of everybody but the owner.
 const NON_OWNER_BITS: u32 = 0o077;
 /// The sticky bit. A folder that has it, such as /tmp, is for all users.
-const STICKY_BIT: u32 = 0o1000;
+pub(crate) const STICKY_BIT: u32 = 0o1000;
 
 /// What `gossamer up`, `queue` and `node` create in their folders, and what a newly formatted disk contains.
 const OWN_NAMES: [&str; 35] = [

@@ -61,6 +61,11 @@ pub fn base() -> Result<PathBuf, Error> {
     }
 }
 
+/// The data folder in which commands look for the token: that of the server in this container, or else the default one.
+pub fn local() -> Result<PathBuf, Error> {
+    crate::container::data_folder().map_or_else(base, Ok)
+}
+
 /// The path of a new folder for a cluster that is removed at the end. The name is random, not the process id: a killed process leaves its
 /// folder behind, and in a container the next process often has the same id.
 pub fn temporary(command: &str) -> PathBuf {
@@ -95,10 +100,14 @@ pub async fn bind(world: &World, addr: SocketAddr, trust: &Trust) -> Result<Boun
 
 /// Binds this port on loopback or, if it is taken, any other.
 pub(crate) async fn bind_loopback(world: &World, port: u16) -> Result<Bound, Error> {
-    let at = |port| bind(world, SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port), &Trust::Loopback);
-    match at(port).await {
+    bind_or_any(world, SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port), &Trust::Loopback).await
+}
+
+/// Binds this address or, if its port is taken, any other port of the host.
+pub(crate) async fn bind_or_any(world: &World, addr: SocketAddr, trust: &Trust) -> Result<Bound, Error> {
+    match bind(world, addr, trust).await {
         Ok(bound) => Ok(bound),
-        Err(_) => at(0).await,
+        Err(_) => bind(world, SocketAddr::new(addr.ip(), 0), trust).await,
     }
 }
 

@@ -30,7 +30,9 @@ impl Machine {
             Role::Queue => self.follow_queue_server(&shutdown).await,
             Role::Dev { .. } => None,
         };
-        if let Some(handle) = discovery.clone().filter(|_| self.new_token.is_some()) {
+        if let Some(handle) =
+            discovery.clone().filter(|_| self.new_token.is_some() && self.config.minio.is_none())
+        {
             let (name, dir) = (self.config.cluster_name.clone(), self.config.dir.clone());
             tokio::spawn(wrong_cluster::warn_of_late_cluster(handle, name, dir, self.config.events.clone()));
         }
@@ -126,7 +128,7 @@ impl Machine {
                 let near = own_node.map_or_else(Arc::default, |node| s3::node_of(&node.config));
                 servers.spawn(gateway.serve(client(), near, context.clone(), shutdown.clone()));
             }
-            if let Some(node) = own_node {
+            if let Some(node) = own_node.filter(|_| config.minio.is_none()) {
                 let telling =
                     tell_endpoints(client(), node.config.standing.subscribe(), config.events.clone());
                 tokio::spawn(shutdown.clone().run_until_cancelled_owned(Box::pin(telling)));

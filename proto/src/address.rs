@@ -85,6 +85,12 @@ impl Listen {
         self.port
     }
 
+    /// The same host with another port, or with the default one.
+    #[must_use]
+    pub fn with_port(self, port: Option<u16>) -> Listen {
+        Listen { port, ..self }
+    }
+
     /// The address to listen on, with the parts of `usual` where nothing was typed.
     pub fn or(self, usual: SocketAddr) -> SocketAddr {
         let mut addr = self.host.unwrap_or(usual);

@@ -37,6 +37,10 @@ pub const GREETING_BYTES: usize = 16;
 pub const ID_BYTES: RangeInclusive<usize> = 3..=128;
 /// Shortest and longest secret that belongs to an id. With one recorded request, an attacker can test secrets against its signature.
 pub const LOGIN_SECRET_BYTES: RangeInclusive<usize> = 16..=128;
+/// Shortest and longest secret of a key with a salt, in bytes.
+const SALTED_SECRET_BYTES: RangeInclusive<usize> = 8..=1024;
+/// Length of that salt.
+pub const SALT_BYTES: usize = 16;
 /// Maximum number of keys in a cluster. All nodes keep them in memory, and queue servers get a list of them.
 pub const KEYS: usize = 4096;
 /// Maximum number of scopes in which keys have rights, counted for all keys together. With names of usual length, they take a few MiB of
@@ -113,11 +117,19 @@ pub fn to_write(name: &str) -> Rights {
 
 /// Whether programs may authenticate with this id and secret. Both are text that fits into headers and settings of other programs.
 pub fn is_login(id: &str, secret: &str) -> bool {
-    let is_plain = |text: &str| text.bytes().all(|byte| byte.is_ascii_graphic() && !b"/,=".contains(&byte));
-    ID_BYTES.contains(&id.len())
-        && is_plain(id)
+    is_id(id)
         && LOGIN_SECRET_BYTES.contains(&secret.len())
         && secret.bytes().all(|byte| byte.is_ascii_graphic())
+}
+
+/// Whether a key may have this id.
+pub fn is_id(id: &str) -> bool {
+    ID_BYTES.contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_graphic() && !b"/,=".contains(&byte))
+}
+
+/// Whether a key with a salt may have this secret. It may be short, because it does not yield the key.
+pub fn is_salted_secret(secret: &str) -> bool {
+    SALTED_SECRET_BYTES.contains(&secret.len()) && !secret.bytes().any(|byte| byte.is_ascii_control())
 }
 
 /// Returns the scopes that contain `name`, from the largest one to the name itself. `name` may be a scope. An

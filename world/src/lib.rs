@@ -6,6 +6,7 @@
 //! - [`files`]: positioned file I/O with explicit durability. [`disk`] is the real one, and [`memory`] forgets what was not
 //!   synced; [`overlay`] keeps what is written apart from the original files, which [`read_only`] reads
 //! - [`small_file`]: files that are read and replaced as a whole; [`text_file`]: text that people have saved, in any encoding
+//! - [`env_file`]: files that set variables
 //! - [`pending`]: file calls that have not returned
 //! - [`mounts`]: what is mounted where, according to the system
 //! - [`clock`]: the wall clock; monotonic time is `tokio::time`, which a simulation already controls
@@ -27,6 +28,7 @@ pub mod alerts;
 pub mod blocking;
 pub mod clock;
 pub mod disk;
+pub mod env_file;
 pub mod files;
 mod host_name;
 pub mod known_bug;

@@ -286,6 +286,9 @@ pub(crate) enum Command {
         Ports: TCP 4068 (queue server), 4069 (page, metrics), 4168 and 4169 (node); UDP 8888 (discovery)."
     )]
     Up(Box<Up>),
+    /// Stand in for `minio server`, with its options and variables
+    #[command(after_help = "Example:\n  MINIO_ROOT_USER=app MINIO_ROOT_PASSWORD=... gossamer server /data")]
+    Server(Box<super::minio::Server>),
     /// Print the token that machines and clients need; or replace it
     #[command(
         disable_help_subcommand = true,

@@ -29,7 +29,7 @@ struct Server<'a> {
 pub(super) async fn run(common: &Common, discover: Discover) -> Result<(), Failure> {
     let token = match common.given_token()? {
         Some(token) => Some(token),
-        None => match credentials::kept(&place::base()?)? {
+        None => match credentials::kept(&place::local()?)? {
             Some(kept) => Some(kept.token),
             None => SavedLogin::read()?.map(|saved| saved.credential),
         },

@@ -46,6 +46,7 @@ mod relay;
 mod remove_node;
 mod rescue;
 mod rm;
+mod server;
 mod servers;
 mod service;
 mod session;
@@ -109,6 +110,7 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
     }
     match command {
         Command::Up(up) => Box::pin(up::run(&common, *up)).await,
+        Command::Server(server) => server::run(&common, *server).await,
         Command::Queue(queue @ args::Queue { action: None, .. }) => {
             Box::pin(servers::queue(&common, queue)).await
         }
@@ -147,18 +149,19 @@ fn is_server(command: &Command) -> bool {
         Command::Node(node) => node.action.is_none(),
         Command::Drip(drip) => matches!(drip.action, DripAction::Serve(_)),
         Command::Queue(queue) => queue.action.is_none(),
-        other => matches!(other, Command::Dev(_) | Command::Relay(_)),
+        other => matches!(other, Command::Dev(_) | Command::Relay(_) | Command::Server(_)),
     }
 }
 
 /// Whether the command creates data folders, and no files that the user may want to share.
 fn creates_data_folders(command: &Command) -> bool {
-    use Command::{Demo, Dev, Node, Queue, Up};
+    use Command::{Demo, Dev, Node, Queue, Server, Up};
     let is_drip = matches!(command, Command::Drip(Drip { action: DripAction::Serve(_) }));
     is_drip
         || matches!(
             command,
             Up(_)
+                | Server(_)
                 | Queue(args::Queue { action: None, .. })
                 | Node(args::Node { action: None, .. })
                 | Dev(_)
@@ -298,6 +301,7 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Queue(args::Queue { action: Some(action), .. }) => standalone::run(common, action).await,
         Command::Discover(discover) => discover::run(common, discover).await,
         Command::Up(_)
+        | Command::Server(_)
         | Command::Queue(args::Queue { action: None, .. })
         | Command::Node(Node { action: None, .. })
         | Command::Dev(_)

@@ -136,7 +136,7 @@ async fn has_registry_key(client: &Client) -> bool {
 
 /// The token in the folder of this machine's `gossamer up`, if there is one.
 fn kept() -> Option<Token> {
-    let dir = place::base().ok()?;
+    let dir = place::local().ok()?;
     Some(credentials::kept(&dir).ok().flatten()?.token)
 }
 

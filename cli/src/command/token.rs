@@ -34,7 +34,7 @@ pub(super) async fn run(common: &Common, token: args::Token) -> Result<(), Failu
 
 fn kept(dir: Option<PathBuf>) -> Result<Token, Failure> {
     let is_usual = dir.is_none();
-    let dir = here::data_folder(dir)?;
+    let dir = dir.map_or_else(|| Ok(place::local()?), here::absolute)?;
     if let Some(kept) = credentials::kept(&dir)? {
         return Ok(kept.token);
     }
@@ -52,7 +52,7 @@ fn kept(dir: Option<PathBuf>) -> Result<Token, Failure> {
 
 /// The command that prints the token in this folder.
 pub(super) fn command(dir: &Path) -> String {
-    match place::base() {
+    match place::local() {
         Ok(usual) if usual == dir => "gossamer token".to_owned(),
         _ => format!("gossamer token --dir {}", dir.display()),
     }

@@ -60,7 +60,7 @@ pub(super) fn config(common: &Common, up: &Up, dir: PathBuf) -> Result<Config, F
 }
 
 /// The certificate for third-party clients, which cannot use gossamer's keys, if the user gave one.
-fn certificate(given: &Certified) -> Result<Option<Arc<Certificate>>, Failure> {
+pub(super) fn certificate(given: &Certified) -> Result<Option<Arc<Certificate>>, Failure> {
     let Some((chain, key)) = given.cert.as_ref().zip(given.key.as_ref()) else { return Ok(None) };
     // The two files may be in the middle of being replaced, so the exit code lets a service retry.
     let opened =
@@ -68,7 +68,7 @@ fn certificate(given: &Certified) -> Result<Option<Arc<Certificate>>, Failure> {
     Ok(Some(Arc::new(opened)))
 }
 
-fn tell_token(token: &Token, dir: &Path) -> Result<(), Failure> {
+pub(super) fn tell_token(token: &Token, dir: &Path) -> Result<(), Failure> {
     // The output of a container is a log, which is kept and passed on.
     if std::env::var_os("GOSSAMER_HIDE_TOKEN").is_some_and(|value| !value.is_empty()) {
         tell!(

@@ -34,6 +34,10 @@ pub(crate) fn event(event: Event<'_>) {
         Event::MqttPortTaken(port) => {
             tell!("MQTT is not served on port {port}, which another program has: `ss -lntp` shows which")
         }
+        Event::StaysRoot(why) => tell!("warning: the server runs as root: {why}"),
+        Event::RootUserIgnored => {
+            tell!("warning: this root user and password do not work: only the first machine sets them")
+        }
         Event::Reachable(endpoints) => first_steps(endpoints),
         Event::LateCluster(late, dir) => tell!(
             "On this network there is also {late}, which answered late. If this machine was to join it, and \

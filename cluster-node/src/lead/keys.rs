@@ -77,6 +77,11 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         return answer;
     }
     if let Kind::AddKey(add) = &mut kind {
+        if !add.salt.is_empty()
+            && let Some(answer) = lacks(lead, level::SALTED_LOGINS, "a key with a salt").await
+        {
+            return answer;
+        }
         let Some(access) = lead.catalogue.access() else { return unavailable("no catalogue here yet") };
         let inherited = access.clients.keys.get(&operation.by).map_or(0, |maker| maker.record.until_ms);
         add.until_ms = [add.until_ms, inherited].into_iter().filter(|ms| *ms > 0).min().unwrap_or(0);

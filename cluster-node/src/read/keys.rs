@@ -25,11 +25,12 @@ pub(super) fn keys(catalogue: &Catalogue, by: u64, from: &v1::ReadKeys) -> Answe
 
 /// The key with this id. Only members get its secret, with which they check signatures.
 fn login(clients: &ClientKeys, by: u64, id: &str) -> v1::Keys {
-    let own = clients.with_id(id).map(|key| (&key.record, &key.record.secret));
-    let found = own.or_else(|| clients.s3_child(id).map(|(key, child)| (&key.record, &child.secret)));
-    let keys = found.filter(|_| by == MEMBER).map(|(record, secret)| {
+    let own = clients.with_id(id).map(|key| (&key.record, &key.record.secret, key.record.salt.clone()));
+    let found =
+        own.or_else(|| clients.s3_child(id).map(|(key, child)| (&key.record, &child.secret, Bytes::new())));
+    let keys = found.filter(|_| by == MEMBER).map(|(record, secret, salt)| {
         let (id, secret) = (id.to_owned(), secret.clone());
-        v1::AddKey { public_key: Bytes::new(), greeting: Bytes::new(), id, secret, ..record.clone() }
+        v1::AddKey { public_key: Bytes::new(), greeting: Bytes::new(), id, secret, salt, ..record.clone() }
     });
     v1::Keys { keys: keys.into_iter().collect(), next: None }
 }
@@ -60,8 +61,8 @@ fn page(clients: &ClientKeys, by: u64, from: &v1::ReadKeys) -> v1::Keys {
     let (mut keys, mut room) = (Vec::new(), LIST_PAGE);
     for (number, key) in clients.keys.range(from.number..) {
         let first = if *number == from.number { from.scope.as_str() } else { "" };
-        let (public_key, greeting, secret) = Default::default();
-        let mut shown = v1::AddKey { public_key, greeting, secret, ..key.record.clone() };
+        let (public_key, greeting, secret, salt) = Default::default();
+        let mut shown = v1::AddKey { public_key, greeting, secret, salt, ..key.record.clone() };
         let after: (Bound<&str>, Bound<&str>) = (Bound::Included(first), Bound::Unbounded);
         for (scope, rights) in key.grants.range::<str, _>(after) {
             if *number != by && !owns(scope) {
@@ -112,7 +113,12 @@ mod tests {
     #[test]
     fn pages() {
         let key = |name: &str, scopes: Vec<String>, rights| {
-            let record = v1::AddKey { name: name.into(), greeting: vec![1; 16].into(), ..Default::default() };
+            let record = v1::AddKey {
+                name: name.into(),
+                greeting: vec![1; 16].into(),
+                salt: vec![2; 16].into(),
+                ..Default::default()
+            };
             Arc::new(ClientKey {
                 record,
                 grants: scopes.into_iter().map(|scope| (scope, rights)).collect(),
@@ -131,7 +137,7 @@ mod tests {
             let (mut from, mut seen) = (v1::ReadKeys::default(), Vec::new());
             loop {
                 let v1::Keys { keys, next } = page(&clients, by, &from);
-                assert!(keys.iter().all(|key| key.greeting.is_empty()));
+                assert!(keys.iter().all(|key| key.greeting.is_empty() && key.salt.is_empty()));
                 seen.extend(keys.into_iter().map(|key| (key.name, key.grants.len())));
                 let Some(next) = next else { return seen };
                 from = next;

@@ -1,6 +1,6 @@
 //! What all requests share, and the limits for all of them together.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use gossamer_client::bucket_access::{Action, Verdict};
@@ -17,6 +17,7 @@ use crate::access::{Question, Subject};
 use crate::address::KnownHosts;
 use crate::auth::Accounts;
 use crate::bucket::Buckets;
+use crate::bucket::folders::BucketFolders;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::metrics::RequestMetrics;
@@ -39,6 +40,8 @@ pub(crate) struct Gateway {
     pub(crate) exposure: watch::Receiver<Exposure>,
     pub(crate) accounts: Accounts,
     pub(crate) buckets: Buckets,
+    /// Only in MinIO mode.
+    pub(crate) folders: OnceLock<BucketFolders>,
     pub(crate) hosts: KnownHosts,
     /// The host of the latest warning.
     pub(crate) ambiguous_host: watch::Sender<String>,
@@ -66,6 +69,7 @@ impl Gateway {
             exposure,
             accounts,
             buckets,
+            folders: OnceLock::new(),
             hosts,
             ambiguous_host: watch::Sender::default(),
             rechunk_jobs,

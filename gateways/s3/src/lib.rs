@@ -5,7 +5,7 @@
 //! - `address`: its bucket and key; `operation`: what it asks for; `auth`: who sent it; `rights`: whether they may; `route`: its handler
 //! - `call`: a parsed request; `gateway`: what all requests share; `late`: answers that take long
 //! - `access`: what a bucket allows and forbids apart from rights; `acl`: access control lists
-//! - `skew`: warns of wrong clocks; `metrics`: counts and times requests
+//! - `skew`: warns of wrong clocks; `metrics`: counts and times requests; `health`: MinIO's health paths
 //! - `body`: the content of a request, and the checks of its length, signatures and checksums
 //! - `object`, `form`, `upload`, `bucket`, `version`, `lock`: carry out requests; `lifecycle`: removes expired objects
 //! - `answer`, `error`, `xml`, `text`: the formats of S3; [`import`]: reads them for `gossamer import`
@@ -31,6 +31,7 @@ mod form;
 #[doc(hidden)]
 pub mod fuzz;
 mod gateway;
+mod health;
 pub mod import;
 mod late;
 mod lifecycle;
@@ -66,6 +67,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 pub use auth::LOCAL_LOGIN;
+pub use bucket::folders::{AdoptError, BucketFolders};
 
 use gateway::Gateway;
 
@@ -117,6 +119,11 @@ impl Server {
             .with_alerts(&gateway.world.alerts, "S3");
         let permits = Arc::new(Semaphore::new(MAX_CONNECTIONS));
         Ok(Server { gateway: Arc::new(gateway), config, certificate, day, permits, slots })
+    }
+
+    /// Makes buckets of empty folders, now and whenever a signed request misses one. The folders of the first call count.
+    pub async fn adopt_folders(&self, folders: BucketFolders) -> Result<(), AdoptError> {
+        self.gateway.folders.get_or_init(|| folders).adopt_all(&self.gateway).await.map_err(AdoptError)
     }
 
     /// Accepts connections, and carries out lifecycle rules, until `stop`. [`Bound::with_end`] ends the connections.

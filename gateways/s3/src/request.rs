@@ -15,10 +15,11 @@ use crate::address::{self, Address, Style};
 use crate::answer::with_header;
 use crate::auth::{self, Payload, Requester};
 use crate::body::Content;
-use crate::bucket::cors;
+use crate::bucket::{cors, folders};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
+use crate::health::Probe;
 use crate::metrics::Measurement;
 use crate::operation::{self, Operation};
 use crate::text::{Query, header};
@@ -41,6 +42,9 @@ impl Receipt {
 
 pub(crate) async fn answer(gateway: &Arc<Gateway>, request: Request<Incoming>) -> Response<Body> {
     let (parts, body) = request.into_parts();
+    if let Some(probe) = Probe::of(&parts) {
+        return Box::pin(probe.answer(gateway)).await;
+    }
     let body = Sent::new(&parts.headers, body);
     let (is_head, may_wait) = (parts.method == Method::HEAD, parts.headers.contains_key(EXPECT));
     let (id, path) = (gossamer_proto::hex(&gateway.world.random.id()), parts.uri.path().to_owned());
@@ -149,6 +153,7 @@ async fn admit(
     let key = address::stored_key(&key).into_owned();
     let mut call =
         Call { operation, parts, query, bucket, key, version, style, requester, is_allowed_by_bucket: false };
+    folders::before(gateway, &call).await?;
     rights::check(gateway, &mut call).await?;
     operation::headers::check(operation, &call.parts.method, &call.parts.headers)?;
     if matches!(operation, Operation::PutObject | Operation::CopyObject | Operation::CreateMultipartUpload) {
@@ -162,6 +167,7 @@ async fn carry_out(gateway: Arc<Gateway>, mut call: Call, body: Sent, receipt: R
     let work = async move {
         let content = Content::new(body, std::mem::replace(&mut call.requester.payload, Payload::Unsigned));
         let done = Box::pin(route::carry_out(&gateway, &call, content)).await;
+        folders::after(&gateway, &call).await;
         // A stranger who is refused cannot put a warning into `status`.
         if let Style::Ambiguous(ambiguity) = &call.style
             && (call.requester.account.is_some() || (done.is_ok() && !call.bucket.is_empty()))

@@ -4,7 +4,7 @@ import { ask, Problem, SECRET } from './api.js';
 import { el } from './elements.js';
 
 /** The last answer of `/api/session`. */
-export let session = { signed_in: false, name: '', is_owner: false, has_password: false, takes_passwords: false, needs: 'key', rights: [] };
+export let session = { signed_in: false, name: '', is_owner: false, has_password: false, takes_passwords: false, has_root_user: false, needs: 'key', rights: [] };
 
 /** The entry of the browser's storage that changes when somebody signs in or out. */
 export const CHANGED = 'signed in or out';
@@ -89,15 +89,17 @@ function form(done) {
       button.disabled = false;
     }
   };
+  const hasName = session.takes_passwords || session.has_root_user;
   return el('form.door', { onsubmit: submit, 'aria-labelledby': 'door-title' },
     el('h2', { id: 'door-title' }, 'Sign in to see files'),
-    session.takes_passwords && [el('label', { for: 'person' }, 'Your name'), name],
-    el('label', { for: 'key' }, session.takes_passwords ? 'Your key or password' : 'Your key'),
+    hasName && [el('label', { for: 'person' }, 'Your name'), name],
+    el('label', { for: 'key' }, hasName ? 'Your key or password' : 'Your key'),
     el('div.copyable', {}, key, button),
     error,
+    session.has_root_user && el('p', {}, 'Sign in with ', el('code', {}, 'MINIO_ROOT_USER'), ' and ', el('code', {}, 'MINIO_ROOT_PASSWORD'), '.'),
     el('p.soft', { id: 'key-help' }, session.takes_passwords
       ? ['A key needs no name. For a first or a forgotten password, whoever runs this cluster sends you a link from ', el('code', {}, 'gossamer invite NAME')]
-      : ['Passwords need https. Whoever runs this cluster makes you a key with ', el('code', {}, 'gossamer key add NAME --read files/')],
+      : ['Personal passwords need https. Whoever runs this cluster makes you a key with ', el('code', {}, 'gossamer key add NAME --read files/')],
       '. If that is you, the token works too: ', el('code', {}, 'gossamer token'), ' prints it.'));
 }
 

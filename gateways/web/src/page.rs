@@ -57,6 +57,8 @@ pub struct Page {
     pub(crate) history: History,
     pub(crate) exposure: watch::Receiver<Exposure>,
     pub(crate) broker: Option<Broker>,
+    /// Whether the form asks for a name even where passwords are refused.
+    pub(crate) has_root_user: bool,
     memory: Memory,
     readers: Arc<Semaphore>,
     followers: Arc<Semaphore>,
@@ -80,6 +82,7 @@ impl Page {
             history: History::default(),
             exposure,
             broker: None,
+            has_root_user: false,
             memory: Memory::new(MAX_TRANSFERS, SPARE_CHUNKS),
             readers: Arc::new(Semaphore::new(MAX_READERS)),
             followers: Arc::new(Semaphore::new(MAX_FOLLOWERS)),
@@ -91,6 +94,12 @@ impl Page {
     #[must_use]
     pub fn with_broker(self, broker: Option<Broker>) -> Self {
         Page { broker, ..self }
+    }
+
+    /// Lets the form ask for the root user of MinIO mode.
+    #[must_use]
+    pub fn with_root_user(self) -> Self {
+        Page { has_root_user: true, ..self }
     }
 
     /// Removes unfinished uploads until it is cancelled.

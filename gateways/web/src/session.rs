@@ -64,6 +64,8 @@ struct SessionResponse {
     has_password: bool,
     /// Whether passwords may be sent on this connection.
     takes_passwords: bool,
+    /// Whether this machine runs in MinIO mode.
+    has_root_user: bool,
 }
 
 #[derive(Serialize)]
@@ -197,7 +199,7 @@ impl Page {
             Ok(session) => session.info().await.map(|info| (session, info)),
             Err(refusal) => Err(refusal),
         };
-        let takes_passwords = is_private(call.peer);
+        let (takes_passwords, has_root_user) = (is_private(call.peer), self.has_root_user);
         let shown = match found {
             Ok((session, info)) => {
                 let (is_owner, info) = (session.is_owner(), info.map(|info| (info.name, info.grants)));
@@ -213,6 +215,7 @@ impl Page {
                     rights,
                     has_password: session.id.and_then(SessionId::login).is_some(),
                     takes_passwords,
+                    has_root_user,
                 }
             }
             Err(refusal) if refusal.why == RefusalKind::SignedOut => {
@@ -221,7 +224,12 @@ impl Page {
                     false if self.exposure.borrow().has_certificate => "https",
                     false => "tls",
                 };
-                SessionResponse { needs: Some(needs), takes_passwords, ..SessionResponse::default() }
+                SessionResponse {
+                    needs: Some(needs),
+                    takes_passwords,
+                    has_root_user,
+                    ..SessionResponse::default()
+                }
             }
             Err(refusal) => return Err(refusal),
         };
@@ -239,7 +247,13 @@ impl Page {
         let (key, lifetime) = match (asked.key, asked.name, asked.invitation, asked.password) {
             (Some(key), None, None, None) => (parse_key(&key)?, Lifetime::WorkingDay),
             (None, Some(name), None, Some(password)) => {
-                (self.begin_login(call, &name, password, &device(call)).await?, Lifetime::LoginSession)
+                match self.root_key(call, &token, name.trim(), &password).await? {
+                    Some(key) => (key, Lifetime::WorkingDay),
+                    None => (
+                        self.begin_login(call, &name, password, &device(call)).await?,
+                        Lifetime::LoginSession,
+                    ),
+                }
             }
             (None, None, Some(invitation), Some(password)) => {
                 (self.accept_invitation(call, &invitation, password).await?, Lifetime::LoginSession)

@@ -32,7 +32,7 @@ impl Port {
 #[derive(Clone, Copy)]
 pub(crate) struct Options {
     role: Role,
-    /// Scripts start several such machines on one host, so the defaults of a cluster open no port there.
+    /// Scripts start several such machines on one host, so the defaults of a cluster open no port there. MinIO mode counts as one.
     has_own_listen: bool,
     /// The address that stands for all of this machine.
     any: IpAddr,
@@ -58,7 +58,7 @@ impl Options {
     pub(crate) fn of(machine: &Config, any: IpAddr) -> Options {
         Options {
             role: machine.role,
-            has_own_listen: machine.ports.queue.is_some(),
+            has_own_listen: machine.ports.queue.is_some() || machine.minio.is_some(),
             any,
             s3: machine.ports.s3,
             mqtt: machine.ports.mqtt,

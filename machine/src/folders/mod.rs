@@ -32,7 +32,7 @@ use gossamer_proto::token::Token;
 use gossamer_queue_server as queue_server;
 use gossamer_world::{World, mounts};
 
-use crate::{Error, config};
+use crate::{Error, config, minio};
 pub(crate) use diverged::replace_diverged;
 pub use fingerprint::resolved;
 use fingerprint::{Fingerprint, FolderChange};
@@ -78,6 +78,10 @@ pub(crate) fn look(
     let Ok(member) = folder::member(&World::real(), dir) else { return Ok(FolderState::default()) };
     let is_used = member.is_some() || server.traces().iter().any(|trace| dir.join(trace).exists());
     let found = FolderState { is_member: member.is_some(), emptied: None };
+    // Releases up to 0.2.0 started in such a folder, and their data has to open.
+    if !is_used {
+        minio::check_no_data(dir)?;
+    }
     if is_new {
         return Ok(found);
     }

@@ -27,9 +27,16 @@ impl QueueServer {
     pub(crate) async fn bind(world: &World, machine: &Config, trust: &Trust) -> Result<Self, Error> {
         let listen =
             machine.ports.queue.unwrap_or_default().or(SocketAddr::new(place::host(trust), QUEUE_PORT));
-        let grpc = place::bind(world, listen, trust).await?;
-        let http =
-            place::bind(world, machine.ports.http.unwrap_or_default().or(http_beside(listen)), trust).await?;
+        let page = machine.ports.http.unwrap_or_default();
+        let bind = |at, given_port: Option<u16>| async move {
+            match (&machine.minio, given_port) {
+                // Several MinIO servers on one host differ only in the ports that they were given.
+                (Some(_), None) => place::bind_or_any(world, at, trust).await,
+                _ => place::bind(world, at, trust).await,
+            }
+        };
+        let grpc = bind(listen, machine.ports.queue.unwrap_or_default().port()).await?;
+        let http = bind(page.or(http_beside(listen)), page.port()).await?;
         Ok(QueueServer { config: config(world, machine, trust), grpc, http })
     }
 
@@ -70,7 +77,8 @@ impl QueueServer {
     ) -> Result<(), Error> {
         let Some(words) = machine.words.clone() else { return Ok(()) };
         let page = Page::new(gossamer_web::Config { client, words, exposure: context.exposure.subscribe() });
-        let page = Arc::new(page.map_err(Error::part)?.with_broker(broker));
+        let page = page.map_err(Error::part)?.with_broker(broker);
+        let page = Arc::new(if machine.minio.is_some() { page.with_root_user() } else { page });
         self.config.pages = Some(page.clone());
         tokio::spawn(shutdown.clone().run_until_cancelled_owned(async move { Box::pin(page.run()).await }));
         Ok(())

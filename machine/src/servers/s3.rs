@@ -11,6 +11,7 @@ use gossamer_world::World;
 use tokio_util::sync::CancellationToken;
 
 use crate::exposure::{Context, Listener, Port};
+use crate::minio::Setup;
 use crate::place::{self, ProgramPort};
 use crate::{Config, Error};
 
@@ -18,22 +19,34 @@ use crate::{Config, Error};
 const S3: ProgramPort = ProgramPort { option: "--s3", port: PORT, encrypted_by: "--cert and --key" };
 
 /// A gateway that is about to serve.
-pub(crate) struct Gateway(pub(crate) Listener);
+pub(crate) struct Gateway {
+    pub(crate) listener: Listener,
+    /// Connections wait in the kernel until this is done, because scripts go on at the first answer.
+    setup: Option<Setup>,
+}
 
 impl Gateway {
     /// Binds the address of the gateway, if the user has asked for it.
-    pub(crate) async fn bind(world: &World, machine: &Config, trust: &Trust) -> Result<Self, Error> {
+    pub(crate) async fn bind(
+        world: &World,
+        machine: &Config,
+        trust: &Trust,
+        setup: Option<Setup>,
+    ) -> Result<Self, Error> {
         if machine.ports.s3.is_none() {
-            return Ok(Gateway(Listener::closed(Port::S3)));
+            return Ok(Gateway { listener: Listener::closed(Port::S3), setup });
         }
         let at = S3.at(machine.ports.s3, machine.plain || machine.certificate.is_some(), trust)?;
-        Ok(Gateway(Listener::open(Port::S3, at, place::bind(world, at, trust).await?)))
+        Ok(Gateway { listener: Listener::open(Port::S3, at, place::bind(world, at, trust).await?), setup })
     }
 
     /// Binds the usual port on loopback, or any free one.
     pub(crate) async fn bind_loopback(world: &World) -> Result<Self, Error> {
         let at = S3.at(None, false, &Trust::Loopback)?;
-        Ok(Gateway(Listener::open(Port::S3, at, place::bind_loopback(world, PORT).await?)))
+        Ok(Gateway {
+            listener: Listener::open(Port::S3, at, place::bind_loopback(world, PORT).await?),
+            setup: None,
+        })
     }
 
     /// Serves until shutdown, whenever S3 is on. Content is read from the node `near` if possible.
@@ -46,9 +59,13 @@ impl Gateway {
     ) -> Result<(), Error> {
         let client = ClientConfig { near, patience: CLUSTER_TIMEOUT, ..client };
         let certificate = Some(context.certificate.clone());
-        let server =
-            Server::new(client, certificate, context.exposure.subscribe(), day()).map_err(Error::part)?;
-        self.0.run(context, |bound, stop| Box::pin(server.serve(bound, stop)), shutdown).await;
+        let server = Server::new(client.clone(), certificate, context.exposure.subscribe(), day())
+            .map_err(Error::part)?;
+        if let Some(setup) = &self.setup {
+            let setup = Box::pin(setup.run(client, &server, context.exposure.subscribe()));
+            shutdown.run_until_cancelled(setup).await.transpose()?;
+        }
+        self.listener.run(context, |bound, stop| Box::pin(server.serve(bound, stop)), shutdown).await;
         Ok(())
     }
 }

@@ -47,6 +47,9 @@ pub const PUT_MANY: u32 = 2;
 /// The first level at which keys have passwords and [child keys](crate::login).
 pub const LOGINS: u32 = 3;
 
+/// The first level at which a key can have a salt, and then a [short secret](crate::rights::is_salted_secret).
+pub const SALTED_LOGINS: u32 = 3;
+
 /// The first level at which a cluster has domains below which host names stand for buckets.
 pub const S3_DOMAINS: u32 = 3;
 
@@ -239,6 +242,7 @@ pub const LEVELS: &[Level] = &[
         program: "0.3.0",
         fields: &[
             ("AcceptInvitation", &[1, 2, 3]),
+            ("AddKey", &[8]),
             ("AddQueueServer", &[1, 2]),
             ("AddSnapshot", &[1, 2, 3]),
             ("Amend", &[1, 2, 3, 4, 5, 6, 7]),

@@ -10,6 +10,7 @@
 //! - [`body`], [`document`], [`header`], [`policy`]: requests of S3 clients and browsers
 //! - [`exclude_list`]: files of `--exclude-from`; [`time`]: what follows `--at`
 //! - [`backup`]: the files of a backup, its key, and the address and credentials of its target
+//! - [`env_file`]: files that set variables
 //! - [`fstab`]: what a machine reports about its mounts; [`certificate`]: files with certificates and keys
 //! - [`neighbour`]: ARP and neighbour discovery
 //! - `libfuzzer/`: one program for each target, which only cargo-fuzz builds; the script `run` runs them
@@ -35,6 +36,7 @@ pub mod datagram;
 pub mod disk;
 pub mod document;
 pub mod drip;
+pub mod env_file;
 pub mod exclude_list;
 pub mod extent;
 pub mod frames;
@@ -63,7 +65,7 @@ pub mod token;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 31] = [
+pub const TARGETS: [FuzzTarget; 32] = [
     ("address", address::run),
     ("apply", apply::run),
     ("backup", backup::run),
@@ -72,6 +74,7 @@ pub const TARGETS: [FuzzTarget; 31] = [
     ("datagram", datagram::run),
     ("document", document::run),
     ("drip", drip::run),
+    ("env_file", env_file::run),
     ("exclude_list", exclude_list::run),
     ("extent", extent::run),
     ("frames", frames::run),

@@ -95,7 +95,7 @@ pub(super) async fn run(common: &Common, args: Doctor) -> Result<(), Failure> {
     let dir = match (args.dir, &served) {
         (Some(dir), _) => absolute(dir)?,
         (None, Some(dir)) => dir.clone(),
-        (None, None) => place::base()?,
+        (None, None) => place::local()?,
     };
     let token = view::token(common, &dir)?;
     let mut findings = Findings { json: common.json, failed: 0 };

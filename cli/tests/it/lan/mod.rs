@@ -22,6 +22,7 @@ mod laptop;
 mod library;
 mod links;
 mod machine_names;
+mod minio_mode;
 mod mqtt;
 mod new_token;
 mod no_broadcasts;

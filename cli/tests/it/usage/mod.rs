@@ -17,6 +17,7 @@ mod json;
 mod listing;
 mod log;
 mod manual;
+mod minio_mode;
 mod names;
 mod not_utf8;
 mod refusals;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use gossamer_client::{Client, Config, ConnectError};
+use gossamer_client::{Client, Config, ConnectError, Login};
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
@@ -28,7 +28,7 @@ pub(crate) type Grants = Arc<[(String, Rights)]>;
 /// A key with which programs sign.
 pub(crate) struct Account {
     pub(crate) name: String,
-    pub(super) secret: String,
+    pub(super) login: Login,
     pub(crate) client: Client,
     /// The last key for Signature 4 that was derived from the secret, and its scope. A client uses the same one all day.
     signing_key: Mutex<Option<(String, hmac::Key)>>,
@@ -60,7 +60,7 @@ impl Account {
         let last = || self.signing_key.lock().unwrap_or_else(PoisonError::into_inner);
         let known = last().as_ref().filter(|(known, _)| known == scope).map(|(_, key)| key.clone());
         known.unwrap_or_else(|| {
-            let key = signature::signing_key(&self.secret, scope);
+            let key = signature::signing_key(&self.login.secret, scope);
             *last() = Some((scope.to_owned(), key.clone()));
             key
         })
@@ -99,19 +99,19 @@ impl Accounts {
         if let Some((_, account)) = known.as_ref().filter(|(since, _)| since.elapsed() < CACHE_TTL) {
             return Ok(account.clone());
         }
-        let Some((name, secret)) = self.look_up(id).await? else {
+        let Some(login) = self.look_up(id).await? else {
             self.known().remove(id);
             let why = "there is no key with this id: `gossamer key add NAME --id ID` makes one";
             return Err(S3Error::new(StatusCode::FORBIDDEN, "InvalidAccessKeyId", why));
         };
         let same = known.map(|(_, account)| account);
-        let account = match same.filter(|account| account.name == name && account.secret == secret) {
+        let account = match same.filter(|account| account.login == login) {
             Some(account) => account,
             None => {
-                let client = self.client(&name, &secret)?;
+                let client = self.client(&login)?;
                 Arc::new(Account {
-                    name,
-                    secret,
+                    name: login.name.clone(),
+                    login,
                     client,
                     signing_key: Mutex::default(),
                     grants: Mutex::default(),
@@ -129,19 +129,19 @@ impl Accounts {
         Ok(account)
     }
 
-    async fn look_up(&self, id: &str) -> Result<Option<(String, String)>, S3Error> {
+    async fn look_up(&self, id: &str) -> Result<Option<Login>, S3Error> {
         if self.config.trust.token().is_none() {
             let (known, secret) = LOCAL_LOGIN;
-            return Ok((id == known).then(|| (String::new(), secret.to_owned())));
+            return Ok((id == known).then(|| Login::unsalted("", secret)));
         }
-        Ok(self.member.login(id).await?)
+        Ok(self.member.look_up_login(id).await?)
     }
 
     /// A client that authenticates with this key.
-    fn client(&self, name: &str, secret: &str) -> Result<Client, S3Error> {
+    fn client(&self, login: &Login) -> Result<Client, S3Error> {
         let Some(token) = self.config.trust.token() else { return Ok(self.member.clone()) };
         let failed = |error: String| S3Error::new(StatusCode::INTERNAL_SERVER_ERROR, "InternalError", error);
-        let key: Token = token.of_secret(name, secret).map_err(|error| failed(error.to_string()))?;
+        let key: Token = login.key(&token).map_err(|error| failed(error.to_string()))?;
         let config = Config { trust: Trust::Cluster(key.into()), ..self.config.clone() };
         Client::new(config).map_err(|error| failed(error.to_string()))
     }

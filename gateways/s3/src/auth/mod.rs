@@ -103,7 +103,7 @@ pub(crate) async fn authenticate_form(accounts: &Accounts, fields: &Query) -> Re
         return Ok(account);
     }
     let account = accounts.get(field("awsaccesskeyid").ok_or_else(missing)?).await?;
-    signature::verify_v2(&account.secret, policy, field("signature").ok_or_else(missing)?)?;
+    signature::verify_v2(&account.login.secret, policy, field("signature").ok_or_else(missing)?)?;
     Ok(account)
 }
 
@@ -183,7 +183,7 @@ async fn check(
             return Err(expired());
         }
         let account = accounts.get(id).await?;
-        signature::check_v2(&account.secret, signature, expires, parts, query, address)?;
+        signature::check_v2(&account.login.secret, signature, expires, parts, query, address)?;
         Some(account)
     } else {
         None
@@ -247,7 +247,7 @@ async fn check_v2_header(
     let account = accounts.get(id).await?;
     // If the request has `x-amz-date`, which is signed as a header, `Date` is left out of the signature.
     let date = if own.is_some() { "" } else { date };
-    signature::check_v2(&account.secret, signature, date, parts, query, address)?;
+    signature::check_v2(&account.login.secret, signature, date, parts, query, address)?;
     Ok(account)
 }
 

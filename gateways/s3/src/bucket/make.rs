@@ -32,11 +32,7 @@ pub(crate) async fn create(
     content: Content,
 ) -> Result<Response<Body>, S3Error> {
     let bucket = &call.bucket;
-    let invalid = |why: String| S3Error::new(StatusCode::BAD_REQUEST, "InvalidBucketName", why);
-    name::check_record(&internal::settings(bucket)).map_err(|error| invalid(error.to_string()))?;
-    if bucket.parse::<Ipv4Addr>().is_ok() || bucket.contains(".-") || bucket.contains("-.") {
-        return Err(invalid("a bucket name is no IP address, and has no dot beside a dash".to_owned()));
-    }
+    check_name(bucket)?;
     let owner = call.key_name().to_owned();
     let acl = acl::named(&call.parts.headers)?.unwrap_or_default();
     acl::check_level(gateway, acl).await?;
@@ -83,6 +79,16 @@ async fn create_with_locking(gateway: &Gateway, call: &Call) -> Result<(), S3Err
 fn already_owned() -> S3Error {
     let why = "the bucket exists, and this key owns it; its settings stay as they are";
     S3Error::new(StatusCode::CONFLICT, "BucketAlreadyOwnedByYou", why)
+}
+
+/// Refuses a name that no new bucket can have.
+pub(super) fn check_name(bucket: &str) -> Result<(), S3Error> {
+    let invalid = |why: String| S3Error::new(StatusCode::BAD_REQUEST, "InvalidBucketName", why);
+    name::check_record(&internal::settings(bucket)).map_err(|error| invalid(error.to_string()))?;
+    if bucket.parse::<Ipv4Addr>().is_ok() || bucket.contains(".-") || bucket.contains("-.") {
+        return Err(invalid("a bucket name is no IP address, and has no dot beside a dash".to_owned()));
+    }
+    Ok(())
 }
 
 /// The tags and the region that a client asks for. The region is only stored and returned.

@@ -4,6 +4,7 @@
 //! - this file: the settings of buckets; `history`: their versioning and object lock; `make`: creates and deletes them
 //! - `list`: objects in a bucket, and all buckets; `cors`: which web pages may use it; `settings`: requests about the other settings
 //! - `policy`, `block`: its policy and public access block; `unset`: settings that no bucket has; `encoding`: names in lists
+//! - `folders`: empty folders that become buckets
 //!
 //! # What it does not guarantee
 //! - A bucket that is deleted on another machine may still accept objects here for two seconds. It then exists again, with default
@@ -12,6 +13,7 @@
 pub(crate) mod block;
 pub(crate) mod cors;
 pub(crate) mod encoding;
+pub(crate) mod folders;
 mod history;
 pub(crate) mod list;
 pub(crate) mod make;

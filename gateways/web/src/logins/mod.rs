@@ -6,14 +6,17 @@
 //!
 //! # Invariants
 //! - A password is taken only over TLS or loopback, even on a trusted network: people use the same one elsewhere.
+//!   The root user of MinIO mode is no person, and signs in wherever a key may.
 //! - Without the password, a session can neither begin another one nor change the password.
 
 mod failures;
 mod invitations;
 mod passwords;
 
+use gossamer_client::Login;
 use gossamer_client::logins::ChildId;
 use gossamer_proto::channel::Body;
+use gossamer_proto::rights::is_id;
 use gossamer_proto::token::Token;
 use gossamer_proto::typed;
 use hyper::header::USER_AGENT;
@@ -53,6 +56,27 @@ pub(crate) struct NewPasswordRequest {
 }
 
 impl Page {
+    /// The key of MinIO mode's root user, if these are its credentials. `None` if they may be those of a person.
+    pub(crate) async fn root_key(
+        &self,
+        call: &Call,
+        token: &Token,
+        id: &str,
+        secret: &str,
+    ) -> Result<Option<Token>, Refusal> {
+        let (member, wrong) = (self.clients.member(), || signed_out("the user or the password is wrong"));
+        let login = if is_id(id) { member.look_up_login(id).await? } else { None };
+        let Some(login) = login.filter(Login::is_salted) else {
+            return if self.has_root_user && !is_private(call.peer) { Err(wrong()) } else { Ok(None) };
+        };
+        let key = login.key(token).map_err(|_| wrong())?;
+        if self.passwords.verify_secret(attempt(call, &key), &login, secret)? {
+            return Ok(Some(key));
+        }
+        // A person may have the same name.
+        member.password_hash(id).await?.map(|_| None).ok_or_else(wrong)
+    }
+
     /// Verifies a password, and returns the key of a new login session.
     pub(crate) async fn begin_login(
         &self,

@@ -6,8 +6,8 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use gossamer_client::Client;
 use gossamer_client::logins::{PasswordError, PasswordHash};
+use gossamer_client::{Client, Login};
 use gossamer_world::World;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
@@ -58,6 +58,20 @@ impl Passwords {
             Ok(None)
         };
         self.in_turn(verify).await
+    }
+
+    /// Whether this is the secret of a login. Guesses have the same limits as those of passwords.
+    pub(super) fn verify_secret(&self, attempt: Attempt, login: &Login, secret: &str) -> Result<bool, Limit> {
+        let (mut failures, now) = (lock(&self.failures), Instant::now());
+        failures.check(&attempt, now)?;
+        let is_right = login.has_secret(secret);
+        if is_right {
+            failures.note_success(attempt);
+        } else {
+            tracing::info!(from = %attempt.from, "a wrong password of the root user");
+            failures.note_failure(attempt, now);
+        }
+        Ok(is_right)
     }
 
     /// Notes that somebody has proven in another way who they are.

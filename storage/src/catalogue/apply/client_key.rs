@@ -56,10 +56,11 @@ pub(super) fn add(
         until_ms: add.until_ms,
         id: add.id.clone(),
         secret: add.secret.clone(),
+        salt: Bytes::copy_from_slice(&add.salt),
     };
     store(draft, number, ClientKey { record, ..Default::default() }, grants)?;
-    let (public_key, greeting, secret) = Default::default();
-    let redacted = v1::AddKey { public_key, greeting, secret, ..add.clone() };
+    let (public_key, greeting, secret, salt) = Default::default();
+    let redacted = v1::AddKey { public_key, greeting, secret, salt, ..add.clone() };
     note(draft, context, Kind::AddKey(redacted), 0)?;
     Ok(Applied::Configured)
 }
@@ -67,6 +68,10 @@ pub(super) fn add(
 /// Returns whether id and secret are valid and the id is free, or the command has neither.
 fn has_login(add: &v1::AddKey, clients: &ClientKeys) -> bool {
     let is_free = || clients.with_id(&add.id).is_none() && clients.s3_child(&add.id).is_none();
+    if !add.salt.is_empty() {
+        let is_valid = rights::is_id(&add.id) && rights::is_salted_secret(&add.secret);
+        return add.salt.len() == rights::SALT_BYTES && is_valid && is_free();
+    }
     (add.id.is_empty() && add.secret.is_empty()) || (rights::is_login(&add.id, &add.secret) && is_free())
 }
 

@@ -49,6 +49,26 @@ fn who_is_woken() {
     }
 }
 
+/// A short secret needs a salt, which is not noted.
+#[test]
+fn short_secrets() {
+    let mut store = Store::new();
+    let raise = v1::Raise { level: 3, members: Vec::new(), founding: false };
+    store.catalogue.apply(vec![Entry { at: at(3), payload: Payload::Raise(raise) }]).unwrap();
+    for (secret, salt_bytes, applied) in [
+        ("password", 0, Applied::Invalid),
+        ("password", 15, Applied::Invalid),
+        ("1234567", 16, Applied::Invalid),
+        ("password", 16, Applied::Configured),
+    ] {
+        let salt = vec![7; salt_bytes].into();
+        let login = v1::AddKey { id: "app".into(), secret: secret.into(), salt, ..key("root") };
+        assert_eq!(store.apply(0, Kind::AddKey(login)), applied, "{secret} {salt_bytes}");
+    }
+    let noted = store.catalogue.noted_changes().unwrap().remove(0).command.unwrap().kind;
+    assert!(matches!(noted, Some(Kind::AddKey(key)) if key.salt.is_empty() && key.secret.is_empty()));
+}
+
 /// Noted changes say what was done. They have no secrets, and no fields of the command that had no effect.
 #[test]
 fn what_is_noted() {

@@ -1,0 +1,173 @@
+//! MinIO's environment variables. Each is taken out when it is used, so those that are left have no effect.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::path::Path;
+
+use gossamer_machine::minio::RootUser;
+use gossamer_proto::public_url::PublicUrl;
+use gossamer_proto::setting::TextSetting;
+use gossamer_proto::{address, domain, rights};
+use gossamer_world::{env_file, text_file};
+
+use crate::command::registry;
+use crate::failure::{Failure, REFUSED, USAGE};
+use crate::show::tell;
+
+/// Where Docker puts secrets. A variable that ends with `_FILE` may name a file there.
+const SECRETS_DIR: &str = "/run/secrets";
+/// The variables for user and password. The first complete pair counts.
+const ROOT_VARIABLES: [[&str; 2]; 2] =
+    [["MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD"], ["MINIO_ACCESS_KEY", "MINIO_SECRET_KEY"]];
+/// Secrets that MinIO's image reads without being told.
+const DEFAULT_SECRETS: [(&str, &str); 3] = [
+    ("MINIO_ROOT_USER_FILE", "access_key"),
+    ("MINIO_ROOT_PASSWORD_FILE", "secret_key"),
+    ("MINIO_KMS_SECRET_KEY_FILE", "kms_master_key"),
+];
+const ENCRYPTION_PREFIXES: [&str; 2] = ["MINIO_KMS_", "MINIO_SSE_"];
+
+/// The variables that begin with `MINIO_` and are not empty.
+pub(super) struct Environment(BTreeMap<String, String>);
+
+impl Environment {
+    /// The variables of this process, and over them those in `MINIO_CONFIG_ENV_FILE`.
+    pub(super) fn read() -> Result<Self, Failure> {
+        let mut all = Environment(BTreeMap::new());
+        for (name, file) in DEFAULT_SECRETS {
+            if Path::new(SECRETS_DIR).join(file).exists() {
+                all.set(name, file);
+            }
+        }
+        for (name, value) in std::env::vars_os() {
+            let Some(name) = name.to_str().filter(|name| name.starts_with("MINIO_")) else { continue };
+            all.set(name, value.to_str().ok_or_else(|| invalid(name, "it is not UTF-8"))?);
+        }
+        if let Some(file) = all.take("MINIO_CONFIG_ENV_FILE") {
+            let named = format!("MINIO_CONFIG_ENV_FILE: {file}");
+            let text = text_file::read(Path::new(&file)).map_err(|error| invalid(&named, error))?;
+            for (name, value) in env_file::parse(&text).map_err(|error| invalid(&named, error))? {
+                all.set(name, value);
+            }
+        }
+        Ok(all)
+    }
+
+    fn set(&mut self, name: &str, value: &str) {
+        if name.starts_with("MINIO_") && !value.is_empty() {
+            self.0.insert(name.to_owned(), value.to_owned());
+        }
+    }
+
+    pub(super) fn take(&mut self, name: &str) -> Option<String> {
+        self.0.remove(name)
+    }
+
+    pub(super) fn take_is_off(&mut self, name: &str) -> bool {
+        self.take(name).is_some_and(|value| is_off(&value))
+    }
+
+    /// Refuses variables that ask for a protection which would silently be missing.
+    pub(super) fn check_protections(&mut self) -> Result<(), Failure> {
+        let is_encryption = |name: &str| ENCRYPTION_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
+        if let Some((name, _)) = self.0.iter().find(|(name, value)| is_encryption(name) && !is_off(value)) {
+            let why =
+                "gossamer has no server-side encryption; use an encrypted disk, and remove the variable";
+            return Err(Failure::new(REFUSED, format!("{name}: {why}")));
+        }
+        if self.take_is_off("MINIO_API_ROOT_ACCESS") {
+            return Err(Failure::new(REFUSED, "MINIO_API_ROOT_ACCESS: the root user cannot be turned off"));
+        }
+        Ok(())
+    }
+
+    pub(super) fn take_root(&mut self) -> Result<Option<RootUser>, Failure> {
+        let mut incomplete = None;
+        for [user, secret] in ROOT_VARIABLES {
+            let (missing, given) = match (self.take_secret(user)?, self.take_secret(secret)?) {
+                (Some(id), Some(_)) if !rights::is_id(&id) => {
+                    return Err(invalid(
+                        user,
+                        "it needs 3 to 128 ASCII characters, without blanks, '/', ',' and '='",
+                    ));
+                }
+                (Some(_), Some(password)) if !rights::is_salted_secret(&password) => {
+                    return Err(invalid(secret, "it needs 8 to 1024 characters, without control characters"));
+                }
+                (Some(id), Some(password)) => {
+                    if password.len() < *rights::LOGIN_SECRET_BYTES.start() {
+                        tell!("warning: {secret} is short and may be guessed; use 16 characters or more");
+                    }
+                    return Ok(Some(RootUser { id, password }));
+                }
+                (Some(_), None) => (secret, user),
+                (None, Some(_)) => (user, secret),
+                (None, None) => continue,
+            };
+            incomplete.get_or_insert_with(|| invalid(missing, format!("it is not set, although {given} is")));
+        }
+        incomplete.map_or(Ok(None), Err)
+    }
+
+    /// The content of the file in `NAME_FILE`, or else the value of `NAME`.
+    fn take_secret(&mut self, name: &str) -> Result<Option<String>, Failure> {
+        let (value, name) = (self.take(name), format!("{name}_FILE"));
+        let Some(file) = self.take(&name) else { return Ok(value) };
+        let path = if Path::new(&file).exists() { file.into() } else { Path::new(SECRETS_DIR).join(file) };
+        if value.is_some() && !path.exists() {
+            return Ok(value);
+        }
+        let text =
+            text_file::read(&path).map_err(|error| invalid(&name, format!("{}: {error}", path.display())))?;
+        Ok(Some(text.trim().to_owned()))
+    }
+
+    pub(super) fn take_settings(&mut self) -> Result<Vec<(TextSetting, String)>, Failure> {
+        let (domains, origins) = (self.take_domains().join(","), "MINIO_API_CORS_ALLOW_ORIGIN");
+        let given = [
+            (TextSetting::S3Domains, "MINIO_DOMAIN", domains),
+            (TextSetting::S3Origins, origins, self.take(origins).unwrap_or_default()),
+        ];
+        let given = given.into_iter().filter(|(.., typed)| !typed.trim().is_empty());
+        let checked = given.map(|(setting, name, typed)| {
+            Ok((setting, registry::text(setting, &typed).map_err(|failure| invalid(name, failure.message))?))
+        });
+        checked.collect()
+    }
+
+    fn take_domains(&mut self) -> Vec<String> {
+        let mut domains = Vec::new();
+        for typed in address::each(&self.take("MINIO_DOMAIN").unwrap_or_default()) {
+            match domain::parse(typed) {
+                Ok(domain) => domains.push(domain),
+                // No host is below such a name, so it has no effect in MinIO either.
+                Err(why) => tell!("warning: MINIO_DOMAIN has no effect: {why}"),
+            }
+        }
+        // A listed host is never taken for a bucket, not even `files.example.org` beside a bucket `files`.
+        let url = self.take("MINIO_SERVER_URL").and_then(|url| url.parse::<PublicUrl>().ok());
+        let host = url.and_then(|url| domain::parse(url.authority().split(':').next()?).ok());
+        domains.extend(host.filter(|host| host.contains('.') && !domains.contains(host)));
+        domains
+    }
+
+    /// Names the variables that were not used. Their values may be secrets.
+    pub(super) fn warn_of_rest(mut self) {
+        // This program never looks for updates.
+        self.take("MINIO_UPDATE");
+        if !self.0.is_empty() {
+            tell!(
+                "warning: these variables have no effect: {}",
+                Vec::from_iter(self.0.into_keys()).join(", ")
+            );
+        }
+    }
+}
+
+fn is_off(value: &str) -> bool {
+    ["off", "false", "0", "disabled"].iter().any(|off| value.trim().eq_ignore_ascii_case(off))
+}
+
+pub(super) fn invalid(variable: &str, why: impl Display) -> Failure {
+    Failure::new(USAGE, format!("{variable}: {why}"))
+}

@@ -1,0 +1,127 @@
+//! A server in MinIO mode on h1, and an application on h4.
+
+use std::fs;
+use std::path::PathBuf;
+
+use gossamer_proto::token::Token;
+use serde_json::json;
+
+use super::clients::Clients;
+use super::lab::{Lab, RESERVE_MIB};
+use crate::cluster::{wait, wait_lasting};
+use crate::program::PROGRAM;
+
+const S3: &str = "http://10.1.0.1:9000";
+const PAGE: &str = "http://10.1.0.1:9001";
+const PASSWORD: &str = "8 lette!";
+const ROOT: [(&str, &str); 2] = [("MINIO_ROOT_USER", "App"), ("MINIO_ROOT_PASSWORD", PASSWORD)];
+
+fn volume(lab: &Lab, host: &str) -> PathBuf {
+    lab.path(host).join("volume")
+}
+
+fn start(lab: &Lab, host: &str, variables: &[(&str, &str)]) {
+    let volume = volume(lab, host);
+    let server = [PROGRAM, "minio", "server", volume.to_str().unwrap(), "--console-address", ":9001"];
+    lab.spawn(host, "up", &[&server[..], &["--reserve", RESERVE_MIB]].concat(), variables);
+}
+
+/// The status of an answer; 0 if there is none.
+fn ask(lab: &Lab, url: &str, options: &[&str]) -> u16 {
+    let curl = ["curl", "-s", "-m", "60", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}", url];
+    lab.run("h4", &[&curl, options].concat()).text().parse().unwrap()
+}
+
+fn signed(lab: &Lab, password: &str, url: &str, options: &[&str]) -> u16 {
+    let (user, hash) = (format!("App:{password}"), "x-amz-content-sha256: UNSIGNED-PAYLOAD");
+    ask(lab, url, &[&["--aws-sigv4", "aws:amz:us-east-1:s3", "-u", &user, "-H", hash], options].concat())
+}
+
+fn first_answer(request: impl Fn() -> u16) -> u16 {
+    wait("an answer", || Some(request()).filter(|status| *status != 0))
+}
+
+fn sign_in(lab: &Lab, password: &str) -> u16 {
+    let (body, origin) =
+        (json!({ "name": "App", "password": password }).to_string(), format!("origin: {PAGE}"));
+    ask(lab, &format!("{PAGE}/api/session"), &["-H", &origin, "-H", "x-gossamer: 1", "-d", &body])
+}
+
+/// Everything is there at the first answer. The password works where it is meant to, and the next start replaces it.
+#[test]
+fn one_server() {
+    let Some(lab) = Lab::start(4) else { return };
+    let folder = |name| volume(&lab, "h1").join(name);
+    let request = |method, path| signed(&lab, PASSWORD, &format!("{S3}/{path}"), &["-X", method, "-d", ""]);
+    fs::create_dir_all(folder("log")).unwrap();
+    start(&lab, "h1", &[ROOT[0], ROOT[1], ("MINIO_DOMAIN", "minio"), ("MINIO_OTHER", "hidden-value")]);
+    assert_eq!(first_answer(|| request("PUT", "log/a")), 200);
+    assert_eq!(signed(&lab, PASSWORD, "http://log.minio:9000/a", &["--connect-to", "::10.1.0.1:"]), 200);
+    for (name, status) in [("live", 200), ("ready", 200), ("cluster", 200), ("cluster?maintenance=true", 412)]
+    {
+        assert_eq!(ask(&lab, &format!("{S3}/minio/health/{name}"), &["-I"]), status, "{name}");
+    }
+    assert_eq!(request("GET", "minio/health/live"), 404, "signed, it is an object");
+    let log = lab.log("h1", "up");
+    assert!(log.contains("no effect: MINIO_OTHER") && !log.contains("hidden-value"), "{log}");
+
+    fs::create_dir_all(folder("later/inner")).unwrap();
+    assert_eq!(ask(&lab, &format!("{S3}/later"), &[]), 404, "strangers create nothing");
+    assert_eq!(["GET", "DELETE"].map(|method| request(method, "later")), [200, 204]);
+    assert!(!folder("later").exists());
+    assert_eq!(request("GET", "later"), 404);
+
+    let token: Token = lab.token("h1").parse().unwrap();
+    let of_password = token.of_secret("minio-root", PASSWORD).unwrap().to_string();
+    lab.run("h4", &["gossamer", "ls", "--queue", "10.1.0.1", "--token", &of_password]).exit(6);
+    assert_eq!(sign_in(&lab, PASSWORD), 204);
+    assert_eq!(["mistyped"; 5].map(|wrong| sign_in(&lab, wrong)), [401; 5]);
+    assert_eq!(sign_in(&lab, PASSWORD), 429);
+
+    let clients = Clients::new(&lab, token.to_string());
+    clients.run("h4", &["config", "set", "s3-origins", "https://app.test"]).ok();
+    lab.end("h1");
+    let file = lab.path("h1").join("secret");
+    fs::write(&file, "the next one\n").unwrap();
+    start(&lab, "h1", &[("MINIO_ACCESS_KEY", "App"), ("MINIO_SECRET_KEY_FILE", file.to_str().unwrap())]);
+    assert_eq!(first_answer(|| request("GET", "log/a")), 403);
+    assert_eq!(signed(&lab, "the next one", &format!("{S3}/log/a"), &[]), 200);
+    assert_eq!(clients.run("h4", &["config", "get", "s3-origins"]).ok().text().trim(), "https://app.test");
+}
+
+/// No write fails while machines join. They answer as the first one does, and outlive it.
+#[test]
+fn further_machines() {
+    let Some(lab) = Lab::start(4) else { return };
+    let (second, third) = ("http://10.1.0.2:4070", "http://10.1.0.3:9000");
+    let request =
+        |method, at, path| signed(&lab, PASSWORD, &format!("{at}/{path}"), &["-X", method, "-d", ""]);
+    for bucket in ["app", "old"] {
+        fs::create_dir_all(volume(&lab, "h1").join(bucket)).unwrap();
+    }
+    start(&lab, "h1", &ROOT);
+    assert_eq!(first_answer(|| request("PUT", S3, "app/a")), 200);
+    let clients = Clients::new(&lab, lab.token("h1"));
+    lab.up("h2", &["--token", &clients.token]);
+    start(&lab, "h3", &[("GOSSAMER_TOKEN", &clients.token)]);
+    wait_lasting("a cluster that can lose a machine", || {
+        assert_eq!(request("PUT", S3, "app/b"), 200);
+        (ask(&lab, &format!("{S3}/minio/health/cluster?maintenance=true"), &[]) == 200).then_some(())
+    });
+    clients.wait_voters("h4", 3);
+
+    for at in [S3, second, third] {
+        let (url, public) = (format!("{at}/app/c"), ["-X", "PUT", "-d", "c", "-H", "x-amz-acl: public-read"]);
+        assert_eq!(first_answer(|| signed(&lab, PASSWORD, &url, &public)), 200, "{at}");
+        assert_eq!(ask(&lab, &url, &[]), 403, "{at}");
+    }
+    assert_eq!(request("DELETE", second, "old"), 204);
+    wait("the first machine to miss the bucket", || (request("GET", S3, "old") == 404).then_some(()));
+
+    lab.end("h1");
+    assert_eq!(request("GET", third, "app/a"), 200);
+    lab.end("h2");
+    let health = |name| ask(&lab, &format!("{third}/minio/health/{name}"), &[]);
+    wait("the last machine not to be ready", || (health("ready") == 503).then_some(()));
+    assert_eq!(health("live"), 200);
+}

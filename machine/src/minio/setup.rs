@@ -1,0 +1,203 @@
+//! Gives the cluster what applications expect at the first answer: settings, root key and buckets.
+//!
+//! # Invariants
+//! - Every step can be repeated, so the next start completes one that was cut short.
+//! - Only the founder changes key and settings. Machines with different variables would undo each other's changes.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use gossamer_client::{AskError, Client, Kind, Login, SettingsError};
+use gossamer_proto::channel::Channels;
+use gossamer_proto::exposure::Exposure;
+use gossamer_proto::level;
+use gossamer_proto::outage::leader;
+use gossamer_proto::rights::{EVERYTHING, Rights};
+use gossamer_proto::setting::{OFF, ON, PLAIN_LAN, TLS_LAN, TextSetting};
+use gossamer_proto::token::NameError;
+use gossamer_proto::trust::Trust;
+use gossamer_s3::Server;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use super::{Mode, ROOT_KEY, RootUser};
+use crate::{Config, Error, Event, Events};
+
+/// How often this machine is asked whether it is ready for the next step.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// How long it is asked before the setup begins anew.
+const POLL_TIMEOUT: Duration = Duration::from_secs(10);
+/// Pause after a failed attempt.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The work before S3 is served.
+pub(crate) struct Setup {
+    mode: Mode,
+    is_founder: bool,
+    /// Stored unless they have a value, so that `gossamer config set` lasts.
+    defaults: [(TextSetting, &'static str); 6],
+    events: Events,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum SetupError {
+    #[error(transparent)]
+    Ask(#[from] AskError),
+    #[error(transparent)]
+    Settings(#[from] SettingsError),
+    #[error(transparent)]
+    Name(#[from] NameError),
+    #[error("waiting for {0}")]
+    Waiting(&'static str),
+    #[error("MINIO_ROOT_USER is the id of the key {0}: choose another user")]
+    IdTaken(String),
+}
+
+impl Setup {
+    /// The setup of a machine in MinIO mode.
+    pub(crate) fn of(machine: &Config, is_founder: bool) -> Option<Setup> {
+        let defaults = [
+            (TextSetting::S3PublicAcls, OFF),
+            (TextSetting::Mdns, OFF),
+            (TextSetting::Mqtt, OFF),
+            (TextSetting::S3, ON),
+            (TextSetting::S3Origins, "*"),
+            (TextSetting::Lan, if machine.plain { PLAIN_LAN } else { TLS_LAN }),
+        ];
+        Some(Setup { mode: machine.minio.clone()?, is_founder, defaults, events: machine.events.clone() })
+    }
+
+    /// Tries for as long as the cluster is unavailable, as it is while other machines start.
+    pub(crate) async fn run(
+        &self,
+        config: gossamer_client::Config,
+        gateway: &Server,
+        exposure: watch::Receiver<Exposure>,
+    ) -> Result<(), Error> {
+        let cluster = Cluster { client: Client::new(config.clone()).map_err(Error::part)?, config, exposure };
+        loop {
+            match Box::pin(self.attempt(&cluster, gateway)).await {
+                Ok(()) => break,
+                Err(error @ (SetupError::IdTaken(_) | SetupError::Name(_))) => {
+                    return Err(Error::part(error));
+                }
+                Err(error) => tracing::warn!("S3 is not served yet: {error}"),
+            }
+            sleep(RETRY_INTERVAL).await;
+        }
+        Ok(())
+    }
+
+    async fn attempt(&self, cluster: &Cluster, gateway: &Server) -> Result<(), SetupError> {
+        until("a leader at level 3; see `gossamer status`", || cluster.has_level()).await?;
+        match &self.mode.root {
+            Some(root) if self.is_founder => {
+                cluster.store(&self.mode.settings, &self.defaults).await?;
+                cluster.set_root(root).await?;
+            }
+            Some(root) => {
+                let known = cluster.client.look_up_login(&root.id).await?;
+                if !known.is_some_and(|login| login.has_secret(&root.password)) {
+                    self.events.send(Event::RootUserIgnored);
+                }
+            }
+            None => {}
+        }
+        cluster.until_applied().await?;
+        // A full disk refuses new buckets, but must not keep clients from reading and deleting.
+        if let Err(error) = gateway.adopt_folders(self.mode.folders()).await {
+            tracing::warn!(%error, "some folders become buckets only when they are used");
+        }
+        Ok(())
+    }
+}
+
+/// The cluster, as this machine reaches it.
+struct Cluster {
+    client: Client,
+    config: gossamer_client::Config,
+    exposure: watch::Receiver<Exposure>,
+}
+
+impl Cluster {
+    async fn has_level(&self) -> bool {
+        let described = self.client.describe().await;
+        described
+            .is_ok_and(|cluster| leader(&cluster).is_some_and(|leader| leader.level >= level::SALTED_LOGINS))
+    }
+
+    /// The text settings that have a value, without secrets.
+    async fn settings(&self) -> Result<BTreeMap<TextSetting, String>, SettingsError> {
+        let set = self.client.settings().await?.into_iter().filter(|info| info.is_set);
+        Ok(set.filter_map(|info| Some((TextSetting::of_key(&info.key)?, info.text))).collect())
+    }
+
+    async fn store(
+        &self,
+        given: &[(TextSetting, String)],
+        defaults: &[(TextSetting, &str)],
+    ) -> Result<(), SettingsError> {
+        let mut stored = self.settings().await?;
+        for (setting, value) in given {
+            if stored.insert(*setting, value.clone()).as_ref() != Some(value) {
+                self.client.configure_text(*setting, value).await?;
+            }
+        }
+        for (setting, value) in defaults.iter().filter(|(setting, _)| !stored.contains_key(setting)) {
+            self.client.configure_text(*setting, value).await?;
+        }
+        Ok(())
+    }
+
+    /// Waits until the gateway of this machine has the settings that decide who may read.
+    async fn until_applied(&self) -> Result<(), SetupError> {
+        let stored = self.settings().await?;
+        let is_applied = |setting| self.exposure.borrow().settings.set.get(&setting) == stored.get(&setting);
+        let are_applied = || [TextSetting::S3PublicAcls, TextSetting::S3Origins].into_iter().all(is_applied);
+        until("this machine to catch up", || std::future::ready(are_applied())).await
+    }
+
+    /// Makes sure that the root key has these credentials, owns everything, and is accepted here.
+    async fn set_root(&self, root: &RootUser) -> Result<(), SetupError> {
+        let token = self.config.trust.token().ok_or(SetupError::Waiting("a token"))?;
+        let everything = [(EVERYTHING.to_owned(), Rights::OWN)];
+        let key = match self.client.look_up_login(&root.id).await? {
+            Some(login) if login.name != ROOT_KEY => return Err(SetupError::IdTaken(login.name)),
+            Some(login) if login.has_secret(&root.password) => {
+                let keys = self.client.keys().await?;
+                if !keys.iter().any(|key| key.name == ROOT_KEY && key.grants.starts_with(&everything)) {
+                    self.client.grant_key(ROOT_KEY, &everything, &[]).await?;
+                }
+                login.key(&token)?
+            }
+            _ => {
+                match self.client.end_key(ROOT_KEY).await {
+                    Err(error) if error.kind() == Kind::NotFound => {}
+                    ended => ended?,
+                }
+                let login = Login::salted(ROOT_KEY, &root.password, &*self.config.world.random);
+                let key = login.key(&token)?;
+                self.client.add_key_of(&key, (&root.id, &login), &everything, None).await?;
+                key
+            }
+        };
+        let channels = Channels::new(&self.config.world, Trust::Cluster(key.into()));
+        for queue in &self.config.queues {
+            until("this machine to learn the root key", || async { channels.probe(queue).await.is_ok() })
+                .await?;
+        }
+        Ok(())
+    }
+}
+
+async fn until<F: Future<Output = bool>>(
+    what: &'static str,
+    is_there: impl Fn() -> F,
+) -> Result<(), SetupError> {
+    let polling = async {
+        while !is_there().await {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    timeout(POLL_TIMEOUT, polling).await.map_err(|_| SetupError::Waiting(what))
+}
