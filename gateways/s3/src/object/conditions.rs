@@ -138,9 +138,6 @@ impl DeleteConditions {
     }
 
     fn check(&self, found: Option<&Object>) -> Result<Condition, S3Error> {
-        if found.is_none() && self.etag.is_some() {
-            return Err(S3Error::no_key());
-        }
         // An object that is created in the meantime stays, because the conditions were not checked for it.
         let Some(found) = found else { return Ok(Condition::IfAbsent) };
         if self.hold_for(found) {

@@ -42,7 +42,7 @@ async fn refused_options() {
         (PUT, "x-amz-copy-source", "photos/b?versionId=", 400),
         ("DELETE /photos/a", "x-amz-expected-bucket-owner", "", 400),
         ("PUT /photos/missing", "if-match", "*", 404),
-        ("DELETE /photos/missing", "if-match", "*", 404),
+        ("DELETE /photos/missing", "if-match", "*", 204),
         ("DELETE /photos/missing", "x-amz-if-match-size", "1", 204),
         ("DELETE /photos/a", "if-match", &weak, 412),
         ("DELETE /photos/a", "x-minio-force-delete", "true", 501),
