@@ -4,6 +4,7 @@
 use bytes::Bytes;
 use gossamer_proto::channel::{Body, Channels, ConnectError, TICKET_HEADER};
 use gossamer_proto::limits::STALL;
+use gossamer_proto::local_port::Refused;
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::{Method, Request, Response, StatusCode, header, http};
@@ -77,6 +78,11 @@ pub(crate) async fn refusal(addr: &str, response: Response<Incoming>) -> HttpErr
         Ok(Ok(body)) => String::from_utf8_lossy(&body.to_bytes()).trim().to_owned(),
         _ => String::new(),
     };
+    refused(addr, Refused { status, text })
+}
+
+/// The error for a refusal by the node at `addr`.
+pub(crate) fn refused(addr: &str, Refused { status, text }: Refused) -> HttpError {
     let text = format!("{addr} answered {}: {text}", status.as_u16());
     match status {
         StatusCode::INSUFFICIENT_STORAGE => HttpError::NoSpace(text),

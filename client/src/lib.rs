@@ -103,6 +103,7 @@ use std::time::Duration;
 
 use gossamer_proto::address;
 use gossamer_proto::channel::Channels;
+use gossamer_proto::local_port::LocalPort;
 use gossamer_proto::rights::{ANONYMOUS, MEMBER};
 use gossamer_proto::v1::View;
 
@@ -173,17 +174,13 @@ impl Client {
     /// Makes a client, which connects when it is first used. Must be called within a tokio runtime. Fails only for addresses that
     /// are invalid or not allowed.
     pub fn new(config: Config) -> Result<Client, ConnectError> {
-        Client::with_requester(config, MEMBER)
+        Client::with_requester(config, MEMBER, LocalPort::default())
     }
 
-    /// Like [`Client::new`], but a member of the cluster acts as [`ANONYMOUS`]. The cluster has to be at
-    /// [`POLICIES`](gossamer_proto::level::POLICIES) or higher.
-    pub fn anonymous(config: Config) -> Result<Client, ConnectError> {
-        Client::with_requester(config, ANONYMOUS)
-    }
-
-    /// The cluster ignores `by` unless the credentials are those of a member.
-    fn with_requester(config: Config, by: u64) -> Result<Client, ConnectError> {
+    /// For gateways. With the credentials of a member, `by` may be [`ANONYMOUS`] if the cluster is at
+    /// [`POLICIES`](gossamer_proto::level::POLICIES) or higher. With other credentials, the cluster ignores it.
+    #[doc(hidden)]
+    pub fn with_requester(config: Config, by: u64, local_port: LocalPort) -> Result<Client, ConnectError> {
         let Config {
             world,
             mut queues,
@@ -201,7 +198,7 @@ impl Client {
         }
         let reached = |typed: String| address::reached(&typed).map_err(|_| ConnectError::Address(typed));
         let queues = queues.into_iter().map(reached).collect::<Result<Vec<_>, _>>()?;
-        let channels = Channels::new(&world, trust);
+        let channels = Channels::new(&world, trust).with_local_port(local_port);
         let mut queue_servers = queue_servers::QueueServers::new(&channels, &queues, &cluster, near)?;
         queue_servers.is_anonymous = by == ANONYMOUS;
         let queue_servers = Arc::new(queue_servers);

@@ -4,6 +4,7 @@
 //! # Invariants
 //! - No operation can take the chunk that is reserved for another one, so there is no deadlock.
 
+use std::fmt::Debug;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
@@ -21,13 +22,17 @@ pub struct Memory {
 pub struct Room {
     own: Arc<Semaphore>,
     spare: Arc<Semaphore>,
-    _slot: Arc<OwnedSemaphorePermit>,
+    slot: Slot,
 }
+
+/// What an operation has been admitted with. It is held until the last of its chunks is dropped, which a slow reader may delay.
+type Slot = Arc<dyn Debug + Send + Sync>;
 
 /// Memory for one chunk.
 #[derive(Debug)]
 pub struct Taken {
     _permit: OwnedSemaphorePermit,
+    _slot: Slot,
 }
 
 /// Cuts arriving content into chunks, within one operation's share of the memory.
@@ -55,11 +60,17 @@ impl Memory {
     /// Waits for a free slot, and returns the share of one operation.
     pub async fn room(&self) -> Room {
         let slot = Arc::clone(&self.slots).acquire_owned().await.expect("it is never closed");
-        Room { own: Arc::new(Semaphore::new(1)), spare: self.spare.clone(), _slot: Arc::new(slot) }
+        Room { own: Arc::new(Semaphore::new(1)), spare: self.spare.clone(), slot: Arc::new(slot) }
     }
 }
 
 impl Room {
+    /// Keeps `permit` for as long as this room or any of its memory is in use.
+    #[must_use]
+    pub fn holding(self, permit: impl Debug + Send + Sync + 'static) -> Self {
+        Room { slot: Arc::new((self.slot, permit)), ..self }
+    }
+
     /// Waits for memory for one chunk. Takes memory for up to `most` chunks in total if it is free.
     pub async fn take(&self, most: usize) -> Vec<Taken> {
         let mut taken = vec![self.take_one().await];
@@ -77,13 +88,13 @@ impl Room {
             own = Arc::clone(&self.own).acquire_owned() => own,
             spare = Arc::clone(&self.spare).acquire_owned() => spare,
         };
-        Taken { _permit: permit.expect("neither is ever closed") }
+        Taken { _permit: permit.expect("neither is ever closed"), _slot: self.slot.clone() }
     }
 
     /// Takes memory for one chunk if there is some.
     pub fn try_take(&self) -> Option<Taken> {
         let of = |semaphore: &Arc<Semaphore>| Arc::clone(semaphore).try_acquire_owned().ok();
-        of(&self.own).or_else(|| of(&self.spare)).map(|_permit| Taken { _permit })
+        of(&self.own).or_else(|| of(&self.spare)).map(|_permit| Taken { _permit, _slot: self.slot.clone() })
     }
 }
 
@@ -161,6 +172,16 @@ mod tests {
         assert!(other.try_take().is_none());
         drop(copy);
         assert!(other.try_take().is_some());
+    }
+
+    /// A chunk that waits for a slow reader still counts when its operation has ended.
+    #[tokio::test]
+    async fn chunks_keep_the_slot() {
+        let memory = Memory::new(1, 0);
+        let chunk = memory.room().await.take(1).await;
+        assert_eq!(memory.slots.available_permits(), 0);
+        drop(chunk);
+        assert_eq!(memory.slots.available_permits(), 1);
     }
 
     /// Pieces of any length become chunks of the length that was asked for, and what is left over begins the next one.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use gossamer_broker::Broker;
 use gossamer_proto::limits;
+use gossamer_proto::local_port::LocalPort;
 use gossamer_proto::standing::Standing;
 use gossamer_proto::trust::Trust;
 use gossamer_proto::v1::Access;
@@ -65,6 +66,8 @@ pub struct Config {
     pub drip: Option<MemberPort>,
     /// The MQTT broker of this machine, if it has one.
     pub broker: Option<Broker>,
+    /// Where the gateways of this process find the data port.
+    pub local_port: LocalPort,
     /// The port of the page on this machine, if it has one, and whether it speaks TLS.
     pub page: Option<(u16, bool)>,
     /// The connection to the listeners of this machine. Without it, a leader makes no authorities and names no address owner.
@@ -99,6 +102,7 @@ impl Config {
             neighbours: true,
             drip: None,
             broker: None,
+            local_port: LocalPort::default(),
             page: None,
             exposure: None,
             backup: backup::Link::default(),

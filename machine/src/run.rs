@@ -126,7 +126,8 @@ impl Machine {
             let client = || client_config(&queue.config.world, vec![queue.local_address()], &trust);
             if let Some(gateway) = s3 {
                 let near = own_node.map_or_else(Arc::default, |node| s3::node_of(&node.config));
-                servers.spawn(gateway.serve(client(), near, context.clone(), shutdown.clone()));
+                let local_port = own_node.map(|node| node.config.local_port.clone()).unwrap_or_default();
+                servers.spawn(gateway.serve(client(), near, local_port, context.clone(), shutdown.clone()));
             }
             if let Some(node) = own_node.filter(|_| config.minio.is_none()) {
                 let telling =

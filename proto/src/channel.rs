@@ -22,6 +22,7 @@ use crate::dial::Dial;
 use crate::idle::{Idle, IdleState};
 use crate::level::MACHINE_KEYS;
 use crate::limits::{CONNECT, FRAME_BYTES, KEEP_ALIVE, RPC, STALL, STANDING_KEEP_ALIVE};
+use crate::local_port::{DataPort, LocalPort};
 use crate::proof::{ProofError, Protocol};
 use crate::read::IdleStream;
 use crate::token::Token;
@@ -218,6 +219,7 @@ pub struct Channels {
     pub(crate) dial: Arc<Dial>,
     idle: Idle<SendRequest<Body>>,
     idle_reads: Idle<IdleStream>,
+    local_port: LocalPort,
 }
 
 impl Channels {
@@ -225,7 +227,17 @@ impl Channels {
     pub fn new(world: &World, trust: Trust) -> Self {
         let dial = Arc::new(Dial::new(world, trust));
         let (idle, idle_reads) = (Idle::new(world.clock.clone()), Idle::new(world.clock.clone()));
-        Channels { dial, idle, idle_reads }
+        Channels { dial, idle, idle_reads, local_port: LocalPort::default() }
+    }
+
+    /// Makes the data port of this process known to [`Channels::local_port`].
+    pub fn with_local_port(self, local_port: LocalPort) -> Self {
+        Channels { local_port, ..self }
+    }
+
+    /// The data port at `addr`, if the next request to it can be a call.
+    pub fn local_port(&self, addr: &str) -> Option<Arc<dyn DataPort>> {
+        self.local_port.at(addr, self.dial.trust())
     }
 
     /// The id of the cluster that the token belongs to; empty without one.

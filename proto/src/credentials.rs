@@ -199,6 +199,14 @@ impl Credentials {
         self.current().knows_machine(key)
     }
 
+    /// Whether a client in this process has the current token, or the key of a known machine, person or program.
+    pub fn accepts(&self, client: &Credentials) -> bool {
+        // Read first, because both may share one lock.
+        let (key, token) = (client.key().public(), client.token());
+        let current = self.current();
+        current.clients.contains_key(&key) || current.accepts(Some(key), Some(&token))
+    }
+
     /// Replaces the keys of people and programs. Those that are no longer among them, or were ended and added again, lose their open
     /// connections at once.
     pub fn know_clients(&self, clients: BTreeMap<PublicKey, Client>) {

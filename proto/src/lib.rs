@@ -26,7 +26,7 @@
 //! - [`disk`]: whether a node can store, by its report
 //! - [`source`]: where a connection or a request comes from, so that limited slots are shared fairly
 //! - [`read`]: the protocol for reading chunks; [`changes`]: the protocol for following the changes of files; `topics`: connections to MQTT
-//!   brokers; [`announced`]: receives a chunk with few wake-ups
+//!   brokers; [`announced`]: receives a chunk with few wake-ups; [`local_port`]: the data port by calls, within a process
 //! - [`webhook`]: signs what is posted to a hook; [`certificate`], [`outside`], [`sent`]: for clients of other protocols;
 //!   [`exposure`]: how those are served; [`domain`]: DNS names
 //!
@@ -60,6 +60,7 @@ pub mod health;
 mod idle;
 pub mod known_voters;
 pub mod listener;
+pub mod local_port;
 pub mod machine_key;
 pub mod machine_names;
 pub mod networks;

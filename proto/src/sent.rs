@@ -15,10 +15,12 @@ use hyper::{HeaderMap, Response};
 use tokio::runtime::Handle;
 use tokio::time::{Instant, timeout};
 
+use crate::limits::STALL;
+
 /// Maximum number of bytes that are discarded: enough for one part of an upload from common clients.
 const MAX_DISCARDED_BYTES: usize = 64 << 20;
-/// How long discarding a body may take.
-const DISCARD_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long discarding a body may take. Under overload, thousands share the link.
+const DISCARD_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long curl and the SDKs for Python and Go wait for "100 Continue". Then they send the body all the same.
 const CONTINUE_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -85,7 +87,7 @@ pub fn end_after_refusal<B>(may_wait: bool, answer: &mut Response<B>) {
 async fn discard(mut body: Incoming) {
     let mut left = MAX_DISCARDED_BYTES;
     while left > 0
-        && let Some(Ok(frame)) = body.frame().await
+        && let Ok(Some(Ok(frame))) = timeout(STALL, body.frame()).await
     {
         left = left.saturating_sub(frame.data_ref().map_or(0, Bytes::len));
     }

@@ -179,13 +179,7 @@ impl Network for Tcp {
     }
 
     fn bind(&self, addr: SocketAddr) -> BoxFuture<'_, io::Result<Box<dyn Listener>>> {
-        Box::pin(async move {
-            let listener = match addr.ip() {
-                IpAddr::V6(Ipv6Addr::UNSPECIFIED) => bind_both(addr)?,
-                _ => TcpListener::bind(addr).await?,
-            };
-            Ok(Box::new(listener) as Box<dyn Listener>)
-        })
+        Box::pin(async move { Ok(Box::new(listen(addr)?) as Box<dyn Listener>) })
     }
 
     fn local_address_towards<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<IpAddr>> {
@@ -258,17 +252,25 @@ fn with_zone(addr: &str) -> Option<(&str, u16)> {
     host.contains('%').then_some((host, port.parse().ok()?))
 }
 
-/// Listens over IPv6 and IPv4, whatever the default of this machine is.
-fn bind_both(addr: SocketAddr) -> io::Result<TcpListener> {
-    let socket = TcpSocket::new_v6()?;
+/// Listens on an address. `[::]` includes IPv4, whatever the default of this machine is.
+fn listen(addr: SocketAddr) -> io::Result<TcpListener> {
+    let socket = if addr.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     socket.set_reuseaddr(true)?;
-    socket2::SockRef::from(&socket).set_only_v6(false)?;
+    if addr.ip() == Ipv6Addr::UNSPECIFIED {
+        socket2::SockRef::from(&socket).set_only_v6(false)?;
+    }
     socket.bind(addr)?;
     socket.listen(BACKLOG)
 }
 
-/// Connections that may wait in the kernel to be accepted: as many as for tokio's own listeners.
-const BACKLOG: u32 = 1024;
+/// Connections that may wait in the kernel to be accepted: the most that Linux allows by default. Those of a larger burst lose packets.
+const BACKLOG: u32 = 4096;
+
+/// How many sockets and files this process may have open.
+pub fn max_open_files() -> usize {
+    let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
+    limit.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(usize::MAX)
+}
 
 /// Sends small packets without delay, and limits what the kernel buffers. Unsent data then waits in this process, which can see it, instead
 /// of in some MiB of kernel buffers. The forwarding of uploads depends on that.

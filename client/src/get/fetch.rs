@@ -7,6 +7,7 @@ use bytes::Bytes;
 use gossamer_proto::channel::full;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::hex;
+use gossamer_proto::local_port::HashedChunk;
 use gossamer_proto::read::{ChunkStream, Question, ReadError};
 use gossamer_proto::v1::Serving;
 use gossamer_world::Blocking;
@@ -35,6 +36,7 @@ pub(super) struct Fetch {
 struct Request {
     client: Client,
     addr: String,
+    /// For the chunks that are still to come.
     question: Question,
     /// None until the first chunk is read, so that the connection belongs to the thread that reads from it.
     answer: Option<ChunkStream>,
@@ -57,6 +59,13 @@ impl Fetch {
         arrived_bytes: Arc<AtomicUsize>,
     ) -> Result<(Self, Bytes), FetchError> {
         let Fetch { thread, mut request } = self;
+        if request.answer.is_none()
+            && let Some(port) = request.client.0.channels.local_port(&request.addr)
+        {
+            let chunk = port.read(request.question.clone()).await?;
+            let chunk = request.check(chunk, hash, length).await?;
+            return Ok((Fetch { thread, request }, chunk));
+        }
         let receive = |thread: Thread| async move {
             // Later chunks of an answer are on their way already.
             let asked_bytes = if request.answer.is_none() { length } else { 0 };
@@ -80,10 +89,14 @@ impl Request {
             Some(answer) => answer,
             none => none.insert(self.client.0.channels.read(&self.addr, &self.question).await?),
         };
-        let chunk = answer.next(|bytes| arrived_bytes.store(bytes, Ordering::Relaxed)).await?;
-        let content = chunk.clone();
-        if hashing.run(move || content.len() == length && Hash::of(&content) == hash).await {
-            return Ok(chunk);
+        let bytes = answer.next(|bytes| arrived_bytes.store(bytes, Ordering::Relaxed)).await?;
+        self.check(hashing.run(|| HashedChunk::of(bytes)).await, hash, length).await
+    }
+
+    async fn check(&mut self, chunk: HashedChunk, hash: Hash, length: usize) -> Result<Bytes, FetchError> {
+        if chunk.hash() == hash && chunk.bytes().len() == length {
+            self.question.wanted.start += 1;
+            return Ok(chunk.bytes().clone());
         }
         suspect(&self.client, &self.addr, &self.question.ticket, hash).await;
         Err(FetchError::Corrupt { addr: self.addr.clone(), hash })

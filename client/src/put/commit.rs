@@ -168,7 +168,7 @@ impl Upload<'_> {
         for hashes in missing.chunks(WINDOW_CHUNKS) {
             let mut window = Window::default();
             for hash in hashes {
-                let chunk = match (lists.iter().find(|list| list.hash == *hash), positions.get(hash)) {
+                let chunk = match (lists.iter().find(|list| list.hash() == *hash), positions.get(hash)) {
                     (Some(list), _) => list.clone(),
                     (None, Some(at)) => self.read_again(*hash, *at, content, source, missing.len()).await?,
                     (None, None) => {
@@ -203,7 +203,7 @@ impl Upload<'_> {
             error => self.put.unreadable(error),
         })?;
         let chunk = Chunk::of(self.put.client.0.world.blocking, bytes).await;
-        if chunk.hash != hash {
+        if chunk.hash() != hash {
             return Err(self.put.unreadable(SourceError::Changed("its content changed")));
         }
         Ok(Chunk { counted: true, ..chunk })

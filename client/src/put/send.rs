@@ -6,11 +6,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
-use futures_util::stream;
+use futures_util::{FutureExt, stream};
 use gossamer_proto::channel::{Body, Channels, full};
 use gossamer_proto::hash::Hash;
 use gossamer_proto::hex;
 use gossamer_proto::limits::HAVE_HASHES;
+use gossamer_proto::local_port::DataPort;
 use gossamer_proto::v1::Opened;
 use http_body_util::{BodyExt, StreamBody};
 use hyper::body::Frame;
@@ -52,9 +53,7 @@ impl UploadTicket {
     pub(super) async fn offer(&self, hashes: &[Hash]) -> Result<Vec<bool>, HttpError> {
         let mut held = Vec::with_capacity(hashes.len());
         for hashes in hashes.chunks(HAVE_HASHES) {
-            let body = Hash::join(hashes);
-            let request = self.post("/have", body.len(), full(body))?;
-            let answer = http::whole(&self.channels, &self.addr, request, HAVE_HASHES).await?;
+            let answer = self.have(hashes).await?;
             if answer.len() != hashes.len() {
                 return Err(HttpError::Broken(format!("{} answered for {} chunks", self.addr, answer.len())));
             }
@@ -63,33 +62,69 @@ impl UploadTicket {
         Ok(held)
     }
 
-    /// Sends chunks in one body and waits until the node has stored them. `moved` is called every [`PROGRESS_INTERVAL`] with the
+    /// Sends chunks and waits until the node has stored them. `moved` is called every [`PROGRESS_INTERVAL`] with the
     /// number of bytes that went out since then, which may be 0.
     pub(super) async fn upload(
         &self,
         chunks: Vec<Chunk>,
         mut moved: impl FnMut(u64),
     ) -> Result<(), HttpError> {
-        let length = chunks.iter().map(|chunk| 4 + Hash::BYTES + chunk.bytes.len()).sum();
         let gone = Arc::new(AtomicU64::new(0));
-        let request = self.post("/upload", length, frames(chunks, gone.clone()))?;
-        let mut response = self.channels.send(&self.addr, request);
+        let mut sending = match self.channels.local_port(&self.addr) {
+            Some(port) => self.hand_over(port, chunks, &gone).boxed(),
+            None => self.send(chunks, gone.clone()).boxed(),
+        };
         let mut reported = 0;
+        // There is no time limit here, because connections and calls fail by themselves when nothing moves.
         loop {
-            let result = tokio::time::timeout(PROGRESS_INTERVAL, &mut response).await;
+            let result = tokio::time::timeout(PROGRESS_INTERVAL, &mut sending).await;
             let total = gone.load(Ordering::Relaxed);
             moved(total - reported);
             reported = total;
-            match result {
-                Ok(Ok(response)) if response.status() == StatusCode::OK => {
-                    return http::drain(response).await;
-                }
-                Ok(Ok(response)) => return Err(http::refusal(&self.addr, response).await),
-                Ok(Err(error)) => return Err(error.into()),
-                // There is no time limit here, because the connection breaks by itself when nothing moves.
-                Err(_) => {}
+            if let Ok(sent) = result {
+                return sent;
             }
         }
+    }
+
+    async fn have(&self, hashes: &[Hash]) -> Result<Bytes, HttpError> {
+        if let Some(port) = self.channels.local_port(&self.addr) {
+            return port
+                .have(&self.ticket, hashes.to_vec())
+                .await
+                .map_err(|why| http::refused(&self.addr, why));
+        }
+        let body = Hash::join(hashes);
+        let request = self.post("/have", body.len(), full(body))?;
+        http::whole(&self.channels, &self.addr, request, HAVE_HASHES).await
+    }
+
+    /// Sends the chunks in one body.
+    async fn send(&self, chunks: Vec<Chunk>, gone: Arc<AtomicU64>) -> Result<(), HttpError> {
+        let length = chunks.iter().map(|chunk| 4 + Hash::BYTES + chunk.bytes().len()).sum();
+        let request = self.post("/upload", length, frames(chunks, gone))?;
+        let response = self.channels.send(&self.addr, request).await?;
+        match response.status() {
+            StatusCode::OK => http::drain(response).await,
+            _ => Err(http::refusal(&self.addr, response).await),
+        }
+    }
+
+    /// Gives the chunks to the node in this process, one by one: it can write only one at a time.
+    async fn hand_over(
+        &self,
+        port: Arc<dyn DataPort>,
+        chunks: Vec<Chunk>,
+        gone: &AtomicU64,
+    ) -> Result<(), HttpError> {
+        let window_bytes = chunks.iter().map(|chunk| chunk.bytes().len() as u64).sum();
+        for chunk in chunks {
+            let length = chunk.bytes().len() as u64;
+            let stored = port.store(&self.ticket, chunk.content, window_bytes).await;
+            stored.map_err(|why| http::refused(&self.addr, why))?;
+            gone.fetch_add(length, Ordering::Relaxed);
+        }
+        Ok(())
     }
 }
 
@@ -98,11 +133,11 @@ impl UploadTicket {
 fn frames(chunks: Vec<Chunk>, gone: Arc<AtomicU64>) -> Body {
     let frames = chunks.into_iter().flat_map(|chunk| {
         let mut head = BytesMut::with_capacity(4 + Hash::BYTES);
-        head.put_u32_le(chunk.bytes.len() as u32);
-        head.put_slice(chunk.hash.as_bytes());
-        let pieces = (0..chunk.bytes.len()).step_by(PIECE_BYTES);
+        head.put_u32_le(chunk.bytes().len() as u32);
+        head.put_slice(chunk.hash().as_bytes());
+        let pieces = (0..chunk.bytes().len()).step_by(PIECE_BYTES);
         let pieces = pieces.map(move |at| {
-            let piece = chunk.bytes.slice(at..chunk.bytes.len().min(at + PIECE_BYTES));
+            let piece = chunk.bytes().slice(at..chunk.bytes().len().min(at + PIECE_BYTES));
             let length = piece.len() as u64;
             (piece, length)
         });

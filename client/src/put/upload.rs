@@ -54,7 +54,7 @@ impl<'a> Put<'a> {
             });
             let read = upload.deliver_while_reading(&mut window, next.as_mut(), &mut arrived).await?;
             arrived.hashes.extend(window.hashes());
-            let delivered: u64 = window.chunks.iter().map(|chunk| chunk.bytes.len() as u64).sum();
+            let delivered: u64 = window.chunks.iter().map(|chunk| chunk.bytes().len() as u64).sum();
             upload.undelivered = upload.undelivered.map(|bytes| bytes.saturating_sub(delivered));
             // The source may wait for this memory.
             window.chunks.clear();
@@ -235,9 +235,9 @@ impl<'a> Upload<'a> {
         let mut missing = Vec::new();
         let mut seen = BTreeSet::new();
         for (chunk, held) in window.chunks.iter_mut().zip(held) {
-            let bytes = chunk.bytes.len() as u64;
+            let bytes = chunk.bytes().len() as u64;
             // A chunk that occurs twice in a window is sent once; the second one is then held.
-            if !held && seen.insert(chunk.hash) {
+            if !held && seen.insert(chunk.hash()) {
                 missing.push(chunk.clone());
             } else if !chunk.counted {
                 self.resumed_bytes += bytes;
@@ -251,7 +251,7 @@ impl<'a> Upload<'a> {
         }
         // Bytes that are sent again are not shown to the user as progress.
         let mut fresh: u64 =
-            missing.iter().filter(|chunk| !chunk.counted).map(|chunk| chunk.bytes.len() as u64).sum();
+            missing.iter().filter(|chunk| !chunk.counted).map(|chunk| chunk.bytes().len() as u64).sum();
         let (sent_bytes, budget, progress) = (&mut self.sent_bytes, &mut self.budget, self.put.progress);
         let result = ticket
             .upload(missing, |bytes| {
@@ -288,7 +288,7 @@ impl<'a> Upload<'a> {
         for chunks in lists.chunks(WINDOW_CHUNKS) {
             self.deliver(&mut Window { chunks: chunks.to_vec(), ..Window::default() }).await?;
         }
-        Ok((lists.iter().map(|list| list.hash).collect(), lists))
+        Ok((lists.iter().map(|list| list.hash()).collect(), lists))
     }
 
     fn no_space(&self, why: String) -> PutError {

@@ -9,6 +9,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesOrdered;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, FILE_BYTES};
+use gossamer_proto::local_port::HashedChunk;
 use gossamer_world::Blocking;
 
 use super::{Put, PutError};
@@ -57,17 +58,22 @@ impl SendingUploads {
 /// One chunk in memory.
 #[derive(Clone)]
 pub(super) struct Chunk {
-    pub(super) hash: Hash,
-    pub(super) bytes: Bytes,
+    pub(super) content: HashedChunk,
     /// The chunk was sent at least once, or the node already had it.
     pub(super) counted: bool,
 }
 
 impl Chunk {
     pub(super) async fn of(blocking: Blocking, bytes: Bytes) -> Self {
-        let content = bytes.clone();
-        let hash = blocking.run(move || Hash::of(&content)).await;
-        Chunk { hash, bytes, counted: false }
+        Chunk { content: blocking.run(|| HashedChunk::of(bytes)).await, counted: false }
+    }
+
+    pub(super) fn hash(&self) -> Hash {
+        self.content.hash()
+    }
+
+    pub(super) fn bytes(&self) -> &Bytes {
+        self.content.bytes()
     }
 }
 
@@ -83,7 +89,7 @@ pub(super) struct Window {
 
 impl Window {
     pub(super) fn hashes(&self) -> Vec<Hash> {
-        self.chunks.iter().map(|chunk| chunk.hash).collect()
+        self.chunks.iter().map(|chunk| chunk.hash()).collect()
     }
 }
 
@@ -179,7 +185,7 @@ fn hash(bytes: Bytes, offset: u64, is_last: bool) -> (Chunk, Tree) {
     if offset > 0 || !is_last {
         tree.update(&bytes);
     }
-    (Chunk { hash: Hash::of(&bytes), bytes, counted: false }, tree)
+    (Chunk { content: HashedChunk::of(bytes), counted: false }, tree)
 }
 
 /// Reads the piece after a chunk. None if the source has no room for it.

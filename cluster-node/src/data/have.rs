@@ -14,12 +14,20 @@ use crate::storage::extents::{ChunkError, Chunks};
 
 /// Answers with one byte for each hash.
 pub(super) async fn handle(port: &Port, ticket: &str, http: &mut Http) -> Result<Bytes, Refusal> {
-    let grant = port.config.tickets.check_hex(ticket)?;
-    if matches!(grant, Grant::Read { .. } | Grant::Watch { .. }) {
-        return Err(TicketError::Other.into());
-    }
+    let grant = grant(port, ticket)?;
     let body = http.read_body(HAVE_HASHES * Hash::BYTES).await?;
-    let hashes = Hash::list(&body)?;
+    answer(port, grant, Hash::list(&body)?).await
+}
+
+/// Checks that the ticket is one for an upload.
+pub(super) fn grant(port: &Port, ticket: &str) -> Result<Grant, TicketError> {
+    match port.config.tickets.check_hex(ticket)? {
+        Grant::Read { .. } | Grant::Watch { .. } => Err(TicketError::Other),
+        grant => Ok(grant),
+    }
+}
+
+pub(super) async fn answer(port: &Port, grant: Grant, hashes: Vec<Hash>) -> Result<Bytes, Refusal> {
     let tickets = port.config.tickets.clone();
     let may_know = move |hash: &Hash| match grant {
         Grant::Bring { upload_id, key } => tickets.was_sent(key, upload_id, hash),

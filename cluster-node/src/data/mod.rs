@@ -3,6 +3,7 @@
 //! # Layout
 //! - `server`: connections, routes; `http`: requests; `slots`: shares the connection limit among sources; `refusal`: errors as answers
 //! - `have`, `receive`, `suspect`: what each route does; `frames`: chunks in the body of an upload
+//! - `calls`: the same requests from clients in this process
 //! - `forward`: sends the chunks of an upload on to the other nodes
 //! - `read`: sends chunks to readers, on the threads of `senders`; [`watch`]: sends changes to watchers
 //! - [`ticket`]: permission to send or read chunks; `sent_chunks`: which client has sent which chunks
@@ -20,6 +21,7 @@
 //! # What it does not guarantee
 //! - A stored chunk is not necessarily on disk: the seal syncs it.
 
+mod calls;
 mod forward;
 mod frames;
 #[doc(hidden)]
@@ -41,6 +43,7 @@ use std::sync::Arc;
 
 use gossamer_proto::limits::{RECEIVE_BYTES, WATCHERS, WATCHERS_OF_ONE};
 use gossamer_proto::listener::Bound;
+use gossamer_proto::local_port::{DataPort, LocalPort};
 use gossamer_world::World;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -48,6 +51,7 @@ use tokio_util::sync::CancellationToken;
 pub(crate) use frames::Header;
 pub(crate) use have::held;
 
+use self::calls::Calls;
 use self::forward::Forwards;
 use self::senders::Senders;
 use self::watch::{FreshnessCheck, Watchers};
@@ -66,6 +70,10 @@ pub struct Config {
     pub chunks: Arc<Chunks>,
     /// Checks the tickets of clients and nodes.
     pub tickets: Arc<ticket::Tickets>,
+    /// The address that tickets name.
+    pub own_address: crate::net::own_address::OwnAddress,
+    /// Where clients in this process find the port.
+    pub local_port: LocalPort,
     /// Addresses of the other nodes.
     pub peers: crate::net::peers::Peers,
     /// Raft's state, which tells to which nodes chunks are forwarded.
@@ -91,6 +99,9 @@ pub async fn run(bound: Bound, config: Config, shutdown: CancellationToken) {
         (Watchers::new(WATCHERS, WATCHERS_OF_ONE, &config.world.alerts), config.changes.clone());
     let senders = Senders::new(config.world.blocking);
     let port = Arc::new(Port { config, forwards, room, senders, watchers });
+    let calls: Arc<dyn DataPort> =
+        Arc::new(Calls::new(port.clone(), bound.trust().clone(), shutdown.clone()));
+    port.config.local_port.offer(&calls);
     tokio::select! {
         () = server::serve(bound, port, shutdown) => {}
         () = changes.signal() => {}

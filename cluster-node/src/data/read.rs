@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use gossamer_proto::channel::within_stall;
 use gossamer_proto::hash::Hash;
+use gossamer_proto::local_port::HashedChunk;
 use gossamer_proto::read::{self, Question};
 use gossamer_world::{Blocking, Stream};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
@@ -98,6 +99,27 @@ async fn reply(
 
 /// Finds all chunks that were asked for.
 async fn find(port: &Port, question: Question, blocking: Blocking) -> Result<Vec<(Hash, Payload)>, Refusal> {
+    let (hashes, chunks) = (wanted(port, question)?, port.config.chunks.clone());
+    blocking.run(move || hashes.into_iter().map(|hash| find_one(&chunks, hash)).collect()).await
+}
+
+/// Reads the first chunk that was asked for into memory, and hashes it while it is in the processor's cache.
+pub(super) async fn first(port: &Port, question: Question) -> Result<HashedChunk, Refusal> {
+    let hash = wanted(port, question)?[0];
+    let read = move |chunks: &Chunks| {
+        let (_, payload) = find_one(chunks, hash)?;
+        let bytes = payload.file.read_new(payload.length as usize, payload.offset);
+        bytes
+            .map(|bytes| HashedChunk::of(bytes.into()))
+            .map_err(|error| unreadable(chunks, hash, ChunkError::Io(error)))
+    };
+    let chunk = port.chunks(read).await?;
+    port.config.peers.count_sent(chunk.bytes().len());
+    Ok(chunk)
+}
+
+/// Checks the ticket, and returns the hashes that were asked for: at least one.
+fn wanted(port: &Port, question: Question) -> Result<Vec<Hash>, Refusal> {
     if port.config.tickets.check(&question.ticket)? != (Grant::Read { list: Hash::of(&question.list) }) {
         return Err(TicketError::Other.into());
     }
@@ -108,20 +130,22 @@ async fn find(port: &Port, question: Question, blocking: Blocking) -> Result<Vec
     }
     hashes.truncate(wanted.end);
     hashes.drain(..wanted.start);
-    let chunks = port.config.chunks.clone();
-    blocking.run(move || hashes.into_iter().map(|hash| find_one(&chunks, hash)).collect()).await
+    Ok(hashes)
 }
 
 fn find_one(chunks: &Chunks, hash: Hash) -> Result<(Hash, Payload), Refusal> {
-    match chunks.payload(&hash) {
-        Ok(payload) => Ok((hash, payload.ok_or(Refusal::Gone(hash))?)),
-        Err(error) => {
-            if matches!(&error, ChunkError::Io(error) if is_damage(error)) {
-                chunks.suspect(&hash)?;
-            }
-            Err(error.into())
-        }
+    let payload = chunks.payload(&hash).map_err(|error| unreadable(chunks, hash, error))?;
+    Ok((hash, payload.ok_or(Refusal::Gone(hash))?))
+}
+
+/// The refusal for a chunk that cannot be read. If the disk is damaged, the chunk will be repaired.
+fn unreadable(chunks: &Chunks, hash: Hash, error: ChunkError) -> Refusal {
+    if matches!(&error, ChunkError::Io(error) if is_damage(error))
+        && let Err(error) = chunks.suspect(&hash)
+    {
+        return error.into();
     }
+    error.into()
 }
 
 async fn answer(

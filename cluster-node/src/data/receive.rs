@@ -8,6 +8,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::STORES;
+use gossamer_proto::local_port::HashedChunk;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::Port;
@@ -18,7 +19,7 @@ use super::refusal::Refusal;
 use super::sent_chunks::ChunkSender;
 use super::slots::Slot;
 use super::ticket::{Grant, TicketError};
-use crate::storage::extents::Purpose;
+use crate::storage::extents::{Chunks, Purpose};
 
 /// Memory charged for each chunk beyond its bytes, so that tiny chunks cannot pile up by the million.
 const OVERHEAD_BYTES: usize = 4096;
@@ -44,6 +45,45 @@ pub(super) async fn handle(
     Ok(Bytes::new())
 }
 
+/// Forwards and stores a chunk that a client in this process has hashed.
+pub(super) async fn hashed(
+    port: &Port,
+    ticket: &str,
+    chunk: HashedChunk,
+    window_bytes: u64,
+) -> Result<(), Refusal> {
+    let (upload_id, sender) = match port.config.tickets.check_hex(ticket)? {
+        Grant::Upload { upload_id } => (upload_id, None),
+        Grant::Bring { upload_id, key } => (upload_id, Some(ChunkSender::Key(key))),
+        Grant::Receive { .. } | Grant::Read { .. } | Grant::Watch { .. } => {
+            return Err(TicketError::Other.into());
+        }
+    };
+    let (hash, length) = (chunk.hash(), chunk.bytes().len());
+    let room =
+        Arc::new(port.room.clone().acquire_many_owned(cost(length)).await.expect("it is never closed"));
+    port.config.peers.count_received(length);
+    let route = port.forwards.route(upload_id, None, window_bytes);
+    let onward = route.others().to_vec();
+    if !onward.is_empty() {
+        // A copy, because the client needs its memory for the next chunk while this one waits for a slow node.
+        route.begin_pass(hash, Bytes::copy_from_slice(chunk.bytes()), onward, room.clone()).await;
+    }
+    let put = move |chunks: &Chunks| {
+        // The thread goes on if the client leaves, and so has to keep the permit.
+        let _room = room;
+        chunks.put(hash, chunk.bytes(), Purpose::Upload)
+    };
+    port.chunks(put).await?;
+    note_stored(port, hash, sender);
+    Ok(())
+}
+
+/// The memory that is charged for a chunk of this length.
+fn cost(length: usize) -> u32 {
+    (length + HEADER_BYTES + OVERHEAD_BYTES) as u32
+}
+
 /// Takes one chunk after the other. A few are being stored while the next one arrives.
 async fn take(
     port: &Arc<Port>,
@@ -61,7 +101,7 @@ async fn take(
             port.config.chunks.arriving().note();
         }
         frames.wait_for_bytes().await?;
-        let cost = (header.length + HEADER_BYTES + OVERHEAD_BYTES) as u32;
+        let cost = cost(header.length);
         let arriving = slot.arriving().acquire_many(cost).await.expect("it is never closed");
         // All memory for a chunk is reserved in one step. If many chunks had a part of their memory and waited for the rest, none could be
         // finished.
@@ -117,9 +157,13 @@ async fn store(
     };
     let ((), stored) = tokio::join!(pass, put);
     stored?;
+    note_stored(&port, hash, sender);
+    Ok(())
+}
+
+fn note_stored(port: &Port, hash: Hash, sender: Option<ChunkSender>) {
     if let Some(sender) = sender {
         port.config.tickets.note(sender, &hash);
     }
     port.config.chunks.arriving().came(hash);
-    Ok(())
 }

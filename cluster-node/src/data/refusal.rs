@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use gossamer_proto::hash::{Hash, NotHashes};
+use gossamer_proto::limits::STALL;
 use gossamer_proto::read;
 use hyper::StatusCode;
 
@@ -42,6 +43,9 @@ pub(super) enum Refusal {
     /// The leader may be able to.
     #[error("this node cannot store now, and does not lead")]
     CannotStore,
+    /// A call has taken as long as a connection may be silent.
+    #[error("nothing moved for {STALL:?}")]
+    Late,
     /// The disk or the index failed.
     #[error(transparent)]
     Chunks(#[from] ChunkError),
@@ -58,7 +62,7 @@ impl Refusal {
                 StatusCode::BAD_REQUEST
             }
             Refusal::Mismatch(_) => StatusCode::UNPROCESSABLE_ENTITY,
-            Refusal::Watchers | Refusal::CannotStore => StatusCode::SERVICE_UNAVAILABLE,
+            Refusal::Watchers | Refusal::CannotStore | Refusal::Late => StatusCode::SERVICE_UNAVAILABLE,
             // Clients try again after this status, and give up after the next.
             Refusal::Chunks(ChunkError::Freeing { .. }) => StatusCode::SERVICE_UNAVAILABLE,
             Refusal::Chunks(error) if error.is_lack_of_room() => StatusCode::INSUFFICIENT_STORAGE,

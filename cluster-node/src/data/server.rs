@@ -88,10 +88,10 @@ async fn http(port: &Arc<Port>, from: IpAddr, mut http: Http, slot: &Slot) -> io
 }
 
 /// Serves a request, unless this node cannot store and another one leads. A client then opens its upload again, there.
-async fn unless_unable(
+pub(super) async fn unless_unable<T>(
     port: &Port,
-    request: impl Future<Output = Result<Bytes, Refusal>>,
-) -> Result<Bytes, Refusal> {
+    request: impl Future<Output = Result<T, Refusal>>,
+) -> Result<T, Refusal> {
     let Some(succession) = &port.config.succession else { return request.await };
     let served = tokio::select! {
         biased;

@@ -32,7 +32,7 @@ const GREEDY_ABOVE_SLOTS: usize = DATA_CONNECTIONS / 4;
 /// Bytes of chunks that may be arriving from one source: three quarters of the half of [`RECEIVE_BYTES`] that is for receiving, so that a
 /// source with a slow link leaves room for others. A client sends a dozen chunks at a time. The chunks of two clients must fit, because a
 /// client that has to wait for [`STALL`] breaks its connection.
-const MAX_ARRIVING_BYTES: usize = RECEIVE_BYTES / 8 * 3;
+pub(super) const MAX_ARRIVING_BYTES: usize = RECEIVE_BYTES / 8 * 3;
 
 /// The slots. Cheap to clone.
 #[derive(Clone)]

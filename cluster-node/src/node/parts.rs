@@ -70,6 +70,8 @@ impl Node {
             changes: self.storage.changes.clone(),
             catalogue: self.storage.catalogue.clone(),
             current: Arc::new(self.raft.clone()),
+            own_address: self.own_address.clone(),
+            local_port: self.config.local_port.clone(),
             broker: self.config.broker.clone(),
             succession: Some(self.succession.clone()),
         }

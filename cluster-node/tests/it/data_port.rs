@@ -9,6 +9,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use gossamer_cluster_node::data::ticket::{Grant, Tickets};
 use gossamer_cluster_node::data::watch::FreshnessCheck;
 use gossamer_cluster_node::data::{self, Config};
+use gossamer_cluster_node::net::own_address::OwnAddress;
 use gossamer_cluster_node::net::peers::{Cluster, Peers};
 use gossamer_cluster_node::raft::View;
 use gossamer_cluster_node::storage::catalogue::{Catalogue, Entry, Payload};
@@ -23,6 +24,7 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::hex;
 use gossamer_proto::limits::{CHUNK_BYTES, QUESTION_CHUNKS};
 use gossamer_proto::listener::Bound;
+use gossamer_proto::local_port::{HashedChunk, LocalPort};
 use gossamer_proto::read::{Question, ReadError};
 use gossamer_proto::rights::Rights;
 use gossamer_proto::token::Token;
@@ -77,6 +79,9 @@ impl Port {
         let (sender, view) = watch::channel(View { id: 1, voters: vec![1], ..View::default() });
         let shutdown = CancellationToken::new();
         let peers = Peers::new(channels.clone(), Cluster::default());
+        let local_port = LocalPort::default();
+        let channels = channels.with_local_port(local_port.clone());
+        let host = watch::Sender::new("127.0.0.1".to_owned()).subscribe();
         let config = Config {
             world,
             channels: channels.clone(),
@@ -87,6 +92,8 @@ impl Port {
             changes: feed,
             catalogue: catalogue.clone(),
             current: Arc::new(AlwaysCurrent),
+            own_address: OwnAddress::new(host, 0, bound.addr().port()),
+            local_port,
             broker: None,
             succession: None,
         };
@@ -367,4 +374,36 @@ async fn changes_for_a_key() {
     assert_eq!((beyond.changes, beyond.upto), (Vec::new(), 5));
     server.know_clients(BTreeMap::new());
     assert!(stream.next().await.is_err());
+}
+
+/// Calls need the same tickets as requests on a connection, show damage, and end with their key.
+#[tokio::test]
+async fn calls() {
+    let lab = Token::draw("lab", &Kernel).unwrap();
+    let (anna, server) = (lab.for_client("anna", &Kernel).unwrap(), Credentials::from(lab));
+    let (key, greeting) = (anna.client_key().unwrap().public(), *anna.greeting().secret());
+    server.know_clients(BTreeMap::from([(key, Client { number: 2, greeting })]));
+    let port = Port::between(&Trust::Cluster(server.clone()), Trust::Cluster(anna.into())).await;
+    port.channels.probe(&port.addr).await.unwrap();
+    assert!(port.channels.local_port("127.0.0.1:1").is_none());
+    let local = port.channels.local_port(&port.addr).unwrap();
+
+    let content = HashedChunk::of(chunk(1, 5000));
+    let (hash, list) = (content.hash(), Hash::join(&[content.hash()]));
+    let read = port.ticket(Grant::Read { list: Hash::of(&list) });
+    let [own, other] = [2, 3].map(|key| port.ticket(Grant::Bring { upload_id: [key as u8; 16], key }));
+    let question = |ticket: &Bytes| Question { ticket: ticket.clone(), list: list.clone(), wanted: 0..1 };
+    assert_eq!(local.store(&hex(&read), content.clone(), 5000).await.unwrap_err().status, 403);
+    assert_eq!(local.have(&hex(&read), vec![hash]).await.unwrap_err().status, 403);
+    assert!(matches!(local.read(question(&read)).await, Err(ReadError::Gone(_))));
+    local.store(&hex(&own), content.clone(), 5000).await.unwrap();
+    assert_eq!(local.have(&hex(&own), vec![hash]).await.unwrap()[..], [1]);
+    assert_eq!(local.have(&hex(&other), vec![hash]).await.unwrap()[..], [0]);
+    assert!(matches!(local.read(question(&own)).await, Err(ReadError::Broken(_))));
+    assert_eq!(local.read(question(&read)).await.unwrap().bytes(), content.bytes());
+
+    port.damage(content.bytes());
+    assert_ne!(local.read(question(&read)).await.unwrap().hash(), hash);
+    server.know_clients(BTreeMap::new());
+    assert!(port.channels.local_port(&port.addr).is_none());
 }

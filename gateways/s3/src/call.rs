@@ -1,11 +1,15 @@
 //! A parsed request.
 
+use std::net::{IpAddr, Ipv4Addr};
+
 use gossamer_client::Client;
 use gossamer_proto::history::VersionId;
+use gossamer_proto::source::Source;
 use gossamer_proto::v1::Written;
 use hyper::HeaderMap;
 use hyper::http::request::Parts;
 
+use crate::access::sender::Peer;
 use crate::address::{Style, stored_key};
 use crate::auth::{Payload, Requester};
 use crate::error::S3Error;
@@ -62,6 +66,11 @@ impl Call {
     /// The name of the requester's key; empty if it has none.
     pub(crate) fn key_name(&self) -> &str {
         self.signer().unwrap_or_default()
+    }
+
+    /// Where the request comes from. Those from this process count as loopback.
+    pub(crate) fn source(&self) -> Source {
+        self.parts.extensions.get::<Peer>().map_or(IpAddr::V4(Ipv4Addr::LOCALHOST), |peer| peer.0).into()
     }
 
     /// The name of the file.

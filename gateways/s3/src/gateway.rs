@@ -1,16 +1,15 @@
 //! What all requests share, and the limits for all of them together.
 
-use std::sync::{Arc, OnceLock};
-use std::time::Duration;
+use std::sync::OnceLock;
 
 use gossamer_client::bucket_access::{Action, Verdict};
 use gossamer_client::memory::{Memory, Room};
 use gossamer_client::{Client, Config, ConnectError, Object};
 use gossamer_proto::exposure::Exposure;
+use gossamer_proto::local_port::LocalPort;
 use gossamer_world::World;
 use hyper::http::request::Parts;
-use tokio::sync::{Semaphore, SemaphorePermit, watch};
-use tokio::time::timeout;
+use tokio::sync::watch;
 
 use crate::Transport;
 use crate::access::{Question, Subject};
@@ -21,10 +20,11 @@ use crate::bucket::folders::BucketFolders;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::metrics::RequestMetrics;
+use crate::overload::{Turn, Turns};
 use crate::text::header;
 use crate::upload::whole::RechunkJobs;
 
-/// Maximum number of requests that transfer content at a time. Each has memory for a chunk of 1 MiB. Others wait, and are then refused.
+/// Maximum number of requests that transfer content at a time. Each has memory for a chunk of 1 MiB. Others wait.
 const MAX_TRANSFERS: usize = 200;
 /// Further chunks that all requests share, so that a few requests are fast. With them, all content in memory is less than 256 MiB.
 const SPARE_CHUNKS: usize = 40;
@@ -32,8 +32,6 @@ const SPARE_CHUNKS: usize = 40;
 const MAX_CONCURRENT_DOCUMENTS: usize = 32;
 /// Maximum number of documents that are parsed at a time. The tree of one has up to 20 MiB.
 const MAX_PARSERS: usize = 2;
-/// How long a request waits for memory before it is refused.
-const MEMORY_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Gateway {
     pub(crate) world: World,
@@ -48,21 +46,24 @@ pub(crate) struct Gateway {
     pub(crate) rechunk_jobs: RechunkJobs,
     pub(crate) metrics: RequestMetrics,
     memory: Memory,
-    documents: Semaphore,
-    parsers: Arc<Semaphore>,
+    transfers: Turns,
+    documents: Turns,
+    parsers: Turns,
 }
 
 impl Gateway {
     /// `config` must have the credentials of a cluster member.
     pub(crate) fn new(config: Config) -> Result<Self, ConnectError> {
+        Gateway::with_local_port(config, LocalPort::default())
+    }
+
+    /// The same, in the process of a node.
+    pub(crate) fn with_local_port(config: Config, local_port: LocalPort) -> Result<Self, ConnectError> {
         let world = config.world.clone();
-        let accounts = Accounts::new(config)?;
+        let accounts = Accounts::new(config, local_port)?;
         let buckets = Buckets::new(accounts.member().clone());
-        let (memory, documents) =
-            (Memory::new(MAX_TRANSFERS, SPARE_CHUNKS), Semaphore::new(MAX_CONCURRENT_DOCUMENTS));
         let (exposure, rechunk_jobs) = (watch::Sender::default().subscribe(), RechunkJobs::default());
         let hosts = KnownHosts::new(accounts.member().clone(), &world.host_name());
-        let parsers = Arc::new(Semaphore::new(MAX_PARSERS));
         Ok(Gateway {
             metrics: RequestMetrics::published_in(&world.metrics),
             world,
@@ -73,9 +74,10 @@ impl Gateway {
             hosts,
             ambiguous_host: watch::Sender::default(),
             rechunk_jobs,
-            memory,
-            documents,
-            parsers,
+            memory: Memory::new(MAX_TRANSFERS, SPARE_CHUNKS),
+            transfers: Turns::new(MAX_TRANSFERS),
+            documents: Turns::new(MAX_CONCURRENT_DOCUMENTS),
+            parsers: Turns::new(MAX_PARSERS),
         })
     }
 
@@ -90,26 +92,26 @@ impl Gateway {
     }
 
     /// Memory for the content of a request.
-    pub(crate) async fn room(&self) -> Result<Room, S3Error> {
-        timeout(MEMORY_TIMEOUT, self.memory.room()).await.map_err(|_| busy())
+    pub(crate) async fn room(&self, call: &Call) -> Result<Room, S3Error> {
+        let turn = self.transfers.take(call.source()).await?;
+        Ok(self.memory.room().await.holding(turn))
     }
 
-    /// A permit to read a long document.
-    pub(crate) async fn document(&self) -> Result<SemaphorePermit<'_>, S3Error> {
-        let permit = timeout(MEMORY_TIMEOUT, self.documents.acquire()).await;
-        permit.ok().and_then(Result::ok).ok_or_else(busy)
+    /// A turn to read a long document.
+    pub(crate) async fn document(&self, call: &Call) -> Result<Turn, S3Error> {
+        self.documents.take(call.source()).await
     }
 
     /// Parses on another thread, because this one also serves other requests, and may run Raft.
     pub(crate) async fn parse<T: Send + 'static>(
         &self,
+        call: &Call,
         parse: impl FnOnce() -> Result<T, S3Error> + Send + 'static,
     ) -> Result<T, S3Error> {
-        let permit =
-            timeout(MEMORY_TIMEOUT, self.parsers.clone().acquire_owned()).await.map_err(|_| busy())?;
+        let turn = self.parsers.take(call.source()).await?;
         let parse = move || {
-            // The thread goes on if the client leaves, and so has to keep the permit.
-            let _permit = permit;
+            // The thread goes on if the client leaves, and so has to keep the turn.
+            let _turn = turn;
             parse()
         };
         self.world.blocking.run(parse).await
@@ -131,8 +133,4 @@ impl Gateway {
         // A read that has to wait goes on as long as its version exists, even if that is not the current one.
         Ok(if client.has_history() { client.at_version_id(object.version_id()) } else { client.clone() })
     }
-}
-
-fn busy() -> S3Error {
-    S3Error::slow_down("this machine has too many requests at a time; try again")
 }

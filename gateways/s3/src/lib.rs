@@ -6,6 +6,7 @@
 //! - `call`: a parsed request; `gateway`: what all requests share; `late`: answers that take long
 //! - `access`: what a bucket allows and forbids apart from rights; `acl`: access control lists
 //! - `skew`: warns of wrong clocks; `metrics`: counts and times requests; `health`: MinIO's health paths
+//! - `overload`: who waits, and who is refused
 //! - `body`: the content of a request, and the checks of its length, signatures and checksums
 //! - `object`, `form`, `upload`, `bucket`, `version`, `lock`: carry out requests; `lifecycle`: removes expired objects
 //! - `answer`, `error`, `xml`, `text`: the formats of S3; [`import`]: reads them for `gossamer import`
@@ -39,6 +40,7 @@ mod lock;
 mod metrics;
 mod object;
 mod operation;
+mod overload;
 mod request;
 mod rights;
 mod route;
@@ -56,13 +58,15 @@ use std::time::Duration;
 use gossamer_client::{Config, ConnectError};
 use gossamer_proto::certificate::Certificate;
 use gossamer_proto::exposure::Exposure;
-use gossamer_proto::listener::{Bound, ConnectionSlots};
+use gossamer_proto::listener::Bound;
+use gossamer_proto::local_port::LocalPort;
 use gossamer_proto::outside::Outside;
+use gossamer_world::network::max_open_files;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -70,6 +74,7 @@ pub use auth::LOCAL_LOGIN;
 pub use bucket::folders::{AdoptError, BucketFolders};
 
 use gateway::Gateway;
+use overload::{Admission, Connections};
 
 /// The port of the gateway.
 pub const PORT: u16 = 4070;
@@ -77,12 +82,6 @@ pub const PORT: u16 = 4070;
 pub const CLUSTER_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a day of lifecycle rules is, except in tests.
 pub const DAY: Duration = Duration::from_secs(24 * 3600);
-/// Maximum number of connections. Others wait in the kernel, and silent ones are closed after [`HEAD_TIMEOUT`].
-const MAX_CONNECTIONS: usize = 1024;
-/// Maximum number of connections from one address; further ones are closed. So some are always left for other clients.
-const MAX_CONNECTIONS_PER_ADDRESS: usize = MAX_CONNECTIONS / 4 * 3;
-/// Largest head of a request in bytes: 2 KiB of metadata, tags, and a signature.
-const MAX_HEAD_BYTES: usize = 64 << 10;
 /// How long a client may take to send the head of a request, and for the handshake of TLS.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -92,8 +91,7 @@ pub struct Server {
     config: Config,
     certificate: Option<Arc<Certificate>>,
     day: Duration,
-    permits: Arc<Semaphore>,
-    slots: ConnectionSlots,
+    connections: Connections,
 }
 
 /// How the requests of a connection travel. Each has it among its extensions.
@@ -109,16 +107,15 @@ impl Server {
     /// lifecycle rules is.
     pub fn new(
         config: Config,
+        local_port: LocalPort,
         certificate: Option<Arc<Certificate>>,
         exposure: watch::Receiver<Exposure>,
         day: Duration,
     ) -> Result<Server, ConnectError> {
-        let mut gateway = Gateway::new(config.clone())?;
+        let mut gateway = Gateway::with_local_port(config.clone(), local_port)?;
         gateway.exposure = exposure;
-        let slots = ConnectionSlots::new(MAX_CONNECTIONS, MAX_CONNECTIONS_PER_ADDRESS)
-            .with_alerts(&gateway.world.alerts, "S3");
-        let permits = Arc::new(Semaphore::new(MAX_CONNECTIONS));
-        Ok(Server { gateway: Arc::new(gateway), config, certificate, day, permits, slots })
+        let connections = Connections::new(max_open_files(), &gateway.world.alerts);
+        Ok(Server { gateway: Arc::new(gateway), config, certificate, day, connections })
     }
 
     /// Makes buckets of empty folders, now and whenever a signed request misses one. The folders of the first call count.
@@ -134,42 +131,68 @@ impl Server {
         tokio::spawn(stop.clone().run_until_cancelled_owned(warnings));
         loop {
             let next = async {
-                let permit = self.permits.clone().acquire_owned().await;
-                (permit, bound.accept_plain().await)
+                let accepted = bound.accept_plain().await;
+                let from = accepted.from().ip();
+                (self.connections.admit(from).await, from, Outside::new(accepted.into_stream()))
             };
-            let Some((permit, accepted)) = stop.run_until_cancelled(next).await else { return };
-            let from = accepted.from().ip();
-            let Some(slot) = self.slots.take(from) else { continue };
-            let stream = Outside::new(accepted.into_stream());
-            let served = connection(self.gateway.clone(), from, stream, self.certificate.clone());
-            tokio::spawn(async move {
-                served.await;
-                // The count for the address is released first, so that the next connection is not refused when it gets the permit.
-                drop((slot, permit));
-            });
+            let Some((admission, from, stream)) = stop.run_until_cancelled(next).await else { return };
+            if let Some(admission) = admission {
+                tokio::spawn(connection(
+                    self.gateway.clone(),
+                    admission,
+                    from,
+                    stream,
+                    self.certificate.clone(),
+                ));
+            }
         }
     }
 }
 
 async fn connection(
     gateway: Arc<Gateway>,
+    admission: Admission,
+    from: IpAddr,
+    stream: Outside,
+    certificate: Option<Arc<Certificate>>,
+) {
+    let opened = Box::pin(open(from, stream, certificate));
+    match admission {
+        Admission::Served(slot) => {
+            if let Some((stream, transport)) = opened.await {
+                requests(gateway, from, stream, transport, slot.buffer_bytes()).await;
+            }
+        }
+        Admission::Refused(mut slot) => {
+            if let Some((stream, _)) = slot.hold(opened).await.flatten() {
+                slot.hold(Box::pin(overload::refuse(&gateway, stream))).await;
+            }
+        }
+    }
+}
+
+/// A connection with or without TLS.
+trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
+
+/// Makes the handshake of TLS, if the client begins one.
+async fn open(
     from: IpAddr,
     mut stream: Outside,
     certificate: Option<Arc<Certificate>>,
-) {
-    let Ok(Ok(is_tls)) = timeout(HEAD_TIMEOUT, stream.begins_with_tls()).await else { return };
+) -> Option<(Box<dyn Duplex>, Transport)> {
+    let is_tls = timeout(HEAD_TIMEOUT, stream.begins_with_tls()).await.ok()?.ok()?;
     let Some(certificate) = certificate.filter(|_| is_tls) else {
         let transport = if from.to_canonical().is_loopback() {
             Transport::PlainLoopback
         } else {
             Transport::PlainNetwork
         };
-        return requests(gateway, from, stream, transport).await;
+        return Some((Box::new(stream), transport));
     };
-    let accepting = certificate.accept(from, stream);
-    if let Ok(Ok(stream)) = timeout(HEAD_TIMEOUT, Box::pin(accepting)).await {
-        requests(gateway, from, stream, Transport::Tls).await;
-    }
+    let stream = timeout(HEAD_TIMEOUT, Box::pin(certificate.accept(from, stream))).await.ok()?.ok()?;
+    Some((Box::new(stream), Transport::Tls))
 }
 
 async fn requests(
@@ -177,6 +200,7 @@ async fn requests(
     from: IpAddr,
     stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
     transport: Transport,
+    buffer_bytes: usize,
 ) {
     let service = service_fn(move |mut request: hyper::Request<_>| {
         request.extensions_mut().insert(transport);
@@ -185,7 +209,7 @@ async fn requests(
         async move { Ok::<_, Infallible>(Box::pin(request::answer(&gateway, request)).await) }
     });
     let mut connection = http1::Builder::new();
-    connection.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(MAX_HEAD_BYTES);
+    connection.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(buffer_bytes);
     // A connection that breaks only matters to the client.
     if let Err(error) = connection.serve_connection(TokioIo::new(stream), service).await {
         tracing::debug!(%error, "a connection of an S3 client has ended");
@@ -221,7 +245,8 @@ mod tests {
             drop(client);
             asked
         };
-        let served = timeout(Duration::from_secs(5), requests(gateway.clone(), FROM, stream, Transport::Tls));
+        let served =
+            timeout(Duration::from_secs(5), requests(gateway.clone(), FROM, stream, Transport::Tls, 8192));
         let (served, _asked) = tokio::join!(served, leave);
         served.unwrap();
         let metrics = gateway.world.metrics.scrape().to_string();
@@ -240,7 +265,7 @@ mod tests {
             client.read_exact(&mut status).await.unwrap();
             status
         };
-        let served = timeout(Duration::from_secs(5), requests(gateway, FROM, stream, Transport::Tls));
+        let served = timeout(Duration::from_secs(5), requests(gateway, FROM, stream, Transport::Tls, 8192));
         let (served, status) = tokio::join!(served, send);
         served.unwrap();
         assert_eq!(&status, b"HTTP/1.1 403");
@@ -254,7 +279,7 @@ mod tests {
         let head = b"PUT / HTTP/1.1\r\nhost: s3\r\nexpect: 100-continue\r\ncontent-length: 9\r\n\r\n";
         client.write_all(head).await.unwrap();
         let mut answer = String::new();
-        let served = timeout(Duration::from_secs(5), requests(gateway, FROM, stream, Transport::Tls));
+        let served = timeout(Duration::from_secs(5), requests(gateway, FROM, stream, Transport::Tls, 8192));
         let (served, read) = tokio::join!(served, client.read_to_string(&mut answer));
         served.unwrap();
         read.unwrap();

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use gossamer_client::Config as ClientConfig;
+use gossamer_proto::local_port::LocalPort;
 use gossamer_proto::trust::Trust;
 use gossamer_s3::{CLUSTER_TIMEOUT, DAY, PORT, Server};
 use gossamer_world::World;
@@ -54,13 +55,15 @@ impl Gateway {
         self,
         client: ClientConfig,
         near: Arc<AtomicU64>,
+        local_port: LocalPort,
         context: Arc<Context>,
         shutdown: CancellationToken,
     ) -> Result<(), Error> {
         let client = ClientConfig { near, patience: CLUSTER_TIMEOUT, ..client };
         let certificate = Some(context.certificate.clone());
-        let server = Server::new(client.clone(), certificate, context.exposure.subscribe(), day())
-            .map_err(Error::part)?;
+        let server =
+            Server::new(client.clone(), local_port, certificate, context.exposure.subscribe(), day())
+                .map_err(Error::part)?;
         if let Some(setup) = &self.setup {
             let setup = Box::pin(setup.run(client, &server, context.exposure.subscribe()));
             shutdown.run_until_cancelled(setup).await.transpose()?;

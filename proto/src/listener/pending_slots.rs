@@ -15,6 +15,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep_until};
@@ -27,6 +28,7 @@ pub struct PendingSlots(Arc<Pool>);
 struct Pool {
     all: usize,
     per_address: usize,
+    grace: Duration,
     taken: Mutex<Occupancy>,
     /// Signals that a slot is free again.
     freed: Notify,
@@ -42,7 +44,8 @@ struct Occupancy {
 struct Connection {
     number: u64,
     from: IpAddr,
-    since: Instant,
+    /// From when it may be replaced.
+    due: Instant,
     /// Tells the connection, when dropped, that its slot is lost.
     _keep: oneshot::Sender<()>,
 }
@@ -50,8 +53,13 @@ struct Connection {
 impl PendingSlots {
     /// Makes `all` slots, of which one address may have `per_address`.
     pub fn new(all: usize, per_address: usize) -> Self {
+        PendingSlots::with_grace(all, per_address, PROOF_QUICK)
+    }
+
+    /// The same, with `grace` in place of [`PROOF_QUICK`].
+    pub fn with_grace(all: usize, per_address: usize, grace: Duration) -> Self {
         let (taken, freed) = (Mutex::default(), Notify::new());
-        PendingSlots(Arc::new(Pool { all, per_address, taken, freed }))
+        PendingSlots(Arc::new(Pool { all, per_address, grace, taken, freed }))
     }
 
     /// Waits until there is a slot for a new connection.
@@ -70,8 +78,13 @@ impl PendingSlots {
         if taken.count() < self.0.all {
             return None;
         }
-        let oldest = taken.networks.values().filter_map(VecDeque::front).map(|oldest| oldest.since).min()?;
-        Some(oldest + PROOF_QUICK).filter(|due| *due > now)
+        taken
+            .networks
+            .values()
+            .filter_map(VecDeque::front)
+            .map(|oldest| oldest.due)
+            .min()
+            .filter(|due| *due > now)
     }
 
     /// Takes a slot for a connection from this address. `None` if the connection has to be closed.
@@ -85,7 +98,7 @@ impl PendingSlots {
         }
         let ((keep, lost), number) = (oneshot::channel(), taken.next);
         taken.next += 1;
-        let connection = Connection { number, from, since: now, _keep: keep };
+        let connection = Connection { number, from, due: now + self.0.grace, _keep: keep };
         taken.networks.entry(network).or_default().push_back(connection);
         drop(taken);
         Some(PendingSlot { slots: self.0.clone(), network, number, lost })
@@ -107,7 +120,7 @@ impl Occupancy {
     fn evict_oldest(&mut self, now: Instant, may_go: impl Fn(&Connection) -> bool) -> Option<()> {
         let longest = |all: &VecDeque<Connection>| {
             let oldest = all.iter().position(&may_go)?;
-            (all[oldest].since + PROOF_QUICK <= now).then_some(oldest)
+            (all[oldest].due <= now).then_some(oldest)
         };
         let overdue = self.networks.values_mut().filter_map(|all| Some((longest(all)?, all)));
         let (oldest, all) = overdue.max_by_key(|(_, all)| all.len())?;

@@ -118,6 +118,17 @@ fn real_clients() {
 /// A key that may only write can store an object on the condition that there is none yet.
 #[test]
 fn write_only() {
+    with_write_only_key("write_only.py");
+}
+
+/// Thousands of concurrent puts from one address succeed. Past the limits they get `SlowDown`, while another address is served.
+#[test]
+fn overload() {
+    with_write_only_key("overload.py");
+}
+
+/// Runs a script on the machine of a `gossamer up`, with a key that may write to `photos`.
+fn with_write_only_key(script: &str) {
     if lacks(&[Need::Lab]) {
         return;
     }
@@ -135,7 +146,7 @@ fn write_only() {
         let status = run(&["status", "--json"]).json();
         (status.first()?["level"].as_u64() >= Some(2)).then_some(())
     });
-    let (python, script) = (clients.join("python"), format!("{TEST_DIR}/write_only.py"));
+    let (python, script) = (clients.join("python"), format!("{TEST_DIR}/{script}"));
     run(&["put", script.as_str(), "photos/first"]).ok();
     let added = run(&["key", "add", "app", "--id", "app", "--write", "photos/"]).ok();
     let secret = format!("AWS_SECRET_ACCESS_KEY={}", added.text().trim());

@@ -5,7 +5,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use gossamer_client::{Client, Config, ConnectError, Login};
-use gossamer_proto::rights::{EVERYTHING, Rights};
+use gossamer_proto::local_port::LocalPort;
+use gossamer_proto::rights::{ANONYMOUS, EVERYTHING, MEMBER, Rights};
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
 use hyper::StatusCode;
@@ -70,6 +71,7 @@ impl Account {
 /// A cache of the accounts that were used recently.
 pub(crate) struct Accounts {
     config: Config,
+    local_port: LocalPort,
     member: Client,
     anonymous: Client,
     known: Mutex<BTreeMap<String, (Instant, Arc<Account>)>>,
@@ -77,10 +79,10 @@ pub(crate) struct Accounts {
 
 impl Accounts {
     /// `config` must have the credentials of a cluster member.
-    pub(crate) fn new(config: Config) -> Result<Self, ConnectError> {
-        let member = Client::new(config.clone())?;
-        let anonymous = Client::anonymous(config.clone())?;
-        Ok(Accounts { config, member, anonymous, known: Mutex::default() })
+    pub(crate) fn new(config: Config, local_port: LocalPort) -> Result<Self, ConnectError> {
+        let member = Client::with_requester(config.clone(), MEMBER, local_port.clone())?;
+        let anonymous = Client::with_requester(config.clone(), ANONYMOUS, local_port.clone())?;
+        Ok(Accounts { config, local_port, member, anonymous, known: Mutex::default() })
     }
 
     /// A client that may do everything, for work that is not done on behalf of a key.
@@ -104,7 +106,9 @@ impl Accounts {
             let why = "there is no key with this id: `gossamer key add NAME --id ID` makes one";
             return Err(S3Error::new(StatusCode::FORBIDDEN, "InvalidAccessKeyId", why));
         };
-        let same = known.map(|(_, account)| account);
+        // Read again, so that a burst of first requests shares one client and its connections.
+        let mut all = self.known();
+        let same = all.get(id).map(|(_, account)| account.clone());
         let account = match same.filter(|account| account.login == login) {
             Some(account) => account,
             None => {
@@ -118,7 +122,6 @@ impl Accounts {
                 })
             }
         };
-        let mut all = self.known();
         if all.len() >= MAX_CACHED_ACCOUNTS {
             let oldest = all.iter().min_by_key(|(_, (since, _))| *since).map(|(id, _)| id.clone());
             if let Some(oldest) = oldest {
@@ -143,7 +146,8 @@ impl Accounts {
         let failed = |error: String| S3Error::new(StatusCode::INTERNAL_SERVER_ERROR, "InternalError", error);
         let key: Token = login.key(&token).map_err(|error| failed(error.to_string()))?;
         let config = Config { trust: Trust::Cluster(key.into()), ..self.config.clone() };
-        Client::new(config).map_err(|error| failed(error.to_string()))
+        Client::with_requester(config, MEMBER, self.local_port.clone())
+            .map_err(|error| failed(error.to_string()))
     }
 
     fn known(&self) -> MutexGuard<'_, BTreeMap<String, (Instant, Arc<Account>)>> {

@@ -46,7 +46,7 @@ pub(crate) async fn document<T: Send + 'static>(
     let completes = call.operation == Operation::CompleteMultipartUpload;
     // Only a limited number of long ones are in memory at a time.
     let (_permit, bytes) = if completes || call.operation == Operation::DeleteObjects {
-        (Some(gateway.document().await?), MAX_LONG_DOCUMENT_BYTES)
+        (Some(gateway.document(call).await?), MAX_LONG_DOCUMENT_BYTES)
     } else {
         (None, MAX_DOCUMENT_BYTES)
     };
@@ -64,7 +64,7 @@ pub(crate) async fn document<T: Send + 'static>(
         sent.iter().try_for_each(|(name, value)| compare(&document, name, value))?;
         read(&document)
     };
-    gateway.parse(parse).await
+    gateway.parse(call, parse).await
 }
 
 /// Refuses a document if this header or trailer has a checksum that is wrong, or cannot be compared.

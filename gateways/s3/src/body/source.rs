@@ -1,6 +1,8 @@
 //! The body of a request as a source for the client library.
 
 use std::ops::RangeInclusive;
+use std::sync::LazyLock;
+use std::thread::available_parallelism;
 
 use bytes::Bytes;
 use data_encoding::{BASE64, HEXLOWER};
@@ -14,6 +16,7 @@ use gossamer_world::Blocking;
 use gossamer_world::network::BoxFuture;
 use hyper::{HeaderMap, StatusCode};
 use prost::Message;
+use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
 use super::checksum::{ALGORITHM_HEADER, Algorithm};
@@ -23,6 +26,10 @@ use crate::error::S3Error;
 
 /// Up to this length, hashing a piece takes less time than handing it to another thread.
 const MAX_INLINE_HASH_BYTES: usize = 64 << 10;
+
+/// Limits the threads that hash to two for each core. Hundreds would leave little time to the thread that sends heartbeats.
+static HASHING_THREADS: LazyLock<Semaphore> =
+    LazyLock::new(|| Semaphore::new(2 * available_parallelism().map_or(1, usize::from)));
 
 /// What the client says about the content.
 pub(crate) struct ExpectedContent {
@@ -177,7 +184,9 @@ impl BodySource {
             Hashing::Inline(digests)
         } else {
             let (blocking, piece) = (self.blocking, piece.clone());
+            let permit = HASHING_THREADS.acquire().await;
             let hash = move || {
+                let _permit = permit;
                 digests.update(&piece);
                 digests
             };

@@ -69,7 +69,7 @@ pub(crate) async fn post(
             fields.value("tagging").map(|tags| tags::read(tags.as_bytes(), properties::MAX_OBJECT_TAGS));
         Ok((fields, lengths, tags.transpose()?))
     };
-    let (fields, lengths, tags) = gateway.parse(read).await?;
+    let (fields, lengths, tags) = gateway.parse(call, read).await?;
     gateway.buckets.settings(&call.bucket).await?;
     let key = fields.value("key").ok_or_else(|| S3Error::invalid("the form has no key"))?;
     if fields.value("bucket").is_some_and(|bucket| bucket != call.bucket) {
@@ -83,7 +83,7 @@ pub(crate) async fn post(
     let lock = lock::headers::requested(gateway, &call.bucket, headers).await?;
     let options = ObjectOptions { attributes: properties::attributes(&given), ..Default::default() };
     let mut source =
-        BodySource::new(content, expected, given, None, gateway.room().await?, gateway.world.blocking);
+        BodySource::new(content, expected, given, None, gateway.room(call).await?, gateway.world.blocking);
     let stored = call.client().put_version(&name, &mut source, options.with_lock(lock)).await;
     let stored = stored.map_err(|error| source.error().unwrap_or_else(|| error.into()))?;
     let etag = format!("\"{}\"", source.sums().md5);

@@ -23,7 +23,7 @@ pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Res
     let operation =
         if condition.is_some() || settings.is_versioned() { call.operation_id(&name) } else { None };
     let options = ObjectOptions { condition, attributes: properties::attributes(&given), operation };
-    let (room, tags) = (gateway.room().await?, given.tags.clone());
+    let (room, tags) = (gateway.room(call).await?, given.tags.clone());
     let mut source = BodySource::new(content, expected, given, None, room, gateway.world.blocking);
     let stored = call.client().put_version(&name, &mut source, options.with_lock(lock)).await;
     let StoredVersion { stored, id, .. } =

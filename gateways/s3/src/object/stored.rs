@@ -26,7 +26,7 @@ pub(crate) async fn checksum(
         return Ok(known.clone());
     }
     let (reader, mut running) = (gateway.reader(call, object).await?, Box::new(algorithm.begin()));
-    let mut pieces = reader.read_range(object.clone(), range, gateway.room().await?);
+    let mut pieces = reader.read_range(object.clone(), range, gateway.room(call).await?);
     while let Some(piece) = pieces.recv().await.transpose()? {
         let update = move || {
             running.update(&piece);
@@ -46,7 +46,7 @@ pub(crate) async fn store_again(
     options: VersionOptions,
 ) -> Result<StoredVersion, S3Error> {
     let (name, client) = (call.name(), call.client());
-    let (reader, room) = (gateway.reader(call, &object).await?, gateway.room().await?);
+    let (reader, room) = (gateway.reader(call, &object).await?, gateway.room(call).await?);
     let (size, blake3) = (object.info.size, object.info.blake3);
     if size == 0 || object.data().is_some() {
         let source = StoredSource::new(&reader, vec![object], given, room);

@@ -40,7 +40,7 @@ pub(crate) async fn begin(gateway: &Gateway, call: &Call) -> Result<String, S3Er
         given.headers.extend(lock::requested(headers));
     }
     let id = hex(&gateway.world.random.id());
-    let nothing = StoredSource::new(call.client(), Vec::new(), &given, gateway.room().await?);
+    let nothing = StoredSource::new(call.client(), Vec::new(), &given, gateway.room(call).await?);
     let name = internal::upload(&call.name(), &id);
     call.client().put_object(&name, nothing, ObjectOptions::default()).await?;
     Ok(Xml::document("InitiateMultipartUploadResult", true, |xml| {

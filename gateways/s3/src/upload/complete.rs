@@ -126,7 +126,9 @@ async fn store(
     let (client, name) = (call.client(), call.name());
     let condition = of_write(client, &name, conditions, call.is_first()).await?;
     let options = ObjectOptions { condition, attributes: attributes(given), operation }.with_lock(*lock);
-    Ok(Box::pin(join_version(client, &name, parts.clone(), given, options, gateway.room().await?)).await?.id)
+    Ok(Box::pin(join_version(client, &name, parts.clone(), given, options, gateway.room(call).await?))
+        .await?
+        .id)
 }
 
 /// The operation id of the completion. A completion with the same parts but other conditions has a different id, and so its own outcome.

@@ -37,7 +37,8 @@ pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Res
     if let Some(algorithm) = checksums::algorithm(&upload.given) {
         expected.require(algorithm)?;
     }
-    let (tree, room) = (Tree::of_part(number, expected.length.unwrap_or_default()), gateway.room().await?);
+    let (tree, room) =
+        (Tree::of_part(number, expected.length.unwrap_or_default()), gateway.room(call).await?);
     let given = v1::Object::default();
     let mut source = BodySource::new(content, expected, given, tree, room, gateway.world.blocking);
     let name = internal::part(&call.name(), &id, number);
@@ -77,7 +78,7 @@ pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<Response<Body
     if own_acl(&object.given) == Some(false) {
         set_acl(&mut given, false);
     }
-    let (reader, room) = (gateway.reader(call, &object).await?, gateway.room().await?);
+    let (reader, room) = (gateway.reader(call, &object).await?, gateway.room(call).await?);
     let source = StoredSource::new(&reader, vec![object], &given, room).within(range);
     let name = internal::part(&call.name(), &id, number);
     let stored = call.client().put_object(&name, source, ObjectOptions::default()).await?;

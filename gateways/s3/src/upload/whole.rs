@@ -46,7 +46,7 @@ pub(super) async fn of(
 ) -> Result<Object, S3Error> {
     let hashes: Vec<Hash> = parts.iter().map(|part| part.info.blake3).collect();
     let content = Hash::of(&Hash::join(&hashes)).to_string();
-    let (client, room) = (call.client().clone(), gateway.room().await?);
+    let (client, room) = (call.client().clone(), gateway.room(call).await?);
     let (upload, name) = (internal::upload(&call.name(), id), internal::part(&call.name(), id, PART_NUMBER));
     let key = (name.clone(), content.clone());
     let job = RechunkJob { client, upload, name, content, parts };

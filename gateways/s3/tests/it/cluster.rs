@@ -88,12 +88,13 @@ impl Cluster {
                 }
             }
         });
+        let local_port = config.local_port.clone();
         tokio::spawn(node::run(config, folder, control, data, shutdown.clone()));
 
         let config = ClientConfig { trust, ..ClientConfig::new(world, queues) };
         let client = Client::new(config.clone()).unwrap();
         let (exposure, stop) = (watch::Sender::default(), shutdown.clone());
-        let server = gossamer_s3::Server::new(config, None, exposure.subscribe(), day).unwrap();
+        let server = gossamer_s3::Server::new(config, local_port, None, exposure.subscribe(), day).unwrap();
         tokio::spawn(async move { server.serve(s3, stop).await });
         client.configure_level(level::Wish::Now).await.unwrap();
         wait("the highest level", async || {

@@ -1,0 +1,129 @@
+//! Limits the connections. One beyond the limit is still accepted, to tell its client to slow down: SDKs then back off.
+
+use std::convert::Infallible;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use gossamer_proto::listener::{ConnectionSlot, ConnectionSlots, PendingSlot, PendingSlots};
+use gossamer_proto::sent::Sent;
+use gossamer_world::Alerts;
+use hyper::Request;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::Instant;
+
+use super::share_of_one;
+use crate::HEAD_TIMEOUT;
+use crate::answer::with_header;
+use crate::error::S3Error;
+use crate::gateway::Gateway;
+
+/// Maximum number of connections that are served.
+const MAX_SERVED: usize = 4096;
+/// Maximum number of connections that are being refused. Further ones wait in the kernel, and then replace the oldest.
+const MAX_REFUSED: usize = 2048;
+/// File descriptors that are left to the other servers of the machine, if that is at most half of all.
+const RESERVED_FILES: usize = 1024;
+/// Average time after which a refused connection is replaced if all of them linger. A full backlog thus takes four seconds.
+const REPLACE_INTERVAL: Duration = Duration::from_millis(1);
+/// Size of a connection's buffer, and so of the largest head of a request, in bytes.
+const BUFFER_BYTES: usize = 64 << 10;
+/// Number of connections with such a buffer. Each may hold two of them while it waits, which thousands cannot afford.
+const MAX_FULL_BUFFERS: usize = 256;
+/// The same size for all other connections: twice the largest head that AWS accepts.
+const SMALL_BUFFER_BYTES: usize = 16 << 10;
+
+/// The slots of all connections.
+pub(crate) struct Connections {
+    served: ConnectionSlots,
+    refused: PendingSlots,
+    full_buffers: Arc<Semaphore>,
+}
+
+/// What becomes of a connection.
+pub(crate) enum Admission {
+    Served(ServedSlot),
+    Refused(PendingSlot),
+}
+
+/// The slot of a connection that is served.
+pub(crate) struct ServedSlot {
+    _slot: ConnectionSlot,
+    full_buffer: Option<OwnedSemaphorePermit>,
+}
+
+impl ServedSlot {
+    pub(crate) fn buffer_bytes(&self) -> usize {
+        if self.full_buffer.is_some() { BUFFER_BYTES } else { SMALL_BUFFER_BYTES }
+    }
+}
+
+impl Connections {
+    pub(crate) fn new(max_open_files: usize, alerts: &Alerts) -> Self {
+        let files = max_open_files - RESERVED_FILES.min(max_open_files / 2);
+        let served = MAX_SERVED.min(files / 8 * 7);
+        let refused = MAX_REFUSED.min(files - served);
+        if served < MAX_SERVED {
+            tracing::info!(
+                "S3 serves only {served} connections; for more, raise `ulimit -Hn`, or LimitNOFILE= of the service"
+            );
+        }
+        Connections {
+            served: ConnectionSlots::new(served, share_of_one(served)).with_alerts(alerts, "S3"),
+            refused: PendingSlots::with_grace(refused, refused, REPLACE_INTERVAL * refused as u32),
+            full_buffers: Arc::new(Semaphore::new(MAX_FULL_BUFFERS)),
+        }
+    }
+
+    /// Finds a slot for a new connection. The caller accepts no other meanwhile.
+    pub(crate) async fn admit(&self, from: IpAddr) -> Option<Admission> {
+        if let Some(slot) = self.served.take(from) {
+            let full_buffer = self.full_buffers.clone().try_acquire_owned().ok();
+            return Some(Admission::Served(ServedSlot { _slot: slot, full_buffer }));
+        }
+        self.refused.room().await;
+        self.refused.take(from, Instant::now()).map(Admission::Refused)
+    }
+}
+
+/// Answers the first request with `SlowDown`, and closes the connection once the body has arrived.
+pub(crate) async fn refuse(gateway: &Gateway, stream: impl AsyncRead + AsyncWrite + Unpin) {
+    let service = service_fn(|request: Request<_>| {
+        let (parts, body) = request.into_parts();
+        drop(Sent::new(&parts.headers, body));
+        let (mut measurement, id) =
+            (gateway.metrics.begin(), gossamer_proto::hex(&gateway.world.random.id()));
+        let error = S3Error::slow_down("this machine has too many connections; open fewer, and try again");
+        measurement.status = Some(error.status);
+        let answer = with_header(error.answer(parts.uri.path(), &id), "x-amz-request-id", &id);
+        std::future::ready(Ok::<_, Infallible>(with_header(answer, "connection", "close")))
+    });
+    let mut connection = http1::Builder::new();
+    connection.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(SMALL_BUFFER_BYTES);
+    // A connection that breaks only matters to the client.
+    let _ = connection.serve_connection(TokioIo::new(stream), service).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// However many silent connections one address opens, descriptors are left for the node, and another address is soon served.
+    #[tokio::test(start_paused = true)]
+    async fn flood() {
+        for (files, expected) in [(1024, 336), (4096, 2016), (usize::MAX, 3072)] {
+            let (connections, began) = (Connections::new(files, &Alerts::default()), Instant::now());
+            let mut open = Vec::new();
+            for _ in 0..expected + 3000 {
+                open.push(connections.admit([10, 0, 0, 1].into()).await.unwrap());
+            }
+            assert_eq!(open.iter().filter(|one| matches!(one, Admission::Served(_))).count(), expected);
+            assert!(matches!(connections.admit([10, 0, 0, 2].into()).await, Some(Admission::Served(_))));
+            assert!((2..4).contains(&began.elapsed().as_secs()), "{:?}", began.elapsed());
+        }
+    }
+}
