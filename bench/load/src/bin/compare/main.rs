@@ -1,5 +1,5 @@
-//! Compares Gossamer with its peers and with the limit of the machine, with another build of itself, or with itself without a token. The
-//! systems take turns, for several rounds. `bench/compare` runs it.
+//! Compares Gossamer with its peers and with the limit of the machine, with another build of itself, or with itself without a token or
+//! undo. The systems take turns, for several rounds. `bench/compare` runs it.
 //!
 //! # Layout
 //! - [`system`]: the systems that are compared
@@ -22,7 +22,7 @@ mod work;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use clap::Parser;
 
 use self::system::System;
@@ -50,6 +50,12 @@ struct Arguments {
     /// Compare with a cluster that has no token, and print the results
     #[arg(long, alias = "encrypted")]
     without_token: bool,
+    /// Compare with a cluster that has the setting `keep 0`, and print the results
+    #[arg(long)]
+    without_undo: bool,
+    /// Measure S3 on one machine instead of three, beside MinIO
+    #[arg(long, conflicts_with_all = ["peers", "without_token"])]
+    one_machine: bool,
     /// The setting `chunks` of the clusters with a token
     #[arg(long, value_parser = ["encrypted", "plain"], default_value = "encrypted")]
     chunks: String,
@@ -83,10 +89,13 @@ impl Arguments {
             return self.loads.clone();
         }
         let is_usual = |work: &Work| match work {
+            work if self.one_machine => work.is_by_s3(),
             Work::Million => self.memory,
             Work::Process => self.is_self_comparison(),
             // The S3 client is built only together with the clients of peers.
-            work if work.is_by_s3() => !self.is_self_comparison() || !self.peers.is_empty(),
+            work if work.is_by_s3() => {
+                !self.is_self_comparison() || !self.peers.is_empty() || self.without_undo
+            }
             _ => true,
         };
         Work::ALL.into_iter().filter(is_usual).collect()
@@ -94,7 +103,7 @@ impl Arguments {
 
     /// Whether Gossamer is compared with itself. Peers and the limit then take part only if peers are named.
     fn is_self_comparison(&self) -> bool {
-        self.other.is_some() || self.without_token
+        self.other.is_some() || self.without_token || self.without_undo
     }
 
     /// Whether a system takes part.
@@ -103,23 +112,28 @@ impl Arguments {
             System::Gossamer => true,
             System::Other => self.other.is_some(),
             System::Plain => self.without_token,
+            System::NoUndo => self.without_undo,
             System::Limit => self.without_token && self.measures(System::EncryptedLimit),
             System::Etcd => self.without_token && self.names(System::Etcd),
             System::EncryptedLimit => System::PEERS.into_iter().any(|peer| self.names(peer)),
             System::EncryptedEtcd => self.names(System::Etcd),
-            System::Garage | System::Seaweedfs => self.names(system),
+            System::Garage | System::Seaweedfs | System::Minio => self.names(system),
         }
     }
 
     /// Whether a peer was asked for, by name or by default.
     fn names(&self, peer: System) -> bool {
-        if self.peers.is_empty() { !self.is_self_comparison() } else { self.peers.contains(&peer) }
+        if self.peers.is_empty() {
+            !self.is_self_comparison() && (!self.one_machine || peer == System::Minio)
+        } else {
+            self.peers.contains(&peer)
+        }
     }
 
     /// The program, if the system is a build of Gossamer.
     fn build(&self, system: System) -> Option<&Path> {
         match system {
-            System::Gossamer | System::Plain => Some(&self.program),
+            System::Gossamer | System::Plain | System::NoUndo => Some(&self.program),
             System::Other => self.other.as_deref(),
             _ => None,
         }
@@ -127,7 +141,16 @@ impl Arguments {
 
     /// The setting `chunks`, if the system is to have a token.
     fn chunks_of(&self, system: System) -> Option<&str> {
-        matches!(system, System::Gossamer | System::Other).then_some(self.chunks.as_str())
+        matches!(system, System::Gossamer | System::Other | System::NoUndo).then_some(self.chunks.as_str())
+    }
+
+    /// The setting `keep`, or nothing for its default. Both sides of a comparison set it, and so wait for the level that has undo.
+    fn keep_of(&self, system: System) -> &'static str {
+        match system {
+            System::NoUndo => "0",
+            System::Gossamer if self.without_undo => "1d",
+            _ => "",
+        }
     }
 }
 
@@ -142,11 +165,22 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: &Arguments) -> Result<()> {
+    let is_only_s3 = arguments.loads().into_iter().all(Work::is_by_s3);
+    ensure!(
+        is_only_s3 || !arguments.one_machine,
+        "--one-machine measures only the kinds of work that use S3"
+    );
     let rounds = rounds::run(arguments)?;
     let results = page::results(arguments, &rounds)?;
     println!("{results}");
     if !arguments.print && !arguments.is_self_comparison() {
-        let part = if arguments.memory { &page::IN_MEMORY } else { &page::ON_DISK };
+        let part = match (arguments.memory, arguments.one_machine) {
+            (true, true) => return Ok(()),
+            (true, false) => &page::IN_MEMORY,
+            (false, true) => &page::S3_ON_ONE,
+            (false, false) if is_only_s3 => &page::S3_ON_THREE,
+            (false, false) => &page::ON_DISK,
+        };
         part.write(&results)?;
     }
     Ok(())

@@ -41,6 +41,7 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
     let build = arguments.build(system);
     let program = build.map(|build| ("GOSSAMER", build));
     let mut up = Command::new("bench/peers");
+    up.env("MACHINES", if arguments.one_machine { "1" } else { "3" }).env("KEEP", arguments.keep_of(system));
     let kind = match system {
         System::EncryptedEtcd => Some("encrypted"),
         _ if work.is_by_s3() => build.map(|_| "s3"),
@@ -53,6 +54,10 @@ pub(crate) fn measure(arguments: &Arguments, work: Work, system: System) -> Resu
         (Work::Process, Some(build)) => processes(build, &access, scratch, load)?,
         _ => {
             let mut client = client(system, build.filter(|_| !work.is_by_s3()), &access, load);
+            if work == Work::Overwrite {
+                // Each run has the same names, and other content.
+                output(&mut client)?;
+            }
             if arguments.keep_cached && load.size >= PIECE_BYTES {
                 cached::while_locked(&arguments.stored, || figures(work, &mut client))?
             } else {

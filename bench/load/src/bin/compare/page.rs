@@ -20,6 +20,10 @@ pub(crate) struct Part {
 
 pub(crate) const IN_MEMORY: Part = Part { begin: "<!-- Written by bench/compare from here: in memory -->\n" };
 pub(crate) const ON_DISK: Part = Part { begin: "<!-- Written by bench/compare from here -->\n" };
+pub(crate) const S3_ON_ONE: Part =
+    Part { begin: "<!-- Written by bench/compare from here: S3 on one machine -->\n" };
+pub(crate) const S3_ON_THREE: Part =
+    Part { begin: "<!-- Written by bench/compare from here: S3 on three machines -->\n" };
 
 impl Part {
     /// Writes new results into the page.

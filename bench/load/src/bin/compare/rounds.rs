@@ -81,10 +81,15 @@ mod tests {
         );
     }
 
-    /// Gossamer is compared with itself in every kind of work, and no other store is installed or started.
+    /// These options compare two systems in every kind of work, and no other store is installed or started.
     #[test]
-    fn only_itself() {
-        for (option, other) in [("--other=that", System::Other), ("--without-token", System::Plain)] {
+    fn only_two() {
+        for (option, other) in [
+            ("--other=that", System::Other),
+            ("--without-token", System::Plain),
+            ("--without-undo", System::NoUndo),
+            ("--one-machine", System::Minio),
+        ] {
             let arguments = arguments(option);
             for work in arguments.loads() {
                 assert_eq!(in_turn(&arguments, work, 0), [System::Gossamer, other]);

@@ -23,8 +23,12 @@ pub(crate) enum System {
     /// The same build without a token
     #[value(skip)]
     Plain,
+    /// The same build with the setting `keep 0`
+    #[value(skip)]
+    NoUndo,
     Garage,
     Seaweedfs,
+    Minio,
     Etcd,
     /// etcd with TLS between its members and to its clients
     #[value(skip)]
@@ -32,26 +36,29 @@ pub(crate) enum System {
 }
 
 impl System {
-    pub(crate) const ALL: [System; 9] = [
+    pub(crate) const ALL: [System; 11] = [
         System::Limit,
         System::EncryptedLimit,
         System::Gossamer,
         System::Other,
         System::Plain,
+        System::NoUndo,
         System::Garage,
         System::Seaweedfs,
+        System::Minio,
         System::Etcd,
         System::EncryptedEtcd,
     ];
-    pub(crate) const PEERS: [System; 3] = [System::Garage, System::Seaweedfs, System::Etcd];
+    pub(crate) const PEERS: [System; 4] = [System::Garage, System::Seaweedfs, System::Minio, System::Etcd];
 
     /// The system's name for `bench/peers`.
     pub(crate) fn id(self) -> &'static str {
         match self {
             System::Limit | System::EncryptedLimit => "limit",
-            System::Gossamer | System::Other | System::Plain => "gossamer",
+            System::Gossamer | System::Other | System::Plain | System::NoUndo => "gossamer",
             System::Garage => "garage",
             System::Seaweedfs => "seaweedfs",
+            System::Minio => "minio",
             System::Etcd | System::EncryptedEtcd => "etcd",
         }
     }
@@ -64,8 +71,10 @@ impl System {
             System::Gossamer => "Gossamer",
             System::Other => "the other build",
             System::Plain => "without a token",
+            System::NoUndo => "without undo",
             System::Garage => "Garage",
             System::Seaweedfs => "SeaweedFS",
+            System::Minio => "MinIO",
             System::Etcd => "etcd",
             System::EncryptedEtcd => "etcd with TLS",
         }

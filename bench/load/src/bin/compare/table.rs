@@ -9,10 +9,11 @@ use crate::system::System;
 use crate::work::{Figure, Work};
 
 /// What Gossamer is compared with. Of several systems, the fastest counts.
-const BASELINES: [(&str, &[System]); 3] = [
+const BASELINES: [(&str, &[System]); 4] = [
     ("× the other build", &[System::Other]),
     ("× without a token", &[System::Plain]),
-    ("× the fastest peer", &[System::Garage, System::Seaweedfs, System::EncryptedEtcd]),
+    ("× without undo", &[System::NoUndo]),
+    ("× the fastest peer", &[System::Garage, System::Seaweedfs, System::Minio, System::EncryptedEtcd]),
 ];
 
 /// The table in Markdown.

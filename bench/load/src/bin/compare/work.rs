@@ -29,6 +29,8 @@ pub(crate) enum Work {
     S3Medium,
     /// Files of 4 KiB, by S3 in all stores
     S3Small,
+    /// Files of 4 KiB with new content over existing names, by S3 in all stores
+    Overwrite,
 }
 
 /// What is measured for a kind of work.
@@ -48,7 +50,7 @@ const FOLDER_FILES: u64 = 20_000;
 const MILLION_ROUNDS: usize = 3;
 
 impl Work {
-    pub(crate) const ALL: [Work; 10] = [
+    pub(crate) const ALL: [Work; 11] = [
         Work::Large,
         Work::Medium,
         Work::Small,
@@ -59,22 +61,32 @@ impl Work {
         Work::S3Large,
         Work::S3Medium,
         Work::S3Small,
+        Work::Overwrite,
     ];
 
     /// Whether this work uses the same S3 client for all systems, including Gossamer.
     pub(crate) fn is_by_s3(self) -> bool {
-        matches!(self, Work::S3Large | Work::S3Medium | Work::S3Small)
+        matches!(self, Work::S3Large | Work::S3Medium | Work::S3Small | Work::Overwrite)
     }
 
     /// The systems that are made for this work. The machine's limit takes part only where bytes per second matter, not requests.
     pub(crate) fn systems(self) -> &'static [System] {
-        use System::{EncryptedEtcd, EncryptedLimit, Etcd, Garage, Gossamer, Limit, Other, Plain, Seaweedfs};
+        use System::{
+            EncryptedEtcd, EncryptedLimit, Etcd, Garage, Gossamer, Limit, Minio, NoUndo, Other, Plain,
+            Seaweedfs,
+        };
         match self {
-            Work::Large | Work::Medium => &[Limit, EncryptedLimit, Gossamer, Other, Plain, Garage, Seaweedfs],
-            Work::S3Large | Work::S3Medium | Work::S3Small => &[Gossamer, Other, Garage, Seaweedfs],
-            Work::Folder => &[Gossamer, Other, Plain, Garage, Seaweedfs],
-            Work::Small | Work::Alone | Work::Million => &[Gossamer, Other, Plain, Etcd, EncryptedEtcd],
-            Work::Process => &[Gossamer, Other, Plain],
+            Work::Large | Work::Medium => {
+                &[Limit, EncryptedLimit, Gossamer, Other, Plain, NoUndo, Garage, Seaweedfs]
+            }
+            Work::S3Large | Work::S3Medium | Work::S3Small | Work::Overwrite => {
+                &[Gossamer, Other, NoUndo, Garage, Seaweedfs, Minio]
+            }
+            Work::Folder => &[Gossamer, Other, Plain, NoUndo, Garage, Seaweedfs],
+            Work::Small | Work::Alone | Work::Million => {
+                &[Gossamer, Other, Plain, NoUndo, Etcd, EncryptedEtcd]
+            }
+            Work::Process => &[Gossamer, Other, Plain, NoUndo],
         }
     }
 
@@ -83,7 +95,7 @@ impl Work {
         let (size, count, concurrency) = match self {
             Work::Large | Work::S3Large => (64 << 20, 16, 2),
             Work::Medium | Work::S3Medium => (1 << 20, 400, 8),
-            Work::Small | Work::S3Small => (4 << 10, 5000, 32),
+            Work::Small | Work::S3Small | Work::Overwrite => (4 << 10, 5000, 32),
             Work::Alone => (4 << 10, 500, 1),
             Work::Process => (4 << 10, 100, 1),
             Work::Folder => (0, FOLDER_FILES, 1),
@@ -102,7 +114,7 @@ impl Work {
     pub(crate) fn figures(self) -> &'static [Figure] {
         match self {
             Work::Large | Work::Million => &[Figure::Put, Figure::Get, Figure::Processors],
-            Work::Process => &[Figure::Put],
+            Work::Process | Work::Overwrite => &[Figure::Put],
             _ => &[Figure::Put, Figure::Get],
         }
     }
@@ -111,7 +123,7 @@ impl Work {
     pub(crate) fn speed(self, figures: &Figures) -> f64 {
         match self {
             Work::Large | Work::Medium | Work::S3Large | Work::S3Medium => figures.mb_per_s,
-            Work::Small | Work::Folder | Work::Million | Work::S3Small => figures.ops_per_s,
+            Work::Small | Work::Folder | Work::Million | Work::S3Small | Work::Overwrite => figures.ops_per_s,
             Work::Alone | Work::Process => figures.p50_ms,
         }
     }
@@ -150,6 +162,7 @@ impl Work {
             Work::Folder => format!("{action} -r, {count} files of 1–16 KiB"),
             Work::Alone => format!("{action} {size} × {count}, one client: median"),
             Work::Process => format!("{action} {size} × {count}, a process each: median"),
+            Work::Overwrite => format!("overwrite {size} × {count}, {concurrency} at a time, by S3"),
             _ if self.is_by_s3() => format!("{action} {size} × {count}, {concurrency} at a time, by S3"),
             _ => format!("{action} {size} × {count}, {concurrency} at a time"),
         }
