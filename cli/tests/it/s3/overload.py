@@ -10,6 +10,7 @@ import resource
 import ssl
 import subprocess
 import sys
+import tempfile
 import time
 from collections import Counter
 from pathlib import Path
@@ -18,6 +19,8 @@ from urllib.parse import urlsplit
 import boto3
 
 BURST = 2000
+# One curl makes at most 300 transfers at a time.
+PROCESSES = 8
 CONNECTIONS_OF_ONE = 3072
 MIB = 1 << 20
 MAX_MEMORY_MIB = 512
@@ -40,7 +43,7 @@ async def put(connection: Connection, size: int) -> str:
     reader, writer = connection
     begin(connection, size)
     for offset in range(0, size, len(PIECE)):
-        writer.write((os.urandom(8) + PIECE[8:])[: size - offset])
+        writer.write(PIECE[: size - offset])
         await writer.drain()
     head = (await reader.readuntil(b"\r\n\r\n")).decode()
     body = await reader.readexactly(int(re.findall(r"content-length: (\d+)", head)[0]))
@@ -53,15 +56,28 @@ def peak_memory_mib() -> int:
     return int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{process}/status").read_text())[0]) >> 10
 
 
-async def burst(source: str, tls: ssl.SSLContext | None) -> None:
+def sparse_file(path: Path, size: int) -> str:
+    """Makes a file in which every chunk is different."""
+    with path.open("wb") as file:
+        file.truncate(size)
+        for offset in range(0, size, MIB):
+            os.pwrite(file.fileno(), os.urandom(8), offset)
+    return str(path)
+
+
+def burst(source: str, scheme: str) -> None:
+    """Uses curl, because Python may need longer for thousands of handshakes than a connection may be silent."""
     sizes = [int(sys.argv[1]) * MIB] * BURST if sys.argv[1:] else [4096 if number % 50 else 2 * MIB for number in range(BURST)]
-    began = time.monotonic()
-    connections = await asyncio.gather(*(connect(source, tls) for _ in sizes))
-    answers = Counter(await asyncio.gather(*map(put, connections, sizes)))
-    print(f"{'TLS' if tls else 'plain'}: {dict(answers)} in {time.monotonic() - began:.1f} s, at most {peak_memory_mib()} MiB")
+    curl = ["curl", "--no-progress-meter", "--insecure", "--noproxy", "*", "--interface", source, "--max-time", "300", "-H", "expect:"]
+    curl += ["--parallel", "--parallel-immediate", "--parallel-max", str(BURST // PROCESSES), "--write-out", "%{http_code}\n"]
+    url = URL._replace(scheme=scheme).geturl()
+    with tempfile.TemporaryDirectory() as folder:
+        puts = [["-T", sparse_file(Path(folder, str(number)), size), url] for number, size in enumerate(sizes)]
+        began = time.monotonic()
+        clients = [subprocess.Popen(sum(puts[first::PROCESSES], curl), stdout=subprocess.PIPE, text=True) for first in range(PROCESSES)]
+        answers = Counter(line for client in clients for line in client.communicate()[0].splitlines())
+    print(f"{scheme}: {time.monotonic() - began:.1f} s, at most {peak_memory_mib()} MiB")
     assert answers == {"200": BURST}, answers
-    for _, writer in connections:
-        writer.transport.abort()
 
 
 async def past_the_limits(source: str, tls: ssl.SSLContext) -> None:
@@ -83,8 +99,8 @@ async def main() -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
-    await burst("127.0.0.2", None)
-    await burst("127.0.0.3", tls)
+    burst("127.0.0.2", "http")
+    burst("127.0.0.3", "https")
     await past_the_limits("127.0.0.4", tls)
     assert peak_memory_mib() < MAX_MEMORY_MIB, peak_memory_mib()
 
