@@ -82,8 +82,10 @@ pub const PORT: u16 = 4070;
 pub const CLUSTER_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a day of lifecycle rules is, except in tests.
 pub const DAY: Duration = Duration::from_secs(24 * 3600);
-/// How long a client may take to send the head of a request, and for the handshake of TLS.
+/// How long a client may take to send the head of a request.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long the handshake of TLS may take. Its steps give way to requests, so in a burst the last handshakes wait for the first uploads.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The gateway of a machine. Its listener may be closed and replaced, while its connections and limits stay.
 pub struct Server {
@@ -191,7 +193,7 @@ async fn open(
         };
         return Some((Box::new(stream), transport));
     };
-    let stream = timeout(HEAD_TIMEOUT, Box::pin(certificate.accept(from, stream))).await.ok()?.ok()?;
+    let stream = timeout(HANDSHAKE_TIMEOUT, Box::pin(certificate.accept(from, stream))).await.ok()?.ok()?;
     Some((Box::new(stream), Transport::Tls))
 }
 
