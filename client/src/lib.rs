@@ -30,6 +30,7 @@
 //! - `ask`, `retry`, `queue_servers`, `operation`: send a task through a queue server, repeat it if necessary, and have it done once
 //! - `next_request`: lets concurrent operations share a request
 //! - `object`: files with their S3 metadata; [`parts`]: uploads in parts; [`memory`]: limits the memory of concurrent operations
+//! - [`bucket_access`]: what policies and access control lists allow to S3 clients
 //! - [`link`]: lets somebody without a key read a file or folder
 //! - [`topics`]: a client of the MQTT brokers; [`endpoints`]: where browsers and other programs reach the cluster
 //! - `http`: the code that uploads and reports of corrupt chunks share
@@ -49,6 +50,7 @@
 mod ask;
 mod attributes;
 mod backups;
+pub mod bucket_access;
 mod config;
 pub mod connect;
 mod copy;
@@ -62,6 +64,7 @@ mod holders;
 mod http;
 mod info;
 pub mod json;
+mod key_login;
 mod keys;
 pub mod kind;
 pub mod link;
@@ -100,6 +103,8 @@ use std::time::Duration;
 
 use gossamer_proto::address;
 use gossamer_proto::channel::Channels;
+use gossamer_proto::local_port::LocalPort;
+use gossamer_proto::rights::{ANONYMOUS, MEMBER};
 use gossamer_proto::v1::View;
 
 pub use attributes::{Attributes, Modified};
@@ -120,6 +125,7 @@ pub use gossamer_world::World;
 pub use gossamer_world::network::BoxFuture;
 pub use holders::{Holder, Holding};
 pub use info::{Condition, Info};
+pub use key_login::Login;
 pub use keys::KeyInfo;
 pub use kind::Kind;
 pub use list::ListError;
@@ -168,6 +174,13 @@ impl Client {
     /// Makes a client, which connects when it is first used. Must be called within a tokio runtime. Fails only for addresses that
     /// are invalid or not allowed.
     pub fn new(config: Config) -> Result<Client, ConnectError> {
+        Client::with_requester(config, MEMBER, LocalPort::default())
+    }
+
+    /// For gateways. With the credentials of a member, `by` may be [`ANONYMOUS`] if the cluster is at
+    /// [`POLICIES`](gossamer_proto::level::POLICIES) or higher. With other credentials, the cluster ignores it.
+    #[doc(hidden)]
+    pub fn with_requester(config: Config, by: u64, local_port: LocalPort) -> Result<Client, ConnectError> {
         let Config {
             world,
             mut queues,
@@ -185,8 +198,10 @@ impl Client {
         }
         let reached = |typed: String| address::reached(&typed).map_err(|_| ConnectError::Address(typed));
         let queues = queues.into_iter().map(reached).collect::<Result<Vec<_>, _>>()?;
-        let channels = Channels::new(&world, trust);
-        let queue_servers = Arc::new(queue_servers::QueueServers::new(&channels, &queues, &cluster, near)?);
+        let channels = Channels::new(&world, trust).with_local_port(local_port);
+        let mut queue_servers = queue_servers::QueueServers::new(&channels, &queues, &cluster, near)?;
+        queue_servers.is_anonymous = by == ANONYMOUS;
+        let queue_servers = Arc::new(queue_servers);
         let operations = operation::Operations::new(session, || world.random.id(), world.clock.clone());
         let pace = get::Pace::default();
         let threads = if own_threads { get::Threads::Own } else { get::Threads::Callers(world.blocking) };

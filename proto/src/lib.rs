@@ -6,7 +6,7 @@
 //!   the crate `records`, which needs no network
 //! - [`address`]: network addresses as people type them; [`networks`]: several of them together; [`typed`]: strips stray blanks and quotes
 //!   from input, quotes text for a shell, parses numbers; [`date`]: reads and prints dates
-//! - [`public_url`]: the address of the page behind a reverse proxy
+//! - [`public_url`]: the address of the page behind a reverse proxy; [`origins`]: the web pages that may use S3
 //! - [`token`]: what makes a machine part of a cluster; [`machine_key`]: the key that identifies a machine after it has joined;
 //!   [`credentials`]: both, as a member holds them
 //! - [`task`]: decodes what a client asks for; [`operation`]: the id that makes a repeated change apply once
@@ -26,7 +26,7 @@
 //! - [`disk`]: whether a node can store, by its report
 //! - [`source`]: where a connection or a request comes from, so that limited slots are shared fairly
 //! - [`read`]: the protocol for reading chunks; [`changes`]: the protocol for following the changes of files; `topics`: connections to MQTT
-//!   brokers; [`announced`]: receives a chunk with few wake-ups
+//!   brokers; [`announced`]: receives a chunk with few wake-ups; [`local_port`]: the data port by calls, within a process
 //! - [`webhook`]: signs what is posted to a hook; [`certificate`], [`outside`], [`sent`]: for clients of other protocols;
 //!   [`exposure`]: how those are served; [`domain`]: DNS names
 //!
@@ -60,10 +60,12 @@ pub mod health;
 mod idle;
 pub mod known_voters;
 pub mod listener;
+pub mod local_port;
 pub mod machine_key;
 pub mod machine_names;
 pub mod networks;
 pub mod operation;
+pub mod origins;
 pub mod outage;
 pub mod outside;
 pub mod pinned;

@@ -1,28 +1,30 @@
 //! What all requests share, and the limits for all of them together.
 
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::OnceLock;
 
+use gossamer_client::bucket_access::{Action, Verdict};
 use gossamer_client::memory::{Memory, Room};
 use gossamer_client::{Client, Config, ConnectError, Object};
 use gossamer_proto::exposure::Exposure;
+use gossamer_proto::local_port::LocalPort;
 use gossamer_world::World;
 use hyper::http::request::Parts;
-use tokio::sync::{Semaphore, SemaphorePermit, watch};
-use tokio::time::timeout;
+use tokio::sync::watch;
 
 use crate::Transport;
+use crate::access::{Question, Subject};
 use crate::address::KnownHosts;
 use crate::auth::Accounts;
 use crate::bucket::Buckets;
+use crate::bucket::folders::BucketFolders;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::metrics::RequestMetrics;
-use crate::object::properties;
+use crate::overload::{Turn, Turns};
 use crate::text::header;
 use crate::upload::whole::RechunkJobs;
 
-/// Maximum number of requests that transfer content at a time. Each has memory for a chunk of 1 MiB. Others wait, and are then refused.
+/// Maximum number of requests that transfer content at a time. Each has memory for a chunk of 1 MiB. Others wait.
 const MAX_TRANSFERS: usize = 200;
 /// Further chunks that all requests share, so that a few requests are fast. With them, all content in memory is less than 256 MiB.
 const SPARE_CHUNKS: usize = 40;
@@ -30,47 +32,52 @@ const SPARE_CHUNKS: usize = 40;
 const MAX_CONCURRENT_DOCUMENTS: usize = 32;
 /// Maximum number of documents that are parsed at a time. The tree of one has up to 20 MiB.
 const MAX_PARSERS: usize = 2;
-/// How long a request waits for memory before it is refused.
-const MEMORY_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Gateway {
     pub(crate) world: World,
     pub(crate) exposure: watch::Receiver<Exposure>,
     pub(crate) accounts: Accounts,
     pub(crate) buckets: Buckets,
+    /// Only in MinIO mode.
+    pub(crate) folders: OnceLock<BucketFolders>,
     pub(crate) hosts: KnownHosts,
     /// The host of the latest warning.
     pub(crate) ambiguous_host: watch::Sender<String>,
     pub(crate) rechunk_jobs: RechunkJobs,
     pub(crate) metrics: RequestMetrics,
     memory: Memory,
-    documents: Semaphore,
-    parsers: Arc<Semaphore>,
+    transfers: Turns,
+    documents: Turns,
+    parsers: Turns,
 }
 
 impl Gateway {
     /// `config` must have the credentials of a cluster member.
     pub(crate) fn new(config: Config) -> Result<Self, ConnectError> {
+        Gateway::with_local_port(config, LocalPort::default())
+    }
+
+    /// The same, in the process of a node.
+    pub(crate) fn with_local_port(config: Config, local_port: LocalPort) -> Result<Self, ConnectError> {
         let world = config.world.clone();
-        let accounts = Accounts::new(config)?;
+        let accounts = Accounts::new(config, local_port)?;
         let buckets = Buckets::new(accounts.member().clone());
-        let (memory, documents) =
-            (Memory::new(MAX_TRANSFERS, SPARE_CHUNKS), Semaphore::new(MAX_CONCURRENT_DOCUMENTS));
         let (exposure, rechunk_jobs) = (watch::Sender::default().subscribe(), RechunkJobs::default());
         let hosts = KnownHosts::new(accounts.member().clone(), &world.host_name());
-        let parsers = Arc::new(Semaphore::new(MAX_PARSERS));
         Ok(Gateway {
             metrics: RequestMetrics::published_in(&world.metrics),
             world,
             exposure,
             accounts,
             buckets,
+            folders: OnceLock::new(),
             hosts,
             ambiguous_host: watch::Sender::default(),
             rechunk_jobs,
-            memory,
-            documents,
-            parsers,
+            memory: Memory::new(MAX_TRANSFERS, SPARE_CHUNKS),
+            transfers: Turns::new(MAX_TRANSFERS),
+            documents: Turns::new(MAX_CONCURRENT_DOCUMENTS),
+            parsers: Turns::new(MAX_PARSERS),
         })
     }
 
@@ -85,49 +92,45 @@ impl Gateway {
     }
 
     /// Memory for the content of a request.
-    pub(crate) async fn room(&self) -> Result<Room, S3Error> {
-        timeout(MEMORY_TIMEOUT, self.memory.room()).await.map_err(|_| busy())
+    pub(crate) async fn room(&self, call: &Call) -> Result<Room, S3Error> {
+        let turn = self.transfers.take(call.source()).await?;
+        Ok(self.memory.room().await.holding(turn))
     }
 
-    /// A permit to read a long document.
-    pub(crate) async fn document(&self) -> Result<SemaphorePermit<'_>, S3Error> {
-        let permit = timeout(MEMORY_TIMEOUT, self.documents.acquire()).await;
-        permit.ok().and_then(Result::ok).ok_or_else(busy)
+    /// A turn to read a long document.
+    pub(crate) async fn document(&self, call: &Call) -> Result<Turn, S3Error> {
+        self.documents.take(call.source()).await
     }
 
     /// Parses on another thread, because this one also serves other requests, and may run Raft.
     pub(crate) async fn parse<T: Send + 'static>(
         &self,
+        call: &Call,
         parse: impl FnOnce() -> Result<T, S3Error> + Send + 'static,
     ) -> Result<T, S3Error> {
-        let permit =
-            timeout(MEMORY_TIMEOUT, self.parsers.clone().acquire_owned()).await.map_err(|_| busy())?;
+        let turn = self.parsers.take(call.source()).await?;
         let parse = move || {
-            // The thread goes on if the client leaves, and so has to keep the permit.
-            let _permit = permit;
+            // The thread goes on if the client leaves, and so has to keep the turn.
+            let _turn = turn;
             parse()
         };
         self.world.blocking.run(parse).await
     }
 
-    /// Whether everybody may read an object: as its own list says, or else that of its bucket.
-    pub(crate) async fn is_open(&self, bucket: &str, object: &Object) -> Result<bool, S3Error> {
-        match properties::own_acl(&object.given) {
-            Some(is_public) => Ok(is_public),
-            None => Ok(self.buckets.settings(bucket).await?.is_public),
-        }
-    }
-
     /// The client with which to read an object that the request may read. For a public object this is the gateway's own client, so the key
     /// needs no right to it.
     pub(crate) async fn reader(&self, call: &Call, object: &Object) -> Result<Client, S3Error> {
-        let bucket = object.info.name.split('/').next().unwrap_or_default();
-        let client = if self.is_open(bucket, object).await? { self.accounts.member() } else { call.client() };
+        let (bucket, key) = object.info.name.split_once('/').unwrap_or_default();
+        let mut client = call.client();
+        for action in [Action::GetObject, Action::GetObjectVersion] {
+            let question =
+                Question { action, bucket, subject: Subject::Key(key, Some(object)), names_versions: false };
+            if question.verdict(self, call).await? == Verdict::Allow {
+                client = self.accounts.member();
+                break;
+            }
+        }
         // A read that has to wait goes on as long as its version exists, even if that is not the current one.
         Ok(if client.has_history() { client.at_version_id(object.version_id()) } else { client.clone() })
     }
-}
-
-fn busy() -> S3Error {
-    S3Error::slow_down("this machine has too many requests at a time; try again")
 }

@@ -47,8 +47,14 @@ pub const PUT_MANY: u32 = 2;
 /// The first level at which keys have passwords and [child keys](crate::login).
 pub const LOGINS: u32 = 3;
 
+/// The first level at which a key can have a salt, and then a [short secret](crate::rights::is_salted_secret).
+pub const SALTED_LOGINS: u32 = 3;
+
 /// The first level at which a cluster has domains below which host names stand for buckets.
 pub const S3_DOMAINS: u32 = 3;
+
+/// The first level at which every S3 gateway obeys bucket policies, and there is the requester [`ANONYMOUS`](crate::rights::ANONYMOUS).
+pub const POLICIES: u32 = 3;
 
 /// The first level at which a cluster has names, a floating address and certificate authorities.
 pub const ADDRESS: u32 = 3;
@@ -163,6 +169,8 @@ const THIRD_RULES: Rules = Rules {
             TextSetting::Address,
             TextSetting::Proxies,
             TextSetting::PublicUrl,
+            TextSetting::S3Origins,
+            TextSetting::S3PublicAcls,
         ],
         ..SECOND_RULES.settings
     },
@@ -234,6 +242,7 @@ pub const LEVELS: &[Level] = &[
         program: "0.3.0",
         fields: &[
             ("AcceptInvitation", &[1, 2, 3]),
+            ("AddKey", &[8]),
             ("AddQueueServer", &[1, 2]),
             ("AddSnapshot", &[1, 2, 3]),
             ("Amend", &[1, 2, 3, 4, 5, 6, 7]),

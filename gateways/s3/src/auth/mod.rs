@@ -40,7 +40,7 @@ pub(crate) struct Requester {
 
 impl Requester {
     pub(crate) fn anonymous(accounts: &Accounts) -> Self {
-        Requester { client: accounts.member().clone(), account: None, payload: Payload::Unsigned }
+        Requester { client: accounts.anonymous().clone(), account: None, payload: Payload::Unsigned }
     }
 }
 
@@ -103,7 +103,7 @@ pub(crate) async fn authenticate_form(accounts: &Accounts, fields: &Query) -> Re
         return Ok(account);
     }
     let account = accounts.get(field("awsaccesskeyid").ok_or_else(missing)?).await?;
-    signature::verify_v2(&account.secret, policy, field("signature").ok_or_else(missing)?)?;
+    signature::verify_v2(&account.login.secret, policy, field("signature").ok_or_else(missing)?)?;
     Ok(account)
 }
 
@@ -183,16 +183,21 @@ async fn check(
             return Err(expired());
         }
         let account = accounts.get(id).await?;
-        signature::check_v2(&account.secret, signature, expires, parts, query, address)?;
+        signature::check_v2(&account.login.secret, signature, expires, parts, query, address)?;
         Some(account)
     } else {
         None
     };
-    let client = account.as_ref().map_or_else(|| accounts.member().clone(), |account| account.client.clone());
+    let client =
+        account.as_ref().map_or_else(|| accounts.anonymous().clone(), |account| account.client.clone());
     let payload = match payload {
         _ if payload.starts_with("STREAMING-UNSIGNED") => Payload::Chunked(None),
         // Every signature covers this header. If its value is not a valid hash, no body matches it.
-        hash if hash != "UNSIGNED-PAYLOAD" && account.is_some() => Payload::Hashed(hash.to_owned()),
+        hash if hash != "UNSIGNED-PAYLOAD"
+            && (account.is_some() || matches!(parts.method.as_str(), "PUT" | "POST")) =>
+        {
+            Payload::Hashed(hash.to_owned())
+        }
         _ => Payload::Unsigned,
     };
     Ok(Requester { client, account, payload })
@@ -242,7 +247,7 @@ async fn check_v2_header(
     let account = accounts.get(id).await?;
     // If the request has `x-amz-date`, which is signed as a header, `Date` is left out of the signature.
     let date = if own.is_some() { "" } else { date };
-    signature::check_v2(&account.secret, signature, date, parts, query, address)?;
+    signature::check_v2(&account.login.secret, signature, date, parts, query, address)?;
     Ok(account)
 }
 
