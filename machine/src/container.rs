@@ -85,7 +85,12 @@ fn become_owner(machine: &Config, of_image: User) -> io::Result<()> {
     // A container that was told to run as root has left root's files in a folder of the image's user.
     let of_files = ["lock", "token", "cluster"].into_iter().find_map(|name| User::owner_of(dir.join(name)));
     match of_files.or_else(|| dir.ancestors().find_map(User::owner_of)) {
-        Some(owner) if !owner.is_root() => owner.assume(),
+        Some(owner) if !owner.is_root() => owner.assume().map_err(|error| {
+            let uid = owner.uid;
+            io::Error::other(format!(
+                "it cannot become user {uid}: {error}; give the container `user: \"{uid}\"`"
+            ))
+        }),
         _ => Err(io::Error::other(format!("the data in {} belongs to root", dir.display()))),
     }
 }
