@@ -119,7 +119,7 @@ def fill() -> None:
     source.put_bucket_tagging(Bucket="app", Tagging={"TagSet": [{"Key": "team", "Value": "a"}]})
     rule = {"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "many/"}, "Expiration": {"Days": 30}}
     source.put_bucket_lifecycle_configuration(Bucket="app", LifecycleConfiguration={"Rules": [rule]})
-    until = datetime.datetime.fromtimestamp(int(time.time()) + 3600, datetime.timezone.utc)
+    until = datetime.datetime.fromtimestamp(int(time.time()) + 3600, datetime.UTC)
     lock = {"ObjectLockMode": "GOVERNANCE", "ObjectLockRetainUntilDate": until, "ObjectLockLegalHoldStatus": "ON"}
     for key, options in [("free", {}), ("held", {}), ("held", lock)]:
         source.put_object(Bucket="locked", Key=key, Body=b"kept", **options)
