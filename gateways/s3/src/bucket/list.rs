@@ -10,9 +10,9 @@ use gossamer_proto::name::internal;
 use gossamer_proto::rights::EVERYTHING;
 use gossamer_proto::v1::{List, Listed};
 
-use super::CONCURRENT_LOOKUPS;
 use super::encoding::{Encoding, read_marker};
 use super::settings::owner;
+use super::{CONCURRENT_LOOKUPS, list_metadata};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
@@ -61,6 +61,7 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, api: ListApi) -> Res
     {
         rights::check_key(account, Need::AnyRight, call).await?;
     }
+    let metadata = list_metadata::of_page(gateway, call, &page.objects).await?;
     let name = |name: &str| encoding.name(name);
     let with_owner = api != ListApi::V2 || parameter("fetch-owner").eq_ignore_ascii_case("true");
     let root = if api == ListApi::Versions { "ListVersionsResult" } else { "ListBucketResult" };
@@ -112,6 +113,9 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, api: ListApi) -> Res
                 xml.text("LastModified", iso_time(object.modified_ms));
                 xml.text("ETag", format!("\"{}\"", etag(&object.etag, &object.blake3)));
                 xml.text("Size", object.size).text("StorageClass", "STANDARD");
+                if let Some(metadata) = metadata.get(&object.name) {
+                    metadata.write(xml);
+                }
                 if with_owner {
                     xml.within("Owner", |xml| owner(xml, &settings.owner));
                 }

@@ -4,7 +4,7 @@
 //! - this file: the settings of buckets; `history`: their versioning and object lock; `make`: creates and deletes them
 //! - `list`: objects in a bucket, and all buckets; `cors`: which web pages may use it; `settings`: requests about the other settings
 //! - `policy`, `block`: its policy and public access block; `unset`: settings that no bucket has; `encoding`: names in lists
-//! - `folders`: empty folders that become buckets
+//! - `folders`: empty folders that become buckets; `list_metadata`: headers and tags in lists
 //!
 //! # What it does not guarantee
 //! - A bucket that is deleted on another machine may still accept objects here for two seconds. It then exists again, with default
@@ -16,6 +16,7 @@ pub(crate) mod encoding;
 pub(crate) mod folders;
 mod history;
 pub(crate) mod list;
+mod list_metadata;
 pub(crate) mod make;
 pub(crate) mod policy;
 pub(crate) mod settings;

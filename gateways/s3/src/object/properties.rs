@@ -29,7 +29,7 @@ pub(crate) const STORED_HEADERS: [&str; 7] = [
 ];
 pub(super) const REDIRECT: &str = "x-amz-website-redirect-location";
 /// Prefix of headers with user-defined metadata.
-const METADATA_PREFIX: &str = "x-amz-meta-";
+pub(crate) const METADATA_PREFIX: &str = "x-amz-meta-";
 /// Metadata that rclone and others use as the modification time, in seconds since 1970.
 const MTIME: &str = "x-amz-meta-mtime";
 /// Maximum size of metadata in S3, in bytes.

@@ -46,6 +46,27 @@ async fn effects(cluster: &Cluster) -> Vec<(Effect, String)> {
     all
 }
 
+/// A list has the metadata and tags that its reader could ask of each object.
+#[tokio::test]
+async fn metadata_in_lists() {
+    let (_cluster, main) = Cluster::start().await;
+    for key in ["denied", "open", "private"] {
+        let put = main.ask(&format!("PUT /photos/{key}")).with("x-amz-meta-my-note", key);
+        put.with("x-amz-meta-no!name", "1").with("x-amz-tagging", "k=a%20b").gets(200).await;
+    }
+    let (list, open) = (statement("Allow", "ListBucket", ""), statement("Allow", "GetObject", "/open"));
+    policy(main, &[list, open, statement("Deny", "GetObject*", "/denied")]).gets(204).await;
+    let stranger = Program { id: None, ..main };
+    for (by, notes, tags) in
+        [(main, vec!["open", "private"], vec!["k=a%20b"; 2]), (stranger, vec!["open"], vec![])]
+    {
+        let list = by.ask("GET /photos?list-type=2&metadata=true").gets(200).await;
+        assert_eq!(list.all("X-Amz-Meta-My-Note"), notes);
+        assert_eq!(list.all("UserTags"), tags);
+        assert!(!list.body.contains('!'), "{}", list.body);
+    }
+}
+
 /// Reading, listing and the past are separate rights, for strangers and for keys without a right.
 #[tokio::test]
 async fn reading() {
