@@ -133,6 +133,11 @@ impl BucketImport<'_> {
         for setting in Setting::ALL.into_iter().filter(|setting| self.is_due(*setting, &here)) {
             observer.problem(&self.name, &format!("it differs in its {setting}"));
         }
+        let is_policy_extra = here.has(Setting::Policy) && !self.settings.may_have(Setting::Policy);
+        if is_policy_extra && here.is_public() && !self.options.delete {
+            observer
+                .problem(&self.name, "it is public only here; an import with --delete removes its policy");
+        }
         Ok(())
     }
 

@@ -206,6 +206,13 @@ def keeps_own_writes() -> None:
     assert listed(target, "app") == listed(source, "app")
 
 
+def public_only_here() -> None:
+    target.put_bucket_policy(Bucket="empty", Policy=policy(Resource=["arn:aws:s3:::empty/*"]))
+    assert "public only here" in run(1, "--check", "empty")[1]
+    run(0, "--delete", "empty")
+    run(0, "--check", "empty")
+
+
 def reports_a_policy() -> None:
     source.put_bucket_policy(Bucket="empty", Policy=policy(Resource=["arn:aws:s3:::empty/*"], Condition={"StringEquals": {"ldap:user": "a"}}))
     assert "ldap:user" in run(1, "empty")[1]
@@ -220,6 +227,7 @@ with source_port() as source_at:
     interrupted_twice()
     follows_changes()
     keeps_own_writes()
+    public_only_here()
     # Gossamer as the source would refuse such a policy itself.
     if IS_MINIO:
         reports_a_policy()
