@@ -38,7 +38,12 @@ pub(super) async fn cp(options: &Options, cp: &Cp, source: &str) -> Result<(), F
     if !cp.recursive {
         return Err(failed("this is a folder; --recursive copies it"));
     }
-    let to = if ["", ".", ".."].contains(&name) { to } else { to.join(name)? };
+    // Unlike cp, MinIO's client takes `seed/.` for the folder itself.
+    let resolved = [".", ".."].contains(&name).then(|| Path::new(source).canonicalize().unwrap_or_default());
+    let name = resolved
+        .as_ref()
+        .map_or_else(|| name.into(), |path| path.file_name().unwrap_or_default().to_string_lossy());
+    let to = if name.is_empty() { to } else { to.join(&name)? };
     each_file(&from, async |entry| copy(options, &from.join(&entry.key)?, &to.join(&entry.key)?).await).await
 }
 

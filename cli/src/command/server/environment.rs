@@ -115,6 +115,7 @@ impl Environment {
         let Some(file) = self.take(&name) else { return Ok(value) };
         let path = if Path::new(&file).exists() { file.into() } else { Path::new(SECRETS_DIR).join(file) };
         if value.is_some() && !path.exists() {
+            tell!("warning: {name} is ignored, because there is no {}", path.display());
             return Ok(value);
         }
         let text =

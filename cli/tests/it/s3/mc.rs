@@ -25,6 +25,7 @@ const SCRIPT: &[(i32, &str)] = &[
     (1, "mc stat m/one/none"),
     (0, "mc mb -p seed/pub && echo text >'seed/pub/a +%é?' && head -c 17M /dev/urandom >seed/large"),
     (0, "mc cp -r seed/ m/one && mc mirror m/one back && diff -r seed back"),
+    (0, "mc cp -r seed/pub/. m/two/dot/ && mc stat 'm/two/dot/pub/a +%é?'"),
     (1, "mc rm -r --force seed"),
     (0, "echo secret | mc pipe m/one/public && mc anonymous set download m/one/pub/"),
     (0, "mc cat 'stranger/one/pub/a +%é?' | grep -x text"),
