@@ -17,9 +17,7 @@ pub(crate) fn read_number(text: &str) -> Result<u32, S3Error> {
 
 /// The bytes of one part of an object that came in parts of these lengths. Any other object has one part.
 pub(super) fn bytes_of(number: &str, lengths: &[u64], size: u64) -> Result<Range<u64>, S3Error> {
-    let none = || {
-        S3Error::new(StatusCode::RANGE_NOT_SATISFIABLE, "InvalidPartNumber", "the object has no such part")
-    };
+    let none = || S3Error::new(StatusCode::BAD_REQUEST, "InvalidPart", "the object has no such part");
     let at = read_number(number)? as usize - 1;
     if lengths.is_empty() {
         return if at == 0 { Ok(0..size) } else { Err(none()) };
@@ -40,10 +38,7 @@ mod tests {
     fn parts() {
         let of = |number: &str, lengths: &[u64]| bytes_of(number, lengths, 9).map_err(|error| error.code);
         assert_eq!([of("1", &[5, 4]), of("2", &[5, 4]), of("1", &[])], [Ok(0..5), Ok(5..9), Ok(0..9)]);
-        assert_eq!(
-            [of("2", &[5, 5]), of("3", &[5, 4]), of("2", &[])],
-            [const { Err("InvalidPartNumber") }; 3]
-        );
+        assert_eq!([of("2", &[5, 5]), of("3", &[5, 4]), of("2", &[])], [const { Err("InvalidPart") }; 3]);
         for number in ["", "0", "a", "+1", "10001"] {
             assert_eq!(of(number, &[5, 4]), Err("InvalidArgument"));
         }

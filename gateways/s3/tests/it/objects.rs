@@ -64,7 +64,7 @@ async fn refused_options() {
     let list = "<Delete><Object><Key>a</Key><VersionId/></Object></Delete>";
     assert_eq!(main.ask("POST /photos?delete").body(list).gets(200).await.all("Code"), ["InvalidArgument"]);
     main.ask("DELETE /photos/a?uploadId=").fails(404, "NoSuchUpload").await;
-    main.ask("GET /photos/a?partNumber=2").fails(416, "InvalidPartNumber").await;
+    main.ask("GET /photos/a?partNumber=2").fails(400, "InvalidPart").await;
     assert_eq!(main.read("photos/a").await, "first");
 }
 
