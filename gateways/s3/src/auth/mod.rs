@@ -241,7 +241,7 @@ async fn check_v2_header(
     let (id, signature) = credential.split_once(':').ok_or_else(malformed)?;
     let (own, date) =
         (header(&parts.headers, "x-amz-date"), header(&parts.headers, "date").unwrap_or_default());
-    let time = read_http_date(own.unwrap_or(date));
+    let time = read_http_date(own.unwrap_or(date)).filter(|unix_ms| *unix_ms > 0);
     let time = time.ok_or_else(|| S3Error::denied("the request has no valid date"))?;
     check_clock(Some(time / 1000), now)?;
     let account = accounts.get(id).await?;

@@ -115,3 +115,12 @@ async fn obeyed_options() {
     let headers = ["x-amz-checksum-sha256", "cache-control", "x-amz-website-redirect-location"];
     assert_eq!(headers.map(|name| got.header(name)), [&checksum("second"), "no-store", ""]);
 }
+
+/// A date before 1970 is invalid, and no sign of a wrong clock.
+#[tokio::test]
+async fn signed_before_1970() {
+    let (_cluster, mut sender) = Cluster::start().await;
+    sender.id = None;
+    let put = sender.ask(PUT).with("authorization", "AWS main:AAAA");
+    put.with("x-amz-date", "Fri, 07 Jul 1950 21:53:04 GMT").fails(403, "AccessDenied").await;
+}
