@@ -1,8 +1,9 @@
 //! `gossamer connect`: makes a key for another program, prints its settings, and saves them where the program looks for them.
 //!
 //! # Layout
-//! - `profiles`: the files of `aws` and rclone; `ini`: their format
+//! - `profiles`: the files of `aws` and rclone; `ini`: their format; `aws_version`: what the installed `aws` reads
 
+mod aws_version;
 mod ini;
 mod profiles;
 
@@ -49,7 +50,10 @@ pub(super) async fn run(common: &Common, connect: Connect) -> Result<(), Failure
     show::unless_closed(print(common, &setup, bundle_path.as_ref().ok().and_then(Option::as_deref)))?;
     let mut notes = setup.notes();
     notes.extend(match program {
-        Program::Aws if !connect.print => profiles::aws(&setup, bundle_path?.as_deref())?,
+        Program::Aws if !connect.print => {
+            let source = Box::pin(aws_version::EndpointSource::of_installed()).await;
+            profiles::aws(&setup, bundle_path?.as_deref(), source)?
+        }
         Program::Rclone if !connect.print => profiles::rclone(&setup, bundle_path?.as_deref())?,
         _ => bundle_path.map(|_| in_a_shell(&setup))?,
     });

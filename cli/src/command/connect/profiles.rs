@@ -10,6 +10,7 @@ use gossamer_client::programs::{Pairs, Setup};
 use gossamer_proto::hex;
 use gossamer_proto::typed::for_shell;
 
+use super::aws_version::EndpointSource;
 use super::{in_a_shell, ini};
 use crate::failure::Failure;
 use crate::user_files::{self, config_dir, home, named_by};
@@ -22,7 +23,11 @@ const OTHER_ACCOUNT: [&str; 3] = ["AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_DEFAU
 const OVERRIDES: [&str; 3] = ["AWS_CA_BUNDLE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"];
 
 /// Saves a profile with the name of the cluster, and the same as the default profile if the user has none.
-pub(super) fn aws(setup: &Setup, bundle_path: Option<&str>) -> Result<Vec<String>, Failure> {
+pub(super) fn aws(
+    setup: &Setup,
+    bundle_path: Option<&str>,
+    source: EndpointSource,
+) -> Result<Vec<String>, Failure> {
     let dir = home()?.join(".aws");
     let open = |variable, name| File::open(named_by(variable).unwrap_or_else(|| dir.join(name)), setup);
     let (mut config, mut credentials) =
@@ -32,6 +37,7 @@ pub(super) fn aws(setup: &Setup, bundle_path: Option<&str>) -> Result<Vec<String
     };
     let default =
         OTHER_ACCOUNT.iter().all(|variable| named_by(variable).is_none()).then_some(DEFAULT_PROFILE);
+    let default = default.filter(|_| source == EndpointSource::Profile);
     let names: Vec<&str> = default.into_iter().chain([setup.key.name()]).filter(is_free).collect();
     let Some(first) = names.first() else {
         return Ok(config.left_alone(setup, "you have a profile with the cluster's name"));
@@ -51,7 +57,13 @@ pub(super) fn aws(setup: &Setup, bundle_path: Option<&str>) -> Result<Vec<String
             format!("{variable} is set, and wins over a profile: unset it, or run the lines above.")
         })
         .collect();
-    let option = if *first == DEFAULT_PROFILE { String::new() } else { format!(" --profile {first}") };
+    let mut option = if *first == DEFAULT_PROFILE { String::new() } else { format!(" --profile {first}") };
+    if source == EndpointSource::CommandLine {
+        notes.push(
+            "This old release of aws goes to Amazon unless each command has --endpoint-url.".to_owned(),
+        );
+        option = format!("{option} --endpoint-url {}", for_shell(&setup.endpoint.url()));
+    }
     notes.push(format!("The same is saved in {}. Try: aws{option} s3 ls", config.path.display()));
     Ok(notes)
 }
