@@ -19,6 +19,8 @@ from urllib.parse import urlsplit
 import boto3
 
 BURST = 2000
+# Handshakes take most of the time, so the whole burst is for `./test --long`.
+TLS_BURST = BURST if sys.argv[1:] or "FULL_TLS_BURST" in os.environ else 400
 # One curl makes at most 300 transfers at a time.
 PROCESSES = 8
 CONNECTIONS_OF_ONE = 3072
@@ -65,11 +67,11 @@ def sparse_file(path: Path, size: int) -> str:
     return str(path)
 
 
-def burst(source: str, scheme: str) -> None:
+def burst(source: str, scheme: str, count: int) -> None:
     """Uses curl, because Python may need longer for thousands of handshakes than a connection may be silent."""
-    sizes = [int(sys.argv[1]) * MIB] * BURST if sys.argv[1:] else [4096 if number % 50 else 2 * MIB for number in range(BURST)]
+    sizes = [int(sys.argv[1]) * MIB] * count if sys.argv[1:] else [4096 if number % 50 else 2 * MIB for number in range(count)]
     curl = ["curl", "--no-progress-meter", "--insecure", "--noproxy", "*", "--interface", source, "--max-time", "300", "-H", "expect:"]
-    curl += ["--parallel", "--parallel-immediate", "--parallel-max", str(BURST // PROCESSES), "--write-out", "%{http_code}\n"]
+    curl += ["--parallel", "--parallel-immediate", "--parallel-max", str(count // PROCESSES), "--write-out", "%{http_code}\n"]
     url = URL._replace(scheme=scheme).geturl()
     with tempfile.TemporaryDirectory() as folder:
         puts = [["-T", sparse_file(Path(folder, str(number)), size), url] for number, size in enumerate(sizes)]
@@ -77,7 +79,7 @@ def burst(source: str, scheme: str) -> None:
         clients = [subprocess.Popen(sum(puts[first::PROCESSES], curl), stdout=subprocess.PIPE, text=True) for first in range(PROCESSES)]
         answers = Counter(line for client in clients for line in client.communicate()[0].splitlines())
     print(f"{scheme}: {time.monotonic() - began:.1f} s, at most {peak_memory_mib()} MiB")
-    assert answers == {"200": BURST}, answers
+    assert answers == {"200": count}, answers
 
 
 async def past_the_limits(source: str, tls: ssl.SSLContext) -> None:
@@ -99,8 +101,8 @@ async def main() -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
-    burst("127.0.0.2", "http")
-    burst("127.0.0.3", "https")
+    burst("127.0.0.2", "http", BURST)
+    burst("127.0.0.3", "https", TLS_BURST)
     await past_the_limits("127.0.0.4", tls)
     assert peak_memory_mib() < MAX_MEMORY_MIB, peak_memory_mib()
 
