@@ -20,6 +20,9 @@ use tokio::time::sleep;
 use crate::coverage::Counter;
 use crate::host::Server;
 
+/// The pause before the fault. A leader may still hand over for a hang that has just ended, and a queue server learns of that election
+/// from the next heartbeat.
+const SETTLE_DURATION: Duration = CALM_BEAT.saturating_mul(3);
 /// How long a leader has to stay after the cluster has admitted that it cannot store.
 const STAY_DURATION: Duration = Duration::from_secs(2);
 
@@ -58,12 +61,8 @@ impl LastingFault {
 
     /// Begins the fault, checks the rule, and ends the fault.
     pub async fn check(&self, client: &Client, counter: &Counter) -> Result<()> {
-        let mut description = client.describe().await?;
-        if outage::leader(&description).is_none() {
-            // A queue server learns of an election from the next heartbeat.
-            sleep(CALM_BEAT).await;
-            description = client.describe().await?;
-        }
+        sleep(SETTLE_DURATION).await;
+        let description = client.describe().await?;
         let leader = outage::leader(&description).context("no leader before the lasting fault")?;
         let victim = if leader.voters.len() < 3 || leader.joint { Victim::All } else { self.victim };
         let follower = leader.voters.iter().find(|id| **id != leader.id);
