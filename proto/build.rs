@@ -22,8 +22,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     builder = builder.boxed(".gossamer.v1.Outcome.kind.found");
     builder = builder.boxed(".gossamer.v1.JournalRecord.kind.session");
     // The messages of the crate `records` are used, not generated again.
-    for file in
-        descriptors.file.iter().filter(|file| ["records.proto", "history.proto"].contains(&file.name()))
+    for file in descriptors
+        .file
+        .iter()
+        .filter(|file| ["records.proto", "history.proto", "disks.proto"].contains(&file.name()))
     {
         let messages = file.message_type.iter().map(|message| message.name());
         for name in messages.chain(file.enum_type.iter().map(|kind| kind.name())) {

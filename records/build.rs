@@ -6,9 +6,14 @@ use std::{env, fs};
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=wire");
-    let descriptors = protox::compile(["records.proto"], ["wire"])?;
+    let descriptors = protox::compile(["records.proto", "disks.proto"], ["wire"])?;
     let mut fields = String::from("&[\n");
-    for message in descriptors.file.iter().flat_map(|file| &file.message_type) {
+    for message in descriptors
+        .file
+        .iter()
+        .filter(|file| file.name() != "disks.proto")
+        .flat_map(|file| &file.message_type)
+    {
         for field in &message.field {
             let is_message = field.r#type().as_str_name() == "TYPE_MESSAGE";
             let kind = match field.type_name().rsplit('.').next() {

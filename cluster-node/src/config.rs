@@ -15,6 +15,7 @@ use tokio::sync::watch;
 
 use crate::identity::Member;
 use crate::raft::Compaction;
+use crate::storage::disks::{self, DiskFiles};
 use crate::storage::open;
 pub use crate::storage::open::BackendKind;
 use crate::witness::Witness;
@@ -25,6 +26,8 @@ use crate::{backup, exposure};
 pub struct Config {
     /// Sockets, files, clock, randomness.
     pub world: World,
+    /// The files of the chunk disks.
+    pub disk_files: DiskFiles,
     /// Queue servers known at the moment, as `host:port`.
     pub queues: watch::Receiver<Vec<String>>,
     /// Queue servers that this node knows without being told by other nodes: the one on its machine and those in its settings. It reports
@@ -82,6 +85,7 @@ impl Config {
     /// The default settings for a node that is always reached as `advertise` and that asks the queue servers `queues`.
     pub fn new(world: World, queues: Vec<String>, advertise: String) -> Self {
         Config {
+            disk_files: disks::files_of(&world),
             world,
             queues: watch::channel(queues).1,
             own_queues: Vec::new(),
@@ -115,6 +119,7 @@ impl From<&Config> for open::Config {
     fn from(config: &Config) -> Self {
         open::Config {
             world: config.world.clone(),
+            disk_files: config.disk_files.clone(),
             backend: config.backend,
             segment_bytes: config.segment_bytes,
             reserve_bytes: config.reserve_bytes,

@@ -36,6 +36,7 @@ use crate::raft::{self, View};
 use crate::storage::catalogue::nodes::Nodes;
 use crate::storage::catalogue::past::Reach;
 use crate::storage::catalogue::{Catalogue, FOUNDER};
+use crate::storage::disks::Disks;
 use crate::storage::extents::Chunks;
 use crate::storage::position::Position;
 use crate::storage::scrub;
@@ -60,6 +61,8 @@ pub struct Sources {
     pub catalogue: Arc<Catalogue>,
     /// Missing chunks and stored bytes.
     pub chunks: Arc<Chunks>,
+    /// The state of each disk.
+    pub disks: Arc<Disks>,
     /// Number of tasks of the read queue that this node has answered.
     pub served: Arc<AtomicU64>,
     /// Number of tasks of the leader queue that this node has answered.
@@ -269,7 +272,8 @@ impl Sources {
             voters: view.voters,
             replicas: view.replicas,
             missing_chunks: self.chunks.missing_count(),
-            stored_bytes: self.chunks.stored_bytes_now().unwrap_or(before.stored_bytes),
+            stored_bytes: self.chunks.stored_bytes(),
+            chunk_disks: self.disks.reports(),
             freeing_bytes: outlook.freeing_bytes,
             needs_collect: outlook.needs_collect,
             releasable_bytes: self.chunks.releasable_bytes(),

@@ -52,6 +52,12 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: 'Less than a tenth of the disk of node {{ $labels.node }} ({{ $labels.machine }}) is free'}
+      - alert: GossamerDiskOut
+        expr: (gossamer_node_disks_out > 0)
+          * on (job, instance, node) group_left (machine) gossamer_node_machine_info
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: 'Node {{ $labels.node }} ({{ $labels.machine }}) does without one of its disks'}
       - alert: GossamerDiskForgets
         expr: (increase(gossamer_node_bad_found_total[1d]) > 0)
           * on (job, instance, node) group_left (machine) gossamer_node_machine_info

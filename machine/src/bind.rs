@@ -36,6 +36,7 @@ impl Machine {
 
 async fn up(world: &World, config: Config) -> Result<Machine, Error> {
     let Config { dir, events, .. } = &config;
+    folders::disks::unlisted(dir, &config.disks)?;
     let kept = join::token(&config).await?;
     owner_only::close(dir, events);
     let folder = node::open(world, &config)?;
@@ -61,6 +62,7 @@ async fn up(world: &World, config: Config) -> Result<Machine, Error> {
     let node = Node::bind(world, &config, folder, &trust).await?;
     let s3 = Some(Gateway::bind(world, &config, &trust, Setup::of(&config, kept.founder)).await?);
     queues.insert(0, queue.local_address());
+    folders::disks::provide(dir, kept.token.cluster(), &config.disks)?;
 
     if kept.is_new {
         // The token is saved only now, because the cluster could not start if an address were taken.
@@ -102,6 +104,9 @@ async fn only_node(world: &World, config: Config) -> Result<Machine, Error> {
         credentials::keep(dir, &kept)?;
     }
     key::keep(dir, &trust, events)?;
+    if let Some(token) = trust.token() {
+        folders::disks::provide(dir, token.cluster(), &[])?;
+    }
     let nodes = vec![Node::bind(world, &config, folder, &trust).await?];
     Ok(Machine { config, trust, new_token: None, queues, queue: None, nodes, s3: None })
 }

@@ -23,6 +23,8 @@ pub struct Config {
     pub role: Role,
     /// The data folder, as an absolute path.
     pub dir: PathBuf,
+    /// Chunk disks that the folder is to get, as absolute paths.
+    pub disks: Vec<PathBuf>,
     /// Whether to start over in a folder that has lost its files, or has diverged.
     pub start_over: bool,
     /// The name of the cluster, if this machine founds it.

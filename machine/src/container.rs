@@ -11,6 +11,7 @@ use std::{fs, io};
 
 use rustix::process::{geteuid, getgroups};
 
+use crate::folders::disks;
 use crate::owner_only::STICKY_BIT;
 use crate::{Config, Event, Machine, place};
 
@@ -82,6 +83,8 @@ fn become_owner(machine: &Config, of_image: User) -> io::Result<()> {
         }
         create_data_folder(&mode.volume, dir, of_image)?;
     }
+    // The server itself says what is wrong with a disk.
+    let _ = disks::unlisted(dir, &machine.disks).and_then(|new| disks::create_for_owner(dir, &new));
     // A container that was told to run as root has left root's files in a folder of the image's user.
     let of_files = ["lock", "token", "cluster"].into_iter().find_map(|name| User::owner_of(dir.join(name)));
     match of_files.or_else(|| dir.ancestors().find_map(User::owner_of)) {

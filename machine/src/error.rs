@@ -8,6 +8,7 @@ use gossamer_client::{ConnectError, Kind};
 use gossamer_cluster_node::enter::EnterError;
 use gossamer_cluster_node::folder::FolderError;
 use gossamer_cluster_node::node;
+use gossamer_cluster_node::storage::disks::DiskError;
 use gossamer_proto::listener::BindError;
 use gossamer_proto::token::TokenError;
 use gossamer_queue_server as queue_server;
@@ -32,6 +33,14 @@ pub enum Error {
          another --dir"
     )]
     InTheWay { dir: PathBuf, entry: PathBuf },
+    #[error("{0}{advice}", advice = disk_advice(.0))]
+    Disks(#[from] DiskError),
+    #[error("{0} {1}")]
+    NoDisk(PathBuf, &'static str),
+    #[error(
+        "this folder can get a disk only at level 3, because older programs may still have to open it; `gossamer config set level now` ends that"
+    )]
+    DisksNeedLevel,
     #[error("{0} is not empty, and a restore overwrites nothing; move it away, or use another --dir")]
     NotEmpty(PathBuf),
     #[error(
@@ -104,13 +113,19 @@ impl Error {
     pub fn kind(&self) -> Kind {
         match self {
             Error::Founding(error) => error.kind(),
-            Error::InTheWay { .. }
+            Error::Disks(DiskError::Unlisted(_)) => Kind::NotFound,
+            Error::Disks(DiskError::Io(..)) => Kind::Failed,
+            Error::Disks(DiskError::BadPath(_))
+            | Error::NoDisk(..)
+            | Error::InTheWay { .. }
             | Error::TokenFile(..)
             | Error::NoRootUser
             | Error::GivenQueue { error: ConnectError::Address(_), .. } => Kind::Usage,
             Error::Bind(BindError::Io(..)) => Kind::Failed,
             Error::Folder(FolderError::Newer { .. })
             | Error::Unmounted { .. }
+            | Error::Disks(_)
+            | Error::DisksNeedLevel
             | Error::NotEmpty(_)
             | Error::HalfRestored(_)
             | Error::StillAnswers { .. }
@@ -144,6 +159,15 @@ fn folder_advice(error: &FolderError) -> &'static str {
         }
         io::ErrorKind::PermissionDenied => {
             "; it has to belong to the user that runs gossamer: change its owner, or give another --dir"
+        }
+        _ => "",
+    }
+}
+
+fn disk_advice(error: &DiskError) -> &'static str {
+    match error {
+        DiskError::Io(_, why) if why.kind() == io::ErrorKind::PermissionDenied => {
+            "; that folder and its files have to belong to the owner of the data folder"
         }
         _ => "",
     }

@@ -16,10 +16,11 @@ const NON_OWNER_BITS: u32 = 0o077;
 pub(crate) const STICKY_BIT: u32 = 0o1000;
 
 /// What `gossamer up`, `queue` and `node` create in their folders, and what a newly formatted disk contains.
-const OWN_NAMES: [&str; 35] = [
+const OWN_NAMES: [&str; 36] = [
     "access",
     "backup-jobs",
     "catalogue",
+    "chunk-disks",
     "cluster",
     "diverged",
     "drip",

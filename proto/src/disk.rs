@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use crate::limits::CHUNK_BYTES;
-use crate::v1::NodeReport;
+use crate::v1::{DiskReport, DiskUse, NodeReport};
 
 /// A disk hangs while a call to it has been waiting for this long.
 pub const HANG_TIMEOUT: Duration = Duration::from_secs(5);
@@ -69,4 +69,23 @@ pub fn would_deleting_help(report: &NodeReport) -> bool {
     let free =
         report.disk_free_bytes.saturating_add(report.freeing_bytes).saturating_add(report.stored_bytes);
     free.saturating_sub(report.reserve_bytes) >= MIN_ROOM_BYTES
+}
+
+/// Whether a node has to do without one of its chunk disks.
+pub fn is_out(disk: &DiskReport) -> bool {
+    matches!(disk.state(), DiskUse::Absent | DiskUse::Hanging | DiskUse::Failed)
+}
+
+/// The word for the state of a chunk disk or data folder, in tables and JSON.
+pub fn use_name(state: DiskUse) -> &'static str {
+    match state {
+        DiskUse::Unspecified => "unknown",
+        DiskUse::Working => "working",
+        DiskUse::Opening => "opening",
+        DiskUse::Leaving => "leaving",
+        DiskUse::Absent => "absent",
+        DiskUse::Hanging => "hanging",
+        DiskUse::Failed => "failed",
+        DiskUse::Spared => "small-files",
+    }
 }

@@ -5,11 +5,11 @@
 use std::collections::BTreeSet;
 
 use gossamer_proto::backup::JobStatus;
-use gossamer_proto::disk::DiskState;
+use gossamer_proto::disk::{DiskState, is_out};
 use gossamer_proto::health::{About, Health, Severity};
 use gossamer_proto::machine_names::MachineNames;
 use gossamer_proto::outage::{best_informed, is_heard, replicas};
-use gossamer_proto::v1::{Description, NodeReport};
+use gossamer_proto::v1::{Description, DiskReport, NodeReport};
 use gossamer_world::metrics::Scrape;
 
 use crate::queue::Queue;
@@ -26,6 +26,7 @@ pub(crate) fn render(server: &Server) -> String {
     cluster(&mut scrape, &description);
     history(&mut scrape, &description);
     nodes(&mut scrape, &description);
+    chunk_disks(&mut scrape, &description);
     scrape.to_string()
 }
 
@@ -148,18 +149,23 @@ fn reports(description: &Description) -> impl Iterator<Item = &NodeReport> {
 /// Name, help text, and a function that returns the value if there is one.
 type Column = (&'static str, &'static str, fn(&NodeReport) -> Option<u64>);
 
-const COLUMNS: [Column; 12] = [
+const COLUMNS: [Column; 13] = [
     ("can_store", "0 if its disk is full, hangs or fails.", |it| {
         Some(u64::from(matches!(DiskState::of(it), DiskState::Working)))
     }),
     ("alerts", "Problems and warnings that the servers of its machine report.", |it| {
         Some(it.alerts.len() as u64)
     }),
-    ("disk_free_bytes", "Free space on the disk of its data folder.", |it| {
-        (it.disk_total_bytes > 0).then_some(it.disk_free_bytes)
-    }),
-    ("disk_size_bytes", "Size of the disk of its data folder.", |it| {
+    (
+        "disk_free_bytes",
+        "Free space on the disk of its data folder, or all its disks for large files.",
+        |it| (it.disk_total_bytes > 0).then_some(it.disk_free_bytes),
+    ),
+    ("disk_size_bytes", "Size of the disk of its data folder, or all its disks for large files.", |it| {
         (it.disk_total_bytes > 0).then_some(it.disk_total_bytes)
+    }),
+    ("disks_out", "Chunk disks that are absent, hang or have failed.", |it| {
+        Some(it.chunk_disks.iter().filter(|disk| is_out(disk)).count() as u64)
     }),
     ("stored_bytes", "Bytes of files that it holds.", |it| Some(it.stored_bytes)),
     ("releasable_bytes", "Space that undo would give back; measured while its disk is nearly full.", |it| {
@@ -205,4 +211,22 @@ fn nodes(scrape: &mut Scrape, description: &Description) {
         (vec![("node", report.id.to_string()), ("version", version.collect())], 1)
     };
     scrape.numbers("node_info", "Always 1; the version of the node is a label.", heard.iter().map(info));
+}
+
+/// Figures for each disk of the machines that have several.
+fn chunk_disks(scrape: &mut Scrape, description: &Description) {
+    let mut add = |name: &str, help: &str, value: fn(&DiskReport) -> u64| {
+        let disks =
+            reports(description).flat_map(|report| report.chunk_disks.iter().map(|disk| (report.id, disk)));
+        scrape.numbers(
+            name,
+            help,
+            disks
+                .map(|(id, disk)| (vec![("node", id.to_string()), ("path", disk.path.clone())], value(disk))),
+        );
+    };
+    add("chunk_disk_up", "0 if the disk is absent, hangs or has failed.", |it| u64::from(!is_out(it)));
+    add("chunk_disk_stored_bytes", "Bytes of files on the disk.", |it| it.stored_bytes);
+    add("chunk_disk_free_bytes", "Free space on the disk.", |it| it.free_bytes);
+    add("chunk_disk_size_bytes", "Size of the disk.", |it| it.total_bytes);
 }

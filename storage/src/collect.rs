@@ -66,9 +66,7 @@ pub(super) async fn sweep(world: &World, chunks: &Arc<Chunks>, pause: Duration) 
 }
 
 async fn between_collects(world: &World, chunks: &Arc<Chunks>) -> Result<(), ChunkError> {
-    if step(world, chunks, |chunks| chunks.space().map(|space| chunks.review(space.free))).await?
-        != Urgency::Relaxed
-    {
+    if step(world, chunks, Chunks::review).await? != Urgency::Relaxed || chunks.is_draining() {
         compact(world, chunks, STEP_PAUSE).await?;
     }
     take_inventories(world, chunks).await

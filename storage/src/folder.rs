@@ -13,6 +13,7 @@
 //! running      boot id of the machine while a process uses the folder; gone after a clean stop
 //! entering     the node is not yet a member; its log, snapshots and catalogue are empty
 //! log/ snapshots/ catalogue/ extents/
+//! chunk-disks/ which further disks hold chunks, and their state ([`crate::disks`])
 //! terms        which leader wrote which entries (`raft/terms.rs`); may be lost
 //! damaged-N/   the last log that was set aside, as its durable bytes were damaged or others remember a later log; may be deleted
 //! successor    the next identity of a suspended node (`enter/suspended.rs`)
@@ -46,7 +47,7 @@ pub use self::format::{FORMAT, FORMAT_PREFIX, Format};
 use self::identity::{Identity, Member, decode, encode};
 use self::names::damaged_number;
 pub use self::program::Program;
-use crate::ballast;
+use crate::{ballast, disks};
 
 /// Name of the file that exists while the node has not joined a cluster, so that its log has never been used.
 const ENTERING_FILE: &str = "entering";
@@ -205,7 +206,12 @@ impl Folder {
     /// whose path is returned. None is deleted.
     pub fn replace_diverged(&mut self) -> Result<PathBuf, FolderError> {
         let failed = |error| FolderError::Io(self.dir.clone(), error);
+        let disks = disks::set_aside(&self.world, &self.dir, &self.identity.storage_id);
+        let disks = disks.map_err(|error| failed(io::Error::other(error)))?;
         let moved = barred::move_away(&self.world, &self.dir).map_err(failed)?;
+        if !disks.disks.is_empty() {
+            disks::write_list(&self.world, &moved, &disks).map_err(failed)?;
+        }
         self.replace_node(self.world.random.id())?;
         // If a crash prevents this step, the folder is barred and has no member. That tells the next start that all files were moved.
         self.unbar()?;

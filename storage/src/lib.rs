@@ -6,7 +6,7 @@
 //! - [`log`]: vote and entries; [`position`]: the id of an entry
 //! - [`catalogue`]: the applied state: names, settings, members
 //! - [`changes`]: what every entry has changed, for watchers
-//! - [`extents`]: the chunks
+//! - [`extents`]: the chunks; [`disks`]: further disks for them
 //! - [`kv`]: the ordered map in which catalogue and extents keep their rows
 //! - [`snapshot`]: the catalogue as one file
 //! - [`repair`]: gets missing chunks from other nodes; [`refill`]: copies chunks from the log that did not fit on the disk before
@@ -26,6 +26,7 @@ mod ballast;
 pub mod catalogue;
 pub mod changes;
 pub mod collect;
+pub mod disks;
 pub mod extents;
 mod fatal;
 pub mod folder;

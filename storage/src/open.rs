@@ -13,6 +13,7 @@ use super::ballast::Ballasted;
 use super::catalogue::Catalogue;
 use super::changes::Changes;
 use super::changes::feed_first::FeedFirst;
+use super::disks::{DiskError, DiskFiles, Disks};
 use super::extents::{self, ChunkError, Chunks};
 use super::kv::backend::{Backend, BackendError};
 use super::kv::gate::Gate;
@@ -28,6 +29,8 @@ use crate::folder::{Folder, FolderError};
 pub struct Config {
     /// Files, clock, randomness.
     pub world: World,
+    /// The files of the chunk disks.
+    pub disk_files: DiskFiles,
     /// Store that holds the catalogue.
     pub backend: BackendKind,
     /// Size of a log segment in bytes.
@@ -60,6 +63,9 @@ pub enum OpenError {
     /// The extents cannot be opened.
     #[error("the extents: {0}")]
     Chunks(#[from] ChunkError),
+    /// It is not known which chunk disks the folder has.
+    #[error(transparent)]
+    Disks(#[from] DiskError),
     /// The catalogue cannot be opened.
     #[error("the catalogue: {0}")]
     Catalogue(#[from] BackendError),
@@ -77,6 +83,8 @@ pub struct Storage {
     pub snapshots: Arc<Snapshots>,
     /// The chunks and their index.
     pub chunks: Arc<Chunks>,
+    /// The disks that hold them.
+    pub disks: Arc<Disks>,
     /// The applied state.
     pub catalogue: Arc<Catalogue>,
     /// What every applied entry has changed.
@@ -92,6 +100,7 @@ impl Storage {
     pub fn close(&self, world: &World, dir: &Path) -> io::Result<()> {
         self.gate.close();
         self.chunks.sync().map_err(io::Error::other)?;
+        self.disks.close();
         self.catalogue.flush().map_err(io::Error::other)?;
         sync_catalogue(world, dir)
     }
@@ -194,10 +203,11 @@ async fn open(config: &Config, folder: &Folder) -> Result<Storage, OpenError> {
             can_rebuild(&world, &dir.join("snapshots"), purged)?;
         }
         let settings = extents::Config::new(config.reserve_bytes, after_crash);
+        let disks = Disks::find(&world, config.disk_files.clone(), &dir)?;
         let (gate, chunks, catalogue, changes) = without_panic(|| -> Result<_, OpenError> {
             let (store, changes) = open_backend(&config, &dir.join("catalogue"), trusted, log_end)?;
             let gate = Gate::new(store);
-            let chunks = Chunks::open(&world, &dir.join("extents"), gate.clone(), settings)?;
+            let chunks = disks.open_chunks(gate.clone(), settings)?;
             let catalogue = Catalogue::open(gate.clone(), chunks.clone())?.with_changes(changes.clone());
             let catalogue = Arc::new(catalogue);
             if trusted {
@@ -209,11 +219,11 @@ async fn open(config: &Config, folder: &Folder) -> Result<Storage, OpenError> {
         let snapshots = without_panic(|| open_snapshots(&world, &dir.join("snapshots"), &catalogue, purged))?;
         let rows = dir.join("catalogue").join(on_disk::ROWS_DIR);
         chunks.charge_to_reserve(vec![rows, dir.join("catalogue/changes"), dir.join("snapshots")]);
-        Ok((snapshots, chunks, catalogue, changes, gate))
+        Ok((snapshots, chunks, disks, catalogue, changes, gate))
     });
     match rest.await {
-        Ok((snapshots, chunks, catalogue, changes, gate)) => {
-            Ok(Storage { log, snapshots, chunks, catalogue, changes, gate })
+        Ok((snapshots, chunks, disks, catalogue, changes, gate)) => {
+            Ok(Storage { log, snapshots, chunks, disks, catalogue, changes, gate })
         }
         Err(error) => {
             // The log's writer may still be filling it with zeros, and a caller that opens it again would write to the same range.

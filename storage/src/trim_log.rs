@@ -83,7 +83,9 @@ async fn trim(storage: Storage, blocking: Blocking, cut: &dyn Cut) {
         let (asked, chunks) = (Arc::clone(&surplus), Arc::clone(&chunks));
         let due = match surplus.log.closed().is_empty() {
             true => None,
-            false => blocking.run(move || asked.due(chunks.space().ok()?.free, chunks.room().ok()?)).await,
+            false => {
+                blocking.run(move || asked.due(chunks.folder_space().ok()?.free, chunks.room().ok()?)).await
+            }
         };
         let first = due.as_ref().map(|closed| closed.first_sequence);
         began = began

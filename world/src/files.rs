@@ -41,6 +41,12 @@ pub fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
 
+/// Whether the process or the machine is short of memory, threads or file descriptors, which says nothing about a disk.
+pub fn is_lack_of_resources(error: &io::Error) -> bool {
+    use rustix::io::Errno;
+    matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM | Errno::AGAIN))
+}
+
 /// Opens, renames, removes and locks files.
 ///
 /// # Durability

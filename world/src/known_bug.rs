@@ -22,11 +22,13 @@ pub enum KnownBug {
     NewBeforeLevel,
     /// A node whose disk hangs or is full keeps leading, because it still sends heartbeats.
     LeadsWithoutDisk,
+    /// A node confirms chunks although their disk was taken out between the look-up and the end of the sync.
+    ConfirmedOnFailedDisk,
 }
 
 impl KnownBug {
     /// All known bugs.
-    pub const ALL: [KnownBug; 8] = [
+    pub const ALL: [KnownBug; 9] = [
         KnownBug::AcknowledgedBeforeSync,
         KnownBug::BarrierBeforeClaim,
         KnownBug::SealedUnderAnotherMembership,
@@ -35,6 +37,7 @@ impl KnownBug {
         KnownBug::LateResultAccepted,
         KnownBug::NewBeforeLevel,
         KnownBug::LeadsWithoutDisk,
+        KnownBug::ConfirmedOnFailedDisk,
     ];
 }
 

@@ -7,7 +7,7 @@
 //!   synced; [`overlay`] keeps what is written apart from the original files, which [`read_only`] reads
 //! - [`small_file`]: files that are read and replaced as a whole; [`text_file`]: text that people have saved, in any encoding
 //! - [`env_file`]: files that set variables
-//! - [`pending`]: file calls that have not returned
+//! - [`pending`]: file calls that have not returned; [`detachable`]: a disk whose calls can be given up
 //! - [`mounts`]: what is mounted where, according to the system
 //! - [`clock`]: the wall clock; monotonic time is `tokio::time`, which a simulation already controls
 //! - `host_name`: the name of the machine
@@ -27,6 +27,7 @@
 pub mod alerts;
 pub mod blocking;
 pub mod clock;
+pub mod detachable;
 pub mod disk;
 pub mod env_file;
 pub mod files;

@@ -54,6 +54,8 @@ enum SyncOutcome {
 #[derive(Default)]
 struct Faults {
     fail: Option<u64>,
+    /// Only syncs in this directory count for `fail`.
+    fail_below: PathBuf,
     /// The file or directory whose sync has failed.
     failed: Option<PathBuf>,
     fail_write: Option<(u64, PathBuf)>,
@@ -86,8 +88,13 @@ impl Memory {
     /// Makes the `n`-th sync from now (1 is the next one) fail, so that nothing becomes durable. As on Linux, the data stays readable but
     /// counts as clean: a later sync makes it durable only if it is written again.
     pub fn fail_sync(&self, n: u64) {
+        self.fail_sync_below(n, Path::new(""));
+    }
+
+    /// Like [`Memory::fail_sync`], but only syncs in the directory `below` count.
+    pub fn fail_sync_below(&self, n: u64, below: &Path) {
         let mut faults = locked(&self.0.faults);
-        (faults.fail, faults.failed) = (Some(n), None);
+        (faults.fail, faults.fail_below, faults.failed) = (Some(n), below.to_owned(), None);
     }
 
     /// Cancels the failure of [`Self::fail_sync`], if it has not happened yet.
@@ -233,7 +240,7 @@ impl Machine {
     /// Counts a sync, and applies the fault that is due.
     fn sync(&self, path: &Path) -> io::Result<SyncOutcome> {
         locked(&self.events).syncs += 1;
-        let due = self.due();
+        let due = self.due(path);
         let lies = self.lies.load(Ordering::SeqCst);
         if due.is_err() {
             locked(&self.faults).failed = Some(path.to_owned());
@@ -244,7 +251,7 @@ impl Machine {
         due.map(|()| if lies { SyncOutcome::Lie } else { SyncOutcome::Durable })
     }
 
-    fn due(&self) -> io::Result<()> {
+    fn due(&self, path: &Path) -> io::Result<()> {
         let mut faults = locked(&self.faults);
         if let Some((left, unsynced)) = &mut faults.crash {
             *left -= 1;
@@ -256,7 +263,9 @@ impl Machine {
                 return self.powered();
             }
         }
-        if let Some(left) = &mut faults.fail {
+        if path.starts_with(&faults.fail_below)
+            && let Some(left) = &mut faults.fail
+        {
             *left -= 1;
             if *left == 0 {
                 faults.fail = None;

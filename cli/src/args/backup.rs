@@ -142,6 +142,9 @@ pub(crate) struct BackupRestore {
     /// A backup from `backup ls`, or the last one up to this time; default: the newest
     #[arg(long, value_name = "WHEN")]
     pub(crate) at: Option<String>,
+    /// A further disk for large files, as for `gossamer up`
+    #[arg(long, value_name = "PATH")]
+    pub(crate) disk: Vec<PathBuf>,
     /// Disk space to leave free, as for `gossamer up`, MiB
     #[arg(long, value_name = "MIB", value_parser = number::mebibytes)]
     pub(crate) reserve: Option<u64>,

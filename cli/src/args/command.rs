@@ -6,6 +6,7 @@ use clap::Subcommand;
 use clap_complete::Shell;
 
 use super::backup::BackupAction;
+use super::disk::Disk;
 use super::history::{History, Past};
 use super::people::{Connect, Invite, SessionAction};
 use super::{
@@ -233,6 +234,12 @@ pub(crate) enum Command {
         broadcasts and versions. Exit code 1: something has to be fixed."
     )]
     Doctor(Doctor),
+    /// Add, list and remove the disks of this machine
+    #[command(
+        after_help = "Examples:\n  gossamer disk add /mnt/c\n  gossamer disk list\n  gossamer disk remove /mnt/a\n\n\
+        Run it on the machine itself; the node keeps running. Large files fill all its disks, and small ones stay in the data folder."
+    )]
+    Disk(Disk),
     /// Compare all nodes' catalogues, and re-read every chunk from disk
     #[command(
         after_help = "Examples:\n  gossamer verify\n  gossamer verify --drop-lost    (afterwards, if no node has a chunk)\n\

@@ -113,7 +113,7 @@ pub(crate) struct Verify {
 
 #[derive(Args, Debug)]
 pub(crate) struct Rescue {
-    /// Data folders that `gossamer up` left on machines of one cluster; read-only disks work too
+    /// Data folders that `gossamer up` left on machines of one cluster, and their chunk disks; read-only disks work too
     #[arg(value_name = "FOLDER", required = true)]
     pub(crate) folders: Vec<PathBuf>,
     /// Folder to write the files to: a new one, or that of an earlier attempt

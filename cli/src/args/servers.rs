@@ -24,6 +24,9 @@ pub(crate) struct Up {
     /// Data folder; default /var/lib/gossamer as root, else ~/.local/share/gossamer
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
+    /// A further disk for large files (may be given several times); the data folder remembers it
+    #[arg(long, value_name = "PATH")]
+    pub(crate) disk: Vec<PathBuf>,
     /// Name of the cluster, if this is its first machine [default: gossamer]
     #[arg(long, value_name = "NAME")]
     pub(crate) cluster: Option<String>,
@@ -73,8 +76,8 @@ pub(crate) struct Certified {
 }
 
 /// Options of `up` that are not passed on to a service: they act only once, or the service gets them in another way.
-const NOT_FOR_SERVICE: [&str; 7] =
-    ["service", "floating", "dir", "cluster", "new", "registry", "registry_key"];
+const NOT_FOR_SERVICE: [&str; 8] =
+    ["disk", "service", "floating", "dir", "cluster", "new", "registry", "registry_key"];
 
 /// The options of `up` that were typed and apply to every start, each as a single argument.
 pub(super) fn lasting(up: &ArgMatches) -> Vec<String> {

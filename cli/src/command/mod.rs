@@ -12,6 +12,7 @@ mod cp;
 mod demo;
 mod dev;
 mod discover;
+mod disk;
 mod doctor;
 mod drip;
 mod drop_lost;
@@ -233,6 +234,7 @@ fn interrupted(command: &Command) -> &'static str {
         Command::Recover(_) => "interrupted; the cluster may still be recovered, see `gossamer status`",
         Command::Node(_) => "interrupted; the node may still be removed, see `gossamer nodes`",
         Command::Config(_) => "interrupted; the setting may still be changed, see `gossamer config`",
+        Command::Disk(_) => "interrupted; the node goes on with the change, see `gossamer disk list`",
         Command::Key(_) => "interrupted; the key may still be changed, see `gossamer key ls`",
         Command::Hook(_) => "interrupted; the hook may still be changed, see `gossamer hook ls`",
         Command::Mirror(_) => "interrupted; the mirror may still be changed, see `gossamer mirror ls`",
@@ -272,6 +274,7 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Tree(args) => tree::run(common, args).await,
         Command::Clusters => clusters::run(common).await,
         Command::Ping(ping) => ping::run(common, ping).await,
+        Command::Disk(args) => Box::pin(disk::run(common, args)).await,
         Command::Doctor(doctor) => doctor::run(common, doctor).await,
         Command::Completions { shell } => manual::completions(shell),
         Command::Man { dir } => manual::pages(dir),

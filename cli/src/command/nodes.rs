@@ -8,6 +8,7 @@ use gossamer_proto::v1::{Barred, NodeReport, NodeState, Role};
 use serde::Serialize;
 
 use super::client;
+use super::disk::list::Disk;
 use crate::args::{self, Common};
 use crate::failure::Failure;
 use crate::show::{self, size, table, tell};
@@ -33,6 +34,8 @@ struct Node {
     stored_bytes: u64,
     disk_free_bytes: u64,
     disk_total_bytes: u64,
+    /// Empty if it has only its data folder.
+    disks: Vec<Disk>,
     version: String,
     /// The name of its machine, if it is known.
     name: Option<String>,
@@ -51,6 +54,7 @@ impl Node {
             id: report.id,
             role,
             name: host_name(&report),
+            disks: report.chunk_disks.iter().map(Disk::of).collect(),
             addr: report.control_addr,
             data_addr: report.data_addr,
             pid: report.pid,

@@ -17,6 +17,7 @@ use gossamer_machine::{Config, folders, join, owner_only, place, wrong_cluster};
 use gossamer_world::World;
 use tokio::process::Command;
 
+use super::disk::drop_in;
 use super::{token, up};
 use crate::args::{Common, Up, secret};
 use crate::failure::{FAILED, Failure, USAGE};
@@ -45,13 +46,17 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         None => before.clone(),
     };
     check("--dir", &dir)?;
-    check_writable(&unit, &dir)?;
+    check_writable("--dir", &unit, &dir)?;
     for file in [&up.certified.cert, &up.certified.key].into_iter().flatten() {
         check("--cert and --key", file)?;
         check_right("--cert and --key", &unit, ("read", "-r"), file).await?;
     }
     // The service would name a fault of these files only in its log, and after it has stopped.
     let config = up::config(common, &up, dir.clone())?;
+    let new_disks = folders::disks::unlisted(&dir, &config.disks)?;
+    for disk in &config.disks {
+        drop_in::check(&unit, disk).await?;
+    }
     if up.dir.is_some() {
         let real = folders::resolved(&dir);
         let above: BTreeSet<&Path> =
@@ -97,6 +102,14 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         // Otherwise the service would ask for the disk that is gone.
         folders::note_token(&dir, &kept.token);
     }
+    if !new_disks.is_empty() {
+        folders::disks::create_for_owner(&dir, &new_disks)?;
+        folders::disks::as_owner(&dir, || folders::disks::provide(&dir, kept.token.cluster(), &new_disks))?;
+    }
+    let mut has_hidden_disk = false;
+    for disk in &config.disks {
+        has_hidden_disk |= drop_in::write(&unit, disk)?;
+    }
     // The default folder may be a link into a hidden one. Settings that are there already are not replaced for that.
     let needs_settings = is_hidden(&dir) && !Path::new(DROP_IN_FILE).exists();
     let is_changed = (needs_settings || up.dir.is_some() || !up.lasting.is_empty() || !queues.is_empty())
@@ -109,7 +122,8 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     systemctl(&["--quiet", "enable", NAME]).await?;
     tell!("{NAME} starts: this takes until the machine holds every file, but five minutes at most");
     // A service that runs already has read the token that was there before.
-    let verb = if is_changed || has_new_rights || !kept.is_kept { "restart" } else { "start" };
+    let verb =
+        if is_changed || has_new_rights || has_hidden_disk || !kept.is_kept { "restart" } else { "start" };
     let started = systemctl(&[verb, NAME]).await;
     // An error is explained in the log only.
     started.map_err(|failure| {
@@ -186,7 +200,7 @@ async fn installed() -> Result<(Unit, PathBuf), Failure> {
 }
 
 /// Refuses paths with characters that have a special meaning in a unit, or that need different quoting in each of its settings.
-fn check(option: &str, path: &Path) -> Result<(), Failure> {
+pub(super) fn check(option: &str, path: &Path) -> Result<(), Failure> {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "/._-+@:,=".contains(letter);
     if path.is_absolute() && path.to_str().is_some_and(|path| path.chars().all(is_plain)) {
         return Ok(());
@@ -199,21 +213,22 @@ fn check(option: &str, path: &Path) -> Result<(), Failure> {
 }
 
 /// Refuses a data folder that the unit makes read-only. The service would fail at every start, and blame the disk.
-fn check_writable(unit: &Unit, dir: &Path) -> Result<(), Failure> {
+pub(super) fn check_writable(option: &str, unit: &Unit, dir: &Path) -> Result<(), Failure> {
     // An administrator may have lifted the protection.
     if unit.get("ProtectSystem") != "full" || !unit.get("ReadWritePaths").is_empty() {
         return Ok(());
     }
     let real = folders::resolved(dir);
     let Some(above) = READ_ONLY_FOLDERS.iter().find(|above| real.starts_with(above)) else { return Ok(()) };
-    let text =
-        format!("--dir: the service may not write below {above}; use another folder, such as /srv/gossamer");
+    let text = format!(
+        "{option}: the service may not write below {above}; use another folder, such as /srv/gossamer"
+    );
     Err(Failure::new(USAGE, text))
 }
 
 /// Refuses a path if the service's user lacks a right there. `what` names the right, and `letter` is the option of test(1) for it. The
 /// service itself would only say so in its log.
-async fn check_right(
+pub(super) async fn check_right(
     option: &str,
     unit: &Unit,
     (what, letter): (&str, &str),
@@ -253,7 +268,7 @@ fn is_in_use(dir: &Path) -> bool {
 }
 
 /// Whether this is an absolute path that the unit hides from the service, or that leads to one by symbolic links.
-fn is_hidden(path: &Path) -> bool {
+pub(super) fn is_hidden(path: &Path) -> bool {
     let is_below = |path: &Path| HIDDEN_FOLDERS.iter().any(|hidden| path.starts_with(hidden));
     path.is_absolute() && (is_below(path) || is_below(&folders::resolved(path)))
 }
@@ -277,7 +292,7 @@ fn settings(dir: &Path, options: &[String], queues: &str) -> String {
 }
 
 /// Writes a file that everybody may read, and returns whether that changed it.
-fn write(file: &Path, text: &str) -> io::Result<bool> {
+pub(super) fn write(file: &Path, text: &str) -> io::Result<bool> {
     if fs::read_to_string(file).is_ok_and(|before| before == text) {
         return Ok(false);
     }
@@ -322,7 +337,8 @@ mod tests {
     /// A folder that the unit makes read-only is refused, unless an administrator has changed the unit.
     #[test]
     fn read_only_folders() {
-        let is_refused = |shown: &str, dir: &str| check_writable(&Unit::of(shown), Path::new(dir)).is_err();
+        let is_refused =
+            |shown: &str, dir: &str| check_writable("--dir", &Unit::of(shown), Path::new(dir)).is_err();
         assert!(is_refused("ProtectSystem=full", "/usr/not-there/gossamer"));
         assert!(!is_refused("ProtectSystem=full", "/usr-data/gossamer"));
         assert!(!is_refused("ProtectSystem=no", "/usr/not-there/gossamer"));

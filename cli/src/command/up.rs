@@ -38,6 +38,7 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
 /// The machine that the options describe. Reads the files that they name.
 pub(super) fn config(common: &Common, up: &Up, dir: PathBuf) -> Result<Config, Failure> {
     Ok(Config {
+        disks: up.disk.iter().map(super::disk::absolute).collect::<Result<_, _>>()?,
         start_over: up.begin.new,
         cluster_name: up.cluster.clone(),
         ports: Ports {

@@ -19,7 +19,7 @@ pub(crate) fn event(event: Event<'_>) {
         }
         Event::DivergedMoved(to, bytes) => tell!(
             "This machine joins as a new node. Its old files, {}, are in {}: `gossamer rescue` recovers them \
-             from there; delete that folder when it is no longer needed.",
+             from there; delete that folder, and gossamer/diverged-* on any further disks, when it is no longer needed.",
             size::bytes(bytes),
             to.display()
         ),

@@ -101,6 +101,7 @@ impl Node {
             mpsc::channel(limits::LEADER_CREDITS as usize * MAX_BUSY_QUEUE_SERVERS);
         let (read_claims, read_tasks) = mpsc::channel(limits::READ_CREDITS as usize * MAX_BUSY_QUEUE_SERVERS);
         work.spawn(self.disk.clone().run(self.storage.gate.clone(), stop.clone()));
+        work.spawn(self.storage.disks.clone().run(self.storage.chunks.clone(), stop.clone()));
         work.spawn(report::run(self.reporter.clone(), stop.clone()));
         let data = data.with_guests(self.guests.clone()).with_plain_chunks(self.plain_chunks());
         work.spawn(data::run(data, self.data_config(), stop.clone()));

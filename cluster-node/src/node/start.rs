@@ -124,6 +124,7 @@ impl Node {
             raft: raft.clone(),
             catalogue: storage.catalogue.clone(),
             chunks: storage.chunks.clone(),
+            disks: storage.disks.clone(),
             served: served.clone(),
             led: led.clone(),
             services: config.exposure.clone().map(|link| {

@@ -134,7 +134,7 @@ impl Rescue {
     /// Reads several small files. `None` means that the file has to be read by itself.
     pub async fn get_together(&self, names: &[String]) -> Vec<Option<(Info, Bytes)>> {
         let (names, known) = (names.to_vec(), self.names.clone());
-        let folders: Vec<_> = self.folders.iter().map(|folder| folder.chunks.clone()).collect();
+        let folders: Vec<_> = self.stores().map(|(chunks, _)| chunks).collect();
         let read = move |name: &String| {
             let record = known.record(name).ok()??;
             let info = Info::of_record(name, &record)?;
@@ -152,7 +152,7 @@ impl Rescue {
 
     /// Returns how many of these chunks are in none of the folders.
     async fn missing(&self, hashes: &[Hash]) -> Result<usize, ContentError> {
-        let folders: Vec<_> = self.folders.iter().map(|folder| folder.chunks.clone()).collect();
+        let folders: Vec<_> = self.stores().map(|(chunks, _)| chunks).collect();
         let asked = hashes.to_vec();
         let absent = move || -> Result<Vec<Hash>, ContentError> {
             let mut absent = Vec::new();
@@ -185,8 +185,7 @@ impl Rescue {
 
     /// Returns a chunk if any folder has it undamaged.
     async fn chunk(&self, hash: &Hash) -> Result<Option<Bytes>, ContentError> {
-        let folders: Vec<_> =
-            self.folders.iter().map(|folder| (folder.chunks.clone(), folder.dir.clone())).collect();
+        let folders: Vec<_> = self.stores().map(|(chunks, dir)| (chunks, dir.clone())).collect();
         let hash = *hash;
         let read = move || -> Result<Option<Bytes>, ContentError> {
             let mut failed = None;

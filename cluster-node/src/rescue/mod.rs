@@ -4,7 +4,7 @@
 //! - `dead`: opens a folder as at a start of the node, over a layer that takes all writes ([`gossamer_world::overlay`])
 //! - `journal`: reads the folder's log as far as possible; `store`: keeps catalogue and chunk index in scratch space
 //! - `names`: rebuilds the catalogue from snapshot and log; of several folders, the newest counts; `state`: its latest or past files
-//! - [`content`]: reads chunks from any of the folders
+//! - [`content`]: reads chunks from any of the folders; `disks`: opens their chunk disks
 //!
 //! # Invariants
 //! - Nothing in a folder is changed, and no node can use it meanwhile.
@@ -17,6 +17,7 @@
 
 pub mod content;
 mod dead;
+mod disks;
 mod journal;
 mod names;
 mod state;
@@ -36,8 +37,11 @@ use tokio::sync::mpsc;
 
 use crate::folder::FolderError;
 use crate::storage::catalogue::past::PastError;
+use crate::storage::extents::Chunks;
 use crate::storage::position::Position;
 use dead::{DeadFolder, LockedFolder};
+use disks::DeadDisks;
+pub use disks::disk_at;
 use names::Names;
 pub use state::{Selection, SelectionError};
 
@@ -61,6 +65,11 @@ pub enum RescueError {
         /// Data folders found inside it.
         near: Vec<PathBuf>,
     },
+    /// No data folder was given.
+    #[error(
+        "chunk disks do not know the names of files: give the data folder of any machine of the cluster, too"
+    )]
+    OnlyDisks,
     /// The folder is in use or was written by a newer version.
     #[error(transparent)]
     Folder(#[from] FolderError),
@@ -110,18 +119,25 @@ impl fmt::Display for Suggestions<'_> {
 pub struct Rescue {
     world: World,
     folders: Vec<DeadFolder>,
+    disks: DeadDisks,
     names: Arc<Names>,
     problems: Vec<(PathBuf, String)>,
 }
 
 impl Rescue {
-    /// Opens `folders`, at least one. `scratch` is an empty folder, which may be removed after this value is dropped.
+    /// Opens `folders`: at least one data folder, and any chunk disks. `scratch` is an empty folder, which may be removed after this value is dropped.
     pub async fn open(
         world: &World,
         folders: &[PathBuf],
         scratch: &Path,
         selection: Selection,
     ) -> Result<Rescue, RescueError> {
+        let given_disks: Vec<PathBuf> = folders.iter().filter_map(|path| disk_at(world, path)).collect();
+        let folders: Vec<PathBuf> =
+            folders.iter().filter(|path| disk_at(world, path).is_none()).cloned().collect();
+        if folders.is_empty() {
+            return Err(RescueError::OnlyDisks);
+        }
         let mut found = Vec::new();
         for (number, dir) in folders.iter().enumerate() {
             let (outside, dir, scratch) = (world.clone(), dir.clone(), scratch.join(number.to_string()));
@@ -132,6 +148,9 @@ impl Rescue {
             found.push(world.blocking.run(look).await?);
         }
         check_cluster(&found)?;
+        let (outside, scratch) = (world.clone(), scratch.to_owned());
+        let disks =
+            world.blocking.run(move || DeadDisks::open(&outside, given_disks, &folders, &scratch)).await?;
         let (mut opened, mut failed) = (Vec::new(), Vec::new());
         for found in found {
             let dir = found.dir.clone();
@@ -149,7 +168,7 @@ impl Rescue {
         let names = world.blocking.run(move || names.select(selection)).await?;
         // The other folders may or may not have everything.
         problems.extend(failed.into_iter().map(|(dir, error)| (dir, error.to_string())));
-        Ok(Rescue { world: world.clone(), folders: opened, names: Arc::new(names), problems })
+        Ok(Rescue { world: world.clone(), folders: opened, disks, names: Arc::new(names), problems })
     }
 
     /// Calls `each` for every file and folder, in the order of names.
@@ -184,6 +203,17 @@ impl Rescue {
     /// Returns the buckets that are left out, because undo does not reach back to that time there.
     pub fn incomplete_buckets(&self) -> &[String] {
         &self.names.state.incomplete
+    }
+
+    /// Describes the disks and machines that were not given, and may have chunks that are missing.
+    pub fn lacking(&self) -> Vec<String> {
+        self.disks.lacking.clone()
+    }
+
+    /// Returns all stores of chunks, each with its path.
+    fn stores(&self) -> impl Iterator<Item = (Arc<Chunks>, &PathBuf)> {
+        let disks = self.disks.opened.iter().map(|disk| (disk.chunks.clone(), &disk.path));
+        self.folders.iter().map(|folder| (folder.chunks.clone(), &folder.dir)).chain(disks)
     }
 
     /// Returns folders whose damage may hide files, each with a description.

@@ -57,7 +57,7 @@ pub(super) fn chunks_failed(error: &ChunkError) -> Failure {
         ChunkError::Io(error) if files::is_full(error) => Code::NoSpace,
         ChunkError::Corrupt(_) => Code::Corrupt,
         // This node is stopping or cannot write. The next leader may be able to.
-        ChunkError::Failed(_) | ChunkError::Io(_) => Code::Unavailable,
+        ChunkError::Failed(_) | ChunkError::DiskLeft | ChunkError::Io(_) => Code::Unavailable,
         ChunkError::Newer { .. } | ChunkError::Index(_) => Code::Internal,
     };
     Failure::new(code, error.to_string())

@@ -49,7 +49,14 @@ pub(super) async fn commit(
         if held.content != chunk_list::content_chunks(task.size) {
             return Err(answer::invalid(format!("the hash lists name {} chunks", held.content)));
         }
-        let seal = Seal { context, chunks: task.chunks.clone(), depth: task.depth, view: &view, deadline };
+        let seal = Seal {
+            context,
+            chunks: task.chunks.clone(),
+            depth: task.depth,
+            view: &view,
+            deadline,
+            disks: held.disks,
+        };
         let seal_number = tokio::select! {
             number = Box::pin(seal.run(held.collect_number)) => number?,
             gone = keep(context, &hashes, task.depth, held.collect_number) => {

@@ -6,12 +6,14 @@ use gossamer_proto::hash::{Hash, NotHashes};
 use gossamer_proto::limits::HAVE_HASHES;
 
 use super::WriteContext;
-use crate::storage::extents::{ChunkError, Chunks};
+use crate::storage::extents::{ChunkError, Chunks, DiskMark};
 
 /// Result of the look-up.
 pub(super) struct PinOutcome {
     /// The Collect number before the look-up. Held chunks are protected from the next two Collects.
     pub(super) collect_number: u64,
+    /// The state of the disks before the look-up.
+    pub(super) disks: DiskMark,
     /// Chunks that are not held. The look-up stops at about [`HAVE_HASHES`] of them. If chunks that contain hash lists are missing, only
     /// those are reported.
     pub(super) missing: Vec<Hash>,
@@ -52,7 +54,7 @@ pub(super) async fn pin_durably(
         let held = look(&chunks, catalogue.collect_number(), &hashes, depth)?;
         if held.missing.is_empty() {
             // Every chunk found by the look-up had already been written, so this sync makes all of them durable.
-            chunks.sync()?;
+            chunks.sync_since(held.disks)?;
         }
         Ok(held)
     };
@@ -60,6 +62,7 @@ pub(super) async fn pin_durably(
 }
 
 fn look(chunks: &Chunks, collect_number: u64, hashes: &[Hash], depth: u32) -> Result<PinOutcome, PinError> {
+    let disks = chunks.disk_mark();
     let mut missing: BTreeSet<Hash> = chunks.pin(hashes)?.into_iter().collect();
     let mut content = hashes.len() as u64;
     if depth == 1 && missing.is_empty() {
@@ -82,5 +85,10 @@ fn look(chunks: &Chunks, collect_number: u64, hashes: &[Hash], depth: u32) -> Re
             }
         }
     }
-    Ok(PinOutcome { collect_number, missing: missing.into_iter().take(HAVE_HASHES).collect(), content })
+    Ok(PinOutcome {
+        collect_number,
+        disks,
+        missing: missing.into_iter().take(HAVE_HASHES).collect(),
+        content,
+    })
 }

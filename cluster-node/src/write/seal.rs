@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use super::WriteContext;
 use super::answer::{self, Stop, chunks_failed};
 use crate::raft::View;
+use crate::storage::extents::DiskMark;
 
 /// A seal of the chunks of one file.
 pub(super) struct Seal<'a> {
@@ -25,6 +26,8 @@ pub(super) struct Seal<'a> {
     /// The membership whose voters have to confirm.
     pub(super) view: &'a View,
     pub(super) deadline: Instant,
+    /// The state of this node's disks before it found the chunks on them.
+    pub(super) disks: DiskMark,
 }
 
 type Confirmation<'a> = BoxFuture<'a, (u64, Result<u64, Failure>)>;
@@ -83,7 +86,11 @@ impl Seal<'_> {
     }
 
     async fn sync(&self) -> Result<(), Failure> {
-        self.context.chunks(|chunks| chunks.sync()).await.map_err(|error| chunks_failed(&error))
+        let disks = self.disks;
+        self.context
+            .chunks(move |chunks| chunks.sync_since(disks))
+            .await
+            .map_err(|error| chunks_failed(&error))
     }
 
     /// Asks one voter until it confirms or has no room.

@@ -86,7 +86,7 @@ function fillTable(rows, machines) {
     const work = rate(machine.id);
     return [
       machine.label, role(machine), condition(machine),
-      used === null ? '' : `${Math.round(used * 100)} % full, ${bytes(machine.disk.free)} free`,
+      used === null ? '' : `${Math.round(used * 100)} % full, ${bytes(machine.disk.free)} free${diskCount(machine.disk)}`,
       work && machine.alive ? `${number(work.requests)}/s, ${bytes(work.bytes)}/s` : '',
       machine.clients === null || machine.clients === undefined ? '' : counted(machine.clients, 'client'),
     ];
@@ -100,4 +100,13 @@ function fillTable(rows, machines) {
     say(link, cells[index][0]);
     cells[index].slice(1).forEach((text, cell) => say(row.children[cell + 1], text));
   });
+}
+
+/**
+ * How many chunk disks of a machine work, if it has any.
+ * @param {{count: number, out: number}} disk
+ * @returns {string}
+ */
+function diskCount({ count, out }) {
+  return count ? `, ${out ? `${count - out} of ` : ''}${count} ${count === 1 ? 'disk' : 'disks'}` : '';
 }

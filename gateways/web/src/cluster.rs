@@ -5,6 +5,7 @@ use std::time::Duration;
 use gossamer_client::best_informed;
 use gossamer_client::endpoints::{Endpoint, Endpoints, Reach, machine_host};
 use gossamer_proto::channel::Body;
+use gossamer_proto::disk::is_out;
 use gossamer_proto::outage::{is_heard, replicas};
 use gossamer_proto::v1::{Description, NodeReport, NodeState, RelayReport};
 use gossamer_queue_server::Peer;
@@ -86,6 +87,9 @@ struct Disk {
     used: u64,
     free: u64,
     size: u64,
+    /// Number of chunk disks, and of those that are absent, hang or have failed.
+    count: usize,
+    out: usize,
 }
 
 /// Counted since the node's start.
@@ -209,7 +213,13 @@ fn machine<'a>(
         age_ms: Some(node.age_ms),
         parent: Some(parent).filter(|parent| *parent > 0 && *parent != report.id),
         lag: Some(last.saturating_sub(report.applied_index)),
-        disk: (size > 0).then(|| Disk { used: size.saturating_sub(free), free, size }),
+        disk: (size > 0).then(|| Disk {
+            used: size.saturating_sub(free),
+            free,
+            size,
+            count: report.chunk_disks.len().saturating_sub(1),
+            out: report.chunk_disks.iter().filter(|disk| is_out(disk)).count(),
+        }),
         load: Some(LoadCounters {
             reads: report.reads_served,
             writes: report.writes_served,

@@ -37,6 +37,8 @@ const SEARCH_HEAD_START: Duration = Duration::from_millis(200);
 pub struct Restore {
     /// The data folder.
     pub dir: PathBuf,
+    /// Its chunk disks.
+    pub disks: Vec<PathBuf>,
     /// Addresses at which the cluster might still answer, besides those on the LAN.
     pub queues: Vec<String>,
     /// Disk space to leave free, if not the default of a node.
@@ -56,8 +58,9 @@ pub struct Restored {
 impl Restore {
     /// Restores all that is whole. After an error, another call resumes.
     pub async fn run(self, repository: Repository) -> Result<Restored, Error> {
-        let (Restore { dir, queues, reserve_bytes, manifest }, world) = (self, World::real());
+        let (Restore { dir, disks, queues, reserve_bytes, manifest }, world) = (self, World::real());
         check_empty(&dir)?;
+        folders::disks::unlisted(&dir, &disks)?;
         let name = manifest.token.name().to_owned();
         let refuse = |found: Option<String>| {
             found.map_or(Ok(()), |at| Err(Error::StillAnswers { name: name.clone(), at }))
@@ -87,8 +90,9 @@ impl Restore {
             state: manifest.state(),
             unix_ms: manifest.unix_ms,
         };
-        let restoring =
-            Box::pin(Restoring::begin(config, Folder::open(&world, &dir)?, saved)).await.map_err(of_node)?;
+        let folder = Folder::open(&world, &dir)?;
+        folders::disks::provide(&dir, manifest.token.cluster(), &disks)?;
+        let restoring = Box::pin(Restoring::begin(config, folder, saved)).await.map_err(of_node)?;
         let filling = world
             .blocking
             .run(move || fill(&restoring, &reader, &manifest).map(|restored| (restoring, restored)));

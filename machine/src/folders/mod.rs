@@ -3,7 +3,7 @@
 //!
 //! # Layout
 //! - `diverged`: moves away what a diverged node left; `fingerprint`: which directory is at a path; `note`: what is noted
-//!   about a folder; `notes`: the file with these notes
+//!   about a folder; `notes`: the file with these notes; [`disks`]: the chunk disks of a folder
 //!
 //! # Invariants
 //! - A folder is checked before anything is created in it. A node starts even if the notes cannot be read or written.
@@ -12,6 +12,7 @@
 //! - A missing disk goes unnoticed if the notes are lost together with it, as in a container, and `/etc/fstab` does not
 //!   name it.
 
+pub mod disks;
 mod diverged;
 mod fingerprint;
 mod note;

@@ -71,6 +71,9 @@ pub const LEAKS: u32 = 3;
 /// The first level at which a cluster has [backup jobs](crate::backup).
 pub const BACKUPS: u32 = 3;
 
+/// The level that a program has to know for a data folder with chunk disks.
+pub const CHUNK_DISKS: u32 = 3;
+
 /// The first level at which replaced and deleted records are retained: for undo, snapshots and S3 versions.
 pub const HISTORY: u32 = 3;
 

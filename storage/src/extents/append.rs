@@ -1,27 +1,32 @@
 //! Writes records. A range is reserved under a lock, and its bytes are written outside the lock, concurrently with others.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::WRITE_BACK_BYTES;
 use gossamer_world::{File, files::Mode};
 
+use super::disk::{Disk, on_disk};
 use super::record::{self, EXTENT_HEADER_BYTES, ExtentHeader, Location, RECORD_HEADER_BYTES};
-use super::{ChunkError, Chunks, Purpose, locked};
+use super::{ChunkError, Chunks, locked};
 
-/// All extents. Has its own lock, which is taken after the index lock and never before it.
+/// The extents of one disk. Has its own lock, which is taken after the index lock and never before it.
 #[derive(Default)]
 pub(super) struct Layout {
     pub(super) extents: BTreeMap<u64, Extent>,
     /// The sum of [`Extent::live`]. It is kept up to date, because every heartbeat needs it and there may be many extents.
     live: u64,
+    /// The sum of [`Extent::large`].
+    large: u64,
     active: Option<ActiveExtent>,
     /// Reserved records whose index rows are not written yet: (extent, offset).
     pending: BTreeSet<(u64, u64)>,
     /// Number of the next extent. Numbers are never reused.
     pub(super) next: u64,
+    /// Why the last attempt to move chunks off the disk failed.
+    pub(super) stuck: Option<String>,
 }
 
 /// Sizes of one extent in bytes.
@@ -30,6 +35,8 @@ pub(super) struct Extent {
     pub(super) end: u64,
     /// Size of the records that the index points to.
     pub(super) live: u64,
+    /// The part of `live` that is in large chunks.
+    pub(super) large: u64,
     /// Whether it has an inventory, or is too damaged to get one.
     pub(super) is_inventoried: bool,
     /// Size of its last record, if compaction has found no room to copy that; else 0.
@@ -78,9 +85,17 @@ impl Layout {
         self.live
     }
 
+    pub(super) fn large(&self) -> u64 {
+        self.large
+    }
+
     /// Counts a record that the index now points to.
     pub(super) fn gain(&mut self, at: &Location) {
-        self.extents.entry(at.extent).or_default().live += at.span();
+        let extent = self.extents.entry(at.extent).or_default();
+        extent.live += at.span();
+        let large = if at.is_large() { at.span() } else { 0 };
+        extent.large += large;
+        self.large += large;
         self.live += at.span();
     }
 
@@ -89,6 +104,9 @@ impl Layout {
         if let Some(extent) = self.extents.get_mut(&at.extent) {
             let lost = at.span().min(extent.live);
             extent.live -= lost;
+            let large = if at.is_large() { lost.min(extent.large) } else { 0 };
+            extent.large -= large;
+            self.large -= large;
             extent.blocked_by = 0;
             self.live -= lost;
         }
@@ -98,6 +116,17 @@ impl Layout {
     pub(super) fn lose_rest(&mut self, number: u64) {
         if let Some(extent) = self.extents.get_mut(&number) {
             self.live -= std::mem::take(&mut extent.live);
+            self.large -= std::mem::take(&mut extent.large);
+        }
+    }
+
+    /// Like [`Layout::lose_rest`], for the large chunks only.
+    pub(super) fn lose_large(&mut self, number: u64) {
+        if let Some(extent) = self.extents.get_mut(&number) {
+            self.large -= extent.large;
+            let lost = std::mem::take(&mut extent.large).min(extent.live);
+            extent.live -= lost;
+            self.live -= lost;
         }
     }
 
@@ -118,6 +147,10 @@ impl Layout {
         Some(Extent { end: pending.map_or(extent.end, |(_, offset)| *offset), ..extent })
     }
 
+    fn active_end(&self) -> Option<u64> {
+        self.active.as_ref().map(|active| self.extents[&active.number].end)
+    }
+
     /// Lets the next record begin a new extent.
     pub(super) fn close_active(&mut self) {
         self.active = None;
@@ -131,15 +164,14 @@ impl Layout {
 }
 
 impl Chunks {
-    /// Writes a record. The caller then writes its index row and calls [`Chunks::indexed`].
+    /// Writes a record whose space was claimed. The caller then writes its index row and calls [`Disk::indexed`].
     pub(super) fn append(
         &self,
+        disk: &Disk,
         hash: &Hash,
         data: &Bytes,
-        purpose: Purpose,
     ) -> Result<AppendedRecord, ChunkError> {
-        self.claim(Location::span_of(data.len()), purpose)?;
-        let reservation = self.reserve(data.len())?;
+        let reservation = self.reserve(disk, data.len())?;
         let at = reservation.location;
         // The header is written last, so that after a kill of the process every existing header has its payload.
         let header = record::encode_record(reservation.nonce, hash, at.length);
@@ -150,39 +182,19 @@ impl Chunks {
             .and_then(|()| reservation.file.write_all_at(&header, at.offset));
         drop(write_lock);
         if let Err(error) = written {
-            self.release_reservation(&at);
-            return Err(self.failed_write(error));
+            disk.release_reservation(&at);
+            return Err(self.failed_write(disk, error));
         }
-        self.wrote(&reservation);
+        disk.wrote(&reservation);
         Ok(AppendedRecord(at))
     }
 
-    /// Notes that a record was written and has to be synced.
-    pub(super) fn wrote(&self, reservation: &ReservedRecord) {
-        self.syncing.wrote(reservation.location.extent, &reservation.file);
-        if let Some((from, length)) = reservation.write_back {
-            // This only starts the write-back. fdatasync reports whether the bytes arrived.
-            let _ = reservation.file.start_write_back(from, length);
-        }
-    }
-
-    /// Notes that the index rows of these records are written or not needed. Called under the index lock.
-    pub(super) fn indexed(&self, appended: &[AppendedRecord]) {
-        let mut layout = locked(&self.layout);
-        for AppendedRecord(at) in appended {
-            layout.pending.remove(&(at.extent, at.offset));
-        }
-    }
-
-    pub(super) fn reserve(&self, length: usize) -> Result<ReservedRecord, ChunkError> {
+    pub(super) fn reserve(&self, disk: &Disk, length: usize) -> Result<ReservedRecord, ChunkError> {
         let span = Location::span_of(length);
-        let mut layout = locked(&self.layout);
-        let full = layout
-            .active
-            .as_ref()
-            .is_none_or(|active| layout.extents[&active.number].end + span > self.config.extent_bytes);
-        if full {
-            self.begin_extent(&mut layout)?;
+        let _alone = locked(&disk.reserving);
+        let mut layout = locked(&disk.layout);
+        if layout.active_end().is_none_or(|end| end + span > disk.extent_bytes) {
+            layout = self.begin_extent(disk, layout)?;
         }
         let Layout { extents, active: Some(active), pending, .. } = &mut *layout else {
             return Err(ChunkError::Failed("no active extent".to_owned()));
@@ -203,23 +215,35 @@ impl Chunks {
         Ok(ReservedRecord { location, nonce: active.nonce, file, write_lock, write_back })
     }
 
-    fn begin_extent(&self, layout: &mut Layout) -> Result<(), ChunkError> {
+    /// Releases the lock of the layout while it writes.
+    fn begin_extent<'a>(
+        &self,
+        disk: &'a Disk,
+        layout: MutexGuard<'a, Layout>,
+    ) -> Result<MutexGuard<'a, Layout>, ChunkError> {
         let number = layout.next;
         let unwritten = layout.pending.first().map_or(number, |(extent, _)| *extent);
-        let durable_below = self.syncing.first_unsynced().map_or(unwritten, |first| first.min(unwritten));
+        let durable_below = disk.syncing.first_unsynced().map_or(unwritten, |first| first.min(unwritten));
+        drop(layout);
         // Checked after `first_unsynced`: a failed sync leaves no unsynced extents behind, but they must not be declared durable.
-        self.check()?;
-        let header = ExtentHeader { number, nonce: self.random.number(), durable_below };
-        let path = self.path(number);
-        let file = self.files.open(&path, Mode::Create).map_err(|error| self.write_error(error))?;
-        layout.next += 1;
+        disk.check()?;
+        let header = ExtentHeader {
+            number: on_disk(number),
+            nonce: disk.random.number(),
+            durable_below: on_disk(durable_below),
+        };
+        let path = disk.path(number);
+        let file = disk.files.open(&path, Mode::Create).map_err(|error| self.write_error(disk, error))?;
         if let Err(error) = file.write_all_at(&header.encode(), 0) {
+            locked(&disk.layout).next += 1;
             // The file is empty. If it cannot be removed either, the next start finds it unreadable and without chunks.
-            let _ = self.files.remove(&path);
-            return Err(self.failed_write(error));
+            let _ = disk.files.remove(&path);
+            return Err(self.failed_write(disk, error));
         }
-        self.syncing.began(number, &file);
-        self.handles.keep(number, &file);
+        disk.syncing.began(number, &file);
+        disk.handles.keep(number, &file);
+        let mut layout = locked(&disk.layout);
+        layout.next += 1;
         layout.extents.insert(number, Extent::new(EXTENT_HEADER_BYTES));
         layout.active = Some(ActiveExtent {
             number,
@@ -228,7 +252,31 @@ impl Chunks {
             write_lock: Arc::default(),
             written_back: 0,
         });
-        Ok(())
+        Ok(layout)
+    }
+}
+
+impl Disk {
+    /// Whether a record of `span` bytes fits into the extent that is being filled.
+    pub(super) fn has_extent_for(&self, span: u64) -> bool {
+        locked(&self.layout).active_end().is_some_and(|end| end + span <= self.extent_bytes)
+    }
+
+    /// Notes that a record was written and has to be synced.
+    pub(super) fn wrote(&self, reservation: &ReservedRecord) {
+        self.syncing.wrote(reservation.location.extent, &reservation.file);
+        if let Some((from, length)) = reservation.write_back {
+            // This only starts the write-back. fdatasync reports whether the bytes arrived.
+            let _ = reservation.file.start_write_back(from, length);
+        }
+    }
+
+    /// Notes that the index rows of these records are written or not needed. Called under the index lock.
+    pub(super) fn indexed(&self, appended: &[AppendedRecord]) {
+        let mut layout = locked(&self.layout);
+        for AppendedRecord(at) in appended {
+            layout.pending.remove(&(at.extent, at.offset));
+        }
     }
 
     /// Releases the range after a failed write. Unless it is the extent's last range, it becomes a hole that a scan skips.

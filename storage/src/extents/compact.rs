@@ -5,18 +5,20 @@
 //! # Invariants
 //! - A record is removed from the disk only after its copy is durable.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use gossamer_records::hash::Hash;
 use gossamer_world::{File, files::Mode};
 
 use super::append::{AppendedRecord, Extent};
+use super::disk::Disk;
 use super::lock::yield_lock;
 use super::pressure::Urgency;
 use super::record::Location;
 use super::walk::Records;
 use super::{ChunkError, Chunks, Purpose, locked, rows};
-use crate::kv::backend::{BackendError, Batch};
+use crate::kv::backend::Batch;
 
 /// Number of chunks whose rows are moved in one batch, while the index is locked. An extent may have a hundred thousand small ones.
 const STEP_CHUNKS: usize = 1024;
@@ -31,8 +33,26 @@ pub(crate) enum Vacated {
     Nothing,
 }
 
+/// Where chunks move.
+#[derive(Clone, Copy)]
+pub(super) enum Destination<'a> {
+    /// To the end of their own disk, whose reserve they may use.
+    Same(&'a Arc<Disk>),
+    OtherDisks,
+}
+
+/// A chunk that has been copied.
+struct Copied {
+    hash: Hash,
+    from: Location,
+    to: Location,
+    /// The disk of the copy.
+    disk: Arc<Disk>,
+}
+
 /// The end of an extent, in which no chunk lives any more.
 pub(crate) struct Tail {
+    disk: Arc<Disk>,
     extent: u64,
     offset: u64,
     /// The handle that readers got before the chunks moved.
@@ -50,51 +70,70 @@ impl Chunks {
     /// Empties one extent, or as much of it as there is room for: one with enough dead space, or one of several short extents that restarts
     /// have left. Its chunks stay readable all the time. Returns `None` if there is nothing to do.
     pub(crate) fn compact_one(&self) -> Result<Option<Vacated>, ChunkError> {
-        locked(&self.pressure).copied_bytes = 0;
-        let free = self.space()?.free;
-        let (urgency, budget) = (self.review(free), self.copy_budget(free));
-        let Some((number, extent)) = self.choose(urgency, budget) else { return Ok(None) };
+        self.pressure.iter().for_each(|pressure| locked(pressure).copied_bytes = 0);
+        for (disk, urgency) in self.review_disks()? {
+            if let Some(vacated) = self.compact_on(&disk, urgency)? {
+                return Ok(Some(vacated));
+            }
+        }
+        for disk in self.disks().iter().filter(|disk| !disk.takes_large()) {
+            if self.drain_one(disk)? {
+                return Ok(Some(Vacated::Extent));
+            }
+        }
+        Ok(None)
+    }
+
+    fn compact_on(&self, disk: &Arc<Disk>, urgency: Urgency) -> Result<Option<Vacated>, ChunkError> {
+        let budget = self.copy_budget(disk.space.last_free());
+        let Some((number, extent)) = self.choose(disk, urgency, budget) else { return Ok(None) };
         let mut records = self.live_records(number, extent.live)?;
         let moving = records.split_off(first_to_move(&records, budget));
-        locked(&self.pressure).copied_bytes = bytes_of(&moving);
-        self.move_chunks(moving)?;
+        self.pools_of(disk).for_each(|pool| self.pressure(pool).copied_bytes = bytes_of(&moving));
+        self.move_chunks(moving, Destination::Same(disk))?;
         let Some((_, last)) = records.last() else {
             // If the index has lost rows, the extent would otherwise never count as empty.
-            locked(&self.layout).lose_rest(number);
-            locked(&self.pressure).compacted(extent.dead());
+            locked(&disk.layout).lose_rest(number);
+            self.pools_of(disk).for_each(|pool| self.pressure(pool).compacted(extent.dead()));
             return Ok(Some(Vacated::Extent));
         };
         if last.offset + last.span() >= extent.end {
-            locked(&self.layout).extents.entry(number).and_modify(|extent| extent.blocked_by = last.span());
+            locked(&disk.layout).extents.entry(number).and_modify(|extent| extent.blocked_by = last.span());
             return Ok(Some(Vacated::Nothing));
         }
-        let former_handle = Arc::downgrade(&self.file(number)?);
-        self.handles.forget(number);
-        Ok(Some(Vacated::Tail(Tail { extent: number, offset: last.end(), former_handle })))
+        let former_handle = Arc::downgrade(&disk.file(number)?);
+        disk.handles.forget(number);
+        Ok(Some(Vacated::Tail(Tail {
+            disk: disk.clone(),
+            extent: number,
+            offset: last.end(),
+            former_handle,
+        })))
     }
 
     /// Gives the space of a tail back to the file system.
     pub(crate) fn cut(&self, tail: &Tail) -> Result<(), ChunkError> {
+        let disk = &*tail.disk;
         // Neither index nor inventory may name these records after a crash.
         self.backend.flush()?;
-        self.remove_inventory(tail.extent)?;
-        self.sync_names()?;
-        let file = self.files.open(&self.path(tail.extent), Mode::Write)?;
+        disk.remove_inventory(tail.extent)?;
+        disk.sync_names()?;
+        let file = disk.files.open(&disk.path(tail.extent), Mode::Write)?;
         let bytes = file.len()?.saturating_sub(tail.offset);
-        locked(&self.pressure).removing(bytes);
+        self.pools_of(disk).for_each(|pool| self.pressure(pool).removing(bytes));
         file.set_len(tail.offset)
             .and_then(|()| file.sync_data())
-            .map_err(|error| self.failed_write(error))?;
-        locked(&self.layout).extents.entry(tail.extent).and_modify(|extent| extent.end = tail.offset);
+            .map_err(|error| self.failed_write(disk, error))?;
+        locked(&disk.layout).extents.entry(tail.extent).and_modify(|extent| extent.end = tail.offset);
         Ok(())
     }
 
     /// Returns the extent that yields the most space for the least work, if any is worth it.
-    fn choose(&self, urgency: Urgency, budget: u64) -> Option<(u64, Extent)> {
+    fn choose(&self, disk: &Disk, urgency: Urgency, budget: u64) -> Option<(u64, Extent)> {
         // Taken under the index lock: a writer holds it until the record's row is written. A row that appeared later would look like
         // that of a record with a damaged header.
         let _index = self.lock();
-        let mut layout = locked(&self.layout);
+        let mut layout = locked(&disk.layout);
         let is_sparse = |extent: &Extent| urgency.takes(extent) && extent.blocked_by <= budget;
         // Closed before anything is copied into it, which would then have to be copied again.
         if urgency != Urgency::Relaxed && layout.active().as_ref().is_some_and(is_sparse) {
@@ -109,7 +148,7 @@ impl Chunks {
     }
 
     /// Returns the records that the index points to, in the order of their offsets. They should have `live` bytes.
-    fn live_records(&self, number: u64, live: u64) -> Result<Records, ChunkError> {
+    pub(super) fn live_records(&self, number: u64, live: u64) -> Result<Records, ChunkError> {
         let mut records = Records::new();
         for (hash, at) in self.records_of(number)? {
             if self.locate(&hash)? == Some(at) {
@@ -124,48 +163,62 @@ impl Chunks {
         Ok(records)
     }
 
-    fn move_chunks(&self, records: Records) -> Result<(), ChunkError> {
-        let mut moved = Vec::new();
-        let copied = self.copy(records, &mut moved);
+    /// Moves chunks. If only some can be copied, these are moved.
+    pub(super) fn move_chunks(&self, records: Records, to: Destination<'_>) -> Result<(), ChunkError> {
+        let mut copies = Vec::new();
+        let copied = self.copy(records, to, &mut copies);
         // A chunk's old record may be given up only when the new record is durable.
-        let synced = copied.and_then(|()| self.sync());
-        for (step, part) in moved.chunks(STEP_CHUNKS).enumerate() {
+        let disks: BTreeMap<_, _> = copies.iter().map(|copy| (copy.disk.slot, &copy.disk)).collect();
+        let mut moved = disks.values().try_for_each(|disk| disk.sync());
+        for (step, part) in copies.chunks(STEP_CHUNKS).enumerate() {
             if step > 0 {
                 yield_lock();
             }
             let _guard = self.lock();
             // The copies of later steps stay pending until their rows are written, too. After a kill, they are found again.
-            self.indexed(&part.iter().map(|(_, _, to)| AppendedRecord(*to)).collect::<Vec<_>>());
-            if synced.is_ok() {
-                self.move_rows(part)?;
-            }
+            part.iter().for_each(|copy| copy.disk.indexed(&[AppendedRecord(copy.to)]));
+            moved = moved.and_then(|()| self.move_rows(part));
         }
-        synced
+        copied.and(moved)
     }
 
-    fn copy(&self, records: Records, moved: &mut Vec<(Hash, Location, Location)>) -> Result<(), ChunkError> {
-        for (hash, at) in records {
-            match self.get_checked(&hash) {
-                Ok(Some(data)) => moved.push((hash, at, self.append(&hash, &data, Purpose::Apply)?.0)),
+    fn copy(
+        &self,
+        records: Records,
+        to: Destination<'_>,
+        copies: &mut Vec<Copied>,
+    ) -> Result<(), ChunkError> {
+        for (hash, from) in records {
+            let data = match self.get_checked(&hash) {
+                Ok(Some(data)) => data,
                 // The chunk was freed, or it was damaged and has been dropped.
-                Ok(None) | Err(ChunkError::Corrupt(_)) => {}
+                Ok(None) | Err(ChunkError::Corrupt(_)) => continue,
                 Err(error) => return Err(error),
-            }
+            };
+            let (disk, AppendedRecord(to)) = match to {
+                Destination::Same(disk) => {
+                    // Only counts the bytes, because this purpose is never refused.
+                    let _ = self.try_claim(disk, from.span(), Purpose::Apply)?;
+                    (disk.clone(), self.append(disk, &hash, &data)?)
+                }
+                Destination::OtherDisks => self.place(&hash, &data, Purpose::Repair)?,
+            };
+            copies.push(Copied { hash, from, to, disk });
         }
         Ok(())
     }
 
-    fn move_rows(&self, moved: &[(Hash, Location, Location)]) -> Result<(), BackendError> {
+    fn move_rows(&self, copies: &[Copied]) -> Result<(), ChunkError> {
+        copies.iter().try_for_each(|copy| copy.disk.check())?;
         let mut batch = Batch::new();
-        for (hash, from, to) in moved {
-            if self.locate(hash)? == Some(*from) {
+        for Copied { hash, from, to, .. } in copies {
+            if self.location_row(hash)? == Some(*from) {
                 batch.push((rows::of(b'L', hash), Some(rows::location(to))));
-                let mut layout = locked(&self.layout);
-                layout.lose(from);
-                layout.gain(to);
+                self.lose(from);
+                self.gain(to);
             }
         }
-        self.backend.write(batch)
+        Ok(self.backend.write(batch)?)
     }
 }
 

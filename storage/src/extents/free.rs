@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 
 use gossamer_records::hash::Hash;
 
+use super::disk::Disk;
 use super::{ChunkError, Chunks, locked, rows};
 use crate::kv::backend::Batch;
 
@@ -45,15 +46,14 @@ impl Chunks {
             batch.push((rows::of(b'U', hash), None));
             // No row should have both a tag and a reference. If one does, the reference counts.
             if !self.is_referenced(hash)?
-                && let Some(at) = self.locate(hash)?
+                && let Some(at) = self.location_row(hash)?
             {
                 batch.push((rows::of(b'L', hash), None));
                 freed.push(at);
             }
         }
         self.backend.write(batch)?;
-        let mut layout = locked(&self.layout);
-        freed.iter().for_each(|at| layout.lose(at));
+        freed.iter().for_each(|at| self.lose(at));
         locked(&self.unreferenced).remove(freed.iter().map(|at| at.span()).sum());
         Ok(page.last().map(|(hash, _)| *hash))
     }
@@ -61,26 +61,31 @@ impl Chunks {
     /// Unlinks extents without live chunks, up to `max_bytes` but at least one. Returns the number of bytes unlinked, or 0 if
     /// there were none.
     pub(crate) fn unlink_some(&self, max_bytes: u64) -> Result<u64, ChunkError> {
-        let mut unlinked = 0;
+        let mut unlinked = self.disks().into_iter().map(|disk| self.unlink_from(&disk, max_bytes));
+        unlinked.find(|bytes| !matches!(bytes, Ok(0))).unwrap_or(Ok(0))
+    }
+
+    fn unlink_from(&self, disk: &Disk, max_bytes: u64) -> Result<u64, ChunkError> {
+        let (pools, mut unlinked) = (Vec::from_iter(self.pools_of(disk)), 0);
         loop {
             // Records whose rows are still to be written do not count as live yet. While this lock is held, no rows are written.
             let index = self.lock();
-            let mut layout = locked(&self.layout);
+            let mut layout = locked(&disk.layout);
             let dead = layout.sealed().find(|(_, extent)| extent.live == 0);
             let Some((number, extent)) = dead else { return Ok(unlinked) };
             if unlinked > 0 && unlinked + extent.end > max_bytes {
                 return Ok(unlinked);
             }
-            locked(&self.pressure).removing(unlinked + extent.end);
+            pools.iter().for_each(|pool| self.pressure(*pool).removing(unlinked + extent.end));
             layout.extents.remove(&number);
             drop((layout, index));
-            self.handles.forget(number);
+            disk.handles.forget(number);
             // The directory is not synced afterwards: if the file comes back, the next start indexes it, and its chunks are freed again.
-            self.files.remove(&self.path(number))?;
+            disk.files.remove(&disk.path(number))?;
             // Forgotten only after the removal: a new extent that declares this one durable is then created later, and the sync that makes
             // its name durable covers the removal, too.
-            self.syncing.forget(number);
-            self.remove_inventory(number)?;
+            disk.syncing.forget(number);
+            disk.remove_inventory(number)?;
             unlinked += extent.end.max(1);
         }
     }

@@ -18,7 +18,8 @@ use crate::kv::backend::{BackendError, Batch, Row};
 pub(super) enum Loss {
     /// The disk lost or changed data that it had stored.
     Disk,
-    /// The process or the machine died before the record was durable, or before the index had recorded that it was freed.
+    /// The process or the machine died before the record was durable, or before the index had recorded that it was freed. Or its
+    /// whole disk is out.
     Crash,
 }
 
@@ -30,22 +31,25 @@ impl Chunks {
         if self.pin(&[hash])?.is_empty() {
             return Ok(());
         }
-        if self.syncing.is_due() {
-            self.sync()?;
-        }
-        let appended = self.append(&hash, data, purpose)?;
-        let at = appended.0;
+        self.sync_if_due()?;
+        let (disk, at, _guard) = loop {
+            let (disk, appended) = self.place(&hash, data, purpose)?;
+            let guard = self.lock();
+            disk.indexed(&[appended]);
+            // The rows of a disk that is out may have been removed already.
+            if !disk.is_out() {
+                break (disk, appended.0, guard);
+            }
+        };
         if purpose == Purpose::Upload {
             locked(&self.unreferenced).protect();
         }
-        let _guard = self.lock();
-        self.indexed(&[appended]);
-        if self.locate(&hash)?.is_some() {
+        if self.locate_or_forget(&hash)?.is_some() {
             // Another task stored the chunk first. This record is dead space.
             return Ok(());
         }
         let mut batch = self.rows_of(&hash, &at, &rows::number(self.collect_number()))?;
-        batch.push((rows::WATERMARK_KEY, Some(rows::watermark(locked(&self.layout).watermark()))));
+        batch.push(disk.watermark_row());
         Ok(self.backend.write(batch)?)
     }
 
@@ -129,7 +133,7 @@ impl Chunks {
 
     /// Returns the rows of a newly stored chunk, to be written together with the watermark. Called under the index lock.
     pub(super) fn rows_of(&self, hash: &Hash, at: &Location, now: &Bytes) -> Result<Batch, BackendError> {
-        locked(&self.layout).gain(at);
+        self.gain(at);
         let mut rows = Batch::with_capacity(3);
         rows.push((rows::of(b'L', hash), Some(rows::location(at))));
         // A chunk that a record names has an M row until it is held. Usually nothing is missing, which saves the look-up.
@@ -195,7 +199,7 @@ impl Chunks {
     /// loss is only discovered here, and the chunk is reported to the repair task.
     pub fn is_missing(&self, hash: &Hash) -> Result<bool, BackendError> {
         let _guard = self.lock();
-        if self.locate(hash)?.is_some() || !self.is_referenced(hash)? {
+        if self.locate_or_forget(hash)?.is_some() || !self.is_referenced(hash)? {
             return Ok(false);
         }
         let row = rows::of(b'M', hash);
@@ -216,14 +220,25 @@ impl Chunks {
             let Some(at) = self.locate(hash)? else { return Ok(None) };
             let unreadable = match self.read_record(hash, &at) {
                 Ok(Some(data)) if !check || Hash::of(&data) == *hash => return Ok(Some(data)),
-                Ok(_) => None,
+                Ok(Some(_)) => {
+                    self.void_damaged(&at);
+                    None
+                }
+                Ok(None) => None,
                 // Compaction moved the chunk between the look-up and the read. The index has the new location.
                 Err(error) if error.kind() == io::ErrorKind::NotFound && stale != Some(at) => {
                     stale = Some(at);
                     continue;
                 }
-                Err(error) if is_damage(&error) => Some(error),
-                Err(error) => return Err(error.into()),
+                Err(error) => {
+                    self.disk_of(at.extent).iter().for_each(|disk| disk.check_presence());
+                    if !self.is_reachable(&at) {
+                        continue;
+                    } else if !is_damage(&error) {
+                        return Err(error.into());
+                    }
+                    Some(error)
+                }
             };
             tracing::warn!(%hash, extent = at.extent, offset = at.offset, error = ?unreadable, "chunk is damaged on disk");
             if self.forget(hash, &at, Loss::Disk)? {
@@ -242,9 +257,23 @@ impl Chunks {
     /// Removes a lost record from the index, unless the chunk has moved or gone meanwhile.
     pub(super) fn forget(&self, hash: &Hash, at: &Location, loss: Loss) -> Result<bool, ChunkError> {
         let _guard = self.lock();
-        if self.locate(hash)? != Some(*at) {
+        if self.location_row(hash)? != Some(*at) {
             return Ok(false);
         }
+        self.forget_locked(hash, at, loss)?;
+        Ok(true)
+    }
+
+    /// Returns where a chunk is held. If its disk is out, marks it as missing now. Called under the index lock.
+    pub(super) fn locate_or_forget(&self, hash: &Hash) -> Result<Option<Location>, BackendError> {
+        match self.location_row(hash)? {
+            Some(at) if !self.is_reachable(&at) => self.forget_locked(hash, &at, Loss::Crash).map(|()| None),
+            held => Ok(held),
+        }
+    }
+
+    /// Removes the record to which the index points. Called under the index lock.
+    pub(super) fn forget_locked(&self, hash: &Hash, at: &Location, loss: Loss) -> Result<(), BackendError> {
         let mut batch: Batch = vec![(rows::of(b'L', hash), None), (rows::of(b'U', hash), None)];
         let (row, wanted) = (rows::of(b'M', hash), self.is_referenced(hash)?);
         if self.is_tagged(hash)? {
@@ -263,9 +292,9 @@ impl Chunks {
         if loss == Loss::Disk {
             self.counts.health.found_bad(wanted);
         }
-        locked(&self.layout).lose(at);
+        self.lose(at);
         self.index.repair_due.store(true, Ordering::Relaxed);
-        Ok(true)
+        Ok(())
     }
 
     /// Returns the number of the last applied Collect, or 0 if there was none.

@@ -21,6 +21,7 @@ use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 use gossamer_world::files::Mode;
 
+use super::disk::Disk;
 use super::index::is_damage;
 use super::record::{EXTENT_HEADER_BYTES, ExtentHeader, Location};
 use super::walk::Records;
@@ -33,28 +34,50 @@ const ENTRY_BYTES: usize = Hash::BYTES + 8 + 4;
 impl Chunks {
     /// Writes one inventory that is lacking. Returns false if there is none to write, or no room for it. Must not run beside compaction.
     pub fn take_inventory(&self) -> Result<bool, ChunkError> {
-        let lacking = locked(&self.layout).sealed().find(|(_, extent)| !extent.is_inventoried);
+        let mut taken = self.disks().into_iter().map(|disk| self.take_inventory_of(&disk));
+        taken.find(|taken| !matches!(taken, Ok(false))).unwrap_or(Ok(false))
+    }
+
+    fn take_inventory_of(&self, disk: &Disk) -> Result<bool, ChunkError> {
+        let lacking = locked(&disk.layout).sealed().find(|(_, extent)| !extent.is_inventoried);
         let Some((number, _)) = lacking else { return Ok(false) };
-        let is_synced = self.syncing.first_unsynced().is_none_or(|first| number < first);
+        let is_synced = disk.syncing.first_unsynced().is_none_or(|first| number < first);
         // Checked after `first_unsynced`: a failed sync leaves no unsynced extents behind.
-        self.check()?;
-        if !is_synced || self.room()? == 0 {
+        disk.check()?;
+        if !is_synced || self.measure(disk)?.free <= self.reserve_of(disk) {
             return Ok(false);
         }
         match self.scan_for_inventory(number) {
-            Ok(Some(inventory)) => self.write_inventory(number, &inventory)?,
+            Ok(Some(inventory)) => self.write_inventory(disk, number, &inventory)?,
             Err(error) if !is_damage(&error) => return Err(error.into()),
             // A start saves what it can of a damaged extent.
             _ => {}
         }
-        self.set_inventoried(number, true);
+        disk.set_inventoried(number, true);
         Ok(true)
     }
 
+    fn scan_for_inventory(&self, number: u64) -> io::Result<Option<Vec<u8>>> {
+        let Some((file, header)) = self.open_with_header(number)? else { return Ok(None) };
+        let (scanned, length) = (self.scan_records(number, EXTENT_HEADER_BYTES, usize::MAX)?, file.len()?);
+        Ok(scanned.map(|(records, _)| encode(&header, length, &records)))
+    }
+
+    fn write_inventory(&self, disk: &Disk, number: u64, inventory: &[u8]) -> Result<(), ChunkError> {
+        disk.remove_inventory(number)?;
+        let file = disk.files.open(&disk.inventory_path(number), Mode::Create)?;
+        file.write_all_at(inventory, 0)
+            .and_then(|()| file.sync_data())
+            .map_err(|error| self.failed_write(disk, error))?;
+        disk.sync_names()
+    }
+}
+
+impl Disk {
     /// Notes which extents have an inventory, and removes those of extents that are gone. `names` are the files of the directory.
     pub(super) fn find_inventories(&self, names: &[String]) -> io::Result<()> {
         let number = |name: &String| name.strip_suffix(EXTENSION)?.strip_suffix('.')?.parse::<u64>().ok();
-        for number in names.iter().filter_map(number) {
+        for number in names.iter().filter_map(number).map(|number| self.slot.extent(number)) {
             if locked(&self.layout).extents.contains_key(&number) {
                 self.set_inventoried(number, true);
             } else {
@@ -66,14 +89,14 @@ impl Chunks {
 
     /// Returns the records of an extent if it has a valid inventory. Any other one will be replaced.
     pub(super) fn inventory(&self, header: &ExtentHeader) -> Option<Records> {
-        let extent =
-            *locked(&self.layout).extents.get(&header.number).filter(|extent| extent.is_inventoried)?;
-        let file = self.files.open(&self.inventory_path(header.number), Mode::Read);
+        let number = self.slot.extent(header.number);
+        let extent = *locked(&self.layout).extents.get(&number).filter(|extent| extent.is_inventoried)?;
+        let file = self.files.open(&self.inventory_path(number), Mode::Read);
         // An inventory is shorter than its extent.
         let bytes = file.and_then(|file| file.read_new(file.len()?.min(extent.end) as usize, 0));
         let records = bytes.ok().and_then(|bytes| decode(&bytes, header, extent.end));
-        self.set_inventoried(header.number, records.is_some());
-        records
+        self.set_inventoried(number, records.is_some());
+        Some(records?.into_iter().map(|(hash, at)| (hash, Location { extent: number, ..at })).collect())
     }
 
     pub(super) fn remove_inventory(&self, number: u64) -> io::Result<()> {
@@ -82,21 +105,6 @@ impl Chunks {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             removed => removed,
         }
-    }
-
-    fn scan_for_inventory(&self, number: u64) -> io::Result<Option<Vec<u8>>> {
-        let Some((file, header)) = self.open_with_header(number)? else { return Ok(None) };
-        let (scanned, length) = (self.scan_records(number, EXTENT_HEADER_BYTES, usize::MAX)?, file.len()?);
-        Ok(scanned.map(|(records, _)| encode(&header, length, &records)))
-    }
-
-    fn write_inventory(&self, number: u64, inventory: &[u8]) -> Result<(), ChunkError> {
-        self.remove_inventory(number)?;
-        let file = self.files.open(&self.inventory_path(number), Mode::Create)?;
-        file.write_all_at(inventory, 0)
-            .and_then(|()| file.sync_data())
-            .map_err(|error| self.failed_write(error))?;
-        self.sync_names()
     }
 
     fn set_inventoried(&self, number: u64, is_inventoried: bool) {

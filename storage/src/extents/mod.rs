@@ -1,7 +1,8 @@
 //! Chunks on disk: append-only extents, and index rows that locate the chunks and record which are needed.
 //!
 //! # Layout
-//! - [`record`]: the format of an extent; [`scan`]: finds records without an index; [`recover`]: opens the extents
+//! - [`record`]: the format of an extent; [`scan`]: finds records without an index; [`survey`], [`recover`]: open the extents
+//! - [`disk`]: one directory of extents; [`attach`]: chunk disks come and go; [`pool`]: which takes a chunk; [`drain`]: empties one
 //! - [`append`]: writes records; [`small`]: stores many small chunks with one write; [`sync`]: makes them durable; [`handles`]: open files
 //! - [`space`]: whether a write fits; [`reserve`]: how much has to stay free
 //! - [`index`]: put, get, pin, forget; [`rows`]: keys and values; [`lock`]: serializes changes of rows
@@ -22,14 +23,18 @@
 //! - Nothing is freed while a hash list that a record names has not been expanded, because it may name any chunk.
 //! - Extents before the `durable_below` of any header contain no torn record with a valid header: the first start after the power loss has
 //!   voided it.
-//! - After a failed fdatasync, or a write that failed for another reason than lack of space, every operation fails.
+//! - After a failed fdatasync, or a write that failed for another reason than lack of space, every operation fails. If that was on
+//!   a chunk disk, only its chunks are gone.
 //!
 //! # What it does not guarantee
 //! - `put` alone makes nothing durable. `get` checks only that the record belongs to the chunk, not its bytes.
 
 mod append;
 mod arriving;
+mod attach;
 mod compact;
+mod disk;
+mod drain;
 mod free;
 mod handles;
 mod health;
@@ -38,6 +43,7 @@ mod index;
 mod inventory;
 mod lists;
 mod lock;
+mod pool;
 mod pressure;
 mod probe;
 mod record;
@@ -51,6 +57,7 @@ mod scan;
 mod shortfall;
 mod small;
 mod space;
+mod survey;
 mod sync;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -58,18 +65,21 @@ mod unreferenced;
 mod walk;
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::{EXTENT_BYTES, SMALL_EXTENT_BYTES};
-use gossamer_world::{File, Files, Random, World, files::Mode};
+use gossamer_world::{File, World};
 use tokio::sync::Notify;
 
 use super::kv::backend::{Backend, BackendError};
+pub(crate) use attach::ChunkDisk;
+pub use attach::DiskMark;
 pub(crate) use compact::Vacated;
+pub(crate) use disk::Slot;
 pub use health::Healing;
 pub use hold::BackupHold;
 pub use index::is_damage;
@@ -129,6 +139,9 @@ pub enum ChunkError {
     /// A write or an fdatasync failed earlier, so nothing can be guaranteed any more.
     #[error("storage has failed and the node must stop: {0}")]
     Failed(String),
+    /// A chunk disk was taken out of use meanwhile. Another attempt does without it.
+    #[error("a disk of this machine was just taken out of use")]
+    DiskLeft,
     /// The index failed.
     #[error(transparent)]
     Index(#[from] BackendError),
@@ -197,18 +210,16 @@ pub struct Payload {
 
 /// The chunks of a node. Shared. All methods block except the `async` ones.
 pub struct Chunks {
-    files: Arc<dyn Files>,
-    random: Arc<dyn Random>,
-    dir: PathBuf,
+    folder: Arc<disk::Disk>,
+    attached: Mutex<attach::Attached>,
+    /// The disk that took the last large chunk.
+    filling: Mutex<Slot>,
     backend: Arc<dyn Backend>,
     config: Config,
     index: lock::IndexLock,
-    layout: Mutex<append::Layout>,
-    syncing: sync::SyncTracker,
-    handles: handles::Handles,
-    space: space::SpaceAccount,
     reserve_use: reserve::ReserveUse,
-    pressure: Mutex<pressure::Pressure>,
+    /// One for each pool.
+    pressure: [Mutex<pressure::Pressure>; 2],
     undo: Mutex<shortfall::UndoAccount>,
     unreferenced: Mutex<unreferenced::Unreferenced>,
     refused: refused::RefusedEntries,
@@ -244,19 +255,31 @@ impl Chunks {
         backend: Arc<dyn Backend>,
         config: Config,
     ) -> Result<Arc<Self>, ChunkError> {
+        Chunks::open_with_disks(world, dir, backend, config, &[])
+    }
+
+    /// Opens the extents like [`Chunks::open`], and those of these chunk disks. A disk that fails is out when this returns.
+    pub(crate) fn open_with_disks(
+        world: &World,
+        dir: &Path,
+        backend: Arc<dyn Backend>,
+        config: Config,
+        disks: &[ChunkDisk],
+    ) -> Result<Arc<Self>, ChunkError> {
         let chunks = Chunks {
-            files: Arc::clone(&world.files),
-            random: Arc::clone(&world.random),
-            dir: dir.to_owned(),
+            folder: Arc::new(disk::Disk::new(
+                world.files.clone(),
+                dir,
+                world.random.clone(),
+                config.extent_bytes,
+            )),
+            attached: Mutex::default(),
+            filling: Mutex::default(),
             backend,
             config,
             index: lock::IndexLock::default(),
-            layout: Mutex::default(),
-            syncing: sync::SyncTracker::default(),
-            handles: handles::Handles::default(),
-            space: space::SpaceAccount::default(),
             reserve_use: reserve::ReserveUse::default(),
-            pressure: Mutex::default(),
+            pressure: Default::default(),
             undo: Mutex::default(),
             unreferenced: Mutex::default(),
             refused: refused::RefusedEntries::default(),
@@ -264,7 +287,7 @@ impl Chunks {
             needs_probe: AtomicBool::default(),
             arriving: arriving::ArrivalTracker::default(),
         };
-        chunks.recover()?;
+        chunks.recover(disks)?;
         Ok(Arc::new(chunks))
     }
 
@@ -277,17 +300,18 @@ impl Chunks {
 
     /// Returns the number of chunks and hash lists that a record names but that are not held or not yet durable.
     pub fn missing_count(&self) -> u64 {
-        self.counts.health.missing() + self.counts.unexpanded.load(Ordering::Relaxed)
+        let disks_out = locked(&self.attached).out() as u64;
+        disks_out + self.counts.health.missing() + self.counts.unexpanded.load(Ordering::Relaxed)
     }
 
-    /// Returns the number of bytes that the held chunks take in extents.
+    /// Returns the number of bytes that the held chunks take in extents. Does not wait for a disk.
     pub fn stored_bytes(&self) -> u64 {
-        locked(&self.layout).live()
+        self.disks().iter().map(|disk| locked(&disk.layout).live()).sum()
     }
 
-    /// Returns [`Chunks::stored_bytes`], or `None` if that would wait for another thread, which may be waiting for the disk.
-    pub fn stored_bytes_now(&self) -> Option<u64> {
-        Some(self.layout.try_lock().ok()?.live())
+    /// Returns the part of [`Chunks::stored_bytes`] that is in chunks of more than 64 KiB.
+    pub fn large_bytes(&self) -> u64 {
+        self.disks().iter().map(|disk| locked(&disk.layout).large()).sum()
     }
 
     /// Signals new work for repair.
@@ -300,22 +324,9 @@ impl Chunks {
         &self.index.collect
     }
 
-    fn path(&self, extent: u64) -> PathBuf {
-        self.dir.join(format!("{extent:012}.extent"))
-    }
-
-    /// Opens the file of an extent. The error is `NotFound` if the extent was freed or compacted.
+    /// Opens the file of an extent. The error is `NotFound` if the extent was freed or compacted, or its disk is out.
     fn file(&self, extent: u64) -> io::Result<Arc<dyn File>> {
-        if let Some(file) = self.handles.get(extent) {
-            return Ok(file);
-        }
-        let file = self.files.open(&self.path(extent), Mode::Read)?;
-        self.handles.keep(extent, &file);
-        if !locked(&self.layout).extents.contains_key(&extent) {
-            // The extent was unlinked after it was opened. An open handle would keep its space in use.
-            self.handles.forget(extent);
-        }
-        Ok(file)
+        self.disk_of(extent)?.file(extent)
     }
 
     /// Returns the hashes and values of up to `limit` rows of one kind after `after`.
@@ -324,7 +335,13 @@ impl Chunks {
         rows.into_iter().map(|(key, value)| Ok((rows::hash_of(&key)?, value))).collect()
     }
 
+    /// Returns where a chunk is, if it is held.
     fn locate(&self, hash: &Hash) -> Result<Option<record::Location>, BackendError> {
+        Ok(self.location_row(hash)?.filter(|at| self.is_reachable(at)))
+    }
+
+    /// Returns where the index has a chunk, even if that disk is out.
+    fn location_row(&self, hash: &Hash) -> Result<Option<record::Location>, BackendError> {
         self.backend.get(&rows::key(b'L', hash))?.map(|value| rows::read_location(&value)).transpose()
     }
 

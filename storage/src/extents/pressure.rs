@@ -1,19 +1,22 @@
 //! Judges how urgently the space of deleted files is needed, and whether a refused upload will fit once it is back.
 //!
 //! *Room* is the free space above the reserve. *Dead* bytes lie in extents, but are no longer in the index. A *shortage* begins when
-//! something is refused for lack of room, or the disk is nearly full.
+//! something is refused for lack of room, or the disk is nearly full. Each [`Pool`] is judged by itself.
 //!
 //! # Invariants
 //! - Space counts as coming only if it returns without anybody's help.
 
+use std::io;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, MutexGuard, Weak};
 use std::time::Duration;
 
 use gossamer_records::limits::RESERVE_BYTES;
 use tokio::time::Instant;
 
 use super::append::Extent;
+use super::disk::Disk;
+use super::pool::Pool;
 use super::{ChunkError, Chunks, Remedy, locked};
 use crate::trim_log::LogSurplus;
 
@@ -25,7 +28,7 @@ const REMOVAL_DELAY: Duration = Duration::from_secs(3);
 const ROOM_PER_LEFTOVER: u64 = 32;
 
 /// How much copying a dead byte is worth.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Urgency {
     /// There is plenty of room.
     Relaxed,
@@ -83,6 +86,8 @@ struct Reclaimable {
     /// In chunks that wait for a Collect.
     garbage: u64,
     uploading: u64,
+    /// In all chunks of the index, including these two kinds.
+    live: u64,
 }
 
 /// The space that returns without anybody's help, and what takes the rest.
@@ -90,7 +95,7 @@ pub(super) struct Coming {
     pub(super) bytes: u64,
     pub(super) uploading: u64,
     /// Of files, old records and uploads.
-    stored: u64,
+    pub(super) stored: u64,
 }
 
 impl Pressure {
@@ -108,36 +113,49 @@ impl Pressure {
 impl Chunks {
     /// Returns the space that is to return. Does not block.
     pub fn outlook(&self) -> Outlook {
-        locked(&self.pressure).outlook
+        let folder = self.pressure(Pool::Folder).outlook;
+        let large = self.pressure(self.large_pool()).outlook;
+        Outlook {
+            freeing_bytes: folder.freeing_bytes.max(large.freeing_bytes),
+            uploading_bytes: folder.uploading_bytes.max(large.uploading_bytes),
+            needs_collect: folder.needs_collect || large.needs_collect,
+        }
+    }
+
+    pub(super) fn pressure(&self, pool: Pool) -> MutexGuard<'_, Pressure> {
+        locked(&self.pressure[pool as usize])
     }
 
     /// Lets refusals count on the space that the log gives back.
     pub(crate) fn count_on(&self, log: &Arc<LogSurplus>) {
-        locked(&self.pressure).log = Arc::downgrade(log);
+        self.pressure(Pool::Folder).log = Arc::downgrade(log);
     }
 
     /// Returns the error for a write of `bytes` that does not fit, and starts to make room for it.
-    pub(super) fn refusal(&self, free: u64, bytes: u64) -> ChunkError {
+    pub(super) fn refusal(&self, pool: Pool, free: u64, bytes: u64) -> ChunkError {
         // Bytes move from old records through hash lists to garbage, and are read in that order.
         let retained = self.retained();
         let is_dereferencing = self.is_dereferencing().unwrap_or(false);
-        let (Coming { bytes: coming, uploading, stored }, reserve) = (self.coming(free), self.min_free());
+        let (Coming { bytes: coming, uploading, stored }, reserve) =
+            (self.coming(pool, free), self.min_free());
         let referenced = stored.saturating_sub(uploading);
         let releasable =
             if is_dereferencing { referenced } else { referenced.min(self.releasable_at_most(&retained)) };
-        let mut pressure = locked(&self.pressure);
+        let mut pressure = self.pressure(pool);
         (pressure.short_at, pressure.refused_bytes) = (Some(Instant::now()), bytes);
         drop(pressure);
         let lacking = reserve.saturating_add(bytes).saturating_sub(free);
         if lacking <= coming {
             ChunkError::Freeing { bytes: coming }
         } else if lacking <= coming + releasable {
-            self.wait_for_undo(bytes);
+            self.wait_for_undo(pool, bytes);
             ChunkError::Freeing { bytes: lacking }
         } else if lacking <= coming + releasable + uploading {
             ChunkError::FilledByUploads { free, reserve, uploading }
         } else {
-            let remedy = if lacking <= coming + stored {
+            let remedy = if self.members(pool).is_empty() {
+                Remedy::AddDisk
+            } else if lacking <= coming + stored {
                 Remedy::for_stored(&retained)
             } else {
                 Remedy::FreeOtherSpace
@@ -147,12 +165,12 @@ impl Chunks {
     }
 
     /// Returns the space that is on its way back to a disk with `free` bytes.
-    pub(super) fn coming(&self, free: u64) -> Coming {
-        let Reclaimable { dead, garbage, uploading } = self.reclaimable(free);
-        let stored = self.stored_bytes().saturating_sub(garbage);
-        let log = locked(&self.pressure).log.upgrade();
+    pub(super) fn coming(&self, pool: Pool, free: u64) -> Coming {
+        let Reclaimable { dead, garbage, uploading, live } = self.reclaimable(pool);
+        let stored = live.saturating_sub(garbage);
+        let log = self.pressure(pool).log.upgrade();
         let of_log = log.map_or(0, |log| log.coming(free, free.saturating_sub(self.min_free())));
-        let removed = locked(&self.pressure).removed.filter(|(at, _)| at.elapsed() < REMOVAL_DELAY);
+        let removed = self.pressure(pool).removed.filter(|(at, _)| at.elapsed() < REMOVAL_DELAY);
         Coming { bytes: dead + garbage + of_log + removed.map_or(0, |(_, bytes)| bytes), uploading, stored }
     }
 
@@ -161,11 +179,28 @@ impl Chunks {
         self.counts.replayed.load(Ordering::Relaxed) && self.counts.unexpanded.load(Ordering::Relaxed) == 0
     }
 
-    /// Judges the urgency for a disk with `free` bytes, and renews the [`Outlook`].
-    pub(crate) fn review(&self, free: u64) -> Urgency {
-        let (Reclaimable { dead, garbage, uploading }, reserve) = (self.reclaimable(free), self.min_free());
+    /// Renews the [`Outlook`], and returns the highest urgency of any disk.
+    pub(crate) fn review(&self) -> io::Result<Urgency> {
+        Ok(self.review_disks()?.first().map_or(Urgency::Relaxed, |(_, urgency)| *urgency))
+    }
+
+    /// Renews the [`Outlook`], and returns the disks that take chunks, the most urgent first.
+    pub(super) fn review_disks(&self) -> io::Result<Vec<(Arc<Disk>, Urgency)>> {
+        let (mut pools, mut disks) = (vec![Pool::Folder, self.large_pool()], Vec::new());
+        pools.dedup();
+        for pool in pools {
+            let urgency = self.review_pool(pool, self.space_of(pool)?.free);
+            disks.extend(self.members(pool).into_iter().map(|disk| (disk, urgency)));
+        }
+        disks.sort_by_key(|(_, urgency)| std::cmp::Reverse(*urgency));
+        Ok(disks)
+    }
+
+    fn review_pool(&self, pool: Pool, free: u64) -> Urgency {
+        let (Reclaimable { dead, garbage, uploading, .. }, reserve) =
+            (self.reclaimable(pool), self.min_free());
         let room = free.saturating_sub(reserve);
-        let mut pressure = locked(&self.pressure);
+        let mut pressure = self.pressure(pool);
         if pressure.short_at.take_if(|at| at.elapsed() >= SHORTAGE_MEMORY).is_some() {
             pressure.refused_bytes = 0;
         }
@@ -205,19 +240,26 @@ impl Chunks {
         free - (self.config.reserve_bytes / 8).min(free / 2)
     }
 
-    fn reclaimable(&self, free: u64) -> Reclaimable {
+    fn reclaimable(&self, pool: Pool) -> Reclaimable {
         // Bytes move from unreferenced to dead to removed, and are read in that order, so that none is missed on its way.
         let unreferenced = locked(&self.unreferenced);
         let (garbage, uploading) = (unreferenced.garbage(), unreferenced.bytes() - unreferenced.garbage());
         drop(unreferenced);
         let is_known = self.knows_references();
-        let budget = self.copy_budget(free + locked(&self.pressure).copied_bytes);
-        let layout = locked(&self.layout);
-        let movable = layout.extents.values().filter(|extent| extent.blocked_by <= budget);
+        let (copied, mut dead, mut live) = (self.pressure(pool).copied_bytes, 0, 0);
+        for disk in self.members(pool) {
+            let budget = self.copy_budget(disk.space.last_free() + copied);
+            let layout = locked(&disk.layout);
+            let movable = layout.extents.values().filter(|extent| extent.blocked_by <= budget);
+            dead += movable.map(Extent::dead).sum::<u64>();
+            live += layout.live();
+        }
+        // It is not known on which disks the unreferenced chunks are.
         Reclaimable {
-            dead: movable.map(Extent::dead).sum(),
-            garbage: if is_known { garbage } else { 0 },
-            uploading,
+            dead,
+            garbage: if is_known { garbage.min(live) } else { 0 },
+            uploading: uploading.min(live),
+            live,
         }
     }
 }

@@ -25,18 +25,18 @@ impl Chunks {
     }
 
     fn write_probe(&self) -> io::Result<()> {
-        let path = self.dir.join(PROBE_NAME);
-        let file = self.files.open(&path, Mode::CreateOrWrite)?;
+        let path = self.folder.dir.join(PROBE_NAME);
+        let file = self.folder.files.open(&path, Mode::CreateOrWrite)?;
         // A file system that compresses would need no room for zeros.
         let mut content = vec![0; PROBE_BYTES];
-        self.random.fill(&mut content);
+        self.folder.random.fill(&mut content);
         let written = file.write_all_at(&content, 0).and_then(|()| file.sync_data());
         if let Err(error) = &written
             && !gossamer_world::files::is_full(error)
         {
-            self.fail(error);
+            self.folder.fail(error);
         }
-        let removed = self.files.remove(&path);
+        let removed = self.folder.files.remove(&path);
         written.and(removed)
     }
 }

@@ -14,7 +14,7 @@
 //! Because of the nonce, a record header that a user has stored as the content of a file is never taken for a real one.
 
 use gossamer_records::hash::Hash;
-use gossamer_records::limits::CHUNK_BYTES;
+use gossamer_records::limits::{CHUNK_BYTES, INLINE_BYTES};
 
 /// The format that this program writes, and the newest that it reads.
 pub(super) const FORMAT: u32 = 1;
@@ -65,6 +65,11 @@ impl Location {
     /// Returns the number of bytes that this record takes.
     pub(super) fn span(&self) -> u64 {
         Self::span_of(self.length as usize)
+    }
+
+    /// Whether a chunk disk may have this record.
+    pub(super) fn is_large(&self) -> bool {
+        self.length as usize > INLINE_BYTES
     }
 
     /// Returns the end of the payload.

@@ -89,8 +89,8 @@ impl Chunks {
     /// Skips what it cannot open, because files come and go meanwhile.
     fn size_of(&self, dirs: &[PathBuf]) -> u64 {
         dirs.iter()
-            .flat_map(|dir| self.files.list(dir).into_iter().flatten().map(|name| dir.join(name)))
-            .filter_map(|path| self.files.open(&path, Mode::Read).ok()?.len().ok())
+            .flat_map(|dir| self.folder.files.list(dir).into_iter().flatten().map(|name| dir.join(name)))
+            .filter_map(|path| self.folder.files.open(&path, Mode::Read).ok()?.len().ok())
             .sum()
     }
 }

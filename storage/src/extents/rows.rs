@@ -8,6 +8,8 @@
 //! | `M` hash | length, 1 if it was held and damaged | a record names the chunk, but it is not held or not yet durable |
 //! | `X` version ordinal hash | kind, position | a hash list whose references have to be added or removed |
 //! | `W` | extent, offset | every record before this offset is in the index |
+//! | `W` slot | extent, offset | the same for a chunk disk |
+//! | `W` slot `s` | number | the stamp of the chunk disk that the rows of this slot describe |
 //! | `C` | number | the last applied Collect |
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -15,10 +17,10 @@ use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 
 use super::Owner;
+use super::disk::Slot;
 use super::record::Location;
 use crate::kv::backend::BackendError;
 
-pub(super) const WATERMARK_KEY: Bytes = Bytes::from_static(b"W");
 pub(super) const COLLECT_KEY: Bytes = Bytes::from_static(b"C");
 
 /// What has to be done with a hash list, and how many of its hashes are done.
@@ -146,6 +148,18 @@ pub(super) fn read_missing(value: &[u8]) -> Result<Missing, BackendError> {
     let (bad, length) = value.split_last().ok_or_else(|| broken("a missing chunk"))?;
     let length = length.try_into().map(u32::from_be_bytes).map_err(|_| broken("a missing chunk"))?;
     Ok(Missing { length, bad: *bad != 0 })
+}
+
+pub(super) fn watermark_key(slot: Slot) -> Bytes {
+    if slot == Slot::FOLDER {
+        Bytes::from_static(b"W")
+    } else {
+        [&b"W"[..], &slot.0.to_be_bytes()].concat().into()
+    }
+}
+
+pub(super) fn stamp_key(slot: Slot) -> Bytes {
+    [&watermark_key(slot)[..], b"s"].concat().into()
 }
 
 pub(super) fn watermark(at: (u64, u64)) -> Bytes {

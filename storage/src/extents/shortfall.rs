@@ -7,10 +7,11 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use gossamer_records::limits::CHUNK_BYTES;
 use gossamer_records::v1;
+use gossamer_world::files::Space;
 use tokio::time::Instant;
 
+use super::pool::{MIN_ROOM_BYTES, Pool};
 use super::{ChunkError, Chunks, locked};
 use crate::catalogue::Catalogue;
 
@@ -18,8 +19,6 @@ use crate::catalogue::Catalogue;
 const REFUSAL_MEMORY: Duration = Duration::from_secs(5);
 /// How long a measurement decides about refusals. Content may cease to be shared without any counter showing it.
 const MEASUREMENT_TTL: Duration = Duration::from_secs(10);
-/// The room that is wanted even if no write waits: one chunk and its header. With less, the node counts as unable to store.
-const MIN_WANTED_BYTES: u64 = CHUNK_BYTES as u64 + 4096;
 
 /// What a node needs from undo.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -35,8 +34,8 @@ pub struct Shortfall {
 pub(super) struct UndoAccount {
     catalogue: Weak<Catalogue>,
     measured: Option<Measurement>,
-    /// When the largest write that waits for undo was refused, and its size.
-    waiting: Option<(Instant, u64)>,
+    /// When the largest write that waits for undo was refused, its size, and where it has to go.
+    waiting: Option<(Instant, (u64, Pool))>,
     /// The last two judgements. A single one may have missed bytes that were just being freed.
     judged: [Shortfall; 2],
     /// The counters as of the last judgement.
@@ -56,8 +55,8 @@ fn upper_bound(retained: &v1::Retained) -> u64 {
 }
 
 impl UndoAccount {
-    fn waiting_bytes(&self) -> Option<u64> {
-        self.waiting.filter(|(at, _)| at.elapsed() < REFUSAL_MEMORY).map(|(_, bytes)| bytes)
+    fn waiting(&self) -> Option<(u64, Pool)> {
+        self.waiting.filter(|(at, _)| at.elapsed() < REFUSAL_MEMORY).map(|(_, write)| write)
     }
 
     fn recently_measured(&self, retained: &v1::Retained) -> Option<u64> {
@@ -102,17 +101,17 @@ impl Chunks {
     }
 
     /// Notes that a write of this size was told to wait for undo.
-    pub(super) fn wait_for_undo(&self, bytes: u64) {
+    pub(super) fn wait_for_undo(&self, pool: Pool, bytes: u64) {
         let mut undo = locked(&self.undo);
-        if undo.waiting_bytes() <= Some(bytes) {
-            undo.waiting = Some((Instant::now(), bytes));
+        if undo.waiting().is_none_or(|(waiting, _)| waiting <= bytes) {
+            undo.waiting = Some((Instant::now(), (bytes, pool)));
         }
     }
 
     /// Whether a write waits for undo, and it is not known whether that can help.
     pub(crate) fn awaits_measurement(&self, retained: &v1::Retained) -> bool {
         let undo = locked(&self.undo);
-        undo.waiting_bytes().is_some() && undo.recently_measured(retained).is_none()
+        undo.waiting().is_some() && undo.recently_measured(retained).is_none()
     }
 
     /// Notes that undo could free `bytes` while the counters were these.
@@ -126,15 +125,19 @@ impl Chunks {
         if upper_bound(&retained) == 0 {
             locked(&self.undo).waiting = None;
         } else if self.knows_references() && !self.is_dereferencing()? {
-            let free = self.space()?.free;
-            let coming = self.coming(free);
-            let waiting = locked(&self.undo).waiting_bytes();
+            let waiting = locked(&self.undo).waiting();
+            let (pool, Space { free, .. }) = match waiting {
+                Some((_, pool)) => (pool, self.space_of(pool)?),
+                None => self.limiting_space()?,
+            };
+            let coming = self.coming(pool, free);
             // Uploads that have filled the disk may yet be given up.
             let undecided = if waiting.is_some() { 0 } else { coming.uploading };
-            let expected = free + coming.bytes + undecided + locked(&self.pressure).copied_bytes;
-            let wanted_bytes = waiting.unwrap_or(MIN_WANTED_BYTES);
+            let expected = free + coming.bytes + undecided + self.pressure(pool).copied_bytes;
+            // With less room, the node counts as unable to store even if no write waits.
+            let wanted_bytes = waiting.map_or(MIN_ROOM_BYTES, |(bytes, _)| bytes);
             let lacking_bytes = self.min_free().saturating_add(wanted_bytes).saturating_sub(expected);
-            if (1..=self.releasable_bytes()).contains(&lacking_bytes) {
+            if (1..=self.releasable_bytes().min(coming.stored)).contains(&lacking_bytes) {
                 shortfall = Shortfall { wanted_bytes, lacking_bytes };
             } else if lacking_bytes == 0 || !self.awaits_measurement(&retained) {
                 // Once the write has begun, it must not ask for its size a second time.

@@ -53,18 +53,18 @@ impl Chunks {
         let mut batch = Vec::with_capacity(2 * chunks.len() + 1);
         let (mut absent, mut seen) = (Vec::with_capacity(chunks.len()), BTreeSet::new());
         for (hash, data) in chunks.iter().filter(|(hash, _)| seen.insert(*hash)) {
-            match self.locate(hash)? {
+            match self.locate_or_forget(hash)? {
                 None => absent.push((*hash, data)),
                 Some(_) => batch.extend(self.protected(hash, &tag)?),
             }
         }
         if !absent.is_empty() {
             let appended = self.append_all(&absent, Purpose::Apply)?;
-            self.indexed(&appended);
+            self.folder.indexed(&appended);
             for ((hash, _), AppendedRecord(at)) in absent.iter().zip(&appended) {
                 batch.extend(self.rows_of(hash, at, &tag)?);
             }
-            batch.push((rows::WATERMARK_KEY, Some(rows::watermark(locked(&self.layout).watermark()))));
+            batch.push(self.folder.watermark_row());
         }
         batch.into_iter().for_each(|(key, value)| txn.write(key, value));
         Ok(())
@@ -83,20 +83,18 @@ impl Chunks {
         if absent.is_empty() {
             return Ok(());
         }
-        if self.syncing.is_due() {
-            self.sync()?;
-        }
+        self.sync_if_due()?;
         let appended = self.append_all(&absent, Purpose::Repair)?;
         let _guard = self.lock();
-        self.indexed(&appended);
+        self.folder.indexed(&appended);
         let (tag, mut batch) = (rows::number(self.collect_number()), Vec::with_capacity(absent.len() + 1));
         for ((hash, _), AppendedRecord(at)) in absent.iter().zip(&appended) {
             // Otherwise another task stored the chunk first, and this record is dead space.
-            if self.locate(hash)?.is_none() {
+            if self.locate_or_forget(hash)?.is_none() {
                 batch.extend(self.rows_of(hash, at, &tag)?);
             }
         }
-        batch.push((rows::WATERMARK_KEY, Some(rows::watermark(locked(&self.layout).watermark()))));
+        batch.push(self.folder.watermark_row());
         Ok(self.backend.write(batch)?)
     }
 
@@ -111,7 +109,7 @@ impl Chunks {
         let mut appended = Vec::with_capacity(chunks.len());
         let written = self.append_runs(chunks, &mut appended);
         if written.is_err() {
-            appended.iter().rev().for_each(|AppendedRecord(at)| self.release_reservation(at));
+            appended.iter().rev().for_each(|AppendedRecord(at)| self.folder.release_reservation(at));
         }
         written.map(|()| appended)
     }
@@ -124,7 +122,7 @@ impl Chunks {
         let mut run =
             Run { reservations: Vec::with_capacity(chunks.len()), records: Vec::with_capacity(chunks.len()) };
         for (hash, data) in chunks {
-            let reservation = self.reserve(data.len())?;
+            let reservation = self.reserve(&self.folder, data.len())?;
             let at = reservation.location;
             appended.push(AppendedRecord(at));
             // The records are not adjacent: a new extent was begun, or a large chunk, which is reserved without the index lock, lies
@@ -144,13 +142,13 @@ impl Chunks {
         let written = first.file.write_parts_at(&mut run.parts(), first.location.offset);
         drop(write_lock);
         if let Err(error) = written {
-            let error = self.failed_write(error);
+            let error = self.failed_write(&self.folder, error);
             if matches!(error, ChunkError::NoSpace { .. }) {
                 self.void_run(run)?;
             }
             return Err(error);
         }
-        run.reservations.iter().for_each(|reservation| self.wrote(reservation));
+        run.reservations.iter().for_each(|reservation| self.folder.wrote(reservation));
         Ok(())
     }
 
@@ -160,8 +158,8 @@ impl Chunks {
     fn void_run(&self, run: &Run<'_>) -> Result<(), ChunkError> {
         for reservation in &run.reservations {
             let voided = reservation.file.write_all_at(&record::VOID_MAGIC, reservation.location.offset);
-            self.syncing.wrote(reservation.location.extent, &reservation.file);
-            match voided.map_err(|error| self.failed_write(error)) {
+            self.folder.syncing.wrote(reservation.location.extent, &reservation.file);
+            match voided.map_err(|error| self.failed_write(&self.folder, error)) {
                 // If there is no room for these bytes, there was none for the header.
                 Ok(()) | Err(ChunkError::NoSpace { .. }) => {}
                 failed => return failed,

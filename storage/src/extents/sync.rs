@@ -5,9 +5,10 @@ use std::io;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use gossamer_world::File;
+use gossamer_world::known_bug::{self, KnownBug};
 
-use super::{ChunkError, Chunks, locked};
-use crate::fatal::Fatal;
+use super::disk::Disk;
+use super::{ChunkError, Chunks, DiskMark, locked};
 
 /// Number of extents that may wait for a sync. Each is an open file, and all of them are read again after a crash. A large upload
 /// requests a sync only at its end.
@@ -18,7 +19,6 @@ const MAX_UNSYNCED_EXTENTS: usize = 16;
 pub(super) struct SyncTracker {
     state: Mutex<SyncRounds>,
     round_over: Condvar,
-    failed: Fatal,
 }
 
 #[derive(Default)]
@@ -61,10 +61,39 @@ impl SyncTracker {
 }
 
 impl Chunks {
-    /// Makes everything durable that was put before the call, by fdatasync. A failure is final: the node stops.
-    ///
-    /// Callers that arrive while a sync runs share the next one.
+    /// Makes everything durable that was put before the call and is still held, by fdatasync. A failure is final: a chunk disk is taken
+    /// out, and if it is the data folder, the node stops.
     pub fn sync(&self) -> Result<(), ChunkError> {
+        self.disks().iter().try_for_each(|disk| self.unless_disk_fails(disk, disk.sync()).map(drop))
+    }
+
+    /// Makes all chunks durable that were held at some time since `mark`. Fails with [`ChunkError::DiskLeft`] if a disk may have taken some
+    /// of them away. Chunks may be confirmed only after this.
+    pub fn sync_since(&self, mark: DiskMark) -> Result<(), ChunkError> {
+        self.sync()?;
+        let is_whole = self.disk_mark() == mark || known_bug::is_back(KnownBug::ConfirmedOnFailedDisk);
+        if is_whole { Ok(()) } else { Err(ChunkError::DiskLeft) }
+    }
+
+    /// Syncs if too many extents are waiting for that.
+    pub(super) fn sync_if_due(&self) -> Result<(), ChunkError> {
+        if self.disks().iter().any(|disk| disk.syncing.is_due()) { self.sync() } else { Ok(()) }
+    }
+
+    /// Waits until a write or a sync in the data folder has failed. The node must then stop, and the operation is never retried.
+    pub async fn failed(&self) -> io::Error {
+        io::Error::other(self.folder.failed.noted().await)
+    }
+
+    /// Fails if a write or a sync in the data folder has failed before.
+    pub(super) fn check(&self) -> Result<(), ChunkError> {
+        self.folder.check()
+    }
+}
+
+impl Disk {
+    /// Makes everything durable that was written before the call. Callers that arrive while a sync runs share the next one.
+    pub(super) fn sync(&self) -> Result<(), ChunkError> {
         self.check()?;
         let mut state = locked(&self.syncing.state);
         // A running round began after the writes to the files that it took, so it covers everything that is no longer dirty.
@@ -108,20 +137,5 @@ impl Chunks {
     /// Makes the names in the directory durable. A failure is final, because it may concern the name of a new extent.
     pub(super) fn sync_names(&self) -> Result<(), ChunkError> {
         Ok(self.files.sync_dir(&self.dir).inspect_err(|error| self.fail(error))?)
-    }
-
-    /// Waits until a write or a sync has failed. The node must then stop, and the operation is never retried.
-    pub async fn failed(&self) -> io::Error {
-        io::Error::other(self.syncing.failed.noted().await)
-    }
-
-    pub(super) fn fail(&self, error: &io::Error) {
-        tracing::error!(%error, dir = %self.dir.display(), "extents cannot be written or synced: storage stops");
-        self.syncing.failed.note(error);
-    }
-
-    /// Fails if a write or a sync has failed before.
-    pub(super) fn check(&self) -> Result<(), ChunkError> {
-        self.syncing.failed.why().map_or(Ok(()), |why| Err(ChunkError::Failed(why)))
     }
 }

@@ -61,13 +61,20 @@ struct IndexPage {
 impl Chunks {
     /// Returns the extents from this number on, with their lengths in bytes.
     pub(crate) fn extents_from(&self, number: u64) -> Vec<(u64, u64)> {
-        let layout = locked(&self.layout);
-        layout.extents.range(number..).map(|(number, extent)| (*number, extent.end)).collect()
+        let mut extents = Vec::new();
+        for disk in self.disks() {
+            extents.extend(
+                locked(&disk.layout).extents.range(number..).map(|(number, extent)| (*number, extent.end)),
+            );
+        }
+        extents
     }
 
     /// Starts a listing of an extent's chunks that are in the index.
     pub(crate) fn listing(&self, number: u64) -> Listing {
-        let sealed = locked(&self.layout).sealed().any(|(extent, _)| extent == number);
+        let sealed = self
+            .disk_of(number)
+            .is_ok_and(|disk| locked(&disk.layout).sealed().any(|(extent, _)| extent == number));
         let next = if sealed { ListingCursor::Record(EXTENT_HEADER_BYTES) } else { ListingCursor::Row(None) };
         Listing { number, next, found: Vec::new() }
     }
@@ -104,7 +111,8 @@ impl Chunks {
         if at_end {
             // The live bytes of a sealed extent only decrease, so everything counted now existed during the scan.
             let counted: u64 = listing.found.iter().map(|(_, at)| at.span()).sum();
-            let live = locked(&self.layout).extents.get(&number).map_or(0, |extent| extent.live);
+            let live =
+                locked(&self.disk_of(number)?.layout).extents.get(&number).map_or(0, |extent| extent.live);
             if counted < live {
                 (listing.found, listing.next) = (Vec::new(), ListingCursor::Row(None));
             } else {
@@ -161,7 +169,8 @@ impl Chunks {
 
     /// Opens an extent. `None` if both copies of its header are damaged.
     pub(super) fn open_with_header(&self, number: u64) -> io::Result<Option<(Arc<dyn File>, ExtentHeader)>> {
-        let file = self.files.open(&self.path(number), Mode::Read)?;
+        let disk = self.disk_of(number)?;
+        let file = disk.files.open(&disk.path(number), Mode::Read)?;
         let mut header = [0; EXTENT_HEADER_BYTES as usize];
         file.read_exact_at(&mut header, 0)?;
         let DecodedHeader::Known(header) = ExtentHeader::decode(&header) else { return Ok(None) };

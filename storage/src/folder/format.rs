@@ -49,6 +49,11 @@ impl Format {
         }
     }
 
+    /// Returns whether programs that do not know this level refuse the folder.
+    pub fn has_reached(&self, level: u32) -> Result<bool, FolderError> {
+        Ok(self.level(true)? >= Some(level))
+    }
+
     /// Writes the number with `barred::FORMAT_OFFSET` added if the folder `is_barred`, and without it otherwise. `before` says whether the
     /// present number may include it.
     pub(super) fn set_barred(&self, before: bool, is_barred: bool) -> Result<(), FolderError> {

@@ -7,9 +7,10 @@
 pub const FIRST_FILES: [&str; 2] = ["format", "identity"];
 
 /// Entries that a node deletes, moves or replaces when it starts. It creates none of them before its [`FIRST_FILES`].
-const TAKEN_OVER: [&str; 17] = [
+const TAKEN_OVER: [&str; 18] = [
     "backup-jobs",
     "catalogue",
+    "chunk-disks",
     "entering",
     "extents",
     "leaves",

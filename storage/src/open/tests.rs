@@ -44,7 +44,13 @@ impl Machine {
         self.await_sled();
         let world = self.fixture.world.clone();
         let mut folder = Folder::open(&world, self.dir.path()).unwrap();
-        let config = Config { world, backend: BackendKind::Sled, segment_bytes: 1 << 16, reserve_bytes: 0 };
+        let config = Config {
+            disk_files: crate::disks::files_of(&world),
+            world,
+            backend: BackendKind::Sled,
+            segment_bytes: 1 << 16,
+            reserve_bytes: 0,
+        };
         let storage = storage(config, &mut folder).await;
         (folder, storage)
     }

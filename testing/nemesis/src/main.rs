@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Context;
 use clap::{Args, Parser, Subcommand};
 use gossamer_nemesis::back;
-use gossamer_nemesis::cluster::{Cluster, Layout, Plan};
+use gossamer_nemesis::cluster::{Cluster, Layout, Plan, Spread};
 use gossamer_nemesis::failover::{self, Fault, table};
 use gossamer_nemesis::run::{self, Settings};
 use gossamer_testbed::Need;
@@ -68,6 +68,8 @@ struct Run {
     /// Fail unless the run covered everything that a long run must cover
     #[arg(long)]
     complete: bool,
+    #[command(flatten)]
+    spread: Spread,
 }
 
 #[derive(Args)]
@@ -126,7 +128,19 @@ impl LabOptions {
     fn plan(&self, layout: Layout, nodes: u8, folder: PathBuf) -> Plan {
         let (lab, net, program) = (self.lab.clone(), self.net.clone(), self.program.clone());
         let (spare, options, disks, clocks) = (0, Vec::new(), false, false);
-        Plan { lab, net, program, folder, layout, nodes, spare, options, disks, clocks }
+        Plan {
+            lab,
+            net,
+            program,
+            folder,
+            layout,
+            nodes,
+            spare,
+            options,
+            disks,
+            clocks,
+            spread: Spread::default(),
+        }
     }
 
     /// The folder in which the logs of a failed run are kept.
@@ -145,7 +159,14 @@ fn run_random_faults(place: &LabOptions, what: &Run) -> anyhow::Result<()> {
         eprintln!("gossamer-nemesis: {missing}: SKIPPED the faults that need it");
     }
     let [disks, clocks] = missing.map(|missing| missing.is_none());
-    let cluster = Cluster::found(Plan { spare: 1, options: run::options(), disks, clocks, ..plan })?;
+    let cluster = Cluster::found(Plan {
+        spare: 1,
+        options: run::options(),
+        disks,
+        clocks,
+        spread: what.spread,
+        ..plan
+    })?;
     let lasts = Duration::from_secs(what.seconds);
     let ended = run::run(&cluster, Settings { seed: place.seed, lasts, complete: what.complete, first: &[] });
     let logs = place.logs("run");

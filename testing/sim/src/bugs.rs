@@ -19,6 +19,7 @@ fn symptom(bug: KnownBug) -> &'static str {
         KnownBug::LateResultAccepted => "which was over",
         KnownBug::NewBeforeLevel => "another catalogue than others",
         KnownBug::LeadsWithoutDisk => "although a majority can store",
+        KnownBug::ConfirmedOnFailedDisk => "have its chunks on disk",
     }
 }
 
@@ -33,6 +34,7 @@ fn last_found_by(bug: KnownBug) -> u64 {
         KnownBug::LateResultAccepted => 4,
         KnownBug::LeadsWithoutDisk => 0,
         KnownBug::NewBeforeLevel => 1,
+        KnownBug::ConfirmedOnFailedDisk => 0,
     }
 }
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct Coverage(pub BTreeMap<String, u64>);
 
 /// What must have happened at least once in a hundred runs.
-pub const REQUIRED_EVENTS: [&str; 49] = [
+pub const REQUIRED_EVENTS: [&str; 52] = [
     "fault: kill",
     "fault: power loss",
     "fault: power loss, torn",
@@ -30,6 +30,9 @@ pub const REQUIRED_EVENTS: [&str; 49] = [
     "fault: failing write",
     "fault: full disk",
     "fault: hanging disk",
+    "fault: failing chunk disk",
+    "fault: absent chunk disk",
+    "fault: drained chunk disk",
     "lasting fault: Hang of Leader",
     "lasting fault: Full of Leader",
     "lasting fault: Hang of All",

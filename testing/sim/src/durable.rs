@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use gossamer_cluster_node::storage::disks::extents_dir;
 use gossamer_cluster_node::storage::extents::{self, Chunks};
 use gossamer_cluster_node::storage::kv::memory::Memory as Rows;
 use gossamer_cluster_node::storage::log::{self, Log};
@@ -15,6 +16,7 @@ use gossamer_world::memory::Memory;
 use tokio::runtime::Builder;
 
 use crate::coverage::Counter;
+use crate::faults::chunk_disks;
 use crate::host::SEGMENT_BYTES;
 use crate::ledger::Ledger;
 use crate::world::{self, Connections};
@@ -125,7 +127,15 @@ fn reaches(disk: &Memory, index: u64) -> Result<bool> {
 /// Whether the extents on a disk contain all these chunks.
 fn holds(disk: &Memory, chunks: &[Hash]) -> Result<bool> {
     let world: World = world::of_host("durable", &disk.durable_copy(), &Connections::default(), 0);
-    let settings = extents::Config { extent_bytes: EXTENT_BYTES, reserve_bytes: 0, after_crash: false };
-    let opened = Chunks::open(&world, Path::new("/node/extents"), Arc::new(Rows::default()), settings);
-    Ok(opened.context("durable extents cannot be opened")?.pin(chunks)?.is_empty())
+    let of_chunk_disks = chunk_disks::PATHS.into_iter().chain([chunk_disks::UNMOUNTED_PATH]).map(extents_dir);
+    let mut absent = chunks.to_vec();
+    for dir in of_chunk_disks.chain(["/node/extents".into()]) {
+        if !absent.is_empty() && world.files.exists(&dir)? {
+            let settings =
+                extents::Config { extent_bytes: EXTENT_BYTES, reserve_bytes: 0, after_crash: false };
+            let opened = Chunks::open(&world, &dir, Arc::new(Rows::default()), settings);
+            absent = opened.context("durable extents cannot be opened")?.pin(&absent)?;
+        }
+    }
+    Ok(absent.is_empty())
 }

@@ -23,6 +23,7 @@ use gossamer_world::{Alerts, Blocking, Files, World};
 use tokio_util::sync::CancellationToken;
 use turmoil::Sim;
 
+use crate::faults::chunk_disks;
 use crate::leases::Leases;
 use crate::ledger::Ledger;
 use crate::setup::Setup;
@@ -46,7 +47,8 @@ pub struct Server {
     pub disk: Memory,
     /// Closed while its disk hangs.
     pub gate: &'static Gate,
-    world: World,
+    /// What its processes see.
+    pub world: World,
     /// Stops the present process.
     shutdown: Rc<RefCell<CancellationToken>>,
     /// The reason for which the present process may exit with an error.
@@ -160,6 +162,7 @@ impl Server {
         };
         config.segment_bytes = SEGMENT_BYTES;
         let (highest, older) = (setup.highest, Cell::new(setup.older && host == Setup::OLDER_HOST));
+        let has_chunk_disks = setup.has_chunk_disks(host);
         let is_upgraded = older.get() && highest > level::FIRST;
         sim.host(host, move || {
             let highest = if older.replace(false) { level::FIRST } else { highest };
@@ -172,7 +175,14 @@ impl Server {
             // Boxed because a node's future is large.
             Box::pin(async move {
                 let explains = |error: &RunError| allowed_exit.get().is_some_and(|why| why.explains(error));
-                let folder = match open(&config.world, highest, is_upgraded).map_err(RunError::from) {
+                let opened =
+                    open(&config.world, highest, is_upgraded).map_err(RunError::from).and_then(|folder| {
+                        if has_chunk_disks {
+                            chunk_disks::provide(&config.world).map_err(OpenError::from)?;
+                        }
+                        Ok(folder)
+                    });
+                let folder = match opened {
                     Err(error) if explains(&error) => {
                         ended.set(true);
                         return Ok(());

@@ -233,7 +233,11 @@ impl Run<'_> {
             ensure!(disk.used() < MAX_DISK_BYTES, "{} bytes are used on the disk of {host}", disk.used());
         }
         let now = sim.elapsed();
-        let Some(index) = acknowledged.filter(|_| self.durable.is_due(now)) else { return Ok(()) };
+        let Some(index) =
+            acknowledged.filter(|_| self.durable.is_due(now) || nemesis.is_chunk_disk_failing())
+        else {
+            return Ok(());
+        };
         let disks = nemesis.disks().chain(nemesis.replaced_disks()).collect();
         let input = CheckInput { now, damaged: nemesis.damaged(), lost: nemesis.lost_lately(now), disks };
         self.durable.check(input, index, &self.ledger, &self.counter)

@@ -38,6 +38,8 @@ pub struct Setup {
     pub highest: u32,
     /// Whether [`Setup::OLDER_HOST`] begins with a program that knows only the first level. It is upgraded at its next start.
     pub older: bool,
+    /// Whether nodes keep their large chunks on further disks, if their programs can.
+    pub chunk_disks: bool,
 }
 
 impl Setup {
@@ -65,7 +67,13 @@ impl Setup {
             collect_every: Duration::from_millis([400, 3000][random.random_range(0..2)]),
             highest: [level::FIRST, level::HIGHEST][copy.random_range(0..=1_u32) as usize],
             older: copy.random(),
+            chunk_disks: copy.random(),
         }
+    }
+
+    /// Whether this host's node has chunk disks.
+    pub fn has_chunk_disks(&self, host: &str) -> bool {
+        self.chunk_disks && self.highest >= level::CHUNK_DISKS && !(self.older && host == Setup::OLDER_HOST)
     }
 
     /// Names of the queue servers' hosts.

@@ -10,6 +10,7 @@ use serde::Serialize;
 use super::inspect::Findings;
 use super::opened::Opened;
 use crate::args::{BackupRestore, Common, time};
+use crate::command::disk;
 use crate::failure::{FAILED, Failure};
 use crate::here;
 use crate::show::{self, size, tell};
@@ -32,16 +33,22 @@ struct Outcome<'a> {
 pub(super) async fn run(common: &Common, args: BackupRestore) -> Result<(), Failure> {
     owner_only::begin();
     let (began, dir) = (Instant::now(), here::data_folder(args.access.dir.clone())?);
+    let disks = args.disk.iter().map(disk::absolute).collect::<Result<_, _>>()?;
     let (opened, repository) = Opened::typed(common, &args.target, &args.access).await?;
     let (manifest, repository) = opened.choose(repository, args.at.as_deref()).await?;
     let reserve_bytes = args.reserve.map(|mebibytes| mebibytes.saturating_mul(1 << 20));
-    let restore =
-        Restore { dir: dir.clone(), queues: common.queue.clone(), reserve_bytes, manifest: manifest.clone() };
+    let restore = Restore {
+        dir: dir.clone(),
+        disks,
+        queues: common.queue.clone(),
+        reserve_bytes,
+        manifest: manifest.clone(),
+    };
     let restored = opened.with_bar("restoring", Box::pin(restore.run(repository))).await.map_err(
         |error| match error {
             Error::Backup(gossamer_backup::Error::Chunks(error)) if error.is_lack_of_room() => {
                 let next =
-                    "make room and run this again to resume, or use another --dir or a smaller --reserve";
+                    "make room and run this again to resume, or add a --disk, or use another --dir or a smaller --reserve";
                 Failure::new(
                     FAILED,
                     format!("the disk of {} is too full for the backup; {next}", dir.display()),

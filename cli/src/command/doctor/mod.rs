@@ -2,11 +2,12 @@
 //! its own, which it removes again. It never waits longer than a few seconds for anything, and it needs no cluster.
 //!
 //! # Layout
-//! - [`folder`], [`disk`], [`encryption`]: this machine's folder; [`service`]: the systemd service that uses it
+//! - [`folder`], [`disk`], [`chunk_disks`], [`encryption`]: this machine's folder; [`service`]: the systemd service that uses it
 //! - [`broadcast`]: who answers on the LAN; [`view`]: the cluster, as far as it answers
 //! - [`ports`], [`clocks`], [`versions`], [`health`]: checks of what the cluster reported
 
 mod broadcast;
+mod chunk_disks;
 mod clocks;
 mod disk;
 mod encryption;
@@ -100,8 +101,13 @@ pub(super) async fn run(common: &Common, args: Doctor) -> Result<(), Failure> {
     let token = view::token(common, &dir)?;
     let mut findings = Findings { json: common.json, failed: 0 };
     let is_served = served.is_some_and(|served| served == dir);
-    let (here, heard) = tokio::join!(of_folder(&dir, is_served), broadcast::listen(common, token.as_ref()));
+    let (here, disks, heard) = tokio::join!(
+        of_folder(&dir, is_served),
+        chunk_disks::checks(&dir),
+        broadcast::listen(common, token.as_ref())
+    );
     findings.tell(here.checks)?;
+    findings.tell(disks)?;
     findings.tell(unit.map(|unit| service::check(&unit, &dir)))?;
     findings.tell([heard.check(token.as_ref())])?;
     let view = view::look(common, &dir, token, heard.queue_servers()).await;

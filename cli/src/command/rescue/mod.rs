@@ -92,6 +92,11 @@ async fn write(
     }
     drop(looking);
     let tally = copier.fetch(&origin, &[(pair, plan)], &mut failures).await?;
+    if origin.missing.get() > 0 {
+        for lacking in opened.lacking() {
+            tell!("gossamer: what is missing may be on {lacking}; add that as a FOLDER");
+        }
+    }
     copier.end("rescued", &tally, Some(origin.missing.get()), &failures)
 }
 

@@ -40,6 +40,10 @@ pub(super) fn check(folders: &[PathBuf], out: &Path) -> Result<(Vec<PathBuf>, Pa
         let why = "is a data folder, too; add the folder to write to as the last argument";
         return Err(Failure::new(USAGE, format!("{} {why}", out.display())));
     }
+    if gossamer_cluster_node::rescue::disk_at(&gossamer_world::World::real(), &target).is_some() {
+        let why = "is a chunk disk; add the folder to write to as the last argument";
+        return Err(Failure::new(USAGE, format!("{} {why}", out.display())));
+    }
     Ok((real, target))
 }
 

@@ -9,6 +9,7 @@ mod clusters;
 mod cold_start;
 mod copied_folder;
 mod cut_off;
+mod disks;
 mod doctor;
 mod downgrade;
 mod flood;

@@ -11,7 +11,7 @@ use crate::cluster::wait;
 const MOUNT_QUESTION: &str = "is its disk mounted?";
 
 /// A disk in memory that keeps its files while it is not mounted.
-struct Disk {
+pub(super) struct Disk {
     files: PathBuf,
     mount_point: PathBuf,
 }
@@ -19,11 +19,16 @@ struct Disk {
 impl Disk {
     /// Creates a disk and its mount point, and mounts it there.
     fn plug(lab: &Lab, host: &str, name: &str, mount_point: PathBuf) -> Disk {
+        Disk::plug_sized(lab, host, name, mount_point, "50%")
+    }
+
+    /// Like [`Disk::plug`], with a size as tmpfs takes it.
+    pub(super) fn plug_sized(lab: &Lab, host: &str, name: &str, mount_point: PathBuf, size: &str) -> Disk {
         let files = lab.path(host).join(name);
         fs::create_dir(&files).unwrap();
         fs::create_dir_all(&mount_point).unwrap();
         let disk = Disk { files, mount_point };
-        run("mount", &["-t", "tmpfs", "tmpfs"], &[&disk.files]);
+        run("mount", &["-t", "tmpfs", "-o", &format!("size={size}"), "tmpfs"], &[&disk.files]);
         disk.mount();
         disk
     }
@@ -32,7 +37,7 @@ impl Disk {
         run("mount", &["--bind"], &[&self.files, &self.mount_point]);
     }
 
-    fn unmount(&self) {
+    pub(super) fn unmount(&self) {
         run("umount", &[], &[&self.mount_point]);
     }
 }

@@ -4,10 +4,13 @@ use gossamer_world::alerts::one_line;
 
 use super::service::machine;
 use super::{About, ClusterState, Concern, age};
-use crate::disk::{DiskState, free_without_undo, is_room_coming, would_deleting_help, would_releasing_help};
+use crate::disk::{
+    DiskState, free_without_undo, is_out, is_room_coming, would_deleting_help, would_releasing_help,
+};
 use crate::limits::RESERVE_BYTES;
 use crate::size;
-use crate::v1::{DiskCause, NodeReport};
+use crate::typed::for_shell;
+use crate::v1::{DiskCause, DiskReport, DiskUse, NodeReport};
 
 /// Healing that has fetched nothing for this long is stuck: repair retries at least every ten seconds.
 const HEALING_STUCK_MS: u64 = 60_000;
@@ -26,6 +29,9 @@ pub(in crate::health) fn disk_fault(report: &NodeReport) -> Option<DiskFault> {
         DiskState::Working => return None,
         DiskState::Full if is_room_coming(report) => {
             ("is full", "wait: the space of deleted files is being freed")
+        }
+        DiskState::Full if report.chunk_disks.iter().any(is_out) => {
+            ("is full", "bring back the disk that it lacks, or add another with `gossamer disk add`")
         }
         DiskState::Full if would_releasing_help(report) => (
             "is full",
@@ -52,13 +58,53 @@ pub(in crate::health) fn disk_fault(report: &NodeReport) -> Option<DiskFault> {
 
 /// The most urgent first.
 pub(super) fn all(state: &ClusterState<'_>) -> Vec<Concern> {
-    let mut concerns: Vec<Concern> = state.live.iter().filter_map(|report| unable(report, state)).collect();
+    let mut concerns = Vec::new();
+    for report in &state.live {
+        concerns.extend(report.chunk_disks.iter().filter_map(|disk| chunk_disk(report, disk, state)));
+        concerns.extend(unable(report, state));
+    }
     concerns.extend(chunks(state));
     concerns.extend(stuck(state));
     concerns.extend(bad(state));
     concerns.extend(late_scrubs(state));
     concerns.extend(disks(state));
     concerns
+}
+
+/// One of several disks of a machine that needs a person.
+fn chunk_disk(report: &NodeReport, disk: &DiskReport, state: &ClusterState<'_>) -> Option<Concern> {
+    let (node, path) = (state.names.node(report.id), one_line(&disk.path));
+    let (why, typed) = (one_line(&disk.why), for_shell(&path));
+    let (what, advice) = match disk.state() {
+        DiskUse::Absent if why.is_empty() => {
+            (format!("{node} lacks {path}"), "is its disk mounted?".to_owned())
+        }
+        DiskUse::Absent => (format!("{node} lacks {path}"), format!("{why}.")),
+        DiskUse::Hanging => {
+            (format!("{path} of {node} hangs"), format!("{why}; it is used again when it answers."))
+        }
+        DiskUse::Failed => (
+            format!("{path} of {node} has failed"),
+            format!("{why}; see `dmesg` there. `gossamer disk add {typed}` tries it again."),
+        ),
+        DiskUse::Leaving if !why.is_empty() => {
+            return Some(Concern::warning(About::Disk, format!("{node} cannot empty {path}"), why));
+        }
+        // Its space is not part of the node's sum.
+        DiskUse::Spared if disk.room_bytes < reserve(report) && !is_full(report) => {
+            let what =
+                format!("the data folder of {node} has room for only {}", size::bytes(disk.room_bytes));
+            return Some(Concern::warning(
+                About::Disk,
+                what,
+                format!("small files have to fit into {path}: make room there"),
+            ));
+        }
+        _ => return None,
+    };
+    let next =
+        format!("{advice} If it is gone: `gossamer disk remove --lost {typed}` there ({})", machine(report));
+    Some(Concern::problem(About::Disk, what, next))
 }
 
 /// A node that cannot store.

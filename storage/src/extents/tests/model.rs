@@ -180,7 +180,7 @@ fn small_ones_between_large_ones() {
             // Appends without the index lock, which would almost always keep the two apart.
             let append = |seed| {
                 let (hash, data) = chunk(seed, 300);
-                (hash, chunks.append(&hash, &data, Purpose::Upload).unwrap().0)
+                (hash, chunks.append(&chunks.folder, &hash, &data).unwrap().0)
             };
             (0..3000).map(append).collect::<Vec<_>>()
         });

@@ -48,7 +48,7 @@ impl Full {
     }
 
     fn needs_collect(&self) -> bool {
-        self.chunks.review(self.chunks.space().unwrap().free);
+        self.chunks.review().unwrap();
         self.chunks.outlook().needs_collect
     }
 

@@ -38,8 +38,8 @@ fn a_hole_of_a_full_disk_costs_nothing() {
 fn a_torn_group_has_no_chunks() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    let reservation = chunks.reserve(300).unwrap();
-    chunks.release_reservation(&reservation.location);
+    let reservation = chunks.reserve(&chunks.folder, 300).unwrap();
+    chunks.folder.release_reservation(&reservation.location);
     let writing = reservation.write_lock.lock().unwrap();
     let group = [1, 2, 3].map(|seed| chunk(seed, 300));
     let behind = std::thread::scope(|scope| {
@@ -48,14 +48,14 @@ fn a_torn_group_has_no_chunks() {
         while chunks.extents_from(0)[0].1 < 128 + 3 * 352 {
             std::thread::yield_now();
         }
-        let behind = chunks.reserve(300).unwrap();
+        let behind = chunks.reserve(&chunks.folder, 300).unwrap();
         fixture.faults.full.store(true, Ordering::Relaxed);
         drop(writing);
         assert!(matches!(stored.join().unwrap(), Err(ChunkError::NoSpace { .. })));
         behind
     });
     fixture.faults.full.store(false, Ordering::Relaxed);
-    chunks.release_reservation(&behind.location);
+    chunks.folder.release_reservation(&behind.location);
     // Eight more fill the extent.
     let mut others: Vec<Hash> = (10..18).map(|seed| put(&chunks, seed, 300)).collect();
     chunks.sync().unwrap();

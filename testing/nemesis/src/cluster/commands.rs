@@ -3,6 +3,7 @@
 use gossamer_testbed::CommandResult;
 
 use super::{Cluster, Layout, RESERVE_MIB};
+use crate::disk::Disk;
 use crate::lab::Host;
 
 impl Cluster {
@@ -30,6 +31,15 @@ impl Cluster {
         self.lab.run(host, &words)
     }
 
+    /// Runs `gossamer disk` for one of a host's chunk disks. It must succeed.
+    pub fn change_disk(&self, host: Host, action: &[&str], disk: &Disk) -> anyhow::Result<()> {
+        let [dir, path] = [&self.node_folder(host), disk.path()].map(|path| path.display().to_string());
+        let host = host.to_string();
+        self.lab
+            .call(&[&["run", &host, "gossamer", "disk"], action, &[&path, "--dir", &dir]].concat())
+            .map(drop)
+    }
+
     fn node_command(&self, host: Host) -> Vec<String> {
         let (reserve, dir) = (RESERVE_MIB.to_string(), self.node_folder(host).display().to_string());
         let queues: Vec<String> = self.queues().into_iter().map(|host| self.queue_addr(host)).collect();
@@ -44,7 +54,8 @@ impl Cluster {
             }
         };
         let common = ["--dir", &dir, "-v", "--reserve", &reserve];
-        let words = program.into_iter().chain(common).map(str::to_owned);
+        let disks = self.chunk_disks(host).iter().map(|disk| format!("--disk={}", disk.path().display()));
+        let words = program.into_iter().chain(common).map(str::to_owned).chain(disks);
         self.clock_prefix(host).into_iter().chain(words).chain(self.plan.options.iter().cloned()).collect()
     }
 }

@@ -37,6 +37,11 @@ pub fn may_carry_on(file: &Path) -> bool {
 impl Cluster {
     /// Must run before any process starts: a process sees only what was mounted when it was started.
     pub(super) fn mount_disks(&mut self) -> anyhow::Result<()> {
+        let count = self.plan.spread.chunk_disks;
+        ensure!(
+            count == 0 || self.plan.disks && self.plan.layout == Layout::Machines,
+            "chunk disks need FUSE, and the layout `machines`"
+        );
         if !self.plan.disks {
             return Ok(());
         }
@@ -44,6 +49,11 @@ impl Cluster {
             let folder = self.lab.path(host).join("data");
             let disk = Disk::mount(&folder).with_context(|| format!("a disk for {host}"))?;
             self.disks.insert(host, disk);
+            for number in 1..=count {
+                let folder = self.lab.path(host).join(format!("disk-{number}"));
+                fs::create_dir_all(&folder)?;
+                self.chunk_disks.entry(host).or_default().push(Disk::mount(&folder)?);
+            }
         }
         Ok(())
     }
@@ -51,6 +61,11 @@ impl Cluster {
     /// The disk of a machine, if it has one of its own.
     pub fn disk(&self, host: Host) -> Option<&Disk> {
         self.disks.get(&host)
+    }
+
+    /// The further disks of a machine.
+    pub fn chunk_disks(&self, host: Host) -> &[Disk] {
+        self.chunk_disks.get(&host).map_or(&[], Vec::as_slice)
     }
 
     /// All hosts with a data folder: those of nodes, and those of queue servers on machines of their own.
@@ -87,21 +102,28 @@ impl Cluster {
             let loss = if random.random() { Loss::All } else { Loss::Torn(random.random()) };
             let (after, runs_on) =
                 (POWER_LOSS_WINDOW.mul_f64(random.random_range(0.0..0.5)), random.random());
-            failing.push((disk, self.program_of(*host)?, loss, after, runs_on));
+            failing.push((
+                Vec::from_iter(self.chunk_disks(*host).iter().chain([disk])),
+                self.program_of(*host)?,
+                loss,
+                after,
+                runs_on,
+            ));
         }
         let begun = Instant::now();
         let failed: anyhow::Result<Vec<Duration>> = std::thread::scope(|scope| {
-            let fail = |(disk, program, loss, after, runs_on): (&'_ Disk, Process, Loss, Duration, bool)| {
-                sleep(after);
-                let failed = begun.elapsed();
-                if !runs_on {
+            let fail =
+                |(disks, program, loss, after, runs_on): (Vec<&Disk>, Process, Loss, Duration, bool)| {
+                    sleep(after);
+                    let failed = begun.elapsed();
+                    if !runs_on {
+                        program.begin_kill()?;
+                    }
+                    disks.iter().for_each(|disk| disk.lose_power(loss));
                     program.begin_kill()?;
-                }
-                disk.lose_power(loss);
-                program.begin_kill()?;
-                program.ended()?;
-                Ok(failed)
-            };
+                    program.ended()?;
+                    Ok(failed)
+                };
             let threads: Vec<_> = failing.into_iter().map(|one| scope.spawn(move || fail(one))).collect();
             threads.into_iter().map(|it| it.join().expect("a power loss does not panic")).collect()
         });
@@ -117,6 +139,7 @@ impl Cluster {
         for host in hosts {
             let disk = self.disk(*host).with_context(|| format!("{host} has no disk"))?;
             ensure!(disk.power_on(), "the power of {host} had not failed");
+            self.chunk_disks(*host).iter().for_each(|disk| _ = disk.power_on());
         }
         self.boot(hosts)
     }
@@ -157,6 +180,7 @@ impl Cluster {
     pub fn empty(&self, host: Host) -> anyhow::Result<()> {
         if let Some(disk) = self.disk(host) {
             disk.wipe();
+            self.chunk_disks(host).iter().for_each(Disk::wipe);
             return Ok(());
         }
         // The directory itself stays: if it were created again, the node would conclude that its disk is not mounted.

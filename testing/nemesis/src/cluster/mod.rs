@@ -40,6 +40,14 @@ pub enum Layout {
     Apart,
 }
 
+/// Where the cluster keeps large files. By default each machine has all of them in its data folder.
+#[derive(Clone, Copy, Debug, Default, clap::Args)]
+pub struct Spread {
+    /// Further disks in each machine, which fail, hang and are drained if there are at least two
+    #[arg(long, default_value_t = 0)]
+    pub chunk_disks: u8,
+}
+
 /// The cluster to create.
 #[derive(Clone, Debug)]
 pub struct Plan {
@@ -63,6 +71,8 @@ pub struct Plan {
     pub disks: bool,
     /// Whether wall clocks can be made to jump; requires faketime.
     pub clocks: bool,
+    /// Where large files are kept.
+    pub spread: Spread,
 }
 
 /// A running cluster. Host numbers go first to the nodes, then to spare nodes, then to the two queue servers (if apart), and
@@ -70,6 +80,7 @@ pub struct Plan {
 pub struct Cluster {
     /// Declared before the lab, so that disks are unmounted before the lab removes the hosts' folders.
     disks: BTreeMap<Host, Disk>,
+    chunk_disks: BTreeMap<Host, Vec<Disk>>,
     /// The lab in which it runs.
     pub lab: Lab,
     plan: Plan,
@@ -82,7 +93,13 @@ impl Cluster {
         let hosts = plan.nodes + plan.spare + 3;
         let net = format!("{}.0/24", plan.net);
         let lab = Lab::start(&plan.lab, &net, hosts.into(), &plan.folder, &plan.program)?;
-        let mut cluster = Cluster { disks: BTreeMap::new(), lab, plan, trust: Trust::Insecure };
+        let mut cluster = Cluster {
+            disks: BTreeMap::new(),
+            chunk_disks: BTreeMap::new(),
+            lab,
+            plan,
+            trust: Trust::Insecure,
+        };
         cluster.mount_disks()?;
         cluster.nodes().into_iter().try_for_each(|host| cluster.set_clock(host, 0))?;
         match cluster.plan.layout {

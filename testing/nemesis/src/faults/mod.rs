@@ -3,8 +3,9 @@
 //!
 //! - [`cuts`]: links and what happens on them; [`processes`]: kills, pauses, stops, wipes; [`members`]: nodes that join
 //!   and leave
-//! - [`disks`]: power, syncs, space and bits; [`clocks`]: the time of day
+//! - [`disks`]: power, syncs, space and bits; [`chunk_disks`]: one of several disks; [`clocks`]: the time of day
 
+mod chunk_disks;
 pub mod clocks;
 mod cuts;
 mod disks;
@@ -89,13 +90,19 @@ pub enum Kind {
     FullLeaderDisk,
     /// Bits flip in the stored data of one node: its log, snapshots, extents or catalogue.
     Rot,
+    /// Writes or syncs of one of the leader's chunk disks fail, until files have been written without it.
+    FailChunkDisk,
+    /// One of the leader's chunk disks hangs, until files have been written without it.
+    HangChunkDisk,
+    /// One of the leader's chunk disks is emptied, removed and added again.
+    DrainChunkDisk,
     /// A node's wall clock is an hour ahead or behind.
     JumpClock,
 }
 
 impl Kind {
     /// All kinds of faults.
-    pub const ALL: [Kind; 31] = [
+    pub const ALL: [Kind; 34] = [
         Kind::KillLeader,
         Kind::KillFollower,
         Kind::KillMajority,
@@ -126,6 +133,9 @@ impl Kind {
         Kind::HangLeaderDisk,
         Kind::FullLeaderDisk,
         Kind::Rot,
+        Kind::FailChunkDisk,
+        Kind::HangChunkDisk,
+        Kind::DrainChunkDisk,
         Kind::JumpClock,
     ];
 
@@ -146,6 +156,9 @@ impl Kind {
             | Kind::HangLeaderDisk
             | Kind::FullLeaderDisk
             | Kind::Rot => cluster.first_nodes().iter().all(|host| cluster.disk(*host).is_some()),
+            Kind::FailChunkDisk | Kind::HangChunkDisk | Kind::DrainChunkDisk => {
+                cluster.chunk_disks(Host(1)).len() > 1
+            }
             Kind::JumpClock => cluster.has_clocks(),
             _ => true,
         };
@@ -174,6 +187,7 @@ enum Undo {
     Remove(Host, u64),
     PowerOn(Vec<Host>),
     HealDisk(Host),
+    AddChunkDisk(Host, usize),
     SetClock(Host),
 }
 
@@ -256,6 +270,7 @@ impl<'a> Injector<'a> {
             PowerOne | PowerAll | FailSync | SlowSyncs | FullDisk | Rot => self.break_disks(kind)?,
             HangLeaderDisk => self.disable_leader(Disk::hang)?,
             FullLeaderDisk => self.disable_leader(disks::fill)?,
+            FailChunkDisk | HangChunkDisk | DrainChunkDisk => self.break_chunk_disk(kind)?,
             JumpClock => self.jump()?,
         };
         Ok(undo.map(|undo| ActiveFault { kind, until: Instant::now() + lasts, undo }))
@@ -308,6 +323,7 @@ impl<'a> Injector<'a> {
                 self.down.retain(|host| !hosts.contains(host));
             }
             Undo::HealDisk(host) => self.heal_disk(host),
+            Undo::AddChunkDisk(host, number) => self.add_chunk_disk(host, number)?,
             Undo::SetClock(host) => {
                 self.cluster.set_clock(host, 0)?;
                 self.is_clock_wrong = false;

@@ -3,13 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use gossamer_cluster_node::storage::disks::extents_dir;
 use gossamer_world::Files;
 use gossamer_world::files::Mode;
 use gossamer_world::memory::Memory;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-use super::{Damage, Harm, Part};
+use super::{Damage, Harm, Part, chunk_disks};
 
 /// Number of places that are damaged at once.
 const DAMAGED_PLACES: usize = 3;
@@ -20,11 +21,14 @@ pub const FULL_DISK_FREE_BYTES: u64 = 4096;
 
 /// Damages written bytes in the files of one part of the node's folder. Returns the number of damaged places.
 pub fn damage(disk: &Memory, damage: Damage) -> Result<usize> {
-    let dir = damage.of.folder();
+    let mut dirs = vec![damage.of.folder().to_owned()];
+    // An unreadable sector may take a whole chunk disk out, which only a person brings back.
+    if (damage.of, damage.how) == (Part::Extents, Harm::Flip) {
+        dirs.extend(chunk_disks::PATHS.map(extents_dir));
+    }
     let mut random = SmallRng::seed_from_u64(damage.seed);
     let mut written: Vec<(PathBuf, u64)> = Vec::new();
-    for name in disk.list(dir).unwrap_or_default() {
-        let path = dir.join(name);
+    for path in dirs.iter().flat_map(|dir| disk.list(dir).into_iter().flatten().map(|name| dir.join(name))) {
         // Skips the lock file, folders and empty files.
         if let Ok(length) = written_length(disk, &path)
             && length > 0

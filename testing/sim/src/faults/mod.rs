@@ -2,12 +2,13 @@
 //!
 //! - [`plan`]: draws the faults and their times from the seed beforehand
 //! - [`nemesis`]: begins and ends the planned faults, each as soon as that is possible; [`single`]: how a single fault begins and ends;
-//!   [`processes`], [`network`], [`disks`]: the details for each kind of fault
+//!   [`processes`], [`network`], [`disks`], [`chunk_disks`]: the details for each kind of fault
 //! - [`members`]: removes nodes from the cluster meanwhile; [`copies`]: sets a disk back to an older copy
 //! - [`lasting`]: a last fault of disks, which stays until the cluster has coped with it
 //!
 //! There is a lane for each kind of fault. In a lane, one fault follows the other; the lanes run side by side.
 
+pub mod chunk_disks;
 pub mod copies;
 pub mod disks;
 pub mod lasting;
@@ -64,6 +65,8 @@ pub enum Fault {
     Hang(String),
     /// Chunks go bad while the process runs.
     Rot(String, Damage),
+    /// A chunk disk of each of these hosts is out of use for a while. The processes must go on.
+    ChunkDisk(Vec<String>, chunk_disks::Mishap),
     /// A machine joins.
     Join(String),
     /// The disk is lost for ever: the node is removed, and the machine comes back with an empty disk.

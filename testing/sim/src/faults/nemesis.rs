@@ -8,6 +8,7 @@ use gossamer_world::Files;
 use gossamer_world::memory::Memory;
 use turmoil::Sim;
 
+use super::chunk_disks::Mishap;
 use super::members::Removals;
 use super::plan::{LANES, Plan};
 use super::{Fault, PlannedFault};
@@ -96,6 +97,11 @@ impl Nemesis {
     /// Whether a disk is full now.
     pub fn is_full(&self) -> bool {
         self.lanes.iter().flat_map(|lane| &lane.active).any(|active| matches!(active.fault, Fault::Full(_)))
+    }
+
+    /// Whether a chunk disk is about to fail, or has just failed.
+    pub fn is_chunk_disk_failing(&self) -> bool {
+        self.active_faults().any(|active| matches!(active.fault, Fault::ChunkDisk(_, Mishap::FailSync)))
     }
 
     /// The hosts whose disks are damaged now. Their disks may lack entries that these hosts have acknowledged before.
@@ -239,7 +245,9 @@ impl Nemesis {
     /// Whether a fault affects this host's process or disk.
     fn is_affected(&self, host: &str) -> bool {
         self.lanes.iter().flat_map(|lane| &lane.active).any(|active| match &active.fault {
-            Fault::Crash { hosts, .. } | Fault::Full(hosts) => hosts.iter().any(|other| other == host),
+            Fault::Crash { hosts, .. } | Fault::Full(hosts) | Fault::ChunkDisk(hosts, _) => {
+                hosts.iter().any(|other| other == host)
+            }
             Fault::Stop(other)
             | Fault::FailSync(other, _)
             | Fault::FailWrite(other, ..)

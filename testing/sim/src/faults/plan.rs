@@ -11,7 +11,7 @@ use crate::host::End;
 use crate::setup::Setup;
 
 /// Number of lanes: kinds of faults that happen concurrently.
-pub const LANES: usize = 4;
+pub const LANES: usize = 5;
 
 /// The planned faults of each lane.
 pub type Plan = [Vec<PlannedFault>; LANES];
@@ -39,7 +39,13 @@ pub fn draw(random: &mut SmallRng, setup: &Setup) -> Plan {
         let lasts = Duration::from_millis(200);
         members.push(PlannedFault { fault: Fault::Join(spare.clone()), from, lasts });
     }
-    [lane(random, 6, of_processes), lane(random, 6, of_network), lane(random, 3, of_disks), members]
+    [
+        lane(random, 6, of_processes),
+        lane(random, 6, of_network),
+        lane(random, 3, of_disks),
+        members,
+        super::chunk_disks::plan(random.clone(), setup),
+    ]
 }
 
 fn of_processes(random: &mut SmallRng, setup: &Setup) -> Fault {

@@ -8,7 +8,7 @@ use gossamer_history::failed_sync::is_soon_rewritten;
 use turmoil::Sim;
 
 use super::nemesis::{ActiveFault, Nemesis};
-use super::{Fault, Harm, disks};
+use super::{Fault, Harm, chunk_disks, disks};
 use crate::host::{End, ExitReason};
 
 /// The data folder of each node.
@@ -68,6 +68,13 @@ impl Nemesis {
             Fault::SetBack(host) => {
                 let Some(id) = self.ledger.id(host) else { return Ok(None) };
                 leaving = Some(id);
+            }
+            Fault::ChunkDisk(hosts, mishap) => {
+                if !self.are_free(sim, hosts) {
+                    return Ok(None);
+                }
+                hosts.iter().try_for_each(|host| mishap.begin(self.server(host)))?;
+                self.counter.happened(mishap.name());
             }
             Fault::Join(host) => {
                 self.server(host).start(sim);
@@ -144,7 +151,11 @@ impl Nemesis {
                 if server.is_running(sim) {
                     let failed = server.disk.failed_sync();
                     let may_carry_on = matches!(active.fault, Fault::FailSync(..))
-                        && failed.is_some_and(|file| file == Path::new(FOLDER) || is_soon_rewritten(&file));
+                        && failed.is_some_and(|file| {
+                            file == Path::new(FOLDER)
+                                || file.starts_with(chunk_disks::ROOT)
+                                || is_soon_rewritten(&file)
+                        });
                     if !may_carry_on {
                         return Ok(false);
                     }
@@ -183,6 +194,9 @@ impl Nemesis {
             Fault::SetBack(host) => {
                 let host = host.clone();
                 return self.set_back(sim, active, &host, at);
+            }
+            Fault::ChunkDisk(hosts, mishap) => {
+                hosts.iter().try_for_each(|host| mishap.undo(self.server(host)))?
             }
             Fault::Hang(host) => self.server(host).gate.open(),
             Fault::Rot(..) | Fault::Join(_) | Fault::Break(_) => {}

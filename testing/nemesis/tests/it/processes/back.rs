@@ -10,7 +10,7 @@ use super::{Extras, Scenario};
 /// cluster serves all three machines, and every acknowledged file is there.
 #[test]
 fn once_each() {
-    let extras = Extras { disks: true, clocks: false };
+    let extras = Extras { disks: true, clocks: false, ..Extras::default() };
     let Some(scenario) = Scenario::start_with(Layout::Machines, 3, 0, run::options(), extras) else { return };
     let kinds: &[Kind] = &[Kind::SetBack, Kind::Unmounted, Kind::Recovered];
     match back::run(&scenario, Settings { seed: 1, rounds: kinds.len(), kinds }) {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gossamer_history::progress;
-use gossamer_nemesis::cluster::Layout;
+use gossamer_nemesis::cluster::{Layout, Spread};
 use gossamer_nemesis::faults::{Injector, Kind};
 use gossamer_nemesis::lab::Host;
 use rand::SeedableRng;
@@ -14,7 +14,13 @@ use super::{Extras, Scenario};
 const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 
 fn three_machines() -> Option<Scenario> {
-    Scenario::start_with(Layout::Machines, 3, 0, Vec::new(), Extras { disks: true, clocks: false })
+    Scenario::start_with(
+        Layout::Machines,
+        3,
+        0,
+        Vec::new(),
+        Extras { disks: true, clocks: false, ..Extras::default() },
+    )
 }
 
 /// Writes go on without an error when the leader's disk hangs, and then when the next leader's is full. Both catch up afterwards.
@@ -60,4 +66,20 @@ fn an_election_on_slow_disks() {
     hosts.iter().for_each(|host| scenario.disk(*host).unwrap().slow_syncs(Duration::from_millis(600)));
     scenario.node(leader).unwrap().kill().unwrap();
     assert!(scenario.put(&scenario.client(&hosts, STEP_TIMEOUT), "files/after", "content") > 0);
+}
+
+/// Files are written without an error while a chunk disk of the leader fails, and while one hangs. The node keeps running.
+#[test]
+fn chunk_disks_fail_and_hang() {
+    let extras = Extras { disks: true, clocks: false, spread: Spread { chunk_disks: 2 } };
+    let Some(scenario) = Scenario::start_with(Layout::Machines, 3, 0, Vec::new(), extras) else { return };
+    let mut injector = Injector::new(&scenario, SmallRng::seed_from_u64(1)).unwrap();
+    let watch = scenario.watch().unwrap();
+    for kind in [Kind::FailChunkDisk, Kind::HangChunkDisk] {
+        let fault =
+            watch.until("a healthy cluster", STEP_TIMEOUT, |_| injector.begin(kind).unwrap()).unwrap();
+        injector.repair(fault).unwrap();
+    }
+    watch.settled(3, STEP_TIMEOUT).unwrap();
+    scenario.command(Host(1), &["verify"]).unwrap().ok();
 }

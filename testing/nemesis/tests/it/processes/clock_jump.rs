@@ -17,7 +17,7 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// election and no failed request; the only effect is that files carry the leader's time as their time of writing.
 #[test]
 fn by_an_hour() {
-    let extras = Extras { clocks: true, disks: false };
+    let extras = Extras { clocks: true, disks: false, ..Extras::default() };
     let Some(scenario) = Scenario::start_with(Layout::Machines, 3, 0, Vec::new(), extras) else { return };
     let watch = scenario.watch().unwrap();
     let leader = watch.leader(WAIT_TIMEOUT).unwrap();

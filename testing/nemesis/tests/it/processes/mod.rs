@@ -14,7 +14,7 @@ use std::ops::Deref;
 use std::time::Duration;
 
 use gossamer_client::{Client, PutOptions};
-use gossamer_nemesis::cluster::{Cluster, Layout, Plan};
+use gossamer_nemesis::cluster::{Cluster, Layout, Plan, Spread};
 use gossamer_nemesis::lab::{Host, HostRuntime};
 use gossamer_testbed::lab::free_name;
 use gossamer_testbed::{Need, Turn, built_program, lacks, say, turn};
@@ -41,6 +41,7 @@ impl Deref for Scenario {
 struct Extras {
     disks: bool,
     clocks: bool,
+    spread: Spread,
 }
 
 impl Scenario {
@@ -55,7 +56,7 @@ impl Scenario {
         nodes: u8,
         spare: u8,
         options: Vec<String>,
-        Extras { disks, clocks }: Extras,
+        Extras { disks, clocks, spread }: Extras,
     ) -> Option<Scenario> {
         if lacks(&[Need::Lab]) || disks && lacks(&[Need::Fuse]) || clocks && lacks(&[Need::ClockFaults]) {
             return None;
@@ -63,8 +64,19 @@ impl Scenario {
         let turn = turn();
         let dir = tempfile::Builder::new().prefix("gossamer-nemesis-").tempdir().unwrap();
         let (lab, net, folder) = (free_name(), "10.77.0".to_owned(), dir.path().to_owned());
-        let plan =
-            Plan { lab, net, program: built_program(), folder, layout, nodes, spare, options, disks, clocks };
+        let plan = Plan {
+            lab,
+            net,
+            program: built_program(),
+            folder,
+            layout,
+            nodes,
+            spare,
+            options,
+            disks,
+            clocks,
+            spread,
+        };
         let cluster = Cluster::found(plan).unwrap();
         let runtime = HostRuntime::enter(&cluster.lab, cluster.clients()).unwrap();
         Some(Scenario { cluster, runtime, dir, _turn: turn })

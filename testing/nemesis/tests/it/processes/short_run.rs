@@ -19,7 +19,7 @@ fn random_faults() {
     }
     let options = run::options();
     // Where clocks cannot jump, all other faults still happen; the test `clock_jump` reports what is missing.
-    let extras = Extras { disks: true, clocks: Need::ClockFaults.check().is_ok() };
+    let extras = Extras { disks: true, clocks: Need::ClockFaults.check().is_ok(), ..Extras::default() };
     let Some(scenario) = Scenario::start_with(Layout::Machines, 3, 1, options, extras) else { return };
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
     let seed = number("GOSSAMER_SEED").unwrap_or(1);

@@ -1,0 +1,89 @@
+//! One file of settings for each disk of the systemd service: it starts after the mount without requiring it, and owns its folder there.
+//!
+//! # Invariants
+//! - Only paths that root has typed get into these files. The service's user can change the list of disks, and root acts on these.
+
+use std::path::{Path, PathBuf};
+
+use gossamer_cluster_node::storage::disks::own_dir;
+use gossamer_machine::folders;
+
+use crate::command::service;
+use crate::failure::{FAILED, Failure};
+use crate::unit::{NAME, Unit, systemctl};
+
+/// Fails if the service could not use a disk at this path.
+pub(in crate::command) async fn check(unit: &Unit, path: &Path) -> Result<(), Failure> {
+    service::check("disk", path)?;
+    service::check_writable("disk", unit, path)?;
+    for above in path.ancestors().chain(folders::resolved(path).ancestors()) {
+        service::check_right("disk", unit, ("enter", "-x"), above).await?;
+    }
+    Ok(())
+}
+
+/// Writes the file, and returns whether the service sees the disk only after a restart.
+pub(in crate::command) fn write(unit: &Unit, path: &Path) -> Result<bool, Failure> {
+    let file = file(path);
+    service::write(&file, &settings(path))
+        .map_err(|error| Failure::new(FAILED, format!("{}: {error}", file.display())))?;
+    Ok(service::is_hidden(path) && unit.get("ProtectHome") != "no")
+}
+
+/// Writes the file, and lets it take effect.
+pub(super) async fn apply(unit: &Unit, path: &Path) -> Result<(), Failure> {
+    let needs_restart = write(unit, path)?;
+    systemctl(&["daemon-reload"]).await?;
+    if needs_restart { systemctl(&["try-restart", NAME]).await } else { Ok(()) }
+}
+
+pub(super) async fn remove(path: &Path) -> Result<(), Failure> {
+    if std::fs::remove_file(file(path)).is_ok() { systemctl(&["daemon-reload"]).await } else { Ok(()) }
+}
+
+fn file(path: &Path) -> PathBuf {
+    format!("/etc/systemd/system/{NAME}.d/disk-{}.conf", escaped(path)).into()
+}
+
+fn settings(path: &Path) -> String {
+    // `WantsMountsFor` needs systemd 256. An order after a unit that does not exist has no effect.
+    let real = folders::resolved(path);
+    let mounts: Vec<String> = real
+        .ancestors()
+        .filter(|above| above.parent().is_some())
+        .map(|above| escaped(above) + ".mount")
+        .collect();
+    let hidden = if service::is_hidden(path) { "ProtectHome=no\nPrivateTmp=no\n" } else { "" };
+    format!(
+        "# `gossamer disk` writes and removes this file.\n[Unit]\nAfter={}\n\n[Service]\n{hidden}\
+         ExecStartPre=-+/usr/bin/timeout -s KILL 60 /usr/bin/find {} ! -user gossamer -execdir chown -h gossamer:gossamer {{}} +\n",
+        mounts.join(" "),
+        own_dir(path).display()
+    )
+}
+
+/// An absolute path as part of a unit's name, see systemd.unit(5).
+fn escaped(path: &Path) -> String {
+    let escape = |(at, byte): (usize, &u8)| match byte {
+        b'/' => "-".to_owned(),
+        _ if byte.is_ascii_alphanumeric() || b":_".contains(byte) || *byte == b'.' && at > 0 => {
+            char::from(*byte).to_string()
+        }
+        _ => format!("\\x{byte:02x}"),
+    };
+    path.as_os_str().as_encoded_bytes().iter().skip(1).enumerate().map(escape).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The service waits for each mount that may hold the disk, and requires none.
+    #[test]
+    fn waits_for_mounts() {
+        let text = settings(Path::new("/not-there/disk.1"));
+        assert!(text.contains("\nAfter=not\\x2dthere-disk.1.mount not\\x2dthere.mount\n"), "{text}");
+        assert!(text.contains("find /not-there/disk.1/gossamer !") && !text.contains("Protect"), "{text}");
+        assert!(settings(Path::new("/home/anna/disk")).contains("ProtectHome=no"));
+    }
+}

@@ -1,0 +1,73 @@
+//! The chunk disks of the folder: whether each is there, and takes a durable write.
+
+use std::path::{Path, PathBuf};
+
+use futures_util::future::join_all;
+use gossamer_cluster_node::storage::disks::{DiskError, is_present, own_dir, read_list};
+use gossamer_machine::folders::disks::sharing_space;
+use gossamer_proto::v1::ListedDisk;
+use gossamer_world::World;
+use tokio::time::timeout;
+
+use super::{Check, DISK_TIMEOUT, Verdict, disk};
+use crate::show::escape::escaped;
+use crate::show::size;
+
+/// Checks all disks side by side, so that one that hangs hides no other.
+pub(super) async fn checks(dir: &Path) -> Vec<Check> {
+    let (blocking, folder) = (World::real().blocking, dir.to_owned());
+    let disks = match timeout(DISK_TIMEOUT, blocking.run(move || read_list(&World::real(), &folder))).await {
+        Ok(Ok(list)) => list.disks,
+        Ok(Err(DiskError::DamagedList(file))) => {
+            return vec![Check::fail(
+                "disks",
+                format!("{} is damaged", file.display()),
+                "delete it and add the disks again",
+            )];
+        }
+        // The checks of the folder report this.
+        _ => return Vec::new(),
+    };
+    let check = |listed: ListedDisk| async move {
+        let (silent, dir) =
+            (format!("{} does not answer within {DISK_TIMEOUT:?}", escaped(&listed.path)), dir.to_owned());
+        let checked = timeout(DISK_TIMEOUT, blocking.run(move || check(&dir, &listed))).await;
+        checked.unwrap_or_else(|_| {
+            Check::fail("disks", silent, "if it was asleep, try again; `dmesg` shows whether it hangs")
+        })
+    };
+    join_all(disks.into_iter().map(check)).await
+}
+
+fn check(dir: &Path, listed: &ListedDisk) -> Check {
+    let (world, path, shown) = (World::real(), PathBuf::from(&listed.path), escaped(&listed.path));
+    let next = format!("mount it or, if it is gone: `gossamer disk remove --lost {shown}`");
+    let space = match is_present(&world, listed)
+        .and_then(|is| is.then(|| world.files.space(&path)).transpose())
+    {
+        Ok(Some(space)) => space,
+        Ok(None) => return Check::fail("disks", format!("{shown} lacks the chunks that were there"), next),
+        Err(error) => return Check::fail("disks", format!("{shown}: {error}"), next),
+    };
+    if let Err(error) = rustix::fs::access(own_dir(&path), rustix::fs::Access::WRITE_OK) {
+        return Check::fail(
+            "disks",
+            format!("{shown} cannot be written: {error}"),
+            "see `dmesg` and `mount`, and its owner",
+        );
+    }
+    if let Some(failed) = disk::writes(&own_dir(&path)).filter(|check| check.verdict == Verdict::Fail) {
+        return Check { check: "disks", ..failed };
+    }
+    match sharing_space(dir, &path) {
+        Some(other) => {
+            let found =
+                format!("{shown} is on the same file system as {}", escaped(&other.to_string_lossy()));
+            Check::warn("disks", found, "its free space counts twice: `gossamer disk remove` one of them")
+        }
+        None => Check::ok(
+            "disks",
+            format!("{shown}: {} of {} free", size::bytes(space.free), size::bytes(space.total)),
+        ),
+    }
+}

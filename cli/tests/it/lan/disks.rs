@@ -1,0 +1,124 @@
+//! Machines with several disks, as docs/disks.md describes them.
+
+use std::fs;
+
+use super::clients::Clients;
+use super::health::http_get;
+use super::lab::Lab;
+use super::unmounted::Disk;
+use crate::cluster::wait;
+use crate::content;
+use crate::program::CommandResult;
+
+/// With the reserve, a disk has room for four of the six files.
+const DISK_SIZE: &str = "29m";
+const FILES: u64 = 6;
+const FILE_BYTES: usize = 3 << 20;
+
+fn path(lab: &Lab, name: &str) -> String {
+    lab.path("h1").join(name).display().to_string()
+}
+
+fn plug(lab: &Lab, name: &str) -> Disk {
+    Disk::plug_sized(lab, "h1", &format!("{name}-files"), path(lab, name).into(), DISK_SIZE)
+}
+
+fn disk(lab: &Lab, args: &[&str]) -> CommandResult {
+    lab.run("h1", &[&["gossamer", "disk", "--dir", &path(lab, "data")], args].concat())
+}
+
+fn found<'a>(lab: &'a Lab, [a, b]: [&str; 2]) -> Clients<'a> {
+    let clients = lab.found_with("h1", &["--disk", a, "--disk", b]);
+    (0..FILES).for_each(|seed| clients.put("h1", &format!("big/{seed}"), seed, FILE_BYTES));
+    clients
+}
+
+fn check_all(clients: &Clients<'_>) {
+    (0..FILES).for_each(|seed| clients.check("h1", &format!("big/{seed}"), seed, FILE_BYTES));
+}
+
+fn is_empty(path: &str) -> bool {
+    fs::read_dir(path).unwrap().next().is_none()
+}
+
+/// One machine holds more than any of its disks, and replaces one despite a power loss. Then its files are rescued, and restored.
+#[test]
+fn replace_rescue_and_restore() {
+    let Some(lab) = Lab::start(1) else { return };
+    let disks = ["a", "b", "c", "d"].map(|name| plug(&lab, name));
+    let [a, b, c, d, data, out, usb, key] =
+        ["a", "b", "c", "d", "data", "out", "usb", "key"].map(|name| path(&lab, name));
+    let clients = found(&lab, [&a, &b]);
+    disk(&lab, &["add", &out]).fails(2, "does not exist");
+    disk(&lab, &["remove", &c]).fails(3, "not a disk of this machine");
+    disk(&lab, &["remove", "--lost", &a]).fails(2, "that disk works");
+    disk(&lab, &["remove", &a]).fails(6, "have room for");
+    disk(&lab, &["add", &c]).ok();
+    let list = || fs::read(format!("{data}/chunk-disks/list")).unwrap();
+    let before = list();
+    lab.spawn("h1", "remove", &["gossamer", "disk", "remove", &a, "--dir", &data], &[]);
+    wait("the removal to begin", || (list() != before).then_some(()));
+    lab.power_cycle(&["h1"]);
+    lab.up("h1", &[]);
+    wait("the removal to end", || is_empty(&a).then_some(()));
+    check_all(&clients);
+    let listed = disk(&lab, &["list", "--json"]).ok().json();
+    assert_eq!(
+        listed.iter().map(|disk| &disk["state"]).collect::<Vec<_>>(),
+        ["small-files", "working", "working"]
+    );
+    clients.run("h1", &["backup", "add", "usb", &usb, "--every", "never", "--key-file", &key]).ok();
+    clients.run("h1", &["backup", "run", "usb"]).ok();
+    lab.end("h1");
+
+    disks[1].unmount();
+    let said = lab.run("h1", &["gossamer", "rescue", &data, &out]).exit(1).output();
+    assert!(said.contains(&format!("had at {b}")), "{said}");
+    lab.run("h1", &["gossamer", "rescue", &data, &path(&lab, "b-files"), &out]).ok();
+    assert!(
+        (0..FILES)
+            .all(|seed| fs::read(format!("{out}/big/{seed}")).unwrap() == content::bytes(seed, FILE_BYTES))
+    );
+
+    fs::remove_dir_all(&data).unwrap();
+    let restore =
+        ["gossamer", "backup", "restore", &usb, "--key-file", &key, "--dir", &data, "--reserve", "16"];
+    lab.run("h1", &[&restore[..], &["--disk", &a]].concat()).fails(1, "--disk");
+    lab.run("h1", &[&restore[..], &["--disk", &d]].concat()).ok();
+    lab.up("h1", &[]);
+    check_all(&clients);
+}
+
+/// A machine starts without one of its disks. It votes, writes nothing there, is named everywhere, and fills another disk instead.
+#[test]
+fn an_absent_disk() {
+    let Some(lab) = Lab::start(3) else { return };
+    let disks = ["a", "b", "c"].map(|name| plug(&lab, name));
+    let [a, b, c, data] = ["a", "b", "c", "data"].map(|name| path(&lab, name));
+    let clients = found(&lab, [&a, &b]);
+    clients.up(&["h2", "h3"]);
+    clients.wait_voters("h2", 3);
+    lab.call(&["kill", "h1"]);
+    disks[1].unmount();
+    lab.up("h1", &["--disk", &a, "--disk", &b]);
+    wait("status to name it", || clients.run("h2", &["status"]).output().find(&format!("lacks {b}")));
+    for (page, text) in [("/metrics", format!("path=\"{b}\"}} 0")), ("/api/cluster", "\"out\":1".to_owned())]
+    {
+        wait(page, || http_get(&lab, "h2", page).find(&text));
+    }
+    let checks = clients.run("h1", &["doctor", "--dir", &data, "--json"]).exit(1).json();
+    let verdicts: Vec<_> =
+        checks.iter().filter(|it| it["check"] == "disks").map(|it| &it["verdict"]).collect();
+    assert_eq!(verdicts, ["ok", "fail"]);
+    lab.call(&["kill", "h3"]);
+    clients.put("h2", "small/a", 1, 100);
+    check_all(&clients);
+    clients.up(&["h3"]);
+
+    disk(&lab, &["add", &b]).fails(6, "is its disk mounted?");
+    disk(&lab, &["remove", &b]).fails(6, "--lost");
+    disk(&lab, &["remove", "--lost", &b]).ok();
+    disk(&lab, &["add", &c]).ok();
+    clients.verify("h2", 3);
+    assert!(is_empty(&b));
+}

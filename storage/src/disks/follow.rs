@@ -1,0 +1,181 @@
+//! Keeps the disks of a running node as its list says, and reports their state.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use gossamer_records::v1::{DiskList, DiskReport, DiskReports, DiskUse};
+use gossamer_world::World;
+use gossamer_world::files::Lock;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::bay::Bay;
+use super::stored::{list_dir, write_state};
+use super::{DiskError, DiskFiles, Editor, read_list};
+use crate::extents::{self, ChunkError, Chunks, Slot};
+use crate::kv::backend::Backend;
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The chunk disks of a node.
+pub struct Disks {
+    world: World,
+    disk_files: DiskFiles,
+    folder: PathBuf,
+    /// `None` once it is closed.
+    following: Mutex<Option<Following>>,
+    reports: watch::Sender<DiskReports>,
+}
+
+#[derive(Default)]
+struct Following {
+    list: DiskList,
+    bays: Vec<Bay>,
+    running: Option<Box<dyn Lock>>,
+}
+
+impl Disks {
+    /// Reads the list of a data folder.
+    pub(crate) fn find(world: &World, disk_files: DiskFiles, folder: &Path) -> Result<Arc<Disks>, DiskError> {
+        let list = read_list(world, folder)?;
+        let bays = list.disks.iter().map(|listed| Bay::new(world, &disk_files, listed.clone())).collect();
+        let following = Mutex::new(Some(Following { list, bays, running: None }));
+        Ok(Arc::new(Disks {
+            world: world.clone(),
+            disk_files,
+            folder: folder.to_owned(),
+            following,
+            reports: watch::Sender::default(),
+        }))
+    }
+
+    /// Opens the extents of the data folder, and of the disks that are there. Called once.
+    pub(crate) fn open_chunks(
+        &self,
+        backend: Arc<dyn Backend>,
+        config: extents::Config,
+    ) -> Result<Arc<Chunks>, ChunkError> {
+        let mut following = self.following();
+        let following = following.get_or_insert_default();
+        let present: Vec<_> = following.bays.iter_mut().filter_map(Bay::open).collect();
+        let chunks =
+            Chunks::open_with_disks(&self.world, &self.folder.join("extents"), backend, config, &present)?;
+        chunks.set_takes_large(Slot::FOLDER, !following.list.spares_folder);
+        self.publish(following, &chunks);
+        Ok(chunks)
+    }
+
+    /// The state of the data folder and of each chunk disk, or nothing if there is no chunk disk. Does not block.
+    pub fn reports(&self) -> Vec<DiskReport> {
+        Some(&self.reports.borrow().disks).filter(|disks| disks.len() > 1).cloned().unwrap_or_default()
+    }
+
+    /// Follows the list until shutdown.
+    pub async fn run(self: Arc<Self>, chunks: Arc<Chunks>, shutdown: CancellationToken) {
+        let checks = async {
+            loop {
+                tokio::time::sleep(CHECK_INTERVAL).await;
+                let (disks, chunks) = (self.clone(), chunks.clone());
+                if let Err(error) = self.world.blocking.run(move || disks.check(&chunks)).await {
+                    tracing::warn!(%error, "the disks were not checked");
+                }
+            }
+        };
+        shutdown.run_until_cancelled(checks).await;
+    }
+
+    /// Releases all disks.
+    pub(crate) fn close(&self) {
+        *self.following() = None;
+    }
+
+    pub(super) fn check(&self, chunks: &Chunks) -> Result<(), ChunkError> {
+        let mut following = self.following();
+        let Some(following) = following.as_mut() else { return Ok(()) };
+        let listed =
+            self.remove_emptied(following, chunks).and_then(|()| read_list(&self.world, &self.folder));
+        match listed {
+            // A list that was deleted takes no disk away.
+            Ok(list) if list.revision > 0 => self.adopt(following, list, chunks),
+            Ok(_) | Err(DiskError::InUse(_)) => {}
+            Err(error) => tracing::warn!(%error, "the disks stay as they are"),
+        }
+        following.bays.iter_mut().for_each(Bay::check);
+        let arrived: Vec<_> = following.bays.iter_mut().filter_map(Bay::open).collect();
+        // What follows may take minutes.
+        self.publish(following, chunks);
+        chunks.forget_disks()?;
+        for disk in arrived {
+            chunks.attach(&disk)?;
+            self.publish(following, chunks);
+        }
+        Ok(())
+    }
+
+    fn adopt(&self, following: &mut Following, list: DiskList, chunks: &Chunks) {
+        let bays = &mut following.bays;
+        bays.retain(|bay| list.disks.iter().any(|listed| bay.is_for(listed)));
+        for listed in &list.disks {
+            match bays.iter_mut().find(|bay| bay.is_for(listed)) {
+                Some(bay) => bay.listed = listed.clone(),
+                None => bays.push(Bay::new(&self.world, &self.disk_files, listed.clone())),
+            }
+        }
+        bays.iter().for_each(|bay| chunks.set_takes_large(bay.slot(), !bay.listed.is_leaving));
+        chunks.set_takes_large(Slot::FOLDER, !list.spares_folder);
+        following.list = list;
+    }
+
+    /// Completes the removal of disks whose chunks have moved.
+    fn remove_emptied(&self, following: &mut Following, chunks: &Chunks) -> Result<(), DiskError> {
+        let is_emptied = |bay: &Bay| {
+            bay.listed.is_leaving && chunks.disk_report(bay.slot()).is_ok_and(|disk| disk.stored_bytes == 0)
+        };
+        let Some(position) = following.bays.iter().position(is_emptied) else { return Ok(()) };
+        let (mut editor, bay) = (Editor::open(&self.world, &self.folder)?, &following.bays[position]);
+        if editor.list().disks.contains(&bay.listed) && chunks.release_if_empty(bay.slot()) {
+            editor.forget(Path::new(&bay.listed.path))?;
+            editor.save()?;
+            following.bays.remove(position).clear();
+        }
+        Ok(())
+    }
+
+    fn publish(&self, following: &mut Following, chunks: &Chunks) {
+        let Following { list, bays, running } = following;
+        if list.revision == 0 {
+            return;
+        }
+        let mut folder = chunks.disk_report(Slot::FOLDER).unwrap_or_default();
+        (folder.path, folder.is_data_folder) = (self.folder.to_string_lossy().into_owned(), true);
+        folder.set_state(match folder.large_bytes {
+            _ if !list.spares_folder => DiskUse::Working,
+            0 => DiskUse::Spared,
+            _ => DiskUse::Leaving,
+        });
+        let disks = [folder].into_iter().chain(bays.iter_mut().map(|bay| bay.report(chunks))).collect();
+        let now = DiskReports { disks, revision: list.revision };
+        let before = self.reports.send_replace(now.clone());
+        for disk in &now.disks {
+            if matches!(disk.state(), DiskUse::Absent | DiskUse::Hanging | DiskUse::Failed)
+                && !before.disks.iter().any(|was| (&was.path, was.state) == (&disk.path, disk.state))
+            {
+                tracing::warn!(disk = disk.path, state = ?disk.state(), why = disk.why, "the node goes on without a disk");
+            }
+        }
+        if now != before
+            && let Err(error) = write_state(&self.world, &self.folder, &now)
+        {
+            tracing::debug!(%error, "the state of the disks was not saved");
+        }
+        if running.is_none() {
+            // A command may be looking at the lock right now.
+            *running = self.world.files.lock(&list_dir(&self.folder).join("running")).ok();
+        }
+    }
+
+    fn following(&self) -> MutexGuard<'_, Option<Following>> {
+        self.following.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

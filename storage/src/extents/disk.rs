@@ -1,0 +1,159 @@
+//! One directory of extents: that of the data folder, or that of a chunk disk.
+//!
+//! The index and this process name an extent by its disk's slot, in the top 16 bits, and its number there. Files and headers have only the
+//! latter, so a disk can be opened in any slot.
+//!
+//! # Invariants
+//! - The lock of the layout is never held during a call to the disk, so a disk that hangs does not hold up the index.
+//! - A disk that is out never comes back: opening it again makes another [`Disk`].
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+
+use gossamer_world::detachable::{Detachable, Detached};
+use gossamer_world::{File, Files, Random, files::Mode};
+
+use super::append::Layout;
+use super::handles::Handles;
+use super::space::SpaceAccount;
+use super::sync::SyncTracker;
+use super::{ChunkError, locked, rows};
+use crate::fatal::Fatal;
+use crate::kv::backend::Row;
+
+const NUMBER_BITS: u32 = 48;
+
+/// The number by which the index names a disk.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Slot(pub(crate) u16);
+
+impl Slot {
+    /// That of the data folder.
+    pub(crate) const FOLDER: Slot = Slot(0);
+
+    pub(super) fn of(extent: u64) -> Slot {
+        Slot((extent >> NUMBER_BITS) as u16)
+    }
+
+    /// Returns the name in the index of the extent with this number on the disk.
+    pub(super) fn extent(self, number: u64) -> u64 {
+        u64::from(self.0) << NUMBER_BITS | on_disk(number)
+    }
+}
+
+/// Returns the number that an extent has in its file name and header.
+pub(super) fn on_disk(extent: u64) -> u64 {
+    extent & ((1 << NUMBER_BITS) - 1)
+}
+
+/// The extents in one directory.
+pub(super) struct Disk {
+    pub(super) slot: Slot,
+    pub(super) dir: PathBuf,
+    pub(super) files: Arc<dyn Files>,
+    /// The same files, if the node can go on without them.
+    pub(super) detachable: Option<Detachable>,
+    pub(super) random: Arc<dyn Random>,
+    pub(super) extent_bytes: u64,
+    pub(super) layout: Mutex<Layout>,
+    /// Held while a record is reserved, which may begin an extent.
+    pub(super) reserving: Mutex<()>,
+    pub(super) syncing: SyncTracker,
+    pub(super) handles: Handles,
+    pub(super) space: SpaceAccount,
+    pub(super) failed: Fatal,
+    /// Whether all its records are in the index. Until then it is only read.
+    pub(super) is_open: AtomicBool,
+    pub(super) takes_large: AtomicBool,
+}
+
+impl Disk {
+    pub(super) fn new(files: Arc<dyn Files>, dir: &Path, random: Arc<dyn Random>, extent_bytes: u64) -> Self {
+        Disk {
+            slot: Slot::FOLDER,
+            dir: dir.to_owned(),
+            files,
+            detachable: None,
+            random,
+            extent_bytes,
+            layout: Mutex::default(),
+            reserving: Mutex::default(),
+            syncing: SyncTracker::default(),
+            handles: Handles::default(),
+            space: SpaceAccount::default(),
+            failed: Fatal::default(),
+            is_open: false.into(),
+            takes_large: true.into(),
+        }
+    }
+
+    pub(super) fn is_folder(&self) -> bool {
+        self.slot == Slot::FOLDER
+    }
+
+    /// Whether this is a chunk disk that was taken out of use.
+    pub(super) fn is_out(&self) -> bool {
+        self.detachable.as_ref().is_some_and(|files| files.detached().is_some())
+    }
+
+    pub(super) fn takes_large(&self) -> bool {
+        self.takes_large.load(Ordering::Relaxed)
+    }
+
+    /// Takes a chunk disk out of use. If this is the data folder, the node has to stop.
+    pub(super) fn fail(&self, error: &io::Error) {
+        match &self.detachable {
+            Some(files) if error.kind() == io::ErrorKind::NotFound => {
+                files.detach(Detached::Absent(String::new()))
+            }
+            Some(files) => files.detach(Detached::Failed(error.to_string())),
+            None => {
+                tracing::error!(%error, dir = %self.dir.display(), "extents cannot be written or synced: storage stops");
+                self.failed.note(error);
+            }
+        }
+    }
+
+    /// Fails if a write or a sync has failed before, or the disk is out for another reason.
+    pub(super) fn check(&self) -> Result<(), ChunkError> {
+        if self.is_out() {
+            return Err(ChunkError::DiskLeft);
+        }
+        self.failed.why().map_or(Ok(()), |why| Err(ChunkError::Failed(why)))
+    }
+
+    /// Takes a chunk disk out if its directory is gone or cannot be read, so that its chunks are not taken for damaged one by one.
+    pub(super) fn check_presence(&self) {
+        if !self.is_folder()
+            && let Err(error) = self.files.list(&self.dir)
+            && !gossamer_world::files::is_lack_of_resources(&error)
+        {
+            self.fail(&error);
+        }
+    }
+
+    pub(super) fn path(&self, extent: u64) -> PathBuf {
+        self.dir.join(format!("{:012}.extent", on_disk(extent)))
+    }
+
+    /// Opens the file of an extent. The error is `NotFound` if the extent was freed or compacted.
+    pub(super) fn file(&self, extent: u64) -> io::Result<Arc<dyn File>> {
+        if let Some(file) = self.handles.get(extent) {
+            return Ok(file);
+        }
+        let file = self.files.open(&self.path(extent), Mode::Read)?;
+        self.handles.keep(extent, &file);
+        if !locked(&self.layout).extents.contains_key(&extent) {
+            // The extent was unlinked after it was opened. An open handle would keep its space in use.
+            self.handles.forget(extent);
+        }
+        Ok(file)
+    }
+
+    /// Returns the row that says up to where the records of this disk are in the index.
+    pub(super) fn watermark_row(&self) -> Row {
+        (rows::watermark_key(self.slot), Some(rows::watermark(locked(&self.layout).watermark())))
+    }
+}

@@ -1,0 +1,171 @@
+//! Examines the extents of one disk before they are indexed: which exist, and which a crash may have torn.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::Arc;
+
+use gossamer_records::limits::CHUNK_BYTES;
+use gossamer_world::{File, files::Mode};
+
+use super::append::Extent;
+use super::disk::{Disk, on_disk};
+use super::index::is_damage;
+use super::pool::Pool;
+use super::record::{self, DecodedHeader, EXTENT_HEADER_BYTES, ExtentHeader, FORMAT, Location};
+use super::scan::BLOCK_BYTES;
+use super::{ChunkError, Chunks, locked};
+
+/// What is known of a disk before its records are read.
+pub(super) struct Survey {
+    pub(super) disk: Arc<Disk>,
+    pub(super) headers: BTreeMap<u64, Option<ExtentHeader>>,
+    /// The extent and offset up to which the index has its records.
+    pub(super) indexed: (u64, u64),
+    pub(super) after_crash: bool,
+    pub(super) durable_below: u64,
+    /// The first extent whose rows cannot be trusted, unless it is among `synced`.
+    pub(super) doubtful: u64,
+    pub(super) synced: BTreeSet<u64>,
+    pub(super) unsynced: Vec<Arc<dyn File>>,
+    /// Whether the counters are valid, and other threads may be using the index.
+    pub(super) is_late: bool,
+}
+
+impl Survey {
+    pub(super) fn sync(&self) -> io::Result<()> {
+        self.unsynced.iter().try_for_each(|file| file.sync_data())?;
+        self.disk.files.sync_dir(&self.disk.dir)
+    }
+}
+
+impl Chunks {
+    pub(super) fn survey(
+        &self,
+        disk: &Arc<Disk>,
+        watermark: Option<(u64, u64)>,
+    ) -> Result<Survey, ChunkError> {
+        let names = disk.files.list(&disk.dir)?;
+        let headers = disk.read_headers(&names)?;
+        disk.find_inventories(&names)?;
+        let after_crash = self.config.after_crash || !disk.is_folder();
+        // Records that the last run wrote but did not sync may be truncated, torn or missing, but only in these extents.
+        let durable_below = disk
+            .slot
+            .extent(headers.values().flatten().map(|header| header.durable_below).max().unwrap_or(0));
+        let doubtful = if after_crash { durable_below } else { u64::MAX };
+        let mut unsynced = Vec::new();
+        // An inventory proves that its extent was synced.
+        let recent = headers.range(durable_below..).filter_map(|(_, header)| *header);
+        let synced: BTreeSet<u64> = recent
+            .filter(|header| disk.inventory(header).is_some())
+            .map(|header| disk.slot.extent(header.number))
+            .collect();
+        for number in headers
+            .range(durable_below..)
+            .map(|(number, _)| *number)
+            .filter(|number| !synced.contains(number))
+        {
+            let file = disk.files.open(&disk.path(number), Mode::Write)?;
+            // Chunks found here are confirmed without being written again, so they must not depend on the page cache. They are written
+            // again before they are checked: bytes that a check had found in the cache could still be lost during the write.
+            if watermark.is_none() || after_crash {
+                rewrite(&*file)?;
+            }
+            // Kept open, because a handle opened later might miss an error of the kernel's own write-back.
+            unsynced.push(file);
+        }
+        let (disk, indexed) = (disk.clone(), watermark.unwrap_or_default());
+        Ok(Survey {
+            disk,
+            headers,
+            indexed,
+            after_crash,
+            durable_below,
+            doubtful,
+            synced,
+            unsynced,
+            is_late: false,
+        })
+    }
+
+    /// Tries to keep a rebuild of the index from finding a damaged record. Its replacement may go to another disk, and nothing would
+    /// tell which of the two is the later one.
+    pub(super) fn void_damaged(&self, at: &Location) {
+        if self.large_pool() == Pool::Large
+            && let Ok(disk) = self.disk_of(at.extent)
+            && let Err(error) = disk.void(at).and_then(|()| disk.remove_inventory(at.extent))
+        {
+            tracing::debug!(%error, extent = at.extent, "a damaged record stays");
+        }
+    }
+}
+
+impl Disk {
+    /// Reads the headers of all extents, with `None` for a damaged one. Notes the sizes of the extents.
+    fn read_headers(&self, names: &[String]) -> Result<BTreeMap<u64, Option<ExtentHeader>>, ChunkError> {
+        let mut headers = BTreeMap::new();
+        for name in names {
+            let Some(number) = name
+                .strip_suffix(".extent")
+                .and_then(|number| number.parse().ok())
+                .filter(|number| on_disk(*number) == *number)
+            else {
+                continue;
+            };
+            let file = self.files.open(&self.path(number), Mode::Read)?;
+            let mut bytes = [0; EXTENT_HEADER_BYTES as usize];
+            let end = file.len()?;
+            let header = match file.read_exact_at(&mut bytes, 0) {
+                Ok(()) => ExtentHeader::decode(&bytes),
+                Err(error) if is_damage(&error) => DecodedHeader::Damaged,
+                Err(error) => return Err(error.into()),
+            };
+            let header = match header {
+                DecodedHeader::Known(header) => Some(header).filter(|header| header.number == number),
+                DecodedHeader::Newer(found) => {
+                    return Err(ChunkError::Newer { file: name.clone(), found, known: FORMAT });
+                }
+                DecodedHeader::Damaged => None,
+            };
+            locked(&self.layout).extents.insert(self.slot.extent(number), Extent::new(end));
+            headers.insert(self.slot.extent(number), header);
+        }
+        Ok(headers)
+    }
+
+    /// Voids a torn record. Later extents will declare the record's extent durable although the payload never was, so the next rebuild of
+    /// the index would trust the record's header.
+    ///
+    /// The change becomes durable when the extent is synced. Until then no later extent exists, and a start checks the record again.
+    pub(super) fn void(&self, at: &Location) -> io::Result<()> {
+        // The magic lies within one sector, so this write cannot be torn itself. Length and hash stay for diagnosis.
+        self.files.open(&self.path(at.extent), Mode::Write)?.write_all_at(&record::VOID_MAGIC, at.offset)
+    }
+}
+
+/// Writes the whole file again. If the last run ended with a failed sync, the page cache may contain bytes that are not on the disk
+/// but are marked as clean. Another sync alone would not write them.
+fn rewrite(file: &dyn File) -> io::Result<()> {
+    let (mut piece, length) = (vec![0; CHUNK_BYTES], file.len()?);
+    for offset in (0..length).step_by(CHUNK_BYTES) {
+        let part = &mut piece[..(length - offset).min(CHUNK_BYTES as u64) as usize];
+        if !copy_onto_itself(file, part, offset)? {
+            for (block, part) in
+                (offset..).step_by(BLOCK_BYTES as usize).zip(part.chunks_mut(BLOCK_BYTES as usize))
+            {
+                // A block that cannot be read stays as it is. The next read of the chunk detects it.
+                copy_onto_itself(file, part, block)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Reads and rewrites a part of the file. Returns whether it could be read.
+fn copy_onto_itself(file: &dyn File, part: &mut [u8], offset: u64) -> io::Result<bool> {
+    match file.read_exact_at(part, offset) {
+        Ok(()) => file.write_all_at(part, offset).map(|()| true),
+        Err(error) if is_damage(&error) => Ok(false),
+        Err(error) => Err(error),
+    }
+}
