@@ -6,6 +6,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "address.proto",
         "task.proto",
         "past.proto",
+        "mounts.proto",
         "queue.proto",
         "node.proto",
         "neighbours.proto",
@@ -19,14 +20,13 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     // Every bytes field becomes `Bytes`, so that decoding shares the receive buffer and copies nothing.
     let mut builder = tonic_prost_build::configure().bytes(".").codec_path("crate::codec::Codec");
     // `Found` is by far the largest outcome. Without a box, every other outcome would take as much memory.
-    builder = builder.boxed(".gossamer.v1.Outcome.kind.found");
+    builder = builder.boxed(".gossamer.v1.Outcome.kind.found").boxed(".gossamer.v1.Outcome.kind.looked_up");
+    builder = builder.boxed(".gossamer.v1.Put.revision").boxed(".gossamer.v1.CommitWrite.revision");
     builder = builder.boxed(".gossamer.v1.JournalRecord.kind.session");
     // The messages of the crate `records` are used, not generated again.
-    for file in descriptors
-        .file
-        .iter()
-        .filter(|file| ["records.proto", "history.proto", "disks.proto"].contains(&file.name()))
-    {
+    for file in descriptors.file.iter().filter(|file| {
+        ["records.proto", "history.proto", "disks.proto", "mount.proto"].contains(&file.name())
+    }) {
         let messages = file.message_type.iter().map(|message| message.name());
         for name in messages.chain(file.enum_type.iter().map(|kind| kind.name())) {
             builder = builder

@@ -31,7 +31,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     fields.push(']');
     fs::write(PathBuf::from(env::var("OUT_DIR")?).join("fields.rs"), fields)?;
+    let mut config = prost_build::Config::new();
+    // Most commands have no revision, and should not take its memory.
+    config.boxed(".gossamer.v1.PutSmall.revision").boxed(".gossamer.v1.Commit.revision");
     // Every bytes field becomes `Bytes`, so that decoding shares the receive buffer and copies nothing.
-    prost_build::Config::new().bytes(["."]).compile_fds(descriptors)?;
+    config.bytes(["."]).compile_fds(descriptors)?;
     Ok(())
 }

@@ -49,13 +49,13 @@ pub(crate) fn order(hash: &Hash) -> (u128, u128) {
     (u128::from_be_bytes(halves[0]), u128::from_be_bytes(halves[1]))
 }
 
-/// Passes on every chunk of a record, including its hash lists. `read` fetches those, and what a lost one names is left out.
+/// Passes on every chunk of a record, including patches and hash lists. `read` fetches the lists, and what a lost one names is left out.
 pub(crate) fn each_chunk(
     record: &FileRecord,
     read: impl Fn(Hash) -> Result<Option<Bytes>, Error>,
     mut each: impl FnMut(Want),
 ) -> Result<(), Error> {
-    let (mut left, mut sequence) = (record.size, record.ordinal);
+    let (mut left, mut sequence) = (record.base_size(), record.ordinal);
     let mut want = |hash, length: u64| {
         each(Want { hash, length: length as u32, place: record.version, sequence });
         sequence = sequence.wrapping_add(1);
@@ -73,6 +73,7 @@ pub(crate) fn each_chunk(
             left = left.saturating_sub(CHUNK_BYTES as u64);
         }
     }
+    record.side_chunks().for_each(|chunk| want(chunk.hash, chunk.length as u64));
     Ok(())
 }
 

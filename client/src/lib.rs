@@ -24,6 +24,7 @@
 //! - [`logins`]: invitations, passwords and login sessions; [`programs`]: keys and settings for `aws`, rclone and others
 //! - [`Listing`]: lists all names, page by page; [`folders`]: the folders that names form, and their sizes
 //! - [`history`]: undo, snapshots, and files as they were
+//! - [`mount`]: what a file system needs: partial writes, POSIX metadata, sessions and leases
 //! - [`Watch`]: follows the changes of files; [`json`]: files and changes in JSON; `subscriptions`: hooks and mirrors, which pass
 //!   changes on
 //! - [`source`], [`sink`]: where content comes from and goes to; [`progress`]: how far an operation is
@@ -72,6 +73,7 @@ mod list;
 mod listing;
 pub mod logins;
 pub mod memory;
+pub mod mount;
 mod neighbours;
 mod next_request;
 mod object;

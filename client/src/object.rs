@@ -67,6 +67,17 @@ impl Object {
         Hash::join(&[Hash::of(&self.record.object)])
     }
 
+    /// Whether a mount has changed parts of it that are not in its chunks yet. [`Client::chunks_of`] then fails.
+    pub fn is_patched(&self) -> bool {
+        self.record.is_patched()
+    }
+
+    /// For mirrors.
+    #[doc(hidden)]
+    pub fn into_record(self) -> FileRecord {
+        self.record
+    }
+
     pub(crate) fn of(name: &str, found: Found) -> Option<Object> {
         let record = found.record?;
         let info = Info::of_record(name, &record)?;
@@ -163,7 +174,7 @@ impl Client {
                 }
                 _ => Err(budget.nonsense("neither a write nor a deletion")),
             },
-            Err(error) if error.refusal().is_some() => Ok(None),
+            Err(error) if error.refusal().is_some() || error.mount_refusal().is_some() => Ok(None),
             Err(error) => match error.code() {
                 // It was a deletion, and there was nothing to delete.
                 Some(Code::NotFound) => Ok(Some(Written::default())),

@@ -127,7 +127,7 @@ impl Client {
         budget: &mut RetryBudget<'_>,
     ) -> Result<Option<Operation>, AskError> {
         if !operation.shared {
-            return self.operation(budget).await.map(Some);
+            return Ok(Some(Operation { mount: operation.mount, ..self.operation(budget).await? }));
         }
         if !self.0.operations.is_fresh(named_at) {
             return Ok(None);

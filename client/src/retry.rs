@@ -256,7 +256,8 @@ impl<'a> RetryBudget<'a> {
         // These codes settle what became of earlier attempts: the log knows it, or the request can never succeed. A full disk,
         // a node of another cluster and "too old to tell" say nothing of an attempt that is in doubt.
         let knows = matches!(failure.code(), Code::Condition | Code::NotFound | Code::Invalid)
-            || failure.refusal != 0;
+            || failure.refusal != 0
+            || failure.mount_refusal != 0;
         if self.is_in_doubt() && !knows {
             return AskError::Unknown { doing: self.doing.clone(), last: failure.message };
         }

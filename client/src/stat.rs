@@ -65,7 +65,8 @@ impl Client {
         record_only: bool,
         budget: &mut RetryBudget<'_>,
     ) -> Result<Found, AskError> {
-        let read = read_past::Kind::Read(Read { name: name.to_owned(), record_only });
+        let read =
+            read_past::Kind::Read(Read { name: name.to_owned(), record_only, knows_patches: !record_only });
         match self.ask_in_view(read, budget).await? {
             outcome::Kind::Found(found) if found.record.is_some() => Ok(*found),
             _ => Err(budget.nonsense("no record in the answer to a read")),

@@ -44,6 +44,11 @@ pub(crate) fn judge(clients: &ClientKeys, by: u64, task: &Kind) -> Result<(), Mi
         Kind::Read(read) => clients.check(by, Rights::READ, &read.name),
         Kind::List(list) => clients.check_prefix(by, &list.prefix),
         Kind::Watch(watch) => clients.check_prefix(by, &watch.prefix),
+        Kind::LookUp(look_up) => clients.check_prefix(by, &look_up.folder),
+        Kind::ChangeMount(task) => {
+            task.change.as_ref().map_or(Ok(()), |change| clients.judge_mount(by, change))
+        }
+        Kind::RenewMount(_) | Kind::ReadMounts(_) => Ok(()),
         // Each of its puts is judged by itself.
         Kind::PutMany(_) => Ok(()),
         Kind::ChangeHistory(task) => {
@@ -223,7 +228,7 @@ mod tests {
         assert!(said(8, Kind::ChangeKey(add)).ends_with("grant ben --own '$topics/home/#'"));
         assert!(said(8, Kind::Mark(v1::Mark {})).contains("takes the token"));
         assert!(said(9, put("photos/a")).contains("has ended"));
-        let read = Kind::Read(v1::Read { name: "trips/a".to_owned(), record_only: true });
+        let read = Kind::Read(v1::Read { name: "trips/a".to_owned(), ..Default::default() });
         assert!(judge(&clients, 7, &read).is_ok() && judge(&clients, 1, &put("photos/a")).is_ok());
         let watch = |prefix: &str| Kind::Watch(v1::Watch { prefix: prefix.to_owned(), after: None });
         assert!(["", "tr", "trips/a"].iter().all(|prefix| judge(&clients, 7, &watch(prefix)).is_ok()));

@@ -18,6 +18,7 @@ pub fn of(task: &mut Kind) -> Option<&mut Operation> {
         Kind::ChangeKey(task) => &mut task.operation,
         Kind::ChangeSubscription(task) => &mut task.operation,
         Kind::ChangeHistory(task) => &mut task.operation,
+        Kind::ChangeMount(task) => &mut task.operation,
         _ => return None,
     };
     operation.as_mut()

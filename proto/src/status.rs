@@ -3,7 +3,7 @@
 use prost::Message;
 use tonic::{Code as Grpc, Status};
 
-use crate::v1::{Code, Failure, HistoryRefusal};
+use crate::v1::{Code, Failure, HistoryRefusal, MountRefused};
 
 impl Failure {
     /// A failure with a sentence for the user.
@@ -28,6 +28,12 @@ impl From<HistoryRefusal> for Failure {
     fn from(refusal: HistoryRefusal) -> Self {
         let code = if refusal == HistoryRefusal::SnapshotExists { Code::Condition } else { Code::Refused };
         Failure { refusal: refusal.into(), ..Failure::new(code, refusal.to_string()) }
+    }
+}
+
+impl From<MountRefused> for Failure {
+    fn from(refused: MountRefused) -> Self {
+        Failure { mount_refusal: refused.reason, ..Failure::new(Code::Refused, refused.to_string()) }
     }
 }
 

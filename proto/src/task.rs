@@ -30,6 +30,11 @@ pub fn stores_file(mut task: &[u8]) -> bool {
     matches!(prost::encoding::decode_key(&mut task), Ok((2 | 3 | 26, _)))
 }
 
+/// Whether an encoded task is a `RenewMount`, and nothing else.
+pub fn renews_mount(task: &[u8]) -> bool {
+    task.len() <= 12 && matches!(decode(task), Ok(task::Kind::RenewMount(_)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -46,6 +51,8 @@ mod tests {
         );
         assert!(stores(task::Kind::CommitWrite(v1::CommitWrite::default())));
         assert!(!stores(task::Kind::OpenWrite(v1::OpenWrite::default())) && !stores_file(&[]));
+        let renewal = Task { kind: Some(task::Kind::RenewMount(v1::RenewMount { session: u64::MAX })) };
+        assert!(renews_mount(&renewal.encode_to_vec()) && !renews_mount(&[]));
     }
 
     /// The largest put is decoded, and a long list is refused by its length.

@@ -14,11 +14,11 @@ pub(crate) fn requester<T>(request: &tonic::Request<T>) -> u64 {
 /// Refuses tasks that guests may not submit. A queue server does not decode the tasks of clients that may do everything.
 pub(crate) fn check(task: &[u8]) -> Result<(), Failure> {
     use task::Kind::{
-        ChangeBackup, ChangeHistory, ChangeKey, ChangeRoots, ChangeSubscription, CommitWrite, Configure,
-        Copy, Delete, Join, List, ListLost, Mark, OpenWrite, Ping, Put, PutMany, Read, ReadBackups,
-        ReadHistory, ReadKeys, ReadLogins, ReadMany, ReadNeighbours, ReadNotes, ReadPast, ReadPublished,
-        ReadQueueServers, ReadRoots, ReadSettings, ReadSubscriptions, RemoveNode, RenewToken, SendFile,
-        Serve, Watch,
+        ChangeBackup, ChangeHistory, ChangeKey, ChangeMount, ChangeRoots, ChangeSubscription, CommitWrite,
+        Configure, Copy, Delete, Join, List, ListLost, LookUp, Mark, OpenWrite, Ping, Put, PutMany, Read,
+        ReadBackups, ReadHistory, ReadKeys, ReadLogins, ReadMany, ReadMounts, ReadNeighbours, ReadNotes,
+        ReadPast, ReadPublished, ReadQueueServers, ReadRoots, ReadSettings, ReadSubscriptions, RemoveNode,
+        RenewMount, RenewToken, SendFile, Serve, Watch,
     };
     let decoded = gossamer_proto::task::decode(task);
     if let Err(error @ TaskError::TooLong(_)) = decoded {
@@ -33,6 +33,7 @@ pub(crate) fn check(task: &[u8]) -> Result<(), Failure> {
         | Some(ReadLogins(_) | ReadPublished(_) | ReadQueueServers(_) | ReadRoots(_) | ChangeRoots(_))
         | Some(ChangeHistory(_) | ReadPast(_) | ReadHistory(_) | ListLost(_))
         | Some(ChangeBackup(_) | ReadBackups(_))
+        | Some(ChangeMount(_) | RenewMount(_) | ReadMounts(_) | LookUp(_))
         | None => Err(Failure::new(
             Code::Refused,
             "this is not for guests; ask for it with the cluster's own token",

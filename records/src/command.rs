@@ -1,6 +1,9 @@
-//! Which files a command of the log is about.
+//! Which files a command of the log is about, and which content it carries.
 
-use crate::v1::{self, command::Kind, history_change};
+use bytes::Bytes;
+
+use crate::mount;
+use crate::v1::{self, command::Kind, history_change, mount_change};
 
 impl v1::Command {
     /// Returns the names of the files that the command affects. A batch has each name at most once.
@@ -10,6 +13,9 @@ impl v1::Command {
             Some(Kind::Commit(commit)) => (Some(&commit.name), None),
             Some(Kind::Remove(remove)) => (Some(&remove.name), None),
             Some(Kind::CopyFile(copy)) => (Some(&copy.from), Some(&copy.to).filter(|to| **to != copy.from)),
+            Some(Kind::Mount(v1::MountChange { kind: Some(mount_change::Kind::KeepOpen(keep)) })) => {
+                (Some(&keep.to), None)
+            }
             Some(Kind::History(change)) => match &change.kind {
                 Some(history_change::Kind::RemoveVersion(remove)) => (Some(&remove.name), None),
                 Some(history_change::Kind::DropLost(lost)) => (Some(&lost.name), None),
@@ -17,6 +23,36 @@ impl v1::Command {
             },
             _ => (None, None),
         };
-        name.into_iter().chain(other).map(String::as_str)
+        name.into_iter().chain(other).map(String::as_str).chain(self.left_folder())
+    }
+
+    /// Returns the folder out of which a mount removes or moves something. It gets a record if it would vanish otherwise.
+    pub fn left_folder(&self) -> Option<&str> {
+        self.operation.as_ref().filter(|operation| operation.mount != 0)?;
+        mount::parent(match self.kind.as_ref()? {
+            Kind::Remove(remove) => &remove.name,
+            Kind::CopyFile(copy) if copy.remove => &copy.from,
+            _ => &self.moved_folder()?.from,
+        })
+    }
+
+    /// Returns the move of a folder. It affects names that are not known beforehand, so it is alone in its batch.
+    pub fn moved_folder(&self) -> Option<&v1::MoveFolder> {
+        match &self.kind {
+            Some(Kind::Mount(v1::MountChange { kind: Some(mount_change::Kind::MoveFolder(moved)) })) => {
+                Some(moved)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the chunk that comes with the command: a small file, a patch or a hash tree. The log may have its only copy.
+    pub fn inline_chunk(&self) -> Option<&Bytes> {
+        let content = match self.kind.as_ref()? {
+            Kind::Put(put) => &put.data,
+            Kind::Commit(commit) => &commit.revision.as_ref()?.tree,
+            _ => return None,
+        };
+        Some(content).filter(|content| !content.is_empty())
     }
 }

@@ -8,6 +8,7 @@
 //! - [`hash`]: the name of a chunk; [`hex()`], [`unhex`]: bytes in readable form, and back
 //! - [`object`]: single fields of the metadata that S3 clients gave a file
 //! - [`history`]: undo, snapshots, S3 versions and object locks
+//! - [`mount`]: inodes, sessions and leases; [`patch`]: small changes of large files
 //! - [`backup`]: the jobs that back up the cluster
 //! - [`setting`]: settings of the whole cluster
 //! - [`rights`]: what a key may do with which files; [`login`]: its login sessions, invitation and S3 keys
@@ -27,8 +28,10 @@ pub mod history;
 pub mod level;
 pub mod limits;
 pub mod login;
+pub mod mount;
 pub mod name;
 pub mod object;
+pub mod patch;
 pub mod rights;
 pub mod setting;
 pub mod subscription;

@@ -55,6 +55,21 @@ pub fn with_acl(object: &[u8], acl: &str) -> Bytes {
     changed.into()
 }
 
+/// Returns what stays true of an object whose content is changed: tags and headers, without checksums, parts and times.
+pub fn for_new_content(object: &[u8]) -> Bytes {
+    const OUTDATED: [&str; 5] =
+        ["x-amz-checksum-", "part", "x-amz-meta-mtime", "x-amz-meta-md5chksum", "x-amz-meta-s3cmd-attrs"];
+    let is_outdated = |field: Part<'_>| {
+        field.number() == NAME_FIELD
+            && OUTDATED.iter().any(|prefix| field.content.unwrap_or_default().starts_with(prefix.as_bytes()))
+    };
+    let is_dropped = |part: &Part<'_>| match part.number() {
+        HEADERS_FIELD => parts(part.content.unwrap_or_default()).any(is_outdated),
+        number => number != TAGS_FIELD,
+    };
+    without(object, is_dropped).into()
+}
+
 fn without(object: &[u8], is_dropped: impl Fn(&Part<'_>) -> bool) -> Vec<u8> {
     parts(object).filter(|part| !is_dropped(part)).flat_map(|part| part.whole).copied().collect()
 }

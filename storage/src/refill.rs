@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::APPEND_BYTES;
-use gossamer_records::v1::{self, command::Kind, log_entry::Payload};
+use gossamer_records::v1::{self, log_entry::Payload};
 use gossamer_world::World;
 use gossamer_world::files::is_bad_sector;
 use prost::Message;
@@ -146,12 +146,10 @@ fn take_entry(chunks: &Chunks, entry: Bytes, taken: &mut Vec<Hash>) -> Result<()
     let Ok(v1::LogEntry { payload: Some(Payload::Batch(batch)), .. }) = v1::LogEntry::decode(entry) else {
         return Ok(());
     };
-    for command in batch.commands {
-        let Some(Kind::Put(put)) = command.kind else { continue };
-        let hash = Hash::of(&put.data);
-        // Only if the command was valid: it was refused if its bytes did not match the given hash.
-        if hash.as_bytes()[..] == put.blake3[..] && chunks.is_missing(&hash)? {
-            chunks.put(hash, &put.data, Purpose::Apply)?;
+    for content in batch.commands.iter().filter_map(v1::Command::inline_chunk) {
+        let hash = Hash::of(content);
+        if chunks.is_missing(&hash)? {
+            chunks.put(hash, content, Purpose::Apply)?;
             taken.push(hash);
         }
     }

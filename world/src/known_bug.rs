@@ -24,6 +24,12 @@ pub enum KnownBug {
     LeadsWithoutDisk,
     /// A node confirms chunks although their disk was taken out between the look-up and the end of the sync.
     ConfirmedOnFailedDisk,
+    /// A write of a mount applies although its session has ended.
+    WriteOfEndedSession,
+    /// The leader takes a lease from a silent mount that still trusts it.
+    TwoLeaseOwners,
+    /// A copy of a file shares the references of its source, so that the patches of one are taken for those of the other.
+    CopyInheritsOwner,
 }
 
 impl KnownBug {

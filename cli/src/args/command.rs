@@ -357,6 +357,15 @@ pub(crate) enum Command {
         after_help = "Examples:\n  gossamer session ls\n  gossamer session end anna"
     )]
     Session(SessionAction),
+    /// Show which machines have mounted folders, and their locks
+    #[command(
+        after_help = "Examples:\n  gossamer mounts\n  gossamer mounts --end 5f3a9c0e12b4d678\n\nRead-only mounts are not listed."
+    )]
+    Mounts {
+        /// Evict this mount: it loses its locks, and what it has not written yet
+        #[arg(long, value_name = "ID")]
+        end: Option<gossamer_client::mount::SessionId>,
+    },
     /// Show who changed keys, machines and settings
     #[command(
         after_help = "Example:\n  gossamer audit\n\nIt shows the last 1,000 changes, the latest one first, and then \

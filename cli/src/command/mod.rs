@@ -33,6 +33,7 @@ mod login;
 mod ls;
 mod manual;
 mod mirror;
+mod mounts;
 mod nodes;
 mod noise;
 mod other_clusters;
@@ -298,6 +299,7 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Connect(connect) => Box::pin(connect::run(common, connect)).await,
         Command::Invite(invite) => Box::pin(invite::run(common, invite)).await,
         Command::Session(action) => session::run(common, action).await,
+        Command::Mounts { end } => Box::pin(mounts::run(common, end)).await,
         Command::Audit { public } => {
             audit::run(common, if public { audit::Part::Public } else { audit::Part::All }).await
         }

@@ -12,9 +12,11 @@ use futures_util::stream::FuturesUnordered;
 use gossamer_proto::chunk_list;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, PART_CHUNKS};
+use gossamer_proto::name::internal;
 use gossamer_proto::v1::{FileRecord, Serving};
 use tokio::sync::mpsc;
 
+use super::GetError;
 use super::nodes::Nodes;
 use super::part::Part;
 use crate::progress::Progress;
@@ -36,6 +38,17 @@ pub(super) enum Interruption {
     Sink(io::Error),
     /// The cluster does not deliver the content.
     Ask(AskError),
+}
+
+impl Interruption {
+    pub(super) fn into_error(self, name: &str) -> GetError {
+        let name = internal::owner(name).to_owned();
+        match self {
+            Interruption::Replaced { .. } => GetError::Replaced(name),
+            Interruption::Sink(error) => GetError::Sink { name, error },
+            Interruption::Ask(error) => error.into(),
+        }
+    }
 }
 
 /// A piece on its way to the sink: offset and bytes.

@@ -1,16 +1,18 @@
 //! Reads files: first the record (`read`), then the `part`s, from several nodes in parallel. Each part is `fetch`ed, optionally on
 //! several `threads`, and `assemble`d in the sink. The client tracks the `pace` of the nodes and replaces a slow one. Gateways read a
 //! `range`, and `answer` HTTP requests with it. Many small files are read `together`, with one request, and the client
-//! `combine`s concurrent reads in the same way.
+//! `combine`s concurrent reads in the same way. Mounts fetch single `chunks`, and leave files `patched`.
 
 pub mod answer;
 mod assemble;
+mod chunks;
 mod combine;
 mod error;
 mod fetch;
 mod nodes;
 mod pace;
 mod part;
+mod patched;
 mod range;
 mod read;
 mod threads;

@@ -29,7 +29,8 @@ pub(super) struct Part<'a> {
     info: &'a Info,
     hashes: Vec<Hash>,
     offset: u64,
-    length: usize,
+    /// The length of each chunk.
+    lengths: Vec<usize>,
     budget: RetryBudget<'a>,
     /// Nodes that failed to deliver this part, or were slow recently.
     exclude: Vec<u64>,
@@ -56,7 +57,26 @@ impl<'a> Part<'a> {
         let budget = client.budget(progress, format!("get {}", internal::owner(&info.name)));
         let (exclude, nodes) = (client.0.pace.slow(), nodes.clone());
         let (done, is_fair, has_chunk_failed) = (0, true, false);
-        Part { client, info, hashes, offset, length, budget, exclude, done, nodes, is_fair, has_chunk_failed }
+        let lengths =
+            (0..hashes.len()).map(|at| length.saturating_sub(at * CHUNK_BYTES).min(CHUNK_BYTES)).collect();
+        Part {
+            client,
+            info,
+            hashes,
+            offset,
+            lengths,
+            budget,
+            exclude,
+            done,
+            nodes,
+            is_fair,
+            has_chunk_failed,
+        }
+    }
+
+    /// For chunks of other lengths, such as patches.
+    pub(super) fn with_lengths(self, lengths: Vec<usize>) -> Self {
+        Part { lengths, ..self }
     }
 
     /// Sends the chunks to `out` in order. `serving` is a ticket that came with an earlier answer; it is used if it fits.
@@ -154,7 +174,7 @@ impl<'a> Part<'a> {
         let (mut fetch, mut guard) = (None, self.nodes.begin(serving.node));
         while self.done < self.hashes.len() {
             let at = self.done * CHUNK_BYTES;
-            let length = (self.length - at).min(CHUNK_BYTES);
+            let length = self.lengths[self.done];
             let (number, hash, arrived_bytes) = (self.done, self.hashes[self.done], Arc::default());
             let next = NextChunk { client: self.client, list, number, hash, length, arrived_bytes };
             let (bytes, overtaker) = {

@@ -11,7 +11,6 @@ use gossamer_proto::v1::Serving;
 use tokio::sync::mpsc;
 
 use super::GetError;
-use super::assemble::Interruption;
 use super::nodes::Nodes;
 use super::part::Part;
 use crate::memory::Room;
@@ -59,9 +58,12 @@ impl Client {
         pieces
     }
 
-    /// The hashes of all chunks of an object.
+    /// The hashes of all chunks of an object that is not [patched](Object::is_patched).
     pub async fn chunks_of(&self, object: &Object) -> Result<Vec<Hash>, GetError> {
         let reader = RangeReader { client: self, object, nodes: Nodes::default() };
+        if object.is_patched() {
+            return Err(reader.nonsense("a file with patches, whose content has to be copied"));
+        }
         let (count, mut all) = (content_chunks(object.info.size), Vec::new());
         while (all.len() as u64) < count {
             let known = reader.hashes(all.len() as u64).await?;
@@ -87,7 +89,14 @@ impl RangeReader<'_> {
             let _ = out.send(Ok(piece)).await;
             return Ok(());
         }
-        let (mut at, end) = (range.start / CHUNK_BYTES_U64, range.end.div_ceil(CHUNK_BYTES_U64));
+        let (overlay, base_size) =
+            (client.overlay(&object.info, &object.record).await?, object.record.base_size());
+        let wanted = |offset: u64, base: Bytes| {
+            let bytes = overlay.chunk(offset / CHUNK_BYTES_U64, base);
+            let until = range.end.saturating_sub(offset).min(bytes.len() as u64);
+            bytes.slice(range.start.saturating_sub(offset).min(until) as usize..until as usize)
+        };
+        let (mut at, end) = (range.start / CHUNK_BYTES_U64, content_chunks(range.end.min(base_size)));
         let (mut known, mut serving) = (Hashes::default(), object.serving.clone());
         while at < end {
             if !(known.first..known.first + known.list.len() as u64).contains(&at) {
@@ -97,24 +106,28 @@ impl RangeReader<'_> {
             let most = rest.len().min((end - at) as usize).min(PART_CHUNKS);
             let taken = room.take(most).await;
             let (count, offset) = (taken.len(), at * CHUNK_BYTES_U64);
-            let length = (count * CHUNK_BYTES).min((object.info.size - offset) as usize);
+            let length = (count * CHUNK_BYTES).min((base_size - offset) as usize);
             let hashes = rest[..count].to_vec();
             let (sender, mut receiver) = mpsc::channel::<(u64, Bytes)>(PART_CHUNKS);
             let part = Part::new(client, &object.info, hashes, offset, length, &Silent, nodes);
             let pass_on = async {
                 for taken in taken {
                     let Some((offset, bytes)) = receiver.recv().await else { return };
-                    let until = range.end.saturating_sub(offset).min(bytes.len() as u64);
-                    let from = range.start.saturating_sub(offset).min(until);
-                    let piece = taken.hold(bytes.slice(from as usize..until as usize));
+                    let piece = taken.hold(wanted(offset, bytes));
                     if out.send(Ok(piece)).await.is_err() {
                         return;
                     }
                 }
             };
             let (ended, ()) = tokio::join!(part.run(serving.take(), sender), pass_on);
-            ended.map_err(|ended| self.failed(ended))?;
+            ended.map_err(|ended| ended.into_error(&self.object.info.name))?;
             at += count as u64;
+        }
+        // These chunks consist only of patches.
+        for number in at..content_chunks(range.end) {
+            for taken in room.take(1).await {
+                let _ = out.send(Ok(taken.hold(wanted(number * CHUNK_BYTES_U64, Bytes::new())))).await;
+            }
         }
         Ok(())
     }
@@ -125,17 +138,17 @@ impl RangeReader<'_> {
         let nonsense = || self.nonsense("a malformed list of chunks");
         let named = Hash::list(&record.chunks).map_err(|_| nonsense())?;
         if record.depth == 0 {
-            let is_whole = named.len() as u64 == content_chunks(record.size);
+            let is_whole = named.len() as u64 == content_chunks(record.base_size());
             return if is_whole { Ok(Hashes { first: 0, list: named }) } else { Err(nonsense()) };
         }
         let number = at / HASHES_PER_CHUNK as u64;
         let first = number * HASHES_PER_CHUNK as u64;
         let holds = *named.get(number as usize).ok_or_else(nonsense)?;
-        let length = ((content_chunks(record.size) - first) as usize * Hash::BYTES).min(CHUNK_BYTES);
+        let length = ((content_chunks(record.base_size()) - first) as usize * Hash::BYTES).min(CHUNK_BYTES);
         let (sender, mut receiver) = mpsc::channel(1);
         let info = &self.object.info;
         let part = Part::new(self.client, info, vec![holds], 0, length, &Silent, &self.nodes);
-        part.run(None::<Serving>, sender).await.map_err(|ended| self.failed(ended))?;
+        part.run(None::<Serving>, sender).await.map_err(|ended| ended.into_error(&self.object.info.name))?;
         let (_, list) = receiver.recv().await.ok_or_else(nonsense)?;
         Ok(Hashes { first, list: Hash::list(&list).map_err(|_| nonsense())? })
     }
@@ -143,14 +156,5 @@ impl RangeReader<'_> {
     fn nonsense(&self, what: &'static str) -> GetError {
         let name = internal::owner(&self.object.info.name);
         self.client.budget(&Silent, format!("get {name}")).nonsense(what).into()
-    }
-
-    fn failed(&self, ended: Interruption) -> GetError {
-        let name = internal::owner(&self.object.info.name).to_owned();
-        match ended {
-            Interruption::Replaced { .. } => GetError::Replaced(name),
-            Interruption::Sink(error) => GetError::Sink { name, error },
-            Interruption::Ask(error) => error.into(),
-        }
     }
 }

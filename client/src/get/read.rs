@@ -80,8 +80,16 @@ impl Client {
                     return Ok(Got { info, resumed_bytes: 0 });
                 }
                 sink.begin(info.size).await.map_err(sink_failed)?;
-                let read = Read::new(self, &info, &record, serving, progress)?;
-                let resumed_bytes = match read.run(sink).await {
+                let read = if record.is_patched() {
+                    let overlay = match Box::pin(self.overlay(&info, &record)).await {
+                        Err(GetError::Replaced(_)) => continue,
+                        overlay => overlay?,
+                    };
+                    Box::pin(self.read_patched(&info, &record, overlay, sink, progress)).await.map(|()| 0)
+                } else {
+                    Read::new(self, &info, &record, serving, progress)?.run(sink).await
+                };
+                let resumed_bytes = match read {
                     Ok(bytes) => bytes,
                     Err(Interruption::Replaced { written }) if !written || sink.is_positioned() => continue,
                     Err(Interruption::Replaced { .. }) => return Err(GetError::Replaced(name.to_owned())),

@@ -66,6 +66,7 @@ pub async fn look_up(client: &Client, names: &[String]) -> Result<Vec<Option<Obj
 pub fn are_whole(parts: &[Object]) -> bool {
     let sizes = parts.iter().map(|part| part.info.size).filter(|size| *size > 0);
     sizes.rev().skip(1).all(|size| size.is_multiple_of(CHUNK_BYTES as u64))
+        && !parts.iter().any(Object::is_patched)
 }
 
 /// Stores an object that consists of `parts`, with the metadata `given`.

@@ -52,7 +52,7 @@ async fn round(member: &Client, seen: &mut BTreeMap<String, Instant>) -> Result<
     while let Some(listed) = member.next_page(&mut list).await? {
         let mut expired = Vec::new();
         for file in listed {
-            let Some((owner, rest)) = internal::parts(&file.name).filter(|(_, rest)| !rest.is_empty()) else {
+            let Some((owner, rest)) = internal::upload_parts(&file.name) else {
                 continue;
             };
             // A part is as old as its upload, even if the upload is gone by now.

@@ -74,6 +74,7 @@ impl Upload<'_> {
             attributes: self.put.attributes.map(Into::into),
             object: source.object(),
             lock: self.put.lock,
+            revision: self.revision.take(),
         };
         let (mut resends, mut refusals) = (0, 0);
         loop {
@@ -120,6 +121,7 @@ impl Upload<'_> {
                 Err(failure)
                     if failure.code() == Code::Refused
                         && failure.refusal() == HistoryRefusal::None
+                        && failure.mount_refusal == 0
                         && refusals < MAX_REFUSALS =>
                 {
                     // A new leader may not know this upload. It is opened there, and no chunk is sent.

@@ -8,7 +8,7 @@ use super::{Put, PutError, StoredVersion};
 
 impl Put<'_> {
     /// `object` is an encoded [`v1::Object`], or empty.
-    pub(super) async fn inline(&self, data: Bytes, object: Bytes) -> Result<StoredVersion, PutError> {
+    pub(crate) async fn inline(&self, data: Bytes, object: Bytes) -> Result<StoredVersion, PutError> {
         let (size, hash) = (data.len() as u64, Hash::of(&data));
         let mut budget = self.client.budget(self.progress, format!("put {}", self.display_name()));
         let operation = self.operation(&mut budget).await.map_err(PutError::Ask)?;
@@ -21,6 +21,7 @@ impl Put<'_> {
             attributes: self.attributes.map(Into::into),
             object,
             lock: self.lock,
+            revision: self.revision.clone(),
         };
         let answered = self.client.ask_to_put(put, &mut budget).await.map_err(|error| self.failed(error))?;
         let outcome::Kind::Written(written) = answered.kind else {

@@ -1,7 +1,7 @@
 //! Stores files. A file of up to 64 KiB goes through the queue (`inline`), where concurrent puts `combine` their requests. The chunks of
 //! a larger one go directly to the leader (`upload`, in `window`s, each `send` over HTTP). The client makes the leader `keep` them
 //! until a `commit` turns them into the file. A file can also be `joined` from chunks that the cluster has already. An S3
-//! `version` may have a lock.
+//! `version` may have a lock. A mount can `revise` some chunks of a file.
 
 mod combine;
 mod commit;
@@ -9,6 +9,7 @@ mod error;
 mod inline;
 mod joined;
 mod keep;
+mod revise;
 mod send;
 mod upload;
 mod version;
@@ -18,12 +19,13 @@ use bytes::Bytes;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{FILE_BYTES, INLINE_BYTES};
 use gossamer_proto::name;
-use gossamer_proto::v1::{ObjectLock, Operation, Written};
+use gossamer_proto::v1::{ObjectLock, Operation, Revision, Written};
 use gossamer_world::network::BoxFuture;
 
 pub(crate) use combine::Combiner;
 pub use error::PutError;
 pub use joined::Joined;
+pub(crate) use revise::Revising;
 pub use version::{StoredVersion, VersionOptions};
 pub(crate) use window::SendingUploads;
 
@@ -80,6 +82,9 @@ pub(crate) struct Put<'a> {
     /// See [`ObjectOptions::operation`].
     pub(crate) operation: Option<[u8; 16]>,
     pub(crate) lock: Option<ObjectLock>,
+    /// The mount session, or 0.
+    pub(crate) mount: u64,
+    pub(crate) revision: Option<Box<Revision>>,
     pub(crate) progress: &'a dyn Progress,
 }
 
@@ -107,9 +112,24 @@ impl Client {
         Ok(put.inline(Bytes::new(), Bytes::new()).await?.stored)
     }
 
-    fn new_put<'a>(&'a self, name: String, options: PutOptions, progress: &'a dyn Progress) -> Put<'a> {
+    pub(crate) fn new_put<'a>(
+        &'a self,
+        name: String,
+        options: PutOptions,
+        progress: &'a dyn Progress,
+    ) -> Put<'a> {
         let PutOptions { condition, attributes } = options;
-        Put { client: self, name, condition, attributes, operation: None, lock: None, progress }
+        Put {
+            client: self,
+            name,
+            condition,
+            attributes,
+            operation: None,
+            lock: None,
+            mount: 0,
+            revision: None,
+            progress,
+        }
     }
 
     /// Stores an object. `name` may end with a slash if the content is empty, and may be [internal](gossamer_proto::name::internal).
@@ -158,7 +178,7 @@ impl<'a> Put<'a> {
     }
 
     async fn operation(&self, budget: &mut RetryBudget<'_>) -> Result<Operation, AskError> {
-        self.client.named_operation(self.operation, budget).await
+        Ok(Operation { mount: self.mount, ..self.client.named_operation(self.operation, budget).await? })
     }
 
     fn stored(&self, written: &Written, size: u64, blake3: Hash) -> StoredVersion {

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures_util::future::{Either, select};
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, HASHES_INLINE};
-use gossamer_proto::v1::{Code, Failure, OpenWrite, Queue, outcome, task};
+use gossamer_proto::v1::{Code, Failure, OpenWrite, Queue, Revision, outcome, task};
 
 use super::keep::ArrivedChunks;
 use super::send::UploadTicket;
@@ -24,6 +24,7 @@ pub(super) struct Upload<'a> {
     undelivered: Option<u64>,
     pub(super) budget: RetryBudget<'a>,
     pub(super) ticket: Option<UploadTicket>,
+    pub(super) revision: Option<Box<Revision>>,
     openings: u64,
     /// A commit was sent and may have been carried out. From then on the condition is not checked early, because our own commit
     /// may be what broke it.
@@ -100,6 +101,7 @@ impl<'a> Upload<'a> {
             undelivered: length,
             budget,
             ticket: None,
+            revision: put.revision.clone(),
             openings: 0,
             // Another client of this session may have sent a commit already.
             committing: put.is_shared(),

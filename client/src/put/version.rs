@@ -62,6 +62,8 @@ impl Client {
             attributes,
             operation,
             lock,
+            mount: 0,
+            revision: None,
             progress: &Silent,
         })
     }

@@ -8,7 +8,7 @@
 //! - `address`: names the address owner; `authorities`: makes and replaces certificate authorities
 //! - `history`: undo, snapshots and S3 versions; `clock`: finds the time on which most voters agree
 //! - `stuck_uploads`: notices that uploads are not committed any more
-//! - `backup`: records backup jobs and their runs
+//! - `backup`: records backup jobs and their runs; `mounts`: renews mount sessions, and ends silent ones
 //! - `revoke`: checks whether a key or the token has to end; `queue_servers`: records who else gets the next token
 //! - `subscriptions`: passes changes of files on to hooks and mirrors
 //! - `links`: finds out whether the leader's link is slow; [`succession`]: hands over leadership
@@ -24,6 +24,7 @@ mod keys;
 mod level;
 mod links;
 pub mod membership;
+mod mounts;
 mod put_many;
 mod queue_servers;
 mod revoke;
@@ -57,6 +58,7 @@ use crate::storage::changes::Changes;
 use crate::storage::extents::Chunks;
 use crate::tree::Tree;
 use crate::{exposure, write};
+pub use mounts::Renewals;
 pub use stuck_uploads::StuckUploads;
 pub use subscriptions::ProgressTable;
 
@@ -91,6 +93,8 @@ pub struct Lead {
     pub changes: Arc<Changes>,
     /// The progress of hooks and mirrors.
     pub subscriptions: Arc<ProgressTable>,
+    /// When each mount was last heard.
+    pub renewals: Arc<Renewals>,
     /// Addresses of the other nodes.
     pub peers: Peers,
     /// This node's own report.
@@ -161,6 +165,7 @@ pub async fn run(lead: Lead, claims: mpsc::Receiver<Claim>, shutdown: Cancellati
         Box::pin(address::run(lead.clone(), shutdown.clone())),
         Box::pin(clock::run(lead.clone(), shutdown.clone())),
         Box::pin(history::run(lead.clone(), shutdown.clone())),
+        Box::pin(mounts::run(lead.clone(), shutdown.clone())),
         links::run(lead, shutdown),
     );
 }

@@ -13,7 +13,8 @@ use tokio_util::task::TaskTracker;
 
 use super::membership::remove;
 use super::{
-    Lead, admit, authorities, backup, configure, history, keys, put_many, queue_servers, subscriptions, token,
+    Lead, admit, authorities, backup, configure, history, keys, mounts, put_many, queue_servers,
+    subscriptions, token,
 };
 use crate::neighbours;
 use crate::raft::ProposeError;
@@ -56,6 +57,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
     {
         return refused;
     }
+    mounts::make_way(lead, &claim.task, term).await;
     // Large futures are boxed. Otherwise the future of every small put would be as large as they are.
     match with_requester(lead, claim.by, claim.task.clone()) {
         task::Kind::OpenWrite(open) => Box::pin(lead.write.open(open, claim.by, term)).await,
@@ -70,6 +72,9 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         task::Kind::ChangeHistory(change) => Box::pin(history::change(lead, change, term)).await,
         task::Kind::ReadHistory(_) => Box::pin(history::await_level(lead)).await,
         task::Kind::ListLost(list) => Box::pin(history::lost::list(lead, list)).await,
+        task::Kind::ChangeMount(change) => Box::pin(mounts::change(lead, change, term)).await,
+        task::Kind::RenewMount(renew) => Box::pin(mounts::renew(lead, renew.session, claim.by, term)).await,
+        task::Kind::ReadMounts(_) => Box::pin(mounts::list(lead, claim.by, term)).await,
         task::Kind::Mark(_) => mark(lead, term).await,
         task::Kind::Join(join) => Box::pin(admit::admit(lead, join, term)).await,
         task::Kind::Configure(configure) => configure::configure(lead, configure, term).await,
@@ -93,6 +98,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         | task::Kind::ReadMany(_)
         | task::Kind::ReadPast(_)
         | task::Kind::Serve(_)
+        | task::Kind::LookUp(_)
         | task::Kind::List(_)
         | task::Kind::Watch(_)
         | task::Kind::ReadSettings(_)
@@ -114,6 +120,7 @@ async fn put_one(lead: &Lead, put: v1::Put, by: u64, term: u64) -> Answer {
     {
         return refused;
     }
+    mounts::make_way(lead, &task, term).await;
     let task::Kind::Put(put) = with_requester(lead, by, task) else { unreachable!("the kind stays") };
     lead.write.put(put, term).await
 }

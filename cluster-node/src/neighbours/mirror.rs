@@ -17,8 +17,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use gossamer_client::{Client, Condition, DeleteError, Info, StatError};
+use gossamer_client::{Client, Condition, DeleteError, StatError};
 use gossamer_proto::limits::{LIST_PAGE, RPC};
 use gossamer_proto::name::{NameError, check_entry};
 use gossamer_proto::v1::{self, FileRecord, SendFile};
@@ -79,19 +80,22 @@ impl Mirror {
         let read = self.neighbours.0.config.world.blocking.run(read).await;
         let (own, own_more) = read.map_err(|error| error.to_string())?;
         let after = if after.is_empty() { String::new() } else { self.there(after) };
-        let (others, others_more) = self.of_other(there.list(&self.to.prefix, &after, LIST_PAGE).await)?;
+        let list =
+            v1::List { prefix: self.to.prefix.clone(), after, limit: LIST_PAGE as u32, ..Default::default() };
+        let (others, others_more) = self.of_other(there.list_objects(list).await)?;
 
-        let own: BTreeMap<String, Info> =
-            own.into_iter().filter_map(Info::of_listed).map(|info| (info.name.clone(), info)).collect();
-        let others: BTreeMap<String, Info> =
-            others.into_iter().map(|info| (self.here(&info.name), info)).collect();
+        let own: BTreeMap<_, _> =
+            own.into_iter().map(|file| (file.name.clone(), Compared::listed(file))).collect();
+        let others: BTreeMap<_, _> =
+            others.into_iter().map(|file| (self.here(&file.name), Compared::listed(file))).collect();
         // If a list is not complete, names after its last one are compared the next time.
         let ends = [(&own, own_more), (&others, others_more)];
         let ends = ends.into_iter().filter(|(_, more)| *more);
         let end = ends.filter_map(|(names, _)| names.keys().next_back().cloned()).min();
         let mut names: BTreeSet<String> = own.keys().chain(others.keys()).cloned().collect();
         names.retain(|name| {
-            end.as_ref().is_none_or(|end| name <= end) && !is_equal(own.get(name), others.get(name))
+            end.as_ref().is_none_or(|end| name <= end)
+                && !own.get(name).zip(others.get(name)).is_some_and(|(own, other)| own.is_in(other, there))
         });
         if !deletes {
             let all = names.len();
@@ -135,12 +139,18 @@ impl Mirror {
                     None => Ok(()),
                 };
             }
-            let found = match there.stat(&to).await {
+            let found = match there.stat_object(&to).await {
                 Err(StatError::NotFound(_)) => None,
-                found => Some(self.of_other(found)?),
+                found => Some(self.of_other(found)?.into_record()),
             };
             match self.record(&name).await? {
-                Some(record) if is_equal(Info::of_record(&name, &record).as_ref(), found.as_ref()) => Ok(()),
+                Some(record)
+                    if found
+                        .as_ref()
+                        .is_some_and(|found| Compared::of(&record).is_in(&Compared::of(found), there)) =>
+                {
+                    Ok(())
+                }
                 Some(record) => self.store(there, name, to, &record, found.map(|found| found.version)).await,
                 None => match found {
                     Some(found) => self.delete(there, &to, found.version).await,
@@ -214,8 +224,34 @@ impl Mirror {
     }
 }
 
-/// Whether two names have the same content and attributes, or both are absent.
-fn is_equal(one: Option<&Info>, other: Option<&Info>) -> bool {
-    let known = |info: &Info| (info.size, info.blake3, info.attributes);
-    one.map(known) == other.map(known)
+/// What a mirror keeps equal.
+struct Compared {
+    content: (u64, Bytes, Option<v1::Attributes>),
+    posix: Option<v1::Posix>,
+    /// Listings lack them, but the ctime in `posix` changes with them.
+    xattrs: Bytes,
+}
+
+impl Compared {
+    fn of(record: &FileRecord) -> Self {
+        Compared {
+            content: (record.size, record.blake3.clone(), record.attributes),
+            posix: record.posix.and_then(v1::Posix::for_copy),
+            xattrs: record.xattrs.clone(),
+        }
+    }
+
+    fn listed(file: v1::Listed) -> Self {
+        Compared {
+            content: (file.size, file.blake3, file.attributes),
+            posix: file.posix.and_then(v1::Posix::for_copy),
+            xattrs: Bytes::new(),
+        }
+    }
+
+    /// Whether `copy` has all of this that its cluster can store.
+    fn is_in(&self, copy: &Self, there: &Client) -> bool {
+        self.content == copy.content
+            && (!there.has_mounts() || (self.posix, &self.xattrs) == (copy.posix, &copy.xattrs))
+    }
 }

@@ -193,14 +193,10 @@ pub(super) async fn store(
         attributes: record.attributes.map(Into::into),
     };
     let failed = |error: PutError| failure(error.kind(), &format!("{}: {error}", send.cluster));
-    let put = if name::is_folder(&send.name) {
-        there.put_folder(&send.to, options).await.map_err(failed)?
-    } else {
-        let source = StoredFile::new(neighbours.0.config.world.clone(), files.chunks.clone(), record).await;
-        let source =
-            source.map_err(|error| Failure::new(Code::Internal, format!("{}: {error}", send.name)))?;
-        there.put(&send.to, source, options, moved).await.map_err(failed)?
-    };
+
+    let source = StoredFile::new(neighbours.0.config.world.clone(), files.chunks.clone(), record).await;
+    let source = source.map_err(|error| Failure::new(Code::Internal, format!("{}: {error}", send.name)))?;
+    let put = there.put_like(&send.to, source, options, record, moved).await.map_err(failed)?;
     if !name::is_folder(&send.name) && put.blake3.as_bytes()[..] != record.blake3[..] {
         let text = format!("{} in {} does not have the content of {}", send.to, send.cluster, send.name);
         return Err(Failure::new(Code::Corrupt, text));

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use gossamer_client::{Source, SourceError};
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, STALL};
+use gossamer_proto::patch::Overlay;
 use gossamer_proto::v1::FileRecord;
 use gossamer_world::World;
 use gossamer_world::network::BoxFuture;
@@ -24,6 +25,7 @@ pub(super) struct StoredFile {
     hashes: Vec<Hash>,
     size: u64,
     next: usize,
+    overlay: Option<Overlay>,
 }
 
 impl StoredFile {
@@ -35,7 +37,7 @@ impl StoredFile {
     ) -> Result<Self, SourceError> {
         let damaged = |_| SourceError::Changed("the record of the file is damaged");
         let hashes = Hash::list(&record.chunks).map_err(damaged)?;
-        let mut stored = StoredFile { world, chunks, hashes, size: record.size, next: 0 };
+        let mut stored = StoredFile { world, chunks, hashes, size: record.size, next: 0, overlay: None };
         if record.depth == 1 {
             let mut named = Vec::new();
             for list in std::mem::take(&mut stored.hashes) {
@@ -43,7 +45,26 @@ impl StoredFile {
             }
             stored.hashes = named;
         }
+        if record.is_patched() {
+            let mut patches = Vec::new();
+            for patch in record.patch_chunks() {
+                patches.push(stored.chunk(patch.hash).await?);
+            }
+            stored.overlay = Some(Overlay::new(record.size, patches).map_err(io::Error::other)?);
+        }
         Ok(stored)
+    }
+
+    /// The MiB of the content with this number. It is empty beyond the end.
+    async fn content(&self, number: usize) -> Result<Bytes, SourceError> {
+        let base = match self.hashes.get(number) {
+            Some(hash) => self.chunk(*hash).await?,
+            None => Bytes::new(),
+        };
+        Ok(match &self.overlay {
+            Some(overlay) => overlay.chunk(number as u64, base),
+            None => base,
+        })
     }
 
     /// Reads one chunk. If this node lacks it or its copy is damaged, waits while repair fetches it from other
@@ -76,17 +97,15 @@ impl Source for StoredFile {
 
     fn next(&mut self) -> BoxFuture<'_, Result<Bytes, SourceError>> {
         Box::pin(async {
-            let Some(hash) = self.hashes.get(self.next).copied() else { return Ok(Bytes::new()) };
             self.next += 1;
-            self.chunk(hash).await
+            self.content(self.next - 1).await
         })
     }
 
     fn again(&mut self, offset: u64, length: usize) -> BoxFuture<'_, Result<Bytes, SourceError>> {
         Box::pin(async move {
             let (at, from) = (offset as usize / CHUNK_BYTES, offset as usize % CHUNK_BYTES);
-            let hash = self.hashes.get(at).copied().ok_or(SourceError::Changed("it was longer before"))?;
-            let chunk = self.chunk(hash).await?;
+            let chunk = self.content(at).await?;
             let end = from.saturating_add(length);
             if end > chunk.len() {
                 Err(SourceError::Changed("it was longer before"))

@@ -28,6 +28,7 @@ impl Node {
             changes: self.storage.changes.clone(),
             stuck_uploads: Arc::new(lead::StuckUploads::new(self.config.world.alerts.clone())),
             subscriptions: Arc::default(),
+            renewals: Arc::default(),
             peers: self.peers.clone(),
             report: self.reporter.latest(),
             led: self.led.clone(),
@@ -94,6 +95,8 @@ impl Node {
             node: self.member.node_id,
             exposure: self.exposure(),
             served: self.served.clone(),
+            epoch: self.member.epoch,
+            merger: read::Merger::new(&self.config),
             neighbours: self.neighbours.clone(),
         }
     }

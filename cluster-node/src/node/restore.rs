@@ -91,10 +91,11 @@ impl Restoring {
         let kind = Some(backup_change::Kind::RestoredMs(moment.unix_ms));
         let restored = Kind::Backup(v1::BackupChange { kind, ..Default::default() });
         let now_ms = self.config.world.clock.unix_ms();
-        let batches = [admit].into_iter().chain(drops).chain([restored]).map(|kind| {
-            let commands = vec![v1::Command { operation: None, kind: Some(kind) }];
-            Payload::Batch(v1::Batch { commands, now_ms, agreed_ms: 0 })
-        });
+        let batches =
+            [admit].into_iter().chain(drops).chain(catalogue.end_of_mounts()).chain([restored]).map(|kind| {
+                let commands = vec![v1::Command { operation: None, kind: Some(kind) }];
+                Payload::Batch(v1::Batch { commands, now_ms, agreed_ms: 0 })
+            });
         let alone = v1::Membership { configs: vec![v1::Voters { ids: vec![node] }], nodes: vec![node] };
         for (index, payload) in (node..).zip(batches.chain([Payload::Membership(alone)])) {
             catalogue.apply(vec![Entry { at: self.position(index), payload }])?;

@@ -58,7 +58,15 @@ pub async fn go_on_alone(
             (Entry { at, payload: Payload::Membership(alone) }, storage.catalogue.clone());
         let apply = move || {
             terms.write()?;
-            catalogue.apply(vec![entry]).map_err(io::Error::other)
+            // Mounts may have built on entries that are lost.
+            let end_mounts = catalogue.end_of_mounts().map(|kind| {
+                let commands = vec![v1::Command { operation: None, kind: Some(kind) }];
+                Entry {
+                    at: Position { index: at.index - 1, ..at },
+                    payload: Payload::Batch(v1::Batch { commands, ..Default::default() }),
+                }
+            });
+            catalogue.apply(end_mounts.into_iter().chain([entry]).collect()).map_err(io::Error::other)
         };
         world.blocking.run(apply).await?;
     }

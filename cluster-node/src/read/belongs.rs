@@ -56,7 +56,10 @@ impl Server {
     /// Whether the record names these chunks, either directly or in its hash lists from `first` on. None if a list cannot be read here.
     fn contains(&self, record: &FileRecord, first: u64, hashes: &[Hash]) -> Option<bool> {
         let named = Hash::list(&record.chunks).unwrap_or_default();
-        if hashes.iter().all(|hash| named.contains(hash)) {
+        if hashes
+            .iter()
+            .all(|hash| named.contains(hash) || record.side_chunks().any(|side| side.hash == *hash))
+        {
             return Some(true);
         }
         let (first, mut list) = (usize::try_from(first).ok()?, (usize::MAX, Vec::new()));

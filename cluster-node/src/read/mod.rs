@@ -4,6 +4,7 @@
 //! - this file: the loop that takes claims; `barrier.rs`: read barriers and the claims that wait for them
 //! - `serve.rs`: names, records and chunks; `belongs.rs`: which chunks a client may fetch; `list.rs`: pages of names; `watch.rs`: tickets
 //!   to follow changes; `past.rs`: old records; `settings.rs`, `keys.rs`
+//! - `look_up.rs`: names and changes for mounts; `merge.rs`: merges patches for older clients
 //!
 //! # Invariants
 //! - A look-up in the catalogue follows a read barrier that was asked for after the task was claimed, so it sees every
@@ -18,6 +19,8 @@ mod barrier;
 mod belongs;
 mod keys;
 mod list;
+mod look_up;
+mod merge;
 mod past;
 mod serve;
 mod settings;
@@ -37,6 +40,7 @@ use tokio_util::task::TaskTracker;
 
 use barrier::Barriers;
 pub use barrier::ReadIndex;
+pub use merge::Merger;
 use serve::Server;
 
 use crate::data::ticket::Tickets;
@@ -84,6 +88,10 @@ pub struct Config {
     pub exposure: crate::exposure::Reader,
     /// Other clusters.
     pub neighbours: Neighbours,
+    /// The cluster's epoch.
+    pub epoch: u64,
+    /// Merges patches for clients that do not know them.
+    pub merger: Merger,
 }
 
 /// Serves claims of the read queue until the channel closes or the node shuts down. Claims that were not started are given back.
@@ -134,6 +142,7 @@ fn looks_up(claim: &Claim) -> bool {
         ReadSettings(_) | ReadRoots(_) | ReadNeighbours(_) | ReadKeys(_) | ReadLogins(_) | ReadNotes(_) => {
             true
         }
+        task::Kind::LookUp(_) => true,
         // A node that lags behind would refuse a new key, and judge by an earlier version of the file.
         Serve(_) => claim.by != MEMBER,
         _ => false,
@@ -236,6 +245,7 @@ impl Server {
             task::Kind::Serve(serve) => self.serve(by, serve),
             task::Kind::List(list) => list::list(&self.catalogue, by, list),
             task::Kind::ReadPublished(read) => list::published(&self.catalogue, read),
+            task::Kind::LookUp(task) => self.look_up(by, task),
             task::Kind::Watch(watch) => self.watch(watch),
             task::Kind::ReadLogins(read) => keys::logins(&self.catalogue, by, read),
             task::Kind::ReadKeys(read) => keys::keys(&self.catalogue, by, read),

@@ -12,7 +12,7 @@ use gossamer_proto::rights::{MEMBER, Rights};
 use gossamer_proto::v1::{self, Code, outcome};
 use gossamer_world::World;
 
-use super::Config;
+use super::{Config, Merger};
 use crate::data::ticket::{Grant, Tickets};
 use crate::neighbours::Neighbours;
 use crate::net::own_address::OwnAddress;
@@ -33,6 +33,8 @@ pub(super) struct Server {
     node: u64,
     pub(super) exposure: crate::exposure::Reader,
     pub(super) neighbours: Neighbours,
+    pub(super) epoch: u64,
+    merger: Merger,
 }
 
 impl Server {
@@ -48,9 +50,24 @@ impl Server {
             served,
             exposure,
             neighbours,
+            epoch,
+            merger,
             ..
         } = config;
-        Server { world, catalogue, served, chunks, changes, tickets, own_address, node, exposure, neighbours }
+        Server {
+            world,
+            catalogue,
+            served,
+            chunks,
+            changes,
+            tickets,
+            own_address,
+            node,
+            exposure,
+            neighbours,
+            epoch,
+            merger,
+        }
     }
 
     /// Looks up a name. The caller has passed a read barrier.
@@ -76,6 +93,10 @@ impl Server {
         };
         if read.record_only {
             found(record, Bytes::new(), None)
+        } else if record.is_patched() && !read.knows_patches {
+            self.merger.begin(&read.name);
+            let why = "a mount is changing this file, and this program is too old to read it meanwhile; upgrade it, or try again";
+            definite(Code::Unavailable, why)
         } else if record.size <= INLINE_BYTES as u64 {
             self.inline(record)
         } else {
@@ -83,8 +104,8 @@ impl Server {
         }
     }
 
-    /// Looks up many names. A file that is not found, not on this node, too large for one answer or not for this client is left out; the
-    /// client reads it separately and then learns why.
+    /// Looks up many names. A file that is not found, not on this node, patched, too large for one answer or not for this client is
+    /// left out; the client reads it separately and then learns why.
     pub(super) fn read_many(
         &self,
         by: u64,
@@ -105,8 +126,13 @@ impl Server {
             if !may_read(name) {
                 return v1::Found::default();
             }
-            let read = v1::Read { name: name.clone(), record_only: false };
+            let read = v1::Read { name: name.clone(), record_only: false, knows_patches: true };
             match read_one(&read) {
+                Answer::Done(outcome::Kind::Found(found))
+                    if found.record.as_ref().is_some_and(|it| it.is_patched()) =>
+                {
+                    v1::Found::default()
+                }
                 Answer::Done(outcome::Kind::Found(found)) if found.data.len() <= room => {
                     room -= found.data.len();
                     *found

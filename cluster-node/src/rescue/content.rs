@@ -10,6 +10,7 @@ use gossamer_client::{Got, Info, Progress, Sink};
 use gossamer_proto::chunk_list::content_chunks;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::CHUNK_BYTES;
+use gossamer_proto::patch::Overlay;
 use gossamer_proto::v1;
 
 use super::Rescue;
@@ -60,6 +61,7 @@ pub struct CompleteFile {
     /// Approximate disk space in bytes on a file system with sparse files.
     pub bytes: u64,
     hashes: Vec<Hash>,
+    patches: Vec<Hash>,
 }
 
 impl Rescue {
@@ -70,12 +72,14 @@ impl Rescue {
         let record = record.ok_or(ContentError::NotFound)?;
         let info = Info::of_record(name, &record).ok_or(ContentError::NotFound)?;
         let hashes = self.hashes(&record).await?;
-        let (missing, all) = (self.missing(&hashes).await?, hashes.len());
+        let patches: Vec<_> = record.patch_chunks().map(|patch| patch.hash).collect();
+        let (missing, all) =
+            (self.missing(&[&hashes[..], &patches].concat()).await?, hashes.len() + patches.len());
         if missing > 0 {
             return Err(ContentError::Missing { missing, all });
         }
         let zeros = hashes.iter().filter(|hash| **hash == *ZERO_CHUNK_HASH).count() * CHUNK_BYTES;
-        Ok(CompleteFile { bytes: info.size.saturating_sub(zeros as u64), info, hashes })
+        Ok(CompleteFile { bytes: info.size.saturating_sub(zeros as u64), info, hashes, patches })
     }
 
     /// Writes a file into `sink`, and checks each chunk against its hash. Writes nothing if a chunk is known to be missing.
@@ -85,9 +89,13 @@ impl Rescue {
         sink: &mut dyn Sink,
         progress: &dyn Progress,
     ) -> Result<Got, ContentError> {
-        let CompleteFile { info, hashes, .. } = self.find(name).await?;
+        let CompleteFile { info, hashes, patches, .. } = self.find(name).await?;
         let all = hashes.len();
         progress.total(Some(info.size));
+        if !patches.is_empty() {
+            Box::pin(self.get_patched(&info, &hashes, &patches, sink, progress)).await?;
+            return Ok(Got { info, resumed_bytes: 0 });
+        }
         if let [] | [_] = hashes[..] {
             let content = match hashes.first() {
                 Some(hash) => self.chunk(hash).await?.ok_or(ContentError::Missing { missing: 1, all })?,
@@ -131,6 +139,33 @@ impl Rescue {
         Ok(Got { info, resumed_bytes })
     }
 
+    async fn get_patched(
+        &self,
+        info: &Info,
+        hashes: &[Hash],
+        patches: &[Hash],
+        sink: &mut dyn Sink,
+        progress: &dyn Progress,
+    ) -> Result<(), ContentError> {
+        let missing = || ContentError::Missing { missing: 1, all: hashes.len() + patches.len() };
+        let mut contents = Vec::new();
+        for patch in patches {
+            contents.push(self.chunk(patch).await?.ok_or_else(missing)?);
+        }
+        let overlay = Overlay::new(info.size, contents).map_err(|_| missing())?;
+        sink.begin(info.size).await.map_err(ContentError::Sink)?;
+        for number in 0..content_chunks(info.size) {
+            let base = match hashes.get(number as usize) {
+                Some(hash) => self.chunk(hash).await?.ok_or_else(missing)?,
+                None => Bytes::new(),
+            };
+            let content = overlay.chunk(number, base);
+            progress.moved(content.len() as u64);
+            sink.write(number * CHUNK_BYTES as u64, content).await.map_err(ContentError::Sink)?;
+        }
+        sink.finish(info).await.map_err(ContentError::Sink)
+    }
+
     /// Reads several small files. `None` means that the file has to be read by itself.
     pub async fn get_together(&self, names: &[String]) -> Vec<Option<(Info, Bytes)>> {
         let (names, known) = (names.to_vec(), self.names.clone());
@@ -141,7 +176,7 @@ impl Rescue {
             let hashes = Hash::list(&record.chunks).ok()?;
             match (&hashes[..], record.depth) {
                 ([], 0) => Some((info, Bytes::new())),
-                ([hash], 0) => {
+                ([hash], 0) if !record.is_patched() => {
                     Some((info, folders.iter().find_map(|chunks| chunks.get_checked(hash).ok()?)?))
                 }
                 _ => None,
@@ -170,7 +205,7 @@ impl Rescue {
 
     /// Returns the hashes of all chunks of a file.
     async fn hashes(&self, record: &v1::FileRecord) -> Result<Vec<Hash>, ContentError> {
-        let all = content_chunks(record.size) as usize;
+        let all = content_chunks(record.base_size()) as usize;
         let mut hashes = Hash::list(&record.chunks).unwrap_or_default();
         if record.depth > 0 {
             for list in std::mem::take(&mut hashes) {

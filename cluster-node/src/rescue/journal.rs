@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{APPEND_BYTES, SEGMENT_BYTES};
-use gossamer_proto::v1::{self, command::Kind, log_entry};
+use gossamer_proto::v1::{self, log_entry};
 use gossamer_world::World;
 use gossamer_world::files::{Files, Mode};
 use prost::Message;
@@ -111,9 +111,9 @@ impl Journal {
     pub(super) async fn small(&self, hash: &Hash) -> Option<Bytes> {
         for (_, index) in self.places(hash) {
             let entries = self.entries(*index, index + 1).await;
-            let found = entries.iter().flat_map(small_files).find(|put| Hash::of(&put.data) == *hash);
-            if let Some(put) = found {
-                return Some(put.data.clone());
+            let found = entries.iter().flat_map(small_files).find(|content| Hash::of(content) == *hash);
+            if found.is_some() {
+                return found.cloned();
             }
         }
         None
@@ -142,26 +142,23 @@ fn decode(bytes: Bytes) -> Option<Entry> {
     Some(Entry { at: entry.id?.into(), payload })
 }
 
-/// Returns the small files whose content came with an entry.
-fn small_files(entry: &Entry) -> impl Iterator<Item = &v1::PutSmall> {
+/// Returns the small files, patches and hash trees that came with an entry.
+fn small_files(entry: &Entry) -> impl Iterator<Item = &Bytes> {
     let commands = match &entry.payload {
         Payload::Batch(batch) => &batch.commands[..],
         Payload::Blank | Payload::Membership(_) | Payload::Raise(_) => &[],
     };
-    commands.iter().filter_map(|command| match &command.kind {
-        Some(Kind::Put(put)) if !put.data.is_empty() => Some(put),
-        _ => None,
-    })
+    commands.iter().filter_map(v1::Command::inline_chunk)
 }
 
 fn keep_small(chunks: &Chunks, entries: &[Entry]) -> Result<Vec<(u64, u64)>, ChunkError> {
     let mut places = Vec::new();
     for entry in entries {
-        for put in small_files(entry) {
-            let hash = Hash::of(&put.data);
+        for content in small_files(entry) {
+            let hash = Hash::of(content);
             places.push((hash_prefix(&hash), entry.at.index));
             if !chunks.has(&hash)? {
-                match chunks.put(hash, &put.data, Purpose::Apply) {
+                match chunks.put(hash, content, Purpose::Apply) {
                     // Without space, each chunk is read from the log when it is needed.
                     Err(ChunkError::NoSpace { .. }) | Ok(()) => {}
                     failed => failed?,

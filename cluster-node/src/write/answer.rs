@@ -141,6 +141,7 @@ pub(super) fn of(applied: Result<Applied, ProposeError>, name: &str) -> Result<K
             Ok(Kind::Deleted(v1::Deleted { version, marker: Some(id.into()) }))
         }
         Ok(Applied::Refused(refusal)) => Err(failed(refusal.into())),
+        Ok(Applied::MountRefused(refused)) => Err(failed((*refused).into())),
         Ok(Applied::NoAgreedTime) => definite(Code::Unavailable, NO_AGREED_TIME.to_owned()),
         Ok(Applied::Condition { found }) => definite(Code::Condition, condition(name, found)),
         Ok(Applied::NotFound) => definite(Code::NotFound, format!("there is no file {name}")),

@@ -32,8 +32,16 @@ pub(super) async fn unsent(
     let upload_id =
         task.upload_id[..].try_into().map_err(|_| answer::invalid("an upload id has 16 bytes"))?;
     let (tickets, depth, hashes) = (context.config.tickets.clone(), task.depth, hashes.to_vec());
+    let base = base(context, by, task).await?;
     let unsent = context.chunks(move |chunks| {
-        let is_unsent = |hash: &Hash| !tickets.was_sent(by, upload_id, hash);
+        let mut readable = BTreeSet::new();
+        for hash in Hash::list(&base.chunks).unwrap_or_default() {
+            readable.insert(hash);
+            if base.depth == 1 {
+                readable.extend(chunks.listed_in(&hash)?);
+            }
+        }
+        let is_unsent = |hash: &Hash| !readable.contains(hash) && !tickets.was_sent(by, upload_id, hash);
         let mut unsent: BTreeSet<Hash> = hashes.iter().copied().filter(is_unsent).collect();
         if depth == 1 && unsent.is_empty() {
             for list in &hashes {
@@ -53,4 +61,15 @@ pub(super) async fn unsent(
         Ok(unsent.into_iter().take(HAVE_HASHES).collect())
     });
     Ok(unsent.await?)
+}
+
+/// Returns the record that a mount revises, whose chunks count as sent. It is empty unless the client may read it.
+async fn base(context: &WriteContext, by: u64, task: &v1::CommitWrite) -> Result<v1::FileRecord, Stop> {
+    let (access, name) = (context.config.catalogue.access(), task.name.clone());
+    if task.revision.is_none()
+        || access.is_none_or(|access| access.clients.check(by, Rights::READ, &name).is_err())
+    {
+        return Ok(v1::FileRecord::default());
+    }
+    Ok(context.catalogue(move |catalogue| catalogue.file(&name)).await?.unwrap_or_default())
 }

@@ -145,6 +145,7 @@ fn record(task: &v1::CommitWrite, under: Position, seal_number: u64) -> v1::Comm
         attributes: task.attributes,
         object: task.object.clone(),
         lock: task.lock,
+        revision: task.revision.clone(),
     }
 }
 

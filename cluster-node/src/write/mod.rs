@@ -4,7 +4,7 @@
 //! - `open`: issues the ticket to upload chunks
 //! - `commit`: adds a large file, using `pin`, `gather` and `seal`; `confirm`: the voter's side of a seal; `bring`: which chunks a client
 //!   has to send itself
-//! - `put`, `copy`, `remove`: tasks that need no chunks; `answer`: converts the results of all
+//! - `put`, `copy`, `remove`, `mount`: tasks that need no chunks; `answer`: converts the results of all
 //!
 //! # Invariants
 //! - A commit is proposed only after a majority of the voters has confirmed that its chunks are on disk, under the
@@ -20,6 +20,7 @@ mod commit;
 mod confirm;
 mod copy;
 mod gather;
+mod mount;
 mod open;
 mod pin;
 mod put;
@@ -110,6 +111,11 @@ impl Handle {
     /// Copies or renames a file or folder.
     pub async fn copy(&self, task: v1::Copy, term: u64) -> Answer {
         copy::copy(&self.0, task, term).await.into()
+    }
+
+    /// Changes mount sessions or leases, or moves a folder.
+    pub async fn change_mount(&self, task: v1::ChangeMount, term: u64) -> Answer {
+        mount::change(&self.0, task, term).await.into()
     }
 
     /// Removes a file.

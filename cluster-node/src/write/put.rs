@@ -43,6 +43,7 @@ pub(super) async fn put(context: &WriteContext, task: v1::Put, term: u64) -> Res
         attributes: task.attributes,
         object: task.object,
         lock: task.lock,
+        revision: task.revision,
     };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Put(put)) };
     answer::of(context.config.proposer.propose(command, term).await, &name)

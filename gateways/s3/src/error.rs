@@ -170,10 +170,22 @@ macro_rules! of_client {
     };
 }
 
-of_client!(DeleteError, DescribeError, ListError, SettingsError, StatError);
+of_client!(DescribeError, ListError, SettingsError, StatError);
+
+impl From<DeleteError> for S3Error {
+    fn from(error: DeleteError) -> Self {
+        match error {
+            DeleteError::Ask(error) => error.into(),
+            error => S3Error::of(error.kind(), error.to_string()),
+        }
+    }
+}
 
 impl From<AskError> for S3Error {
     fn from(error: AskError) -> Self {
+        if error.mount_refusal().is_some() {
+            return S3Error::new(StatusCode::CONFLICT, "OperationAborted", error.to_string());
+        }
         error.refusal().map_or_else(|| S3Error::of(error.kind(), error.to_string()), S3Error::from)
     }
 }

@@ -47,7 +47,7 @@ impl Queues {
     }
 
     fn deliver_to_leader(&mut self, now: Instant) {
-        while let Some(id) = self.leader.waiting.first().copied() {
+        while let Some(id) = self.leader.first_waiting() {
             let leader = self
                 .members
                 .iter()

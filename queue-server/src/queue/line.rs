@@ -5,7 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use gossamer_proto::mount::MAX_SESSIONS;
 use gossamer_proto::source::Source;
+use gossamer_proto::task;
 
 use super::{Bounds, Submission, TaskId};
 
@@ -14,6 +16,8 @@ use super::{Bounds, Submission, TaskId};
 pub(super) struct Line {
     /// Tasks without a lease, in the order of their age. A task that returns takes the place that its age gives it, which is at the front.
     pub(super) waiting: BTreeSet<TaskId>,
+    /// The renewals of mounts among all tasks. Overload neither refuses nor delays them, or it would cause takeovers.
+    pub(super) renewals: BTreeSet<TaskId>,
     pub(super) leased: u64,
     pub(super) bytes: usize,
     items: usize,
@@ -33,6 +37,9 @@ impl Line {
         let (length, share) = (submission.task.len(), self.sources.entry(submission.source).or_default());
         share.tasks.insert(id);
         share.bytes += length;
+        if self.is_preferred(submission) {
+            self.renewals.insert(id);
+        }
         self.waiting.insert(id);
         self.items += 1;
         self.bytes += length;
@@ -42,6 +49,7 @@ impl Line {
     pub(super) fn remove(&mut self, id: TaskId, submission: &Submission) {
         let length = submission.task.len();
         self.waiting.remove(&id);
+        self.renewals.remove(&id);
         self.items -= 1;
         self.bytes -= length;
         if let Some(share) = self.sources.get_mut(&submission.source) {
@@ -56,6 +64,16 @@ impl Line {
     /// Whether there is room for this task.
     pub(super) fn has_room(&self, submission: &Submission, bounds: Bounds) -> bool {
         self.items < bounds.items && self.bytes + submission.task.len() <= bounds.bytes
+            || self.is_preferred(submission)
+    }
+
+    fn is_preferred(&self, submission: &Submission) -> bool {
+        self.renewals.len() < MAX_SESSIONS && task::renews_mount(&submission.task)
+    }
+
+    /// The task that is assigned next.
+    pub(super) fn first_waiting(&self) -> Option<TaskId> {
+        self.renewals.intersection(&self.waiting).next().or_else(|| self.waiting.first()).copied()
     }
 
     /// The tasks of the source that has to make room for `submission`. `None` if no source has more than the submitter would have.

@@ -79,6 +79,6 @@ impl Queues {
     fn task_to_evict(&self, submission: &Submission) -> Option<TaskId> {
         let tasks = self.line(submission.queue).largest_share(submission, self.bounds)?;
         let has_lease = |id: &TaskId| self.tasks.get(id).is_some_and(|task| !task.leases.is_empty());
-        tasks.iter().rev().find(|id| !has_lease(id)).copied()
+        tasks.iter().rev().find(|id| !has_lease(id) && !self.leader.renewals.contains(id)).copied()
     }
 }

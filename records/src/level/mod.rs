@@ -77,6 +77,9 @@ pub const CHUNK_DISKS: u32 = 3;
 /// The first level at which replaced and deleted records are retained: for undo, snapshots and S3 versions.
 pub const HISTORY: u32 = 3;
 
+/// The first level at which there are [mounts](crate::mount) and [patches](crate::patch), and folders move in one step.
+pub const MOUNTS: u32 = 3;
+
 /// What is new in a level, and the rules that are valid in it.
 #[derive(Debug)]
 pub struct Level {
@@ -284,8 +287,21 @@ pub const LEVELS: &[Level] = &[
             ("Tags", &[1]),
             ("TrimUndo", &[1, 2, 3]),
             ("Usage", &[1, 2]),
+            // Mounts.
+            ("Command", &[50]),
+            ("Commit", &[50]),
+            ("FileRecord", &[50, 51, 52, 53, 54, 55, 56]),
+            ("KeepOpen", &[1, 2, 3]),
+            ("MountChange", &[1, 2, 3, 4, 5, 6, 7]),
+            ("MountLease", &[1, 2]),
+            ("MountSession", &[1, 2, 3, 4, 5, 6, 7, 8, 9]),
+            ("MoveFolder", &[1, 2, 3]),
+            ("Operation", &[50]),
+            ("Posix", &[1, 2, 3, 4, 5, 6]),
+            ("PutSmall", &[50]),
+            ("Revision", &[1, 2, 3, 4, 5, 6, 7]),
         ],
-        outcomes: &[10, 11, 12, 13, 14],
+        outcomes: &[10, 11, 12, 13, 14, 50],
         rows: b"bdeilnqwxyz",
         rules: THIRD_RULES,
     },

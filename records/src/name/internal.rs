@@ -1,5 +1,5 @@
-//! Names of records that only the S3 gateway uses: settings of a bucket, uploads in parts, and the parts. They are ordinary files
-//! otherwise, so their chunks are kept, counted and freed like all others.
+//! Names of records that only gateways use: settings of a bucket, uploads in parts, the parts, and temporary files of mounts.
+//! They are ordinary files otherwise, so their chunks are kept, counted and freed like all others.
 //!
 //! Each internal name belongs to a file or bucket, its owner. The name consists of [`MARK`], the owner's name, [`MARK`] and a suffix, the
 //! *rest*. The rights for the owner apply to it, too.
@@ -39,6 +39,21 @@ pub fn upload(name: &str, id: &str) -> String {
 /// Returns the name of one part. Parts are listed in the order of their numbers.
 pub fn part(name: &str, id: &str, number: u32) -> String {
     format!("{MARK}{name}{MARK}{id}{MARK}{number:05}")
+}
+
+/// Returns the name of a file that ends with a mount session.
+pub fn temporary(name: &str, session: u64, number: u64) -> String {
+    format!("{MARK}{}{MARK}{MARK}{session:016x}{number:x}", owner(name))
+}
+
+/// Returns the mount session of a temporary file.
+pub fn session_of(name: &str) -> Option<u64> {
+    u64::from_str_radix(parts(name)?.1.strip_prefix(MARK)?.get(..16)?, 16).ok()
+}
+
+/// Like [`parts`], but only for an upload or one of its parts.
+pub fn upload_parts(name: &str) -> Option<(&str, &str)> {
+    parts(name).filter(|(_, rest)| !rest.is_empty() && !rest.starts_with(MARK))
 }
 
 /// Splits an internal name into its owner's name and the suffix.

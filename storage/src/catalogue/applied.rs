@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use gossamer_records::history::VersionId;
 use gossamer_records::v1;
+use prost::Message;
 
 use crate::kv::backend::BackendError;
 use crate::position::Position;
@@ -51,6 +52,8 @@ pub enum Applied {
     Released(Box<v1::Released>),
     /// A lock, the state of the bucket or a limit forbids the change.
     Refused(v1::HistoryRefusal),
+    /// A lease, the end of a mount session or a rule of file systems forbids the change.
+    MountRefused(Box<v1::MountRefused>),
     /// Nothing was done, because the command needs a time on which most voters agree.
     NoAgreedTime,
     /// The node was admitted.
@@ -101,7 +104,33 @@ pub enum Applied {
     Invalid,
 }
 
+impl From<v1::MountRefused> for Applied {
+    fn from(refused: v1::MountRefused) -> Self {
+        Applied::MountRefused(Box::new(refused))
+    }
+}
+
+impl From<v1::MountRefusal> for Applied {
+    fn from(reason: v1::MountRefusal) -> Self {
+        v1::MountRefused::from(reason).into()
+    }
+}
+
+/// The kind of [`Applied::MountRefused`] in an operation's row. A message follows it, where other kinds have numbers.
+const MOUNT_REFUSED: u8 = 50;
+
 impl Applied {
+    /// Whether a file was written or removed.
+    pub(super) fn has_changed_file(&self) -> bool {
+        matches!(
+            self,
+            Self::Written { .. }
+                | Self::VersionWritten { .. }
+                | Self::Removed { .. }
+                | Self::MarkerAdded { .. }
+        )
+    }
+
     /// Encodes the result for an operation's row. `None` for results that are not remembered, because repeating the command may succeed or
     /// has no further effect.
     pub(super) fn encode(&self) -> Option<Bytes> {
@@ -122,6 +151,9 @@ impl Applied {
             Applied::VersionChanged { id, is_marker } => (12, &[(*id).into(), (*is_marker).into()]),
             Applied::SnapshotAdded(moment) => (13, &[moment.index, moment.unix_ms, moment.snapshot]),
             Applied::Refused(refusal) => (14, &[*refusal as u64]),
+            Applied::MountRefused(refused) => {
+                return Some([vec![MOUNT_REFUSED], refused.encode_to_vec()].concat().into());
+            }
             _ => return None,
         };
         let numbers = numbers.iter().flat_map(|number| number.to_be_bytes());
@@ -155,6 +187,7 @@ impl Applied {
                 Ok(Applied::SnapshotAdded(v1::Moment { index, unix_ms, snapshot }))
             }
             (14, &[refusal], []) => (refusal as i32).try_into().map(Applied::Refused).map_err(|_| wrong()),
+            (&MOUNT_REFUSED, ..) => v1::MountRefused::decode(rest).map(Applied::from).map_err(|_| wrong()),
             _ => Err(wrong()),
         }
     }

@@ -90,6 +90,8 @@ fn is_saved((key, value): &Row) -> Result<bool, BackendError> {
         [old::KIND, ..] => old::decode(value.clone())?.retainer != old::Retainer::Undo,
         // The machines, with their keys and backup jobs.
         [b'k' | b'm' | b'q' | b'r' | b's' | b't', ..] => false,
+        // Shared references, which count the records of undo, too.
+        [b'g', b's', ..] => false,
         // Remembered operations.
         [b'o', ..] => false,
         _ => true,
@@ -121,6 +123,11 @@ fn restored((key, value): Row, saved: v1::Moment) -> Result<Row, BackendError> {
             token.queue_servers.clear();
             token.original_keys.clear();
             token.encode_to_vec()
+        }
+        [file::KIND, ..] => file::unshared(file::decode(value)?).encode_to_vec(),
+        [old::KIND, ..] => {
+            let old = old::decode(value)?;
+            old::Old { record: file::unshared(old.record), ..old }.encode().into()
         }
         [bucket::KIND, ..] => {
             let mut bucket: v1::BucketHistory = message(value, "a bucket")?;

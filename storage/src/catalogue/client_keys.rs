@@ -181,6 +181,7 @@ impl ClientKeys {
             }
             Kind::Unsubscribe(end) => owns(subscription::scope(&end.prefix)),
             Kind::History(change) => self.judge_history(by, change),
+            Kind::Mount(change) => self.judge_mount(by, change),
             Kind::NoteProgress(_)
             | Kind::AddQueueServer(_)
             | Kind::ChangeAuthorities(_)

@@ -49,7 +49,9 @@ impl Catalogue {
                 let name = file::name(&key)?;
                 if let Some(group) = group(name, prefix, delimiter) {
                     from = prefix_end(&file::key(group));
-                    listed.push(v1::Listed { name: group.to_owned(), is_group: true, ..Default::default() });
+                    // The record of a folder is the first name of its group.
+                    let own = if name == group { file::decode(value)? } else { v1::FileRecord::default() };
+                    listed.push(v1::Listed { is_group: true, ..file::listed(group, own) });
                     jumps = true;
                     break;
                 }

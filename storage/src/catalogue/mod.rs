@@ -10,7 +10,7 @@
 //! - `digest`: a digest of all replicated rows, updated with every change
 //! - [`freeze`]: a view of the rows as of one entry, while apply continues
 //! - `read`: look-ups; `groups`: listings in which names are grouped; [`nodes`]: the nodes that the log names, kept in memory
-//! - [`past`]: look-ups of old records
+//! - [`past`]: look-ups of old records; [`mounts`]: mount sessions, and the look-ups of mounts
 //! - `replace`: replaces all rows by those of a snapshot; [`backup`]: exports them, and imports them into a restored cluster
 //! - [`chunk_refs`]: what the catalogue needs from the chunk store
 //!
@@ -31,6 +31,7 @@ pub(crate) mod digest;
 pub mod freeze;
 mod groups;
 pub mod logins;
+pub mod mounts;
 pub mod nodes;
 pub mod past;
 mod read;
@@ -125,6 +126,7 @@ impl Catalogue {
             settings: setting::read(&*backend)?,
             access: if whole { Some(Arc::new(Access::read(&*backend)?)) } else { None },
             snapshots: snapshot::existing(&Transaction::new(&*backend))?,
+            mounts: mounts::Sessions::read(&Transaction::new(&*backend))?,
             digest,
             marks: state::decode_marks(backend.get(&state::MARKS_KEY)?)?,
             ..Head::default()

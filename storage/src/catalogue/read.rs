@@ -196,7 +196,12 @@ impl Catalogue {
             let (key, value) = row?;
             let is_current = key.starts_with(&[file::KIND]);
             let record = if is_current { file::decode(value)? } else { old::decode(value)?.record };
-            let Some(contained) = wanted.remove(&file::owner(&record)) else { continue };
+            let owners = [file::owner(&record), file::side_owner(&record)];
+            let contained: Vec<_> =
+                owners.iter().filter_map(|owner| wanted.remove(owner)).flatten().collect();
+            if contained.is_empty() {
+                continue;
+            }
             let name = match is_current {
                 true => file::name(&key)?.to_owned(),
                 false => format!("{}, old version {}", versioned::parts(&key)?.0, record.version),

@@ -11,7 +11,9 @@ use super::Catalogue;
 use super::access::Access;
 use super::applied::AppliedState;
 use super::apply::draft::Head;
+use super::apply::references;
 use super::digest::Digest;
+use super::mounts::Sessions;
 use super::rows::{REPLICATED_RANGE, file, globals, old, setting, snapshot, state};
 use crate::kv::backend::{BackendError, after};
 use crate::kv::transaction::Transaction;
@@ -99,13 +101,7 @@ impl Catalogue {
                 _ => None,
             };
             if let Some(record) = record {
-                self.chunks.reference(
-                    &mut txn,
-                    file::owner(&record),
-                    &file::chunks(&record)?,
-                    record.depth,
-                    record.size,
-                )?;
+                references::add_all(&*self.chunks, &mut txn, &record)?;
             }
             txn.set(key, value);
         }
@@ -119,6 +115,7 @@ impl Catalogue {
         let _index = self.chunks.lock();
         let mut txn = Transaction::new(&*self.backend);
         let snapshots = snapshot::existing(&txn)?;
+        let mounts = Sessions::read(&txn)?;
         self.chunks.collected(&mut txn, globals.collect_number);
         txn.set(state::KEY, state::encode(&applied, digest));
         txn.remove(state::REPLACING_KEY);
@@ -130,6 +127,7 @@ impl Catalogue {
             settings,
             access,
             snapshots,
+            mounts,
             digest,
             ..Head::default()
         }));

@@ -56,7 +56,7 @@ impl Chunks {
     }
 
     /// Returns the hashes in one chunk of a hash list, or none if this node lacks it.
-    pub(crate) fn listed_in(&self, list: &Hash) -> Result<Vec<Hash>, ChunkError> {
+    pub fn listed_in(&self, list: &Hash) -> Result<Vec<Hash>, ChunkError> {
         match self.get_checked(list) {
             Err(ChunkError::Corrupt(_)) => Ok(Vec::new()),
             held => Ok(held?.and_then(|content| Hash::list(&content).ok()).unwrap_or_default()),

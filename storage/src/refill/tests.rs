@@ -3,6 +3,8 @@
 use std::fs;
 use std::sync::atomic::Ordering;
 
+use gossamer_records::v1::command::Kind;
+
 use super::*;
 use crate::catalogue::tests::random::{entry, own, put};
 use crate::catalogue::{self, Entry};

@@ -20,6 +20,9 @@ fn symptom(bug: KnownBug) -> &'static str {
         KnownBug::NewBeforeLevel => "another catalogue than others",
         KnownBug::LeadsWithoutDisk => "although a majority can store",
         KnownBug::ConfirmedOnFailedDisk => "have its chunks on disk",
+        KnownBug::WriteOfEndedSession => "whose session had ended",
+        KnownBug::TwoLeaseOwners => "two mounts trust",
+        KnownBug::CopyInheritsOwner => "has lost a patch",
     }
 }
 
@@ -35,6 +38,7 @@ fn last_found_by(bug: KnownBug) -> u64 {
         KnownBug::LeadsWithoutDisk => 0,
         KnownBug::NewBeforeLevel => 1,
         KnownBug::ConfirmedOnFailedDisk => 0,
+        KnownBug::WriteOfEndedSession | KnownBug::TwoLeaseOwners | KnownBug::CopyInheritsOwner => 2,
     }
 }
 

@@ -10,6 +10,7 @@ use gossamer_client::{FileSink, Got, Info, Kind, Progress, Sink};
 use gossamer_proto::chunk_list::content_chunks;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::CHUNK_BYTES;
+use gossamer_proto::patch::Overlay;
 use gossamer_proto::v1::FileRecord;
 use gossamer_sync::{Error, Origin};
 use gossamer_world::World;
@@ -66,11 +67,17 @@ impl Origin for Files {
         };
         let unwritten = |error| Error::because(name, error);
         let (info, record) = self.find(name).ok_or_else(lost)?;
-        let hashes = self.read(move |reader| reader.content(&record)).await?;
-        let hashes = hashes.filter(|all| all.len() as u64 == content_chunks(info.size)).ok_or_else(lost)?;
+        let base_chunks = content_chunks(record.base_size());
+        let patches: Vec<_> = record.patch_chunks().map(|patch| patch.hash).collect();
+        let (hashes, patches) =
+            self.read(move |reader| Ok((reader.content(&record)?, reader.chunks(&patches)?))).await?;
+        let patches: Vec<_> = patches.into_iter().collect::<Option<_>>().ok_or_else(lost)?;
+        let may_resume = patches.is_empty();
+        let overlay = Overlay::new(info.size, patches).map_err(|_| lost())?;
+        let hashes = hashes.filter(|all| all.len() as u64 == base_chunks).ok_or_else(lost)?;
         progress.total(Some(info.size));
         sink.begin(info.size).await.map_err(unwritten)?;
-        let (held, size, mut fetched_bytes) = (sink.held(), info.size, 0);
+        let (held, size, mut fetched_bytes) = (sink.held().filter(|_| may_resume), info.size, 0);
         let pieces: Vec<(u64, Hash)> = (0..).step_by(CHUNK_BYTES).zip(hashes).collect();
         let batches = pieces.chunks(BATCH_CHUNKS).map(|batch| {
             let (mut batch, held) = (batch.to_vec(), held.clone());
@@ -88,11 +95,17 @@ impl Origin for Files {
         let mut batches = stream::iter(batches).buffered(BATCHES_AHEAD);
         while let Some(batch) = batches.next().await {
             for (offset, chunk) in batch? {
-                let chunk = chunk.ok_or_else(lost)?;
+                let chunk = overlay.chunk(offset / CHUNK_BYTES as u64, chunk.ok_or_else(lost)?);
                 fetched_bytes += chunk.len() as u64;
                 progress.moved(chunk.len() as u64);
                 sink.write(offset, chunk).await.map_err(unwritten)?;
             }
+        }
+        for number in base_chunks..content_chunks(size) {
+            let appended = overlay.chunk(number, Bytes::new());
+            fetched_bytes += appended.len() as u64;
+            progress.moved(appended.len() as u64);
+            sink.write(number * CHUNK_BYTES as u64, appended).await.map_err(unwritten)?;
         }
         sink.finish(&info).await.map_err(unwritten)?;
         let resumed_bytes = size.saturating_sub(fetched_bytes);

@@ -10,7 +10,10 @@ mod item;
 use std::cell::Cell;
 
 use gossamer_client::folders::{Sum, is_bucket};
+use gossamer_client::mount::MountError;
 use gossamer_client::{Client, Condition, DeleteError, Kind, ListError, Listing};
+use gossamer_proto::history::bucket_of;
+use gossamer_proto::mount::MAX_MOVED_NAMES;
 use gossamer_proto::name;
 use gossamer_sync::many::{Failures, WRITE_CONCURRENCY, many};
 use serde::Serialize;
@@ -164,11 +167,39 @@ impl CopyJob<'_> {
         many(files, self.concurrency(), failures, |pair| self.one(pair, true)).await;
         for item in items {
             if let Item::Folder { from, to } = item
+                && !self.move_whole(from, to, failures).await
                 && let Err(failure) = self.folder(from, to, failures).await
             {
                 failures.add(failure.into());
             }
         }
+    }
+
+    /// Tries to move a folder in one step. Returns false if it has to be done name by name.
+    async fn move_whole(&self, from: &str, to: &str, failures: &mut Failures) -> bool {
+        if !self.remove || !self.client.has_mounts() || bucket_of(from) != bucket_of(to) {
+            return false;
+        }
+        let names = Listing::new(self.client, from).several(MAX_MOVED_NAMES + 1).await;
+        let Some(names) = names.ok().filter(|names| names.len() <= MAX_MOVED_NAMES) else { return false };
+        let reported = match self.client.move_folder(from, to).await {
+            Ok(version) => names.into_iter().filter(|info| !info.is_folder()).try_for_each(|info| {
+                let pair = Pair {
+                    to: format!("{to}{}", &info.name[from.len()..]),
+                    from: info.name,
+                    size: info.size,
+                };
+                self.report(&pair, version, self.common.verbose > 0)
+            }),
+            Err(error @ (MountError::Leased(_) | MountError::Unavailable(_) | MountError::Unknown(_))) => {
+                Err(Failure::client(error.kind(), &error))
+            }
+            Err(_) => return false,
+        };
+        if let Err(failure) = reported {
+            failures.add(failure.of_item(&[from, to]));
+        }
+        true
     }
 
     /// Copies a folder page by page, the files of each page concurrently.
@@ -195,7 +226,7 @@ impl CopyJob<'_> {
     }
 
     async fn copy(&self, pair: &Pair, shown: bool) -> Result<(), Failure> {
-        let Pair { from, to, size } = pair;
+        let Pair { from, to, .. } = pair;
         if is_bucket(to) {
             return self.to_bucket(from).await;
         }
@@ -212,9 +243,12 @@ impl CopyJob<'_> {
             (None, false) => self.client.copy(from, to, condition).await,
         };
         let version = copied?;
-        if is_folder {
-            return Ok(());
-        }
+        if is_folder { Ok(()) } else { self.report(pair, version, shown) }
+    }
+
+    /// Counts and prints a file that is done.
+    fn report(&self, pair: &Pair, version: u64, shown: bool) -> Result<(), Failure> {
+        let Pair { from, to, size } = pair;
         self.done.update(|done| done + Sum::file(*size));
         match self.there {
             Some(_) => self.bar.file_done(),

@@ -173,7 +173,7 @@ impl ClusterState {
             task::Kind::Read(read) => return self.find(&read),
             task::Kind::List(list) => return Ok((self.list(&list), 1)),
             task::Kind::ReadMany(many) => {
-                let read = |name| v1::Read { name, record_only: false };
+                let read = |name| v1::Read { name, ..Default::default() };
                 let found = many.names.into_iter().map(|name| self.find(&read(name)));
                 let found = found.map(|found| match found {
                     Ok((outcome::Kind::Found(found), _)) => *found,

@@ -93,7 +93,7 @@ fn withdraw(queue: v1::Queue, term: u64) -> from_node::Kind {
 }
 
 fn a_read() -> task::Kind {
-    task::Kind::Read(v1::Read { name: "files/a".to_owned(), record_only: false })
+    task::Kind::Read(v1::Read { name: "files/a".to_owned(), ..Default::default() })
 }
 
 fn an_outcome() -> outcome::Kind {

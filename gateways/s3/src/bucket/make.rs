@@ -203,6 +203,6 @@ fn internal_files(bucket: &str) -> List {
 
 /// The name of the upload that an internal file is, or is a part of.
 fn upload_of(name: &str) -> Option<String> {
-    let (owner, rest) = internal::parts(name).filter(|(_, rest)| !rest.is_empty())?;
+    let (owner, rest) = internal::upload_parts(name)?;
     Some(internal::upload(owner, rest.split(internal::MARK).next()?))
 }

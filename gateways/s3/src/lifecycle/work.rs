@@ -206,7 +206,7 @@ async fn end_uploads(
     while let Some(listed) = bucket.member.next_page(&mut list).await? {
         let (mut uploads, mut their_parts) = (Vec::new(), Vec::new());
         for file in listed {
-            let Some((_, rest)) = internal::parts(&file.name).filter(|(_, rest)| !rest.is_empty()) else {
+            let Some((_, rest)) = internal::upload_parts(&file.name) else {
                 continue;
             };
             // In the listing, the parts of an upload come right after the upload.

@@ -48,7 +48,7 @@ pub(crate) async fn store_again(
     let (name, client) = (call.name(), call.client());
     let (reader, room) = (gateway.reader(call, &object).await?, gateway.room(call).await?);
     let (size, blake3) = (object.info.size, object.info.blake3);
-    if size == 0 || object.data().is_some() {
+    if size == 0 || object.data().is_some() || object.is_patched() {
         let source = StoredSource::new(&reader, vec![object], given, room);
         return Ok(client.put_version(&name, source, options).await?);
     }

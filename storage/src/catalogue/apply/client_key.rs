@@ -140,6 +140,7 @@ pub(super) fn end(
     }
     draft.remove(client_key::logins_key(number))?;
     draft.access().clients.keys.remove(&number);
+    super::mount::session::end_all(draft, |session| session.by == number)?;
     Ok(Applied::Configured)
 }
 

@@ -1,11 +1,11 @@
-//! Applies one command: recognizes repetitions, checks the rights of the requester, executes the command, and remembers the result.
+//! Applies one command: recognizes repetitions, checks rights and leases, executes the command, and remembers the result.
 
 use gossamer_records::v1::{self, command::Kind};
 
 use super::draft::Draft;
 use super::{
     CommandContext, admit, authorities, backup, change_token, client_key, collect, commit, copy_file, expire,
-    history, login, put, remove, retire, set_setting, subscription,
+    history, login, mount, put, remove, retire, set_setting, subscription,
 };
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::operation;
@@ -32,7 +32,13 @@ pub(super) fn apply(
     if command.kind.as_ref().is_some_and(|kind| !draft.allows(context.by, kind)) {
         return Ok(Applied::Denied);
     }
-    let outcome = execute(draft, context, command, verified)?;
+    let outcome = match mount::refusal(draft, context, command)? {
+        Some(refusal) => refusal,
+        None => execute(draft, context, command, verified)?,
+    };
+    if let Some(folder) = command.left_folder().filter(|_| outcome.has_changed_file()) {
+        mount::folders::keep(draft, context, folder)?;
+    }
     if let Some(row) = outcome.encode() {
         draft.insert(operation::key(draft.head.globals.generation, operation), row);
         draft.head.globals.operations += 1;
@@ -68,6 +74,9 @@ fn execute(
         Some(Kind::CopyFile(copy)) => copy_file::apply(draft, context, copy),
         Some(Kind::Remove(remove)) => remove::apply(draft, context, remove),
         Some(Kind::History(change)) => history::apply(draft, context, change),
+        Some(Kind::Mount(change)) => {
+            mount::apply(draft, context, change, command.operation.as_ref().map_or(0, |it| it.sequence))
+        }
         Some(Kind::Admit(admit)) => admit::apply(draft, context, admit),
         Some(Kind::Retire(retire)) => retire::apply(draft, context, retire),
         Some(Kind::SetSetting(set)) => set_setting::apply(draft, context, set),

@@ -6,7 +6,7 @@ use gossamer_records::{chunk_list, name, v1};
 use gossamer_world::known_bug::{self, KnownBug};
 
 use super::draft::Draft;
-use super::{CommandContext, overwrite};
+use super::{CommandContext, overwrite, revision};
 use crate::catalogue::applied::Applied;
 use crate::kv::backend::BackendError;
 use crate::position::Position;
@@ -42,7 +42,7 @@ pub(super) fn apply(
         lock: commit.lock,
         ..Default::default()
     };
-    overwrite::write(draft, context, &commit.name, found.as_ref(), record)
+    revision::write(draft, context, &commit.name, found.as_ref(), record, commit.revision.as_deref())
 }
 
 /// Returns whether name and hash are valid, and a file of this size can have this list of chunks.

@@ -3,10 +3,10 @@
 
 use gossamer_records::history::bucket_of;
 use gossamer_records::rights::GUESTS;
-use gossamer_records::{object, v1};
+use gossamer_records::{mount, name, object, v1};
 
 use super::draft::Draft;
-use super::{CommandContext, overwrite};
+use super::{CommandContext, overwrite, references};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::old;
 use crate::kv::backend::BackendError;
@@ -37,6 +37,21 @@ pub(super) fn apply(
             None => return Ok(Applied::NotFound),
         },
     };
+    transfer(draft, context, copy, &source, replaced.as_ref())
+}
+
+/// Carries out a copy or move that was checked.
+pub(super) fn transfer(
+    draft: &mut Draft<'_>,
+    context: CommandContext,
+    copy: &v1::CopyFile,
+    source: &v1::FileRecord,
+    replaced: Option<&v1::FileRecord>,
+) -> Result<Applied, BackendError> {
+    let (content, posix) = match copy.remove && draft.head.has_mounts() {
+        true => (references::successor(draft, source)?, moved_posix(&copy.from, source)),
+        false => (references::copy(source), source.posix.and_then(v1::Posix::for_copy)),
+    };
     // An object that everybody may read loses that permission when it is copied or moved to another bucket. A rename within the bucket
     // keeps it, and so does undo.
     let stays = copy.from == copy.to || (copy.remove && bucket_of(&copy.from) == bucket_of(&copy.to));
@@ -52,17 +67,29 @@ pub(super) fn apply(
             executable: false,
         })),
         object: if stays { source.object.clone() } else { object::closed(&source.object) },
-        size: source.size,
-        blake3: source.blake3.clone(),
-        chunks: source.chunks.clone(),
-        depth: source.depth,
+        posix: posix.map(|posix| v1::Posix { changed_s: 0, changed_ns: 0, ..posix }),
         // A copy gets its own S3 version id and lock.
-        ..Default::default()
+        first_version: 0,
+        lock: None,
+        ..content
     };
     // Written before the source releases its chunks, so that they always have a reference.
-    let written = overwrite::write(draft, context, &copy.to, replaced.as_ref(), record)?;
+    let written = overwrite::write(draft, context, &copy.to, replaced, record)?;
     if copy.remove && matches!(written, Applied::Written { .. } | Applied::VersionWritten { .. }) {
-        overwrite::remove(draft, context, &copy.from, Some(&source), v1::EndingKind::Moved)?;
+        overwrite::remove(draft, context, &copy.from, Some(source), v1::EndingKind::Moved)?;
     }
     Ok(written)
+}
+
+/// A file keeps its inode. A folder does not if that is a hash of its name, because the next folder of that name will have it.
+fn moved_posix(from: &str, source: &v1::FileRecord) -> Option<v1::Posix> {
+    let posix = v1::Posix {
+        inode: mount::inode(from, source.version, source.posix),
+        ..source.posix.unwrap_or_default()
+    };
+    if name::is_folder(from) && posix.inode == mount::inode(from, 0, None) {
+        posix.for_copy()
+    } else {
+        Some(posix)
+    }
 }

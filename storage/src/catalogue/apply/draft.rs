@@ -14,6 +14,7 @@ use crate::catalogue::access::Access;
 use crate::catalogue::applied::AppliedState;
 use crate::catalogue::chunk_refs::ChunkRefs;
 use crate::catalogue::digest::Digest;
+use crate::catalogue::mounts::Sessions;
 use crate::catalogue::past::recent::Ended;
 use crate::catalogue::rows::bucket;
 use crate::catalogue::rows::globals::{self, Globals};
@@ -39,6 +40,7 @@ pub(in super::super) struct Head {
     pub(in super::super) access: Option<Arc<Access>>,
     /// Those that were not removed, the oldest first.
     pub(in super::super) snapshots: Arc<Vec<Snapshot>>,
+    pub(in super::super) mounts: Arc<Sessions>,
     pub(in super::super) digest: Digest,
     pub(in super::super) marks: VecDeque<Mark>,
     /// The last row that a sweep removed. Empty after a start, until the next sweep.
@@ -49,6 +51,11 @@ impl Head {
     /// Whether the cluster's level has old records.
     pub(in super::super) fn has_history(&self) -> bool {
         self.globals.level() >= level::HISTORY
+    }
+
+    /// Whether the cluster's level has mounts.
+    pub(super) fn has_mounts(&self) -> bool {
+        self.globals.level() >= level::MOUNTS
     }
 
     pub(in super::super) fn timeline(&self) -> Timeline {

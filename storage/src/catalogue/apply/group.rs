@@ -89,7 +89,11 @@ impl Catalogue {
         for entry in self.unapplied(group) {
             let Payload::Batch(batch) = &entry.payload else { continue };
             for (ordinal, command) in (0u32..).zip(&batch.commands) {
-                let Some(Kind::Put(put)) = &command.kind else { continue };
+                let Some(Kind::Put(put)) = &command.kind else {
+                    let tree = command.inline_chunk().filter(|tree| tree.len() <= inline_bytes);
+                    chunks.extend(tree.map(|tree| (Hash::of(tree), tree.clone())));
+                    continue;
+                };
                 let hash = Hash::of(&put.data);
                 if put.data.len() > inline_bytes || hash.as_bytes()[..] != put.blake3 {
                     continue;
@@ -171,8 +175,12 @@ impl Draft<'_> {
             if self.head.has_history() && !command.affected_names().all(|name| names.insert(name)) {
                 return Ok(Applied::Invalid);
             }
-            let by = command.operation.as_ref().map_or(MEMBER, |operation| operation.by);
-            let context = CommandContext { at: entry.at, ordinal, now_ms: batch.now_ms, agreed_ms, by };
+            if command.moved_folder().is_some() && batch.commands.len() > 1 {
+                return Ok(Applied::Invalid);
+            }
+            let (by, mount) = command.operation.as_ref().map_or((MEMBER, 0), |it| (it.by, it.mount));
+            let context =
+                CommandContext { at: entry.at, ordinal, now_ms: batch.now_ms, agreed_ms, by, mount };
             command::apply(self, context, command, verified.contains(&(entry.at.index, ordinal)))
         });
         each.collect()

@@ -6,6 +6,7 @@
 //! - [`command`]: applies one command: recognizes repetitions, executes it, remembers the result
 //! - [`put`], [`commit`], [`copy_file`], [`remove`], [`admit`], [`retire`], [`change_token`], [`set_setting`], [`collect`],
 //!   [`expire`], [`authorities`], [`client_key`], [`login`], [`subscription`]: one kind of command each, or several about the same rows
+//! - [`mount`]: sessions, leases and fencing; [`move_folder`]; [`revision`]: patches and POSIX metadata; [`references`]: those to chunks
 //! - [`note`]: records which requester changed keys, machines, settings, hooks, mirrors or the token
 //! - [`raise`]: an entry that raises the cluster's level
 //! - [`overwrite`]: steps that put, commit, copy and remove share; [`history`]: what becomes of the records that they end
@@ -28,12 +29,16 @@ mod expire;
 mod group;
 mod history;
 mod login;
+mod mount;
+mod move_folder;
 mod note;
 mod overwrite;
 mod put;
 mod raise;
+pub(super) mod references;
 mod remove;
 mod retire;
+mod revision;
 mod set_setting;
 mod subscription;
 
@@ -51,6 +56,8 @@ struct CommandContext {
     agreed_ms: Option<u64>,
     /// The requester: [`rights`](gossamer_records::rights).
     by: u64,
+    /// The mount session that has sent it, or 0.
+    mount: u64,
 }
 
 impl CommandContext {

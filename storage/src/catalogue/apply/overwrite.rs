@@ -9,9 +9,10 @@ use gossamer_records::rights::Rights;
 use gossamer_records::v1::{self, ChangeKind, EndingKind, Versioning, condition};
 use prost::Message;
 
-use super::CommandContext;
 use super::draft::Draft;
-use super::history::{lock, versions};
+use super::history::{lock, retain, timeline, versions};
+pub(super) use super::references::release;
+use super::{CommandContext, mount, references};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::past::recent::Ended;
 use crate::catalogue::rows::file;
@@ -53,7 +54,10 @@ pub(super) fn stored_ms(created_ms: u64, blake3: &[u8], object: &[u8], old: Opti
 }
 
 /// Returns what the bucket of a name retains. `None` if the name has no history.
-fn history_of(draft: &mut Draft<'_>, name: &str) -> Result<Option<v1::BucketHistory>, BackendError> {
+pub(super) fn history_of(
+    draft: &mut Draft<'_>,
+    name: &str,
+) -> Result<Option<v1::BucketHistory>, BackendError> {
     let has_history = draft.head.has_history() && !internal::is_internal(name);
     has_history.then(|| draft.bucket(bucket_of(name))).transpose()
 }
@@ -83,6 +87,34 @@ pub(super) fn write(
     })
 }
 
+/// Makes `record` the current one in place of `old`, which has the same content. For S3 clients it stays the same version.
+pub(super) fn restate(
+    draft: &mut Draft<'_>,
+    context: CommandContext,
+    name: &str,
+    old: &v1::FileRecord,
+    record: v1::FileRecord,
+) -> Result<Applied, BackendError> {
+    let v1::FileRecord { modified_ms, by, object, has_version_id, lock, .. } = old.clone();
+    let record = v1::FileRecord {
+        modified_ms,
+        by,
+        object,
+        has_version_id,
+        lock,
+        first_version: old.first_written(),
+        ..record
+    };
+    store(draft, name, Some(old), &record)?;
+    if history_of(draft, name)?.is_some() {
+        timeline::advance(draft, context)?;
+        retain::end(draft, context, name, old, EndingKind::Replaced)?;
+    } else {
+        release(draft, old)?;
+    }
+    Ok(Applied::Written { version: record.version, modified_ms })
+}
+
 /// Removes a name with the current record `old`, and adds a delete marker if the bucket has S3 versioning.
 pub(super) fn remove(
     draft: &mut Draft<'_>,
@@ -94,7 +126,10 @@ pub(super) fn remove(
     let history = history_of(draft, name)?;
     let (versioning, version) = (history.unwrap_or_default().versioning(), old.map_or(0, |old| old.version));
     match old {
-        Some(old) => forget(draft, name, old)?,
+        Some(old) => {
+            remember(draft, name, old);
+            forget(draft, name, old)?;
+        }
         None if versioning == Versioning::Off => return Ok(Applied::NotFound),
         None => {}
     }
@@ -113,9 +148,6 @@ fn end(
     old: Option<&v1::FileRecord>,
     kind: EndingKind,
 ) -> Result<(), BackendError> {
-    if let Some(old) = old.filter(|old| old.size > INLINE_BYTES as u64 && !internal::is_internal(name)) {
-        draft.ended.push(Ended::new(name, old, draft.head.globals.collect_number));
-    }
     match history {
         Some(bucket) => versions::supersede(draft, context, bucket.versioning(), name, old, kind),
         None => old.map_or(Ok(()), |old| release(draft, old)),
@@ -129,13 +161,16 @@ pub(super) fn store(
     old: Option<&v1::FileRecord>,
     record: &v1::FileRecord,
 ) -> Result<(), BackendError> {
-    let chunks = file::chunks(record)?;
-    draft.chunks.reference(&mut draft.txn, file::owner(record), &chunks, record.depth, record.size)?;
+    references::add(draft, record, old)?;
+    if let Some(old) = old.filter(|old| file::owner(old) != file::owner(record)) {
+        remember(draft, name, old);
+    }
     let (key, row) = (file::key(name), record.encode_to_vec().into());
     if old.is_some() {
         draft.set(key, row)?;
     } else {
         draft.head.globals.files += counted(name);
+        mount::session::note_created(draft, name)?;
         draft.insert(key, row);
     }
     let kind = if old.is_some() { ChangeKind::Replaced } else { ChangeKind::Created };
@@ -150,6 +185,7 @@ pub(super) fn store(
             blake3: record.blake3.clone(),
             modified_ms: record.modified_ms,
             attributes: record.attributes,
+            posix: record.posix,
         },
     );
     Ok(())
@@ -159,6 +195,7 @@ pub(super) fn store(
 pub(super) fn forget(draft: &mut Draft<'_>, name: &str, old: &v1::FileRecord) -> Result<(), BackendError> {
     draft.remove(file::key(name))?;
     draft.head.globals.files -= counted(name);
+    mount::session::note_removed(draft, name)?;
     changed(
         draft,
         v1::Change {
@@ -184,7 +221,9 @@ fn counted(name: &str) -> u64 {
     u64::from(!name::is_folder(name) && !internal::is_internal(name))
 }
 
-/// Releases the chunks of a record that nothing retains.
-pub(super) fn release(draft: &mut Draft<'_>, old: &v1::FileRecord) -> Result<(), BackendError> {
-    draft.chunks.dereference(&mut draft.txn, file::owner(old), &file::chunks(old)?, old.depth)
+/// Lets running downloads of a record finish.
+fn remember(draft: &mut Draft<'_>, name: &str, old: &v1::FileRecord) {
+    if old.size > INLINE_BYTES as u64 && internal::upload_parts(name).is_none() {
+        draft.ended.push(Ended::new(name, old, draft.head.globals.collect_number));
+    }
 }

@@ -1,10 +1,10 @@
-//! `PutSmall`: adds a folder, or a file whose bytes are in the command. By now these bytes are in the extents, or noted as missing.
+//! `PutSmall`: adds a folder, or a file or patch whose bytes are in the command. By now they are in the extents, or noted as missing.
 
 use bytes::Bytes;
 use gossamer_records::v1;
 
 use super::draft::Draft;
-use super::{CommandContext, overwrite};
+use super::{CommandContext, overwrite, revision};
 use crate::catalogue::applied::Applied;
 use crate::kv::backend::BackendError;
 
@@ -36,5 +36,13 @@ pub(super) fn apply(
         lock: put.lock,
         ..Default::default()
     };
-    overwrite::write(draft, context, &put.name, found.as_ref(), record)
+    match put.revision.as_deref() {
+        Some(patch) if patch.kind() == v1::RevisionKind::Patch => {
+            revision::patch(draft, context, put, found.as_ref(), patch)
+        }
+        Some(other) if other.kind() == v1::RevisionKind::Merge || !other.tree.is_empty() => {
+            Ok(Applied::Invalid)
+        }
+        other => revision::write(draft, context, &put.name, found.as_ref(), record, other),
+    }
 }

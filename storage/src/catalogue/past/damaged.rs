@@ -80,6 +80,7 @@ impl Catalogue {
 fn lacking(chunks: &Chunks, record: &v1::FileRecord) -> Result<Vec<Hash>, ChunkError> {
     let named = file::chunks(record)?;
     let mut lacking = chunks.lacking(&named)?;
+    lacking.extend(chunks.lacking(&record.side_chunks().map(|chunk| chunk.hash).collect::<Vec<_>>())?);
     if record.depth > 0 {
         for list in &named {
             lacking.extend(chunks.lacking(&chunks.listed_in(list)?)?);

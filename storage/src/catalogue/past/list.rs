@@ -166,8 +166,9 @@ impl Past<'_> {
                 if entry.is_some() && page.entries.len() == page.limit {
                     return Ok(ControlFlow::Break(()));
                 }
-                if let (Some(_), Some(group)) = (&entry, &group) {
-                    let file = v1::Listed { name: group.clone(), is_group: true, ..Default::default() };
+                if let (Some(first), Some(group)) = (&entry, &group) {
+                    let own = first.file.clone().filter(|file| file.name == *group).unwrap_or_default();
+                    let file = v1::Listed { name: group.clone(), is_group: true, ..own };
                     page.entries.push(v1::ListedVersion { file: Some(file), ..Default::default() });
                     page.reached = v1::HistoryCursor { name: group.clone(), version: None };
                     from = prefix_end(group.as_bytes());

@@ -5,13 +5,14 @@
 //! - The records are only in memory, and the oldest ones are forgotten early if there are very many.
 
 use std::collections::VecDeque;
+use std::ops::RangeInclusive;
 use std::sync::PoisonError;
 
 use bytes::Bytes;
 use gossamer_records::v1;
 
 use crate::catalogue::Catalogue;
-use crate::catalogue::rows::old;
+use crate::catalogue::rows::{file, old};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
 
@@ -23,8 +24,11 @@ const COLLECTS: u64 = 2;
 /// The chunks of a record that has ended.
 pub(in super::super) struct Ended {
     name: String,
-    version: u64,
+    /// Its own, and those of the predecessors whose references it shares. It has all their chunks.
+    versions: RangeInclusive<u64>,
     chunks: Bytes,
+    /// Tree and patches, as one list.
+    side_chunks: Bytes,
     depth: u32,
     collect_number: u64,
 }
@@ -33,11 +37,19 @@ impl Ended {
     pub(in super::super) fn new(name: &str, record: &v1::FileRecord, collect_number: u64) -> Self {
         // Copied, because a slice would keep its whole buffer in memory.
         let chunks = Bytes::copy_from_slice(&record.chunks);
-        Ended { name: name.to_owned(), version: record.version, chunks, depth: record.depth, collect_number }
+        let side_chunks = [&record.tree[..], &record.patches].concat().into();
+        Ended {
+            name: name.to_owned(),
+            versions: file::owner(record).version..=record.version,
+            chunks,
+            side_chunks,
+            depth: record.depth,
+            collect_number,
+        }
     }
 
     fn bytes(&self) -> usize {
-        size_of::<Self>() + self.name.len() + self.chunks.len()
+        size_of::<Self>() + self.name.len() + self.chunks.len() + self.side_chunks.len()
     }
 }
 
@@ -78,10 +90,11 @@ impl Catalogue {
             .records
             .iter()
             .rev()
-            .filter(|ended| version.is_none_or(|it| it == ended.version) && ended.name == name);
+            .filter(|ended| version.is_none_or(|it| ended.versions.contains(&it)) && ended.name == name);
         Ok(matching
             .map(|ended| v1::FileRecord {
                 chunks: ended.chunks.clone(),
+                patches: ended.side_chunks.clone(),
                 depth: ended.depth,
                 ..Default::default()
             })

@@ -14,8 +14,9 @@ use gossamer_records::limits::CHUNK_BYTES;
 
 use crate::catalogue::Catalogue;
 use crate::catalogue::rows::old::{self, Old, Retainer};
-use crate::catalogue::rows::{file, versioned};
+use crate::catalogue::rows::{file, shared, versioned};
 use crate::extents::{ChunkError, Chunks, Owner};
+use crate::kv::transaction::Transaction;
 
 /// Number of chunks that are looked up.
 const SAMPLES: u64 = 4096;
@@ -72,7 +73,7 @@ impl Sampler<'_> {
         if self.bucket != bucket_of(name) {
             (self.bucket, self.skipped) = (bucket_of(name).to_owned(), 0);
         }
-        let (named, mut left) = (file::chunks(&old.record)?, old.record.size);
+        let (named, mut left) = (file::chunks(&old.record)?, old.record.base_size());
         if old.record.depth == 0 {
             return self.add_chunks(&named, old.retainer, &mut left);
         }
@@ -120,7 +121,8 @@ impl Catalogue {
         let stride = counted.div_ceil(SAMPLES);
         let mut sampler = Sampler { chunks, stride, bucket: String::new(), skipped: 0, samples: Vec::new() };
         self.each_releasable(|name, old| {
-            *releasable.share(name, old.retainer) += old.record.size;
+            *releasable.share(name, old.retainer) += old.record.base_size()
+                + old.record.side_chunks().map(|chunk| chunk.length as u64).sum::<u64>();
             sampler.add_record(name, old)
         })?;
         let mut staying: BTreeSet<Owner> =
@@ -146,6 +148,7 @@ impl Catalogue {
         mut each: impl FnMut(&str, &Old) -> Result<(), ChunkError>,
     ) -> Result<(), ChunkError> {
         let (_whole, head) = (self.whole()?, self.head());
+        let (txn, mut seen_sharers) = (Transaction::new(&*self.backend), BTreeMap::new());
         for row in self.rows_of_kind(old::KIND) {
             let (key, value) = row?;
             let (name, old) = (versioned::parts(&key)?.0, old::decode(value)?);
@@ -157,9 +160,19 @@ impl Catalogue {
                 }
                 Retainer::Undo => false,
             };
-            if !stays {
-                each(name, &old)?;
+            if stays {
+                continue;
             }
+            // Records that share their references count once, and only if all of them give way.
+            let sharers = shared::sharers(&txn, &old.record)?.side_chunks.len();
+            if sharers > 1 {
+                let seen = seen_sharers.entry(file::owner(&old.record)).or_insert(0);
+                *seen += 1;
+                if *seen != sharers {
+                    continue;
+                }
+            }
+            each(name, &old)?;
         }
         Ok(())
     }

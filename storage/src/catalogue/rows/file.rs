@@ -7,7 +7,7 @@ use gossamer_records::v1;
 use prost::Message;
 
 use crate::extents::Owner;
-use crate::kv::backend::{BackendError, prefix_end};
+use crate::kv::backend::{BackendError, after, prefix_end};
 use crate::kv::transaction::Transaction;
 
 /// First byte of the keys.
@@ -40,6 +40,7 @@ pub(in super::super) fn listed(name: &str, record: v1::FileRecord) -> v1::Listed
         modified_ms: record.modified_ms,
         attributes: record.attributes,
         etag: object.etag,
+        posix: record.posix,
         ..v1::Listed::default()
     }
 }
@@ -69,5 +70,29 @@ pub(in super::super) fn chunks(record: &v1::FileRecord) -> Result<Vec<Hash>, Bac
 
 /// Returns the id by which the chunk index knows a record.
 pub(in super::super) fn owner(record: &v1::FileRecord) -> Owner {
-    Owner { version: record.version, ordinal: record.ordinal }
+    match record.owner_version {
+        0 => Owner { version: record.version, ordinal: record.ordinal },
+        version => Owner { version, ordinal: record.owner_ordinal },
+    }
+}
+
+/// Returns the id under which patches and tree are referenced. It is another one, because one of them may equal a chunk of the content.
+pub(in super::super) fn side_owner(record: &v1::FileRecord) -> Owner {
+    let owner = owner(record);
+    Owner { ordinal: owner.ordinal | 1 << 31, ..owner }
+}
+
+/// Returns the record with references of its own.
+pub(in super::super) fn unshared(record: v1::FileRecord) -> v1::FileRecord {
+    v1::FileRecord { owner_version: 0, owner_ordinal: 0, ..record }
+}
+
+/// Whether a folder has a record, or anything in it has.
+pub(in super::super) fn has_folder(txn: &Transaction<'_>, folder: &str) -> Result<bool, BackendError> {
+    Ok(txn.get(&key(folder))?.is_some() || has_entries(txn, folder)?)
+}
+
+/// Whether anything lies in a folder.
+pub(in super::super) fn has_entries(txn: &Transaction<'_>, folder: &str) -> Result<bool, BackendError> {
+    txn.any(&after(&key(folder)), &prefix_end(&key(folder)))
 }

@@ -137,6 +137,7 @@ impl Model {
             | Kind::ChangeAuthorities(_)
             | Kind::History(_)
             | Kind::Backup(_)
+            | Kind::Mount(_)
             | Kind::AddKey(_)
             | Kind::GrantKey(_)
             | Kind::EndKey(_) => {

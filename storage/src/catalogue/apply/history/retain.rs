@@ -39,7 +39,7 @@ pub(super) fn ended(
 }
 
 /// Ends a current record that does not stay as an S3 version.
-pub(super) fn end(
+pub(in super::super) fn end(
     draft: &mut Draft<'_>,
     context: CommandContext,
     name: &str,

@@ -22,7 +22,7 @@ pub(super) struct Tally {
 
 impl Tally {
     pub(super) fn add(&mut self, old: &Old, settled: Settled) {
-        self.chunks += old.record.chunks.len() / Hash::BYTES;
+        self.chunks += old.record.chunks.len() / Hash::BYTES + old.record.side_chunks().count();
         match settled {
             Settled::Dropped => self.dropped += old.usage(),
             Settled::Retained(_) => self.retained += old.usage(),

@@ -13,7 +13,7 @@ use super::lock::{self, Allowed};
 use super::{retain, timeline};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::apply::draft::Draft;
-use crate::catalogue::apply::{CommandContext, overwrite};
+use crate::catalogue::apply::{CommandContext, overwrite, references};
 use crate::catalogue::rows::noncurrent::{self, Noncurrent, Version};
 use crate::catalogue::rows::old;
 use crate::kv::backend::BackendError;
@@ -142,11 +142,14 @@ pub(super) fn uncover(
     let Some((version, row)) = next.and_then(|row| Some((row.version?, row))) else {
         return ended.map_or(Ok(()), |ended| overwrite::forget(draft, name, ended));
     };
+    let uncovered = old::get(&draft.txn, name, version)?.record;
     let record = v1::FileRecord {
         version: draft.index,
         ordinal: context.ordinal,
         first_version: row.first_written,
-        ..old::get(&draft.txn, name, version)?.record
+        // Its inode may have moved to another name.
+        posix: uncovered.posix.and_then(v1::Posix::for_copy),
+        ..references::copy(&uncovered)
     };
     overwrite::store(draft, name, ended, &record)?;
     remove_noncurrent(draft, name, &row)

@@ -1,0 +1,81 @@
+//! `gossamer mounts`: lists the mounts that may write, or evicts one.
+
+use std::time::Duration;
+
+use gossamer_client::mount::{MountError, SessionId};
+use gossamer_proto::v1::MountState;
+use serde::Serialize;
+
+use super::key::shown;
+use super::own_client;
+use crate::args::Common;
+use crate::failure::{Failure, NOT_FOUND};
+use crate::show::{self, table};
+
+/// A mount in JSON. Fields are only ever added.
+#[derive(Serialize)]
+struct Row {
+    id: String,
+    machine: String,
+    mount_point: String,
+    folder: String,
+    by: Option<String>,
+    exclusive: bool,
+    begun_ms: u64,
+    silent_ms: u64,
+    locks: u32,
+    locked: Vec<String>,
+}
+
+pub(super) async fn run(common: &Common, end: Option<SessionId>) -> Result<(), Failure> {
+    let (client, failed) =
+        (own_client(common).await?, |error: MountError| Failure::client(error.kind(), &error));
+    if let Some(id) = end {
+        return client.end_mount(id).await.map_err(|error| match error {
+            MountError::NotFound => {
+                Failure::new(NOT_FOUND, format!("there is no mount {id}; see `gossamer mounts`"))
+            }
+            other => failed(other),
+        });
+    }
+    let mut rows: Vec<_> = client.mounts().await.map_err(failed)?.into_iter().map(Row::of).collect();
+    rows.sort_by_key(|row| (row.folder.clone(), row.begun_ms));
+    if common.json {
+        return rows.iter().try_for_each(show::json);
+    }
+    for (line, row) in table::lines(&rows.iter().map(Row::cells).collect::<Vec<_>>(), &[]).iter().zip(&rows) {
+        show::line(line)?;
+        row.locked.iter().try_for_each(|name| show::line(&format!("  locks {name}")))?;
+    }
+    Ok(())
+}
+
+impl Row {
+    fn of(state: MountState) -> Self {
+        let MountState { session, by, silent_ms, mut locked } = state;
+        let session = session.unwrap_or_default();
+        locked.sort_unstable();
+        Row {
+            id: SessionId(session.id).to_string(),
+            machine: session.machine,
+            mount_point: session.mount_point,
+            folder: session.folder,
+            by: Some(by).filter(|key| !key.is_empty()),
+            exclusive: session.exclusive.is_some(),
+            begun_ms: session.begun_ms,
+            silent_ms,
+            locks: session.file_leases,
+            locked,
+        }
+    }
+
+    fn cells(&self) -> Vec<String> {
+        vec![
+            self.id.clone(),
+            shown(&self.folder).to_owned(),
+            format!("{}:{}", self.machine, self.mount_point),
+            if self.exclusive { "exclusive" } else { "shared" }.to_owned(),
+            format!("heard {} ago", humantime::format_duration(Duration::from_secs(self.silent_ms / 1000))),
+        ]
+    }
+}

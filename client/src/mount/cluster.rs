@@ -1,0 +1,84 @@
+//! Requests that need no mount session.
+
+use gossamer_proto::level;
+use gossamer_proto::v1::{self, Queue, mount_change, outcome, task};
+use gossamer_world::network::BoxFuture;
+
+use super::write::Writer;
+use super::{MountError, SessionId, Volume};
+use crate::Client;
+use crate::retry::RetryBudget;
+
+/// Enough for all patches of a file, and for the chunks that are being merged with them.
+const MERGE_CACHE_BYTES: usize = 40 << 20;
+
+impl Client {
+    /// Whether the cluster is at a level with mounts, as its latest answer has said.
+    pub fn has_mounts(&self) -> bool {
+        self.level() >= level::MOUNTS
+    }
+
+    /// Lists the mounts that may write: those of this key, and those of folders that it may read.
+    pub async fn mounts(&self) -> Result<Vec<v1::MountState>, MountError> {
+        let mut budget = self.budget(&*self.0.progress, "list the mounts".to_owned());
+        budget.only_asks = true;
+        match self
+            .ask_history(Queue::LeaderQueue, task::Kind::ReadMounts(v1::ReadMounts {}), &mut budget)
+            .await?
+        {
+            outcome::Kind::Mounts(all) => Ok(all.mounts),
+            _ => Err(MountError::nonsense("no mounts in the answer")),
+        }
+    }
+
+    /// Ends the session of a mount, which loses its leases and what it has not written yet. Needs its key, or the right to own its folder.
+    pub async fn end_mount(&self, id: SessionId) -> Result<(), MountError> {
+        self.change_mount(None, mount_change::Kind::End(id.0)).await.map(drop)
+    }
+
+    /// Moves everything in a folder in one step, and returns its new version. `to` has to be empty, and in the same bucket.
+    pub async fn move_folder(&self, from: &str, to: &str) -> Result<u64, MountError> {
+        let moved = v1::MoveFolder { from: from.to_owned(), to: to.to_owned(), if_absent: false };
+        self.change_mount(None, mount_change::Kind::MoveFolder(moved)).await
+    }
+
+    /// Merges the patches of a file into its chunks, so that programs up to 0.2.0 can read it.
+    pub async fn merge_patches(&self, name: &str) -> Result<(), MountError> {
+        let volume = Volume::new(self, "", MERGE_CACHE_BYTES);
+        let file = volume.record(name).await?.ok_or(MountError::NotFound)?;
+        Writer { volume: &volume, session: None }.merge(&file).await.map(drop)
+    }
+
+    pub(super) fn mount_budget(&self) -> RetryBudget<'_> {
+        self.budget(&*self.0.progress, "ask the cluster".to_owned())
+    }
+
+    pub(super) async fn change_mount(
+        &self,
+        session: Option<SessionId>,
+        kind: mount_change::Kind,
+    ) -> Result<u64, MountError> {
+        let change = Some(v1::MountChange { kind: Some(kind) });
+        self.change_as(session, |operation| task::Kind::ChangeMount(v1::ChangeMount { operation, change }))
+            .await
+    }
+
+    /// Makes a change that is fenced by `session`. Returns the version that was written or removed, or 0.
+    pub(super) fn change_as<'a>(
+        &'a self,
+        session: Option<SessionId>,
+        task: impl FnOnce(Option<v1::Operation>) -> task::Kind + Send + 'a,
+    ) -> BoxFuture<'a, Result<u64, MountError>> {
+        Box::pin(async move {
+            let mut budget = self.mount_budget();
+            let operation =
+                v1::Operation { mount: session.map_or(0, |id| id.0), ..self.operation(&mut budget).await? };
+            match self.ask_history(Queue::LeaderQueue, task(Some(operation)), &mut budget).await? {
+                outcome::Kind::Written(v1::Written { version, .. })
+                | outcome::Kind::Deleted(v1::Deleted { version, .. }) => Ok(version),
+                outcome::Kind::Configured(_) => Ok(0),
+                _ => Err(MountError::nonsense("it was not changed and did not fail")),
+            }
+        })
+    }
+}

@@ -1,0 +1,49 @@
+//! What a file system needs from the cluster (`docs/internals/mount.md`). All of it needs level 3.
+//!
+//! Names are full ones. Those of folders end with a slash, and `""` is the folder of all buckets.
+//!
+//! # Layout
+//! - [`Volume`]: looks up and lists names; [`File`]: one version; `read`: its content, through the `cache` of chunks
+//! - [`Session`]: changes `names`, and has [`Lease`]s, which `renewal`s keep
+//! - [`Edit`]: a change of a file, which `write` sends whole or as patches, or for which it will `revise` some chunks; [`Staged`]: chunks
+//!   that are sent ahead; `tree`: keeps the BLAKE3 of the whole true
+//! - `cluster`: what other programs ask about mounts
+//!
+//! # Invariants
+//! - No change of a session is applied after the cluster has ended it.
+//! - A write applies only to the content and metadata on which it was based.
+//!
+//! # What it does not guarantee
+//! - A change whose future is dropped may still be applied.
+//! - A write that takes several patches may fail after some of them. These never make the file longer, so it can be repeated.
+
+mod cache;
+mod cluster;
+mod edit;
+mod error;
+mod file;
+mod names;
+mod read;
+mod renewal;
+mod revise;
+mod session;
+mod stage;
+mod tree;
+mod volume;
+mod write;
+
+pub use edit::Edit;
+pub use error::MountError;
+pub use file::{Entry, File, Inode, Metadata, Xattrs};
+pub use gossamer_proto::mount::XATTR_BYTES;
+pub use names::Replace;
+pub use session::{Lease, Session, SessionId};
+pub use stage::Staged;
+pub use volume::{Change, Cursor, Feed, Space, Volume};
+
+/// The length of a chunk, to compute with positions in files.
+pub const CHUNK_BYTES: u64 = gossamer_proto::limits::CHUNK_BYTES as u64;
+
+fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+    mutex.lock().expect("nothing panics while holding it")
+}

@@ -1,0 +1,112 @@
+//! Creates, removes and renames files, folders and buckets.
+
+use bytes::Bytes;
+use gossamer_proto::history::bucket_of;
+use gossamer_proto::mount;
+use gossamer_proto::name::{self, internal};
+use gossamer_proto::v1::{self, mount_change::Kind, task};
+
+use super::{Edit, File, MountError, Session};
+use crate::Condition;
+use crate::folders::is_bucket;
+
+/// Whether a rename may take the place of a file or an empty folder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Replace {
+    /// As `rename` does.
+    Allowed,
+    /// As with `RENAME_NOREPLACE`.
+    Never,
+}
+
+impl Session {
+    /// Creates a file, folder or bucket, unless its name exists.
+    pub async fn create(&self, name: &str, edit: &Edit) -> Result<File, MountError> {
+        let nothing = File::new(name, v1::FileRecord::default())?;
+        let created = if is_bucket(name) {
+            name::check_scope(name)?;
+            if self.has_bucket(name).await? {
+                return Err(MountError::Exists);
+            }
+            self.store_bucket(name).await.map(|()| nothing)
+        } else {
+            name::check_entry(name)?;
+            self.writer().replace(&nothing, edit, v1::RevisionKind::New).await
+        };
+        self.noting_end(created.map_err(MountError::of_new_name))
+    }
+
+    /// Removes a file, an empty folder or an empty bucket, and returns its last version. The folder in which it was stays.
+    pub async fn remove(&self, name: &str) -> Result<u64, MountError> {
+        if is_bucket(name) {
+            return self.delete(internal::settings(bucket_of(name))).await;
+        }
+        name::check_record(name)?;
+        if self.volume.folder().is_empty() && mount::parent(name).is_none() && !internal::is_internal(name) {
+            Box::pin(self.keep_bucket(name)).await?;
+        }
+        self.delete(name.to_owned()).await
+    }
+
+    /// Renames a file, or a folder with all that is in it, in one step. Returns the new version of all that has moved.
+    pub async fn rename(&self, from: &str, to: &str, replace: Replace) -> Result<u64, MountError> {
+        if bucket_of(from) != bucket_of(to) {
+            return Err(MountError::CannotMove);
+        }
+        name::check_copy(from, to)?;
+        let (from, to, if_absent) = (from.to_owned(), to.to_owned(), replace == Replace::Never);
+        if name::is_folder(&from) {
+            return self.change(Kind::MoveFolder(v1::MoveFolder { from, to, if_absent })).await;
+        }
+        let condition = if_absent.then(|| Condition::IfAbsent.into());
+        let task = |operation| {
+            task::Kind::Copy(v1::Copy { operation, from, to, condition, remove: true, from_version: 0 })
+        };
+        self.noting_end(
+            self.volume.client.change_as(Some(self.id()), task).await.map_err(MountError::of_new_name),
+        )
+    }
+
+    /// Copies the latest version of an open file that is about to lose its name. The copy has the same inode, and is hidden. It lasts until
+    /// it is removed, or the session ends.
+    pub async fn keep(&self, file: &File) -> Result<File, MountError> {
+        let (from, to) = (file.name().to_owned(), self.temporary_name(file.name()));
+        self.change(Kind::KeepOpen(v1::KeepOpen {
+            from,
+            inode: file.entry().metadata.inode.0,
+            to: to.clone(),
+        }))
+        .await?;
+        self.volume.record(&to).await?.ok_or(MountError::Ended)
+    }
+
+    async fn delete(&self, name: String) -> Result<u64, MountError> {
+        let task = |operation| task::Kind::Delete(v1::Delete { operation, name, ..Default::default() });
+        self.noting_end(self.volume.client.change_as(Some(self.id()), task).await)
+    }
+
+    async fn has_bucket(&self, name: &str) -> Result<bool, MountError> {
+        Ok(self.volume.lookup(bucket_of(name), None).await?.0.is_some())
+    }
+
+    /// Keeps the bucket of a name from vanishing with its last file, if the key owns it.
+    async fn keep_bucket(&self, name: &str) -> Result<(), MountError> {
+        let kept = match self.volume.record(&internal::settings(bucket_of(name))).await {
+            Ok(None) => self.store_bucket(name).await,
+            found => found.map(drop),
+        };
+        match kept {
+            Err(MountError::Conflict | MountError::Denied(_)) => Ok(()),
+            kept => self.noting_end(kept),
+        }
+    }
+
+    /// Gives the bucket of a name default settings, as the S3 gateway has them.
+    async fn store_bucket(&self, name: &str) -> Result<(), MountError> {
+        let settings =
+            serde_json::json!({ "made_ms": self.volume.client.0.world.clock.unix_ms() }).to_string();
+        let put = self.writer().plain_put(internal::settings(bucket_of(name)), Condition::IfAbsent);
+        Box::pin(put.inline(settings.into(), Bytes::new())).await?;
+        Ok(())
+    }
+}

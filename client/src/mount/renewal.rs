@@ -1,0 +1,98 @@
+//! Tells the leader that a mount is alive, and learns from it whether the session still exists.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use gossamer_proto::mount::TRUSTED_FOR;
+use gossamer_proto::v1::{self, Queue, outcome, task};
+use gossamer_world::clock::Moment;
+use prost::Message;
+use tokio::sync::{Notify, watch};
+use tokio::time::timeout;
+
+use super::{Inode, Lease, SessionId, lock};
+use crate::Client;
+
+/// Time between two renewals of a session with leases.
+const LEASE_INTERVAL: Duration = Duration::from_millis(500);
+/// The same without leases.
+const IDLE_INTERVAL: Duration = Duration::from_secs(20);
+/// Pause after a failed renewal of a session with leases.
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
+
+/// What a mount knows of its session.
+#[derive(Clone, Copy)]
+pub(super) enum Standing {
+    /// It existed after this moment, at which a request was sent.
+    Confirmed(Moment),
+    Ended,
+}
+
+/// What a session shares with the task that renews it.
+pub(super) struct Renewal {
+    pub(super) standing: watch::Sender<Standing>,
+    pub(super) wanted: watch::Sender<Vec<Lease>>,
+    /// The inodes of the leases that it may have, with 0 for its folder.
+    pub(super) leases: Mutex<BTreeSet<u64>>,
+    /// Asks for a renewal at once.
+    pub(super) due: Notify,
+}
+
+impl Renewal {
+    pub(super) fn new(begun: Moment) -> Self {
+        Renewal {
+            standing: watch::Sender::new(Standing::Confirmed(begun)),
+            wanted: watch::Sender::default(),
+            leases: Mutex::default(),
+            due: Notify::new(),
+        }
+    }
+
+    pub(super) fn is_ended(&self) -> bool {
+        matches!(*self.standing.borrow(), Standing::Ended)
+    }
+
+    /// The end is final.
+    pub(super) fn note(&self, new: Standing) {
+        self.standing.send_modify(|standing| {
+            if let Standing::Confirmed(_) = standing {
+                *standing = new;
+            }
+        });
+    }
+
+    pub(super) async fn run(self: Arc<Self>, client: Client, id: SessionId) {
+        let task = v1::Task { kind: Some(task::Kind::RenewMount(v1::RenewMount { session: id.0 })) }
+            .encode_to_vec()
+            .into();
+        let mut pause = IDLE_INTERVAL;
+        while !self.is_ended() {
+            let _ = timeout(pause, self.due.notified()).await;
+            let sent = client.0.operations.now();
+            // A later answer would confirm nothing.
+            let answer = client.attempt(Queue::LeaderQueue, &task, TRUSTED_FOR, &mut false, &[]).await;
+            let has_leases = !lock(&self.leases).is_empty();
+            pause = if has_leases { RETRY_PAUSE } else { LEASE_INTERVAL };
+            match answer.map(|answer| answer.kind) {
+                Ok(outcome::Kind::MountRenewed(v1::MountRenewed { wanted })) => {
+                    self.note(Standing::Confirmed(sent));
+                    if !wanted.is_empty() || !self.wanted.borrow().is_empty() {
+                        self.wanted.send_replace(
+                            wanted
+                                .into_iter()
+                                .map(|it| Lease::File { name: it.name, inode: Inode(it.inode) })
+                                .collect(),
+                        );
+                    }
+                    if sent.is_within(LEASE_INTERVAL, &*client.0.world.clock) {
+                        pause = if has_leases { LEASE_INTERVAL } else { IDLE_INTERVAL };
+                    }
+                }
+                // The session has ended, or its key has.
+                Err(failure) if failure.code() == v1::Code::Refused => self.note(Standing::Ended),
+                _ => {}
+            }
+        }
+    }
+}

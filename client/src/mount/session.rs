@@ -1,0 +1,192 @@
+//! The session of a mount that writes, and its leases.
+
+use std::fmt;
+use std::num::ParseIntError;
+use std::str::FromStr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use gossamer_proto::mount::{LABEL_BYTES, TRUSTED_FOR};
+use gossamer_proto::name::internal;
+use gossamer_proto::v1::{self, mount_change::Kind};
+use tokio::sync::watch;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::renewal::{Renewal, Standing};
+use super::{Inode, MountError, Volume, lock};
+
+/// Identifies a mount session. People see 16 hexadecimal digits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SessionId(pub u64);
+
+impl fmt::Display for SessionId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:016x}", self.0)
+    }
+}
+
+impl FromStr for SessionId {
+    type Err = ParseIntError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        u64::from_str_radix(text, 16).map(SessionId)
+    }
+}
+
+/// What only one session can have at a time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Lease {
+    /// The mounted folder, in which nobody else can then change or lock anything.
+    Folder,
+    /// The locks of a file. It does not keep others from writing.
+    File {
+        /// Decides the bucket and the rights.
+        name: String,
+        /// Identifies the file.
+        inode: Inode,
+    },
+}
+
+/// Makes the changes of a mount. It is renewed until it ends, or until its last clone is dropped.
+#[derive(Clone)]
+pub struct Session {
+    pub(super) volume: Volume,
+    id: SessionId,
+    renewal: Arc<Renewal>,
+    temporary_files: Arc<AtomicU64>,
+    _renewing: Arc<AbortOnDropHandle<()>>,
+}
+
+impl Volume {
+    /// Begins a session, which needs the right to write somewhere in the folder. Both names are only shown to people.
+    pub async fn begin(&self, machine: &str, mount_point: &str) -> Result<Session, MountError> {
+        let label = |text: &str| {
+            let fitting =
+                text.char_indices().take_while(|(at, letter)| at + letter.len_utf8() <= LABEL_BYTES);
+            fitting.map(|(_, letter)| if letter.is_control() { '?' } else { letter }).collect()
+        };
+        let id = SessionId(self.client.0.world.random.number().max(1));
+        let renewal = Arc::new(Renewal::new(self.client.0.operations.now()));
+        let begun = v1::MountSession {
+            id: id.0,
+            folder: self.folder().to_owned(),
+            machine: label(machine),
+            mount_point: label(mount_point),
+            ..Default::default()
+        };
+        self.client.change_mount(None, Kind::Begin(begun)).await?;
+        let renewing = AbortOnDropHandle::new(tokio::spawn(renewal.clone().run(self.client.clone(), id)));
+        Ok(Session {
+            volume: self.clone(),
+            id,
+            renewal,
+            temporary_files: Arc::default(),
+            _renewing: Arc::new(renewing),
+        })
+    }
+}
+
+impl Session {
+    /// Its id.
+    pub fn id(&self) -> SessionId {
+        self.id
+    }
+
+    /// Asks once for a lease. If another session has it, that one is told, or ended if it is silent. The same lease must not be released
+    /// meanwhile.
+    pub async fn acquire(&self, lease: &Lease) -> Result<(), MountError> {
+        let (lease, sent) = (self.encoded(lease), self.volume.client.0.operations.now());
+        let inode = lease.inode;
+        let acquired = self.change(Kind::Acquire(lease)).await.map(drop);
+        if acquired.is_ok() && !self.is_confirmed() {
+            // The leader counts it as a renewal.
+            self.renewal.note(Standing::Confirmed(sent));
+        }
+        if matches!(acquired, Ok(()) | Err(MountError::Unknown(_))) {
+            let mut leases = lock(&self.renewal.leases);
+            if leases.insert(inode) && leases.len() == 1 {
+                self.renewal.due.notify_one();
+            }
+        }
+        acquired
+    }
+
+    /// Gives a lease back, if the session has it.
+    pub async fn release(&self, lease: &Lease) -> Result<(), MountError> {
+        let lease = self.encoded(lease);
+        let inode = lease.inode;
+        self.change(Kind::Release(lease)).await?;
+        lock(&self.renewal.leases).remove(&inode);
+        Ok(())
+    }
+
+    /// Its file leases that others have asked for between the last two renewals.
+    pub fn wanted(&self) -> watch::Receiver<Vec<Lease>> {
+        self.renewal.wanted.subscribe()
+    }
+
+    /// Whether no other session can have got one of its leases by now, unless a person has ended this one.
+    pub fn is_confirmed(&self) -> bool {
+        let clock = &*self.volume.client.0.world.clock;
+        matches!(*self.renewal.standing.borrow(), Standing::Confirmed(sent) if sent.is_within(TRUSTED_FOR, clock))
+    }
+
+    /// Waits without a time limit until the session [is confirmed](Session::is_confirmed), or has ended.
+    pub async fn confirmed(&self) -> Result<(), MountError> {
+        let mut standing = self.renewal.standing.subscribe();
+        while !self.is_confirmed() {
+            self.renewal.due.notify_one();
+            if self.is_ended() || standing.changed().await.is_err() {
+                return Err(MountError::Ended);
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the session is known to have ended.
+    pub fn is_ended(&self) -> bool {
+        self.renewal.is_ended()
+    }
+
+    /// Waits until that is so.
+    pub async fn ended(&self) {
+        // This cannot fail, because the session has the other end.
+        let _ =
+            self.renewal.standing.subscribe().wait_for(|standing| matches!(standing, Standing::Ended)).await;
+    }
+
+    /// Ends the session, with its leases and temporary files.
+    pub async fn end(&self) -> Result<(), MountError> {
+        self.renewal.note(Standing::Ended);
+        match self.volume.client.end_mount(self.id).await {
+            Err(MountError::NotFound) => Ok(()),
+            ended => ended,
+        }
+    }
+
+    /// A new name that has the rights of `name`, and ends with the session.
+    pub(super) fn temporary_name(&self, name: &str) -> String {
+        internal::temporary(name, self.id.0, self.temporary_files.fetch_add(1, Ordering::Relaxed))
+    }
+
+    pub(super) async fn change(&self, kind: Kind) -> Result<u64, MountError> {
+        self.noting_end(self.volume.client.change_mount(Some(self.id), kind).await)
+    }
+
+    /// A change may learn of the end before a renewal does.
+    pub(super) fn noting_end<T>(&self, result: Result<T, MountError>) -> Result<T, MountError> {
+        if let Err(MountError::Ended) = result {
+            self.renewal.note(Standing::Ended);
+        }
+        result
+    }
+
+    fn encoded(&self, lease: &Lease) -> v1::MountLease {
+        match lease {
+            Lease::Folder => v1::MountLease { name: self.volume.folder().to_owned(), inode: 0 },
+            Lease::File { name, inode } => {
+                v1::MountLease { name: internal::owner(name).to_owned(), inode: inode.0 }
+            }
+        }
+    }
+}

@@ -1,0 +1,247 @@
+//! Looks up and lists names, and follows their changes.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use gossamer_proto::hash::Hash;
+use gossamer_proto::limits::NAME_BYTES;
+use gossamer_proto::v1::{self, ChangeKind, FolderSnapshot, Queue, outcome, task};
+use gossamer_proto::{mount, name};
+
+use super::cache::Cache;
+use super::{Entry, File, Inode, MountError};
+use crate::folders::is_bucket;
+use crate::{Client, best_informed};
+
+/// A position in the changes of a cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Cursor {
+    /// Changes with each recovery of the cluster.
+    pub epoch: u64,
+    /// The last log entry. It compares with versions.
+    pub index: u64,
+}
+
+/// A change of a name. A rename is a write with the same inode, followed by a removal.
+#[derive(Clone, Debug)]
+pub enum Change {
+    /// It was created or replaced.
+    Written(Entry),
+    /// It is gone.
+    Removed {
+        /// Its full name.
+        name: String,
+        /// The log entry that removed it.
+        index: u64,
+    },
+}
+
+/// What has changed in the mounted folder. That an empty bucket comes or goes is not included.
+#[derive(Debug)]
+pub struct Feed {
+    /// Covers everything that was acknowledged before the request.
+    pub cursor: Cursor,
+    /// In the order of the log. `None` if they are not known, so that anything may have changed.
+    pub changes: Option<Vec<Change>>,
+}
+
+/// The room for files.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Space {
+    /// Used and free.
+    pub total_bytes: u64,
+    /// Without the reserve of the nodes.
+    pub free_bytes: u64,
+    /// The number of files in the cluster.
+    pub files: u64,
+}
+
+/// A mounted folder, for reading. Clones share the cache.
+#[derive(Clone)]
+pub struct Volume {
+    pub(super) client: Client,
+    pub(super) cache: Arc<Cache>,
+    folder: Arc<str>,
+    /// The folder of the snapshot that is read, if one is.
+    snapshot: Option<Arc<str>>,
+}
+
+impl Volume {
+    /// Checks the level of the cluster and the right to read. The folder need not exist.
+    pub async fn open(client: &Client, folder: &str, cache_bytes: usize) -> Result<Volume, MountError> {
+        name::check_scope(folder)?;
+        if !folder.is_empty() && !name::is_folder(folder) {
+            return Err(MountError::Invalid(format!("{folder} is no folder; add a slash")));
+        }
+        client.check_history().await?;
+        let volume = Volume::new(client, folder, cache_bytes);
+        volume.changes(None).await?;
+        Ok(volume)
+    }
+
+    pub(super) fn new(client: &Client, folder: &str, cache_bytes: usize) -> Volume {
+        Volume {
+            client: client.at_present(),
+            cache: Arc::new(Cache::new(cache_bytes)),
+            folder: folder.into(),
+            snapshot: None,
+        }
+    }
+
+    /// The same folder as a snapshot has it. Its feed says nothing.
+    pub fn at(&self, snapshot: &FolderSnapshot) -> Volume {
+        Volume {
+            client: self.client.at(snapshot.moment()),
+            snapshot: Some(snapshot.folder.as_str().into()),
+            ..self.clone()
+        }
+    }
+
+    /// Its client.
+    pub fn client(&self) -> &Client {
+        &self.client
+    }
+
+    /// The mounted folder.
+    pub fn folder(&self) -> &str {
+        &self.folder
+    }
+
+    /// Draws the inode for a new file or folder.
+    pub fn new_inode(&self) -> Inode {
+        Inode(mount::inode_from(self.client.0.world.random.number()))
+    }
+
+    /// Returns the folder `name/` if there is one, or else the file `name`. It is at least as new as the cursor.
+    pub async fn lookup(
+        &self,
+        name: &str,
+        since: Option<Cursor>,
+    ) -> Result<(Option<File>, Feed), MountError> {
+        name::check_prefix(name)?;
+        if self.snapshot.is_some() {
+            return Ok((Box::pin(self.lookup_past(name)).await?, feed(v1::LookedUp::default())));
+        }
+        let since = since.map(|Cursor { epoch, index }| v1::FeedPosition { epoch, index });
+        let mut found = self.ask(v1::LookUp { name: name.to_owned(), since, ..Default::default() }).await?;
+        if !found.data.is_empty() {
+            self.cache.insert(Hash::of(&found.data), &found.data);
+        }
+        let file = match found.record.take() {
+            record if found.is_folder => Some(File::new(&format!("{name}/"), record.unwrap_or_default())?),
+            record => record.map(|record| File::new(name, record)).transpose()?,
+        };
+        Ok((file, feed(*found)))
+    }
+
+    /// Returns only the feed.
+    pub async fn changes(&self, since: Option<Cursor>) -> Result<Feed, MountError> {
+        Ok(self.lookup("", since).await?.1)
+    }
+
+    /// Lists a whole folder. A folder in it hides a file of the same name.
+    pub async fn list(&self, folder: &str) -> Result<Vec<Entry>, MountError> {
+        let subfolder =
+            |name: &str| Some(name[..=folder.len() + name.strip_prefix(folder)?.find('/')?].to_owned());
+        match &self.snapshot {
+            Some(retained) if !folder.starts_with(&**retained) => {
+                return Ok(Vec::from_iter(subfolder(retained).as_deref().map(Entry::bare_folder)));
+            }
+            None if folder.is_empty() => {
+                let found = self.ask(v1::LookUp { lists_buckets: true, ..Default::default() }).await?;
+                return Ok(found.buckets.iter().map(|name| Entry::bare_folder(name)).collect());
+            }
+            _ => {}
+        }
+        let mut list =
+            Some(v1::List { prefix: folder.to_owned(), delimiter: "/".to_owned(), ..Default::default() });
+        let mut entries = BTreeMap::new();
+        while let Some(page) = self.client.next_page(&mut list).await? {
+            for listed in page.into_iter().filter(|listed| listed.name != folder) {
+                // A key that may read only parts of the folder gets their names without groups.
+                let entry = subfolder(&listed.name)
+                    .filter(|name| *name != listed.name)
+                    .map_or_else(|| Entry::of(listed), |name| Entry::bare_folder(&name));
+                entries.remove(entry.name.trim_end_matches('/'));
+                entries.entry(entry.name.clone()).or_insert(entry);
+            }
+        }
+        Ok(entries.into_values().collect())
+    }
+
+    /// Returns the room that a majority of the voters has.
+    pub async fn space(&self) -> Result<Space, MountError> {
+        let description =
+            self.client.describe().await.map_err(|error| MountError::Unavailable(error.to_string()))?;
+        let Some(best) = best_informed(&description) else { return Ok(Space::default()) };
+        let voters = description
+            .nodes
+            .iter()
+            .filter_map(|node| node.report.as_ref())
+            .filter(|it| best.voters.contains(&it.id));
+        let mut all: Vec<_> = voters
+            .map(|it| (it.disk_free_bytes.saturating_sub(it.reserve_bytes), it.disk_total_bytes))
+            .collect();
+        all.sort_unstable();
+        let (free_bytes, total_bytes) =
+            all.get(all.len().saturating_sub(best.voters.len() / 2 + 1)).copied().unwrap_or_default();
+        Ok(Space { total_bytes, free_bytes, files: best.files })
+    }
+
+    /// Returns the record with exactly this name, which may be internal.
+    pub(super) async fn record(&self, name: &str) -> Result<Option<File>, MountError> {
+        let mut budget = self.client.mount_budget();
+        match Box::pin(self.client.find(name, true, &mut budget)).await.map_err(MountError::from) {
+            Err(MountError::NotFound) => Ok(None),
+            found => found?.record.map(|record| File::new(name, record)).transpose(),
+        }
+    }
+
+    async fn lookup_past(&self, name: &str) -> Result<Option<File>, MountError> {
+        let (folder, retained) = (format!("{name}/"), self.snapshot.as_deref().unwrap_or_default());
+        let bare = || File::new(&folder, v1::FileRecord::default());
+        if name.is_empty() || !folder.starts_with(retained) {
+            return retained.starts_with(&folder).then(bare).transpose();
+        }
+        let first =
+            if folder.len() > NAME_BYTES { None } else { self.client.list(&folder, "", 1).await?.0.pop() };
+        match first {
+            Some(first) if first.name == folder => self.record(&folder).await,
+            None if folder != retained && is_bucket(&folder) => Ok(None),
+            None if folder != retained => self.record(name).await,
+            _ => bare().map(Some),
+        }
+    }
+
+    async fn ask(&self, task: v1::LookUp) -> Result<Box<v1::LookedUp>, MountError> {
+        let task = task::Kind::LookUp(v1::LookUp { folder: self.folder().to_owned(), ..task });
+        match self.client.ask_history(Queue::ReadQueue, task, &mut self.client.mount_budget()).await? {
+            outcome::Kind::LookedUp(found) => Ok(found),
+            _ => Err(MountError::nonsense("nothing was looked up")),
+        }
+    }
+}
+
+fn feed(found: v1::LookedUp) -> Feed {
+    let change = |change: v1::Change| {
+        let is_removed = change.kind() == ChangeKind::Removed;
+        let v1::Change { name, index, size, version, modified_ms, attributes, posix, .. } = change;
+        match is_removed {
+            true => Change::Removed { name, index },
+            false => Change::Written(Entry::of(v1::Listed {
+                name,
+                size,
+                version,
+                modified_ms,
+                attributes,
+                posix,
+                ..Default::default()
+            })),
+        }
+    };
+    let v1::FeedPosition { epoch, index } = found.position.unwrap_or_default();
+    Feed {
+        cursor: Cursor { epoch, index },
+        changes: found.is_complete.then(|| found.changes.into_iter().map(change).collect()),
+    }
+}

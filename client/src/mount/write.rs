@@ -1,0 +1,174 @@
+//! Sends an edit in the cheapest way: a small file whole, a small change as patches, and otherwise the chunks that have changed.
+
+use bytes::Bytes;
+use gossamer_proto::hash::Hash;
+use gossamer_proto::limits::INLINE_BYTES;
+use gossamer_proto::patch::{self, SizedChunk};
+use gossamer_proto::v1::{FileRecord, Revision, RevisionKind};
+use gossamer_world::network::BoxFuture;
+
+use super::revise::Edited;
+use super::{Edit, File, MountError, Session, SessionId, Volume};
+use crate::folders::is_bucket;
+use crate::put::Put;
+use crate::{Condition, PutOptions};
+
+/// How often a write starts over because somebody else has merged the patches of its file.
+const MAX_REBASES: usize = 8;
+
+impl Session {
+    /// Changes the content or metadata of a file or folder, if it still is as `base` has it. When this returns, the change is on the disks
+    /// of a majority. The result is the cheapest base for the next write.
+    pub async fn write(&self, base: &File, edit: &Edit) -> Result<File, MountError> {
+        if base.name().is_empty() || is_bucket(base.name()) {
+            return Err(MountError::Unsupported);
+        }
+        let mut base = base.clone();
+        for _ in 0..MAX_REBASES {
+            match self.writer().write(&mut base, edit).await {
+                Err(MountError::Conflict | MountError::Stale) => base = self.rebased(&base).await?,
+                written => return self.noting_end(written),
+            }
+        }
+        Err(MountError::Conflict)
+    }
+
+    /// Merges the patches of a file into its chunks, which makes it quicker to read.
+    pub async fn merge(&self, file: &File) -> Result<File, MountError> {
+        match self.writer().merge(file).await {
+            Err(MountError::Conflict | MountError::Stale) => self.rebased(file).await,
+            merged => self.noting_end(merged),
+        }
+    }
+
+    /// Returns the current version if it differs only in how it is stored.
+    async fn rebased(&self, base: &File) -> Result<File, MountError> {
+        self.volume
+            .record(base.name())
+            .await?
+            .filter(|current| current.is_like(base))
+            .ok_or(MountError::Conflict)
+    }
+
+    pub(super) fn writer(&self) -> Writer<'_> {
+        Writer { volume: &self.volume, session: Some(self.id()) }
+    }
+}
+
+/// Writes for a session, or for a node that merges patches.
+#[derive(Clone, Copy)]
+pub(super) struct Writer<'a> {
+    pub(super) volume: &'a Volume,
+    pub(super) session: Option<SessionId>,
+}
+
+impl<'a> Writer<'a> {
+    /// Advances `base` with each patch.
+    async fn write(self, base: &mut File, edit: &Edit) -> Result<File, MountError> {
+        edit.check()?;
+        let only_metadata = base.entry().version != 0 && edit.keeps_content(base);
+        let Some(patches) = only_metadata.then(|| vec![edit.clone()]).or_else(|| edit.as_patches(base))
+        else {
+            return self.replace(base, edit, RevisionKind::Rewrite).await;
+        };
+        for patch in patches {
+            *base = Box::pin(self.patch(base, &patch)).await?;
+        }
+        Ok(base.clone())
+    }
+
+    pub(super) async fn merge(self, file: &File) -> Result<File, MountError> {
+        if file.is_patched() {
+            self.replace(file, &Edit::of(file), RevisionKind::Merge).await
+        } else {
+            Ok(file.clone())
+        }
+    }
+
+    /// Writes a version without patches.
+    pub(super) fn replace(
+        self,
+        base: &'a File,
+        edit: &'a Edit,
+        kind: RevisionKind,
+    ) -> BoxFuture<'a, Result<File, MountError>> {
+        Box::pin(async move {
+            edit.check()?;
+            let (put, edited) = (self.put(base, edit, kind), Edited { volume: self.volume, base, edit });
+            if edit.size > INLINE_BYTES as u64 {
+                let (record, tree) = Box::pin(edited.revise(&put)).await?;
+                return Ok(with_metadata(&put, record)?.with_tree(tree));
+            }
+            let content = edited.chunk(0).await?;
+            let stored = put.inline(content.clone(), Bytes::new()).await?.stored;
+            self.volume.cache.insert(stored.blake3, &content);
+            let blake3 = Hash::join(&[stored.blake3]);
+            let chunks = if content.is_empty() { Bytes::new() } else { blake3.clone() };
+            with_metadata(
+                &put,
+                FileRecord {
+                    version: stored.version,
+                    modified_ms: stored.modified_ms,
+                    size: edit.size,
+                    blake3,
+                    chunks,
+                    ..Default::default()
+                },
+            )
+        })
+    }
+
+    async fn patch(self, base: &File, edit: &Edit) -> Result<File, MountError> {
+        let (content, mut record) =
+            (patch::encode(edit.ranges.iter().filter(|(_, it)| !it.is_empty())), base.record().clone());
+        let mut put = self.put(base, edit, RevisionKind::Patch);
+        let tree = if content.is_empty() {
+            base.take_tree()
+        } else {
+            let (blake3, tree) = Edited { volume: self.volume, base, edit }.hash().await?;
+            let (chunk, revision) = (SizedChunk::of(&content), put.revision.get_or_insert_default());
+            (revision.size, revision.blake3) = (edit.size, Hash::join(&[blake3]));
+            record.add_patch(chunk, edit.size, revision.blake3.clone());
+            self.volume.cache.insert(chunk.hash, &content);
+            tree
+        };
+        let stored = put.inline(content, Bytes::new()).await?.stored;
+        Ok(with_metadata(
+            &put,
+            FileRecord { version: stored.version, modified_ms: stored.modified_ms, ..record },
+        )?
+        .with_tree(tree))
+    }
+
+    fn put(self, base: &File, edit: &Edit, kind: RevisionKind) -> Put<'a> {
+        let condition = match base.entry().version {
+            0 => Condition::IfAbsent,
+            version => Condition::IfVersion(version),
+        };
+        let revision = Revision {
+            kind: kind.into(),
+            posix: Some(edit.metadata.posix()),
+            xattrs: edit.encoded_xattrs(),
+            if_fingerprint: base.if_fingerprint(),
+            ..Default::default()
+        };
+        Put {
+            attributes: Some(edit.metadata.attributes()),
+            revision: Some(Box::new(revision)),
+            ..self.plain_put(base.name().to_owned(), condition)
+        }
+    }
+
+    /// A fenced put without metadata.
+    pub(super) fn plain_put(self, name: String, condition: Condition) -> Put<'a> {
+        let (client, options) =
+            (&self.volume.client, PutOptions { condition: Some(condition), attributes: None });
+        Put { mount: self.session.map_or(0, |id| id.0), ..client.new_put(name, options, &*client.0.progress) }
+    }
+}
+
+/// Completes the record that a put has written, which saves reading it back.
+fn with_metadata(put: &Put<'_>, record: FileRecord) -> Result<File, MountError> {
+    let Revision { posix, xattrs, .. } = put.revision.as_deref().cloned().unwrap_or_default();
+    File::new(&put.name, FileRecord { attributes: put.attributes.map(Into::into), posix, xattrs, ..record })
+}

@@ -1,0 +1,215 @@
+//! Renews mount sessions, and ends those that are silent (ADR 74). [`renewals`] has the times.
+//!
+//! # Invariant
+//! No leader ends a session for its silence within [`MAX_SILENCE`] after a renewal that was confirmed. Fencing does not depend on that: apply
+//! refuses the commands of an ended session, whenever it has ended.
+
+mod renewals;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use gossamer_proto::level;
+use gossamer_proto::limits::RPC;
+use gossamer_proto::mount::{MAX_SESSIONS, MAX_SILENCE};
+use gossamer_proto::rights::Rights;
+use gossamer_proto::v1::{self, MountRefusal, command, mount_change, outcome, task};
+use gossamer_world::known_bug::{self, KnownBug};
+use tokio_util::sync::CancellationToken;
+
+use super::Lead;
+use super::level::lacks;
+use crate::steal::answer::{Answer, unavailable};
+use renewals::Mount;
+pub use renewals::Renewals;
+
+/// How long a session may be silent if it is in nobody's way, as that of a sleeping laptop.
+const IDLE_SILENCE: Duration = Duration::from_secs(24 * 3600);
+/// The same, while more than half of all possible sessions exist.
+const CROWDED_SILENCE: Duration = Duration::from_secs(60);
+/// Time between two searches for such sessions.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
+/// Maximum number of locked files that a list of mounts names.
+const MAX_LISTED_LEASES: usize = 4096;
+
+/// Restarts the count whenever this node gets a majority, without which no mount could renew. Ends abandoned sessions.
+pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
+    let mut view = lead.view.clone();
+    let work = async {
+        while let Ok(term) = view.wait_for(|view| view.leading).await.map(|view| view.term) {
+            for session in lead.catalogue.mounts().all() {
+                lead.renewals.with(term, session.id, Mount::hear);
+            }
+            tokio::select! {
+                biased;
+                is_closed = async { view.wait_for(|view| !view.leading || view.term != term).await.is_err() } => if is_closed { return },
+                () = sweep(&lead, term) => {}
+            }
+        }
+    };
+    shutdown.run_until_cancelled(work).await;
+}
+
+async fn sweep(lead: &Lead, term: u64) {
+    loop {
+        tokio::time::sleep(SWEEP_INTERVAL).await;
+        lead.renewals.retain(|id| lead.catalogue.mounts().get(id).is_some());
+        let sessions = lead.catalogue.mounts();
+        let silence = if sessions.all().len() > MAX_SESSIONS / 2 { CROWDED_SILENCE } else { IDLE_SILENCE };
+        for session in sessions.all() {
+            end_after(lead, session.id, silence, term).await;
+        }
+    }
+}
+
+/// Ends silent sessions whose exclusive folders a task would change. Apply refuses the task if others remain.
+pub(super) async fn make_way(lead: &Lead, task: &task::Kind, term: u64) {
+    let (operation, names) = match task {
+        task::Kind::Put(put) => (&put.operation, [Some(&put.name), None]),
+        task::Kind::CommitWrite(commit) => (&commit.operation, [Some(&commit.name), None]),
+        task::Kind::Delete(delete) => (&delete.operation, [Some(&delete.name), None]),
+        task::Kind::Copy(copy) => (&copy.operation, [Some(&copy.to), copy.remove.then_some(&copy.from)]),
+        _ => return,
+    };
+    let own = operation.as_ref().map_or(0, |operation| operation.mount);
+    for name in names.into_iter().flatten() {
+        if let Some(obstacle) = lead.catalogue.mounts().excluding(own, name) {
+            Box::pin(contend(lead, vec![obstacle], term)).await;
+        }
+    }
+}
+
+pub(super) async fn change(lead: &Lead, task: v1::ChangeMount, term: u64) -> Answer {
+    if let Some(answer) = lacks(lead, level::MOUNTS, "a mount").await {
+        return answer;
+    }
+    let (own, by) = task.operation.as_ref().map_or((0, 0), |operation| (operation.mount, operation.by));
+    match task.change.as_ref().and_then(|change| change.kind.clone()) {
+        Some(mount_change::Kind::Acquire(lease)) if exists(lead, own, by) => {
+            if let Err(answer) = hear(lead, own, term).await {
+                return answer;
+            }
+            // Mounts ask again and again while they wait, which must not fill the log.
+            let catalogue = lead.catalogue.clone();
+            let obstacles =
+                match lead.config.world.blocking.run(move || catalogue.lease_obstacles(own, &lease)).await {
+                    Ok(obstacles) => obstacles,
+                    Err(error) => return unavailable(error),
+                };
+            if let Some(obstacle) = contend(lead, obstacles, term).await {
+                return refused(obstacle);
+            }
+        }
+        Some(mount_change::Kind::MoveFolder(moved)) => {
+            let obstacles =
+                [moved.from, moved.to].map(|folder| lead.catalogue.mounts().overlapping(own, &folder));
+            contend(lead, obstacles.into_iter().flatten().collect(), term).await;
+        }
+        _ => {}
+    }
+    lead.write.change_mount(task, term).await
+}
+
+pub(super) async fn renew(lead: &Lead, session: u64, by: u64, term: u64) -> Answer {
+    // If this node does not know the session yet, its silence will count from a later moment.
+    if exists(lead, session, by)
+        && let Err(answer) = hear(lead, session, term).await
+    {
+        return answer;
+    }
+    match lead.raft.barrier(RPC).await {
+        Err(error) => unavailable(error),
+        Ok(at) if at.term != term => unavailable("this node no longer leads"),
+        Ok(_) if exists(lead, session, by) => {
+            let wanted = lead.renewals.with(term, session, Mount::take_wanted).unwrap_or_default();
+            Answer::Done(outcome::Kind::MountRenewed(v1::MountRenewed { wanted }))
+        }
+        Ok(_) if lead.catalogue.access().is_none() => unavailable("this node is about to get the catalogue"),
+        Ok(_) => refused(MountRefusal::Ended.into()),
+    }
+}
+
+pub(super) async fn list(lead: &Lead, by: u64, term: u64) -> Answer {
+    if let Some(answer) = lacks(lead, level::MOUNTS, "a mount").await {
+        return answer;
+    }
+    if let Err(error) = lead.raft.barrier(RPC).await {
+        return unavailable(error);
+    }
+    let catalogue = lead.catalogue.clone();
+    let leases = lead.config.world.blocking.run(move || catalogue.file_leases()).await;
+    let (Ok(leases), Some(access)) = (leases, lead.catalogue.access()) else {
+        return unavailable("this node cannot read its catalogue");
+    };
+    let (clients, mut mounts) = (&access.clients, BTreeMap::new());
+    for session in lead.catalogue.mounts().all() {
+        if session.by == by
+            || clients.sees_history(by) && clients.check(by, Rights::READ, &session.folder).is_ok()
+        {
+            let silent_ms =
+                lead.renewals.with(term, session.id, |mount| mount.silence()).unwrap_or_default().as_millis()
+                    as u64;
+            let by = clients.name(session.by).to_owned();
+            mounts.insert(
+                session.id,
+                v1::MountState { session: Some(session.clone()), by, silent_ms, locked: Vec::new() },
+            );
+        }
+    }
+    for held in leases.into_iter().take(MAX_LISTED_LEASES) {
+        mounts
+            .entry(held.session)
+            .and_modify(|mount| mount.locked.extend(held.lease.map(|lease| lease.name)));
+    }
+    Answer::Done(outcome::Kind::Mounts(v1::MountStates { mounts: mounts.into_values().collect() }))
+}
+
+fn exists(lead: &Lead, session: u64, by: u64) -> bool {
+    lead.catalogue.mounts().get(session).is_some_and(|session| session.by == by)
+}
+
+/// Notes a sign of life, unless it comes too late.
+async fn hear(lead: &Lead, session: u64, term: u64) -> Result<(), Answer> {
+    if lead.renewals.with(term, session, Mount::hear) == Some(true) {
+        return Ok(());
+    }
+    // The first proposal to end it may have failed.
+    end_after(lead, session, MAX_SILENCE, term).await;
+    Err(unavailable("this mount has been silent for too long"))
+}
+
+/// Asks for leases back, and ends their owners if they are silent. Returns an obstacle that remains.
+async fn contend(lead: &Lead, obstacles: Vec<v1::MountRefused>, term: u64) -> Option<v1::MountRefused> {
+    let silence = if known_bug::is_back(KnownBug::TwoLeaseOwners) { MAX_SILENCE / 3 } else { MAX_SILENCE };
+    let mut remaining = None;
+    for obstacle in obstacles {
+        let v1::HeldLease { lease, session, .. } = obstacle.held.clone().unwrap_or_default();
+        lead.renewals.with(term, session, |mount| mount.want(lease.unwrap_or_default()));
+        end_after(lead, session, silence, term).await;
+        if lead.catalogue.mounts().get(session).is_some() {
+            remaining = Some(obstacle);
+        }
+    }
+    remaining
+}
+
+/// Ends a session if it has been silent for this long.
+async fn end_after(lead: &Lead, id: u64, silence: Duration, term: u64) {
+    let sessions = lead.catalogue.mounts();
+    if let Some(session) = sessions.get(id)
+        && lead.leading_term() == Some(term)
+        && lead.renewals.with(term, id, |mount| mount.condemn_after(silence)) == Some(true)
+    {
+        let kind = Some(command::Kind::Mount(v1::MountChange { kind: Some(mount_change::Kind::End(id)) }));
+        match lead.proposer.propose(v1::Command { operation: None, kind }, term).await {
+            Ok(_) => {
+                tracing::info!(machine = session.machine, folder = session.folder, "ended a silent mount")
+            }
+            Err(error) => tracing::debug!(%error, "a silent mount was not ended"),
+        }
+    }
+}
+
+fn refused(refused: v1::MountRefused) -> Answer {
+    Answer::Done(outcome::Kind::Failure(refused.into()))
+}

@@ -1,0 +1,87 @@
+//! Looks up a name for a mount, and tells it what has changed. So one round trip validates its whole cache.
+
+use gossamer_proto::hash::Hash;
+use gossamer_proto::limits::INLINE_BYTES;
+use gossamer_proto::rights::Rights;
+use gossamer_proto::v1::{self, Code, outcome};
+use gossamer_proto::{level, name};
+use prost::Message;
+
+use super::serve::Server;
+use crate::steal::answer::{Answer, definite, lacks_level, unavailable};
+use crate::storage::kv::backend::BackendError;
+
+/// Maximum bytes of changes in one answer, about 10,000 of them. A mount that is further behind drops its cache.
+const MAX_SENT_BYTES: usize = 2 << 20;
+/// Maximum bytes of the feed that are searched for them.
+const MAX_SEARCHED_BYTES: usize = 16 << 20;
+
+impl Server {
+    /// The caller has passed a read barrier. Blocks.
+    pub(super) fn look_up(&self, by: u64, task: &v1::LookUp) -> Answer {
+        if self.catalogue.level() < level::MOUNTS {
+            return lacks_level(level::MOUNTS, "a mount");
+        }
+        if let Err(error) = name::check_prefix(&task.name).and_then(|()| name::check_prefix(&task.folder)) {
+            return definite(Code::Invalid, error);
+        }
+        self.looked_up(by, task)
+            .map_or_else(unavailable, |found| Answer::Done(outcome::Kind::LookedUp(Box::new(found))))
+    }
+
+    fn looked_up(&self, by: u64, task: &v1::LookUp) -> Result<v1::LookedUp, BackendError> {
+        // This comes first, so that rights and records are at least as new.
+        let index = self.catalogue.applied().at.map_or(0, |at| at.index);
+        let access = self.catalogue.access().ok_or(BackendError::Replacing)?;
+        let may_read = |name: &str| access.clients.rights(by, name).has(Rights::READ);
+        let since = task.since.filter(|since| since.epoch == self.epoch && since.index <= index);
+        let changes = since.and_then(|since| {
+            self.changes_between(since.index, index, |name| name.starts_with(&task.folder) && may_read(name))
+        });
+        let mut found = v1::LookedUp {
+            position: Some(v1::FeedPosition { epoch: self.epoch, index }),
+            is_complete: changes.is_some(),
+            changes: changes.unwrap_or_default(),
+            ..Default::default()
+        };
+        if task.lists_buckets {
+            found.buckets = self.catalogue.buckets_for(&access.clients, by)?;
+        }
+        if !task.name.is_empty() {
+            let folder = format!("{}/", task.name);
+            found.is_folder = self.catalogue.has_folder_for(&access.clients, by, &folder)?;
+            let name = if found.is_folder { &folder } else { &task.name };
+            found.record = self.catalogue.file(name)?.filter(|_| may_read(name));
+        }
+        if let Some(small) = found.record.as_ref().filter(|record| record.size <= INLINE_BYTES as u64)
+            && let Ok(hash) = Hash::try_from(&small.chunks[..])
+        {
+            // Without the content, the mount asks for it when it is read.
+            found.data = self.chunks.get_checked(&hash).ok().flatten().unwrap_or_default();
+        }
+        Ok(found)
+    }
+
+    /// `None` if the feed lacks some of the changes, or there are too many.
+    fn changes_between(
+        &self,
+        mut after: u64,
+        upto: u64,
+        is_wanted: impl Fn(&str) -> bool,
+    ) -> Option<Vec<v1::Change>> {
+        let (mut changes, mut searched, mut sent) = (Vec::new(), 0, 0);
+        while after < upto {
+            let piece = self.changes.read(after).filter(|piece| piece.last > after)?;
+            (after, searched) = (piece.last, searched + piece.changes.len());
+            let wanted = piece.only(&is_wanted).changes;
+            sent += wanted.len();
+            if sent > MAX_SENT_BYTES || searched > MAX_SEARCHED_BYTES {
+                return None;
+            }
+            changes.extend(
+                v1::Changes::decode(wanted).ok()?.changes.into_iter().filter(|change| change.index <= upto),
+            );
+        }
+        Some(changes)
+    }
+}

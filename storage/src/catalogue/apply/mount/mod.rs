@@ -1,0 +1,93 @@
+//! Applies the commands of mounts, and keeps others out of their folders (ADR 74).
+//!
+//! # Layout
+//! - this file: fencing; [`session`]: mount sessions and their temporary files; [`lease`]: leases; [`folders`]: the rules of a file system
+//!
+//! # Invariants
+//! - No command of a session is executed after the entry that has ended it.
+//! - A lease has one owner, and no other session has a lease or changes a file in an exclusive folder.
+
+pub(super) mod folders;
+mod lease;
+pub(super) mod session;
+
+use gossamer_records::name::internal;
+use gossamer_records::rights::MEMBER;
+use gossamer_records::v1::{self, MountRefusal, RevisionKind, command, history_change, mount_change::Kind};
+use gossamer_world::known_bug::{self, KnownBug};
+
+use super::draft::Draft;
+use super::{CommandContext, move_folder};
+use crate::catalogue::applied::Applied;
+use crate::kv::backend::BackendError;
+
+/// `sequence` is that of the command's operation.
+pub(super) fn apply(
+    draft: &mut Draft<'_>,
+    context: CommandContext,
+    change: &v1::MountChange,
+    sequence: u64,
+) -> Result<Applied, BackendError> {
+    match change.kind.as_ref().filter(|_| draft.head.has_mounts()) {
+        Some(Kind::Begin(begun)) => session::begin(draft, context, begun),
+        Some(Kind::End(id)) => session::end(draft, context, *id),
+        Some(Kind::EndAll(_)) => session::end_all(draft, |_| true).map(|()| Applied::Configured),
+        Some(Kind::Acquire(wanted)) => lease::acquire(draft, context, wanted, sequence),
+        Some(Kind::Release(held)) => lease::release(draft, context, held, sequence),
+        Some(Kind::KeepOpen(keep)) => session::keep_open(draft, context, keep),
+        Some(Kind::MoveFolder(moved)) => move_folder::apply(draft, context, moved),
+        None => Ok(Applied::Invalid),
+    }
+}
+
+/// Returns why the command of a client must not be executed.
+pub(super) fn refusal(
+    draft: &Draft<'_>,
+    context: CommandContext,
+    command: &v1::Command,
+) -> Result<Option<Applied>, BackendError> {
+    if !draft.head.has_mounts() || is_upkeep(context, command) {
+        return Ok(None);
+    }
+    let sessions = &draft.head.mounts;
+    let own = sessions.get(context.mount).filter(|session| session.by == context.by);
+    if context.mount != 0 && own.is_none() && !known_bug::is_back(KnownBug::WriteOfEndedSession) {
+        return Ok(Some(MountRefusal::Ended.into()));
+    }
+    let only_read = match &command.kind {
+        Some(command::Kind::CopyFile(copy)) if !copy.remove && copy.from != copy.to => Some(&*copy.from),
+        _ => None,
+    };
+    for name in command.affected_names().filter(|name| Some(*name) != only_read) {
+        let refusal = match internal::session_of(name) {
+            Some(id) => session::temporary_refusal(draft, own.filter(|own| own.id == id), name)?,
+            None => sessions.excluding(context.mount, name).map(Applied::from),
+        };
+        if refusal.is_some() {
+            return Ok(refusal);
+        }
+    }
+    let mut moved = command.moved_folder().into_iter().flat_map(|moved| [&moved.from, &moved.to]);
+    if let Some(refused) = moved.find_map(|folder| sessions.overlapping(context.mount, folder)) {
+        return Ok(Some(refused.into()));
+    }
+    let Some(own) = own else { return Ok(None) };
+    Ok(folders::refusal(&draft.txn, &own.folder, command)?.map(Applied::from))
+}
+
+/// Whether the command changes nothing that a mount could read, so that no lease holds it up.
+fn is_upkeep(context: CommandContext, command: &v1::Command) -> bool {
+    let is_harmless = match &command.kind {
+        Some(command::Kind::Commit(commit)) => {
+            commit.revision.as_ref().is_some_and(|it| it.kind() == RevisionKind::Merge)
+        }
+        Some(command::Kind::History(change)) => match &change.kind {
+            Some(history_change::Kind::RemoveVersion(remove)) => {
+                remove.condition() != v1::VersionCondition::None
+            }
+            other => matches!(other, Some(history_change::Kind::DropLost(_))),
+        },
+        _ => false,
+    };
+    is_harmless && context.by == MEMBER && context.mount == 0
+}

@@ -1,0 +1,168 @@
+//! Mount sessions, which are also kept in memory because every write is checked against them, and the look-ups of mounts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use gossamer_records::name::internal::{self, MARK};
+use gossamer_records::rights::{MEMBER, Rights};
+use gossamer_records::v1::{self, MountRefusal, Versioning, mount_change::Kind};
+
+use super::Catalogue;
+use super::client_keys::{ClientKeys, Missing};
+use super::rows::{file, mount};
+use crate::kv::backend::BackendError;
+use crate::kv::transaction::Transaction;
+
+/// All mount sessions.
+#[derive(Clone, Debug, Default)]
+pub struct Sessions(BTreeMap<u64, Arc<v1::MountSession>>);
+
+impl Sessions {
+    pub(super) fn read(txn: &Transaction<'_>) -> Result<Arc<Self>, BackendError> {
+        Ok(Arc::new(Sessions(
+            mount::sessions(txn)?.into_iter().map(|session| (session.id, Arc::new(session))).collect(),
+        )))
+    }
+
+    pub(super) fn insert(&mut self, session: v1::MountSession) {
+        self.0.insert(session.id, Arc::new(session));
+    }
+
+    pub(super) fn remove(&mut self, id: u64) {
+        self.0.remove(&id);
+    }
+
+    /// Returns the session with this id, unless it has ended.
+    pub fn get(&self, id: u64) -> Option<&v1::MountSession> {
+        self.0.get(&id).map(Arc::as_ref)
+    }
+
+    /// Returns them in the order of their ids.
+    pub fn all(&self) -> impl ExactSizeIterator<Item = &v1::MountSession> {
+        self.0.values().map(Arc::as_ref)
+    }
+
+    /// Returns the refusal if a name lies in the exclusive folder of another session than `own`.
+    pub fn excluding(&self, own: u64, name: &str) -> Option<v1::MountRefused> {
+        self.exclusive(own, |folder| !internal::is_internal(name) && name.starts_with(folder))
+    }
+
+    /// The same for any name in a folder.
+    pub fn overlapping(&self, own: u64, folder: &str) -> Option<v1::MountRefused> {
+        self.exclusive(own, |other| folder.starts_with(other) || other.starts_with(folder))
+    }
+
+    fn exclusive(&self, own: u64, matters: impl Fn(&str) -> bool) -> Option<v1::MountRefused> {
+        let other = self
+            .all()
+            .find(|other| other.exclusive.is_some() && other.id != own && matters(&other.folder))?;
+        let lease = Some(v1::MountLease { name: other.folder.clone(), inode: 0 });
+        Some(self.refusal(v1::HeldLease { lease, session: other.id, sequence: 0 }))
+    }
+
+    /// Returns leases of other sessions that keep `own` from getting this one.
+    pub(super) fn obstacles(
+        &self,
+        txn: &Transaction<'_>,
+        own: u64,
+        lease: &v1::MountLease,
+    ) -> Result<Vec<v1::MountRefused>, BackendError> {
+        let exclusive = if lease.is_folder() {
+            self.overlapping(own, &lease.name)
+        } else {
+            self.excluding(own, &lease.name)
+        };
+        let held = match exclusive {
+            Some(refused) => return Ok(vec![refused]),
+            None if lease.is_folder() => {
+                let is_inside = |held: &v1::HeldLease| {
+                    held.lease.as_ref().is_some_and(|it| it.name.starts_with(&lease.name))
+                };
+                mount::leases(txn)?.into_iter().filter(is_inside).collect()
+            }
+            None => Vec::from_iter(mount::lease(txn, lease)?),
+        };
+        Ok(held.into_iter().filter(|held| held.session != own).map(|held| self.refusal(held)).collect())
+    }
+
+    fn refusal(&self, held: v1::HeldLease) -> v1::MountRefused {
+        let machine = self.get(held.session).map(|session| session.machine.clone()).unwrap_or_default();
+        v1::MountRefused { reason: MountRefusal::Leased.into(), held: Some(held), machine }
+    }
+}
+
+impl ClientKeys {
+    /// Checks that a requester may make this change. Apply decides about the sessions of others.
+    pub fn judge_mount(&self, by: u64, change: &v1::MountChange) -> Result<(), Missing> {
+        match &change.kind {
+            _ if by == MEMBER => Ok(()),
+            Some(Kind::Begin(begun)) if !self.scopes_with(by, Rights::WRITE, &begun.folder).is_empty() => {
+                Ok(())
+            }
+            Some(Kind::Begin(begun)) => self.check(by, Rights::WRITE, &begun.folder),
+            Some(Kind::Acquire(lease)) => self.check(by, Rights::WRITE, &lease.name),
+            Some(Kind::KeepOpen(keep)) => self.check_copy(by, &keep.from, &keep.to, false),
+            Some(Kind::MoveFolder(moved)) => self.check_copy(by, &moved.from, &moved.to, true),
+            Some(Kind::End(_) | Kind::Release(_)) | None => Ok(()),
+            Some(Kind::EndAll(_)) => Err(Missing::Token),
+        }
+    }
+}
+
+impl Catalogue {
+    /// Returns the mount sessions.
+    pub fn mounts(&self) -> Arc<Sessions> {
+        self.head().mounts.clone()
+    }
+
+    /// Returns the command that ends all mount sessions, if there are any.
+    pub fn end_of_mounts(&self) -> Option<v1::command::Kind> {
+        (self.mounts().all().len() > 0)
+            .then_some(v1::command::Kind::Mount(v1::MountChange { kind: Some(Kind::EndAll(true)) }))
+    }
+
+    /// Returns all leases of files.
+    pub fn file_leases(&self) -> Result<Vec<v1::HeldLease>, BackendError> {
+        let _whole = self.whole()?;
+        mount::leases(&Transaction::new(&*self.backend))
+    }
+
+    /// Returns leases of other sessions that keep `session` from getting this one.
+    pub fn lease_obstacles(
+        &self,
+        session: u64,
+        lease: &v1::MountLease,
+    ) -> Result<Vec<v1::MountRefused>, BackendError> {
+        let _whole = self.whole()?;
+        self.mounts().obstacles(&Transaction::new(&*self.backend), session, lease)
+    }
+
+    /// Whether a folder exists, as far as a requester may know. A bucket also exists by its settings or its versioning.
+    pub fn has_folder_for(&self, clients: &ClientKeys, by: u64, folder: &str) -> Result<bool, BackendError> {
+        if let Some((bucket, "")) = folder.split_once('/')
+            && clients.has_any(by, folder)
+            && (self.file(&internal::settings(bucket))?.is_some()
+                || self.bucket(bucket)?.versioning() != Versioning::Off)
+        {
+            return Ok(true);
+        }
+        if !clients.reads_all(by, folder) {
+            return Ok(!self.list_for(clients, by, folder, "", 1)?.0.is_empty());
+        }
+        let _whole = self.whole()?;
+        file::has_folder(&Transaction::new(&*self.backend), folder)
+    }
+
+    /// Returns the buckets that exist for a requester, with their slashes.
+    pub fn buckets_for(&self, clients: &ClientKeys, by: u64) -> Result<Vec<String>, BackendError> {
+        let mut candidates: BTreeSet<_> =
+            self.buckets("", usize::MAX)?.into_iter().map(|(name, _)| name + "/").collect();
+        for prefix in [String::new(), MARK.to_string()] {
+            let (groups, _) = self.list_grouped_for(clients, MEMBER, (&prefix, "/"), "", usize::MAX)?;
+            candidates.extend(groups.iter().map(|group| internal::owner(&group.name).to_owned()));
+        }
+        let if_exists =
+            |name: String| self.has_folder_for(clients, by, &name).map(|exists| exists.then_some(name));
+        candidates.into_iter().map(if_exists).filter_map(Result::transpose).collect()
+    }
+}
