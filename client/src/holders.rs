@@ -11,7 +11,8 @@ use futures_util::StreamExt;
 use futures_util::stream;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{BEAT, PART_CHUNKS, RPC};
-use gossamer_proto::v1::{Description, FileRecord, NodeReport, Queue, Serve, Task, outcome, task};
+use gossamer_proto::placement::is_bulk;
+use gossamer_proto::v1::{Description, Duty, FileRecord, NodeReport, Queue, Serve, Task, outcome, task};
 use prost::Message;
 
 use crate::describe::DescribeError;
@@ -37,7 +38,7 @@ pub struct Holder {
 pub enum Holding {
     /// The node holds all of it.
     Whole,
-    /// The node holds some of its chunks; the others are on their way.
+    /// The node holds some of its chunks; the others are on their way. Also a node that stores only its share of large files.
     Partly,
     /// The node has not applied the version yet.
     Behind,
@@ -59,6 +60,7 @@ impl Client {
         }
         let everybody: BTreeSet<u64> =
             description.nodes.iter().filter_map(|node| Some(node.report.as_ref()?.id)).collect();
+        let is_selective = reports(&description).any(has_share);
         let wanting = reports(&description).any(|report| is_to_be_asked(report, info));
         let parts = if wanting { self.parts(info).await } else { None };
         let holders = members(&description).into_keys().map(|node| {
@@ -69,7 +71,10 @@ impl Client {
                 let holding = match report {
                     None => Holding::Silent,
                     Some(report) if report.applied_index < info.version => Holding::Behind,
+                    Some(report) if is_bulk(info.size) && has_share(report) => Holding::Partly,
                     Some(report) if !is_to_be_asked(report, info) => Holding::Whole,
+                    // Such a node gives tickets for chunks that it lacks.
+                    Some(_) if is_selective => Holding::Unknown,
                     Some(_) => self.holds(node, &others, &info.name, parts).await,
                 };
                 Holder { node, holding }
@@ -132,4 +137,9 @@ fn reports(description: &Description) -> impl Iterator<Item = &NodeReport> {
 /// Whether the node has to be asked: it misses chunks of some file, and this file has chunks.
 fn is_to_be_asked(report: &NodeReport, info: &Info) -> bool {
     report.missing_chunks > 0 && info.size > 0
+}
+
+/// Whether the node is meant to lack bulk chunks.
+fn has_share(report: &NodeReport) -> bool {
+    report.share.as_ref().is_some_and(|share| share.is_spread || share.duty() == Duty::Arbiter)
 }

@@ -182,14 +182,16 @@ impl Client {
 }
 
 /// The nodes that must all have the same content, with their addresses if known: all voters, even silent ones, because every guarantee
-/// rests on them, and the connected replicas. A node that was replaced is neither.
+/// rests on them, and the replicas that are connected or have shards. A node that was replaced is neither.
 pub(crate) fn members(description: &Description) -> BTreeMap<u64, Option<String>> {
     let reports =
         || description.nodes.iter().filter_map(|node| Some((node.connected, node.report.as_ref()?)));
     let addrs: BTreeMap<u64, (bool, &String)> =
         reports().map(|(connected, report)| (report.id, (connected, &report.control_addr))).collect();
     let Some(best) = best_informed(description) else { return BTreeMap::new() };
-    let here = |id: &&u64| addrs.get(id).is_some_and(|(connected, _)| *connected);
+    let has_shards =
+        |id| best.spread.as_ref().is_some_and(|spread| spread.copies > 0 && spread.assignees.contains(&id));
+    let here = |id: &&u64| has_shards(**id) || addrs.get(id).is_some_and(|(connected, _)| *connected);
     let ids = best.voters.iter().chain(best.replicas.iter().chain(&best.further).filter(here));
     ids.map(|id| (*id, addrs.get(id).map(|(_, addr)| (*addr).clone()))).collect()
 }

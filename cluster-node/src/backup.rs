@@ -29,6 +29,8 @@ pub struct ServingNode {
     pub catalogue: Arc<Catalogue>,
     /// Its chunks.
     pub chunks: Arc<Chunks>,
+    /// Has the chunks that it does not store.
+    pub holders: Arc<crate::fetch::Holders>,
     /// The epoch of its cluster.
     pub epoch: u64,
 }

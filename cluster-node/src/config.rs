@@ -16,6 +16,7 @@ use tokio::sync::watch;
 use crate::identity::Member;
 use crate::raft::Compaction;
 use crate::storage::disks::{self, DiskFiles};
+use crate::storage::extents::Provision;
 use crate::storage::open;
 pub use crate::storage::open::BackendKind;
 use crate::witness::Witness;
@@ -56,6 +57,8 @@ pub struct Config {
     pub compaction: Compaction,
     /// Disk space kept for log, catalogue and deletes, bytes.
     pub reserve_bytes: u64,
+    /// Zone and space for the content of large files, and whether the node is an arbiter.
+    pub provision: Provision,
     /// Size of a log segment, bytes.
     pub segment_bytes: u64,
     /// Maximum number of children in the tree of all nodes; at least one.
@@ -100,6 +103,7 @@ impl Config {
             expire_every: Duration::from_secs(120),
             compaction: Compaction::default(),
             reserve_bytes: limits::RESERVE_BYTES,
+            provision: Provision::default(),
             segment_bytes: limits::SEGMENT_BYTES,
             children: limits::TREE_CHILDREN,
             leaders_replicas: limits::LEADERS_REPLICAS,

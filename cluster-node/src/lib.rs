@@ -1,4 +1,4 @@
-//! A node of Gossamer. It holds the whole catalogue and every chunk, votes or replicates, and serves reads.
+//! A node of Gossamer. It holds the whole catalogue and its share of the chunks, votes or replicates, and serves reads.
 //!
 //! # Layout
 //! - [`node`]: starts and stops the node; [`config`], [`enter`]: its settings, and how it joins a cluster
@@ -7,6 +7,7 @@
 //! - [`read`]: a read on any node: claim, barrier, serve
 //! - [`data`]: the port for chunk data; [`fetch`]: gets chunks from other nodes
 //! - [`net`]: the port for small calls between nodes, and the addresses of nodes
+//! - [`spread`]: with `copies N` or an arbiter, drops surplus and knows the room of all nodes
 //! - [`lead`]: what only the leader does: its queue's tasks, the membership and the upkeep of the log
 //! - [`raft`]: consensus, the only module that imports openraft; [`tree`]: passes the log on to nodes that the leader does
 //!   not serve itself
@@ -21,7 +22,8 @@
 //! - [`report`]: what the node reports about itself; [`witness`]: observer of what it does
 //!
 //! # Invariants
-//! - An acknowledged write is on the disks of a majority of the voters: its record, and every chunk that the record names.
+//! - An acknowledged write is on the disks of a majority of the voters: its record, and every chunk that the record names. With
+//!   `copies N`, each bulk chunk is on a majority of N machines instead.
 //! - Vote and log reach the disk before the node reports them to any other. A failed fsync stops the node.
 //! - sled's files can be deleted at any time: log, snapshot and extents restore the catalogue.
 //!
@@ -46,6 +48,7 @@ pub mod read;
 pub mod report;
 pub mod rescue;
 mod rights;
+pub mod spread;
 pub mod steal;
 mod topics;
 pub mod tree;

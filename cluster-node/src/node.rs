@@ -35,6 +35,7 @@ use crate::data::ticket::Tickets;
 use crate::disk::DiskMonitor;
 use crate::enter::AdmissionClient;
 use crate::enter::recall::VoterMemory;
+use crate::fetch::Holders;
 use crate::folder::{Folder, FolderError};
 use crate::identity::Member;
 use crate::lead::succession::Succession;
@@ -43,6 +44,7 @@ use crate::net::own_address::OwnAddress;
 use crate::net::peers::Peers;
 use crate::net::reported_queues::ReportedQueues;
 use crate::report::Reporter;
+use crate::spread::Spread;
 use crate::storage::open::{self, Storage};
 use crate::storage::scrub;
 use crate::tree::Tree;
@@ -223,6 +225,8 @@ struct Node {
     member: Member,
     channels: Channels,
     peers: Peers,
+    holders: Arc<Holders>,
+    spread: Arc<Spread>,
     reported: ReportedQueues,
     agreement: Agreement,
     others: Others,

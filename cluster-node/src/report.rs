@@ -63,6 +63,8 @@ pub struct Sources {
     pub chunks: Arc<Chunks>,
     /// The state of each disk.
     pub disks: Arc<Disks>,
+    /// This node's share of the bulk chunks.
+    pub spread: Arc<crate::spread::Spread>,
     /// Number of tasks of the read queue that this node has answered.
     pub served: Arc<AtomicU64>,
     /// Number of tasks of the leader queue that this node has answered.
@@ -275,7 +277,9 @@ impl Sources {
             stored_bytes: self.chunks.stored_bytes(),
             chunk_disks: self.disks.reports(),
             freeing_bytes: outlook.freeing_bytes,
-            needs_collect: outlook.needs_collect,
+            needs_collect: outlook.needs_collect || self.chunks.bulk_space().needs_collect,
+            share: (level >= level::PLACEMENT).then(|| self.spread.share()),
+            spread: self.spread.summary().filter(|_| view.leading),
             releasable_bytes: self.chunks.releasable_bytes(),
             lacking_bytes: self.chunks.shortfall().lacking_bytes,
             history: (level >= level::HISTORY).then(|| self.history(cached.reach)),

@@ -81,6 +81,7 @@ pub(crate) fn judge(clients: &ClientKeys, by: u64, task: &Kind) -> Result<(), Mi
         | Kind::ChangeRoots(_)
         | Kind::ChangeBackup(_)
         | Kind::ReadBackups(_)
+        | Kind::DrainNode(_)
         | Kind::RemoveNode(_)
         | Kind::RenewToken(_)
         | Kind::ReadQueueServers(_)

@@ -47,6 +47,8 @@ pub struct Config {
     pub hold_level: bool,
     /// Changes to the defaults of a node.
     pub tuning: Tuning,
+    /// What the node stores of large files.
+    pub provision: crate::provision::Wishes,
     /// How the cluster finds others, unless it knows that already.
     pub registry: Option<RegistrySettings>,
     /// How the page describes the cluster and parses input. Without it there is no page.

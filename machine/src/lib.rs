@@ -39,6 +39,7 @@ pub mod minio;
 pub mod notify;
 pub mod owner_only;
 pub mod place;
+pub mod provision;
 pub mod relay;
 mod run;
 mod servers;

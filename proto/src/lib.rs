@@ -87,8 +87,8 @@ pub mod typed;
 pub mod webhook;
 
 pub use gossamer_records::{
-    chunk_list, hash, hex, history, level, limits, login, mount, name, object, patch, rights, setting,
-    subscription, unhex,
+    chunk_list, hash, hex, history, level, limits, login, mount, name, object, patch, placement, rights,
+    setting, subscription, unhex,
 };
 pub use proof::Protocol;
 

@@ -15,10 +15,10 @@ pub(crate) fn requester<T>(request: &tonic::Request<T>) -> u64 {
 pub(crate) fn check(task: &[u8]) -> Result<(), Failure> {
     use task::Kind::{
         ChangeBackup, ChangeHistory, ChangeKey, ChangeMount, ChangeRoots, ChangeSubscription, CommitWrite,
-        Configure, Copy, Delete, Join, List, ListLost, LookUp, Mark, OpenWrite, Ping, Put, PutMany, Read,
-        ReadBackups, ReadHistory, ReadKeys, ReadLogins, ReadMany, ReadMounts, ReadNeighbours, ReadNotes,
-        ReadPast, ReadPublished, ReadQueueServers, ReadRoots, ReadSettings, ReadSubscriptions, RemoveNode,
-        RenewMount, RenewToken, SendFile, Serve, Watch,
+        Configure, Copy, Delete, DrainNode, Join, List, ListLost, LookUp, Mark, OpenWrite, Ping, Put,
+        PutMany, Read, ReadBackups, ReadHistory, ReadKeys, ReadLogins, ReadMany, ReadMounts, ReadNeighbours,
+        ReadNotes, ReadPast, ReadPublished, ReadQueueServers, ReadRoots, ReadSettings, ReadSubscriptions,
+        RemoveNode, RenewMount, RenewToken, SendFile, Serve, Watch,
     };
     let decoded = gossamer_proto::task::decode(task);
     if let Err(error @ TaskError::TooLong(_)) = decoded {
@@ -30,7 +30,10 @@ pub(crate) fn check(task: &[u8]) -> Result<(), Failure> {
         Some(ReadSubscriptions(_)) => Ok(()),
         Some(Mark(_) | Join(_) | Configure(_) | RemoveNode(_) | RenewToken(_) | ChangeSubscription(_))
         | Some(ReadSettings(_) | ReadNeighbours(_) | ChangeKey(_) | ReadKeys(_) | ReadNotes(_))
-        | Some(ReadLogins(_) | ReadPublished(_) | ReadQueueServers(_) | ReadRoots(_) | ChangeRoots(_))
+        | Some(
+            ReadLogins(_) | ReadPublished(_) | ReadQueueServers(_) | ReadRoots(_) | DrainNode(_)
+            | ChangeRoots(_),
+        )
         | Some(ChangeHistory(_) | ReadPast(_) | ReadHistory(_) | ListLost(_))
         | Some(ChangeBackup(_) | ReadBackups(_))
         | Some(ChangeMount(_) | RenewMount(_) | ReadMounts(_) | LookUp(_))

@@ -11,6 +11,7 @@
 //! - [`mount`]: inodes, sessions and leases; [`patch`]: small changes of large files
 //! - [`backup`]: the jobs that back up the cluster
 //! - [`setting`]: settings of the whole cluster
+//! - [`placement`]: which nodes store the content of large files
 //! - [`rights`]: what a key may do with which files; [`login`]: its login sessions, invitation and S3 keys
 //! - [`subscription`]: hooks and mirrors, to which changes of files are passed on
 //! - [`level`]: what nodes of different releases may store in one cluster, and how they apply it
@@ -32,6 +33,7 @@ pub mod mount;
 pub mod name;
 pub mod object;
 pub mod patch;
+pub mod placement;
 pub mod rights;
 pub mod setting;
 pub mod subscription;

@@ -51,7 +51,7 @@ pub async fn run(world: World, chunks: Arc<Chunks>, shutdown: CancellationToken)
 }
 
 /// Runs the round after a Collect, with a pause after each step that removes bytes.
-pub(super) async fn sweep(world: &World, chunks: &Arc<Chunks>, pause: Duration) -> Result<(), ChunkError> {
+pub async fn sweep(world: &World, chunks: &Arc<Chunks>, pause: Duration) -> Result<(), ChunkError> {
     let (number, mut after) = (chunks.collect_number(), None);
     loop {
         after = step(world, chunks, move |chunks| chunks.free_some(after, STEP_CHUNKS)).await?;

@@ -1,6 +1,7 @@
 //! The stores of a node, in one folder. Nothing here needs a network, or openraft.
 //!
 //! # Layout
+//! - [`copies`]: when a node may confirm bulk chunks, and when it may drop them
 //! - [`folder`]: the data folder, the node's identity, and whether its last run ended cleanly
 //! - [`open`]: opens all stores, and decides which of them can be trusted
 //! - [`log`]: vote and entries; [`position`]: the id of an entry
@@ -26,6 +27,7 @@ mod ballast;
 pub mod catalogue;
 pub mod changes;
 pub mod collect;
+pub mod copies;
 pub mod disks;
 pub mod extents;
 mod fatal;

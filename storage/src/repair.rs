@@ -115,6 +115,10 @@ impl Repair {
 
     /// Fetches a group, and returns how many of its chunks are now held and durable.
     async fn fetch(&self, group: Vec<Hash>) -> Result<usize, ChunkError> {
+        let group = self.blocking(|chunks| chunks.worth_fetching(group)).await?;
+        if group.is_empty() {
+            return Ok(0);
+        }
         let began = Instant::now();
         let mut fetched = self.source.fetch(group.clone()).await;
         self.pace.note(fetched.iter().map(|(_, data)| data.len()).sum(), began.elapsed());

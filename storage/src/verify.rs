@@ -158,7 +158,9 @@ fn count(chunks: &Chunks) -> Result<u64, ChunkError> {
     let (mut total, mut after) = (0, None);
     loop {
         let page = chunks.referenced(after, PAGE_CHUNKS)?;
-        total += page.len() as u64;
+        for hash in &page {
+            total += u64::from(!chunks.is_elsewhere(hash)? || chunks.has(hash)?);
+        }
         let Some(last) = page.last() else { return Ok(total) };
         after = Some(*last);
     }
@@ -172,6 +174,7 @@ fn step(chunks: &Chunks, after: Option<Hash>, mut tally: Tally) -> Result<(Tally
                 tally.bytes += data.len() as u64;
                 None
             }
+            Ok(None) if chunks.is_elsewhere(hash)? => continue,
             // If the record was removed after the page was read, the chunk is not missing.
             Ok(None) => chunks.is_missing(hash)?.then_some("missing"),
             Err(ChunkError::Corrupt(_)) => Some("damaged on disk; fetched again from another node"),

@@ -30,11 +30,31 @@ pub enum KnownBug {
     TwoLeaseOwners,
     /// A copy of a file shares the references of its source, so that the patches of one are taken for those of the other.
     CopyInheritsOwner,
+    /// A node drops a chunk on answers that are older than its own last confirmation of it.
+    PinKeepsPendingDrop,
+    /// An assignee permits a drop although it has yet to apply Collects that free its own copy.
+    ConfirmedBeforeApplied,
+    /// A node confirms chunks to one that has an older placement.
+    ConfirmedUnderAnotherPlacement,
+    /// A commit applies although it was sealed under another placement.
+    SealedUnderAnotherPlacement,
+    /// A chunk is dropped although its shard has fewer assignees than there should be copies.
+    DroppedBelowCopies,
+    /// An assignee permits a drop while its copy is only in the page cache.
+    DroppedBeforeSync,
+    /// Nodes that have just started drop chunks by a former placement.
+    DroppedDuringReplay,
+    /// A folder that has a new id confirms under a placement that lists its former id.
+    FolderCountedTwice,
+    /// A node passes as drained because it has no shards.
+    DrainedWithoutPlacement,
+    /// An arbiter that misses nothing counts as holding everything when the voters change.
+    ArbiterCountedAsWhole,
 }
 
 impl KnownBug {
     /// All known bugs.
-    pub const ALL: [KnownBug; 9] = [
+    pub const ALL: [KnownBug; 19] = [
         KnownBug::AcknowledgedBeforeSync,
         KnownBug::BarrierBeforeClaim,
         KnownBug::SealedUnderAnotherMembership,
@@ -44,6 +64,16 @@ impl KnownBug {
         KnownBug::NewBeforeLevel,
         KnownBug::LeadsWithoutDisk,
         KnownBug::ConfirmedOnFailedDisk,
+        KnownBug::PinKeepsPendingDrop,
+        KnownBug::ConfirmedBeforeApplied,
+        KnownBug::ConfirmedUnderAnotherPlacement,
+        KnownBug::SealedUnderAnotherPlacement,
+        KnownBug::DroppedBelowCopies,
+        KnownBug::DroppedBeforeSync,
+        KnownBug::DroppedDuringReplay,
+        KnownBug::FolderCountedTwice,
+        KnownBug::DrainedWithoutPlacement,
+        KnownBug::ArbiterCountedAsWhole,
     ];
 }
 

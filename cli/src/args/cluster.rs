@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 
 use super::number;
+use crate::experimental::IS_HIDDEN;
 
 #[derive(Args, Debug)]
 pub(crate) struct Status {
@@ -205,5 +206,8 @@ pub(crate) enum ConfigAction {
         /// A number, a word, a time such as 90s or 5m, or an address; for registry-key, a file with the key. An empty value
         /// unsets an address or key
         value: String,
+        /// Do not ask before the number of copies is lowered
+        #[arg(long, hide = IS_HIDDEN)]
+        yes: bool,
     },
 }

@@ -4,6 +4,7 @@
 mod backup;
 mod cluster;
 mod command;
+mod copies;
 mod disk;
 mod drip;
 mod files;
@@ -36,6 +37,7 @@ pub(crate) use cluster::{
     Status, Token, TokenAction,
 };
 pub(crate) use command::Command;
+pub(crate) use copies::DrainNode;
 pub(crate) use disk::{Disk, DiskAction};
 pub(crate) use drip::{Drip, DripAccess, DripAction, DripAt, DripServe};
 pub(crate) use files::{Choice, Cp, Du, Find, Get, Link, Ls, Put, Rescue, Rm, Stat, Sync, Verify, Watch};

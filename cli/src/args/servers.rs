@@ -8,7 +8,9 @@ use clap::{ArgMatches, Args, Subcommand};
 use gossamer_proto::address::{self, Listen};
 use gossamer_proto::typed::{is_blank, is_quote};
 
+use super::copies::{DrainNode, Provision};
 use super::{Mqtt, number};
+use crate::experimental::IS_HIDDEN;
 
 #[derive(Args, Debug)]
 pub(crate) struct Up {
@@ -49,6 +51,8 @@ pub(crate) struct Up {
     pub(crate) advertise: Option<String>,
     #[command(flatten)]
     pub(crate) rise: Rise,
+    #[command(flatten)]
+    pub(crate) provision: Provision,
     /// Serve S3 whatever the setting `s3` says; default: port 4070, for other machines as the setting `lan`, --cert or --plain allow
     #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = ":4070")]
     pub(crate) s3: Option<Listen>,
@@ -180,6 +184,9 @@ pub(crate) enum NodeAction {
         nodes vote.\n\
         The node's data folder cannot join again; with an empty one and `gossamer up --token ...` the machine joins as a new node.")]
     Remove(RemoveNode),
+    /// Move the large files of a node to the others, and wait until it has none; with `copies N`
+    #[command(after_help = "Example:\n  gossamer node drain pc3 && gossamer node remove pc3", hide = IS_HIDDEN)]
+    Drain(DrainNode),
 }
 
 #[derive(Args, Debug)]
@@ -216,6 +223,8 @@ pub(crate) struct Node {
     pub(crate) advertise: Option<String>,
     #[command(flatten)]
     pub(crate) rise: Rise,
+    #[command(flatten)]
+    pub(crate) provision: Provision,
     #[command(flatten)]
     pub(crate) member: Member,
     #[command(flatten)]

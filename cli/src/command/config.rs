@@ -13,7 +13,7 @@ use gossamer_registry::without_password;
 use gossamer_web::Change;
 use serde::Serialize;
 
-use super::{client, exposure, own_client, registry};
+use super::{client, copies, exposure, own_client, registry};
 use crate::args::{Common, Config, ConfigAction, number};
 use crate::failure::{Failure, USAGE};
 use crate::show::{self, size, table};
@@ -74,7 +74,7 @@ pub(super) async fn run(common: &Common, config: Config) -> Result<(), Failure> 
     match config.action {
         None => list(common).await,
         Some(ConfigAction::Get { key }) => get(common, &key).await,
-        Some(ConfigAction::Set { key, value }) => set(common, &key, &value).await,
+        Some(ConfigAction::Set { key, value, yes }) => set(common, &key, &value, yes).await,
     }
 }
 
@@ -107,7 +107,7 @@ async fn get(common: &Common, key: &str) -> Result<(), Failure> {
     if common.json { show::json(row) } else { show::line(&row.value) }
 }
 
-async fn set(common: &Common, key: &str, value: &str) -> Result<(), Failure> {
+async fn set(common: &Common, key: &str, value: &str, yes: bool) -> Result<(), Failure> {
     if key == level::KEY {
         return set_level(common, value).await;
     }
@@ -117,7 +117,11 @@ async fn set(common: &Common, key: &str, value: &str) -> Result<(), Failure> {
     let setting = Setting::of_key(key).map_err(usage)?;
     let number = parsed(setting, value).map_err(|error| usage(format!("{key} {value}: {error}")))?;
     setting.check(number).map_err(usage)?;
-    client(common).await?.configure(key, number).await.map_err(failed)?;
+    let client = client(common).await?;
+    if setting == Setting::Copies && !yes {
+        copies::confirm_lowering(&client, number).await?;
+    }
+    client.configure(key, number).await.map_err(failed)?;
     if common.json {
         show::json(&Row::of(SettingInfo {
             key: key.to_owned(),
@@ -202,6 +206,11 @@ pub(super) fn parse_change(key: &str, value: &str) -> Result<Change, Failure> {
     let number = if is_default { Ok(setting.default_value()) } else { parsed(setting, value) };
     let number = number.map_err(|error| usage(format!("{key} {value}: {error}")))?;
     setting.check(number).map_err(usage)?;
+    if setting == Setting::Copies && number > 0 {
+        return Err(usage(format!(
+            "this may delete copies, so it is set by a command that asks first: gossamer config set copies {number}"
+        )));
+    }
     Ok(Change::Number(number))
 }
 
@@ -263,6 +272,10 @@ fn explanation(setting: Setting) -> &'static str {
         Setting::Keep => "how long deleted and replaced files can be brought back; 0 turns undo off",
         Setting::KeepRows => "limit of undo in the catalogue: three rows a version, and one for each MiB",
         Setting::ComplianceMax => "longest compliance retention that an object lock may have",
+        Setting::Copies => "on how many machines large files are stored: all, or 2 to 7",
+        Setting::RebuildAfter => {
+            "with fewer copies than all, how long a node may be silent before others take its share"
+        }
     }
 }
 
@@ -271,10 +284,11 @@ fn parsed(setting: Setting, value: &str) -> Result<u64, String> {
         Setting::Voters => {
             typed::plain(value).parse().map_err(|_| "not a number; write 1, 3, 5 or 7".to_owned())
         }
+        Setting::Copies => copies::parse(value),
         Setting::KeepRows => typed::plain(value).parse().map_err(|_| "not a whole number".to_owned()),
         Setting::ScrubRate => number::size(typed::bare(value).trim_end_matches("/s")),
         Setting::Keep | Setting::ComplianceMax => number::retention_ms(value),
-        Setting::ReplaceAfter | Setting::ScrubEvery => {
+        Setting::ReplaceAfter | Setting::ScrubEvery | Setting::RebuildAfter => {
             u64::try_from(number::duration(value)?.as_millis()).map_err(|_| "this is too long".to_owned())
         }
     }
@@ -283,11 +297,12 @@ fn parsed(setting: Setting, value: &str) -> Result<u64, String> {
 /// A value with its unit, as `config set` takes it.
 pub(super) fn shown(setting: Setting, value: u64) -> String {
     match setting {
-        Setting::Voters | Setting::KeepRows => value.to_string(),
+        Setting::Copies if value == 0 => copies::ALL.to_owned(),
+        Setting::Voters | Setting::KeepRows | Setting::Copies => value.to_string(),
         // Without a space, so that it can be typed as it is shown.
         Setting::ScrubRate => size::typed(value),
         Setting::Keep | Setting::ComplianceMax => size::retention(value),
-        Setting::ReplaceAfter | Setting::ScrubEvery => {
+        Setting::ReplaceAfter | Setting::ScrubEvery | Setting::RebuildAfter => {
             humantime::format_duration(Duration::from_millis(value)).to_string().replace(' ', "")
         }
     }

@@ -8,6 +8,7 @@ mod chat;
 mod clusters;
 mod config;
 mod connect;
+mod copies;
 mod cp;
 mod demo;
 mod dev;
@@ -283,6 +284,9 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Drip(drip) => drip::run(common, drip.action).await,
         Command::Node(Node { action: Some(NodeAction::Remove(remove)), .. }) => {
             remove_node::run(common, remove).await
+        }
+        Command::Node(Node { action: Some(NodeAction::Drain(drain)), .. }) => {
+            copies::drain(common, drain).await
         }
         Command::Recover(recover) => recover::run(common, recover).await,
         Command::Rescue(rescue) => rescue::run(common, rescue).await,

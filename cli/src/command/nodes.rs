@@ -4,13 +4,13 @@ use gossamer_client::{Client, best_informed, is_incomplete};
 use gossamer_proto::health::{INCOMPLETE, SILENCE_TIMEOUT_MS};
 use gossamer_proto::machine_names::MachineNames;
 use gossamer_proto::outage::replicas;
-use gossamer_proto::v1::{Barred, NodeReport, NodeState, Role};
+use gossamer_proto::v1::{Barred, Duty, NodeReport, NodeState, Role, ShareReport};
 use serde::Serialize;
 
 use super::client;
 use super::disk::list::Disk;
 use crate::args::{self, Common};
-use crate::failure::Failure;
+use crate::failure::{Failure, USAGE};
 use crate::show::{self, size, table, tell};
 
 /// A node in JSON. Fields are only ever added.
@@ -39,6 +39,38 @@ struct Node {
     version: String,
     /// The name of its machine, if it is known.
     name: Option<String>,
+    /// Only with `copies N` or an arbiter.
+    #[serde(flatten)]
+    share: Option<Share>,
+}
+
+/// A node's part in storing large files.
+#[derive(Serialize)]
+struct Share {
+    duty: &'static str,
+    space_bytes: u64,
+    surplus_bytes: u64,
+    zone: Option<String>,
+}
+
+impl Share {
+    const HEADINGS: [&str; 4] = ["DUTY", "SPACE", "SURPLUS", "ZONE"];
+
+    fn of(share: ShareReport) -> Share {
+        let duty = match share.duty() {
+            Duty::Data | Duty::Absent => "data",
+            Duty::Arbiter => "arbiter",
+            Duty::Draining if share.is_drained => "drained",
+            Duty::Draining => "draining",
+        };
+        let zone = Some(share.zone).filter(|zone| !zone.is_empty());
+        Share { duty, space_bytes: share.space_bytes, surplus_bytes: share.surplus_bytes, zone }
+    }
+
+    fn cells(&self, exact: bool) -> [String; 4] {
+        let zone = self.zone.as_deref().unwrap_or("-").to_owned();
+        [self.duty.to_owned(), size::of(self.space_bytes, exact), size::of(self.surplus_bytes, exact), zone]
+    }
 }
 
 impl Node {
@@ -70,6 +102,7 @@ impl Node {
             disk_free_bytes: report.disk_free_bytes,
             disk_total_bytes: report.disk_total_bytes,
             version: report.version,
+            share: report.share.map(Share::of),
         })
     }
 
@@ -89,6 +122,7 @@ impl Node {
             row.extend([self.pid.to_string(), self.version.clone()]);
         }
         row.push(self.name.clone().unwrap_or_else(|| "-".to_owned()));
+        row.extend(self.share.iter().flat_map(|share| share.cells(exact)));
         row
     }
 }
@@ -115,6 +149,14 @@ pub(super) async fn names(client: &Client) -> Result<MachineNames, Failure> {
     Ok(MachineNames::of(&description))
 }
 
+/// The id of the node that the user has named by id or by machine.
+pub(super) async fn id_of(common: &Common, node: &str) -> Result<u64, Failure> {
+    match node.parse() {
+        Ok(id) => Ok(id),
+        Err(_) => names(&client(common).await?).await?.find(node).map_err(|why| Failure::new(USAGE, why)),
+    }
+}
+
 /// Column headings; the last two columns are shown with `-v` only. The name follows them, because scripts count columns.
 const HEADINGS: [&str; 10] =
     ["ID", "ROLE", "ADDRESS", "LAG", "READS", "MISSING", "STORED", "FREE", "PID", "VERSION"];
@@ -139,8 +181,17 @@ pub(super) async fn run(common: &Common, args: args::Nodes) -> Result<(), Failur
             && state.age_ms < SILENCE_TIMEOUT_MS;
         state.connected || is_barred || members.is_empty() || members.contains(&id)
     };
+    let mut shares = description
+        .nodes
+        .iter()
+        .filter_map(|node| node.report.as_ref().filter(|_| node.connected)?.share.as_ref());
+    let has_shares = best.is_some_and(|best| best.spread.is_some())
+        || shares.any(|share| share.is_spread || share.is_arbiter);
     let states = description.nodes.into_iter().filter(there);
-    let nodes: Vec<Node> = states.filter_map(|state| Node::of(state, log_index)).collect();
+    let nodes: Vec<Node> = states
+        .filter_map(|state| Node::of(state, log_index))
+        .map(|node| Node { share: node.share.filter(|_| has_shares), ..node })
+        .collect();
     if incomplete && !common.quiet {
         tell!(
             "gossamer: {INCOMPLETE}: the queue server that was asked does not hear all nodes; ask another with --queue ADDR"
@@ -151,8 +202,16 @@ pub(super) async fn run(common: &Common, args: args::Nodes) -> Result<(), Failur
     }
     let verbose = common.verbose > 0;
     let shown = if verbose { HEADINGS.len() } else { HEADINGS.len() - 2 };
-    let mut rows = vec![HEADINGS[..shown].iter().chain(&["NAME"]).map(|&head| head.to_owned()).collect()];
+    let mut rows = vec![
+        HEADINGS[..shown]
+            .iter()
+            .chain(&["NAME"])
+            .chain(Share::HEADINGS.iter().filter(|_| has_shares))
+            .map(|&head| head.to_owned())
+            .collect(),
+    ];
     rows.extend(nodes.iter().map(|node| node.row(args.bytes, verbose)));
-    let numbers: Vec<usize> = NUMBER_COLUMNS.into_iter().filter(|column| *column < shown).collect();
+    let numbers: Vec<usize> =
+        NUMBER_COLUMNS.into_iter().filter(|column| *column < shown).chain([shown + 2, shown + 3]).collect();
     table::lines(&rows, &numbers).iter().try_for_each(|line| show::line(line))
 }

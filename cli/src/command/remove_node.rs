@@ -9,7 +9,7 @@ use gossamer_proto::token::Token;
 use serde::Serialize;
 
 use super::shut_out::Plan;
-use super::{client, nodes, token};
+use super::{client, copies, nodes, token};
 use crate::args::{Common, RemoveNode};
 use crate::failure::{FAILED, Failure, USAGE};
 use crate::question;
@@ -43,12 +43,7 @@ pub(super) async fn run(
     common: &Common,
     RemoveNode { node, yes, stolen: is_stolen }: RemoveNode,
 ) -> Result<(), Failure> {
-    let id = match node.parse() {
-        Ok(id) => id,
-        Err(_) => {
-            nodes::names(&client(common).await?).await?.find(&node).map_err(|why| Failure::new(USAGE, why))?
-        }
-    };
+    let id = nodes::id_of(common, &node).await?;
     let args = Request { id, yes, stolen: is_stolen };
     let before = if args.stolen { stolen(common, &args).await? } else { ordinary(common, &args).await? };
     if common.json {
@@ -79,6 +74,9 @@ async fn stolen(common: &Common, args: &Request) -> Result<bool, Failure> {
 /// Removes a node, and says what its machine still knows. Returns whether it had been removed before.
 async fn ordinary(common: &Common, args: &Request) -> Result<bool, Failure> {
     let (client, former) = (client(common).await?, kept());
+    if !args.yes {
+        copies::confirm_removal(&client, args.id).await?;
+    }
     // Read first, because the removal may end this command's connections.
     let (has_registry_key, servers) =
         tokio::join!(has_registry_key(&client), token::standalone_servers(&client));

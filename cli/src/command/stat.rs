@@ -154,7 +154,12 @@ fn rows(
     if *public == Some(true) {
         rows.push(("public", "yes: everybody can read it through S3, without a key".to_owned()));
     }
-    rows.push(("nodes", list(&of(holders, Holding::Whole), holders.len())));
+    let whole = of(holders, Holding::Whole);
+    let is_spread = whole.is_empty() && !of(holders, Holding::Partly).is_empty();
+    rows.push((
+        "nodes",
+        if is_spread { "spread over several".to_owned() } else { list(&whole, holders.len()) },
+    ));
     for holding in [Holding::Partly, Holding::Behind, Holding::Unknown, Holding::Silent] {
         let ids = of(holders, holding);
         if let (Some((_, meaning)), false) = (word(holding), ids.is_empty()) {
@@ -168,7 +173,7 @@ fn rows(
 fn word(holding: Holding) -> Option<(&'static str, &'static str)> {
     match holding {
         Holding::Whole => None,
-        Holding::Partly => Some(("partly", "still fetching some of it")),
+        Holding::Partly => Some(("partly", "only a share of it, or still fetching")),
         Holding::Behind => Some(("behind", "behind, does not have it yet")),
         Holding::Unknown => Some(("unknown", "fetching chunks, of this file or of others")),
         Holding::Silent => Some(("silent", "not heard; `gossamer nodes` shows since when")),

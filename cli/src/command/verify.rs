@@ -96,6 +96,19 @@ pub(super) async fn run(common: &Common) -> Result<(), Failure> {
                     versions up: `gossamer verify --drop-lost`";
         return Err(Failure::new(FAILED, what));
     }
+    // With `copies N`, only its assignees miss a chunk that is lost.
+    if wrong > 0
+        && unread == 0
+        && let Ok(lost) = client.lost().await
+        && !lost.is_empty()
+    {
+        let names: BTreeSet<&str> =
+            lost.iter().filter_map(|record| Some(record.file.as_ref()?.name.as_str())).collect();
+        names.iter().for_each(|name| tell!("lost: {name}"));
+        let what = "verify: no node has all of these files, or of their old versions; store the same content again, or give them up: \
+                    `gossamer verify --drop-lost`";
+        return Err(Failure::new(FAILED, what));
+    }
     if wrong > 0 {
         return Err(Failure::new(
             FAILED,

@@ -1,4 +1,5 @@
-//! Reads one answer of a node's data port: chunk after chunk, each checked against its hash.
+//! Reads one answer of a node's data port: chunk after chunk, each checked against its hash. If the node has named the holders of the
+//! chunks, they are read from those, and the node is asked only once one of them has failed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -30,6 +31,8 @@ pub(super) enum FetchError {
 pub(super) struct Fetch {
     thread: Thread,
     request: Request,
+    /// Each is for the chunks that one holder has.
+    direct: Vec<Request>,
 }
 
 /// What is asked for, and from where.
@@ -45,10 +48,13 @@ struct Request {
 impl Fetch {
     /// Prepares to ask for the chunks of `list` from position `from` on.
     pub(super) fn new(client: &Client, serving: &Serving, list: &Bytes, from: usize) -> Self {
-        let (addr, ticket) = (serving.data_addr.clone(), serving.ticket.clone());
-        let question = Question { ticket, list: list.clone(), wanted: from..list.len() / Hash::BYTES };
-        let request = Request { client: client.clone(), addr, question, answer: None };
-        Fetch { thread: client.0.threads.choose(), request }
+        let direct =
+            serving.holders.iter().map(|holder| Request::new(client, holder, &holder.hashes, 0)).collect();
+        Fetch {
+            thread: client.0.threads.choose(),
+            request: Request::new(client, serving, list, from),
+            direct,
+        }
     }
 
     /// Reads the next chunk, which must have `length` bytes. `arrived_bytes` is set to the number of bytes that have arrived.
@@ -58,26 +64,70 @@ impl Fetch {
         length: usize,
         arrived_bytes: Arc<AtomicUsize>,
     ) -> Result<(Self, Bytes), FetchError> {
-        let Fetch { thread, mut request } = self;
+        let Fetch { mut thread, mut request, mut direct } = self;
+        if let Some(at) = direct.iter_mut().position(|holder| holder.skip_to(&hash)) {
+            match Box::pin(Self::read(thread, direct.swap_remove(at), hash, length, arrived_bytes.clone()))
+                .await
+            {
+                Ok((thread, holder, chunk)) => {
+                    direct.push(holder);
+                    request.question.wanted.start += 1;
+                    return Ok((Fetch { thread, request, direct }, chunk));
+                }
+                Err(error) => tracing::debug!(%error, "a chunk cannot be read from its holder"),
+            }
+            thread = request.client.0.threads.choose();
+        }
+        // The node's answer has all further chunks.
+        direct.clear();
+        let (thread, request, chunk) = Self::read(thread, request, hash, length, arrived_bytes).await?;
+        Ok((Fetch { thread, request, direct }, chunk))
+    }
+
+    async fn read(
+        thread: Thread,
+        mut request: Request,
+        hash: Hash,
+        length: usize,
+        arrived_bytes: Arc<AtomicUsize>,
+    ) -> Result<(Thread, Request, Bytes), FetchError> {
         if request.answer.is_none()
             && let Some(port) = request.client.0.channels.local_port(&request.addr)
         {
             let chunk = port.read(request.question.clone()).await?;
             let chunk = request.check(chunk, hash, length).await?;
-            return Ok((Fetch { thread, request }, chunk));
+            return Ok((thread, request, chunk));
         }
         let receive = |thread: Thread| async move {
             // Later chunks of an answer are on their way already.
             let asked_bytes = if request.answer.is_none() { length } else { 0 };
             let next = request.next(hash, length, &arrived_bytes, thread.hashing());
             let chunk = thread.in_turn(asked_bytes, next).await?;
-            Ok((Fetch { thread, request }, chunk))
+            Ok((thread, request, chunk))
         };
         thread.run(receive).await
     }
 }
 
 impl Request {
+    fn new(client: &Client, serving: &Serving, list: &Bytes, from: usize) -> Self {
+        let (addr, ticket) = (serving.data_addr.clone(), serving.ticket.clone());
+        let question = Question { ticket, list: list.clone(), wanted: from..list.len() / Hash::BYTES };
+        Request { client: client.clone(), addr, question, answer: None }
+    }
+
+    /// Makes this chunk the next one, if it is among those to come.
+    fn skip_to(&mut self, hash: &Hash) -> bool {
+        let Question { list, wanted, .. } = &mut self.question;
+        let skipped =
+            list.chunks_exact(Hash::BYTES).skip(wanted.start).position(|listed| listed == hash.as_bytes());
+        if let Some(count @ 1..) = skipped {
+            wanted.start += count;
+            self.answer = None;
+        }
+        skipped.is_some()
+    }
+
     async fn next(
         &mut self,
         hash: Hash,

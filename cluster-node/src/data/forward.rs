@@ -1,4 +1,5 @@
-//! Forwards every chunk of an upload to every node, while no link carries much more than one copy.
+//! Forwards every chunk of an upload to every node, while no link carries much more than one copy. With `copies N`, a chunk goes
+//! only to its assignees. An arbiter gets none.
 //!
 //! The chunks of small files go directly to all other nodes. All uploads share one stream to each node for this, because a stream costs
 //! more than a chunk. Larger files go down a chain: a chunk is sent to one node together with the list of nodes that still lack it, and
@@ -26,6 +27,8 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{
     CHUNK_BYTES, FORWARD_QUEUE_BYTES, FORWARD_WAIT, FORWARDED_UPLOADS, FORWARDS, RECEIVE_BYTES, STALL,
 };
+use gossamer_proto::placement::Shard;
+use gossamer_proto::v1::Placement;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Duration, Instant, sleep};
 
@@ -33,6 +36,7 @@ use self::target::{ForwardTarget, TargetState};
 use super::Config;
 use crate::net::peers::{Address, Peers};
 use crate::raft::View;
+use crate::storage::catalogue::Catalogue;
 
 /// An upload whose first part has no more chunks than this sends them directly to all other nodes.
 const DIRECT_CHUNKS: usize = 2;
@@ -55,6 +59,7 @@ pub(super) const SHARED_STREAM_ID: UploadId = [0; 16];
 struct ForwardsInner {
     to: NodeLinks,
     view: watch::Receiver<View>,
+    catalogue: Arc<Catalogue>,
     /// Limits the bytes in all queues. Beyond it, chunks are not forwarded, so that receiving can continue.
     room: Arc<Semaphore>,
     routes: Mutex<BTreeMap<UploadId, (Instant, Arc<Route>)>>,
@@ -112,7 +117,14 @@ impl Forwards {
         let to = NodeLinks { channels, peers, links: Arc::default() };
         let room = Arc::new(Semaphore::new(RECEIVE_BYTES / 2));
         let (routes, direct) = (Mutex::default(), Arc::default());
-        Forwards(Arc::new(ForwardsInner { to, view: config.view.clone(), room, routes, direct }))
+        Forwards(Arc::new(ForwardsInner {
+            to,
+            view: config.view.clone(),
+            catalogue: config.catalogue.clone(),
+            room,
+            routes,
+            direct,
+        }))
     }
 
     /// Returns the route of an upload. It is created when the first chunks arrive, which have `bytes` in total, and is kept until the
@@ -139,7 +151,18 @@ impl Forwards {
 
     /// Creates a route to every other voter and replica whose address is known.
     fn begin(&self, upload_id: UploadId, client: Option<IpAddr>, bytes: u64) -> Route {
-        let view = self.0.view.borrow().clone();
+        let (mut view, placement) = (self.0.view.borrow().clone(), self.0.catalogue.placement());
+        view.voters.retain(|node| !placement.is_arbiter(*node));
+        if placement.is_spread() {
+            // Assignees may be anywhere in the tree.
+            view.replicas = placement
+                .nodes
+                .iter()
+                .map(|node| node.id)
+                .filter(|node| !view.voters.contains(node))
+                .collect();
+        }
+        view.replicas.retain(|node| !placement.is_arbiter(*node));
         let mut others: Vec<u64> = view.voters.iter().copied().filter(|node| *node != view.id).collect();
         if !others.is_empty() {
             // The last node of a chain sends nothing, so a different node comes last for each upload.
@@ -162,6 +185,7 @@ impl Forwards {
             to: self.0.to.clone(),
             others,
             voters: view.voters,
+            placement,
             targets: Mutex::default(),
             direct: self.0.direct.clone(),
             direct_chunks,
@@ -199,6 +223,7 @@ pub(crate) struct Route {
     to: NodeLinks,
     others: Vec<u64>,
     voters: Vec<u64>,
+    placement: Arc<Placement>,
     /// Nodes that were sent something on a separate stream for this upload.
     targets: Mutex<BTreeMap<u64, Arc<ForwardTarget>>>,
     direct: Arc<DirectStreams>,
@@ -212,9 +237,15 @@ pub(crate) struct Route {
 }
 
 impl Route {
-    /// Returns all other nodes in the order of the chain.
-    pub(crate) fn others(&self) -> &[u64] {
-        &self.others
+    /// Returns the other nodes that should get a chunk, in the order of the chain.
+    pub(crate) fn targets_of(&self, hash: &Hash) -> Vec<u64> {
+        let mut targets = self.others.clone();
+        if self.placement.is_spread() && !self.placement.is_gathering {
+            targets.retain(|node| {
+                self.placement.assignees_of(Shard::of(hash)).any(|assignee| assignee == *node)
+            });
+        }
+        targets
     }
 
     /// Starts to forward a checked chunk to the nodes that `lack` it. Returns once enough earlier chunks have been forwarded, so that the sender
@@ -236,7 +267,7 @@ impl Route {
     /// Forwards a chunk so that it reaches all nodes in `lack` that keep up.
     async fn pass(&self, hash: Hash, bytes: &Bytes, mut lack: Vec<u64>) {
         // All other nodes lack the chunk only if it came from the client.
-        let is_early = lack.len() == self.others.len()
+        let is_early = (lack.len() == self.others.len() || self.placement.is_spread())
             && self.passed.fetch_add(1, Ordering::Relaxed) < self.direct_chunks;
         if is_early {
             return self.pass_directly(hash, bytes, lack).await;
@@ -292,7 +323,10 @@ impl Route {
     /// would delay the commit, for which the client waits. After that, it is high enough that the upload does not have to wait.
     fn queue_bytes_for(&self, lack: &[u64]) -> usize {
         let lacking = self.voters.iter().filter(|voter| lack.contains(voter)).count();
-        let is_safe = (self.voters.len() - lacking) * 2 > self.voters.len();
+        let is_safe = match self.placement.copies as usize {
+            0 => lacking * 2 < self.voters.len(),
+            copies => lack.len() * 2 < copies,
+        };
         if is_safe { FORWARD_QUEUE_BYTES } else { QUEUE_BYTES_BEFORE_MAJORITY }
     }
 

@@ -10,6 +10,7 @@ use super::Port;
 use super::http::Http;
 use super::refusal::Refusal;
 use super::ticket::{Grant, TicketError};
+use crate::fetch::Holders;
 use crate::storage::extents::{ChunkError, Chunks};
 
 /// Answers with one byte for each hash.
@@ -22,7 +23,7 @@ pub(super) async fn handle(port: &Port, ticket: &str, http: &mut Http) -> Result
 /// Checks that the ticket is one for an upload.
 pub(super) fn grant(port: &Port, ticket: &str) -> Result<Grant, TicketError> {
     match port.config.tickets.check_hex(ticket)? {
-        Grant::Read { .. } | Grant::Watch { .. } => Err(TicketError::Other),
+        Grant::Read { .. } | Grant::Proxy { .. } | Grant::Watch { .. } => Err(TicketError::Other),
         grant => Ok(grant),
     }
 }
@@ -33,20 +34,43 @@ pub(super) async fn answer(port: &Port, grant: Grant, hashes: Vec<Hash>) -> Resu
         Grant::Bring { upload_id, key } => tickets.was_sent(key, upload_id, hash),
         _ => true,
     };
-    Ok(port.chunks(move |chunks| held(chunks, &hashes, may_know)).await?)
+    Ok(port
+        .chunks(move |chunks| Held::look(chunks, hashes, may_know))
+        .await?
+        .answer(&port.config.holders)
+        .await)
 }
 
-/// Returns one byte for each hash: 1 if this node holds the chunk and the client may know that. Such a chunk is protected from the next two
-/// Collects. Blocks.
-pub(crate) fn held(
-    chunks: &Chunks,
-    hashes: &[Hash],
-    may_know: impl Fn(&Hash) -> bool,
-) -> Result<Bytes, ChunkError> {
-    let known: Vec<Hash> = hashes.iter().copied().filter(may_know).collect();
-    let mut held: BTreeSet<Hash> = known.iter().copied().collect();
-    for missing in chunks.pin(&known)? {
-        held.remove(&missing);
+/// The chunks that a client need not send. Each is protected from the next two Collects on some node.
+pub(crate) struct Held {
+    asked: Vec<Hash>,
+    here: BTreeSet<Hash>,
+    /// Named, and assigned to other nodes. That does not prove that they have them.
+    elsewhere: Vec<Hash>,
+}
+
+impl Held {
+    /// Looks up those of the chunks of which the client may know. Blocks.
+    pub(crate) fn look(
+        chunks: &Chunks,
+        asked: Vec<Hash>,
+        may_know: impl Fn(&Hash) -> bool,
+    ) -> Result<Held, ChunkError> {
+        let known: Vec<Hash> = asked.iter().copied().filter(may_know).collect();
+        let mut held = Held { asked, here: known.iter().copied().collect(), elsewhere: Vec::new() };
+        for missing in chunks.pin(&known)? {
+            if held.here.remove(&missing) && chunks.is_elsewhere(&missing)? {
+                held.elsewhere.push(missing);
+            }
+        }
+        Ok(held)
     }
-    Ok(hashes.iter().map(|hash| u8::from(held.contains(hash))).collect())
+
+    /// Returns one byte for each hash: 1 if the chunk need not be sent.
+    pub(crate) async fn answer(mut self, holders: &Holders) -> Bytes {
+        if !self.elsewhere.is_empty() {
+            self.here.extend(Box::pin(holders.pin(&self.elsewhere)).await);
+        }
+        self.asked.iter().map(|hash| u8::from(self.here.contains(hash))).collect()
+    }
 }

@@ -6,6 +6,7 @@
 //! - `calls`: the same requests from clients in this process
 //! - `forward`: sends the chunks of an upload on to the other nodes
 //! - `read`: sends chunks to readers, on the threads of `senders`; [`watch`]: sends changes to watchers
+//! - `proxy`: passes on chunks that only other nodes hold
 //! - [`ticket`]: permission to send or read chunks; `sent_chunks`: which client has sent which chunks
 //!
 //! # Invariants
@@ -28,6 +29,7 @@ mod frames;
 pub mod fuzz;
 mod have;
 mod http;
+mod proxy;
 mod read;
 mod receive;
 mod refusal;
@@ -49,7 +51,7 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use frames::Header;
-pub(crate) use have::held;
+pub(crate) use have::Held;
 
 use self::calls::Calls;
 use self::forward::Forwards;
@@ -76,6 +78,8 @@ pub struct Config {
     pub local_port: LocalPort,
     /// Addresses of the other nodes.
     pub peers: crate::net::peers::Peers,
+    /// Finds the chunks that this node does not store.
+    pub holders: Arc<crate::fetch::Holders>,
     /// Raft's state, which tells to which nodes chunks are forwarded.
     pub view: tokio::sync::watch::Receiver<crate::raft::View>,
     /// The feed of changes.
@@ -98,7 +102,7 @@ pub async fn run(bound: Bound, config: Config, shutdown: CancellationToken) {
     let (watchers, changes) =
         (Watchers::new(WATCHERS, WATCHERS_OF_ONE, &config.world.alerts), config.changes.clone());
     let senders = Senders::new(config.world.blocking);
-    let port = Arc::new(Port { config, forwards, room, senders, watchers });
+    let port = Arc::new(Port { config, forwards, room, senders, proxy: proxy::Proxy::new(), watchers });
     let calls: Arc<dyn DataPort> =
         Arc::new(Calls::new(port.clone(), bound.trust().clone(), shutdown.clone()));
     port.config.local_port.offer(&calls);
@@ -115,6 +119,7 @@ struct Port {
     /// Permits for the bytes of chunks that are arriving or being stored.
     room: Arc<Semaphore>,
     senders: Senders,
+    proxy: proxy::Proxy,
     watchers: Watchers,
 }
 

@@ -14,6 +14,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::time::sleep;
 
 use super::Port;
+use super::proxy::{self, Proxied};
 use super::refusal::Refusal;
 use super::senders::Served;
 use super::slots::Slot;
@@ -86,7 +87,8 @@ async fn reply(
     // Otherwise the lengths would be a packet of their own, for which the reader wakes in vain.
     stream.cork(true);
     match find(port, question, blocking).await {
-        Ok(found) => answer(port, stream, found, blocking).await?,
+        Ok(Found::Here(found)) => answer(port, stream, found, blocking).await?,
+        Ok(Found::Elsewhere(proxied)) => pass_on(port, stream, &proxied).await?,
         Err(refusal) => {
             tracing::debug!(%refusal, "refused");
             within_stall(stream.write_all(&refusal.into_answer())).await?;
@@ -97,15 +99,39 @@ async fn reply(
     Ok(slot.end())
 }
 
+enum Found<'a> {
+    Here(Vec<(Hash, Payload)>),
+    Elsewhere(Proxied<'a>),
+}
+
 /// Finds all chunks that were asked for.
-async fn find(port: &Port, question: Question, blocking: Blocking) -> Result<Vec<(Hash, Payload)>, Refusal> {
-    let (hashes, chunks) = (wanted(port, question)?, port.config.chunks.clone());
-    blocking.run(move || hashes.into_iter().map(|hash| find_one(&chunks, hash)).collect()).await
+async fn find(port: &Port, question: Question, blocking: Blocking) -> Result<Found<'_>, Refusal> {
+    let ((grant, hashes), chunks) = (wanted(port, question)?, port.config.chunks.clone());
+    let find = move || (hashes.iter().map(|hash| find_one(&chunks, *hash)).collect::<Result<_, _>>(), hashes);
+    match (blocking.run(find).await, grant) {
+        ((Err(_), hashes), Grant::Proxy { .. }) => {
+            Box::pin(proxy::gather(port, &hashes)).await.map(Found::Elsewhere)
+        }
+        ((found, _), _) => found.map(Found::Here),
+    }
+}
+
+async fn pass_on(port: &Port, stream: &mut Stream, proxied: &Proxied<'_>) -> io::Result<()> {
+    let lengths: Vec<u32> = proxied.chunks.iter().map(|chunk| chunk.len() as u32).collect();
+    within_stall(stream.write_all(&read::heading(&lengths))).await?;
+    for chunk in &proxied.chunks {
+        for piece in chunk.chunks(PIECE_BYTES) {
+            within_stall(stream.write_all(piece)).await?;
+        }
+        port.config.peers.count_sent(chunk.len());
+    }
+    Ok(())
 }
 
 /// Reads the first chunk that was asked for into memory, and hashes it while it is in the processor's cache.
 pub(super) async fn first(port: &Port, question: Question) -> Result<HashedChunk, Refusal> {
-    let hash = wanted(port, question)?[0];
+    let (grant, hashes) = wanted(port, question)?;
+    let hash = hashes[0];
     let read = move |chunks: &Chunks| {
         let (_, payload) = find_one(chunks, hash)?;
         let bytes = payload.file.read_new(payload.length as usize, payload.offset);
@@ -113,14 +139,20 @@ pub(super) async fn first(port: &Port, question: Question) -> Result<HashedChunk
             .map(|bytes| HashedChunk::of(bytes.into()))
             .map_err(|error| unreadable(chunks, hash, ChunkError::Io(error)))
     };
-    let chunk = port.chunks(read).await?;
+    let chunk = match (port.chunks(read).await, grant) {
+        (Err(_), Grant::Proxy { .. }) => {
+            HashedChunk::of(Box::pin(proxy::gather(port, &[hash])).await?.chunks.remove(0))
+        }
+        (chunk, _) => chunk?,
+    };
     port.config.peers.count_sent(chunk.bytes().len());
     Ok(chunk)
 }
 
 /// Checks the ticket, and returns the hashes that were asked for: at least one.
-fn wanted(port: &Port, question: Question) -> Result<Vec<Hash>, Refusal> {
-    if port.config.tickets.check(&question.ticket)? != (Grant::Read { list: Hash::of(&question.list) }) {
+fn wanted(port: &Port, question: Question) -> Result<(Grant, Vec<Hash>), Refusal> {
+    let grant = port.config.tickets.check(&question.ticket)?;
+    if !matches!(grant, Grant::Read { list } | Grant::Proxy { list } if list == Hash::of(&question.list)) {
         return Err(TicketError::Other.into());
     }
     let mut hashes = Hash::list(&question.list)?;
@@ -130,7 +162,7 @@ fn wanted(port: &Port, question: Question) -> Result<Vec<Hash>, Refusal> {
     }
     hashes.truncate(wanted.end);
     hashes.drain(..wanted.start);
-    Ok(hashes)
+    Ok((grant, hashes))
 }
 
 fn find_one(chunks: &Chunks, hash: Hash) -> Result<(Hash, Payload), Refusal> {

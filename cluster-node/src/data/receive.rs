@@ -38,7 +38,9 @@ pub(super) async fn handle(
         // All small files share this id, so it does not tell which upload has sent a chunk.
         Grant::Receive { upload_id: SHARED_STREAM_ID } => (SHARED_STREAM_ID, None, None),
         Grant::Receive { upload_id } => (upload_id, None, Some(ChunkSender::Upload(upload_id))),
-        Grant::Read { .. } | Grant::Watch { .. } => return Err(TicketError::Other.into()),
+        Grant::Read { .. } | Grant::Proxy { .. } | Grant::Watch { .. } => {
+            return Err(TicketError::Other.into());
+        }
     };
     let route = port.forwards.route(upload_id, client, http.length().unwrap_or(u64::MAX));
     take(port, slot, &mut Frames(http), &route, (client.is_some(), sender)).await?;
@@ -55,7 +57,7 @@ pub(super) async fn hashed(
     let (upload_id, sender) = match port.config.tickets.check_hex(ticket)? {
         Grant::Upload { upload_id } => (upload_id, None),
         Grant::Bring { upload_id, key } => (upload_id, Some(ChunkSender::Key(key))),
-        Grant::Receive { .. } | Grant::Read { .. } | Grant::Watch { .. } => {
+        Grant::Receive { .. } | Grant::Read { .. } | Grant::Proxy { .. } | Grant::Watch { .. } => {
             return Err(TicketError::Other.into());
         }
     };
@@ -64,7 +66,7 @@ pub(super) async fn hashed(
         Arc::new(port.room.clone().acquire_many_owned(cost(length)).await.expect("it is never closed"));
     port.config.peers.count_received(length);
     let route = port.forwards.route(upload_id, None, window_bytes);
-    let onward = route.others().to_vec();
+    let onward = route.targets_of(&hash);
     if !onward.is_empty() {
         // A copy, because the client needs its memory for the next chunk while this one waits for a slow node.
         route.begin_pass(hash, Bytes::copy_from_slice(chunk.bytes()), onward, room.clone()).await;
@@ -96,7 +98,7 @@ async fn take(
     let mut stores = FuturesUnordered::new();
     while let Some(mut header) = frames.header().await? {
         if of_client {
-            header.onward = route.others().to_vec();
+            header.onward = route.targets_of(&header.hash);
         } else {
             port.config.chunks.arriving().note();
         }
@@ -111,6 +113,11 @@ async fn take(
         port.config.peers.count_received(bytes.len());
         if stores.len() == STORES {
             finished(stores.next().await)?;
+        }
+        if !of_client && port.config.chunks.takes_bulk(bytes.len() as u64, 0).is_err() {
+            // The seal finds a substitute. The next node checks the bytes itself.
+            route.clone().begin_pass(header.hash, bytes, header.onward, Arc::new(room)).await;
+            continue;
         }
         stores.push(tokio::spawn(store(port.clone(), route.clone(), (header, sender), bytes, room)));
     }

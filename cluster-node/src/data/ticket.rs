@@ -40,6 +40,11 @@ pub enum Grant {
         /// BLAKE3 of the concatenated hashes.
         list: Hash,
     },
+    /// The same, and the node gets from others what it lacks. Nodes never get this from each other, so there are no loops.
+    Proxy {
+        /// BLAKE3 of the concatenated hashes.
+        list: Hash,
+    },
     /// Follow the changes of files with this prefix.
     Watch {
         /// BLAKE3 of the prefix.
@@ -73,6 +78,7 @@ const RECEIVE_KIND: u8 = 2;
 const READ_KIND: u8 = 3;
 const BRING_KIND: u8 = 4;
 const WATCH_KIND: u8 = 5;
+const PROXY_KIND: u8 = 6;
 /// Length of the signed part: kind, subject (padded with zeros), expiry.
 const SIGNED_BYTES: usize = 1 + 32 + 8;
 const MAC_BYTES: usize = 32;
@@ -105,6 +111,10 @@ impl Tickets {
             Grant::Read { list } => {
                 subject = *list.as_bytes();
                 READ_KIND
+            }
+            Grant::Proxy { list } => {
+                subject = *list.as_bytes();
+                PROXY_KIND
             }
             Grant::Watch { prefix } => {
                 subject = *prefix.as_bytes();
@@ -140,6 +150,7 @@ impl Tickets {
             UPLOAD_KIND => Ok(Grant::Upload { upload_id }),
             RECEIVE_KIND => Ok(Grant::Receive { upload_id }),
             READ_KIND => Ok(Grant::Read { list: Hash::from(*subject) }),
+            PROXY_KIND => Ok(Grant::Proxy { list: Hash::from(*subject) }),
             WATCH_KIND => Ok(Grant::Watch { prefix: Hash::from(*subject) }),
             BRING_KIND => {
                 let key = subject[16..].first_chunk().ok_or(TicketError::Forged)?;

@@ -91,22 +91,34 @@ impl From<FetchError> for FetchOutcome {
 
 /// Returns which of these chunks (at most HAVE_HASHES) a node holds; none if it cannot be asked.
 pub(crate) async fn held(peers: &Peers, node: u64, hashes: &[Hash]) -> Vec<Hash> {
-    offer(peers, node, hashes).await.map(|offer| offer.held).unwrap_or_default()
+    offer(peers, node, hashes, Keeping::AsBefore).await.map(|offer| offer.held).unwrap_or_default()
 }
 
 /// The chunks that a node holds, and a ticket to read them.
-struct Offer {
-    ticket: Bytes,
-    data_addr: String,
-    held: Vec<Hash>,
+pub(super) struct Offer {
+    pub(super) ticket: Bytes,
+    pub(super) data_addr: String,
+    pub(super) held: Vec<Hash>,
     /// Maximum number of chunks per request, if the node states one.
     together: u32,
 }
 
-async fn offer(peers: &Peers, node: u64, hashes: &[Hash]) -> Result<Offer, String> {
+/// Whether an offer also protects its chunks from the next two Collects.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Keeping {
+    AsBefore,
+    Pinned,
+}
+
+pub(super) async fn offer(
+    peers: &Peers,
+    node: u64,
+    hashes: &[Hash],
+    keeping: Keeping,
+) -> Result<Offer, String> {
     let channel = peers.channel(node).ok_or("its address is not known")?;
     let mut peer = v1::peer_client::PeerClient::with_interceptor(channel, peers.target(node));
-    let asked = peer.offer(v1::OfferRequest { hashes: Hash::join(hashes) });
+    let asked = peer.offer(v1::OfferRequest { hashes: Hash::join(hashes), pins: keeping == Keeping::Pinned });
     // The hashes travel in both directions.
     let time = RPC + carried(2 * hashes.len() * Hash::BYTES);
     let offered =
@@ -127,7 +139,9 @@ struct Holder<'a> {
 impl Holder<'_> {
     /// Asks the node which of these chunks it holds. Holding none of them is an error, too.
     async fn offer(&self, hashes: &[Hash]) -> Result<Offer, FetchError> {
-        let offer = offer(self.peers, self.node, hashes).await.map_err(|why| self.unreachable(why))?;
+        let offer = offer(self.peers, self.node, hashes, Keeping::AsBefore)
+            .await
+            .map_err(|why| self.unreachable(why))?;
         if offer.held.is_empty() { Err(FetchError::NotHeld { node: self.node }) } else { Ok(offer) }
     }
 

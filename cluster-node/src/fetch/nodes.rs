@@ -1,9 +1,9 @@
 //! Fetches missing chunks for repair, from whichever node has them.
 
-mod turns;
+pub(super) mod turns;
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -12,6 +12,7 @@ use gossamer_proto::hash::Hash;
 use gossamer_world::network::BoxFuture;
 use tokio::time::Instant;
 
+use super::Holders;
 use super::holder::{FetchError, FetchOutcome, fetch};
 use crate::net::peers::Peers;
 use crate::storage::repair::Source;
@@ -21,11 +22,13 @@ use turns::Turns;
 /// How long this node asks only its parent, even if the parent has none of the chunks: the parent may be fetching them itself.
 const PARENT_ONLY_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Asks the parent first if this node gets everything from it, then the other nodes one after the other.
+/// Asks the parent first if this node gets everything from it, then the other nodes one after the other. With `copies N`, it asks
+/// the assignees first.
 pub struct RepairSource {
     channels: Channels,
     peers: Peers,
     tree: Tree,
+    holders: Arc<Holders>,
     /// Since when the parent has had none of the requested chunks.
     parent_empty_since: Mutex<Option<Instant>>,
     turns: Turns,
@@ -33,8 +36,15 @@ pub struct RepairSource {
 
 impl RepairSource {
     /// Creates a source that fetches from the nodes that `peers` knows.
-    pub fn new(channels: Channels, peers: Peers, tree: Tree) -> Self {
-        RepairSource { channels, peers, tree, parent_empty_since: Mutex::default(), turns: Turns::default() }
+    pub fn new(channels: Channels, peers: Peers, tree: Tree, holders: Arc<Holders>) -> Self {
+        RepairSource {
+            channels,
+            peers,
+            tree,
+            holders,
+            parent_empty_since: Mutex::default(),
+            turns: Turns::default(),
+        }
     }
 
     /// Returns the nodes to ask, in order.
@@ -72,6 +82,9 @@ impl RepairSource {
 impl Source for RepairSource {
     fn fetch(&self, hashes: Vec<Hash>) -> BoxFuture<'_, Vec<(Hash, Bytes)>> {
         Box::pin(async move {
+            if self.holders.are_spread() {
+                return self.holders.fetch(&hashes).await;
+            }
             let mut wanted: BTreeSet<Hash> = hashes.into_iter().collect();
             let mut found = Vec::new();
             let parent = self.tree.upstream();

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use gossamer_proto::channel::Channels;
 use gossamer_proto::hash::Hash;
@@ -9,6 +10,7 @@ use gossamer_proto::limits::{PART_CHUNKS, SEAL_FETCHES};
 use gossamer_world::World;
 use tokio::sync::Semaphore;
 
+use super::Holders;
 use super::holder::fetch;
 use crate::net::peers::Peers;
 use crate::storage::extents::{ChunkError, Chunks, Purpose};
@@ -44,7 +46,25 @@ impl Fetcher {
         if let Some(error) = fetched.failure {
             tracing::info!(%error, "not all chunks of an upload could be fetched");
         }
-        let (chunks, arrived) = (self.chunks.clone(), fetched.chunks);
+        self.store(fetched.chunks).await
+    }
+
+    /// Fetches chunks from whichever nodes have them, and stores them. Returns those that arrived.
+    pub(crate) async fn fetch_anywhere(
+        &self,
+        holders: &Holders,
+        missing: &[Hash],
+    ) -> Result<Vec<Hash>, ChunkError> {
+        let mut arrived = Vec::new();
+        for group in missing.chunks(PART_CHUNKS) {
+            let _permit = self.groups.acquire().await.expect("it is never closed");
+            arrived.extend(self.store(holders.fetch(group).await).await?);
+        }
+        Ok(arrived)
+    }
+
+    async fn store(&self, arrived: Vec<(Hash, Bytes)>) -> Result<Vec<Hash>, ChunkError> {
+        let chunks = self.chunks.clone();
         let store = move || -> Result<Vec<Hash>, ChunkError> {
             let mut stored = Vec::with_capacity(arrived.len());
             for (hash, bytes) in arrived {

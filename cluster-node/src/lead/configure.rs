@@ -5,9 +5,9 @@ use gossamer_proto::setting::{Rules, Setting, SettingError, TextSetting};
 use gossamer_proto::v1::{self, Code, command, outcome};
 use gossamer_proto::{domain, level};
 
-use super::Lead;
 use super::level::lacks;
 use super::tasks::failed;
+use super::{Lead, placement};
 use crate::exposure::probe;
 use crate::raft::ProposeError;
 use crate::steal::answer::{Answer, TOO_OLD, definite};
@@ -32,10 +32,21 @@ pub(super) async fn configure(lead: &Lead, task: v1::Configure, term: u64) -> An
     if let Err(refusal) = Box::pin(check_hosts(lead, &task)).await {
         return refusal;
     }
+    let is_copies = task.key == Setting::Copies.key();
+    if is_copies && let Err(refusal) = Box::pin(placement::check_copies(lead, task.value as u32, term)).await
+    {
+        return refusal.into();
+    }
     let set = v1::SetSetting { key: task.key.clone(), value: task.value, text: task.text };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::SetSetting(set)) };
     match lead.proposer.propose(command, term).await {
-        Ok(Applied::Configured) => Answer::Done(outcome::Kind::Configured(v1::Configured {})),
+        Ok(Applied::Configured) => {
+            if is_copies {
+                // So the client's next write already follows the setting.
+                Box::pin(placement::update(lead, term)).await;
+            }
+            Answer::Done(outcome::Kind::Configured(v1::Configured {}))
+        }
         Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
         Err(error @ ProposeError::Unknown(_)) => {
             definite(Code::Unknown, format!("whether {} was set is unknown: {error}", task.key))

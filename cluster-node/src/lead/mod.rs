@@ -3,6 +3,7 @@
 //! # Layout
 //! - [`tasks`]: dispatches each task; `put_many`: several puts in one task; `admit`, `configure`: admit nodes, change settings
 //! - [`membership`]: decides which nodes vote, and removes nodes
+//! - [`placement`]: decides which nodes store the content of large files
 //! - [`upkeep`]: proposes the entries that let old operations be forgotten and chunks be freed
 //! - `level`: raises the level of the cluster; `token`: replaces the token; `keys`: changes and ends keys of people and programs
 //! - `address`: names the address owner; `authorities`: makes and replaces certificate authorities
@@ -25,6 +26,7 @@ mod level;
 mod links;
 pub mod membership;
 mod mounts;
+pub mod placement;
 mod put_many;
 mod queue_servers;
 mod revoke;
@@ -97,6 +99,12 @@ pub struct Lead {
     pub renewals: Arc<Renewals>,
     /// Addresses of the other nodes.
     pub peers: Peers,
+    /// Finds chunks on them.
+    pub holders: Arc<crate::fetch::Holders>,
+    /// Knows their room.
+    pub spread: Arc<crate::spread::Spread>,
+    /// Locked while a placement is planned and proposed.
+    pub planner: Arc<tokio::sync::Mutex<placement::Planner>>,
     /// This node's own report.
     pub report: watch::Receiver<v1::NodeReport>,
     /// Number of tasks of the leader queue that this node has answered. A `PutMany` counts once for each put.
@@ -166,6 +174,7 @@ pub async fn run(lead: Lead, claims: mpsc::Receiver<Claim>, shutdown: Cancellati
         Box::pin(clock::run(lead.clone(), shutdown.clone())),
         Box::pin(history::run(lead.clone(), shutdown.clone())),
         Box::pin(mounts::run(lead.clone(), shutdown.clone())),
+        Box::pin(placement::run(lead.clone(), shutdown.clone())),
         links::run(lead, shutdown),
     );
 }

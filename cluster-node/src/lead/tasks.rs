@@ -13,7 +13,7 @@ use tokio_util::task::TaskTracker;
 
 use super::membership::remove;
 use super::{
-    Lead, admit, authorities, backup, configure, history, keys, mounts, put_many, queue_servers,
+    Lead, admit, authorities, backup, configure, history, keys, mounts, placement, put_many, queue_servers,
     subscriptions, token,
 };
 use crate::neighbours;
@@ -81,6 +81,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         task::Kind::ChangeRoots(change) => Box::pin(authorities::change(lead, change, term)).await,
         task::Kind::ChangeBackup(change) => Box::pin(backup::change(lead, change, term)).await,
         task::Kind::RemoveNode(remove) => Box::pin(remove::remove(lead, remove, term, claim.deadline)).await,
+        task::Kind::DrainNode(drain) => Box::pin(placement::drain(lead, drain, term)).await,
         task::Kind::RenewToken(renew) => Box::pin(token::renew(lead, renew, term)).await,
         task::Kind::ReadQueueServers(_) => Box::pin(queue_servers::list(lead, term)).await,
         task::Kind::ChangeKey(change) => Box::pin(keys::change(lead, change, term)).await,
@@ -91,7 +92,11 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
             Box::pin(neighbours::ping(&lead.neighbours, nodes, ping, claim.deadline)).await
         }
         task::Kind::SendFile(send) => {
-            let files = neighbours::Files { raft: lead.raft.clone(), chunks: lead.chunks.clone() };
+            let files = neighbours::Files {
+                raft: lead.raft.clone(),
+                chunks: lead.chunks.clone(),
+                holders: lead.holders.clone(),
+            };
             Box::pin(neighbours::send(&lead.neighbours, files, send, claim.by, claim.deadline)).await
         }
         task::Kind::Read(_)

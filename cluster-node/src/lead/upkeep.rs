@@ -95,6 +95,9 @@ impl Upkeep {
         if own.needs_collect {
             return true;
         }
+        if lead.catalogue.placement().is_selective() {
+            return lead.spread.census().reports.values().any(|report| report.needs_collect);
+        }
         // What the others could free, this node usually could, too.
         if own.freeing_bytes == 0 && self.surveyed.elapsed() < LOW_SPACE_COLLECT_INTERVAL {
             return false;

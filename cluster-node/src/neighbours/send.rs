@@ -48,6 +48,8 @@ pub(crate) struct Files {
     pub(crate) raft: raft::Handle,
     /// Chunks of this node.
     pub(crate) chunks: Arc<Chunks>,
+    /// Has the others.
+    pub(crate) holders: Arc<crate::fetch::Holders>,
 }
 
 /// Returns the progress of a copy, and starts it for the requester `by` if it is not running.
@@ -194,7 +196,13 @@ pub(super) async fn store(
     };
     let failed = |error: PutError| failure(error.kind(), &format!("{}: {error}", send.cluster));
 
-    let source = StoredFile::new(neighbours.0.config.world.clone(), files.chunks.clone(), record).await;
+    let source = StoredFile::new(
+        neighbours.0.config.world.clone(),
+        files.chunks.clone(),
+        files.holders.clone(),
+        record,
+    )
+    .await;
     let source = source.map_err(|error| Failure::new(Code::Internal, format!("{}: {error}", send.name)))?;
     let put = there.put_like(&send.to, source, options, record, moved).await.map_err(failed)?;
     if !name::is_folder(&send.name) && put.blake3.as_bytes()[..] != record.blake3[..] {

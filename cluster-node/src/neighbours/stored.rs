@@ -13,15 +13,17 @@ use gossamer_world::World;
 use gossamer_world::network::BoxFuture;
 use tokio::time::{Duration, Instant};
 
+use crate::fetch::Holders;
 use crate::storage::extents::{ChunkError, Chunks};
 
 /// Pause between two checks whether a missing chunk has arrived.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Reads one chunk after the other from this node's extents and checks each against its hash.
+/// Reads one chunk after the other from this node's extents or from its assignees, and checks each against its hash.
 pub(super) struct StoredFile {
     world: World,
     chunks: Arc<Chunks>,
+    holders: Arc<Holders>,
     hashes: Vec<Hash>,
     size: u64,
     next: usize,
@@ -33,11 +35,13 @@ impl StoredFile {
     pub(super) async fn new(
         world: World,
         chunks: Arc<Chunks>,
+        holders: Arc<Holders>,
         record: &FileRecord,
     ) -> Result<Self, SourceError> {
         let damaged = |_| SourceError::Changed("the record of the file is damaged");
         let hashes = Hash::list(&record.chunks).map_err(damaged)?;
-        let mut stored = StoredFile { world, chunks, hashes, size: record.size, next: 0, overlay: None };
+        let mut stored =
+            StoredFile { world, chunks, holders, hashes, size: record.size, next: 0, overlay: None };
         if record.depth == 1 {
             let mut named = Vec::new();
             for list in std::mem::take(&mut stored.hashes) {
@@ -74,7 +78,9 @@ impl StoredFile {
         loop {
             let chunks = self.chunks.clone();
             let read = move || match chunks.get_checked(&hash) {
-                Ok(None) | Err(ChunkError::Corrupt(_)) => Ok((None, chunks.is_missing(&hash)?)),
+                Ok(None) | Err(ChunkError::Corrupt(_)) => {
+                    Ok((None, chunks.is_missing(&hash)? || chunks.is_elsewhere(&hash)?))
+                }
                 read => read.map(|bytes| (bytes, false)),
             };
             match self.world.blocking.run(read).await.map_err(io::Error::other)? {
@@ -83,6 +89,12 @@ impl StoredFile {
                     return Err(SourceError::Changed(
                         "it was changed or removed while it was copied; try again",
                     ));
+                }
+                (None, true) if self.holders.are_spread() => {
+                    match Box::pin(self.holders.fetch(&[hash])).await.pop() {
+                        Some((_, bytes)) => return Ok(bytes),
+                        None => tokio::time::sleep(10 * POLL_INTERVAL).await,
+                    }
                 }
                 (None, _) => tokio::time::sleep(POLL_INTERVAL).await,
             }

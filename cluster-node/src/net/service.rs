@@ -48,6 +48,8 @@ pub struct Service {
     pub catalogue: Arc<Catalogue>,
     /// Chunks of this node.
     pub chunks: Arc<Chunks>,
+    /// Its share of the bulk chunks.
+    pub spread: Arc<crate::spread::Spread>,
     /// Issues tickets for the data port.
     pub tickets: Arc<Tickets>,
     /// Makes this node's report.
@@ -91,12 +93,16 @@ impl Peer for Service {
     }
 
     async fn offer(&self, request: Request<v1::OfferRequest>) -> Answer<v1::OfferAnswer> {
-        let hashes = Hash::list(&request.into_inner().hashes).map_err(|error| invalid(&error.to_string()))?;
+        let v1::OfferRequest { hashes, pins } = request.into_inner();
+        let hashes = Hash::list(&hashes).map_err(|error| invalid(&error.to_string()))?;
         if hashes.len() > HAVE_HASHES {
             return Err(invalid("too many hashes in one offer"));
         }
         let chunks = self.chunks.clone();
         let held = self.world.blocking.run(move || -> Result<Vec<Hash>, Status> {
+            if pins {
+                chunks.pin(&hashes).map_err(internal)?;
+            }
             let mut held = Vec::with_capacity(hashes.len());
             for hash in hashes {
                 if chunks.has(&hash).map_err(internal)? {
@@ -116,7 +122,10 @@ impl Peer for Service {
     }
 
     async fn state(&self, request: Request<v1::StateRequest>) -> Answer<v1::StateAnswer> {
-        let v1::StateRequest { settled, probe_disk, chunks } = request.into_inner();
+        let v1::StateRequest { settled, probe_disk, chunks, wants_placement } = request.into_inner();
+        if wants_placement {
+            self.spread.plan_due.notify_one();
+        }
         if probe_disk {
             let probed = tokio::time::timeout(RPC, self.disk.probe()).await;
             probed.map_err(|_| Status::deadline_exceeded("the disk has not answered"))?;
@@ -169,6 +178,7 @@ impl Peer for Service {
             last: last.map(Into::into),
             missing_chunks: self.chunks.missing_count(),
             epoch,
+            placement: Some(v1::Placement::clone(&self.catalogue.placement())),
         }))
     }
 
@@ -204,7 +214,7 @@ impl Peer for Service {
 }
 
 impl Service {
-    /// Returns those of the chunks that this node needs and lacks.
+    /// Returns those of the chunks that a record names and this node lacks.
     async fn lacking(&self, hashes: &[u8]) -> Result<bytes::Bytes, Status> {
         let mut hashes = Hash::list(hashes).map_err(|error| Status::invalid_argument(error.to_string()))?;
         if !hashes.is_empty() {

@@ -30,6 +30,9 @@ impl Node {
             subscriptions: Arc::default(),
             renewals: Arc::default(),
             peers: self.peers.clone(),
+            holders: self.holders.clone(),
+            spread: self.spread.clone(),
+            planner: Arc::default(),
             report: self.reporter.latest(),
             led: self.led.clone(),
             agreement: self.agreement.clone(),
@@ -70,6 +73,7 @@ impl Node {
             view: self.raft.view(),
             changes: self.storage.changes.clone(),
             catalogue: self.storage.catalogue.clone(),
+            holders: self.holders.clone(),
             current: Arc::new(self.raft.clone()),
             own_address: self.own_address.clone(),
             local_port: self.config.local_port.clone(),
@@ -92,6 +96,7 @@ impl Node {
             changes: self.storage.changes.clone(),
             tickets: self.tickets.clone(),
             own_address: self.own_address.clone(),
+            holders: self.holders.clone(),
             node: self.member.node_id,
             exposure: self.exposure(),
             served: self.served.clone(),
@@ -149,6 +154,7 @@ impl Node {
             disk: self.disk.clone(),
             agreement: self.agreement.clone(),
             own_address: self.own_address.clone(),
+            spread: self.spread.clone(),
             recovery: self.recovery.clone(),
         }
     }

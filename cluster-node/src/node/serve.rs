@@ -42,6 +42,7 @@ impl Node {
             raft: self.raft.clone(),
             catalogue: self.storage.catalogue.clone(),
             chunks: self.storage.chunks.clone(),
+            holders: self.holders.clone(),
             epoch: self.member.epoch,
         });
         let ended = tokio::select! {
@@ -124,9 +125,15 @@ impl Node {
         if self.config.neighbours {
             work.spawn(self.neighbours.clone().run(stop.clone()));
         }
-        let others = fetch::RepairSource::new(self.channels.clone(), self.peers.clone(), self.tree.clone());
+        let others = fetch::RepairSource::new(
+            self.channels.clone(),
+            self.peers.clone(),
+            self.tree.clone(),
+            self.holders.clone(),
+        );
         let (world, chunks) = (self.config.world.clone(), self.storage.chunks.clone());
         work.spawn(repair::run(world, chunks, Arc::new(others), stop.clone()));
+        work.spawn(self.spread.clone().run(self.config.witness.clone(), stop.clone()));
         work.spawn(self.tree.clone().run(stop.clone()));
         if let Some(broker) = &self.config.broker {
             work.spawn(topics::run(broker.clone(), self.topics(), stop.clone()));

@@ -19,6 +19,7 @@ use crate::config::Config;
 use crate::data::ticket::Tickets;
 use crate::disk::DiskMonitor;
 use crate::enter::AdmissionClient;
+use crate::fetch::Holders;
 use crate::folder::Folder;
 use crate::identity::{Former, Member};
 use crate::lead::succession::Succession;
@@ -26,7 +27,9 @@ use crate::neighbours::{self, Neighbours};
 use crate::net::peers::{Cluster, Peers};
 use crate::net::reported_queues::ReportedQueues;
 use crate::report::Reporter;
-use crate::storage::open::Storage;
+use crate::spread::Spread;
+use crate::storage::copies::Copies;
+use crate::storage::open::{OpenError, Storage};
 use crate::storage::scrub;
 use crate::tree::{self, Tree};
 use crate::{exposure, raft, report, write};
@@ -45,6 +48,8 @@ impl Node {
         let detector = SetBackDetector::new(folder, &storage, &member, &admission);
         let peers =
             Peers::new(channels.clone(), Cluster { id: member.cluster_id.clone(), epoch: member.epoch });
+        storage.chunks.assume(member.node_id, config.provision.clone()).map_err(OpenError::from)?;
+        config.witness.iter().for_each(|witness| witness.opened(&storage.chunks));
         let raft = raft::start(raft::Config {
             world: config.world.clone(),
             dir: folder.dir().to_owned(),
@@ -72,6 +77,15 @@ impl Node {
             peers: peers.clone(),
             capacity: config.children,
         });
+        let copies = Copies {
+            node: member.node_id,
+            catalogue: storage.catalogue.clone(),
+            chunks: storage.chunks.clone(),
+        };
+        let spread =
+            Spread::new(copies, config.provision.clone(), config.world.blocking, raft.clone(), peers.clone());
+        let holders =
+            Holders::new(member.node_id, channels.clone(), peers.clone(), storage.catalogue.clone());
         let disk = DiskMonitor::new(config.world.blocking, storage.chunks.clone(), calls);
         let succession =
             Succession::new(raft.clone(), peers.clone(), storage.catalogue.clone(), disk.clone());
@@ -85,6 +99,8 @@ impl Node {
             catalogue: storage.catalogue.clone(),
             chunks: storage.chunks.clone(),
             peers: peers.clone(),
+            holders: holders.clone(),
+            spread: spread.clone(),
             tickets: tickets.clone(),
             succession: succession.clone(),
             own_address: own_address.clone(),
@@ -125,6 +141,7 @@ impl Node {
             catalogue: storage.catalogue.clone(),
             chunks: storage.chunks.clone(),
             disks: storage.disks.clone(),
+            spread: spread.clone(),
             served: served.clone(),
             led: led.clone(),
             services: config.exposure.clone().map(|link| {
@@ -155,12 +172,15 @@ impl Node {
             drip: config.drip.clone(),
         });
         let reporter = Reporter::new(sources);
+        spread.follow_reports(reporter.latest());
         Ok(Node {
             config,
             storage,
             member,
             channels,
             peers,
+            holders,
+            spread,
             reported,
             agreement,
             others,

@@ -3,7 +3,7 @@
 //! # Layout
 //! - this file: the loop that takes claims; `barrier.rs`: read barriers and the claims that wait for them
 //! - `serve.rs`: names, records and chunks; `belongs.rs`: which chunks a client may fetch; `list.rs`: pages of names; `watch.rs`: tickets
-//!   to follow changes; `past.rs`: old records; `settings.rs`, `keys.rs`
+//!   to follow changes; `past.rs`: old records; `settings.rs`, `keys.rs`; `direct.rs`: tickets of other nodes
 //! - `look_up.rs`: names and changes for mounts; `merge.rs`: merges patches for older clients
 //!
 //! # Invariants
@@ -17,6 +17,7 @@
 
 mod barrier;
 mod belongs;
+mod direct;
 mod keys;
 mod list;
 mod look_up;
@@ -30,6 +31,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use gossamer_proto::limits::{READ_CREDITS, READ_TOGETHER};
 use gossamer_proto::rights::MEMBER;
 use gossamer_proto::v1::{self, Code, task};
@@ -40,6 +42,7 @@ use tokio_util::task::TaskTracker;
 
 use barrier::Barriers;
 pub use barrier::ReadIndex;
+use direct::Referral;
 pub use merge::Merger;
 use serve::Server;
 
@@ -74,6 +77,8 @@ pub struct Config {
     pub catalogue: Arc<Catalogue>,
     /// The chunks: content of the files.
     pub chunks: Arc<Chunks>,
+    /// Finds the chunks that this node does not store.
+    pub holders: Arc<crate::fetch::Holders>,
     /// The feed of changes.
     pub changes: Arc<Changes>,
     /// Issues tickets for chunks at the data port.
@@ -187,9 +192,11 @@ impl Dispatcher {
             let (server, permits) = (self.server.clone(), self.permits.clone());
             self.tasks.spawn(async move {
                 // The semaphore is never closed. If it were, the claims would be given back.
-                let Ok(_permit) = permits.acquire_owned().await else { return };
+                let Ok(permit) = permits.acquire_owned().await else { return };
                 let blocking = server.world.blocking;
-                blocking.run(move || server.answer(group)).await;
+                let (referrals, server) = blocking.run(move || (server.answer(group), server)).await;
+                drop(permit);
+                join_all(referrals.into_iter().map(|referral| server.refer(referral))).await;
             });
         }
     }
@@ -211,8 +218,9 @@ impl Drop for AnswerBatch {
 }
 
 impl Server {
-    /// Serves claims and sends the answers. Blocks.
-    fn answer(&self, claims: Vec<Claim>) {
+    /// Serves claims and sends the answers, except those that it returns. Blocks.
+    fn answer(&self, claims: Vec<Claim>) -> Vec<Referral> {
+        let mut referrals = Vec::new();
         let mut answered = AnswerBatch(Vec::with_capacity(claims.len()));
         let mut since = Instant::now();
         for claim in claims {
@@ -221,7 +229,7 @@ impl Server {
                 answered.send();
                 since = now;
             }
-            let answer = if claim.deadline <= now {
+            let mut answer = if claim.deadline <= now {
                 definite(Code::Deadline, "the deadline passed before the task was started")
             } else {
                 self.judge(claim.by, &claim.task)
@@ -229,8 +237,12 @@ impl Server {
             if matches!(answer, Answer::Done(_)) {
                 self.served.fetch_add(reads(&claim) as u64, Ordering::Relaxed);
             }
-            answered.0.push((claim, answer));
+            match self.split_off_absent(&mut answer) {
+                absent if absent.is_empty() => answered.0.push((claim, answer)),
+                absent => referrals.push(Referral { claim, answer, absent }),
+            }
         }
+        referrals
     }
 
     fn judge(&self, by: u64, task: &task::Kind) -> Answer {

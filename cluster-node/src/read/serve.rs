@@ -14,6 +14,7 @@ use gossamer_world::World;
 
 use super::{Config, Merger};
 use crate::data::ticket::{Grant, Tickets};
+use crate::fetch::Holders;
 use crate::neighbours::Neighbours;
 use crate::net::own_address::OwnAddress;
 use crate::steal::answer::{Answer, definite, unavailable};
@@ -31,6 +32,7 @@ pub(super) struct Server {
     pub(super) tickets: Arc<Tickets>,
     pub(super) own_address: OwnAddress,
     node: u64,
+    pub(super) holders: Arc<Holders>,
     pub(super) exposure: crate::exposure::Reader,
     pub(super) neighbours: Neighbours,
     pub(super) epoch: u64,
@@ -52,6 +54,7 @@ impl Server {
             neighbours,
             epoch,
             merger,
+            holders,
             ..
         } = config;
         Server {
@@ -63,6 +66,7 @@ impl Server {
             tickets,
             own_address,
             node,
+            holders,
             exposure,
             neighbours,
             epoch,
@@ -143,7 +147,7 @@ impl Server {
         Answer::Done(outcome::Kind::FoundMany(v1::FoundMany { found: found.collect() }))
     }
 
-    /// Returns a ticket for these chunks if this node has all of them.
+    /// Returns a ticket for these chunks if this node has all of them, or may get them from others.
     pub(super) fn serve(&self, by: u64, serve: &v1::Serve) -> Answer {
         let count = serve.hashes.len() / Hash::BYTES;
         if count == 0 || count > PART_CHUNKS {
@@ -156,7 +160,7 @@ impl Server {
         if let Some(withheld) = self.withheld(by, serve, &hashes) {
             return withheld;
         }
-        match self.holds(&hashes) {
+        match self.can_serve(&hashes) {
             Ok(true) => Answer::Done(outcome::Kind::Serving(self.serving(serve.hashes.clone()))),
             Ok(false) => unavailable("chunk not here yet"),
             Err(error) => unavailable(error),
@@ -188,14 +192,17 @@ impl Server {
             Ok(hashes) => hashes,
             Err(error) => return definite(Code::Internal, error),
         };
-        match self.holds(&hashes) {
+        match self.can_serve(&hashes) {
             Ok(true) => found(record, Bytes::new(), Some(self.serving(part))),
             Ok(false) => found(record, Bytes::new(), None),
             Err(error) => unavailable(error),
         }
     }
 
-    fn holds(&self, hashes: &[Hash]) -> Result<bool, ChunkError> {
+    fn can_serve(&self, hashes: &[Hash]) -> Result<bool, ChunkError> {
+        if self.catalogue.placement().is_selective() {
+            return Ok(true);
+        }
         for hash in hashes {
             if !self.chunks.has(hash)? {
                 return Ok(false);
@@ -205,8 +212,20 @@ impl Server {
     }
 
     fn serving(&self, hashes: Bytes) -> v1::Serving {
-        let ticket = self.tickets.issue(&Grant::Read { list: Hash::of(&hashes) });
-        v1::Serving { ticket, data_addr: self.own_address.data(), node: self.node, hashes }
+        let list = Hash::of(&hashes);
+        let grant = if self.catalogue.placement().is_selective() {
+            Grant::Proxy { list }
+        } else {
+            Grant::Read { list }
+        };
+        let ticket = self.tickets.issue(&grant);
+        v1::Serving {
+            ticket,
+            data_addr: self.own_address.data(),
+            node: self.node,
+            hashes,
+            holders: Vec::new(),
+        }
     }
 }
 

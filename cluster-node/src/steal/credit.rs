@@ -2,9 +2,10 @@
 
 use gossamer_proto::disk::DiskState;
 use gossamer_proto::limits::{LEADER_CREDITS, READ_CREDITS};
-use gossamer_proto::v1::{Credit, Queue};
+use gossamer_proto::v1::{Credit, NodeReport, Queue};
 
 use crate::raft::View;
+use crate::spread::is_arbiter;
 
 /// What kinds of tasks this node may take now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,6 +23,11 @@ impl Eligibility {
         let member =
             view.voters.contains(&view.id) || view.replicas.contains(&view.id) || view.parent.is_some();
         Eligibility { leads: view.leading.then_some(view.term), reads: member && view.leader.is_some() }
+    }
+
+    /// An arbiter leaves reads to the others, unless it leads.
+    pub(super) fn with_duty(self, report: &NodeReport) -> Self {
+        if is_arbiter(report) && self.leads.is_none() { Eligibility::NONE } else { self }
     }
 
     /// A node whose disk hangs leaves reads to the others. If it still leads, there may be no better one.

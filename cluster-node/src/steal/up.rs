@@ -60,8 +60,9 @@ pub(super) async fn run(
         let eligibility = if stopping || !raft_lives {
             Eligibility::NONE
         } else {
-            let disk = DiskState::of(&config.report.borrow());
-            Eligibility::of(&view.borrow_and_update()).with_disk(disk)
+            let by_view = Eligibility::of(&view.borrow_and_update());
+            let report = config.report.borrow();
+            by_view.with_disk(DiskState::of(&report)).with_duty(&report)
         };
         if sent.is_err() || up.credits(eligibility).await.is_err() {
             return;

@@ -14,7 +14,7 @@ use crate::storage::extents::ChunkError;
 use crate::storage::kv::backend::BackendError;
 
 /// How long a client waits before it asks again for room that is being freed, in milliseconds.
-const FREEING_RETRY_MS: u64 = 500;
+pub(super) const FREEING_RETRY_MS: u64 = 500;
 
 /// Why a task ended early.
 #[derive(Debug)]

@@ -3,6 +3,7 @@
 use gossamer_proto::chunk_list;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{SEAL_PAUSE, SEALS};
+use gossamer_proto::placement::is_bulk;
 use gossamer_proto::v1::{self, command, outcome::Kind};
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -10,6 +11,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::WriteContext;
 use super::answer::{self, Stop};
 use super::bring;
+use super::bulk;
 use super::gather::gather;
 use super::pin::{PinError, PinOutcome, pin};
 use super::seal::Seal;
@@ -17,7 +19,7 @@ use crate::raft::View;
 use crate::storage::catalogue::Applied;
 use crate::storage::position::Position;
 
-/// Seals and proposes. Seals again if a change of membership or a Collect invalidated the seal.
+/// Seals and proposes. Seals again if a change of membership or placement, or a Collect, invalidated the seal.
 pub(super) async fn commit(
     context: &WriteContext,
     task: v1::CommitWrite,
@@ -38,32 +40,19 @@ pub(super) async fn commit(
     }
     for _ in 0..SEALS {
         let (view, under) = settled(context, term, deadline).await?;
-        let holding = timeout_at(deadline, Box::pin(pin_all(context, &view, &hashes, task.depth)));
-        let held = match holding
-            .await
-            .map_err(|_| answer::unavailable("missing chunks did not arrive in time"))??
-        {
-            Ok(held) => held,
-            Err(gone) => return missing(context, operation, &task.name, &gone).await,
+        let placement = context.config.catalogue.placement();
+        let seal = Seal { context, chunks: task.chunks.clone(), depth: task.depth, view: &view, deadline };
+        let sealed = if placement.index > 0 && is_bulk(task.size) {
+            Box::pin(bulk::seal(seal, &placement, &hashes, task.size)).await?
+        } else {
+            seal_on_voters(&seal, &hashes, chunk_list::content_chunks(task.size)).await?
         };
-        if held.content != chunk_list::content_chunks(task.size) {
-            return Err(answer::invalid(format!("the hash lists name {} chunks", held.content)));
-        }
-        let seal = Seal {
-            context,
-            chunks: task.chunks.clone(),
-            depth: task.depth,
-            view: &view,
-            deadline,
-            disks: held.disks,
+        let seal_number = match sealed {
+            Sealed::At(number) => number,
+            Sealed::Lacking(gone) => return missing(context, operation, &task.name, &gone).await,
+            Sealed::Overtaken => continue,
         };
-        let seal_number = tokio::select! {
-            number = Box::pin(seal.run(held.collect_number)) => number?,
-            gone = keep(context, &hashes, task.depth, held.collect_number) => {
-                return missing(context, operation, &task.name, &gone?).await;
-            }
-        };
-        let commit = command::Kind::Commit(record(&task, under, seal_number));
+        let commit = command::Kind::Commit(record(&task, under, placement.index, seal_number));
         let command = v1::Command { operation: Some(operation.clone()), kind: Some(commit) };
         // A seal may take long, so the voters may change during it. Apply refuses a seal that a change of membership has invalidated.
         let _open = timeout_at(deadline, context.config.proposer.unpaused()).await.map_err(changing)?;
@@ -75,6 +64,33 @@ pub(super) async fn commit(
     Err(answer::unavailable(format!(
         "{SEALS} attempts were overtaken by changes of membership or collections"
     )))
+}
+
+/// How a seal has ended.
+pub(super) enum Sealed {
+    /// Enough nodes have confirmed, and this is their lowest Collect number.
+    At(u64),
+    /// No node has these chunks.
+    Lacking(Vec<Hash>),
+    /// It has to begin again.
+    Overtaken,
+}
+
+/// Seals all chunks on a majority of the voters. With their hash lists, they have to name `content` chunks.
+pub(super) async fn seal_on_voters(seal: &Seal<'_>, hashes: &[Hash], content: u64) -> Result<Sealed, Stop> {
+    let holding = timeout_at(seal.deadline, Box::pin(pin_all(seal.context, seal.view, hashes, seal.depth)));
+    let held =
+        match holding.await.map_err(|_| answer::unavailable("missing chunks did not arrive in time"))?? {
+            Ok(held) => held,
+            Err(gone) => return Ok(Sealed::Lacking(gone)),
+        };
+    if held.content != content {
+        return Err(answer::invalid(format!("the hash lists name {} chunks", held.content)));
+    }
+    tokio::select! {
+        number = Box::pin(seal.run(held.collect_number, held.disks)) => number.map(Sealed::At),
+        gone = keep(seal.context, hashes, seal.depth, held.collect_number) => gone.map(Sealed::Lacking),
+    }
 }
 
 /// Protects all chunks, after fetching missing ones from other voters. If no voter has some of the chunks, returns those as the inner
@@ -132,7 +148,7 @@ async fn missing(
     }
 }
 
-fn record(task: &v1::CommitWrite, under: Position, seal_number: u64) -> v1::Commit {
+fn record(task: &v1::CommitWrite, under: Position, placed_under: u64, seal_number: u64) -> v1::Commit {
     v1::Commit {
         name: task.name.clone(),
         condition: task.condition,
@@ -141,6 +157,7 @@ fn record(task: &v1::CommitWrite, under: Position, seal_number: u64) -> v1::Comm
         chunks: task.chunks.clone(),
         depth: task.depth,
         sealed_under: Some(under.into()),
+        placed_under,
         seal_number,
         attributes: task.attributes,
         object: task.object.clone(),
@@ -149,7 +166,7 @@ fn record(task: &v1::CommitWrite, under: Position, seal_number: u64) -> v1::Comm
     }
 }
 
-fn pin_failed(error: PinError) -> Stop {
+pub(super) fn pin_failed(error: PinError) -> Stop {
     match error {
         PinError::Chunks(error) => error.into(),
         PinError::List(..) => answer::invalid(error.to_string()),

@@ -8,6 +8,7 @@ use gossamer_proto::v1::{self, Code, Failure};
 
 use super::WriteContext;
 use super::answer::chunks_failed;
+use super::bulk;
 use super::pin::{PinError, pin, pin_durably};
 use crate::storage::extents::{ChunkError, Chunks};
 
@@ -24,6 +25,9 @@ pub(super) async fn confirm(context: &WriteContext, request: v1::SealRequest) ->
 async fn attempt(context: &WriteContext, request: v1::SealRequest) -> Result<v1::SealAnswer, Failure> {
     let hashes =
         Hash::list(&request.chunks).map_err(|error| Failure::new(Code::Invalid, error.to_string()))?;
+    if request.placed_under > 0 {
+        return Box::pin(bulk::confirm(context, &request, hashes)).await;
+    }
     tokio::select! {
         biased;
         answer = gather(context, &request, &hashes) => answer,
@@ -87,7 +91,7 @@ fn would_all_fit(chunks: &Chunks, hashes: &[Hash]) -> Result<(), ChunkError> {
     }
 }
 
-fn pin_failed(error: PinError) -> Failure {
+pub(super) fn pin_failed(error: PinError) -> Failure {
     match error {
         PinError::Chunks(error) => chunks_failed(&error),
         PinError::List(..) => Failure::new(Code::Corrupt, error.to_string()),

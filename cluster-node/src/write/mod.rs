@@ -4,11 +4,12 @@
 //! - `open`: issues the ticket to upload chunks
 //! - `commit`: adds a large file, using `pin`, `gather` and `seal`; `confirm`: the voter's side of a seal; `bring`: which chunks a client
 //!   has to send itself
+//! - `bulk`: seals the content shard by shard, if the cluster has a placement
 //! - `put`, `copy`, `remove`, `mount`: tasks that need no chunks; `answer`: converts the results of all
 //!
 //! # Invariants
 //! - A commit is proposed only after a majority of the voters has confirmed that its chunks are on disk, under the
-//!   membership and the Collect number that the commit names.
+//!   membership and the Collect number that the commit names. Under a placement, bulk chunks need the quorum of each shard instead.
 //! - [`Answer::Refused`] means that nothing was proposed.
 //!
 //! # What it does not guarantee
@@ -16,6 +17,7 @@
 
 mod answer;
 mod bring;
+mod bulk;
 mod commit;
 mod confirm;
 mod copy;
@@ -37,10 +39,11 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use crate::data::ticket::Tickets;
-use crate::fetch::Fetcher;
+use crate::fetch::{Fetcher, Holders};
 use crate::lead::succession::Succession;
 use crate::net::peers::Peers;
 use crate::raft;
+use crate::spread::Spread;
 use crate::steal::Answer;
 use crate::storage::catalogue::Catalogue;
 use crate::storage::extents::{ChunkError, Chunks};
@@ -65,6 +68,10 @@ pub struct Config {
     pub chunks: Arc<Chunks>,
     /// Addresses of the other nodes.
     pub peers: Peers,
+    /// Finds chunks on them.
+    pub holders: Arc<Holders>,
+    /// Knows their room.
+    pub spread: Arc<Spread>,
     /// Finds a leader with room.
     pub succession: Succession,
     /// Issues upload tickets.

@@ -28,14 +28,23 @@ pub(super) async fn open(
     }
     let known = Hash::list(&task.known).map_err(|error| answer::invalid(error.to_string()))?;
     context.leads(term)?;
+    if context.config.spread.provision.is_arbiter {
+        return Err(answer::unavailable(
+            "an arbiter leads, and takes no uploads; a node for data has to join or catch up",
+        ));
+    }
     if let Some(condition) = task.condition.and_then(|condition| condition.kind) {
         may_hold(context, task.name, condition).await?;
     }
     let (tickets, has_to_bring) = (context.config.tickets.clone(), bring::must_send_chunks(context, by));
     let may_know = move |hash: &Hash| !has_to_bring || tickets.was_sent(by, upload_id, hash);
-    let held = context.chunks(move |chunks| data::held(chunks, &known, may_know)).await?;
+    let held = context.chunks(move |chunks| data::Held::look(chunks, known, may_know)).await?;
+    let held = held.answer(&context.config.holders).await;
     let here = held.iter().map(|held| u64::from(*held)).sum::<u64>() * CHUNK_BYTES as u64;
     let to_come = task.length.unwrap_or(CHUNK_BYTES as u64).saturating_sub(here);
+    Box::pin(context.config.spread.admit(task.length.map_or(0, |_| to_come)))
+        .await
+        .map_err(answer::failed)?;
     if let Err(refusal) = has_space(context, to_come).await {
         return Err(context.without_room(to_come, refusal).await);
     }

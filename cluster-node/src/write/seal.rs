@@ -26,19 +26,17 @@ pub(super) struct Seal<'a> {
     /// The membership whose voters have to confirm.
     pub(super) view: &'a View,
     pub(super) deadline: Instant,
-    /// The state of this node's disks before it found the chunks on them.
-    pub(super) disks: DiskMark,
 }
 
 type Confirmation<'a> = BoxFuture<'a, (u64, Result<u64, Failure>)>;
 
 impl Seal<'_> {
     /// Asks all voters at once. Returns as soon as a majority of each voter set has confirmed, with the lowest Collect number among them.
-    /// `number` is this node's Collect number from before it protected the chunks.
-    pub(super) async fn run(&self, number: u64) -> Result<u64, Stop> {
+    /// `number` and `disks` are this node's Collect number and the state of its disks from before it protected the chunks.
+    pub(super) async fn run(&self, number: u64, disks: DiskMark) -> Result<u64, Stop> {
         let mut confirmations = Confirmations { configs: &self.view.configs, numbers: BTreeMap::new() };
         let mut asks: FuturesUnordered<Confirmation<'_>> = FuturesUnordered::new();
-        asks.push(Box::pin(async move { (self.view.id, self.sync().await.map(|()| number)) }));
+        asks.push(Box::pin(async move { (self.view.id, self.sync(disks).await.map(|()| number)) }));
         for node in self.view.voters.iter().copied().filter(|node| *node != self.view.id) {
             asks.push(Box::pin(async move { (node, self.ask(node).await) }));
         }
@@ -85,8 +83,7 @@ impl Seal<'_> {
         }
     }
 
-    async fn sync(&self) -> Result<(), Failure> {
-        let disks = self.disks;
+    async fn sync(&self, disks: DiskMark) -> Result<(), Failure> {
         self.context
             .chunks(move |chunks| chunks.sync_since(disks))
             .await
@@ -117,6 +114,7 @@ impl Seal<'_> {
             depth: self.depth,
             holder: self.view.id,
             time_left_ms: self.deadline.duration_since(Instant::now()).as_millis() as u64,
+            ..Default::default()
         };
         let late = |_| Failure::new(Code::Deadline, "no answer in time");
         let answer = timeout_at(self.deadline, peer.seal(request)).await.map_err(late)??.into_inner();

@@ -9,6 +9,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use gossamer_cluster_node::data::ticket::{Grant, Tickets};
 use gossamer_cluster_node::data::watch::FreshnessCheck;
 use gossamer_cluster_node::data::{self, Config};
+use gossamer_cluster_node::fetch::Holders;
 use gossamer_cluster_node::net::own_address::OwnAddress;
 use gossamer_cluster_node::net::peers::{Cluster, Peers};
 use gossamer_cluster_node::raft::View;
@@ -94,6 +95,7 @@ impl Port {
             current: Arc::new(AlwaysCurrent),
             own_address: OwnAddress::new(host, 0, bound.addr().port()),
             local_port,
+            holders: Holders::new(1, channels.clone(), peers.clone(), catalogue.clone()),
             broker: None,
             succession: None,
         };

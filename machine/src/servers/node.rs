@@ -17,7 +17,7 @@ use super::broker::{self, BoundBroker};
 use super::registry;
 use crate::config::{MqttAt, Role, Tuning};
 use crate::exposure::Context;
-use crate::{Addresses, Config, Error, place};
+use crate::{Addresses, Config, Error, place, provision};
 
 /// A node whose ports are bound.
 pub(crate) struct Node {
@@ -50,6 +50,8 @@ impl Node {
         config.trust = trust.clone();
         config.drip = registry::bind_member(world, machine, trust).await?;
         tune(&mut config, &machine.tuning);
+        config.provision =
+            provision::remember(world, folder.dir(), &machine.provision).map_err(Error::part)?;
         // A plain node serves only gossamer's own MQTT clients. Others connect to machines that run `up`.
         let at = if machine.role == Role::Node { Some(MqttAt::Off) } else { ports.mqtt };
         let mqtt = broker::bind(world, &machine.dir, at, machine, trust).await?;

@@ -3,6 +3,7 @@
 mod backup;
 mod level;
 mod service;
+mod spread;
 mod storage;
 mod trust;
 
@@ -99,9 +100,14 @@ impl<'a> ClusterState<'a> {
         }
     }
 
-    /// Writes need voters, but no replica.
+    /// Writes need voters, but no replica. With `copies N`, files need their assignees.
     fn severity_of_losing(&self, id: u64) -> Severity {
-        if self.best.voters.contains(&id) { Severity::Problem } else { Severity::Warning }
+        let has_shards = self
+            .best
+            .spread
+            .as_ref()
+            .is_some_and(|spread| spread.copies > 0 && spread.assignees.contains(&id));
+        if has_shards || self.best.voters.contains(&id) { Severity::Problem } else { Severity::Warning }
     }
 
     /// Whether another node can vote in the place of one that is gone.
@@ -126,6 +132,7 @@ pub(super) fn of_service(description: &Description, obstacles: Vec<Concern>) -> 
     concerns.extend(obstacles);
     concerns.extend(silent(description, &state));
     concerns.extend(storage::all(&state));
+    concerns.extend(spread::all(&state));
     concerns.extend(service::closed_ports(description, &state.names));
     concerns.extend(behind(&state));
     concerns.extend(trust::broken(&state, description.insecure));
@@ -231,6 +238,14 @@ fn if_gone(id: u64, votes: bool, state: &ClusterState<'_>) -> String {
     }
     if state.live.iter().any(|report| report.missing_chunks > 0) {
         return "; it may have the only copy of what is missing".to_owned();
+    }
+    if state
+        .best
+        .spread
+        .as_ref()
+        .is_some_and(|spread| (1..=state.silent.len()).contains(&(spread.copies as usize)))
+    {
+        return "; the silent nodes may have the only copies of some files".to_owned();
     }
     match votes && !state.has_spare() {
         // Removing the node now would leave fewer voters, of which fewer may fail.

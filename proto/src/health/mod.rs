@@ -46,7 +46,7 @@ pub struct Health {
     pub is_incomplete: bool,
     /// Number of voters that are alive.
     pub voters_heard: usize,
-    /// How many more machines may fail without stopping writes.
+    /// How many more machines may fail without stopping writes or losing files.
     pub tolerates: usize,
     /// What to look at, the most pressing first.
     pub concerns: Vec<Concern>,
@@ -74,6 +74,7 @@ impl Health {
         let voters_heard = voters.iter().filter(|id| alive.contains(id)).count();
         let storing = leader.map_or(0, |leader| readiness::storing_voters(description, leader));
 
+        let spread = leader.and_then(|leader| leader.spread.as_ref());
         let obstacles = of_writes.into_iter().chain(of_reads).map(Concern::from).collect();
         let mut concerns = concern::of_service(description, obstacles);
         let has_problem = concerns.iter().any(Concern::is_problem);
@@ -88,7 +89,9 @@ impl Health {
             reads,
             writes,
             voters_heard,
-            tolerates: storing.saturating_sub(voters.len() / 2 + 1),
+            tolerates: storing
+                .saturating_sub(voters.len() / 2 + 1)
+                .min(spread.map_or(usize::MAX, |spread| spread.tolerates as usize)),
             concerns,
         }
     }

@@ -41,6 +41,7 @@ pub(super) fn writes(description: &Description) -> Option<Obstacle> {
     disks(description, leader)
         .or_else(|| failing(About::Writes, NO_WRITES, &description.writes_failing))
         .or_else(|| data_port(description, leader))
+        .or_else(|| too_few_holders(leader))
         .or_else(|| failing(About::Uploads, NO_UPLOADS, &uploads?.next))
 }
 
@@ -115,5 +116,14 @@ fn data_port(description: &Description, leader: &NodeReport) -> Option<Obstacle>
             MachineNames::of(description).node(leader.id)
         ),
         advice: "open it in the firewall there",
+    })
+}
+
+fn too_few_holders(leader: &NodeReport) -> Option<Obstacle> {
+    leader.spread.as_ref().filter(|spread| !spread.can_seal).map(|_| Obstacle {
+        about: About::Uploads,
+        what: NO_UPLOADS,
+        cause: "too few machines or zones are there to store their copies".to_owned(),
+        advice: "start the silent ones, or add one",
     })
 }

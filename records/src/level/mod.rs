@@ -80,6 +80,9 @@ pub const HISTORY: u32 = 3;
 /// The first level at which there are [mounts](crate::mount) and [patches](crate::patch), and folders move in one step.
 pub const MOUNTS: u32 = 3;
 
+/// The first level at which a [placement](crate::placement) can spare nodes the content of large files.
+pub const PLACEMENT: u32 = 3;
+
 /// What is new in a level, and the rules that are valid in it.
 #[derive(Debug)]
 pub struct Level {
@@ -158,6 +161,8 @@ const THIRD_RULES: Rules = Rules {
             (Setting::Keep, 0..=history::MAX_KEEP_MS),
             (Setting::KeepRows, 1000..=u64::MAX),
             (Setting::ComplianceMax, 0..=100 * history::YEAR_MS),
+            (Setting::Copies, 0..=7),
+            (Setting::RebuildAfter, 1000..=u64::MAX),
         ],
         texts: &[
             TextSetting::Chunks,
@@ -263,8 +268,8 @@ pub const LEVELS: &[Level] = &[
             ("ChangePassword", &[1, 2, 3]),
             ("ChangeToken", &[3, 4]),
             ("ChildKey", &[1, 2, 3, 4, 5, 6, 7]),
-            ("Command", &[19, 20, 25, 30, 40]),
-            ("Commit", &[11]),
+            ("Command", &[19, 20, 25, 30, 40, 45]),
+            ("Commit", &[11, 40]),
             ("CopyFile", &[5]),
             ("DefaultRetention", &[1, 2, 3]),
             ("DropLost", &[1, 2]),
@@ -274,6 +279,8 @@ pub const LEVELS: &[Level] = &[
             ("HistoryCursor", &[1, 2]),
             ("ObjectLock", &[1, 2]),
             ("PasswordHash", &[1, 2]),
+            ("PlacedNode", &[1, 2, 3, 4]),
+            ("Placement", &[1, 2, 3, 4, 5]),
             ("Property", &[1, 2]),
             ("Purge", &[1, 2, 3]),
             ("PutSmall", &[7]),

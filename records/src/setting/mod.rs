@@ -27,6 +27,10 @@ pub enum Setting {
     KeepRows,
     /// Longest compliance retention, in milliseconds.
     ComplianceMax,
+    /// On how many machines the content of large files is stored. 0 stands for all.
+    Copies,
+    /// How long a node may be silent before others get its shards, in milliseconds.
+    RebuildAfter,
 }
 
 /// Why a setting cannot have a value.
@@ -80,6 +84,12 @@ pub enum SettingError {
     /// The limit would catch no mistyped date.
     #[error("compliance-max is at most 100 years")]
     ComplianceTooLong,
+    /// The number of copies is not one of those allowed.
+    #[error("copies is a number from 2 to 7, or all")]
+    Copies,
+    /// The time is so short that a node would lose its shards when it is only busy.
+    #[error("rebuild-after must be at least 1s, or the files of nodes that are only busy would be moved")]
+    RebuildTooSoon,
 }
 
 /// The names of all settings, for error messages.
@@ -107,6 +117,7 @@ impl Rules {
         let is_in_range = range.contains(&value);
         match setting {
             Setting::Voters if is_in_range && value.is_multiple_of(2) => Err(SettingError::Even(value)),
+            Setting::Copies if value == 1 => Err(SettingError::Copies),
             _ if is_in_range => Ok(()),
             Setting::Voters => Err(SettingError::Voters(value)),
             Setting::ReplaceAfter => Err(SettingError::TooSoon),
@@ -115,6 +126,8 @@ impl Rules {
             Setting::Keep => Err(SettingError::KeepTooLong),
             Setting::KeepRows => Err(SettingError::TooFewRows),
             Setting::ComplianceMax => Err(SettingError::ComplianceTooLong),
+            Setting::Copies => Err(SettingError::Copies),
+            Setting::RebuildAfter => Err(SettingError::RebuildTooSoon),
         }
     }
 
@@ -164,7 +177,7 @@ impl Rules {
 
 impl Setting {
     /// All settings, in the order in which they are shown.
-    pub const ALL: [Setting; 7] = [
+    pub const ALL: [Setting; 9] = [
         Setting::Voters,
         Setting::ReplaceAfter,
         Setting::ScrubEvery,
@@ -172,6 +185,8 @@ impl Setting {
         Setting::Keep,
         Setting::KeepRows,
         Setting::ComplianceMax,
+        Setting::Copies,
+        Setting::RebuildAfter,
     ];
 
     /// The name in commands and messages.
@@ -184,6 +199,8 @@ impl Setting {
             Setting::Keep => "keep",
             Setting::KeepRows => "keep-rows",
             Setting::ComplianceMax => "compliance-max",
+            Setting::Copies => "copies",
+            Setting::RebuildAfter => "rebuild-after",
         }
     }
 
@@ -203,6 +220,8 @@ impl Setting {
             Setting::Keep => history::DEFAULT_KEEP_MS,
             Setting::KeepRows => 10_000_000,
             Setting::ComplianceMax => 10 * history::YEAR_MS,
+            Setting::Copies => 0,
+            Setting::RebuildAfter => 3_600_000,
         }
     }
 

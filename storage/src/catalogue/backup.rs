@@ -92,6 +92,8 @@ fn is_saved((key, value): &Row) -> Result<bool, BackendError> {
         [b'k' | b'm' | b'q' | b'r' | b's' | b't', ..] => false,
         // Shared references, which count the records of undo, too.
         [b'g', b's', ..] => false,
+        // The placement names those machines.
+        [b'a', b'p'] => false,
         // Remembered operations.
         [b'o', ..] => false,
         _ => true,

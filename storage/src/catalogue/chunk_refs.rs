@@ -1,7 +1,10 @@
 //! What the catalogue needs from the chunk store: storing chunks, and tracking which record names them.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
+use gossamer_records::v1;
 
 use crate::extents::{ChunkError, Chunks, Owner};
 use crate::kv::backend::BackendError;
@@ -46,6 +49,8 @@ pub trait ChunkRefs: Send + Sync {
     ) -> Result<(), BackendError>;
     /// Notes that the Collect with this number is applied.
     fn collected(&self, txn: &mut Transaction<'_>, number: u64);
+    /// Notes the placement that holds from now on. Called with the lock held, unless the catalogue is being opened.
+    fn place(&self, _placement: &Arc<v1::Placement>) {}
     /// Removes all references, as if no record named any chunk. The chunks stay on disk, unreferenced.
     fn reset_references(&self) -> Result<(), BackendError>;
 }
@@ -86,6 +91,10 @@ impl ChunkRefs for Chunks {
 
     fn collected(&self, txn: &mut Transaction<'_>, number: u64) {
         Chunks::collected(self, txn, number);
+    }
+
+    fn place(&self, placement: &Arc<v1::Placement>) {
+        self.follow_placement(placement);
     }
 
     fn reset_references(&self) -> Result<(), BackendError> {

@@ -185,6 +185,7 @@ impl ClientKeys {
             Kind::NoteProgress(_)
             | Kind::AddQueueServer(_)
             | Kind::ChangeAuthorities(_)
+            | Kind::SetPlacement(_)
             | Kind::Backup(_)
             | Kind::Admit(_)
             | Kind::Retire(_)

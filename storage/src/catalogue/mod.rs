@@ -13,6 +13,7 @@
 //! - [`past`]: look-ups of old records; [`mounts`]: mount sessions, and the look-ups of mounts
 //! - `replace`: replaces all rows by those of a snapshot; [`backup`]: exports them, and imports them into a restored cluster
 //! - [`chunk_refs`]: what the catalogue needs from the chunk store
+//! - `bulk`: completes the references that older programs have written
 //!
 //! # Invariants
 //! - The replicated rows depend only on the log entries. Rows, applied position and digest are written in one batch.
@@ -25,6 +26,7 @@ pub mod access;
 pub mod applied;
 mod apply;
 pub mod backup;
+mod bulk;
 pub mod chunk_refs;
 pub mod client_keys;
 pub(crate) mod digest;
@@ -58,7 +60,7 @@ use chunk_refs::ChunkRefs;
 use freeze::Freeze;
 use nodes::Nodes;
 use past::recent::RecentlyEnded;
-use rows::{globals, setting, snapshot, state};
+use rows::{globals, placement, setting, snapshot, state};
 
 /// Id of the node that founded the cluster.
 pub const FOUNDER: u64 = rows::member::FOUNDER;
@@ -124,6 +126,7 @@ impl Catalogue {
             applied,
             globals: globals::decode(backend.get(&globals::KEY)?)?,
             settings: setting::read(&*backend)?,
+            placement: placement::decode(backend.get(&placement::KEY)?)?,
             access: if whole { Some(Arc::new(Access::read(&*backend)?)) } else { None },
             snapshots: snapshot::existing(&Transaction::new(&*backend))?,
             mounts: mounts::Sessions::read(&Transaction::new(&*backend))?,
@@ -131,6 +134,7 @@ impl Catalogue {
             marks: state::decode_marks(backend.get(&state::MARKS_KEY)?)?,
             ..Head::default()
         };
+        chunks.place(&head.placement);
         Ok(Catalogue {
             backend,
             chunks,
@@ -192,10 +196,15 @@ impl Catalogue {
         self.access().is_some_and(|access| access.removed.contains(&node))
     }
 
-    /// Returns a channel that signals when [`Catalogue::access`], [`Catalogue::level`], [`Catalogue::noted`] or a setting may have changed.
-    /// Entries that change none of these cause no signal.
+    /// Returns a channel that signals when [`Catalogue::access`], [`Catalogue::level`], [`Catalogue::noted`], the placement or a
+    /// setting may have changed. Entries that change none of these cause no signal.
     pub fn access_changes(&self) -> watch::Receiver<()> {
         self.access_changed.subscribe()
+    }
+
+    /// Returns which nodes store the content of large files. While the rows are being replaced, that is the default.
+    pub fn placement(&self) -> Arc<v1::Placement> {
+        self.head().placement.clone()
     }
 
     /// Returns the number of files.
@@ -263,7 +272,10 @@ impl Catalogue {
             |head: &Head| (head.globals.level(), head.globals.changes, head.access.as_ref().map(Arc::as_ptr));
         let now = Arc::clone(&head);
         let before = std::mem::replace(&mut *self.head.write().unwrap_or_else(PoisonError::into_inner), head);
-        if known(&before) != known(&now) || before.settings != now.settings {
+        if known(&before) != known(&now)
+            || before.settings != now.settings
+            || before.placement.index != now.placement.index
+        {
             self.access_changed.send_replace(());
         }
     }

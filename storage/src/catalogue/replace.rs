@@ -14,7 +14,7 @@ use super::apply::draft::Head;
 use super::apply::references;
 use super::digest::Digest;
 use super::mounts::Sessions;
-use super::rows::{REPLICATED_RANGE, file, globals, old, setting, snapshot, state};
+use super::rows::{REPLICATED_RANGE, file, globals, old, placement, setting, snapshot, state};
 use crate::kv::backend::{BackendError, after};
 use crate::kv::transaction::Transaction;
 
@@ -95,6 +95,9 @@ impl Catalogue {
         let _index = self.chunks.lock();
         let mut txn = Transaction::new(&*self.backend);
         for (key, value) in rows {
+            if key == placement::KEY {
+                self.chunks.place(&placement::decode(Some(value.clone()))?);
+            }
             let record = match key.first() {
                 Some(&file::KIND) => Some(file::decode(value.clone())?),
                 Some(&old::KIND) => Some(old::decode(value.clone())?.record),
@@ -116,6 +119,8 @@ impl Catalogue {
         let mut txn = Transaction::new(&*self.backend);
         let snapshots = snapshot::existing(&txn)?;
         let mounts = Sessions::read(&txn)?;
+        let placement = placement::decode(txn.get(&placement::KEY)?)?;
+        self.chunks.place(&placement);
         self.chunks.collected(&mut txn, globals.collect_number);
         txn.set(state::KEY, state::encode(&applied, digest));
         txn.remove(state::REPLACING_KEY);
@@ -125,6 +130,7 @@ impl Catalogue {
             applied,
             globals,
             settings,
+            placement,
             access,
             snapshots,
             mounts,

@@ -14,6 +14,8 @@ use super::{Chunks, locked};
 pub(super) struct Health {
     /// Number of M rows.
     missing: AtomicU64,
+    /// Number of those that are not bulk.
+    missing_common: AtomicU64,
     /// Upper bound for the bytes of the missing chunks.
     missing_bytes: AtomicU64,
     fetched: AtomicU64,
@@ -46,8 +48,13 @@ impl Health {
         self.missing.load(Ordering::Relaxed)
     }
 
+    pub(super) fn missing_common(&self) -> u64 {
+        self.missing_common.load(Ordering::Relaxed)
+    }
+
     /// Notes that a chunk is missing.
     pub(super) fn lose(&self, chunk: Missing) {
+        self.missing_common.fetch_add(u64::from(!chunk.is_bulk), Ordering::Relaxed);
         self.missing_bytes.fetch_add(u64::from(chunk.length), Ordering::Relaxed);
         if self.missing.fetch_add(1, Ordering::Relaxed) == 0 {
             *locked(&self.moved) = Some(Instant::now());
@@ -56,6 +63,7 @@ impl Health {
 
     /// Stops counting a chunk as missing: it is not needed any more, or it is held again.
     pub(super) fn remove_missing(&self, chunk: Missing) {
+        self.missing_common.fetch_sub(u64::from(!chunk.is_bulk), Ordering::Relaxed);
         self.missing.fetch_sub(1, Ordering::Relaxed);
         self.missing_bytes.fetch_sub(u64::from(chunk.length), Ordering::Relaxed);
         self.healed.fetch_add(u64::from(chunk.bad), Ordering::Relaxed);
@@ -69,6 +77,7 @@ impl Health {
 
     /// Resets the counters before missing chunks are counted at startup.
     pub(super) fn recount(&self) {
+        self.missing_common.store(0, Ordering::Relaxed);
         self.missing.store(0, Ordering::Relaxed);
         self.missing_bytes.store(0, Ordering::Relaxed);
     }

@@ -10,8 +10,10 @@ use gossamer_world::files::is_bad_sector;
 
 use super::record::{self, Location, RECORD_HEADER_BYTES};
 use super::rows::Missing;
+use super::share::Need;
 use super::{ChunkError, Chunks, Payload, Purpose, locked, rows};
 use crate::kv::backend::{BackendError, Batch, Row};
+use crate::kv::transaction::Transaction;
 
 /// Why a record is missing although the index points to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,6 +127,7 @@ impl Chunks {
 
     /// Returns the row that protects a held chunk until the second Collect after `now`, if it needs one. Called under the index lock.
     pub(super) fn protected(&self, hash: &Hash, now: &Bytes) -> Result<Option<Row>, BackendError> {
+        self.cancel_drop(hash);
         let row = rows::of(b'U', hash);
         let Some(tag) = self.backend.get(&row)? else { return Ok(None) };
         locked(&self.unreferenced).protect();
@@ -134,17 +137,26 @@ impl Chunks {
     /// Returns the rows of a newly stored chunk, to be written together with the watermark. Called under the index lock.
     pub(super) fn rows_of(&self, hash: &Hash, at: &Location, now: &Bytes) -> Result<Batch, BackendError> {
         self.gain(at);
+        self.cancel_drop(hash);
         let mut rows = Batch::with_capacity(3);
         rows.push((rows::of(b'L', hash), Some(rows::location(at))));
         // A chunk that a record names has an M row until it is held. Usually nothing is missing, which saves the look-up.
         if self.counts.health.missing() > 0 && self.backend.get(&rows::of(b'M', hash))?.is_some() {
             // The M row stays until `settle`, after a sync has made the chunk durable.
             self.index.repair_due.store(true, Ordering::Relaxed);
+        } else if self.is_placed() && self.is_referenced(hash)? {
+            rows.extend(self.surplus_rows(hash, (self.need(hash)? == Need::Elsewhere).then(|| at.span()))?);
         } else {
             rows.push((rows::of(b'U', hash), Some(now.clone())));
             locked(&self.unreferenced).add(at.span());
         }
         Ok(rows)
+    }
+
+    fn surplus_rows(&self, hash: &Hash, bytes: Option<u64>) -> Result<Batch, BackendError> {
+        let mut txn = Transaction::new(&*self.backend);
+        self.set_surplus(&mut txn, hash, bytes)?;
+        Ok(txn.into_batch())
     }
 
     /// Returns whether the chunk is held now. To keep it, use [`Chunks::pin`].
@@ -195,19 +207,26 @@ impl Chunks {
         Ok(hashes)
     }
 
-    /// Returns whether a record names this chunk but it is not held. If a damaged store has lost the row with the chunk's location, the
+    /// Returns whether this chunk is wanted here but not held. If a damaged store has lost the row with the chunk's location, the
     /// loss is only discovered here, and the chunk is reported to the repair task.
     pub fn is_missing(&self, hash: &Hash) -> Result<bool, BackendError> {
         let _guard = self.lock();
-        if self.locate_or_forget(hash)?.is_some() || !self.is_referenced(hash)? {
+        if self.locate_or_forget(hash)?.is_some() {
+            return Ok(false);
+        }
+        let need = self.need(hash)?;
+        if !need.is_wanted() {
             return Ok(false);
         }
         let row = rows::of(b'M', hash);
         if self.backend.get(&row)?.is_none() {
-            let lost = Missing { bad: true, ..Missing::new(CHUNK_BYTES) };
+            let lost =
+                Missing { bad: !self.is_reconciling(), is_bulk: need.is_bulk(), ..Missing::new(CHUNK_BYTES) };
             self.backend.write(vec![(row, Some(rows::missing(lost)))])?;
             self.counts.health.lose(lost);
-            self.counts.health.found_bad(true);
+            if lost.bad {
+                self.counts.health.found_bad(true);
+            }
             self.index.repair_due.store(true, Ordering::Relaxed);
         }
         Ok(true)
@@ -275,12 +294,14 @@ impl Chunks {
     /// Removes the record to which the index points. Called under the index lock.
     pub(super) fn forget_locked(&self, hash: &Hash, at: &Location, loss: Loss) -> Result<(), BackendError> {
         let mut batch: Batch = vec![(rows::of(b'L', hash), None), (rows::of(b'U', hash), None)];
-        let (row, wanted) = (rows::of(b'M', hash), self.is_referenced(hash)?);
+        batch.extend(self.surplus_rows(hash, None)?);
+        let need = self.need(hash)?;
+        let (row, wanted) = (rows::of(b'M', hash), need.is_wanted());
         if self.is_tagged(hash)? {
             locked(&self.unreferenced).remove(at.span());
         }
         if wanted {
-            let lost = Missing { length: at.length, bad: loss == Loss::Disk };
+            let lost = Missing { length: at.length, bad: loss == Loss::Disk, is_bulk: need.is_bulk() };
             if let Some(value) = self.backend.get(&row)? {
                 // The chunk was held but not durable yet.
                 self.counts.health.remove_missing(rows::read_missing(&value)?);

@@ -8,6 +8,7 @@ use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 
 use super::lock::yield_lock;
+use super::references::Class;
 use super::rows::{self, ListProgress};
 use super::{ChunkError, Chunks, Owner};
 use crate::kv::backend::BackendError;
@@ -96,7 +97,7 @@ impl Chunks {
         let part = &rest[..rest.len().min(STEP_HASHES)];
         for hash in part {
             if adding {
-                self.reference_one(&mut txn, owner, hash, CHUNK_BYTES)?;
+                self.reference_one(&mut txn, owner, hash, CHUNK_BYTES, Class::Bulk)?;
             } else {
                 self.dereference_one(&mut txn, owner, hash)?;
             }

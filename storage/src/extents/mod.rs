@@ -8,6 +8,7 @@
 //! - [`index`]: put, get, pin, forget; [`rows`]: keys and values; [`lock`]: serializes changes of rows
 //! - [`references`]: which records name which chunks; [`lists`]: references from hash lists; [`reset`]: removes all references
 //! - [`refused`]: log entries whose bytes did not fit on the disk
+//! - [`share`]: which bulk chunks this node has to store, and which it may drop
 //! - [`probe`]: whether the disk takes a file now
 //! - [`arriving`]: chunks that other nodes forward without being asked
 //! - [`walk`]: all chunks in disk order, for scrub; [`health`]: counts damaged and missing chunks and their repair
@@ -54,6 +55,7 @@ mod reserve;
 mod reset;
 mod rows;
 mod scan;
+mod share;
 mod shortfall;
 mod small;
 mod space;
@@ -86,6 +88,8 @@ pub use index::is_damage;
 pub use lock::IndexGuard;
 pub use pressure::Outlook;
 pub(crate) use pressure::Urgency;
+pub(crate) use share::PendingDrop;
+pub use share::{BulkRefusal, BulkSpace, Provision};
 pub use shortfall::Shortfall;
 pub use space::Remedy;
 
@@ -223,6 +227,7 @@ pub struct Chunks {
     undo: Mutex<shortfall::UndoAccount>,
     unreferenced: Mutex<unreferenced::Unreferenced>,
     refused: refused::RefusedEntries,
+    share: Mutex<share::Share>,
     counts: Counts,
     needs_probe: AtomicBool,
     arriving: arriving::ArrivalTracker,
@@ -283,6 +288,7 @@ impl Chunks {
             undo: Mutex::default(),
             unreferenced: Mutex::default(),
             refused: refused::RefusedEntries::default(),
+            share: Mutex::default(),
             counts: Counts::default(),
             needs_probe: AtomicBool::default(),
             arriving: arriving::ArrivalTracker::default(),
@@ -301,7 +307,10 @@ impl Chunks {
     /// Returns the number of chunks and hash lists that a record names but that are not held or not yet durable.
     pub fn missing_count(&self) -> u64 {
         let disks_out = locked(&self.attached).out() as u64;
-        disks_out + self.counts.health.missing() + self.counts.unexpanded.load(Ordering::Relaxed)
+        disks_out
+            + u64::from(self.is_reconciling())
+            + self.counts.health.missing()
+            + self.counts.unexpanded.load(Ordering::Relaxed)
     }
 
     /// Returns the number of bytes that the held chunks take in extents. Does not wait for a disk.
@@ -349,7 +358,8 @@ impl Chunks {
         Ok(self.backend.get(&rows::key(b'U', hash))?.is_some())
     }
 
-    fn is_referenced(&self, hash: &Hash) -> Result<bool, BackendError> {
+    /// Returns whether a record names this chunk.
+    pub fn is_referenced(&self, hash: &Hash) -> Result<bool, BackendError> {
         let from = rows::of(b'R', hash);
         Ok(!self.backend.scan(&from, &rows::beyond(b'R', Some(hash)), 1)?.is_empty())
     }

@@ -6,11 +6,22 @@ use bytes::Bytes;
 use gossamer_records::chunk_list::content_chunks;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
+use gossamer_records::placement::is_bulk;
 
 use super::rows::{self, ListProgress, Missing};
+use super::share::Need;
 use super::{Chunks, Owner, locked};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
+
+/// Which nodes a reference asks to store its chunk.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Class {
+    /// All.
+    Common,
+    /// The assignees.
+    Bulk,
+}
 
 impl Chunks {
     /// Notes that a record names these chunks, and which of them are missing. Called under [`Chunks::lock`], in the catalogue's
@@ -29,9 +40,10 @@ impl Chunks {
         size: u64,
     ) -> Result<(), BackendError> {
         let named = if depth == 0 { size } else { content_chunks(size) * Hash::BYTES as u64 };
+        let class = if depth == 0 && is_bulk(size) { Class::Bulk } else { Class::Common };
         for (at, hash) in hashes.iter().enumerate() {
             let rest = named.saturating_sub((at * CHUNK_BYTES) as u64);
-            self.reference_one(txn, owner, hash, rest.min(CHUNK_BYTES as u64) as usize)?;
+            self.reference_one(txn, owner, hash, rest.min(CHUNK_BYTES as u64) as usize, class)?;
             let list = rows::list(owner, hash);
             if depth > 0 && txn.get(&list)?.is_none() {
                 txn.set(list, rows::list_progress(ListProgress::Reference(0)));
@@ -93,7 +105,7 @@ impl Chunks {
         let mut lacking = Vec::new();
         if self.refused().is_none() {
             for hash in hashes {
-                if self.is_missing(hash)? && self.locate(hash)?.is_none() {
+                if (self.is_missing(hash)? || self.is_elsewhere(hash)?) && self.locate(hash)?.is_none() {
                     lacking.push(*hash);
                 }
             }
@@ -108,13 +120,26 @@ impl Chunks {
         owner: Owner,
         hash: &Hash,
         length: usize,
+        class: Class,
     ) -> Result<(), BackendError> {
-        txn.set(rows::reference(hash, owner), Bytes::new());
+        let (reference, bulk_length) =
+            (rows::reference(hash, owner), (class == Class::Bulk).then_some(length as u32));
+        // A record may name one chunk in both ways, and then all nodes need it.
+        if class == Class::Common || txn.get(&reference)?.is_none() {
+            txn.set(reference, rows::bulk_length(bulk_length));
+        }
+        let need = self.need_of(hash, bulk_length);
         let (location_key, tag) = (rows::key(b'L', hash), rows::key(b'U', hash));
         if let Some(location) = txn.get(&location_key)? {
             let is_new = txn.sets(&location_key);
             if txn.sets(&tag) || !is_new && txn.get(&tag)?.is_some() {
-                locked(&self.unreferenced).remove(rows::read_location(&location)?.span());
+                let bytes = rows::read_location(&location)?.span();
+                locked(&self.unreferenced).remove(bytes);
+                if need == Need::Elsewhere {
+                    self.set_surplus(txn, hash, Some(bytes))?;
+                }
+            } else if class == Class::Common {
+                self.make_common(txn, hash)?;
             }
             if is_new {
                 // The chunk was stored in this transaction, and its only tag is from this transaction, too.
@@ -125,11 +150,23 @@ impl Chunks {
             return Ok(());
         }
         let missing = rows::of(b'M', hash);
-        if txn.get(&missing)?.is_none() {
-            let chunk = Missing::new(length);
+        if need.is_wanted() && txn.get(&missing)?.is_none() {
+            let chunk = Missing { is_bulk: need.is_bulk(), ..Missing::new(length) };
             txn.set(missing, rows::missing(chunk));
             self.counts.health.lose(chunk);
             self.index.repair_due.store(true, Ordering::Relaxed);
+        } else if class == Class::Common {
+            self.make_common(txn, hash)?;
+        }
+        Ok(())
+    }
+
+    /// Corrects the rows of a chunk whose earlier references may all have been bulk.
+    fn make_common(&self, txn: &mut Transaction<'_>, hash: &Hash) -> Result<(), BackendError> {
+        if self.is_placed()
+            && (txn.get(&rows::key(b'S', hash))?.is_some() || txn.get(&rows::key(b'M', hash))?.is_some())
+        {
+            self.reconcile(txn, hash)?;
         }
         Ok(())
     }
@@ -141,13 +178,20 @@ impl Chunks {
         hash: &Hash,
     ) -> Result<(), BackendError> {
         let reference = rows::reference(hash, owner);
+        let unassigned = if self.is_assigned(hash) { None } else { txn.get(&reference)? };
         txn.remove(reference.clone());
         // Checks newer references first. When a file is overwritten with the same content, or many names of one content are
         // removed, older references leave deleted rows behind, which a scan from the start would have to skip each time.
-        if txn.any(&reference, &rows::beyond(b'R', Some(hash)))?
-            || txn.any(&rows::of(b'R', hash), &reference)?
-        {
-            return Ok(());
+        let other = match txn.scan(&reference, &rows::beyond(b'R', Some(hash)), 1)?.pop() {
+            None => txn.scan(&rows::of(b'R', hash), &reference, 1)?.pop(),
+            newer => newer,
+        };
+        if let Some((_, other)) = other {
+            let may_be_bulk_now = unassigned.is_some_and(|removed| removed.is_empty()) && !other.is_empty();
+            return if may_be_bulk_now { self.reconcile(txn, hash) } else { Ok(()) };
+        }
+        if self.is_placed() {
+            self.set_surplus(txn, hash, None)?;
         }
         if let Some(location) = txn.get(&rows::key(b'L', hash))? {
             let (tag, number) = (rows::of(b'U', hash), self.collect_number());
@@ -156,6 +200,8 @@ impl Chunks {
                 locked(&self.unreferenced).release(number, rows::read_location(&location)?.span());
             }
             txn.set(tag, rows::number(number));
+        } else if let Some(length) = unassigned.and_then(|removed| rows::read_bulk_length(&removed)) {
+            locked(&self.unreferenced).release_elsewhere(length.into());
         }
         let missing = rows::of(b'M', hash);
         if let Some(value) = txn.get(&missing)? {

@@ -19,7 +19,7 @@ impl Chunks {
         self.counts.grace.store(GRACE_COLLECTS, Ordering::Relaxed);
         // Rows of each kind are added only because of a row of the previous kind, so in this order no removed row comes back: lists are
         // expanded into references, and look-ups add M rows for chunks with references.
-        for kind in *b"XRM" {
+        for kind in *b"XRMS" {
             self.remove_rows(kind)?;
         }
         let mut after = None;
@@ -46,6 +46,7 @@ impl Chunks {
             let Some((last, _)) = page.last() else {
                 match kind {
                     b'M' => self.counts.health.reset(),
+                    b'S' => locked(&self.share).reset(),
                     b'X' => self.counts.unexpanded.store(0, Ordering::Relaxed),
                     _ => {}
                 }

@@ -3,9 +3,10 @@
 //! | key | value | |
 //! | --- | --- | --- |
 //! | `L` hash | extent, offset, length | location of a chunk |
-//! | `R` hash version ordinal | | a record names this chunk |
+//! | `R` hash version ordinal | length, if the reference is bulk | a record names this chunk |
 //! | `U` hash | collect number | the chunk is held, and no record names it |
-//! | `M` hash | length, 1 if it was held and damaged | a record names the chunk, but it is not held or not yet durable |
+//! | `M` hash | length, flags: 1 damaged, 2 bulk | the chunk is wanted, but not held or not yet durable |
+//! | `S` hash | bytes | the chunk is named and held, but not wanted |
 //! | `X` version ordinal hash | kind, position | a hash list whose references have to be added or removed |
 //! | `W` | extent, offset | every record before this offset is in the index |
 //! | `W` slot | extent, offset | the same for a chunk disk |
@@ -37,12 +38,14 @@ pub(super) struct Missing {
     pub(super) length: u32,
     /// Whether the chunk was held and its bytes were damaged.
     pub(super) bad: bool,
+    /// Whether only its assignees store it.
+    pub(super) is_bulk: bool,
 }
 
 impl Missing {
     /// Describes a chunk that was never held. A chunk has at most [`CHUNK_BYTES`].
     pub(super) fn new(length: usize) -> Self {
-        Missing { length: length.min(CHUNK_BYTES) as u32, bad: false }
+        Missing { length: length.min(CHUNK_BYTES) as u32, bad: false, is_bulk: false }
     }
 }
 
@@ -136,7 +139,7 @@ pub(super) fn read_location(value: &[u8]) -> Result<Location, BackendError> {
 pub(super) fn missing(chunk: Missing) -> Bytes {
     let mut value = BytesMut::with_capacity(5);
     value.put_u32(chunk.length);
-    value.put_u8(u8::from(chunk.bad));
+    value.put_u8(u8::from(chunk.bad) | u8::from(chunk.is_bulk) << 1);
     value.freeze()
 }
 
@@ -145,9 +148,19 @@ pub(super) fn read_missing(value: &[u8]) -> Result<Missing, BackendError> {
         // Written by a version that noted nothing else.
         return Ok(Missing::new(CHUNK_BYTES));
     }
-    let (bad, length) = value.split_last().ok_or_else(|| broken("a missing chunk"))?;
+    let (flags, length) = value.split_last().ok_or_else(|| broken("a missing chunk"))?;
     let length = length.try_into().map(u32::from_be_bytes).map_err(|_| broken("a missing chunk"))?;
-    Ok(Missing { length, bad: *bad != 0 })
+    Ok(Missing { length, bad: flags & 1 != 0, is_bulk: flags & 2 != 0 })
+}
+
+/// Returns the value of an R row.
+pub(super) fn bulk_length(length: Option<u32>) -> Bytes {
+    length.map_or_else(Bytes::new, |length| Bytes::copy_from_slice(&length.to_be_bytes()))
+}
+
+/// Returns the maximum length of the chunk, if this is the value of a bulk reference.
+pub(super) fn read_bulk_length(value: &[u8]) -> Option<u32> {
+    value.try_into().ok().map(u32::from_be_bytes)
 }
 
 pub(super) fn watermark_key(slot: Slot) -> Bytes {

@@ -66,6 +66,11 @@ impl Unreferenced {
         *self.released.entry(tag).or_default() += bytes;
     }
 
+    /// Notes that a chunk that other nodes store lost its last reference.
+    pub(super) fn release_elsewhere(&mut self, bytes: u64) {
+        self.ever_released += bytes;
+    }
+
     /// Notes that an upload is under way.
     pub(super) fn protect(&mut self) {
         self.protected_at = Some(Instant::now());

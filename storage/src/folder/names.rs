@@ -7,7 +7,7 @@
 pub const FIRST_FILES: [&str; 2] = ["format", "identity"];
 
 /// Entries that a node deletes, moves or replaces when it starts. It creates none of them before its [`FIRST_FILES`].
-const TAKEN_OVER: [&str; 18] = [
+const TAKEN_OVER: [&str; 19] = [
     "backup-jobs",
     "catalogue",
     "chunk-disks",
@@ -18,6 +18,7 @@ const TAKEN_OVER: [&str; 18] = [
     "neighbours",
     "ports",
     "program",
+    "provision",
     "restoring",
     "running",
     "scrub",

@@ -1,12 +1,15 @@
 //! Reintroduces known bugs, one at a time: the simulation must be able to find them.
 
 use std::ops::Range;
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 
 use anyhow::Result;
 use gossamer_world::known_bug::KnownBug;
 
 use crate::seeds;
+
+/// The symptom of the bugs that are looked for by the seeds of `drops`.
+const LOST_COPY: &str = "copies are left";
 
 /// The text that the report of a run must contain for the bug to count as found. Other failures do not count.
 fn symptom(bug: KnownBug) -> &'static str {
@@ -18,6 +21,16 @@ fn symptom(bug: KnownBug) -> &'static str {
         KnownBug::IdUsedTwice => "have the node id",
         KnownBug::LateResultAccepted => "which was over",
         KnownBug::NewBeforeLevel => "another catalogue than others",
+        KnownBug::PinKeepsPendingDrop
+        | KnownBug::ConfirmedBeforeApplied
+        | KnownBug::ConfirmedUnderAnotherPlacement
+        | KnownBug::SealedUnderAnotherPlacement
+        | KnownBug::DroppedBelowCopies
+        | KnownBug::DroppedBeforeSync
+        | KnownBug::DroppedDuringReplay
+        | KnownBug::FolderCountedTwice
+        | KnownBug::DrainedWithoutPlacement
+        | KnownBug::ArbiterCountedAsWhole => LOST_COPY,
         KnownBug::LeadsWithoutDisk => "although a majority can store",
         KnownBug::ConfirmedOnFailedDisk => "have its chunks on disk",
         KnownBug::WriteOfEndedSession => "whose session had ended",
@@ -39,6 +52,16 @@ fn last_found_by(bug: KnownBug) -> u64 {
         KnownBug::NewBeforeLevel => 1,
         KnownBug::ConfirmedOnFailedDisk => 0,
         KnownBug::WriteOfEndedSession | KnownBug::TwoLeaseOwners | KnownBug::CopyInheritsOwner => 2,
+        KnownBug::PinKeepsPendingDrop => 0,
+        KnownBug::ConfirmedBeforeApplied => 1,
+        KnownBug::ConfirmedUnderAnotherPlacement => 2,
+        KnownBug::SealedUnderAnotherPlacement => 3,
+        KnownBug::DroppedBelowCopies => 4,
+        KnownBug::DroppedBeforeSync => 5,
+        KnownBug::DroppedDuringReplay => 6,
+        KnownBug::FolderCountedTwice => 7,
+        KnownBug::DrainedWithoutPlacement => 8,
+        KnownBug::ArbiterCountedAsWhole => 9,
     }
 }
 
@@ -47,7 +70,10 @@ pub(crate) fn run(bug: Option<KnownBug>, seeds: Range<u64>) -> Result<ExitCode> 
     let mut all_found = true;
     for bug in KnownBug::ALL.into_iter().filter(|other| bug.is_none_or(|bug| bug == *other)) {
         let found = std::iter::once(last_found_by(bug)).chain(seeds.clone()).find_map(|seed| {
-            let why = seeds::run_one(seed, Some(bug)).err()?.to_string();
+            let why = match symptom(bug) {
+                LOST_COPY => run_drops(seed, bug)?,
+                _ => seeds::run_one(seed, Some(bug)).err()?.to_string(),
+            };
             why.contains(symptom(bug)).then_some((seed, why))
         });
         match found {
@@ -59,6 +85,14 @@ pub(crate) fn run(bug: Option<KnownBug>, seeds: Range<u64>) -> Result<ExitCode> 
         }
     }
     Ok(if all_found { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// Returns the errors of a run, in a process of its own.
+fn run_drops(seed: u64, bug: KnownBug) -> Option<String> {
+    let arguments = ["drops", &format!("{seed}..{}", seed + 1), "--bug", &format!("{bug:?}")];
+    let ran =
+        Command::new(std::env::current_exe().ok()?).args(arguments).env_remove("RUST_LOG").output().ok()?;
+    String::from_utf8(ran.stderr).ok()
 }
 
 fn first_line(text: &str) -> &str {

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct Coverage(pub BTreeMap<String, u64>);
 
 /// What must have happened at least once in a hundred runs.
-pub const REQUIRED_EVENTS: [&str; 52] = [
+pub const REQUIRED_EVENTS: &[&str] = &[
     "fault: kill",
     "fault: power loss",
     "fault: power loss, torn",
@@ -60,6 +60,12 @@ pub const REQUIRED_EVENTS: [&str; 52] = [
     "membership changed",
     "collect applied",
     "level raised",
+    "placed: Arbiter",
+    "placed: Draining",
+    "placed: Absent",
+    "returned to all copies",
+    "copies counted after a commit",
+    "copies counted after a drop",
     "upload resumed",
     "entry checked on a majority of disks",
     "chunks checked on a majority of disks",
@@ -76,7 +82,7 @@ impl Coverage {
 
     /// The required events that did not happen.
     pub fn missing(&self) -> Vec<&'static str> {
-        REQUIRED_EVENTS.into_iter().filter(|what| !self.0.contains_key(*what)).collect()
+        REQUIRED_EVENTS.iter().copied().filter(|what| !self.0.contains_key(*what)).collect()
     }
 }
 

@@ -1,5 +1,6 @@
 //! Checks that acknowledged data is on a majority of disks, by reading the disks themselves in the state that a power loss would leave now.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,6 +20,7 @@ use crate::coverage::Counter;
 use crate::faults::chunk_disks;
 use crate::host::SEGMENT_BYTES;
 use crate::ledger::Ledger;
+use crate::spread::Obligation;
 use crate::world::{self, Connections};
 
 /// Interval between checks, because each of them reads whole logs.
@@ -80,7 +82,7 @@ impl DurabilityChecker {
             }
             let mut holders = Vec::new();
             for host in voters.iter().flatten() {
-                if any_disk(&disks, host, |disk| holds(disk, &chunks))? {
+                if any_disk(&disks, host, |disk| Ok(absent(disk, &chunks)?.is_empty()))? {
                     holders.push(host);
                 }
             }
@@ -93,6 +95,33 @@ impl DurabilityChecker {
         counter.happened("entry checked on a majority of disks");
         Ok(())
     }
+}
+
+/// Checks that each chunk is on enough machines. The `excused` one counts in any case.
+pub fn check_copies<'a>(
+    obligation: &Obligation,
+    disks: impl Iterator<Item = (&'a str, &'a Memory)>,
+    excused: Option<String>,
+    ledger: &Ledger,
+) -> Result<()> {
+    let Obligation { after, chunks, copies } = obligation;
+    let mut holders: BTreeMap<Hash, BTreeSet<&str>> =
+        chunks.iter().map(|hash| (*hash, excused.as_deref().into_iter().collect())).collect();
+    for (host, disk) in
+        disks.filter(|(host, _)| host.starts_with("node") && Some(*host) != excused.as_deref())
+    {
+        holders.retain(|_, hosts| hosts.len() < *copies);
+        let known: Vec<Hash> =
+            holders.keys().copied().filter(|hash| !ledger.copies(|all| all.is_unknown(host, hash))).collect();
+        let lacking = if known.is_empty() { Vec::new() } else { absent(disk, &known)? };
+        for hash in known.into_iter().filter(|hash| !lacking.contains(hash)) {
+            holders.entry(hash).or_default().insert(host);
+        }
+    }
+    holders.retain(|_, hosts| hosts.len() < *copies);
+    ensure!(holders.is_empty(), "after {after}, fewer than {copies} copies are left: {holders:?}");
+    ledger.counter().happened(&format!("copies counted after {after}"));
+    Ok(())
 }
 
 /// Whether one of the disks of this host passes the test.
@@ -124,8 +153,8 @@ fn reaches(disk: &Memory, index: u64) -> Result<bool> {
     }
 }
 
-/// Whether the extents on a disk contain all these chunks.
-fn holds(disk: &Memory, chunks: &[Hash]) -> Result<bool> {
+/// Those of the chunks that the extents on a disk lack.
+fn absent(disk: &Memory, chunks: &[Hash]) -> Result<Vec<Hash>> {
     let world: World = world::of_host("durable", &disk.durable_copy(), &Connections::default(), 0);
     let of_chunk_disks = chunk_disks::PATHS.into_iter().chain([chunk_disks::UNMOUNTED_PATH]).map(extents_dir);
     let mut absent = chunks.to_vec();
@@ -137,5 +166,5 @@ fn holds(disk: &Memory, chunks: &[Hash]) -> Result<bool> {
             absent = opened.context("durable extents cannot be opened")?.pin(&absent)?;
         }
     }
-    Ok(absent.is_empty())
+    Ok(absent)
 }

@@ -6,14 +6,16 @@ use std::time::Duration;
 use anyhow::{Result, bail, ensure};
 use gossamer_client::Client;
 use gossamer_history::{Call, Condition, Return};
+use rand::SeedableRng;
+use rand::rngs::SmallRng;
 use tokio::time::Instant;
 
 use crate::faults::lasting::LastingFault;
 use crate::faults::members::Removals;
 use crate::ledger::Ledger;
 use crate::setup::Setup;
-use crate::snapshots;
 use crate::workload::{NAMES, Phase, RunState, perform};
+use crate::{snapshots, spread};
 
 /// The cluster must have formed within this simulated time.
 const FORMATION_TIMEOUT: Duration = Duration::from_secs(30);
@@ -42,7 +44,14 @@ pub async fn judge(
     if setup.scrubs {
         client.configure("scrub-every", SCRUB_INTERVAL_MS).await?;
     }
+    if setup.spread.is_some() {
+        spread::begin(&client).await?;
+    }
     state.phase.set(Phase::Working);
+    if let Some(seed) = setup.spread {
+        spread::administer(&client, &state, SmallRng::seed_from_u64(seed)).await;
+        spread::end_drains(&client, Instant::now() + RECOVERY_TIMEOUT).await?;
+    }
     state.reaches(Phase::Repaired).await;
     // A node checks its free space ten times a second, so for that long it may still refuse writes because of a full disk.
     tokio::time::sleep(POLL_INTERVAL).await;
@@ -66,6 +75,9 @@ pub async fn judge(
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     wait_until_equal(&client, setup.nodes + setup.spares, until).await?;
+    if setup.spread.is_some() || setup.arbiter {
+        spread::wait_until_dropped(&client, until).await?;
+    }
     let description = client.describe().await?;
     if description.nodes.iter().filter_map(|node| node.report.as_ref()).any(|report| report.bad_found > 0) {
         state.counter.happened("damage found by a node");

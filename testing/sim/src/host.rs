@@ -151,6 +151,7 @@ impl Server {
         let mut config = Config::new(server.world.clone(), setup.queue_addresses(), host.to_owned());
         config.witness = Some(ledger.witness_for(host));
         config.neighbours = false;
+        config.provision = setup.provision(host);
         config.trust = Trust::Insecure;
         config.backend = BackendKind::Memory;
         config.collect_every = setup.collect_every;

@@ -13,6 +13,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use gossamer_cluster_node::raft::View;
 use gossamer_cluster_node::storage::catalogue::{Applied, Entry, FOUNDER, Payload};
+use gossamer_cluster_node::storage::copies::Terms;
+use gossamer_cluster_node::storage::extents::Chunks;
 use gossamer_cluster_node::storage::position::Position;
 use gossamer_cluster_node::witness::Witness;
 use gossamer_proto::hash::Hash;
@@ -21,6 +23,7 @@ use prost::Message;
 
 use crate::coverage::Counter;
 use crate::snapshots::{Files, Model};
+use crate::spread::Copies;
 
 /// Number of commits whose chunks are remembered: more than are acknowledged between two checks of the disks.
 const REMEMBERED_COMMITS: usize = 256;
@@ -48,6 +51,7 @@ struct LedgerState {
     /// The latest report of each host's node about itself.
     views: BTreeMap<String, View>,
     model: Model,
+    copies: Copies,
     violations: Vec<String>,
 }
 
@@ -76,6 +80,7 @@ impl Ledger {
             ids: BTreeMap::new(),
             views: BTreeMap::new(),
             model: Model::default(),
+            copies: Copies::default(),
             violations: Vec::new(),
         })))
     }
@@ -98,6 +103,11 @@ impl Ledger {
     /// What each snapshot has to show, by its number.
     pub fn snapshots(&self) -> BTreeMap<u64, Files> {
         self.state().model.snapshots()
+    }
+
+    /// Runs a call on what is known of placements and copies.
+    pub fn copies<T>(&self, call: impl FnOnce(&mut Copies) -> T) -> T {
+        call(&mut self.state().copies)
     }
 
     /// The host of the node that leads in the highest term.
@@ -167,6 +177,14 @@ impl Witness for NodeWitness {
                 ));
             }
         }
+    }
+
+    fn opened(&self, chunks: &Arc<Chunks>) {
+        self.ledger.state().copies.opened(&self.host, chunks);
+    }
+
+    fn dropped(&self, chunks: &[Hash], terms: Terms) {
+        self.ledger.state().copies.dropped(chunks, terms);
     }
 
     fn installed(&self, _at: Option<Position>) {
@@ -257,6 +275,8 @@ impl LedgerState {
                 self.model.apply(entry.at.index, batch, results);
                 for (command, result) in batch.commands.iter().zip(results) {
                     self.judge_command(entry.at, command, result);
+                    let voters = self.membership.configs.first().map_or(0, |config| config.ids.len());
+                    self.copies.apply(entry.at.index, command, result, voters, &self.counter);
                 }
             }
         }
@@ -287,7 +307,10 @@ impl LedgerState {
     }
 
     fn judge_commit(&mut self, at: Position, commit: &v1::Commit) {
-        self.chunks.insert(at.index, Hash::list(&commit.chunks).unwrap_or_default());
+        // Under a placement, no node need hold the whole file.
+        if commit.placed_under == 0 {
+            self.chunks.insert(at.index, Hash::list(&commit.chunks).unwrap_or_default());
+        }
         if self.chunks.len() > REMEMBERED_COMMITS {
             self.chunks.pop_first();
         }

@@ -11,6 +11,7 @@
 //! - [`heal`]: what must hold once all faults are over; [`snapshots`]: what each snapshot must show then
 //! - the crate `history`: the answers that clients got, and whether that is linearizable
 //! - [`panics`]: panics in tasks that nothing waits for
+//! - [`spread`]: clusters with `copies N` or an arbiter; [`drops`]: the rules for dropping copies, with only the stores of four nodes
 //! - [`tree`]: the replication tree of a thousand nodes; [`drip`]: a registry without a server, with a thousand members. Both run only the
 //!   real state machines, not whole services
 //! - [`topics`]: MQTT brokers without nodes, and their clients
@@ -30,6 +31,7 @@
 
 pub mod coverage;
 pub mod drip;
+pub mod drops;
 pub mod durable;
 pub mod faults;
 pub mod heal;
@@ -40,6 +42,7 @@ pub mod panics;
 pub mod run;
 pub mod setup;
 pub mod snapshots;
+pub mod spread;
 pub mod topics;
 pub mod tree;
 pub mod workload;

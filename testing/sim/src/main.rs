@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use clap::{Parser, Subcommand};
-use gossamer_sim::{drip, run, topics, tree};
+use gossamer_sim::{drip, drops, run, topics, tree};
 use gossamer_world::known_bug::{self, KnownBug};
 
 /// Runs Gossamer's services under simulated faults. The seed determines what clients do, what fails and when; the same seed
@@ -84,6 +84,15 @@ enum Command {
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(4..))]
         brokers: u16,
     },
+    /// Interleave seals, placements, drops and power cuts for one chunk on the stores of four nodes, and count its copies
+    Drops {
+        /// Range of seeds without the last, such as 0..200
+        #[arg(default_value = "0..1000", value_parser = range)]
+        seeds: Range<u64>,
+        /// Reintroduce this known bug: a name that `bugs` prints
+        #[arg(long, value_parser = bug)]
+        bug: Option<KnownBug>,
+    },
     /// Reintroduce each known bug, and look for a seed that finds it
     Bugs {
         /// Only this bug
@@ -114,6 +123,7 @@ fn main() -> Result<ExitCode> {
         Command::Seed { seed, trace, bug, json } => run_one(seed, trace, bug, json),
         Command::Seeds { seeds, jobs } => seeds::run(seeds, jobs),
         Command::Bugs { bug, seeds } => bugs::run(bug, seeds),
+        Command::Drops { seeds, bug } => run_drops(seeds, bug),
         Command::Tree { seeds, nodes } => run_trees(seeds, nodes.into()),
         Command::Drip { seeds, nodes } => run_meshes(seeds, nodes.into()),
         Command::Topics { seeds, brokers } => {
@@ -123,6 +133,16 @@ fn main() -> Result<ExitCode> {
             run_topics(seeds, move |seed| topics::relays::run(seed, brokers.into(), &mut kernel::set_elapsed))
         }
     }
+}
+
+/// Ends at the first seed that loses a copy.
+fn run_drops(seeds: Range<u64>, bug: Option<KnownBug>) -> Result<ExitCode> {
+    log::start(false);
+    bug.into_iter().for_each(known_bug::bring_back);
+    let run = |seed| drops::run(seed).map_err(|error| anyhow::anyhow!("drops, seed {seed}: {error:#}"));
+    let count = seeds.clone().map(run).sum::<Result<usize>>()?;
+    println!("{} seeds passed, with {count} drops", seeds.count());
+    Ok(ExitCode::SUCCESS)
 }
 
 /// Prints the worst outcome of each fault scenario over all seeds.

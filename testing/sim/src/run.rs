@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use turmoil::{Builder, Sim};
 
 use crate::coverage::{Counter, Coverage};
-use crate::durable::{CheckInput, DurabilityChecker};
+use crate::durable::{CheckInput, DurabilityChecker, check_copies};
 use crate::faults::lasting::LastingFault;
 use crate::faults::members::Removals;
 use crate::faults::nemesis::{Nemesis, SimulatedCluster};
@@ -62,7 +62,7 @@ pub struct Outcome {
 pub fn seed(seed: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
     panics::watch();
     let mut random = SmallRng::seed_from_u64(seed);
-    let setup = Setup::draw(&mut random);
+    let setup = Setup::draw(&mut random).with_placement(seed);
     let plan = plan::draw(&mut random, &setup);
     tracing::info!(seed, ?setup, "run");
     let mut sim = Builder::new()
@@ -233,6 +233,10 @@ impl Run<'_> {
             ensure!(disk.used() < MAX_DISK_BYTES, "{} bytes are used on the disk of {host}", disk.used());
         }
         let now = sim.elapsed();
+        for obligation in self.ledger.copies(|copies| copies.take_due(now, nemesis.has_chunk_disk_fault())) {
+            check_copies(&obligation, nemesis.disks(), nemesis.excused(now), &self.ledger)?;
+        }
+
         let Some(index) =
             acknowledged.filter(|_| self.durable.is_due(now) || nemesis.is_chunk_disk_failing())
         else {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use gossamer_cluster_node::storage::extents::Provision;
 use gossamer_proto::level;
 use rand::Rng;
 use rand::rngs::SmallRng;
@@ -40,11 +41,19 @@ pub struct Setup {
     pub older: bool,
     /// Whether nodes keep their large chunks on further disks, if their programs can.
     pub chunk_disks: bool,
+    /// Whether the cluster begins with `copies 2`. The number is the seed of its administrator.
+    pub spread: Option<u64>,
+    /// Whether [`Setup::ARBITER_HOST`] is an arbiter.
+    pub arbiter: bool,
+    /// Whether the nodes are in three zones.
+    pub zones: bool,
 }
 
 impl Setup {
     /// The host whose node may begin with an older program.
     pub const OLDER_HOST: &str = "node-2";
+    /// The host whose node may be an arbiter.
+    pub const ARBITER_HOST: &str = "node-2";
 
     /// Draws the parameters of a run at random.
     pub fn draw(random: &mut SmallRng) -> Self {
@@ -68,12 +77,45 @@ impl Setup {
             highest: [level::FIRST, level::HIGHEST][copy.random_range(0..=1_u32) as usize],
             older: copy.random(),
             chunk_disks: copy.random(),
+            spread: None,
+            arbiter: false,
+            zones: false,
         }
     }
 
     /// Whether this host's node has chunk disks.
     pub fn has_chunk_disks(&self, host: &str) -> bool {
         self.chunk_disks && self.highest >= level::CHUNK_DISKS && !(self.older && host == Setup::OLDER_HOST)
+    }
+
+    /// Gives a quarter of the seeds `copies N`, an arbiter or both. It draws nothing, so the other seeds are not affected.
+    pub fn with_placement(self, seed: u64) -> Self {
+        let (is_spread, arbiter) = match seed % 16 {
+            _ if self.nodes == 1 => return self,
+            6 | 14 => (true, false),
+            7 => (false, true),
+            15 => (true, true),
+            _ => return self,
+        };
+        Setup {
+            spread: is_spread.then_some(seed),
+            arbiter,
+            zones: seed % 16 == 14,
+            highest: level::HIGHEST,
+            older: false,
+            ..self
+        }
+    }
+
+    /// What the node on a host stores.
+    pub fn provision(&self, host: &str) -> Provision {
+        let zone = host
+            .bytes()
+            .last()
+            .filter(|_| self.zones)
+            .map(|digit| (digit % 3).to_string())
+            .unwrap_or_default();
+        Provision { is_arbiter: self.arbiter && host == Setup::ARBITER_HOST, zone, space_bytes: None }
     }
 
     /// Names of the queue servers' hosts.

@@ -124,6 +124,7 @@ fn facts(status: &Status, exact: bool) -> Vec<String> {
         (Some(id), [Machine { name: Some(name), .. }]) => format!("node {id} ({name})"),
         (Some(id), _) => status.names.node(id),
     };
+    let which = if status.space.is_some() { "the fullest" } else { "each" };
     let mut lines = vec![
         format!("  leader    {leader}"),
         format!(
@@ -138,7 +139,7 @@ fn facts(status: &Status, exact: bool) -> Vec<String> {
     }
     lines.extend([
         format!("  log       at {}, slowest node {} behind", status.log_index, status.lag),
-        format!("  files     {}, {} stored on each node", status.files, size(status.stored_bytes)),
+        format!("  files     {}, {} stored on {which} node", status.files, size(status.stored_bytes)),
         format!(
             "  disk      {} of {} free on the fullest node",
             size(status.disk_free_bytes),
@@ -151,7 +152,7 @@ fn facts(status: &Status, exact: bool) -> Vec<String> {
         format!("  reads     {} answered", status.reads.iter().map(|node| node.reads).sum::<u64>()),
         chunks(status, exact),
     ]);
-    for (label, text) in status.history.facts(exact) {
+    for (label, text) in status.facts(exact) {
         // What is in brackets stays together, on a line of its own if need be.
         let line = format!("  {label:<width$}{text}", width = INDENT - 2);
         match line.split_once(" (").filter(|_| line.chars().count() > COLUMNS) {

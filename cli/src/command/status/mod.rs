@@ -5,6 +5,7 @@ mod history;
 mod lines;
 mod page;
 mod reached;
+mod space;
 #[cfg(test)]
 mod tests;
 mod wait;
@@ -24,6 +25,7 @@ use history::History;
 pub(super) use lines::summary;
 pub(super) use page::health;
 use reached::Reached;
+use space::Space;
 pub(super) use wait::{wait_for, wait_until_caught_up};
 
 use super::backup::JobRow;
@@ -59,6 +61,9 @@ pub(in crate::command) struct Status {
     #[serde(flatten)]
     history: History,
     backups: Vec<JobRow>,
+    /// Only with `copies N` or an arbiter.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    space: Option<Space>,
     disk_free_bytes: u64,
     disk_total_bytes: u64,
     /// Chunks that some node should hold but does not: they have too few copies until repair has fetched them.
@@ -175,6 +180,15 @@ impl Healing {
 }
 
 impl Status {
+    /// Labels and texts about space and history.
+    fn facts(&self, exact: bool) -> Vec<(&'static str, String)> {
+        self.space
+            .iter()
+            .flat_map(|space| space.facts(&self.names, exact))
+            .chain(self.history.facts(exact))
+            .collect()
+    }
+
     pub(super) fn of(description: &Description, insecure: bool) -> Status {
         let live: Vec<&NodeReport> = connected_reports(description).collect();
         let best = best_informed(description);
@@ -211,6 +225,7 @@ impl Status {
             files: best.map_or(0, |report| report.files),
             stored_bytes: live.iter().map(|report| report.stored_bytes).max().unwrap_or(0),
             history: History::of(best),
+            space: best.and_then(|best| best.spread.as_ref()).map(Space::of),
             backups: JobStatus::all(description).iter().map(JobRow::of).collect(),
             disk_free_bytes: fullest.map_or(0, |report| report.disk_free_bytes),
             disk_total_bytes: fullest.map_or(0, |report| report.disk_total_bytes),

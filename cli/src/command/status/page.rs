@@ -30,7 +30,6 @@ pub(in crate::command) fn health(description: &Description) -> Health {
     let others = status.concerns.iter().skip(usize::from(status.leader.is_some()));
     let more = others.map(|concern| capital(&concern.to_string())).collect();
     let facts = status
-        .history
         .facts(false)
         .iter()
         .map(|(label, text)| format!("{}: {text}", capital(label)))

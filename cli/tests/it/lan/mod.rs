@@ -8,6 +8,7 @@ mod clients;
 mod clusters;
 mod cold_start;
 mod copied_folder;
+mod copies;
 mod cut_off;
 mod disks;
 mod doctor;

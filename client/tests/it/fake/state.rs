@@ -320,7 +320,7 @@ impl ClusterState {
 
     fn serving(&self, node: u64, hashes: Bytes) -> v1::Serving {
         let data_addr = self.nodes[node as usize - 1].clone();
-        v1::Serving { ticket: Bytes::from_static(b"ticket"), data_addr, node, hashes }
+        v1::Serving { ticket: Bytes::from_static(b"ticket"), data_addr, node, hashes, holders: Vec::new() }
     }
 }
 

@@ -14,7 +14,7 @@ use super::locked;
 const AVOID_DURATION: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
-pub(super) struct Turns {
+pub(in crate::fetch) struct Turns {
     asked: Mutex<BTreeMap<u64, NodeRequests>>,
     /// Rotates the order among nodes with equally many requests.
     next: AtomicUsize,
@@ -30,14 +30,14 @@ struct NodeRequests {
 }
 
 /// A request to a node, until it is answered or given up.
-pub(super) struct PendingRequest<'a> {
+pub(in crate::fetch) struct PendingRequest<'a> {
     turns: &'a Turns,
     node: u64,
 }
 
 impl Turns {
     /// Sorts the nodes in the order in which to ask them.
-    pub(super) fn sort(&self, nodes: &mut [u64]) {
+    pub(in crate::fetch) fn sort(&self, nodes: &mut [u64]) {
         if !nodes.is_empty() {
             nodes.rotate_left(self.next.fetch_add(1, Ordering::Relaxed) % nodes.len());
         }
@@ -48,7 +48,15 @@ impl Turns {
         });
     }
 
-    pub(super) fn ask(&self, node: u64) -> PendingRequest<'_> {
+    /// Whether the node has recently failed to answer.
+    pub(in crate::fetch) fn avoids(&self, node: u64) -> bool {
+        locked(&self.asked)
+            .get(&node)
+            .and_then(|asked| asked.silent)
+            .is_some_and(|since| since.elapsed() < AVOID_DURATION)
+    }
+
+    pub(in crate::fetch) fn ask(&self, node: u64) -> PendingRequest<'_> {
         locked(&self.asked).entry(node).or_default().now += 1;
         PendingRequest { turns: self, node }
     }
@@ -56,7 +64,7 @@ impl Turns {
 
 impl PendingRequest<'_> {
     /// Notes that the node did not answer.
-    pub(super) fn note_no_answer(self) {
+    pub(in crate::fetch) fn note_no_answer(self) {
         locked(&self.turns.asked).entry(self.node).or_default().silent = Some(Instant::now());
     }
 }

@@ -57,7 +57,7 @@ pub(in crate::lead) async fn list(lead: &Lead, task: v1::ListLost) -> Answer {
 
 async fn page(lead: &Lead, after: v1::HistoryCursor) -> Result<v1::HistoryPage, NotLost> {
     lead.raft.barrier(RPC).await?;
-    if lead.chunks.missing_count() == 0 {
+    if lead.chunks.missing_count() == 0 && !lead.catalogue.placement().is_selective() {
         return Ok(v1::HistoryPage::default());
     }
     let (mut damaged, next) = read(lead, move |catalogue, chunks| catalogue.damaged(chunks, &after)).await?;
@@ -68,7 +68,17 @@ async fn page(lead: &Lead, after: v1::HistoryCursor) -> Result<v1::HistoryPage, 
 }
 
 /// Checks that a `DropLost` may be proposed.
-pub(super) async fn check(lead: &Lead, v1::DropLost { name, version }: v1::DropLost) -> Result<(), NotLost> {
+pub(super) async fn check(lead: &Lead, lost: v1::DropLost) -> Result<(), NotLost> {
+    let placement = lead.catalogue.placement();
+    check_once(lead, lost.clone()).await?;
+    // A chunk may have moved from a node that had yet to answer to one that had answered. Under one placement, it then stays there.
+    if placement.is_selective() {
+        check_once(lead, lost).await?;
+    }
+    if placement.index == lead.catalogue.placement().index { Ok(()) } else { Err(NotLost::Held) }
+}
+
+async fn check_once(lead: &Lead, v1::DropLost { name, version }: v1::DropLost) -> Result<(), NotLost> {
     lead.raft.barrier(RPC).await?;
     let is_past = lead.catalogue.applied().at.is_some_and(|at| version <= at.index);
     let may_drop =

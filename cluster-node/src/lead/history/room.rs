@@ -66,6 +66,14 @@ async fn lacking(lead: &Lead, released_index: u64) -> Option<u64> {
     if own.lacking_bytes > 0 && lead.succession.find_room(own.wanted_bytes).await {
         return None;
     }
+    if lead.catalogue.placement().is_spread() {
+        // A full node has substitutes, so only the leader and the cluster as a whole count.
+        return Some(
+            Box::pin(lead.spread.lacking_bytes())
+                .await
+                .max(own.lacking_bytes.min(lead.chunks.shortfall().lacking_bytes)),
+        );
+    }
     let view = lead.view.borrow().clone();
     let mut reports = lead.reports(&view.voters).await;
     for report in reports.iter_mut().filter(|report| report.applied_index < released_index) {

@@ -190,7 +190,7 @@ async fn retire(lead: &Lead, term: u64, nodes: Vec<u64>) -> Result<(), ProposeEr
 }
 
 /// Proposes an entry that changes nothing, and returns its index once it is applied on this node.
-async fn mark(lead: &Lead, term: u64) -> Result<u64, ProposeError> {
+pub(super) async fn mark(lead: &Lead, term: u64) -> Result<u64, ProposeError> {
     let kind = Some(command::Kind::Mark(v1::MarkDigest {}));
     match lead.proposer.propose(v1::Command { operation: None, kind }, term).await? {
         Applied::Marked { index } => Ok(index),

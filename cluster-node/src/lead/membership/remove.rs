@@ -10,10 +10,10 @@ use tokio::time::Instant;
 
 use super::survey;
 use super::voters::Situation;
-use crate::lead::Lead;
 use crate::lead::level::{lacks, rising};
 use crate::lead::tasks::failed;
 use crate::lead::token::{self, Exposure};
+use crate::lead::{Lead, placement};
 use crate::raft::{ProposeError, View};
 use crate::steal::answer::{Answer, TOO_OLD, definite, unavailable};
 use crate::storage::catalogue::Applied;
@@ -54,6 +54,13 @@ pub(in crate::lead) async fn remove(
         Ok(NextStep::Gone { before }) => return gone(lead, before, term).await,
         Ok(NextStep::Leaving) => {}
         Ok(NextStep::Mark) => {
+            // One at a time, or two removals would count on each other's copies.
+            let _turn = lead.planner.lock().await;
+            if !task.stolen
+                && let Err(refusal) = Box::pin(placement::check_removal(lead, task.node)).await
+            {
+                return refusal.into();
+            }
             if let Some(answer) = mark(lead, &task, operation, term).await {
                 return answer;
             }

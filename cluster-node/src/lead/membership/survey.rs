@@ -10,7 +10,10 @@ use gossamer_proto::v1::{self, NodeReport, StateRequest};
 use super::voters::Situation;
 use crate::lead::Lead;
 use crate::raft::View;
+use crate::spread::{is_arbiter, missing_for_vote};
 use crate::storage::catalogue::nodes::Nodes;
+use crate::storage::copies::counts_as_whole;
+use crate::storage::extents::Chunks;
 use crate::storage::kv::backend::BackendError;
 
 /// Number of entries by which a member may lag and still count as caught up: it applies that many during a short pause of commits.
@@ -39,13 +42,21 @@ pub(super) async fn situation(
     let replace_after_ms = lead.catalogue.setting(Setting::ReplaceAfter);
     let gone = reports.values().filter(|report| hangs(report) && report.disk_waiting_ms > replace_after_ms);
     now.gone = gone.map(|report| report.id).collect();
+    let placement = lead.catalogue.placement();
+    let listed = placement.nodes.iter().map(|node| node.id).filter(|id| placement.is_arbiter(*id));
+    now.arbiters =
+        reports.values().filter(|report| is_arbiter(report)).map(|report| report.id).chain(listed).collect();
+    let zoned = placement.nodes.iter().filter(|node| placement.is_spread() && !node.zone.is_empty());
+    now.zones = zoned.map(|node| (node.id, node.zone.clone())).collect();
     let near = view.applied.map_or(0, |at| at.index).saturating_sub(MAX_LAG_ENTRIES);
     let last = settled.unwrap_or(near);
-    reports.retain(|_, report| report.applied_index >= last && report.missing_chunks == 0 && !hangs(report));
+    reports
+        .retain(|_, report| report.applied_index >= last && missing_for_vote(report) == 0 && !hangs(report));
     now.whole = reports.keys().copied().collect();
     if leader_holds_everything(lead, settled).await {
         now.whole.insert(view.id);
     }
+    now.whole.retain(|id| counts_as_whole(&placement, *id));
     let may_vote = |id: &u64| view.replicas.contains(id) && !now.retired.contains_key(id);
     now.ready = reports.keys().copied().filter(may_vote).collect();
     let former: BTreeSet<u64> = view.voters.iter().chain(&view.replicas).copied().collect();
@@ -69,6 +80,7 @@ pub(super) async fn situation(
         now.successors = proven.clone().filter(takes_over).collect();
         now.superseded = proven.map(|(old, _)| old).filter(|old| view.replicas.contains(old)).collect();
     }
+    now.limit_arbiters();
     Ok(now)
 }
 
@@ -85,9 +97,11 @@ async fn reports(lead: &Lead, view: &View, settled: Option<u64>) -> BTreeMap<u64
 /// Returns whether this node, the leader, holds everything.
 async fn leader_holds_everything(lead: &Lead, settled: Option<u64>) -> bool {
     let chunks = lead.chunks.clone();
+    let missing =
+        if lead.catalogue.placement().is_spread() { Chunks::missing_common } else { Chunks::missing_count };
     lead.config
         .world
         .blocking
-        .run(move || (settled.is_none() || chunks.sync().is_ok()) && chunks.missing_count() == 0)
+        .run(move || (settled.is_none() || chunks.sync().is_ok()) && missing(&chunks) == 0)
         .await
 }

@@ -4,7 +4,8 @@
 //! - The number of voters stays odd, and the leader remains a voter unless it is the only voter.
 //! - Each change replaces one voter, or only removes voters, or only adds some. Two voters are never replaced at once, so a majority of the
 //!   new voters holds whatever a majority of the old voters held.
-//! - A majority of the new voters holds everything ([`is_safe`]), and so does each voter that is added.
+//! - A majority of the new voters holds everything ([`is_safe`]), and so does each voter that is added. An arbiter needs only
+//!   its own share, and is not added beside another one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,6 +32,10 @@ pub(super) struct Situation {
     pub(super) successors: BTreeMap<u64, u64>,
     /// Replicas whose folder has come back under another id: no node will ever answer under the old one again.
     pub(super) superseded: Vec<u64>,
+    /// Members that take bulk chunks only as substitutes.
+    pub(super) arbiters: BTreeSet<u64>,
+    /// With `copies N`, the zones of the members that have one.
+    pub(super) zones: BTreeMap<u64, String>,
 }
 
 /// A change of the voters.
@@ -57,6 +62,34 @@ impl Situation {
     /// Returns whether some voters have to leave, whether or not others can replace them.
     pub(super) fn has_leaving(&self) -> bool {
         self.voters.len() > self.target || self.leaving().next().is_some()
+    }
+
+    /// Leaves an arbiter among the ready replicas only if it would be the only one that votes.
+    pub(super) fn limit_arbiters(&mut self) {
+        let leaves = |id: &u64| {
+            self.retired.contains_key(id) || self.gone.contains(id) || self.successors.contains_key(id)
+        };
+        let (arbiters, others): (Vec<u64>, Vec<u64>) =
+            self.voters.iter().partition(|id| self.arbiters.contains(id));
+        let has_place = arbiters.is_empty() || (arbiters.iter().all(leaves) && !others.iter().any(leaves));
+        let first = self
+            .successors
+            .values()
+            .chain(&self.ready)
+            .copied()
+            .find(|id| has_place && self.arbiters.contains(id));
+        self.ready.retain(|id| !self.arbiters.contains(id) || Some(*id) == first);
+    }
+
+    /// Returns a change that moves a vote from a zone that has many to one that has few.
+    fn spread_over_zones(&self) -> Option<Change> {
+        let votes = |id: &u64| match self.zones.get(id) {
+            Some(zone) => self.voters.iter().filter(|voter| self.zones.get(voter) == Some(zone)).count(),
+            None => usize::from(self.voters.contains(id)),
+        };
+        let old = self.voters.iter().copied().filter(|voter| *voter != self.leader).max_by_key(votes)?;
+        let new = self.ready.iter().copied().min_by_key(votes)?;
+        (votes(&old) > votes(&new) + 1).then(|| self.replace(old, new))
     }
 
     fn leaving(&self) -> impl Iterator<Item = u64> + '_ {
@@ -122,7 +155,7 @@ pub(super) fn wanted(now: &Situation) -> Option<Change> {
     }
     let goal = odd((now.voters.len() + now.ready.len()).min(now.target));
     if goal <= now.voters.len() {
-        return None;
+        return now.spread_over_zones();
     }
     let newcomers = now.ready.iter().take(goal - now.voters.len());
     let mut voters: Vec<u64> = now.voters.iter().chain(newcomers).copied().collect();
@@ -134,7 +167,10 @@ pub(super) fn wanted(now: &Situation) -> Option<Change> {
 pub(super) fn is_safe(now: &Situation, change: &Change) -> bool {
     let whole = change.voters.iter().filter(|voter| now.whole.contains(voter)).count();
     let come = change.voters.iter().filter(|voter| !now.voters.contains(voter));
-    whole > change.voters.len() / 2 && come.into_iter().all(|voter| now.whole.contains(voter))
+    whole > change.voters.len() / 2
+        && come.into_iter().all(|voter| {
+            now.whole.contains(voter) || (now.arbiters.contains(voter) && now.ready.contains(voter))
+        })
 }
 
 /// Returns the largest odd number that is not larger than `count`, or 0 for 0.

@@ -24,7 +24,11 @@ impl Mirror {
                 to.cluster
             )
         });
-        let files = neighbours::Files { raft: lead.raft.clone(), chunks: lead.chunks.clone() };
+        let files = neighbours::Files {
+            raft: lead.raft.clone(),
+            chunks: lead.chunks.clone(),
+            holders: lead.holders.clone(),
+        };
         Mirror { inner: neighbours::Mirror::new(lead.neighbours.clone(), files, prefix, to), barred }
     }
 

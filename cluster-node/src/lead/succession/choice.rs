@@ -1,5 +1,7 @@
 //! Decides whether a leader hands over, and to which voters, as a pure function of their reports.
 
+use crate::spread::{is_arbiter, missing_for_vote};
+
 use std::cmp::Reverse;
 use std::time::Duration;
 
@@ -10,6 +12,8 @@ use gossamer_proto::v1::NodeReport;
 const ROOM_MARGIN_BYTES: u64 = 8 << 20;
 /// How many times as quick as the leader's disk the others have to be.
 const QUICKER_FACTOR: u32 = 4;
+/// Number of entries by which the successor of an arbiter may lag. It gets them during the handover.
+const MAX_LAG_ENTRIES: u64 = 64;
 
 /// Why a leader wants to hand over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -26,6 +30,8 @@ pub(crate) enum Reason {
     NoRoom { bytes: u64 },
     #[error("its disk refuses files")]
     FailingDisk,
+    #[error("it is an arbiter")]
+    Arbiter { last_log_index: u64 },
 }
 
 impl Reason {
@@ -59,7 +65,11 @@ impl Reason {
     fn is_better_leader(self, voter: &NodeReport) -> bool {
         match self {
             Reason::Stopping => true,
-            Reason::Removed => voter.missing_chunks == 0 && DiskState::of(voter) != DiskState::Hanging,
+            Reason::Arbiter { last_log_index } => {
+                voter.last_log_index + MAX_LAG_ENTRIES >= last_log_index
+                    && DiskState::of(voter) != DiskState::Hanging
+            }
+            Reason::Removed => missing_for_vote(voter) == 0 && DiskState::of(voter) != DiskState::Hanging,
             Reason::SlowLink => self.can_store(voter) && !voter.disk_handed_over,
             // Full disks still take the deletions that make room, and a leader whose disk hangs does not.
             Reason::SlowDisk(_) if DiskState::of(voter) == DiskState::Full => self.is_quick(voter),
@@ -75,9 +85,13 @@ pub(super) fn successors(reason: Reason, configs: &[Vec<u64>], others: &[NodeRep
     let is_majority = |voters: &Vec<u64>| {
         better.iter().filter(|voter| voters.contains(&voter.id)).count() * 2 > voters.len()
     };
-    if reason.is_disk() && !configs.iter().all(is_majority) {
+    // With `copies N`, only the leader needs room for a whole upload.
+    let is_spread = others.iter().any(|voter| voter.share.as_ref().is_some_and(|share| share.is_spread));
+    let one_is_enough = is_spread && matches!(reason, Reason::NoRoom { .. });
+    if reason.is_disk() && !one_is_enough && !configs.iter().all(is_majority) {
         return Vec::new();
     }
+    better.retain(|voter| !is_arbiter(voter));
     better.sort_by_key(|voter| {
         let room = if matches!(reason, Reason::NoRoom { .. }) { disk::room(voter) } else { 0 };
         // A voter that lacks chunks may have to fetch them before it can commit files.

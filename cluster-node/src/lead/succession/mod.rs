@@ -181,7 +181,10 @@ impl Succession {
 
     async fn check_disk(&self, recent: &mut RecentWaits) {
         let disk = self.disk.status().borrow().clone();
-        if recent.is_slow(&disk) {
+        if self.catalogue.placement().is_arbiter(self.raft.id()) {
+            let last_log_index = self.raft.view().borrow().last_log_index.unwrap_or(0);
+            self.hand_over(Reason::Arbiter { last_log_index }).await;
+        } else if recent.is_slow(&disk) {
             self.hand_over(Reason::SlowDisk(disk.waiting)).await;
         } else if disk.error.is_some() {
             self.hand_over(Reason::FailingDisk).await;

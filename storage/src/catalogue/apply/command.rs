@@ -5,7 +5,7 @@ use gossamer_records::v1::{self, command::Kind};
 use super::draft::Draft;
 use super::{
     CommandContext, admit, authorities, backup, change_token, client_key, collect, commit, copy_file, expire,
-    history, login, mount, put, remove, retire, set_setting, subscription,
+    history, login, mount, put, remove, retire, set_placement, set_setting, subscription,
 };
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::operation;
@@ -80,6 +80,7 @@ fn execute(
         Some(Kind::Admit(admit)) => admit::apply(draft, context, admit),
         Some(Kind::Retire(retire)) => retire::apply(draft, context, retire),
         Some(Kind::SetSetting(set)) => set_setting::apply(draft, context, set),
+        Some(Kind::SetPlacement(planned)) => set_placement::apply(draft, planned),
         Some(Kind::ChangeAuthorities(change)) => authorities::apply(draft, context, change),
         Some(Kind::Backup(change)) => backup::apply(draft, context, change),
         Some(Kind::ChangeToken(change)) => change_token::apply(draft, context, change),

@@ -36,6 +36,7 @@ pub(in super::super) struct Head {
     pub(in super::super) applied: AppliedState,
     pub(in super::super) globals: Globals,
     pub(in super::super) settings: Settings,
+    pub(in super::super) placement: Arc<v1::Placement>,
     /// None while the rows are incomplete.
     pub(in super::super) access: Option<Arc<Access>>,
     /// Those that were not removed, the oldest first.

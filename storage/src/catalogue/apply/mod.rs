@@ -4,7 +4,7 @@
 //! - [`group`]: applies several entries in one batch of the backend
 //! - [`draft`]: the changes of a group before they are written
 //! - [`command`]: applies one command: recognizes repetitions, executes it, remembers the result
-//! - [`put`], [`commit`], [`copy_file`], [`remove`], [`admit`], [`retire`], [`change_token`], [`set_setting`], [`collect`],
+//! - [`put`], [`commit`], [`copy_file`], [`remove`], [`admit`], [`retire`], [`change_token`], [`set_setting`], [`set_placement`], [`collect`],
 //!   [`expire`], [`authorities`], [`client_key`], [`login`], [`subscription`]: one kind of command each, or several about the same rows
 //! - [`mount`]: sessions, leases and fencing; [`move_folder`]; [`revision`]: patches and POSIX metadata; [`references`]: those to chunks
 //! - [`note`]: records which requester changed keys, machines, settings, hooks, mirrors or the token
@@ -39,6 +39,7 @@ pub(super) mod references;
 mod remove;
 mod retire;
 mod revision;
+mod set_placement;
 mod set_setting;
 mod subscription;
 

@@ -54,7 +54,7 @@ struct Sample {
     bytes: u64,
     /// How often its file has it.
     repeats: usize,
-    /// Empty if this node lacks the chunk.
+    /// Empty if this node misses the chunk. One that is assigned to other nodes frees space there.
     owners: Vec<Owner>,
 }
 
@@ -94,7 +94,7 @@ impl Sampler<'_> {
                 }
                 bytes = std::mem::take(&mut self.skipped);
             }
-            let owners = if self.chunks.has(hash)? {
+            let owners = if self.chunks.has(hash)? || !self.chunks.is_assigned(hash) {
                 self.chunks.owners(hash, OWNERS_PER_SAMPLE)?
             } else {
                 Vec::new()

@@ -5,7 +5,7 @@
 //!   [`capacity`], `k` [`machine_key`], `a` [`token`], `u`, `v` and `l` [`client_key`], `j` [`change`], `h` and `p` [`subscription`],
 //!   `i` [`authorities`]; for history, `w` and `e` [`old`], `n` and `z` [`noncurrent`], `b` [`bucket`], `x` [`snapshot`], `d` [`timeline`],
 //!   `y` [`burst`]; `q` [`backups`].
-//!   Kinds with two letters: `gm`, `gl` and `gt` [`mount`], `gs` [`shared`].
+//!   Kinds with two letters: `gm`, `gl` and `gt` [`mount`], `gs` [`shared`], `ap` [`placement`].
 //! - Upper-case kinds are local to the node, and part of neither digest nor snapshot. `A` [`state`]; all others belong to the chunk index.
 
 pub(super) mod authorities;
@@ -23,6 +23,7 @@ pub(super) mod mount;
 pub(super) mod noncurrent;
 pub(super) mod old;
 pub(super) mod operation;
+pub(super) mod placement;
 pub(super) mod retired;
 pub(super) mod setting;
 pub(super) mod shared;

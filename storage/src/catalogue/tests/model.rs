@@ -135,6 +135,7 @@ impl Model {
             // Keys of clients and queue servers have tests of their own.
             Kind::AddQueueServer(_)
             | Kind::ChangeAuthorities(_)
+            | Kind::SetPlacement(_)
             | Kind::History(_)
             | Kind::Backup(_)
             | Kind::Mount(_)

@@ -4,13 +4,14 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use gossamer_cluster_node::storage::copies::DROP_TIMEOUT;
 use gossamer_world::Files;
 use gossamer_world::memory::Memory;
 use turmoil::Sim;
 
 use super::chunk_disks::Mishap;
 use super::members::Removals;
-use super::plan::{LANES, Plan};
+use super::plan::{LANES, Plan, victim};
 use super::{Fault, PlannedFault};
 use crate::coverage::Counter;
 use crate::host::Server;
@@ -116,6 +117,17 @@ impl Nemesis {
     /// Whether a disk was lost for ever so recently that a write acknowledged now may have counted on it.
     pub fn lost_lately(&self, now: Duration) -> bool {
         self.lost.is_some_and(|lost| now < lost + LOST_DISK_GRACE_PERIOD)
+    }
+
+    /// Whether a chunk disk may be taken out now.
+    pub fn has_chunk_disk_fault(&self) -> bool {
+        self.active_faults().any(|active| matches!(active.fault, Fault::ChunkDisk(..)))
+    }
+
+    /// The host that may have lost chunks since it has confirmed them, if there is one.
+    pub fn excused(&self, now: Duration) -> Option<String> {
+        let is_rotten = self.counter.coverage().0.keys().any(|event| event.ends_with("an extent"));
+        (is_rotten || self.lost.is_some_and(|lost| now < lost + DROP_TIMEOUT)).then(|| victim(&self.setup))
     }
 
     /// Whether all planned faults are over.

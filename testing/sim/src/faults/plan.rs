@@ -128,7 +128,7 @@ fn of_members(random: &mut SmallRng, setup: &Setup) -> Fault {
 }
 
 /// The machine whose disk is damaged.
-fn victim(setup: &Setup) -> String {
+pub(super) fn victim(setup: &Setup) -> String {
     format!("node-{}", setup.nodes)
 }
 

@@ -20,6 +20,14 @@ fn seeds_pass() {
     assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
 }
 
+/// No order of seals, placements, drops and power cuts leaves a chunk with too few copies.
+#[test]
+fn drops_leave_enough_copies() {
+    let ran = gossamer_sim(&["drops", "0..300"]);
+    assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
+    assert!(!String::from_utf8_lossy(&ran.stdout).contains("with 0 drops"));
+}
+
 /// The same seed gives the same run, message by message; a different seed gives a different run.
 #[test]
 fn the_same_seed_gives_the_same_run() {
@@ -50,7 +58,7 @@ fn relays_hide_failures() {
     assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
 }
 
-/// Eight bugs that other systems had are reintroduced, one at a time, and the simulation finds each by its own symptom.
+/// Known bugs are reintroduced, one at a time, and the simulation finds each by its own symptom.
 #[test]
 fn known_bugs_are_found() {
     let ran = gossamer_sim(&["bugs", "--seeds", "0..200"]);

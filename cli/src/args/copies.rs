@@ -1,0 +1,68 @@
+//! What a machine stores of large files.
+
+use clap::Args;
+use gossamer_machine::provision::{Space, Wishes};
+use gossamer_proto::typed;
+
+use super::number;
+use crate::experimental::{self, IS_HIDDEN};
+use crate::failure::Failure;
+
+/// Longest name of a zone.
+const ZONE_BYTES: usize = 32;
+
+/// The data folder remembers these options.
+#[derive(Args, Debug, Clone, Default)]
+pub(crate) struct Provision {
+    /// Vote, but store large files only while another machine is down; the data folder remembers it
+    #[arg(long, hide = IS_HIDDEN)]
+    arbiter: bool,
+    /// Stop being an arbiter
+    #[arg(long, conflicts_with = "arbiter", hide = IS_HIDDEN)]
+    no_arbiter: bool,
+    /// Machines that may fail together, or `none`; with `copies N`, copies go to different zones
+    #[arg(long, value_name = "NAME", value_parser = zone, hide = IS_HIDDEN)]
+    zone: Option<String>,
+    /// Most that large files take here, or `auto`; with `copies N`, or on an arbiter
+    #[arg(long, value_name = "SIZE", value_parser = space, hide = IS_HIDDEN)]
+    space: Option<Space>,
+}
+
+impl Provision {
+    pub(crate) fn wishes(&self) -> Result<Wishes, Failure> {
+        if self.arbiter {
+            experimental::allow("--arbiter")?;
+        }
+        let arbiter = (self.arbiter || self.no_arbiter).then_some(self.arbiter);
+        Ok(Wishes { arbiter, zone: self.zone.clone(), space: self.space })
+    }
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct DrainNode {
+    /// The name of the machine or the id of the node, as `gossamer nodes` prints them
+    #[arg(value_name = "NAME|ID")]
+    pub(crate) node: String,
+    /// Let it store its share again
+    #[arg(long)]
+    pub(crate) cancel: bool,
+}
+
+fn zone(given: &str) -> Result<String, String> {
+    let name = typed::bare(given).to_ascii_lowercase();
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+    if !(1..=ZONE_BYTES).contains(&name.len()) || !name.bytes().all(is_allowed) {
+        return Err(format!("a zone has 1 to {ZONE_BYTES} letters, digits, dots, hyphens and underscores"));
+    }
+    Ok(if name == "none" { String::new() } else { name })
+}
+
+fn space(given: &str) -> Result<Space, String> {
+    if typed::bare(given) == "auto" {
+        return Ok(Space::Auto);
+    }
+    match number::size(given)? {
+        1..0x10_0000 => Err("write 0, or at least 1MiB with its unit".to_owned()),
+        bytes => Ok(Space::Bytes(bytes)),
+    }
+}

@@ -1,0 +1,121 @@
+//! `gossamer node drain`, and the questions before a command leaves fewer copies.
+
+use std::time::Duration;
+
+use gossamer_client::{AskError, Client, DrainProgress};
+use gossamer_proto::health::connected_reports;
+use gossamer_proto::limits::{CLIENT_PATIENCE, RPC};
+use gossamer_proto::setting::{Setting, SettingError};
+use gossamer_proto::typed;
+use serde::Serialize;
+use tokio::time::{Instant, sleep};
+
+use super::{client, nodes};
+use crate::args::{Common, DrainNode};
+use crate::failure::{FAILED, Failure, UNAVAILABLE};
+use crate::show::{self, size, tell};
+use crate::{experimental, question};
+
+/// The word for `copies 0`.
+pub(super) const ALL: &str = "all";
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Time between two lines of progress.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The result in JSON. Fields are only ever added.
+#[derive(Serialize)]
+struct Drained {
+    id: u64,
+    drained: bool,
+}
+
+/// Reads a value of the setting `copies`.
+pub(super) fn parse(value: &str) -> Result<u64, String> {
+    let value = typed::plain(value);
+    if value == ALL {
+        return Ok(0);
+    }
+    experimental::allow("a number of copies").map_err(|failure| failure.message)?;
+    value.parse().ok().filter(|copies| *copies > 0).ok_or_else(|| SettingError::Copies.to_string())
+}
+
+/// Asks the user if the cluster is to keep fewer copies than now.
+pub(super) async fn confirm_lowering(client: &Client, copies: u64) -> Result<(), Failure> {
+    let settings = client.settings().await.map_err(|error| Failure::client(error.kind(), &error))?;
+    let now = settings
+        .iter()
+        .find(|setting| setting.key == Setting::Copies.key())
+        .map_or(0, |setting| setting.value);
+    if copies == 0 || (1..=copies).contains(&now) {
+        return Ok(());
+    }
+    question::confirm(&format!("keep only {copies} copies of large files, so that losing {copies} machines at once loses most of them")).await
+}
+
+/// Asks the user if a running node is to be removed with its copies.
+pub(super) async fn confirm_removal(client: &Client, id: u64) -> Result<(), Failure> {
+    // The removal itself says why the cluster cannot be asked, and never takes a last copy.
+    let Ok(Ok(description)) = tokio::time::timeout(RPC, client.describe()).await else { return Ok(()) };
+    let share = connected_reports(&description)
+        .find(|report| report.id == id)
+        .and_then(|report| report.share.as_ref());
+    if share.is_none_or(|share| !share.is_spread || share.is_drained) {
+        return Ok(());
+    }
+    question::confirm(&format!(
+        "remove node {id} without `gossamer node drain {id}`, so that files lack a copy until it is rebuilt"
+    ))
+    .await
+}
+
+pub(super) async fn drain(common: &Common, DrainNode { node, cancel }: DrainNode) -> Result<(), Failure> {
+    let (id, client) = (nodes::id_of(common, &node).await?, client(common).await?);
+    if cancel {
+        client.cancel_drain(id).await.map_err(failed)?;
+    } else {
+        drain_and_wait(common, &client, id).await?;
+    }
+    match (common.json, cancel) {
+        (true, _) => show::json(&Drained { id, drained: !cancel }),
+        (false, true) => show::line(&format!("node {id} stores its share again")),
+        (false, false) => {
+            show::line(&format!("node {id} is drained; `gossamer node remove {id}` removes it"))
+        }
+    }
+}
+
+async fn drain_and_wait(common: &Common, client: &Client, id: u64) -> Result<(), Failure> {
+    let drain = client.drain_node(id).await.map_err(failed)?;
+    let (mut heard, mut told, mut before) = (Instant::now(), Instant::now(), None);
+    loop {
+        match client.drain_progress(drain).await.map_err(failed)? {
+            DrainProgress::Done => return Ok(()),
+            DrainProgress::Cancelled => {
+                return Err(Failure::new(FAILED, format!("draining node {id} was cancelled")));
+            }
+            DrainProgress::Silent if heard.elapsed() > CLIENT_PATIENCE => {
+                let why = format!(
+                    "node {id} does not respond; the others take its share all the same, see `gossamer status`"
+                );
+                return Err(Failure::new(UNAVAILABLE, why));
+            }
+            DrainProgress::Silent => {}
+            DrainProgress::Left(bytes) if !common.quiet && told.elapsed() >= PROGRESS_INTERVAL => {
+                let hint = if before.replace(bytes) == Some(bytes) {
+                    ", and nothing moves: see `gossamer status`"
+                } else {
+                    ""
+                };
+                tell!("gossamer: node {id} has {} left{hint}", size::bytes(bytes));
+                told = Instant::now();
+            }
+            _ => heard = Instant::now(),
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn failed(error: AskError) -> Failure {
+    Failure::client(error.kind(), &error)
+}

@@ -1,0 +1,57 @@
+//! Gets the chunks of one part from other nodes, for a reader that asks only this one. They are checked, and not stored.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use gossamer_proto::hash::Hash;
+use gossamer_proto::limits::{CHUNK_BYTES, RECEIVE_BYTES, STALL};
+use tokio::runtime::Handle;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::timeout;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::Port;
+use super::refusal::Refusal;
+use crate::storage::extents::Chunks;
+
+/// Number of chunks in memory, for all readers together.
+const MAX_CHUNKS: usize = 2 * RECEIVE_BYTES / CHUNK_BYTES;
+
+pub(super) struct Proxy {
+    memory: Semaphore,
+    /// That of the node. Connections to other nodes must outlast the thread of a sender.
+    runtime: Handle,
+}
+
+/// The chunks of a part, in order.
+pub(super) struct Proxied<'a> {
+    pub(super) chunks: Vec<Bytes>,
+    _memory: SemaphorePermit<'a>,
+}
+
+impl Proxy {
+    pub(super) fn new() -> Self {
+        Proxy { memory: Semaphore::new(MAX_CHUNKS), runtime: Handle::current() }
+    }
+}
+
+/// Returns all of the chunks, from this node's disk or from others.
+pub(super) async fn gather<'a>(port: &'a Port, hashes: &[Hash]) -> Result<Proxied<'a>, Refusal> {
+    let Ok(Ok(_memory)) = timeout(STALL, port.proxy.memory.acquire_many(hashes.len() as u32)).await else {
+        return Err(Refusal::Late);
+    };
+    let (wanted, holders) = (hashes.to_vec(), port.config.holders.clone());
+    // What cannot be read here comes from others, too.
+    let read = move |chunks: &Chunks| {
+        wanted.into_iter().filter_map(|hash| Some((hash, chunks.get(&hash).ok()??))).collect()
+    };
+    let mut found: BTreeMap<Hash, Bytes> = port.chunks(read).await;
+    let absent: Vec<Hash> = hashes.iter().copied().filter(|hash| !found.contains_key(hash)).collect();
+    let fetching = port.proxy.runtime.spawn(async move { holders.fetch(&absent).await });
+    found.extend(AbortOnDropHandle::new(fetching).await.unwrap_or_default());
+    let chunks = hashes
+        .iter()
+        .map(|hash| found.get(hash).cloned().ok_or(Refusal::Gone(*hash)))
+        .collect::<Result<_, _>>()?;
+    Ok(Proxied { chunks, _memory })
+}

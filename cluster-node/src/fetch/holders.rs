@@ -1,0 +1,164 @@
+//! Finds and fetches chunks that only some nodes hold. Each is looked for on its assignees, and then on all other nodes, because it may
+//! not have moved yet.
+//!
+//! # What it does not guarantee
+//! - A chunk that moves during a search may not be found. Callers try again.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::join_all;
+use gossamer_proto::channel::Channels;
+use gossamer_proto::hash::Hash;
+use gossamer_proto::limits::{CONNECT, HAVE_HASHES};
+use gossamer_proto::placement::Shard;
+use gossamer_proto::v1::Serving;
+use tokio::time::timeout;
+
+use super::holder::{FetchError, Keeping, Offer, fetch, offer};
+use super::nodes::turns::Turns;
+use crate::net::peers::Peers;
+use crate::storage::catalogue::Catalogue;
+
+/// How long a reader waits for the ticket of one node. It can do without.
+const TICKET_TIMEOUT: Duration = Duration::from_millis(200);
+
+/// The other nodes, as a source of chunks.
+pub struct Holders {
+    node: u64,
+    channels: Channels,
+    peers: Peers,
+    catalogue: Arc<Catalogue>,
+    turns: Turns,
+}
+
+/// For each chunk that has not been found, the nodes that have yet to be asked, the next one last.
+struct Search(BTreeMap<Hash, Vec<u64>>);
+
+impl Search {
+    /// Returns what to ask of which nodes now, if anything.
+    fn next_round(&mut self) -> Option<BTreeMap<u64, Vec<Hash>>> {
+        let mut round = BTreeMap::<u64, Vec<Hash>>::new();
+        for (hash, nodes) in &mut self.0 {
+            if let Some(node) = nodes.pop() {
+                round.entry(node).or_default().push(*hash);
+            }
+        }
+        (!round.is_empty()).then_some(round)
+    }
+
+    /// Notes that a chunk was found. Returns whether it was still looked for.
+    fn found(&mut self, hash: &Hash) -> bool {
+        self.0.remove(hash).is_some()
+    }
+
+    fn give_up(&mut self, node: u64) {
+        self.0.values_mut().for_each(|nodes| nodes.retain(|other| *other != node));
+    }
+}
+
+impl Holders {
+    /// The nodes other than `node`.
+    pub fn new(node: u64, channels: Channels, peers: Peers, catalogue: Arc<Catalogue>) -> Arc<Self> {
+        Arc::new(Holders { node, channels, peers, catalogue, turns: Turns::default() })
+    }
+
+    /// Whether some nodes are meant to lack chunks.
+    pub fn are_spread(&self) -> bool {
+        self.catalogue.placement().is_selective()
+    }
+
+    /// Returns those of the chunks that some node has, checked and in any order. Takes as many as [`fetch`] does, and stores nothing.
+    pub async fn fetch(&self, hashes: &[Hash]) -> Vec<(Hash, Bytes)> {
+        let (mut search, mut found) = (self.search(hashes), Vec::new());
+        while let Some(round) = search.next_round() {
+            let asked = round.into_iter().map(|(node, hashes)| async move {
+                let request = self.turns.ask(node);
+                (node, request, fetch(&self.channels, &self.peers, node, &hashes).await)
+            });
+            for (node, request, fetched) in join_all(asked).await {
+                if let Some(FetchError::Unreachable { .. }) = fetched.failure {
+                    request.note_no_answer();
+                    search.give_up(node);
+                }
+                found.extend(fetched.chunks.into_iter().filter(|(hash, _)| search.found(hash)));
+            }
+        }
+        found
+    }
+
+    /// Has each chunk pinned on one node. Returns those for which that succeeded.
+    pub(crate) async fn pin(&self, hashes: &[Hash]) -> BTreeSet<Hash> {
+        let mut pinned = BTreeSet::new();
+        for some in hashes.chunks(HAVE_HASHES) {
+            pinned.extend(
+                self.offers(some, Keeping::Pinned, CONNECT)
+                    .await
+                    .into_iter()
+                    .flat_map(|(_, offer)| offer.held),
+            );
+        }
+        pinned
+    }
+
+    /// Returns tickets with which a client can read some of the chunks from their holders.
+    pub(crate) async fn tickets(&self, hashes: &[Hash]) -> Vec<Serving> {
+        let offers = timeout(2 * TICKET_TIMEOUT, self.offers(hashes, Keeping::AsBefore, TICKET_TIMEOUT))
+            .await
+            .unwrap_or_default();
+        let serving = |(node, Offer { ticket, data_addr, held, .. })| Serving {
+            ticket,
+            data_addr,
+            node,
+            hashes: Hash::join(&held),
+            holders: Vec::new(),
+        };
+        offers.into_iter().map(serving).collect()
+    }
+
+    /// Each offer has its chunks in the order of `hashes`, in which a reader wants them.
+    async fn offers(&self, hashes: &[Hash], keeping: Keeping, patience: Duration) -> Vec<(u64, Offer)> {
+        let (mut search, mut offers) = (self.search(hashes), Vec::new());
+        while let Some(round) = search.next_round() {
+            let asked = round.into_iter().map(|(node, sorted)| async move {
+                let wanted: Vec<Hash> =
+                    hashes.iter().copied().filter(|hash| sorted.binary_search(hash).is_ok()).collect();
+                let request = self.turns.ask(node);
+                (node, request, timeout(patience, offer(&self.peers, node, &wanted, keeping)).await)
+            });
+            for (node, request, answer) in join_all(asked).await {
+                let Ok(Ok(offer)) = answer else {
+                    request.note_no_answer();
+                    search.give_up(node);
+                    continue;
+                };
+                if offer.held.iter().filter(|hash| search.found(hash)).count() > 0 {
+                    offers.push((node, offer));
+                }
+            }
+        }
+        offers
+    }
+
+    fn search(&self, hashes: &[Hash]) -> Search {
+        let mut nodes: Vec<u64> = self.peers.all().into_iter().map(|(node, _)| node).collect();
+        nodes.retain(|node| *node != self.node && !self.catalogue.has_removed(*node));
+        self.turns.sort(&mut nodes);
+        let avoided: Vec<u64> = nodes.iter().copied().filter(|node| self.turns.avoids(*node)).collect();
+        let placement = self.catalogue.placement();
+        let order = |hash: &Hash| {
+            let mut order = nodes.clone();
+            order.sort_by_key(|node| {
+                (
+                    avoided.contains(node),
+                    !placement.assignees_of(Shard::of(hash)).any(|assignee| assignee == *node),
+                )
+            });
+            order.reverse();
+            (*hash, order)
+        };
+        Search(hashes.iter().map(order).collect())
+    }
+}

@@ -1,0 +1,200 @@
+//! The leader keeps the placement in step with the setting `copies`, the members and their space (ADR 71).
+//!
+//! # Layout
+//! - `roster`: which nodes are listed; `plan`: which shards each gets
+//! - `requests`: checks what people ask for; `summary`: the figures for `status`
+//!
+//! # Invariants
+//! - The number of copies changes only with the setting.
+//! - The table is removed only while commits pause, and a majority of the voters holds everything.
+//! - A cluster with `copies all` that has never had an arbiter has no placement, and its leader asks nobody.
+
+mod plan;
+mod requests;
+mod roster;
+mod summary;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use gossamer_proto::level;
+use gossamer_proto::limits::RPC;
+use gossamer_proto::setting::Setting;
+use gossamer_proto::v1::{self, Duty, PlacedNode, Placement, command};
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+pub(super) use self::requests::{check_copies, check_removal, drain};
+use super::{Lead, membership};
+use crate::raft::{BarrierError, ProposeError};
+use crate::spread::Census;
+use crate::steal::answer::{Answer, definite, unavailable};
+use crate::storage::catalogue::Applied;
+use crate::storage::kv::backend::BackendError;
+
+/// Time between two censuses.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Commits pause for the return to `all` once the voters lack no more than this. Under load, some chunks are always on their way.
+const GATHERED_BYTES: u64 = 64 << 20;
+/// How often the voters are asked during that pause.
+const GATHER_ATTEMPTS: u32 = 4;
+
+/// Why the placement stays as it is.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Unplaced {
+    #[error("{0}; nothing was changed")]
+    Refused(String),
+    #[error("there is no node {0}")]
+    NoNode(u64),
+    #[error("the placement is changing, or the nodes are still counting their chunks; ask again")]
+    Changing,
+    #[error(transparent)]
+    Barrier(#[from] BarrierError),
+    #[error(transparent)]
+    Catalogue(#[from] BackendError),
+    #[error(transparent)]
+    Propose(#[from] ProposeError),
+}
+
+impl From<Unplaced> for Answer {
+    fn from(error: Unplaced) -> Answer {
+        match error {
+            Unplaced::Refused(_) => definite(v1::Code::Refused, error),
+            Unplaced::NoNode(_) => definite(v1::Code::NotFound, error),
+            _ => unavailable(error),
+        }
+    }
+}
+
+/// What a leader remembers between two plans.
+#[derive(Default)]
+pub struct Planner {
+    term: u64,
+    roster: roster::Roster,
+    summaries: summary::Summaries,
+}
+
+/// What a plan is made from.
+struct Basis {
+    census: Arc<Census>,
+    present: Arc<Placement>,
+    /// The nodes that should be listed.
+    nodes: Vec<PlacedNode>,
+}
+
+/// Plans whenever this node leads, until shutdown.
+pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
+    let work = async {
+        let (mut changes, mut view) = (lead.catalogue.access_changes(), lead.view.clone());
+        loop {
+            while lead.catalogue.setting(Setting::Copies) == 0 && !lead.catalogue.placement().is_selective() {
+                lead.spread.publish(None);
+                tokio::select! {
+                    biased;
+                    () = lead.spread.plan_due.notified() => break,
+                    _ = changes.changed() => {}
+                }
+            }
+            // An error means that Raft has ended.
+            let Ok(term) = view.wait_for(|view| view.leading).await.map(|view| view.term) else { return };
+            if lead.catalogue.level() >= level::PLACEMENT {
+                Box::pin(update(&lead, term)).await;
+            }
+            sleep(CHECK_INTERVAL).await;
+        }
+    };
+    shutdown.run_until_cancelled(work).await;
+}
+
+/// Proposes a placement if one is due. After a failure, [`run`] tries again.
+pub(super) async fn update(lead: &Lead, term: u64) {
+    if let Err(error) = lead.planner.lock().await.update(lead, term).await {
+        tracing::debug!(%error, "the placement could not be changed yet");
+    }
+}
+
+impl Planner {
+    async fn basis(&mut self, lead: &Lead, term: u64) -> Result<Basis, Unplaced> {
+        if self.term != term {
+            // A new leader has to listen for itself, and to know what its predecessor has placed.
+            lead.spread.publish(None);
+            lead.raft.barrier(RPC).await?;
+            *self = Planner { term, ..Planner::default() };
+        }
+        let (census, present) = (lead.spread.take_census(None).await?, lead.catalogue.placement());
+        let rebuild_after = Duration::from_millis(lead.catalogue.setting(Setting::RebuildAfter));
+        let nodes = self.roster.next(&roster::renamed(&present, &census), &census, rebuild_after);
+        Ok(Basis { census, present, nodes })
+    }
+
+    async fn update(&mut self, lead: &Lead, term: u64) -> Result<(), Unplaced> {
+        let basis = self.basis(lead, term).await?;
+        let placed = place(lead, &basis, term).await;
+        lead.spread.publish(self.summaries.next(lead, &basis.census).await);
+        if placed? == basis.present.index && basis.present.is_gathering {
+            end_gathering(lead, &basis, term).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Makes the placement list the nodes of `basis` and follow the setting. Returns its index.
+async fn place(lead: &Lead, Basis { census, present, nodes }: &Basis, term: u64) -> Result<u64, Unplaced> {
+    let wished = lead.catalogue.setting(Setting::Copies) as u32;
+    let is_gathering = wished == 0 && present.is_spread();
+    let copies = if is_gathering { present.copies } else { wished };
+    let is_needed =
+        copies > 0 || present.is_selective() || nodes.iter().any(|node| node.duty() == Duty::Arbiter);
+    if !is_needed || (copies, is_gathering, nodes) == (present.copies, present.is_gathering, &present.nodes) {
+        return Ok(present.index);
+    }
+    let (former, nodes) = (roster::renamed(present, census), nodes.clone());
+    let planned = lead.config.world.blocking.run(move || plan::plan(&former, copies, nodes)).await;
+    // What a node needs in order to vote must not change while the voters do.
+    let _open = lead.proposer.unpaused().await;
+    propose(lead, Placement { is_gathering, ..planned }, term).await
+}
+
+/// Removes the table, if a majority of the voters holds everything.
+async fn end_gathering(
+    lead: &Lead,
+    Basis { census, present, .. }: &Basis,
+    term: u64,
+) -> Result<(), Unplaced> {
+    let is_majority = |counts: &dyn Fn(u64) -> bool| {
+        let view = lead.view.borrow();
+        let holders =
+            view.voters.iter().filter(|id| present.duty_of(**id) == Some(Duty::Data) && counts(**id));
+        view.membership_at.is_some() && holders.count() * 2 > view.voters.len()
+    };
+    let is_near = |report: &v1::NodeReport| {
+        report.missing_bytes <= GATHERED_BYTES && report.healing_idle_ms < RPC.as_millis() as u64
+    };
+    if !is_majority(&|id| census.settled_share(id, present).is_some() && is_near(&census.reports[&id])) {
+        return Ok(());
+    }
+    let _paused = lead.proposer.pause().await;
+    // A commit whose outcome is unknown lies before this entry.
+    let behind = membership::mark(lead, term).await?;
+    for _ in 0..GATHER_ATTEMPTS {
+        let census = lead.spread.take_census(Some(behind)).await?;
+        if is_majority(&|id| census.is_complete(id, present)) {
+            let mut nodes = present.nodes.clone();
+            nodes.retain(|node| matches!(node.duty(), Duty::Data | Duty::Arbiter));
+            return propose(lead, Placement { index: present.index, nodes, ..Placement::default() }, term)
+                .await
+                .map(drop);
+        }
+        sleep(CHECK_INTERVAL / GATHER_ATTEMPTS).await;
+    }
+    Ok(())
+}
+
+async fn propose(lead: &Lead, placement: Placement, term: u64) -> Result<u64, Unplaced> {
+    tracing::info!(copies = placement.copies, shards = ?placement.shard_counts(), "changing the placement");
+    let command = v1::Command { operation: None, kind: Some(command::Kind::SetPlacement(placement)) };
+    match lead.proposer.propose(command, term).await? {
+        Applied::Configured => Ok(lead.catalogue.placement().index),
+        _ => Err(Unplaced::Changing),
+    }
+}

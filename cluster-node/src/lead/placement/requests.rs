@@ -1,0 +1,119 @@
+//! What people ask for: another number of copies, draining a node, removing one. What cannot be met is refused with the numbers.
+
+use gossamer_proto::limits::SEAL_PAUSE;
+use gossamer_proto::setting::Setting;
+use gossamer_proto::size;
+use gossamer_proto::v1::{self, Duty, PlacedNode, outcome};
+use tokio::time::sleep;
+
+use super::plan::capacity_bytes;
+use super::{Basis, Unplaced, place};
+use crate::lead::Lead;
+use crate::steal::answer::Answer;
+
+/// How often the nodes are asked before a removal is refused. Under load, some chunks are always on their way.
+const REMOVAL_ATTEMPTS: usize = 3;
+
+/// Checks that the cluster can hold so many copies. 0 stands for all.
+pub(in crate::lead) async fn check_copies(lead: &Lead, copies: u32, term: u64) -> Result<(), Unplaced> {
+    let basis = lead.planner.lock().await.basis(lead, term).await?;
+    if lead.catalogue.setting(Setting::Copies) == u64::from(copies) {
+        return Ok(());
+    }
+    if copies > 0 {
+        return check_room(&basis, copies, "the cluster has");
+    }
+    let used_bytes = basis.census.used_bytes.ok_or(Unplaced::Changing)?;
+    let obstacle = |node: &PlacedNode| {
+        let (name, space, used) =
+            (lead.spread.name_of(node.id), size::bytes(node.space_bytes), size::bytes(used_bytes));
+        match node.duty() {
+            Duty::Draining => Some(format!(
+                "{name} is being drained: remove it, or `gossamer node drain {} --cancel`",
+                node.id
+            )),
+            Duty::Data | Duty::Absent if node.space_bytes < used_bytes => {
+                Some(format!("every node would have to store {used}, and {name} has space for {space}"))
+            }
+            _ => None,
+        }
+    };
+    basis.nodes.iter().find_map(obstacle).map_or(Ok(()), |why| Err(Unplaced::Refused(why)))
+}
+
+fn check_room(Basis { census, nodes, .. }: &Basis, copies: u32, has: &str) -> Result<(), Unplaced> {
+    let machines = nodes.iter().filter(|node| node.takes_shards()).count();
+    if machines < copies as usize {
+        return Err(Unplaced::Refused(format!(
+            "{copies} copies need {copies} machines for data, and {has} {machines}"
+        )));
+    }
+    let (used, capacity) = (census.used_bytes.ok_or(Unplaced::Changing)?, capacity_bytes(copies, nodes));
+    if capacity < used {
+        let (used, capacity) = (size::bytes(used), size::bytes(capacity));
+        return Err(Unplaced::Refused(format!(
+            "{used} are stored, and with {copies} copies {has} space for {capacity}"
+        )));
+    }
+    Ok(())
+}
+
+/// `DrainNode`.
+pub(in crate::lead) async fn drain(lead: &Lead, task: v1::DrainNode, term: u64) -> Answer {
+    let placed = set_draining(lead, task, term).await;
+    placed.map_or_else(Answer::from, |index| Answer::Done(outcome::Kind::Placed(v1::Placed { index })))
+}
+
+async fn set_draining(lead: &Lead, task: v1::DrainNode, term: u64) -> Result<u64, Unplaced> {
+    let mut planner = lead.planner.lock().await;
+    let mut basis = planner.basis(lead, term).await?;
+    let copies = lead.catalogue.setting(Setting::Copies) as u32;
+    if !basis.census.members.contains(&task.node) {
+        return Err(Unplaced::NoNode(task.node));
+    }
+    if copies == 0 {
+        return Err(Unplaced::Refused(
+            "with `copies all`, no node has to be drained before `gossamer node remove`".to_owned(),
+        ));
+    }
+    let silent = || {
+        Unplaced::Refused(format!("{} does not answer, and has no shards", lead.spread.name_of(task.node)))
+    };
+    let node = basis.nodes.iter_mut().find(|node| node.id == task.node).ok_or_else(silent)?;
+    let is_arbiter = basis.census.share(task.node).is_some_and(|share| share.is_arbiter);
+    match (node.duty(), task.cancel) {
+        (Duty::Draining, true) => node.set_duty(if is_arbiter { Duty::Arbiter } else { Duty::Data }),
+        (Duty::Draining, false) | (_, true) => {}
+        (_, false) => {
+            node.set_duty(Duty::Draining);
+            check_room(&basis, copies, "the rest of the cluster has")?;
+        }
+    }
+    place(lead, &basis, term).await
+}
+
+/// Refuses to remove a running node that may have the last copy of a chunk.
+pub(in crate::lead) async fn check_removal(lead: &Lead, node: u64) -> Result<(), Unplaced> {
+    for _ in 0..REMOVAL_ATTEMPTS {
+        let placement = lead.catalogue.placement();
+        if !placement.is_spread() {
+            return Ok(());
+        }
+        let census = lead.spread.take_settled_census().await?;
+        // A node that lags is not in the census, but has its chunks.
+        let is_gone = !census.members.contains(&node)
+            || (census.is_silent(node) && lead.peers.reach(node).await.is_err());
+        let is_drained = census.settled_share(node, &placement).is_some_and(|share| share.is_drained);
+        if is_gone
+            || is_drained
+            || placement.shards_without(|other| other != node && census.is_complete(other, &placement)) == 0
+        {
+            return Ok(());
+        }
+        sleep(SEAL_PAUSE).await;
+    }
+    let name = lead.spread.name_of(node);
+    Err(Unplaced::Refused(format!(
+        "{name} may have the last copy of some files: `gossamer node drain {node}` first"
+    )))
+}

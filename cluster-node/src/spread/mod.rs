@@ -1,0 +1,144 @@
+//! A node's work if not every node stores everything: with `copies N`, or with an arbiter (ADR 71, 72). Otherwise nothing here runs.
+//!
+//! # Layout
+//! - `surplus`: follows the placement, and drops the chunks that their assignees have
+//! - `census`: what the leader knows of all nodes; `admit`: whether the cluster has room for an upload
+//!
+//! The leader plans in `lead/placement/`, and seals in `write/bulk/`.
+
+mod admit;
+mod census;
+mod surplus;
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
+
+use gossamer_proto::v1::peer_client::PeerClient;
+use gossamer_proto::v1::{self, Code, Failure, NodeReport, ShareReport, SpreadReport};
+use gossamer_world::Blocking;
+use tokio::sync::{Notify, watch};
+use tokio::time::timeout;
+
+pub(crate) use self::census::Census;
+use crate::net::peers::Peers;
+use crate::raft;
+use crate::storage::copies::Copies;
+use crate::storage::extents::Provision;
+
+/// The state that these tasks, the writes and the planner share.
+pub struct Spread {
+    pub(crate) copies: Copies,
+    pub(crate) provision: Provision,
+    /// Wakes the planner.
+    pub(crate) plan_due: Notify,
+    blocking: Blocking,
+    raft: raft::Handle,
+    peers: Peers,
+    own_report: OnceLock<watch::Receiver<NodeReport>>,
+    census: Mutex<Arc<Census>>,
+    summary: Mutex<Option<SpreadReport>>,
+    demand: tokio::sync::Mutex<admit::Demand>,
+    /// Whether all bulk references are marked as such. Before that, surplus may not be known.
+    is_marked: AtomicBool,
+}
+
+impl Spread {
+    pub(crate) fn new(
+        copies: Copies,
+        provision: Provision,
+        blocking: Blocking,
+        raft: raft::Handle,
+        peers: Peers,
+    ) -> Arc<Self> {
+        let (plan_due, own_report, census, summary, demand, is_marked) = Default::default();
+        Arc::new(Spread {
+            copies,
+            provision,
+            plan_due,
+            blocking,
+            raft,
+            peers,
+            own_report,
+            census,
+            summary,
+            demand,
+            is_marked,
+        })
+    }
+
+    /// Lets the census include this node. Its reports are made later than this value, because they have figures from here.
+    pub(crate) fn follow_reports(&self, reports: watch::Receiver<NodeReport>) {
+        self.own_report.get_or_init(|| reports);
+    }
+
+    /// This node's part, for its report. Does not block.
+    pub(crate) fn share(&self) -> ShareReport {
+        let Copies { node, catalogue, chunks } = &self.copies;
+        let is_marked = self.is_marked.load(Ordering::Relaxed);
+        // In this order, settled figures are those of this placement or a later one.
+        let (placement, is_settled, space) =
+            (catalogue.placement(), chunks.is_settled(), chunks.bulk_space());
+        ShareReport {
+            is_arbiter: self.provision.is_arbiter,
+            zone: self.provision.zone.clone(),
+            space_bytes: space.total,
+            is_limited: space.is_limited,
+            room_bytes: space.room,
+            assigned_bytes: space.assigned,
+            surplus_bytes: chunks.surplus_bytes(),
+            placed_under: placement.index,
+            is_settled: is_settled && (is_marked || placement.index == 0),
+            is_spread: placement.is_spread(),
+            duty: placement.duty_of(*node).unwrap_or_default().into(),
+            is_drained: is_marked && self.copies.is_drained(),
+            missing_common: chunks.missing_common(),
+        }
+    }
+
+    /// What the planner has last found out, for the leader's report.
+    pub(crate) fn summary(&self) -> Option<SpreadReport> {
+        locked(&self.summary).clone()
+    }
+
+    pub(crate) fn publish(&self, summary: Option<SpreadReport>) {
+        *locked(&self.summary) = summary;
+    }
+
+    /// Asks another node to confirm chunks, within the time that the request names.
+    pub(crate) async fn ask(&self, node: u64, request: v1::SealRequest) -> Result<v1::SealAnswer, Failure> {
+        let channel = self
+            .peers
+            .channel(node)
+            .ok_or_else(|| Failure::new(Code::Unavailable, "its address is not known"))?;
+        let mut peer = PeerClient::with_interceptor(channel, self.peers.target(node));
+        let answer = timeout(Duration::from_millis(request.time_left_ms), peer.seal(request)).await;
+        let mut answer = answer.map_err(|_| Failure::new(Code::Deadline, "no answer in time"))??.into_inner();
+        answer.failure.take().map_or(Ok(answer), Err)
+    }
+
+    /// Runs a call on the stores on a thread that may block.
+    async fn stores<T: Send + 'static>(&self, call: impl FnOnce(&Copies) -> T + Send + 'static) -> T {
+        let copies = self.copies.clone();
+        self.blocking.run(move || call(&copies)).await
+    }
+}
+
+/// Whether the node of this report is an arbiter, or is about to become or to cease to be one.
+pub(crate) fn is_arbiter(report: &NodeReport) -> bool {
+    report.share.as_ref().is_some_and(|share| share.is_arbiter || share.duty() == v1::Duty::Arbiter)
+}
+
+/// How many chunks the node of this report lacks that a voter has to hold. With `copies N`, those are only the common ones.
+pub(crate) fn missing_for_vote(report: &NodeReport) -> u64 {
+    report
+        .share
+        .as_ref()
+        .filter(|share| share.is_spread)
+        .map_or(report.missing_chunks, |share| share.missing_common)
+}
+
+/// Poisoning is ignored, because the values are replaced as a whole.
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,157 @@
+//! Brings the chunk index in step with each placement, and drops surplus by the rules of [`crate::storage::copies`].
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::join_all;
+use gossamer_proto::hash::Hash;
+use gossamer_proto::level;
+use gossamer_proto::v1::{SealRequest, StateRequest};
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use super::Spread;
+use crate::storage::copies::{Copies, DROP_TIMEOUT, DropRound};
+use crate::storage::extents::ChunkError;
+use crate::witness::Witness;
+
+/// Time between two checks for work.
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// Longest further pause after a sweep that has dropped nothing. While an assignee is down, each sweep asks the others in vain.
+const MAX_IDLE_PAUSE: Duration = Duration::from_secs(10);
+/// Pause between two steps that lock the index, so that apply gets its turn.
+const STEP_PAUSE: Duration = Duration::from_millis(1);
+
+impl Spread {
+    /// Runs until shutdown.
+    pub(crate) async fn run(self: Arc<Self>, witness: Option<Arc<dyn Witness>>, shutdown: CancellationToken) {
+        let work = async {
+            let mut changes = self.copies.catalogue.access_changes();
+            while self.copies.catalogue.placement().index == 0 && !self.provision.is_arbiter {
+                // This cannot fail, because the catalogue has the other end.
+                let _ = changes.changed().await;
+            }
+            tokio::join!(
+                self.announce_arbiter(),
+                self.follow_placement(),
+                self.mark_bulk(),
+                self.drop_surplus(witness)
+            );
+        };
+        shutdown.run_until_cancelled(Box::pin(work)).await;
+    }
+
+    /// With `copies all`, the leader plans only when it is told to.
+    async fn announce_arbiter(&self) {
+        while self.provision.is_arbiter {
+            let leader = self.raft.view().borrow().leader;
+            match leader.filter(|_| !self.copies.catalogue.placement().is_arbiter(self.copies.node)) {
+                Some(leader) if leader == self.copies.node => self.plan_due.notify_one(),
+                Some(leader) => {
+                    self.peers
+                        .report(leader, StateRequest { wants_placement: true, ..StateRequest::default() })
+                        .await;
+                }
+                None => {}
+            }
+            sleep(CHECK_INTERVAL).await;
+        }
+    }
+
+    async fn follow_placement(&self) {
+        let mut changes = self.copies.catalogue.access_changes();
+        loop {
+            match self.stores(|copies| copies.chunks.reconcile_some()).await {
+                Ok(true) => sleep(STEP_PAUSE).await,
+                // This cannot fail, because the catalogue has the other end.
+                Ok(false) => drop(changes.changed().await),
+                Err(error) => {
+                    tracing::warn!(%error, "the chunk index does not follow the placement yet");
+                    sleep(MAX_IDLE_PAUSE).await;
+                }
+            }
+        }
+    }
+
+    /// Completes the references that an older program may have written.
+    async fn mark_bulk(&self) {
+        let mut next = Some(Bytes::new());
+        while let Some(from) = next.clone().filter(|_| self.copies.catalogue.founded_at() < level::PLACEMENT)
+        {
+            match self.stores(move |copies| copies.catalogue.mark_bulk(&copies.chunks, &from)).await {
+                Ok(rest) => next = rest,
+                Err(error) => {
+                    tracing::warn!(%error, "the chunks of older files cannot be spread yet");
+                    sleep(MAX_IDLE_PAUSE).await;
+                }
+            }
+            sleep(STEP_PAUSE).await;
+        }
+        self.is_marked.store(true, Ordering::Relaxed);
+    }
+
+    async fn drop_surplus(&self, witness: Option<Arc<dyn Witness>>) {
+        loop {
+            sleep(CHECK_INTERVAL).await;
+            if self.copies.chunks.surplus_bytes() == 0 {
+                continue;
+            }
+            let began = Instant::now();
+            let dropped = self
+                .sweep(witness.as_ref())
+                .await
+                .inspect_err(|error| tracing::warn!(%error, "dropping surplus stopped early"));
+            if !matches!(dropped, Ok(1..)) {
+                sleep((began.elapsed() * 4).min(MAX_IDLE_PAUSE)).await;
+            }
+        }
+    }
+
+    /// Goes once through all surplus. Returns the number of chunks that were dropped.
+    async fn sweep(&self, witness: Option<&Arc<dyn Witness>>) -> Result<usize, ChunkError> {
+        let (mut after, mut failed, mut count) = (None, BTreeSet::new(), 0);
+        while let Some(mut round) = self.stores(move |copies| copies.begin_drop(after)).await? {
+            after = Some(round.last);
+            let mut questions = round.questions();
+            questions.retain(|node, _| !failed.contains(node));
+            let answers =
+                join_all(questions.iter().map(|(node, hashes)| self.ask_assignee(*node, &round, hashes)))
+                    .await;
+            for (node, answer) in questions.into_keys().zip(answers) {
+                match answer {
+                    Some(missing) => round.confirmed(node, &missing),
+                    None => failed.extend([node]),
+                }
+            }
+            let witness = witness.cloned();
+            let finish = move |copies: &Copies| {
+                copies.finish_drop(&round).inspect(|dropped| {
+                    witness.iter().for_each(|witness| witness.dropped(dropped, round.terms))
+                })
+            };
+            count += self.stores(finish).await?.len();
+        }
+        Ok(count)
+    }
+
+    /// Returns the chunks that the node lacks, if it confirms the others.
+    async fn ask_assignee(&self, node: u64, round: &DropRound, hashes: &[Hash]) -> Option<Vec<Hash>> {
+        let request = SealRequest {
+            chunks: Hash::join(hashes),
+            holder: self.copies.node,
+            time_left_ms: (DROP_TIMEOUT / 2).as_millis() as u64,
+            placed_under: round.terms.placed_under,
+            applied: round.terms.applied,
+            is_for_drop: true,
+            ..SealRequest::default()
+        };
+        let answer = self
+            .ask(node, request)
+            .await
+            .inspect_err(|failure| tracing::debug!(node, failure.message, "an assignee does not confirm"));
+        Hash::list(&answer.ok().filter(|answer| answer.sealed)?.missing).ok()
+    }
+}

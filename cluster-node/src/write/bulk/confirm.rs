@@ -1,0 +1,83 @@
+//! Confirms bulk chunks: to the leader for a commit, or to a node that wants to drop its own copies.
+
+use gossamer_proto::hash::Hash;
+use gossamer_proto::limits::{CHUNK_BYTES, HAVE_HASHES, RPC};
+use gossamer_proto::placement::Shards;
+use gossamer_proto::v1::{Code, Failure, SealAnswer, SealRequest};
+use tokio::time::timeout;
+
+use super::content::Content;
+use crate::storage::copies::{Declined, Terms};
+use crate::storage::extents::{BulkRefusal, ChunkError};
+use crate::write::WriteContext;
+use crate::write::answer::{FREEING_RETRY_MS, chunks_failed};
+use crate::write::confirm::pin_failed;
+
+/// Answers a request that names a placement.
+pub(in crate::write) async fn confirm(
+    context: &WriteContext,
+    request: &SealRequest,
+    hashes: Vec<Hash>,
+) -> Result<SealAnswer, Failure> {
+    let terms = Terms { placed_under: request.placed_under, applied: request.applied };
+    let copies = context.config.spread.copies.clone();
+    let declined = |why: Declined| Failure::new(Code::Unavailable, why.to_string());
+    // A node that is still behind after this declines.
+    let _ = timeout(RPC / 2, context.config.raft.applied(terms.applied)).await;
+    if request.is_for_drop {
+        let missing = context.blocking(move || copies.permit_drop(terms, &hashes)).await.map_err(declined)?;
+        return Ok(SealAnswer { sealed: true, missing: Hash::join(&missing), ..SealAnswer::default() });
+    }
+    copies.agrees(terms).map_err(declined)?;
+    let shards = Shards::decode(&request.shards)
+        .ok_or_else(|| Failure::new(Code::Invalid, "this is no bitmap of shards"))?;
+    let content = Content { hashes, depth: request.depth, shards };
+    tokio::select! {
+        biased;
+        answer = gather(context, &content, request.holder) => answer,
+        Err(error) = content.keep(context) => Err(pin_failed(error)),
+    }
+}
+
+/// Fetches missing chunks until all are durable, or none arrives any more.
+async fn gather(context: &WriteContext, content: &Content, leader: u64) -> Result<SealAnswer, Failure> {
+    let (chunks, blocking) = (&context.config.chunks, context.config.world.blocking);
+    let failed = |error: ChunkError| chunks_failed(&error);
+    loop {
+        let stock = content.secure(context).await.map_err(pin_failed)?;
+        let mut missing = stock.missing_lists;
+        if missing.is_empty() {
+            if stock.missing.is_empty() {
+                return Ok(SealAnswer {
+                    sealed: true,
+                    collect_number: stock.collect_number,
+                    ..SealAnswer::default()
+                });
+            }
+            missing =
+                chunks.await_arriving(blocking, stock.missing.into_iter().collect()).await.map_err(failed)?;
+            // One of them may be the short end of the file.
+            let Some(whole) = missing.len().checked_sub(1) else { continue };
+            chunks.takes_bulk((whole * CHUNK_BYTES) as u64 + 1, 0).map_err(no_room)?;
+        }
+        if !fetch(context, leader, &missing).await.map_err(failed)? {
+            missing.truncate(HAVE_HASHES);
+            return Ok(SealAnswer { missing: Hash::join(&missing), ..SealAnswer::default() });
+        }
+    }
+}
+
+/// Returns whether any chunk has arrived. The leader has those that were just uploaded.
+async fn fetch(context: &WriteContext, leader: u64, missing: &[Hash]) -> Result<bool, ChunkError> {
+    if leader != context.config.raft.id() && !context.fetcher.fetch(leader, missing).await?.is_empty() {
+        return Ok(true);
+    }
+    Ok(!context.fetcher.fetch_anywhere(&context.config.holders, missing).await?.is_empty())
+}
+
+pub(super) fn no_room(refusal: BulkRefusal) -> Failure {
+    match refusal {
+        BulkRefusal::Freeing => Failure::new(Code::Full, refusal.to_string()).retry_after(FREEING_RETRY_MS),
+        BulkRefusal::Full(_) => Failure::new(Code::NoSpace, refusal.to_string()),
+    }
+}

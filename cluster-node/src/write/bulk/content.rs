@@ -1,0 +1,105 @@
+//! Looks up and protects the part of a file's content that lies in some shards.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+
+use gossamer_proto::hash::Hash;
+use gossamer_proto::limits::{HAVE_HASHES, SEAL_PAUSE};
+use gossamer_proto::placement::{Shard, Shards};
+use tokio::time::sleep;
+
+use crate::storage::extents::{ChunkError, Chunks};
+use crate::write::WriteContext;
+use crate::write::pin::PinError;
+
+/// The chunks that a seal is about.
+#[derive(Clone)]
+pub(super) struct Content {
+    /// As in the record.
+    pub(super) hashes: Vec<Hash>,
+    pub(super) depth: u32,
+    pub(super) shards: Shards,
+}
+
+/// What a node has of them.
+#[derive(Default)]
+pub(super) struct Stock {
+    /// The Collect number before the look-up.
+    pub(super) collect_number: u64,
+    /// If there are any, the other fields are incomplete.
+    pub(super) missing_lists: Vec<Hash>,
+    pub(super) missing: BTreeSet<Hash>,
+    /// The number of different chunks in each shard that has any.
+    pub(super) counts: BTreeMap<Shard, u64>,
+    /// The number of chunks in the whole content.
+    pub(super) length: u64,
+    /// The number of different chunks that no record names yet.
+    pub(super) unnamed: u64,
+}
+
+impl Content {
+    /// Protects the chunks that are held from the next two Collects, and makes them durable.
+    pub(super) async fn secure(&self, context: &WriteContext) -> Result<Stock, PinError> {
+        let (content, catalogue, chunks) =
+            (self.clone(), context.config.catalogue.clone(), context.config.chunks.clone());
+        let secure = move || {
+            let disks = chunks.disk_mark();
+            let stock = content.pin(&chunks, catalogue.collect_number())?;
+            chunks.sync_since(disks)?;
+            Ok(stock)
+        };
+        context.blocking(secure).await
+    }
+
+    /// Protects them again after each Collect, for as long as a seal takes.
+    pub(super) async fn keep(&self, context: &WriteContext) -> Result<Infallible, PinError> {
+        let mut number = context.config.catalogue.collect_number();
+        loop {
+            sleep(SEAL_PAUSE).await;
+            if context.config.catalogue.collect_number() > number {
+                number = self.secure(context).await?.collect_number;
+            }
+        }
+    }
+
+    fn pin(&self, chunks: &Chunks, collect_number: u64) -> Result<Stock, PinError> {
+        let mut stock = Stock { collect_number, ..Stock::default() };
+        if self.depth == 0 {
+            self.pin_listed(chunks, self.hashes.clone(), &mut stock)?;
+            return Ok(stock);
+        }
+        chunks.pin(&self.hashes)?;
+        for list in &self.hashes {
+            match chunks.get_checked(list) {
+                Ok(Some(bytes)) => {
+                    let listed = Hash::list(&bytes).map_err(|error| PinError::List(*list, error))?;
+                    self.pin_listed(chunks, listed, &mut stock)?;
+                }
+                Ok(None) | Err(ChunkError::Corrupt(_)) => stock.missing_lists.push(*list),
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(stock)
+    }
+
+    fn pin_listed(
+        &self,
+        chunks: &Chunks,
+        mut listed: Vec<Hash>,
+        stock: &mut Stock,
+    ) -> Result<(), ChunkError> {
+        stock.length += listed.len() as u64;
+        listed.retain(|hash| self.shards.covers(hash));
+        listed.sort_unstable();
+        listed.dedup();
+        // The index is locked for one step at a time.
+        for step in listed.chunks(HAVE_HASHES) {
+            stock.missing.extend(chunks.pin(step)?);
+            for hash in step {
+                *stock.counts.entry(Shard::of(hash)).or_default() += 1;
+                stock.unnamed += u64::from(!chunks.is_referenced(hash)?);
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,75 @@
+//! Concerns of a cluster with `copies N` or an arbiter.
+
+use std::collections::BTreeMap;
+
+use gossamer_world::alerts::one_line;
+
+use super::{About, ClusterState, Concern};
+use crate::size;
+use crate::v1::{Duty, ShareReport, SpreadReport};
+
+/// The most urgent first.
+pub(super) fn all(state: &ClusterState<'_>) -> Vec<Concern> {
+    let Some(spread) = &state.best.spread else { return Vec::new() };
+    let of_cluster = [too_few(spread), filling(spread), zone_with_majority(state)];
+    let of_nodes = state.live.iter().map(|report| duty(report.id, report.share.as_ref()?, spread, state));
+    of_cluster.into_iter().chain(of_nodes).flatten().collect()
+}
+
+fn too_few(SpreadReport { copies, assignees, .. }: &SpreadReport) -> Option<Concern> {
+    (assignees.len() < *copies as usize).then(|| {
+        let next = format!(
+            "there are {} for {copies} copies: add one, or change the setting `copies`",
+            assignees.len()
+        );
+        Concern::problem(About::Chunks, "too few machines store data", next)
+    })
+}
+
+fn filling(spread: &SpreadReport) -> Option<Concern> {
+    let free = spread.capacity_bytes.saturating_sub(spread.used_bytes);
+    (spread.copies > 0 && free < spread.capacity_bytes / 10).then(|| {
+        let next = format!(
+            "{} more fit, and what undo keeps gives way: add a machine or a disk, or remove files",
+            size::bytes(free)
+        );
+        Concern::warning(About::Disk, "the cluster is nearly full", next)
+    })
+}
+
+fn zone_with_majority(state: &ClusterState<'_>) -> Option<Concern> {
+    let mut votes = BTreeMap::<&str, usize>::new();
+    for report in &state.live {
+        *votes.entry(&report.share.as_ref()?.zone).or_default() +=
+            usize::from(state.best.voters.contains(&report.id));
+    }
+    let (zone, _) = votes
+        .iter()
+        .find(|(zone, count)| votes.len() > 1 && !zone.is_empty() && **count * 2 > state.best.voters.len())?;
+    let what = format!("zone {} has most of the votes", one_line(zone));
+    Some(Concern::warning(
+        About::Spare,
+        what,
+        "the cluster stops if it fails: add a machine or an arbiter in a third zone",
+    ))
+}
+
+fn duty(id: u64, share: &ShareReport, spread: &SpreadReport, state: &ClusterState<'_>) -> Option<Concern> {
+    let node = state.names.node(id);
+    let heard = spread.assignees.iter().filter(|id| !state.silent.contains(id)).count();
+    let all = if spread.copies > 0 { spread.copies as usize } else { state.best.voters.len() };
+    let (what, next) = match share.duty() {
+        Duty::Arbiter if heard * 2 <= all && share.space_bytes > 0 => (
+            "the arbiter takes second copies".to_owned(),
+            format!("{} more fit on {node}", size::bytes(share.room_bytes)),
+        ),
+        Duty::Draining if share.is_drained => {
+            (format!("{node} is drained"), format!("`gossamer node remove {id}`"))
+        }
+        Duty::Draining => {
+            (format!("{node} is being drained"), format!("{} are left", size::bytes(share.surplus_bytes)))
+        }
+        _ => return None,
+    };
+    Some(Concern::warning(About::Node, what, next))
+}

@@ -1,0 +1,186 @@
+//! The rules by which a node confirms and drops bulk chunks (ADR 72). The node carries the messages.
+//!
+//! A node notes a pending drop, asks all assignees to confirm, and drops what is still pending. Confirming pins a chunk, which cancels the
+//! confirming node's own pending drop. Of all completed drops of a chunk, take the one that began last: its assignees confirmed after every
+//! other one had begun, so they still have their copies.
+//!
+//! # Invariants
+//! - A named chunk leaves a node only if it is unwanted there, and all assignees have confirmed it since the node last pinned it.
+//! - A machine counts once under a placement, whatever ids it has had.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use gossamer_records::hash::Hash;
+use gossamer_records::placement::{Quorum, Shard};
+use gossamer_records::v1::{Duty, Placement};
+use gossamer_world::known_bug::{KnownBug, is_back};
+use tokio::time::Instant;
+
+use crate::catalogue::Catalogue;
+use crate::extents::{ChunkError, Chunks, PendingDrop};
+
+/// How long a drop may take. Older answers say too little about the disks that gave them.
+pub const DROP_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The state in which a node has to be for its confirmation to count.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Terms {
+    /// It has exactly the placement with this index.
+    pub placed_under: u64,
+    /// It has applied this entry.
+    pub applied: u64,
+}
+
+/// Why a node does not confirm.
+#[derive(Debug, thiserror::Error)]
+pub enum Declined {
+    /// It has not applied enough of the log.
+    #[error("it has yet to catch up with the log")]
+    Behind,
+    /// It has an older or a newer placement.
+    #[error("it has another placement")]
+    OtherPlacement,
+    /// Its copies do not count.
+    #[error("it is draining, or not in the placement yet")]
+    NoDuty,
+    /// Its storage has failed.
+    #[error(transparent)]
+    Chunks(#[from] ChunkError),
+}
+
+/// The stores of one node. Cheap to clone.
+#[derive(Clone)]
+pub struct Copies {
+    /// The node's id.
+    pub node: u64,
+    /// Its catalogue.
+    pub catalogue: Arc<Catalogue>,
+    /// Its chunks.
+    pub chunks: Arc<Chunks>,
+}
+
+/// A drop that waits for the assignees.
+#[derive(Debug)]
+pub struct DropRound {
+    /// What they have to agree with.
+    pub terms: Terms,
+    /// The next round continues after this chunk.
+    pub last: Hash,
+    pending: PendingDrop,
+    began: Instant,
+    /// For each chunk, the assignees that have yet to confirm it.
+    awaited: BTreeMap<Hash, Vec<u64>>,
+}
+
+impl DropRound {
+    /// The chunks that each node has yet to confirm.
+    pub fn questions(&self) -> BTreeMap<u64, Vec<Hash>> {
+        let mut questions = BTreeMap::<u64, Vec<Hash>>::new();
+        for (hash, nodes) in &self.awaited {
+            nodes.iter().for_each(|node| questions.entry(*node).or_default().push(*hash));
+        }
+        questions
+    }
+
+    /// Notes that a node has confirmed all that it was asked for, except `missing`.
+    pub fn confirmed(&mut self, node: u64, missing: &[Hash]) {
+        let missing: BTreeSet<&Hash> = missing.iter().collect();
+        for (_, nodes) in self.awaited.iter_mut().filter(|(hash, _)| !missing.contains(hash)) {
+            nodes.retain(|awaited| *awaited != node);
+        }
+    }
+}
+
+impl Copies {
+    /// Checks that this node's confirmation of bulk chunks would count. Does not block.
+    pub fn agrees(&self, terms: Terms) -> Result<(), Declined> {
+        let applied = self.catalogue.applied().at.map_or(0, |at| at.index);
+        if applied < terms.applied && !is_back(KnownBug::ConfirmedBeforeApplied) {
+            return Err(Declined::Behind);
+        }
+        let placement = self.catalogue.placement();
+        if placement.index > terms.placed_under && is_back(KnownBug::ConfirmedUnderAnotherPlacement) {
+            return Ok(());
+        }
+        match placement.duty_of(self.node) {
+            _ if placement.index != terms.placed_under => Err(Declined::OtherPlacement),
+            None if is_back(KnownBug::FolderCountedTwice) => Ok(()),
+            None | Some(Duty::Draining) => Err(Declined::NoDuty),
+            Some(Duty::Data | Duty::Arbiter | Duty::Absent) => Ok(()),
+        }
+    }
+
+    /// Begins to drop the next surplus chunks after `after`. `None` if there are none, or this node must not drop now. Blocks.
+    pub fn begin_drop(&self, after: Option<Hash>) -> Result<Option<DropRound>, ChunkError> {
+        if !self.has_replayed() {
+            return Ok(None);
+        }
+        let pending = self.chunks.begin_drop(after)?;
+        // Read afterwards, so that it includes the entries that have named the chunks.
+        let applied = self.catalogue.applied();
+        let (placement, configs) = (&pending.placement, applied.membership.unwrap_or_default().configs);
+        let (Some(&last), Some(at), [voters]) = (pending.hashes.last(), applied.at, &configs[..]) else {
+            return Ok(None);
+        };
+        // Such a node is about to get shards, and may need its chunks for them.
+        if matches!(placement.duty_of(self.node), None | Some(Duty::Absent)) {
+            return Ok(None);
+        }
+        let quorum = Quorum::new(placement, &voters.ids);
+        let are_enough =
+            |nodes: &[u64]| nodes.len() >= placement.copies.max(2) as usize && quorum.lacking(nodes) == 0;
+        let awaited = pending.hashes.iter().map(|hash| (*hash, quorum.assignees(Shard::of(hash))));
+        let awaited =
+            awaited.filter(|(_, nodes)| are_enough(nodes) || is_back(KnownBug::DroppedBelowCopies)).collect();
+        let terms = Terms { placed_under: placement.index, applied: at.index };
+        Ok(Some(DropRound { terms, last, pending, began: Instant::now(), awaited }))
+    }
+
+    /// Confirms chunks to a node that wants to drop them. Returns those that are not on this node's disk. Blocks.
+    pub fn permit_drop(&self, terms: Terms, hashes: &[Hash]) -> Result<Vec<Hash>, Declined> {
+        if !self.has_replayed() {
+            return Err(Declined::Behind);
+        }
+        self.agrees(terms)?;
+        let disks = self.chunks.disk_mark();
+        let missing = self.chunks.pin(hashes)?;
+        if missing.len() < hashes.len() && !is_back(KnownBug::DroppedBeforeSync) {
+            self.chunks.sync_since(disks)?;
+        }
+        // The node may have been drained before the look-up.
+        self.agrees(terms)?;
+        Ok(missing)
+    }
+
+    /// Drops the chunks that all their assignees have confirmed, and returns them. Blocks.
+    pub fn finish_drop(&self, round: &DropRound) -> Result<Vec<Hash>, ChunkError> {
+        if round.began.elapsed() > DROP_TIMEOUT {
+            return Ok(Vec::new());
+        }
+        let permitted = round.awaited.iter().filter(|(_, nodes)| nodes.is_empty()).map(|(hash, _)| *hash);
+        self.chunks.finish_drop(&round.pending, permitted.collect())
+    }
+
+    /// Whether no file counts on this node's bulk chunks, nor will under its placement. Does not block.
+    pub fn is_drained(&self) -> bool {
+        let placement = self.catalogue.placement();
+        let is_draining = match placement.duty_of(self.node) {
+            None => is_back(KnownBug::DrainedWithoutPlacement),
+            Some(duty) => duty == Duty::Draining,
+        };
+        let is_empty = self.chunks.is_settled() && self.chunks.surplus_bytes() == 0;
+        // A Raft snapshot may just have removed all references.
+        is_draining && is_empty && Arc::ptr_eq(&placement, &self.catalogue.placement())
+    }
+
+    fn has_replayed(&self) -> bool {
+        self.chunks.has_replayed() || is_back(KnownBug::DroppedDuringReplay)
+    }
+}
+
+/// Whether a node that misses nothing holds all that a majority of the voters has to hold.
+pub fn counts_as_whole(placement: &Placement, node: u64) -> bool {
+    placement.is_spread() || !placement.is_arbiter(node) || is_back(KnownBug::ArbiterCountedAsWhole)
+}

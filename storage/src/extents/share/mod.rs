@@ -1,0 +1,156 @@
+//! This node's share of the bulk chunks, under the placement that it has applied (ADR 71).
+//!
+//! # Layout
+//! - `wanted`: keeps the rows of missing and surplus chunks in step with references and placement
+//! - `drop`: removes surplus; `room`: how many bulk chunks the node takes
+//!
+//! # Invariants
+//! - Every node has all references. A named chunk is *wanted* if its shard is assigned here, or if one of its references is not bulk.
+//! - Only wanted chunks are missing, and only the others are surplus. After a start or a change of the shards, a pass makes that true
+//!   again, and counts as a missing chunk until it ends.
+
+mod drop;
+mod room;
+mod wanted;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use gossamer_records::hash::Hash;
+use gossamer_records::placement::Shards;
+use gossamer_records::v1::Placement;
+
+pub(crate) use self::drop::PendingDrop;
+pub use self::room::{BulkRefusal, BulkSpace};
+pub(super) use self::wanted::Need;
+use super::{Chunks, locked};
+use crate::kv::backend::BackendError;
+
+/// What the owner of a machine has decided about its bulk chunks.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Provision {
+    /// The node takes bulk chunks only while other nodes cannot.
+    pub is_arbiter: bool,
+    /// The name of the machines that may fail together with this one, or nothing.
+    pub zone: String,
+    /// The most that bulk chunks may take.
+    pub space_bytes: Option<u64>,
+}
+
+/// Its lock is taken last, and never held during a call to the disk. What concerns rows changes only under the index lock.
+pub(super) struct Share {
+    /// Until it is known, everything is wanted.
+    node: Option<u64>,
+    provision: Provision,
+    placement: Arc<Placement>,
+    shards: Shards,
+    pass: Pass,
+    surplus_bytes: u64,
+    /// The chunks of the pending drop that nothing has pinned since it began.
+    pending: BTreeSet<Hash>,
+    /// Number of drops that were begun.
+    drops: u64,
+    /// Bytes that were dropped since compaction was last woken.
+    dropped_bytes: u64,
+    room: room::Account,
+}
+
+/// The progress of the pass over all references.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pass {
+    After(Option<Hash>),
+    Done,
+}
+
+impl Default for Share {
+    fn default() -> Self {
+        Share {
+            node: None,
+            provision: Provision::default(),
+            placement: Arc::default(),
+            shards: Shards::ALL,
+            pass: Pass::Done,
+            surplus_bytes: 0,
+            pending: BTreeSet::new(),
+            drops: 0,
+            dropped_bytes: 0,
+            room: room::Account::default(),
+        }
+    }
+}
+
+impl Share {
+    fn follow(&mut self, placement: Arc<Placement>) {
+        self.pending.clear();
+        if let Some(node) = self.node {
+            let shards = placement.shards_of(node);
+            if shards != self.shards || (self.placement.index == 0 && placement.index > 0) {
+                (self.shards, self.pass) = (shards, Pass::After(None));
+            }
+        }
+        self.placement = placement;
+    }
+
+    /// Notes that all references, and with them all rows of surplus, were removed.
+    pub(super) fn reset(&mut self) {
+        self.pending.clear();
+        self.surplus_bytes = 0;
+    }
+}
+
+impl Chunks {
+    /// Tells the store which node it belongs to.
+    pub fn assume(&self, node: u64, provision: Provision) -> Result<(), BackendError> {
+        let _guard = self.lock();
+        let surplus_bytes = self.count_surplus()?;
+        let mut share = locked(&self.share);
+        (share.node, share.provision, share.surplus_bytes) = (Some(node), provision, surplus_bytes);
+        // The last run may have ended during a pass, so the placement counts as the first.
+        let placement = std::mem::take(&mut share.placement);
+        share.follow(placement);
+        Ok(())
+    }
+
+    /// Follows a new placement, and cancels the pending drop. Called under the index lock.
+    pub(crate) fn follow_placement(&self, placement: &Arc<Placement>) {
+        locked(&self.share).follow(placement.clone());
+    }
+
+    /// Whether the shard of this chunk is assigned to this node.
+    pub(crate) fn is_assigned(&self, hash: &Hash) -> bool {
+        locked(&self.share).shards.covers(hash)
+    }
+
+    /// Whether the pass over the references has yet to end. Does not block.
+    pub fn is_reconciling(&self) -> bool {
+        locked(&self.share).pass != Pass::Done
+    }
+
+    /// Whether the counts of missing and surplus chunks are complete. Does not block.
+    pub fn is_settled(&self) -> bool {
+        self.knows_references() && !self.is_reconciling()
+    }
+
+    /// Whether [`Chunks::replayed`] was called.
+    pub(crate) fn has_replayed(&self) -> bool {
+        self.counts.replayed.load(Ordering::Relaxed)
+    }
+
+    /// Returns the bytes of the named chunks that are held but not wanted. Does not block.
+    pub fn surplus_bytes(&self) -> u64 {
+        locked(&self.share).surplus_bytes
+    }
+
+    /// Returns the part of [`Chunks::missing_count`] that every node has to store.
+    pub fn missing_common(&self) -> u64 {
+        // A disk that has just gone may have had hash lists.
+        let disks_out = locked(&self.attached).out() as u64;
+        disks_out + self.counts.health.missing_common() + self.counts.unexpanded.load(Ordering::Relaxed)
+    }
+
+    /// Whether the cluster has ever had a placement. If not, every named chunk is wanted, and there is no surplus.
+    pub(super) fn is_placed(&self) -> bool {
+        locked(&self.share).placement.index > 0
+    }
+}

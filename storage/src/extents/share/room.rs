@@ -1,0 +1,141 @@
+//! How many bulk chunks a node takes, with `copies N` or as an arbiter. Whether they fit on a disk is decided when they are written.
+//!
+//! # What it does not guarantee
+//! - The limit is not exact: all chunks over 64 KiB count as bulk and no others, and concurrent writes do not see each other.
+
+use std::io;
+use std::time::Duration;
+
+use gossamer_records::hash::Hash;
+use gossamer_records::placement::for_uploads;
+use tokio::time::Instant;
+
+use super::Need;
+use crate::extents::{Chunks, locked};
+use crate::kv::backend::BackendError;
+
+/// How long a node asks for Collects after a refusal: longer than two hurried ones take.
+const REFUSAL_MEMORY: Duration = Duration::from_secs(30);
+
+/// A node's space for bulk chunks, in bytes.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct BulkSpace {
+    /// Used or not.
+    pub total: u64,
+    /// Whether that is the limit that the node was given.
+    pub is_limited: bool,
+    /// What uploads may still take.
+    pub room: u64,
+    /// What the node has to store, held or not.
+    pub assigned: u64,
+    /// Whether chunks were refused lately, and Collects may make room.
+    pub needs_collect: bool,
+}
+
+/// Why a node does not take the bulk chunks of an upload.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum BulkRefusal {
+    /// They will fit after the next Collects.
+    #[error("its space is used up, but that of deleted files is being freed")]
+    Freeing,
+    /// They do not fit.
+    #[error("it has room for only {0} bytes")]
+    Full(u64),
+}
+
+#[derive(Default)]
+pub(super) struct Account {
+    /// What the disks could hold, as last measured.
+    disk_bytes: u64,
+    /// What they held when that could last be read.
+    held_bytes: u64,
+    refused_at: Option<Instant>,
+}
+
+impl Chunks {
+    /// Renews [`BulkSpace::total`].
+    pub fn measure_bulk_space(&self) -> io::Result<()> {
+        let pool = self.large_pool();
+        let mut disk_bytes = self.space_of(pool)?.free + self.large_bytes();
+        for disk in self.members(pool) {
+            disk_bytes += locked(&disk.layout).extents.values().map(|extent| extent.dead()).sum::<u64>();
+        }
+        disk_bytes = disk_bytes.saturating_sub(self.min_free());
+        locked(&self.share).room.disk_bytes = disk_bytes;
+        Ok(())
+    }
+
+    /// Returns the space for bulk chunks. Does not block.
+    pub fn bulk_space(&self) -> BulkSpace {
+        let (held, missing, unnamed) =
+            (self.bulk_bytes(), self.healing().missing_bytes, locked(&self.unreferenced).bytes());
+        let share = locked(&self.share);
+        let Account { disk_bytes, refused_at, .. } = share.room;
+        let default = if share.provision.is_arbiter { disk_bytes / 2 } else { disk_bytes };
+        let total = share.provision.space_bytes.map_or(default, |limit| limit.min(disk_bytes));
+        BulkSpace {
+            total,
+            is_limited: share.provision.space_bytes == Some(total),
+            room: for_uploads(total).saturating_sub(held),
+            assigned: held.saturating_sub(unnamed + share.surplus_bytes) + missing,
+            needs_collect: unnamed > 0 && refused_at.is_some_and(|at| at.elapsed() < REFUSAL_MEMORY),
+        }
+    }
+
+    /// Checks that uploads may add so many bytes, if `passing` bytes of those held are about to leave. Does not block.
+    pub fn takes_bulk(&self, bytes: u64, passing: u64) -> Result<(), BulkRefusal> {
+        if !self.limits_bulk() {
+            return Ok(());
+        }
+        let BulkSpace { total, room, .. } = self.bulk_space();
+        let lacking = (self.bulk_bytes() + bytes).saturating_sub(for_uploads(total) + passing);
+        if lacking == 0 {
+            return Ok(());
+        }
+        locked(&self.share).room.refused_at = Some(Instant::now());
+        let is_coming = bytes <= for_uploads(total) && lacking <= locked(&self.unreferenced).garbage();
+        Err(if is_coming { BulkRefusal::Freeing } else { BulkRefusal::Full(room) })
+    }
+
+    /// Returns those of the missing chunks that repair should fetch now.
+    pub(crate) fn worth_fetching(&self, missing: Vec<Hash>) -> Result<Vec<Hash>, BackendError> {
+        if !self.limits_bulk() {
+            return Ok(missing);
+        }
+        let share = locked(&self.share);
+        if share.provision.is_arbiter && !share.node.is_some_and(|node| share.placement.is_arbiter(node)) {
+            // It is about to learn that it needs hardly any of them.
+            return Ok(Vec::new());
+        }
+        drop(share);
+        // Surplus does not count, or two full nodes could never exchange shards.
+        let mut room = (self.bulk_space().total + self.surplus_bytes()).saturating_sub(self.bulk_bytes());
+        let mut chosen = Vec::new();
+        for hash in missing {
+            match self.need(&hash)? {
+                Need::Common => chosen.push(hash),
+                Need::Assigned(length) if u64::from(length) <= room => {
+                    room -= u64::from(length);
+                    chosen.push(hash);
+                }
+                Need::Assigned(_) => locked(&self.share).room.refused_at = Some(Instant::now()),
+                Need::Unnamed | Need::Elsewhere => {}
+            }
+        }
+        Ok(chosen)
+    }
+
+    /// Returns [`Chunks::large_bytes`], or its last value if that would wait for another thread, which may be waiting for a disk.
+    fn bulk_bytes(&self) -> u64 {
+        let now: Option<u64> =
+            self.disks().iter().map(|disk| Some(disk.layout.try_lock().ok()?.large())).sum();
+        let mut share = locked(&self.share);
+        share.room.held_bytes = now.unwrap_or(share.room.held_bytes);
+        share.room.held_bytes
+    }
+
+    fn limits_bulk(&self) -> bool {
+        let share = locked(&self.share);
+        share.placement.is_spread() || share.provision.is_arbiter
+    }
+}
