@@ -5,7 +5,7 @@
 //! - [`command`]: one file per command; clients use `gossamer-client`, servers `gossamer-machine`
 //! - [`copier`]: runs the plans of `gossamer-sync`, and prints what happens
 //! - [`undo_line`]: says how to undo a command; [`epilogue`]: what follows a command, however it ends
-//! - [`mc`]: what the program does under that name
+//! - [`mc`]: what the program does under that name; [`fstab`]: and as `mount.gossamer`
 //! - [`look_alike`]: names that look like a missing one
 //! - [`show`]: output for people and as JSON, with progress, sizes and times
 //! - [`failure`]: errors with their exit codes; [`failures`]: those of many files, which [`cause`] groups
@@ -29,6 +29,7 @@ mod epilogue;
 mod experimental;
 mod failure;
 mod failures;
+mod fstab;
 mod here;
 mod look_alike;
 mod lookup;
@@ -69,6 +70,9 @@ fn main() -> ExitCode {
     lookup::without_modules();
     if let Some(arguments) = args::minio::for_mc() {
         return mc::main(arguments);
+    }
+    if fstab::is_called() {
+        return fstab::main();
     }
     let mut arguments = match Arguments::typed() {
         Ok(arguments) => arguments,

@@ -51,6 +51,11 @@ pub(crate) async fn follow(mut standing: watch::Receiver<Standing>) {
     }
 }
 
+/// Says that a program is ready which is no server of the cluster.
+pub fn ready() {
+    send("READY=1");
+}
+
 /// Says that the server has begun to stop.
 pub fn stopping() {
     send("STOPPING=1");

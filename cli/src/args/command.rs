@@ -63,6 +63,19 @@ pub(crate) enum Command {
         A PATTERN without a slash matches the last part of a name (*.tmp), one with a slash the path below SOURCE \
         (cache/**), and one that ends with a slash matches folders and everything in them (target/).")]
     Sync(Sync),
+    /// Use a folder of the store as a file system
+    #[command(
+        after_help = "Examples:\n  gossamer mount photos/ ~/photos         (until Ctrl-C or umount)\n  \
+        gossamer mount --exclusive apps/notes/ /srv/notes -- notes-server\n  \
+        sudo gossamer mount --service --allow-other photos/ /mnt/photos\n\n\
+        Run the second line on two machines: one runs the program, and the other takes over when that one dies.\n\
+        Without a majority, calls wait. If --timeout is given, they fail after that time."
+    )]
+    Mount(super::Mount),
+    /// Share a folder with Windows, Macs and phones, through Samba
+    #[command(after_help = "Examples:\n  sudo gossamer share family/ --user anna --user ben\n  \
+        sudo gossamer share family/ --remove")]
+    Share(super::Share),
     /// Write files to standard output
     #[command(after_help = "Example:\n  gossamer cat notes.txt | less")]
     Cat {

@@ -12,6 +12,7 @@ mod given;
 mod history;
 mod import;
 pub(crate) mod minio;
+mod mount;
 pub(crate) mod number;
 mod people;
 pub(crate) mod secret;
@@ -45,6 +46,7 @@ pub(crate) use history::{
     At, Bucket, History, Keep, Lock, Past, Purge, Since, SnapshotAction, Undo, Versioning, When,
 };
 pub(crate) use import::Import;
+pub(crate) use mount::{Mount, Share};
 pub(crate) use people::{Connect, Invite, SessionAction};
 pub(crate) use servers::{
     Certified, Dev, Node, NodeAction, Queue, QueueAction, RegistryArgs, RemoveNode, Tuning, Up,
@@ -80,6 +82,7 @@ impl Arguments {
             each.map(|typed| address::reached(typed).unwrap_or_else(|_| typed.to_owned())).collect();
         let is_exported = |option| matches.value_source(option) == Some(ValueSource::EnvVariable);
         (common.is_queue_exported, common.is_token_exported) = (is_exported("queue"), is_exported("token"));
+        common.is_timeout_given = matches.value_source("timeout") == Some(ValueSource::CommandLine);
         if let Command::Up(up) = &mut typed.command
             && let Some(matches) = matches.subcommand_matches("up")
         {
@@ -131,6 +134,10 @@ pub(crate) struct Common {
     /// Give up after this long without progress, e.g. 30s or 2m
     #[arg(long, global = true, value_name = "TIME", default_value = "30s", value_parser = number::duration)]
     pub(crate) timeout: Duration,
+
+    /// Whether it was typed, and is not the default.
+    #[arg(skip)]
+    pub(crate) is_timeout_given: bool,
 
     /// Print only results and errors
     #[arg(short, long, global = true, conflicts_with = "verbose")]

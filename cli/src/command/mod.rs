@@ -34,6 +34,7 @@ mod login;
 mod ls;
 mod manual;
 mod mirror;
+mod mount;
 mod mounts;
 mod nodes;
 mod noise;
@@ -53,6 +54,7 @@ mod server;
 mod servers;
 mod service;
 mod session;
+mod share;
 mod shut_out;
 mod signals;
 mod standalone;
@@ -123,6 +125,7 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
             Box::pin(drip::serve(&common, serve)).await
         }
         Command::Relay(relay) => Box::pin(relay::serve(&common, relay)).await,
+        Command::Mount(args) if !args.service => Box::pin(mount::run(&common, args)).await,
         command => {
             let interrupted = interrupted(&command);
             let (is_brief, epilogue) = (common.is_brief, common.epilogue.clone());
@@ -149,6 +152,7 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
 fn is_server(command: &Command) -> bool {
     match command {
         Command::Up(up) => !up.service,
+        Command::Mount(mount) => !mount.service,
         Command::Node(node) => node.action.is_none(),
         Command::Drip(drip) => matches!(drip.action, DripAction::Serve(_)),
         Command::Queue(queue) => queue.action.is_none(),
@@ -255,6 +259,8 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Get(get) => get::run(common, get).await,
         Command::Cat { names, past } => get::cat(common, names, &past).await,
         Command::Sync(sync) => sync::run(common, sync).await,
+        Command::Mount(args) => Box::pin(mount::service::run(common, args)).await,
+        Command::Share(args) => Box::pin(share::run(common, args)).await,
         Command::Ls(ls) => ls::run(common, ls).await,
         Command::Du(du) => du::run(common, du).await,
         Command::Find(find) => find::run(common, find).await,

@@ -1,1 +1,33 @@
-//! The store as a file system.
+//! The store as a file system: a client of the cluster that answers the kernel's FUSE requests (ADR 75).
+//!
+//! # Layout
+//! - [`Mount`], [`Config`], [`MountPoint`]: start and stop
+//! - `kernel`: requests, signals and the kernel's caches; only this knows FUSE
+//! - `names`: finds, lists and changes names, and keeps what is known of them
+//! - `content`: opens, reads, writes and commits files
+//! - `locks`: file locks, and the mount leases behind them
+//! - `state`, `node`: what these share; `session`: fencing; `upkeep`: work that no call waits for
+//!
+//! # Invariants
+//! - A change runs as a task of its own, so an interrupted call leaves nothing half done.
+//! - Written data is stored, or an error says that it was not.
+//!
+//! # What it does not guarantee
+//! - A call that was interrupted or has timed out may still take effect.
+
+mod config;
+mod content;
+mod error;
+mod kernel;
+mod locks;
+mod names;
+mod node;
+mod run;
+mod session;
+mod state;
+mod upkeep;
+
+pub use config::{Access, Config, Owner};
+pub use error::Error;
+pub use kernel::point::MountPoint;
+pub use run::{Ending, Mount};

@@ -25,6 +25,7 @@ mod library;
 mod links;
 mod machine_names;
 mod minio_mode;
+mod mount;
 mod mqtt;
 mod new_token;
 mod no_broadcasts;

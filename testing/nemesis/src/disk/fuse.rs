@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use fuser::{
     BsdFileFlags, Errno, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo, LockOwner,
-    OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry,
+    OpenFlags, Owner, RenameFlags, ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry,
     ReplyOpen, ReplyStatfs, ReplyWrite, Request, TimeOrNow, WriteFlags,
 };
 
@@ -93,6 +93,7 @@ impl Filesystem for Fuse {
         _chgtime: Option<SystemTime>,
         _bkuptime: Option<SystemTime>,
         _flags: Option<BsdFileFlags>,
+        _kill_suid_gid: bool,
         reply: ReplyAttr,
     ) {
         let set = size.map_or(Ok(()), |size| self.0.set_len(ino, size));
@@ -102,7 +103,16 @@ impl Filesystem for Fuse {
         }
     }
 
-    fn mkdir(&self, _: &Request, parent: INodeNo, name: &OsStr, _mode: u32, _umask: u32, reply: ReplyEntry) {
+    fn mkdir(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        _mode: u32,
+        _umask: u32,
+        _: Owner,
+        reply: ReplyEntry,
+    ) {
         match self.0.make_dir(parent, name) {
             Ok(attributes) => reply.entry(&CACHE_TTL, &attributes, Generation(0)),
             Err(error) => reply.error(errno(&error)),
@@ -125,6 +135,7 @@ impl Filesystem for Fuse {
         newparent: INodeNo,
         newname: &OsStr,
         flags: RenameFlags,
+        _: Option<Owner>,
         reply: ReplyEmpty,
     ) {
         if flags.intersects(!RenameFlags::RENAME_NOREPLACE) {
@@ -134,7 +145,7 @@ impl Filesystem for Fuse {
         reply_with(reply, self.0.rename((parent, name), (newparent, newname), replaces));
     }
 
-    fn open(&self, _: &Request, ino: INodeNo, _: OpenFlags, reply: ReplyOpen) {
+    fn open(&self, _: &Request, ino: INodeNo, _: OpenFlags, _kill_suid_gid: bool, reply: ReplyOpen) {
         match self.0.open(ino) {
             Ok(handle) => reply.opened(FileHandle(handle), UNCACHED),
             Err(error) => reply.error(errno(&error)),
@@ -149,6 +160,8 @@ impl Filesystem for Fuse {
         _mode: u32,
         _umask: u32,
         _flags: i32,
+        _kill_suid_gid: bool,
+        _: Owner,
         reply: ReplyCreate,
     ) {
         match self.0.create(parent, name) {

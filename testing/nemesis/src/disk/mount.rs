@@ -53,8 +53,9 @@ impl Drop for Disk {
     fn drop(&mut self) {
         // Fails if the disk is not mounted now.
         let _ = unmount_from(&self.at);
-        // The FUSE thread may end later: it runs until the last process that sees the mount has exited.
-        drop(self.session().take());
+        // The FUSE thread may end later: it runs until the last process that sees the mount has exited. fuser would wait for that.
+        let session = self.session().take();
+        std::thread::spawn(move || drop(session));
     }
 }
 

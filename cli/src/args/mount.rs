@@ -1,0 +1,62 @@
+//! The arguments of `mount` and `share`.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+use clap::Args;
+
+#[derive(Args, Debug, Default)]
+pub(crate) struct Mount {
+    /// A bucket or folder in the store; / for all buckets
+    #[arg(value_name = "FOLDER/")]
+    pub(crate) folder: String,
+    /// An empty folder on this machine
+    #[arg(value_name = "DIR")]
+    pub(crate) at: PathBuf,
+    /// A program that runs while the folder is mounted; the mount ends with it
+    #[arg(last = true, value_name = "PROGRAM")]
+    pub(crate) program: Vec<OsString>,
+    /// Let nobody else change the folder; wait while another machine has it
+    #[arg(long, conflicts_with = "read_only")]
+    pub(crate) exclusive: bool,
+    /// Refuse all changes
+    #[arg(long)]
+    pub(crate) read_only: bool,
+    /// Let other users of this machine in, as far as modes allow
+    #[arg(long)]
+    pub(crate) allow_other: bool,
+    /// Refuse to run programs that are in the folder
+    #[arg(long)]
+    pub(crate) no_exec: bool,
+    /// Owner of files that were not stored through a mount; default: you
+    #[arg(long, value_name = "USER[:GROUP]")]
+    pub(crate) owner: Option<String>,
+    /// Let systemd run this mount, now and at every boot
+    #[arg(long)]
+    pub(crate) service: bool,
+    /// With --service: stop and remove the service
+    #[arg(long, requires = "service")]
+    pub(crate) remove: bool,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct Share {
+    /// A bucket or folder in the store
+    #[arg(value_name = "FOLDER/")]
+    pub(crate) folder: String,
+    /// A user of this machine who may connect (may be given several times); files belong to the first
+    #[arg(long, value_name = "NAME", required_unless_present = "remove")]
+    pub(crate) user: Vec<String>,
+    /// Name of the share; default: the last part of FOLDER/
+    #[arg(long)]
+    pub(crate) name: Option<String>,
+    /// Refuse all changes
+    #[arg(long)]
+    pub(crate) read_only: bool,
+    /// Only print the settings for Samba, and the mount that they need
+    #[arg(long, short = 'n', conflicts_with = "remove")]
+    pub(crate) dry_run: bool,
+    /// Stop sharing; the files stay in the store
+    #[arg(long)]
+    pub(crate) remove: bool,
+}

@@ -1,0 +1,205 @@
+//! `gossamer mount --service`: one systemd unit for each mount point. `gossamer.service` cannot run mounts, because it sees no devices.
+//!
+//! # Invariants
+//! - A unit, which everybody can read, never holds a token or key.
+
+use std::ffi::{OsStr, OsString};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use gossamer_machine::{credentials, place};
+use gossamer_mount::{Config, MountPoint};
+
+use crate::args::{Common, Mount};
+use crate::command::client_of;
+use crate::failure::{FAILED, Failure, NOT_FOUND, USAGE};
+use crate::here::absolute;
+use crate::show::tell;
+use crate::unit::{self, systemctl};
+use crate::user_files::{self, failed};
+use crate::whereabouts::{self, ClusterAccess};
+
+const UNIT_DIR: &str = "/etc/systemd/system";
+/// Holds the credentials that were not given as files.
+const KEY_DIR: &str = "/etc/gossamer-mounts";
+
+/// The service of one mount point.
+pub(crate) struct Service {
+    at: PathBuf,
+    name: String,
+}
+
+pub(crate) async fn run(common: &Common, args: Mount) -> Result<(), Failure> {
+    check_machine("mount --service")?;
+    let service = Service::of(&absolute(args.at.clone())?);
+    if args.remove {
+        return service.remove().await;
+    }
+    service.install(common, &args).await?;
+    if !common.quiet {
+        tell!(
+            "{0} runs, now and after every boot; `systemctl status '{0}'` shows what it does",
+            service.name
+        );
+    }
+    Ok(())
+}
+
+/// Fails unless this user can install services.
+pub(crate) fn check_machine(command: &str) -> Result<(), Failure> {
+    if !unit::is_booted() {
+        return Err(Failure::new(FAILED, format!("{command}: systemd does not run on this machine")));
+    }
+    if !rustix::process::geteuid().is_root() {
+        return Err(Failure::new(FAILED, format!("only root can do this: sudo gossamer {command}")));
+    }
+    Ok(())
+}
+
+impl Service {
+    /// Names the unit after the path, as `systemd-escape` would.
+    pub(crate) fn of(at: &Path) -> Service {
+        let at: PathBuf = at.components().collect();
+        let escaped = at.as_os_str().as_encoded_bytes().iter().map(|&byte| match byte {
+            b'/' => "-".to_owned(),
+            _ if byte.is_ascii_alphanumeric() || b"._".contains(&byte) => char::from(byte).to_string(),
+            _ => format!("\\x{byte:02x}"),
+        });
+        Service { name: format!("gossamer-mount{}.service", escaped.collect::<String>()), at }
+    }
+
+    pub(crate) fn exists(&self) -> bool {
+        self.unit_file().exists()
+    }
+
+    fn unit_file(&self) -> PathBuf {
+        Path::new(UNIT_DIR).join(&self.name)
+    }
+
+    fn key_file(&self) -> PathBuf {
+        Path::new(KEY_DIR).join(&self.name).with_extension("key")
+    }
+
+    /// Installs or replaces the unit, and starts it. A new one that does not start is removed again.
+    pub(crate) async fn install(&self, common: &Common, args: &Mount) -> Result<(), Failure> {
+        let config = super::config(common, args).await?;
+        let is_new = !self.exists();
+        if is_new {
+            MountPoint::check(&self.at)?;
+        }
+        super::program::check(&args.program, &self.at)?;
+        if let Some(path) = args.program.first().map(Path::new)
+            && path.is_relative()
+            && path.components().count() > 1
+        {
+            return Err(Failure::new(
+                USAGE,
+                format!("{}: a service needs the absolute path", path.display()),
+            ));
+        }
+        let access = whereabouts::cluster(common).await?;
+        config.check(&client_of(common, access.queues.clone(), access.trust.clone())?).await?;
+        let words = self.command(common, args, &config, self.token_file(common, &access)?)?;
+        let file = self.unit_file();
+        crate::command::service::write(&file, &self.text(args, &words))
+            .map_err(|error| failed(&file, &error))?;
+        systemctl(&["daemon-reload"]).await?;
+        systemctl(&["--quiet", "enable", &self.name]).await?;
+        let Err(failure) = systemctl(&["restart", &self.name]).await else { return Ok(()) };
+        if is_new {
+            self.remove().await?;
+        }
+        Err(Failure::new(
+            FAILED,
+            format!("{}; `journalctl -u '{}' -n 20` shows why", failure.message, self.name),
+        ))
+    }
+
+    pub(crate) async fn remove(&self) -> Result<(), Failure> {
+        if !self.exists() {
+            return Err(Failure::new(NOT_FOUND, format!("no service mounts {}", self.at.display())));
+        }
+        systemctl(&["--quiet", "disable", "--now", &self.name]).await?;
+        for file in [self.key_file(), self.unit_file()].iter().filter(|file| file.exists()) {
+            fs::remove_file(file).map_err(|error| failed(file, &error))?;
+        }
+        systemctl(&["daemon-reload"]).await
+    }
+
+    /// The file from which the service reads its credential. The machine's own token is not copied, because the cluster may replace it.
+    fn token_file(&self, common: &Common, access: &ClusterAccess) -> Result<Option<PathBuf>, Failure> {
+        if let Some(file) = &common.token_file {
+            return absolute(file.clone()).map(Some);
+        }
+        let own = place::local().ok().and_then(|dir| credentials::kept(&dir).ok()?).map(|kept| kept.token);
+        let Some(token) = access.trust.token().filter(|token| Some(token) != own.as_ref()) else {
+            return Ok(None);
+        };
+        user_files::replace(&self.key_file(), &format!("{token}\n"))?;
+        Ok(Some(self.key_file()))
+    }
+
+    fn command(
+        &self,
+        common: &Common,
+        args: &Mount,
+        config: &Config,
+        token_file: Option<PathBuf>,
+    ) -> Result<Vec<OsString>, Failure> {
+        let program = std::env::current_exe().map_err(|error| Failure::new(FAILED, error))?;
+        let mut words: Vec<OsString> =
+            vec![program.into(), "mount".into(), (&args.folder).into(), (&self.at).into()];
+        let flags = [
+            ("--exclusive", args.exclusive),
+            ("--read-only", args.read_only),
+            ("--allow-other", args.allow_other),
+            ("--no-exec", args.no_exec),
+            ("--insecure", common.insecure),
+        ];
+        words.extend(flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.into()));
+        words.push(format!("--owner={}:{}", config.owner.uid, config.owner.gid).into());
+        words.extend(config.call_timeout.map(|time| format!("--timeout={}ms", time.as_millis()).into()));
+        words.extend(common.queue.iter().map(|queue| format!("--queue={queue}").into()));
+        words.extend(token_file.into_iter().flat_map(|file| ["--token-file".into(), file.into()]));
+        if !args.program.is_empty() {
+            words.push("--".into());
+            words.extend_from_slice(&args.program);
+        }
+        Ok(words)
+    }
+
+    fn text(&self, args: &Mount, words: &[OsString]) -> String {
+        // A standby may wait for years, and must not hold up the boot.
+        let kind = if args.exclusive { "exec" } else { "notify" };
+        let command = words.iter().map(|word| quoted(word).replace('$', "$$")).collect::<Vec<_>>().join(" ");
+        let (at, above) = (quoted(self.at.as_ref()), quoted(self.at.parent().unwrap_or(&self.at).as_ref()));
+        format!(
+            "# `gossamer mount --service` writes this file; `systemctl edit` is for everything else.\n\
+             [Unit]\nDescription=Gossamer mount at {at}\nWants=network-online.target\n\
+             After=network-online.target {node}\nRequiresMountsFor={above}\nStartLimitIntervalSec=0\n\n\
+             [Service]\nType={kind}\nUser=root\nExecStart={command}\nRestart=always\nRestartSec=2\nKillMode=mixed\n\n\
+             [Install]\nWantedBy=multi-user.target\n",
+            node = unit::NAME
+        )
+    }
+}
+
+/// One word in a setting of a unit.
+fn quoted(word: &OsStr) -> String {
+    let escaped = word.as_encoded_bytes().escape_ascii().to_string();
+    format!("\"{}\"", escaped.replace('%', "%%"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each mount point has one unit of its own, and nothing in an argument has a meaning for systemd.
+    #[test]
+    fn names_and_arguments() {
+        let service = Service::of(Path::new("/srv//my-files/"));
+        assert_eq!(service.name, r"gossamer-mount-srv-my\x2dfiles.service");
+        let text = service.text(&Mount::default(), &["a b".into(), "$X %h \"\\\nUser=x".into()]);
+        assert!(text.lines().any(|line| line == r#"ExecStart="a b" "$$X %%h \"\\\nUser=x""#), "{text}");
+    }
+}

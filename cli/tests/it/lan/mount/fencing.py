@@ -1,0 +1,87 @@
+"""Locks and exclusive folders, and mounts that fall silent while they have them."""
+
+import errno
+import fcntl
+import os
+import signal
+import sqlite3
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from pathlib import Path
+
+from mounts import begin, errno_of, gossamer, mount, start, wait
+
+WRITER = """
+import sqlite3, sys, time
+database = sqlite3.connect(sys.argv[1] + "/db", isolation_level=None)
+database.executescript("pragma journal_mode=wal; pragma synchronous=full; create table if not exists rows(side)")
+for _ in range(3000):
+    print("row", database.execute("insert into rows values(?)", sys.argv[1:]).lastrowid, flush=True)
+    time.sleep(0.02)
+"""
+
+
+def count(side: str) -> None:
+    with open(f"{side}/count", "r+b", buffering=0) as file:
+        for _ in range(20):
+            fcntl.lockf(file, fcntl.LOCK_EX)
+            os.pwrite(file.fileno(), b"%d" % (int(os.pread(file.fileno(), 9, 0)) + 1), 0)
+            fcntl.lockf(file, fcntl.LOCK_UN)
+
+
+def locks() -> None:
+    silent, _ = mount("try/", "a"), mount("try/", "b")
+    Path("a/count").write_text("0")
+    list(ThreadPoolExecutor().map(count, "ab"))
+    assert Path("a/count").read_text() == "40"
+
+    former = os.open("a/count", os.O_RDWR)
+    fcntl.flock(former, fcntl.LOCK_EX)
+    os.write(former, b"stale")
+    with open("b/count", "r+") as file:
+        assert errno_of(fcntl.flock, file, fcntl.LOCK_SH | fcntl.LOCK_NB) == errno.EAGAIN
+        silent.send_signal(signal.SIGSTOP)
+        fcntl.flock(file, fcntl.LOCK_EX)
+        file.write("new")
+    silent.send_signal(signal.SIGCONT)
+    assert [errno_of(os.fsync, former), errno_of(os.unlink, "a/count"), errno_of(os.close, former)] == [errno.EIO] * 3
+    assert Path("a/count").read_text() == "new"
+    wait(lambda: errno_of(os.unlink, "a/count") is None)
+
+
+def committed(side: str) -> set[tuple[int, str]]:
+    lines = Path(f"{side}.log").read_text().split("\n")[:-1]
+    return {(int(line[4:]), side) for line in lines if line.startswith("row ")}
+
+
+def takeover() -> None:
+    former = mount("try/app/", "x", "--exclusive", "--", "python3", "-c", WRITER, "x")
+    standby = start("try/app/", "y", "--exclusive", "--", "python3", "-c", WRITER, "y")
+    wait(lambda: len(committed("x")) > 30 and "h4" in Path("y.log").read_text())
+    assert b"h4" in gossamer("put", "-", "try/app/f", content=b"x", code=6)
+    assert errno_of(os.mkdir, "a/app/d") == errno.EBUSY and not committed("y")
+    former.send_signal(signal.SIGSTOP)
+    wait(lambda: committed("y"))
+    former.send_signal(signal.SIGCONT)
+    assert former.wait(30) == 6 and errno_of(os.listdir, "x") == errno.ENOTCONN
+    standby.terminate()
+    assert standby.wait(30) == 0
+    printed = committed("x") | committed("y")
+
+    last = mount("try/app/", "x", "--exclusive")
+    with closing(sqlite3.connect("x/db")) as database:
+        assert database.execute("pragma integrity_check").fetchall() == [("ok",)]
+        rows = database.execute("select rowid, side from rows order by rowid").fetchall()
+    assert printed <= set(rows) and rows == sorted(rows, key=lambda row: row[1])
+
+    # An unlink waits for the new files before it.
+    for number in range(50):
+        Path(f"x/{number}").write_text(str(number))
+    os.unlink("x/db")
+    last.kill()
+    assert all(Path(f"b/app/{number}").read_text() == str(number) for number in range(50))
+
+
+begin()
+locks()
+takeover()

@@ -1,0 +1,30 @@
+//! Mounts of a cluster of three, with a limited key. `gateways/mount/tests/check` runs other people's suites on them, under faults.
+
+use gossamer_testbed::{Need, lacks};
+
+use super::lab::Lab;
+
+/// Runs a script of this folder on a host without a node. Its mounts are in its own namespace.
+fn run(script: &str) {
+    if lacks(&[Need::Fuse, Need::Program("python3")]) {
+        return;
+    }
+    let Some(lab) = Lab::start(4) else { return };
+    let clients = lab.found("h1", "lab");
+    clients.up(&["h2", "h3"]);
+    clients.wait_voters("h4", 3);
+    let script = format!("{}/tests/it/lan/mount/{script}", env!("CARGO_MANIFEST_DIR"));
+    lab.run("h4", &["env", &format!("GOSSAMER_TOKEN={}", clients.token), "python3", "-B", &script]).ok();
+}
+
+/// Two mounts and the command line see the same files.
+#[test]
+fn files() {
+    run("files.py");
+}
+
+/// Locks and exclusive folders pass from a silent mount to another one, and the former writes nothing more.
+#[test]
+fn fencing() {
+    run("fencing.py");
+}

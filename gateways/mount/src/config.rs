@@ -1,0 +1,72 @@
+//! What is mounted, and how.
+
+use std::time::Duration;
+
+use gossamer_client::Client;
+use gossamer_client::mount::Volume;
+
+use crate::Error;
+
+/// Memory for chunks that were read.
+const CACHE_BYTES: usize = 96 << 20;
+
+/// The options of a mount.
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// A bucket or folder, with its slash; empty for all buckets.
+    pub folder: String,
+    /// Which clients may change it.
+    pub access: Access,
+    /// The owner of files that have none.
+    pub owner: Owner,
+    /// The name by which others know this machine.
+    pub machine: String,
+    /// Whether other users of this machine may enter.
+    pub allows_others: bool,
+    /// Whether files may be executed.
+    pub allows_programs: bool,
+    /// How long the cluster may take for its first answer.
+    pub start_timeout: Duration,
+    /// How long a call waits for the cluster; `None` is for ever.
+    pub call_timeout: Option<Duration>,
+}
+
+/// Which clients may change a mounted folder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Access {
+    /// Only others.
+    ReadOnly,
+    /// This mount and others.
+    Shared,
+    /// Only this mount.
+    Exclusive,
+}
+
+/// The owner of a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Owner {
+    /// Number of the user.
+    pub uid: u32,
+    /// Number of the group.
+    pub gid: u32,
+}
+
+impl Config {
+    /// Fails unless the cluster supports mounts, and lets this client read the folder.
+    pub async fn check(&self, client: &Client) -> Result<(), Error> {
+        self.open(client).await.map(drop)
+    }
+
+    pub(crate) async fn open(&self, client: &Client) -> Result<Volume, Error> {
+        let opened = tokio::time::timeout(
+            self.start_timeout,
+            Box::pin(Volume::open(client, &self.folder, CACHE_BYTES)),
+        );
+        Ok(opened.await.map_err(|_| Error::NoAnswer(self.start_timeout))??)
+    }
+
+    /// The path of the mounted folder.
+    pub(crate) fn root(&self) -> &str {
+        crate::names::path::of(&self.folder)
+    }
+}

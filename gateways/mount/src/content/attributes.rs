@@ -1,0 +1,162 @@
+//! Reads and changes size, mode, owner, times and extended attributes. A change is stored at once, unless a `close` will do that.
+
+use std::sync::Arc;
+
+use gossamer_client::mount::{Metadata, Space, XATTR_BYTES, Xattrs};
+use gossamer_client::{Bytes, Modified};
+use rustix::fs::XattrFlags;
+use rustix::io::{Errno, Result};
+use tokio::time::Instant;
+
+use super::write::check_size;
+use crate::Owner;
+use crate::error::errno;
+use crate::names::find::{CACHE_TIME, Detail, Freshness};
+use crate::node::{Node, NodeId, Place, now};
+use crate::state::{FileSystem, State};
+
+/// What an extended attribute takes of [`XATTR_BYTES`] beside its name and value.
+const XATTR_OVERHEAD_BYTES: usize = 12;
+
+/// What `stat` shows.
+pub(crate) struct Attributes {
+    pub(crate) id: NodeId,
+    pub(crate) size: u64,
+    pub(crate) mode: u32,
+    pub(crate) links: u32,
+    pub(crate) owner: Owner,
+    pub(crate) modified: Modified,
+    pub(crate) changed: Modified,
+}
+
+#[derive(Default)]
+pub(crate) struct Update {
+    pub(crate) size: Option<u64>,
+    pub(crate) permissions: Option<u32>,
+    pub(crate) uid: Option<u32>,
+    pub(crate) gid: Option<u32>,
+    pub(crate) modified: Option<Modified>,
+    pub(crate) xattr: Option<XattrUpdate>,
+}
+
+pub(crate) struct XattrUpdate {
+    pub(crate) name: String,
+    /// `None` removes it.
+    pub(crate) value: Option<Bytes>,
+    pub(crate) flags: XattrFlags,
+}
+
+impl FileSystem {
+    pub(crate) fn attributes(&self, state: &mut State, id: NodeId) -> Result<Attributes> {
+        state.node(id).map(|node| self.describe(id, node))
+    }
+
+    pub(crate) fn describe(&self, id: NodeId, node: &Node) -> Attributes {
+        let Metadata { mode, uid, gid, mut modified, mut changed, .. } = node.metadata();
+        if changed == Modified::of_ms(0) {
+            (modified, changed) = (self.started, self.started);
+        }
+        let owner =
+            Owner { uid: uid.unwrap_or(self.config.owner.uid), gid: gid.unwrap_or(self.config.owner.gid) };
+        // For a folder, 1 tells programs that subfolders are not counted.
+        let links = u32::from(!matches!(node.place, Place::Kept | Place::Removed));
+        Attributes { id, size: node.size(), mode, links, owner, modified, changed }
+    }
+
+    pub(crate) async fn stat(&self, id: NodeId) -> Result<Attributes> {
+        let refreshed = self.refresh(id, Freshness::Recent, Detail::Entry).await;
+        let attributes = self.attributes(&mut self.state(), id)?;
+        match refreshed {
+            Err(Errno::STALE) => Ok(Attributes { links: 0, ..attributes }),
+            refreshed => refreshed.map(|_| attributes),
+        }
+    }
+
+    pub(crate) async fn xattrs(&self, id: NodeId) -> Result<Xattrs> {
+        let found = match self.refresh(id, Freshness::Recent, Detail::File).await {
+            Err(Errno::STALE) if self.with_node(id, |node| node.file.is_some())? => None,
+            found => found?,
+        };
+        self.with_node(id, |node| node.xattrs(found.as_ref()))
+    }
+
+    pub(crate) async fn update(self: &Arc<Self>, id: NodeId, update: Update) -> Result<Attributes> {
+        let evictions = self.state().admit(id)?;
+        update.size.map_or(Ok(()), check_size)?;
+        let updating = self.detach(async move |fs| {
+            let turn = fs.turn(id).await?;
+            // Staged chunks cannot be cut.
+            if fs.with_node(id, |node| {
+                node.has_staged() && update.size.is_some_and(|size| size < node.size())
+            })? {
+                fs.commit_in(&turn, id).await?;
+            }
+            let found = fs.refresh(id, Freshness::Recent, Detail::File).await?;
+            let can_wait = {
+                let mut state = fs.state();
+                if state.admit(id)? != evictions {
+                    return Err(Errno::IO);
+                }
+                state.build_on(id, found)?;
+                state.apply_update(id, update).inspect_err(|_| state.tidy(id))?;
+                state.node(id)?.writers > 0
+            };
+            if !can_wait {
+                fs.commit_in(&turn, id).await?;
+            }
+            fs.attributes(&mut fs.state(), id)
+        });
+        updating.result().await
+    }
+
+    pub(crate) async fn space(&self) -> Result<Arc<Space>> {
+        let known = self.state().space.clone();
+        if let Some((_, space)) = known.filter(|(at, _)| at.elapsed() < CACHE_TIME) {
+            return Ok(space);
+        }
+        let space = Arc::new(Box::pin(self.volume.space()).await.map_err(errno)?);
+        self.state().space = Some((Instant::now(), space.clone()));
+        Ok(space)
+    }
+}
+
+impl State {
+    fn apply_update(&mut self, id: NodeId, update: Update) -> Result<()> {
+        if let Some(xattr) = &update.xattr {
+            xattr.check(self.node(id)?)?;
+        }
+        let has_no_time = self.node(id)?.metadata().changed == Modified::of_ms(0);
+        self.edit(id, |draft| {
+            draft.changed = Some(now());
+            if has_no_time || update.size.is_some() {
+                draft.touch();
+            }
+            if let Some(size) = update.size {
+                draft.content.truncate(size);
+            }
+            draft.permissions = update.permissions.or(draft.permissions);
+            draft.uid = update.uid.or(draft.uid);
+            draft.gid = update.gid.or(draft.gid);
+            draft.modified = update.modified.or(draft.modified);
+            draft.xattrs.extend(update.xattr.map(|xattr| (xattr.name, xattr.value)));
+        })
+    }
+}
+
+impl XattrUpdate {
+    /// Refuses now what would make the commit fail, and take the written data with it.
+    fn check(&self, node: &Node) -> Result<()> {
+        if node.entry.is_folder() && node.file.is_none() {
+            return Err(Errno::OPNOTSUPP);
+        }
+        let mut others = node.xattrs(None);
+        match others.remove(&self.name) {
+            Some(_) if self.flags.contains(XattrFlags::CREATE) => return Err(Errno::EXIST),
+            None if self.flags.contains(XattrFlags::REPLACE) => return Err(Errno::NODATA),
+            _ => {}
+        }
+        let all = others.iter().chain(self.value.iter().map(|value| (&self.name, value)));
+        let bytes: usize = all.map(|(name, value)| name.len() + value.len() + XATTR_OVERHEAD_BYTES).sum();
+        if bytes <= XATTR_BYTES { Ok(()) } else { Err(Errno::NOSPC) }
+    }
+}

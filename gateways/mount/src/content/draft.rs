@@ -1,0 +1,118 @@
+//! The changes to a node that are not stored yet. A draft has only what was changed, so it undoes nothing that another client does meanwhile.
+
+use std::collections::BTreeMap;
+
+use gossamer_client::mount::{Edit, File, Metadata, Staged, Xattrs};
+use gossamer_client::{Bytes, Modified};
+use rustix::io::{Errno, Result};
+use tokio::time::Instant;
+
+use super::overlay::Overlay;
+use crate::node::{Node, NodeId, Place, now};
+use crate::state::State;
+
+/// The bits of a mode that are not its type.
+pub(crate) const PERMISSION_BITS: u32 = 0o7777;
+
+#[derive(Default)]
+pub(crate) struct Draft {
+    pub(crate) content: Overlay,
+    /// Chunks that the cluster holds already, by their numbers. They lie between the base and the overlay.
+    pub(super) staged: BTreeMap<u64, Staged>,
+    pub(super) permissions: Option<u32>,
+    pub(super) uid: Option<u32>,
+    pub(super) gid: Option<u32>,
+    pub(super) modified: Option<Modified>,
+    pub(super) changed: Option<Modified>,
+    /// `None` removes one.
+    pub(super) xattrs: BTreeMap<String, Option<Bytes>>,
+}
+
+impl Draft {
+    pub(super) fn touch(&mut self) {
+        self.changed = Some(now());
+        self.modified = self.changed;
+    }
+
+    pub(crate) fn metadata(&self, base: Metadata) -> Metadata {
+        Metadata {
+            inode: base.inode,
+            mode: self
+                .permissions
+                .map_or(base.mode, |permissions| (base.mode & !PERMISSION_BITS) | permissions),
+            uid: self.uid.or(base.uid),
+            gid: self.gid.or(base.gid),
+            modified: self.modified.unwrap_or(base.modified),
+            changed: self.changed.unwrap_or(base.changed),
+        }
+    }
+}
+
+impl Node {
+    pub(crate) fn has_staged(&self) -> bool {
+        self.staging > 0 || self.draft.as_ref().is_some_and(|draft| !draft.staged.is_empty())
+    }
+
+    /// `found` serves a node that has no record of its own.
+    pub(super) fn xattrs(&self, found: Option<&File>) -> Xattrs {
+        let mut all = self.file.as_ref().or(found).map(|file| file.xattrs().clone()).unwrap_or_default();
+        for (name, value) in self.draft.iter().flat_map(|draft| &draft.xattrs) {
+            match value {
+                Some(value) => all.insert(name.clone(), value.clone()),
+                None => all.remove(name),
+            };
+        }
+        all
+    }
+
+    pub(super) fn to_edit(&self) -> Option<Edit> {
+        let Draft { content, staged, .. } = self.draft.as_deref()?;
+        Some(Edit {
+            kept: content.kept(),
+            size: content.size(),
+            staged: staged.clone(),
+            ranges: content.runs().clone(),
+            metadata: self.metadata(),
+            xattrs: self.xattrs(None),
+        })
+    }
+}
+
+impl State {
+    /// Changes the draft of a node, and begins one if there is none.
+    pub(crate) fn edit<T>(&mut self, id: NodeId, change: impl FnOnce(&mut Draft) -> T) -> Result<T> {
+        let node = self.nodes.get_mut(&id).ok_or(Errno::STALE)?;
+        let draft = node.draft.get_or_insert_with(|| {
+            self.dirty.insert(id, Instant::now());
+            Box::new(Draft { content: Overlay::new(node.entry.size), ..Draft::default() })
+        });
+        self.dirty_bytes -= draft.content.memory_bytes();
+        let result = change(draft);
+        self.dirty_bytes += draft.content.memory_bytes();
+        Ok(result)
+    }
+
+    pub(crate) fn take_draft(&mut self, id: NodeId) -> Option<Box<Draft>> {
+        let draft = self.nodes.get_mut(&id)?.draft.take()?;
+        self.dirty.remove(&id);
+        self.delayed.remove(&id);
+        self.dirty_bytes -= draft.content.memory_bytes();
+        Some(draft)
+    }
+
+    /// Drops a draft that cannot be stored. Every handle that is open now reports that from now on.
+    pub(crate) fn lose_draft(&mut self, id: NodeId, why: Errno) {
+        let (Some(draft), Some(node)) = (self.take_draft(id), self.nodes.get_mut(&id)) else { return };
+        let is_delayed = matches!(node.place, Place::Delayed);
+        if is_delayed || node.writers > 0 || !draft.content.is_empty() {
+            tracing::error!("{}: changes were not stored: {why}", node.path);
+            node.losses = (node.losses.0 + 1, why);
+        }
+        if is_delayed {
+            node.place = Place::Removed;
+            self.unreported = Some(why);
+            self.unname(id);
+        }
+        self.outdate(id);
+    }
+}

@@ -1,0 +1,165 @@
+//! Opens, syncs and closes files.
+//!
+//! The kernel opens a node that it may have found a second ago. If the name may belong to another file by now, the answer is ESTALE, at which
+//! the kernel looks the path up again. It does so only once, so the second attempt takes the file that this lookup has found.
+
+use std::sync::Arc;
+
+use gossamer_client::mount::File;
+use rustix::io::{Errno, Result};
+use tokio::time::Instant;
+
+use super::read::ReadAhead;
+use crate::locks::LockOwner;
+use crate::names::find::{CACHE_TIME, Detail, Freshness};
+use crate::node::{NodeId, Place};
+use crate::state::{FileSystem, State};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct HandleId(pub(crate) u64);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Read,
+    Write,
+}
+
+/// An open file.
+pub(crate) struct Handle {
+    pub(crate) node: NodeId,
+    purpose: Purpose,
+    /// Whether it counts among the writers of its node.
+    awaits_close: bool,
+    /// The losses of its node before it was opened.
+    losses: u64,
+    pub(super) ahead: ReadAhead,
+}
+
+/// An `open` that the kernel is about to repeat.
+pub(crate) struct Reopening {
+    since: Instant,
+    pub(crate) found: Option<(NodeId, File)>,
+}
+
+impl Reopening {
+    pub(crate) fn is_recent(&self) -> bool {
+        self.since.elapsed() < CACHE_TIME
+    }
+}
+
+impl FileSystem {
+    pub(crate) async fn open(&self, id: NodeId, purpose: Purpose, thread: u32) -> Result<HandleId> {
+        if purpose == Purpose::Write {
+            self.state().admit(id)?;
+        }
+        let reopening = self.state().reopening.remove(&thread);
+        let _turn = self.turn(id).await?;
+        let refreshed = self.refresh(id, Freshness::Current, Detail::File).await;
+        let mut state = self.state();
+        let has_moved = state.node(id)?.moved.is_some_and(|at| at.elapsed() < 2 * CACHE_TIME);
+        let file = match (refreshed, reopening) {
+            (Ok(file), reopening) if !has_moved || reopening.is_some() => file,
+            (Err(Errno::STALE), Some(Reopening { found: Some((found, file)), .. })) if found == id => {
+                Some(file)
+            }
+            (Ok(_) | Err(Errno::STALE), _) => {
+                state.reopening.insert(thread, Reopening { since: Instant::now(), found: None });
+                return Err(Errno::STALE);
+            }
+            (Err(errno), _) => return Err(errno),
+        };
+        state.build_on(id, file)?;
+        state.add_handle(id, purpose)
+    }
+
+    pub(crate) async fn sync(self: &Arc<Self>, handle: HandleId) -> Result<()> {
+        let id = self.state().check(handle)?;
+        let (committed, settled) = tokio::join!(self.commit(id), self.settle());
+        committed.and(settled).and_then(|()| self.state().check(handle).map(drop))
+    }
+
+    /// Closes one descriptor of an open file, which releases the `fcntl` locks of its process.
+    pub(crate) async fn close(self: &Arc<Self>, handle: HandleId, owner: LockOwner) -> Result<()> {
+        let (id, purpose) = self.state().note_close(handle)?;
+        self.unlock_all(id, |lock| lock.owner == owner);
+        if purpose == Purpose::Read {
+            return Ok(());
+        }
+        if self.with_node(id, |node| matches!(node.place, Place::Stored | Place::Removed))? {
+            self.commit(id).await?;
+        }
+        self.state().check(handle).map(drop)
+    }
+
+    /// Ends an open file. No program waits for this.
+    pub(crate) fn release(self: &Arc<Self>, handle: HandleId) -> Result<()> {
+        let (id, _) = self.state().note_close(handle)?;
+        self.unlock_all(id, |lock| lock.handle == handle);
+        let mut state = self.state();
+        state.handles.remove(&handle);
+        state.fenced.remove(&handle);
+        state.patched.entry(id).and_modify(|used| *used = Instant::now());
+        let is_outdated = state.outdated.contains(&id);
+        let node = state.node(id)?;
+        node.handles -= 1;
+        if node.handles > 0 {
+            return Ok(());
+        }
+        node.has_old_pages = is_outdated;
+        if let (Place::Kept, Some(file)) = (&node.place, &node.file) {
+            self.discard(file.clone());
+            node.place = Place::Removed;
+            state.take_draft(id);
+        } else if node.draft.is_some() {
+            self.start_commit(id);
+        }
+        state.tidy(id);
+        Ok(())
+    }
+}
+
+impl State {
+    /// Gives a node a base, even if the feed has just named a newer version.
+    pub(super) fn build_on(&mut self, id: NodeId, file: Option<File>) -> Result<()> {
+        let (Some(file), node) = (file, self.node(id)?) else { return Ok(()) };
+        if node.file.is_none() {
+            node.entry = file.entry().clone();
+        }
+        self.adopt(id, &file);
+        Ok(())
+    }
+
+    pub(crate) fn next_handle(&mut self) -> HandleId {
+        self.last_handle += 1;
+        HandleId(self.last_handle)
+    }
+
+    pub(crate) fn add_handle(&mut self, id: NodeId, purpose: Purpose) -> Result<HandleId> {
+        let (handle, awaits_close) = (self.next_handle(), purpose == Purpose::Write);
+        let node = self.node(id)?;
+        node.handles += 1;
+        node.writers += usize::from(awaits_close);
+        let losses = node.losses.0;
+        self.handles
+            .insert(handle, Handle { node: id, purpose, awaits_close, losses, ahead: ReadAhead::default() });
+        Ok(handle)
+    }
+
+    /// The node of a handle that has lost neither data nor a lock.
+    pub(crate) fn check(&mut self, handle: HandleId) -> Result<NodeId> {
+        let &Handle { node, losses, .. } = self.handles.get(&handle).ok_or(Errno::BADF)?;
+        match self.nodes.get(&node).ok_or(Errno::STALE)?.losses {
+            (now, why) if now > losses => Err(why),
+            _ if self.fenced.contains(&handle) => Err(Errno::IO),
+            _ => Ok(node),
+        }
+    }
+
+    fn note_close(&mut self, handle: HandleId) -> Result<(NodeId, Purpose)> {
+        let handle = self.handles.get_mut(&handle).ok_or(Errno::BADF)?;
+        let (id, purpose, was_writer) =
+            (handle.node, handle.purpose, std::mem::take(&mut handle.awaits_close));
+        self.node(id)?.writers -= usize::from(was_writer);
+        Ok((id, purpose))
+    }
+}

@@ -1,0 +1,151 @@
+//! Reads files with their drafts, and fetches ahead of a program that reads in order.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use gossamer_client::Bytes;
+use gossamer_client::mount::{CHUNK_BYTES, File, Staged, Volume};
+use rustix::io::{Errno, Result};
+use tokio::time::Instant;
+
+use super::open::HandleId;
+use crate::error::errno;
+use crate::names::find::{Detail, Freshness};
+use crate::node::{Node, NodeId, Place};
+use crate::state::FileSystem;
+
+/// How far all readers together are ahead. It is well below the cache, so that no chunk leaves that before it is read.
+const AHEAD_BYTES: u64 = 32 << 20;
+/// A reader is ahead by this many times what it has read in order, and by this many requests.
+const AHEAD_FACTOR: u64 = 4;
+pub(crate) const MAX_PREFETCHES: usize = 8;
+/// After this time, a reader no longer takes a share of [`AHEAD_BYTES`].
+const READER_IDLE_TIME: Duration = Duration::from_secs(2);
+
+#[derive(Default)]
+pub(super) struct ReadAhead {
+    position: u64,
+    /// Bytes that were read since the last jump.
+    streak: u64,
+    fetched_until: u64,
+    fetched: Option<Instant>,
+}
+
+/// The layers of a range, from the bottom.
+struct Layers {
+    range: Range<u64>,
+    volume: Volume,
+    base: Option<File>,
+    kept: u64,
+    staged: Vec<(u64, Staged)>,
+    written: Vec<(u64, Bytes)>,
+}
+
+impl FileSystem {
+    pub(crate) async fn read(&self, id: NodeId, handle: HandleId, range: Range<u64>) -> Result<Bytes> {
+        if self.state().fenced.contains(&handle) {
+            return Err(Errno::IO);
+        }
+        loop {
+            let (layers, version) =
+                self.with_node(id, |node| (self.layers(node, range.clone()), node.entry.version))?;
+            let Some(layers) = layers else { return Ok(Bytes::new()) };
+            self.read_ahead(handle, &layers);
+            match self.flatten(layers).await {
+                Err(Errno::STALE | Errno::NOENT) => {}
+                read => return read,
+            }
+            let _turn = self.turn(id).await?;
+            self.pull().await?;
+            self.refresh(id, Freshness::Recent, Detail::File).await?;
+            if self.with_node(id, |node| node.entry.version)? == version {
+                return Err(Errno::STALE);
+            }
+        }
+    }
+
+    pub(crate) async fn read_link(&self, id: NodeId) -> Result<Bytes> {
+        let file = self.refresh(id, Freshness::Current, Detail::File).await?.ok_or(Errno::STALE)?;
+        let volume = self.with_node(id, |node| self.volume_of(node))?;
+        Box::pin(volume.read(&file, 0..CHUNK_BYTES)).await.map_err(errno)
+    }
+
+    fn volume_of(&self, node: &Node) -> Volume {
+        if let Place::Past(_, volume) = &node.place { Volume::clone(volume) } else { self.volume.clone() }
+    }
+
+    fn layers(&self, node: &Node, range: Range<u64>) -> Option<Layers> {
+        let range = Some(range.start..range.end.min(node.size())).filter(|range| !range.is_empty())?;
+        let (mut kept, mut staged, mut written) = (node.entry.size, Vec::new(), Vec::new());
+        if let Some(draft) = &node.draft {
+            let chunks = draft.staged.range(range.start / CHUNK_BYTES..range.end.div_ceil(CHUNK_BYTES));
+            kept = draft.content.kept();
+            staged.extend(chunks.map(|(number, chunk)| (number * CHUNK_BYTES, chunk.clone())));
+            written.extend(draft.content.within(range.clone()));
+        }
+        Some(Layers { range, volume: self.volume_of(node), base: node.file.clone(), kept, staged, written })
+    }
+
+    async fn flatten(&self, layers: Layers) -> Result<Bytes> {
+        let Layers { range: Range { start, end }, volume, base, kept, staged, written } = layers;
+        let (length, mut pieces) = ((end - start) as usize, Vec::new());
+        if written.iter().map(|(_, run)| run.len()).sum::<usize>() < length {
+            if let Some(base) = base.filter(|_| start < kept) {
+                pieces
+                    .push((start, Box::pin(volume.read(&base, start..end.min(kept))).await.map_err(errno)?));
+            }
+            for (at, chunk) in staged {
+                let chunk = Box::pin(self.session().await?.read_staged(&chunk)).await.map_err(errno)?;
+                let part = start.saturating_sub(at) as usize..(end - at).min(CHUNK_BYTES) as usize;
+                pieces.push((at.max(start), chunk.slice(part)));
+            }
+        }
+        pieces.extend(written);
+        if let Some((_, whole)) = pieces.pop_if(|(_, top)| top.len() == length) {
+            return Ok(whole);
+        }
+        let mut bytes = vec![0; length];
+        for (at, piece) in pieces {
+            bytes[(at - start) as usize..][..piece.len()].copy_from_slice(&piece);
+        }
+        Ok(bytes.into())
+    }
+
+    fn read_ahead(&self, handle: HandleId, layers: &Layers) -> Option<()> {
+        let (range, base, mut state) = (&layers.range, layers.base.as_ref()?, self.state());
+        let ahead = &mut state.handles.get_mut(&handle)?.ahead;
+        // The kernel's own requests ahead may overtake each other.
+        if range.start.abs_diff(ahead.position) > CHUNK_BYTES {
+            *ahead = ReadAhead::default();
+        }
+        let is_in_same_chunk =
+            ahead.fetched.is_some() && ahead.position / CHUNK_BYTES == range.end / CHUNK_BYTES;
+        (ahead.position, ahead.streak) = (range.end, ahead.streak + range.end - range.start);
+        if is_in_same_chunk || ahead.streak * AHEAD_FACTOR < 2 * CHUNK_BYTES {
+            return None;
+        }
+        ahead.fetched = Some(Instant::now());
+        let readers = state
+            .handles
+            .values()
+            .filter_map(|it| it.ahead.fetched)
+            .filter(|at| at.elapsed() < READER_IDLE_TIME);
+        let share = (AHEAD_BYTES / readers.count().max(1) as u64).max(CHUNK_BYTES);
+        let ahead = &mut state.handles.get_mut(&handle)?.ahead;
+        let (window, next) =
+            (share.min(ahead.streak * AHEAD_FACTOR), range.end.next_multiple_of(CHUNK_BYTES));
+        let step = (window / AHEAD_FACTOR).next_multiple_of(CHUNK_BYTES);
+        ahead.fetched_until = ahead.fetched_until.max(next);
+        while ahead.fetched_until < layers.kept && ahead.fetched_until + step <= next + window {
+            let permit = self.prefetches.clone().try_acquire_owned().ok()?;
+            let part = ahead.fetched_until..layers.kept.min(ahead.fetched_until + step);
+            let (volume, base) = (layers.volume.clone(), base.clone());
+            ahead.fetched_until += step;
+            tokio::spawn(async move {
+                Box::pin(volume.prefetch(&base, part)).await;
+                drop(permit);
+            });
+        }
+        Some(())
+    }
+}

@@ -1,0 +1,107 @@
+//! Takes writes into memory. Full chunks go to the cluster in batches while the program writes on, and a writer waits when memory is full.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use gossamer_client::Bytes;
+use gossamer_proto::limits::FILE_BYTES;
+use rustix::io::{Errno, Result};
+
+use super::open::HandleId;
+use crate::node::NodeId;
+use crate::state::FileSystem;
+
+/// Memory for all drafts.
+const DIRTY_BYTES: u64 = 64 << 20;
+const BATCH_CHUNKS: u64 = 16;
+/// How often a waiting writer looks for drafts that can be committed.
+const ROOM_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+#[derive(Clone, Copy)]
+pub(crate) enum Position {
+    At(u64),
+    /// The end of the file, which the kernel believes to be here.
+    End(u64),
+}
+
+pub(super) fn check_size(size: u64) -> Result<()> {
+    if size <= FILE_BYTES { Ok(()) } else { Err(Errno::FBIG) }
+}
+
+impl FileSystem {
+    pub(crate) async fn write(
+        self: &Arc<Self>,
+        handle: HandleId,
+        position: Position,
+        data: Bytes,
+    ) -> Result<()> {
+        let (Position::At(offset) | Position::End(offset)) = position;
+        let (id, end) = (self.state().check(handle)?, offset.saturating_add(data.len() as u64));
+        check_size(end)?;
+        self.wait_for_room().await;
+        let _turn = self.turn(id).await?;
+        let mut state = self.state();
+        state.check(handle)?;
+        let evictions = state.admit(id)?;
+        if matches!(position, Position::End(_)) && state.node(id)?.size() != offset {
+            state.outdate(id);
+        }
+        let batch = state.edit(id, |draft| {
+            draft.touch();
+            match position {
+                Position::At(_) => draft.content.write(offset, &data),
+                Position::End(_) => draft.content.append(&data),
+            }
+            draft.content.batch(end, BATCH_CHUNKS)
+        })?;
+        if let Some((first, chunks)) = batch {
+            state.node(id)?.staging += 1;
+            self.detach(async move |fs| fs.stage(evictions, id, first, chunks).await);
+        }
+        Ok(())
+    }
+
+    /// Makes a file at least this long. That reserves no space.
+    pub(crate) async fn extend(&self, handle: HandleId, size: u64) -> Result<()> {
+        check_size(size)?;
+        let id = self.state().check(handle)?;
+        let _turn = self.turn(id).await?;
+        let mut state = self.state();
+        state.admit(id)?;
+        state.edit(id, |draft| {
+            draft.touch();
+            draft.content.extend(size);
+        })
+    }
+
+    async fn wait_for_room(self: &Arc<Self>) {
+        loop {
+            let stored = self.stored.notified();
+            if self.state().dirty_bytes < DIRTY_BYTES {
+                return;
+            }
+            self.start_commits_if(|node, _| node.staging == 0);
+            let _ = tokio::time::timeout(ROOM_POLL_INTERVAL, stored).await;
+        }
+    }
+
+    /// If this fails, the chunks stay in memory, and the commit reports what is wrong.
+    async fn stage(&self, evictions: u64, id: NodeId, first: u64, chunks: Vec<Bytes>) -> Result<()> {
+        let (name, chunks) = (&self.with_node(id, |node| node.path.clone())?, &chunks);
+        let staged = self
+            .send(evictions, |session| async move { session.stage(name, first, chunks.clone()).await })
+            .await;
+        let mut state = self.state();
+        self.stored.notify_waiters();
+        let node = state.node(id)?;
+        node.staging -= 1;
+        let (Ok(staged), Some(_)) = (staged, &node.draft) else { return Ok(()) };
+        state.edit(id, |draft| {
+            for ((number, chunk), staged) in (first..).zip(chunks).zip(staged) {
+                if draft.content.release(number, chunk) {
+                    draft.staged.insert(number, staged);
+                }
+            }
+        })
+    }
+}

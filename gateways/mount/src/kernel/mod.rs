@@ -1,0 +1,83 @@
+//! The connection to the kernel: it is attached at a mount [`point`], and [`requests`] answers it in the types of [`convert`]. [`wait`] decides
+//! how long a call waits, and [`pages`] clears the kernel's caches.
+
+mod convert;
+pub(crate) mod pages;
+pub(crate) mod point;
+mod requests;
+mod wait;
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use fuser::asynchronous::AsyncAdapter;
+use fuser::{MountOption, Session, SessionACL, SessionUnmounter};
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+
+use crate::state::FileSystem;
+use crate::{Access, Config, Error, MountPoint};
+
+/// Dropping it unmounts nothing.
+pub(crate) struct Connection {
+    at: PathBuf,
+    unmounter: SessionUnmounter,
+    /// Its receiver lives as long as requests are served.
+    serving: watch::Sender<()>,
+}
+
+impl Connection {
+    pub(crate) async fn open(fs: &Arc<FileSystem>, point: MountPoint) -> Result<Connection, Error> {
+        let (fs, at) = (fs.clone(), point.path().to_owned());
+        blocking(at.clone(), move || {
+            let requests = AsyncAdapter::with_runtime(requests::Requests(fs.clone()), Handle::current());
+            point.detach_dead()?;
+            let mut session = Session::new(requests, &at, &options(&fs.config))?;
+            fs.pages.connect(session.notifier());
+            let (unmounter, (serving, served)) = (session.unmount_callable(), watch::channel(()));
+            std::thread::Builder::new().name("fuse".to_owned()).spawn(move || {
+                if let Err(error) = session.run() {
+                    tracing::error!(%error, "the connection to the kernel has failed");
+                }
+                drop(served);
+            })?;
+            Ok(Connection { at, unmounter, serving })
+        })
+        .await
+    }
+
+    pub(crate) async fn closed(&self) {
+        self.serving.closed().await;
+    }
+
+    /// Frees the mount point, even if files are open.
+    pub(crate) async fn unmount(mut self) -> Result<(), Error> {
+        blocking(self.at, move || self.unmounter.unmount()).await
+    }
+}
+
+async fn blocking<T: Send + 'static>(
+    at: PathBuf,
+    call: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> Result<T, Error> {
+    let called = tokio::task::spawn_blocking(call).await;
+    called.map_err(io::Error::other).flatten().map_err(|error| Error::System(at, error))
+}
+
+fn options(config: &Config) -> fuser::Config {
+    let mut options = fuser::Config::default();
+    options.acl = if config.allows_others { SessionACL::All } else { SessionACL::Owner };
+    options.mount_options = vec![
+        MountOption::FSName(if config.folder.is_empty() { "/" } else { &config.folder }.to_owned()),
+        // fuser passes its own option for this only to fusermount, which root does not use.
+        MountOption::CUSTOM("subtype=gossamer".to_owned()),
+        MountOption::DefaultPermissions,
+        MountOption::NoSuid,
+        MountOption::NoDev,
+        MountOption::NoAtime,
+        if config.allows_programs { MountOption::Exec } else { MountOption::NoExec },
+        if config.access == Access::ReadOnly { MountOption::RO } else { MountOption::RW },
+    ];
+    options
+}

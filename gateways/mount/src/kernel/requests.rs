@@ -1,0 +1,390 @@
+//! Answers the kernel's requests, each in a task of its own. The kernel has checked modes and owners.
+
+use std::ffi::{OsStr, OsString};
+use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use fuser::asynchronous::{
+    AsyncFilesystem, AttrResponse, DirEntList, DirEntListBuilder, DirEntPlusList, DirEntPlusListBuilder,
+    EntryResponse, LockResponse, OpenResponse, ReadResponse, RequestContext as Context, Result, SetAttr,
+    StatfsResponse, WriteData,
+};
+use fuser::{
+    Errno, FallocateFlags, FileHandle, FopenFlags, Forget, INodeNo, InitFlags, KernelConfig, LockOwner,
+    LockType, Mode, OpenFlags, Owner, RenameFlags, WriteFlags, XattrFlags,
+};
+use gossamer_client::Bytes;
+use gossamer_client::mount::{CHUNK_BYTES, Replace};
+use rustix::fs::{FileType, OFlags};
+
+use super::convert::{self, attr, entry, errno, has, name, new, purpose};
+use crate::content::open::HandleId;
+use crate::content::write::Position;
+use crate::locks::LockOwner::{Fcntl, Flock};
+use crate::locks::{Lock, WHOLE_FILE};
+use crate::names::change::New;
+use crate::node::{Node, NodeId};
+use crate::state::FileSystem;
+
+/// Reads ahead, writes of mapped pages and releases that the kernel may have under way.
+const MAX_BACKGROUND_REQUESTS: u16 = 64;
+/// The least that a listed name takes together with its attributes.
+const LISTED_BYTES: usize = 160;
+
+pub(super) struct Requests(pub(super) Arc<FileSystem>);
+
+impl AsyncFilesystem for Requests {
+    async fn init(&self, config: &mut KernelConfig) -> io::Result<()> {
+        let listings = InitFlags::FUSE_DO_READDIRPLUS
+            | InitFlags::FUSE_READDIRPLUS_AUTO
+            | InitFlags::FUSE_PARALLEL_DIROPS;
+        let wanted =
+            InitFlags::FUSE_POSIX_LOCKS | InitFlags::FUSE_FLOCK_LOCKS | (listings & config.capabilities());
+        // These only tune the speed.
+        let _ = config.set_max_write(CHUNK_BYTES as u32);
+        let _ = config.set_max_background(MAX_BACKGROUND_REQUESTS);
+        config
+            .add_capabilities(wanted)
+            .map_err(|lacking| io::Error::other(format!("the kernel lacks {lacking:?}")))
+    }
+
+    async fn lookup(&self, cx: &Context, parent: INodeNo, part: &OsStr) -> Result<EntryResponse> {
+        let part = part.to_str().ok_or(Errno::ENOENT)?;
+        self.wait(cx, self.0.lookup(NodeId(parent.0), part, cx.pid())).await.map(entry)
+    }
+
+    async fn forget(&self, forgets: &[Forget]) {
+        let mut state = self.0.state();
+        forgets.iter().for_each(|forget| state.forget(NodeId(forget.ino().0), forget.nlookup()));
+    }
+
+    async fn getattr(&self, cx: &Context, ino: INodeNo, _: Option<FileHandle>) -> Result<AttrResponse> {
+        self.wait(cx, self.0.stat(NodeId(ino.0))).await.map(attr)
+    }
+
+    async fn setattr(
+        &self,
+        cx: &Context,
+        ino: INodeNo,
+        changes: SetAttr,
+        _: Option<FileHandle>,
+        _: bool,
+    ) -> Result<AttrResponse> {
+        self.wait(cx, self.0.update(NodeId(ino.0), convert::update(changes))).await.map(attr)
+    }
+
+    async fn readlink(&self, cx: &Context, ino: INodeNo) -> Result<PathBuf> {
+        Ok(OsStr::from_bytes(&self.wait(cx, self.0.read_link(NodeId(ino.0))).await?).into())
+    }
+
+    async fn mknod(
+        &self,
+        cx: &Context,
+        parent: INodeNo,
+        part: &OsStr,
+        kind: fuser::FileType,
+        mode: Mode,
+        _: Mode,
+        _: u32,
+        owner: Owner,
+    ) -> Result<EntryResponse> {
+        let new = new(convert::special(kind)?, mode, owner);
+        self.wait(cx, self.0.make(name(parent, part)?, new)).await.map(entry)
+    }
+
+    async fn mkdir(
+        &self,
+        cx: &Context,
+        parent: INodeNo,
+        part: &OsStr,
+        mode: Mode,
+        _: Mode,
+        owner: Owner,
+    ) -> Result<EntryResponse> {
+        let new = new(FileType::Directory, mode, owner);
+        self.wait(cx, self.0.make(name(parent, part)?, new)).await.map(entry)
+    }
+
+    async fn symlink(
+        &self,
+        cx: &Context,
+        parent: INodeNo,
+        part: &OsStr,
+        target: &Path,
+        owner: Owner,
+    ) -> Result<EntryResponse> {
+        let content = Bytes::copy_from_slice(target.as_os_str().as_bytes());
+        let new = New { content, ..new(FileType::Symlink, Mode::from_bits_retain(0o777), owner) };
+        self.wait(cx, self.0.make(name(parent, part)?, new)).await.map(entry)
+    }
+
+    async fn create(
+        &self,
+        cx: &Context,
+        parent: INodeNo,
+        part: &OsStr,
+        mode: Mode,
+        _: Mode,
+        flags: OpenFlags,
+        _: bool,
+        owner: Owner,
+    ) -> Result<(EntryResponse, OpenResponse)> {
+        let new = new(FileType::RegularFile, mode, owner);
+        match self.wait(cx, self.0.create(name(parent, part)?, new, purpose(flags))).await {
+            Ok((made, handle)) => Ok((entry(made), opened(handle, FopenFlags::empty()))),
+            // Another client was quicker. This makes the kernel start over, and check the mode of that file.
+            Err(Errno::EEXIST) if !has(flags, OFlags::EXCL) => Err(Errno::ESTALE),
+            Err(errno) => Err(errno),
+        }
+    }
+
+    async fn unlink(&self, cx: &Context, parent: INodeNo, part: &OsStr) -> Result<()> {
+        self.wait(cx, self.0.remove(name(parent, part)?, FileType::RegularFile)).await
+    }
+
+    async fn rmdir(&self, cx: &Context, parent: INodeNo, part: &OsStr) -> Result<()> {
+        self.wait(cx, self.0.remove(name(parent, part)?, FileType::Directory)).await
+    }
+
+    async fn rename(
+        &self,
+        cx: &Context,
+        parent: INodeNo,
+        part: &OsStr,
+        new_parent: INodeNo,
+        new_part: &OsStr,
+        flags: RenameFlags,
+        _: Option<Owner>,
+    ) -> Result<()> {
+        let replace = match flags {
+            RenameFlags::RENAME_NOREPLACE => Replace::Never,
+            _ if flags.is_empty() => Replace::Allowed,
+            _ => return Err(Errno::EINVAL),
+        };
+        self.wait(cx, self.0.rename(name(parent, part)?, name(new_parent, new_part)?, replace)).await
+    }
+
+    async fn open(&self, cx: &Context, ino: INodeNo, flags: OpenFlags, _: bool) -> Result<OpenResponse> {
+        let id = NodeId(ino.0);
+        let handle = self.wait(cx, self.0.open(id, purpose(flags), cx.pid())).await?;
+        if self.0.with_node(id, |node| node.has_old_pages) == Ok(false) {
+            return Ok(opened(handle, FopenFlags::FOPEN_KEEP_CACHE));
+        }
+        self.0.pages.invalidate_attributes(id);
+        Ok(opened(handle, FopenFlags::empty()))
+    }
+
+    async fn read(
+        &self,
+        cx: &Context,
+        ino: INodeNo,
+        fh: FileHandle,
+        offset: u64,
+        size: u32,
+        _: OpenFlags,
+        _: Option<LockOwner>,
+    ) -> Result<ReadResponse> {
+        let range = offset..offset + u64::from(size);
+        self.wait(cx, self.0.read(NodeId(ino.0), HandleId(fh.0), range)).await.map(ReadResponse::new)
+    }
+
+    async fn write(
+        &self,
+        cx: &Context,
+        _: INodeNo,
+        fh: FileHandle,
+        offset: u64,
+        data: WriteData,
+        how: WriteFlags,
+        flags: OpenFlags,
+        _: Option<LockOwner>,
+    ) -> Result<u32> {
+        let appends = has(flags, OFlags::APPEND) && !how.contains(WriteFlags::FUSE_WRITE_CACHE);
+        let position = if appends { Position::End(offset) } else { Position::At(offset) };
+        let length = data.len() as u32;
+        self.wait(cx, self.0.write(HandleId(fh.0), position, Bytes::from_owner(data))).await.map(|()| length)
+    }
+
+    async fn fallocate(
+        &self,
+        cx: &Context,
+        _: INodeNo,
+        fh: FileHandle,
+        offset: u64,
+        length: u64,
+        mode: FallocateFlags,
+    ) -> Result<()> {
+        if !mode.is_empty() {
+            return Err(Errno::EOPNOTSUPP);
+        }
+        self.wait(cx, self.0.extend(HandleId(fh.0), offset.saturating_add(length))).await
+    }
+
+    async fn fsync(&self, cx: &Context, _: INodeNo, fh: FileHandle, _: bool) -> Result<()> {
+        self.wait(cx, self.0.sync(HandleId(fh.0))).await
+    }
+
+    async fn flush(&self, cx: &Context, _: INodeNo, fh: FileHandle, owner: LockOwner) -> Result<()> {
+        self.wait(cx, self.0.close(HandleId(fh.0), Fcntl(owner.0))).await
+    }
+
+    async fn release(
+        &self,
+        _: INodeNo,
+        fh: FileHandle,
+        _: OpenFlags,
+        _: Option<LockOwner>,
+        _: bool,
+    ) -> Result<()> {
+        self.0.release(HandleId(fh.0)).map_err(errno)
+    }
+
+    async fn getlk(
+        &self,
+        cx: &Context,
+        ino: INodeNo,
+        fh: FileHandle,
+        owner: LockOwner,
+        start: u64,
+        last: u64,
+        kind: LockType,
+    ) -> Result<Option<LockResponse>> {
+        let (owner, range) = (Fcntl(owner.0), start..last + 1);
+        let sharing = convert::sharing(kind).ok_or(Errno::EINVAL)?;
+        let lock = Lock { owner, handle: HandleId(fh.0), range, sharing, pid: 0 };
+        Ok(self.wait(cx, self.0.test_lock(NodeId(ino.0), lock)).await?.map(convert::lock))
+    }
+
+    async fn setlk(
+        &self,
+        cx: &Context,
+        ino: INodeNo,
+        fh: FileHandle,
+        owner: LockOwner,
+        start: u64,
+        last: u64,
+        kind: LockType,
+        pid: u32,
+        non_blocking: bool,
+    ) -> Result<()> {
+        let (id, owner, range) = (NodeId(ino.0), Fcntl(owner.0), start..last + 1);
+        let Some(sharing) = convert::sharing(kind) else {
+            self.0.unlock(id, owner, &range);
+            return Ok(());
+        };
+        self.lock(cx, id, &Lock { owner, handle: HandleId(fh.0), range, sharing, pid }, non_blocking).await
+    }
+
+    async fn flock(
+        &self,
+        cx: &Context,
+        ino: INodeNo,
+        fh: FileHandle,
+        owner: LockOwner,
+        kind: LockType,
+        pid: u32,
+        non_blocking: bool,
+    ) -> Result<()> {
+        let (id, owner, range) = (NodeId(ino.0), Flock(owner.0), WHOLE_FILE);
+        let Some(sharing) = convert::sharing(kind) else {
+            self.0.unlock(id, owner, &range);
+            return Ok(());
+        };
+        self.lock(cx, id, &Lock { owner, handle: HandleId(fh.0), range, sharing, pid }, non_blocking).await
+    }
+
+    async fn opendir(&self, cx: &Context, ino: INodeNo, _: OpenFlags) -> Result<OpenResponse> {
+        Ok(opened(self.wait(cx, self.0.open_folder(NodeId(ino.0))).await?, FopenFlags::empty()))
+    }
+
+    async fn readdir(
+        &self,
+        cx: &Context,
+        ino: INodeNo,
+        fh: FileHandle,
+        offset: u64,
+        mut list: DirEntListBuilder,
+    ) -> Result<DirEntList> {
+        let listing = self.wait(cx, self.0.listing(NodeId(ino.0), HandleId(fh.0), offset)).await?;
+        for (next, child) in (offset + 1..).zip(listing.iter().skip(offset as usize)) {
+            let kind = convert::kind(child.entry.metadata.mode);
+            if list.add(next, &child.part, INodeNo(child.id.0), kind).is_err() {
+                break;
+            }
+        }
+        Ok(list.build())
+    }
+
+    async fn readdirplus(
+        &self,
+        cx: &Context,
+        ino: INodeNo,
+        fh: FileHandle,
+        offset: u64,
+        mut list: DirEntPlusListBuilder,
+    ) -> Result<DirEntPlusList> {
+        let most = list.remaining_capacity() / LISTED_BYTES;
+        let children =
+            self.wait(cx, self.0.present_children(NodeId(ino.0), HandleId(fh.0), offset, most)).await?;
+        let mut state = self.0.state();
+        for (next, child) in children {
+            let counts = !child.is_dot();
+            let attributes = if counts {
+                state.enter(child.id, &child.entry, child.place);
+                self.0.attributes(&mut state, child.id).map_err(errno)?
+            } else {
+                self.0.describe(child.id, &Node::new(child.entry, child.place))
+            };
+            if list.add(next, &child.part, &entry(attributes)).is_err() {
+                state.forget(child.id, counts.into());
+                break;
+            }
+        }
+        Ok(list.build())
+    }
+
+    async fn releasedir(&self, _: INodeNo, fh: FileHandle, _: OpenFlags) -> Result<()> {
+        self.0.state().listings.remove(&HandleId(fh.0));
+        Ok(())
+    }
+
+    async fn fsyncdir(&self, cx: &Context, _: INodeNo, _: FileHandle, _: bool) -> Result<()> {
+        self.wait(cx, self.0.settle()).await
+    }
+
+    async fn statfs(&self, cx: &Context, _: INodeNo) -> Result<StatfsResponse> {
+        self.wait(cx, self.0.space()).await.map(|space| convert::statfs(&space))
+    }
+
+    async fn getxattr(&self, cx: &Context, ino: INodeNo, name: &OsStr) -> Result<Vec<u8>> {
+        let name = convert::xattr_name(name)?;
+        self.wait(cx, self.0.xattrs(NodeId(ino.0))).await?.remove(name).map(Vec::from).ok_or(Errno::NO_XATTR)
+    }
+
+    async fn listxattr(&self, cx: &Context, ino: INodeNo) -> Result<Vec<OsString>> {
+        Ok(self.wait(cx, self.0.xattrs(NodeId(ino.0))).await?.into_keys().map(OsString::from).collect())
+    }
+
+    async fn setxattr(
+        &self,
+        cx: &Context,
+        ino: INodeNo,
+        name: &OsStr,
+        value: &[u8],
+        flags: XattrFlags,
+    ) -> Result<()> {
+        let update = convert::xattr_update(name, Some(value), flags)?;
+        self.wait(cx, self.0.update(NodeId(ino.0), update)).await.map(drop)
+    }
+
+    async fn removexattr(&self, cx: &Context, ino: INodeNo, name: &OsStr) -> Result<()> {
+        let update = convert::xattr_update(name, None, XattrFlags::XATTR_REPLACE)?;
+        self.wait(cx, self.0.update(NodeId(ino.0), update)).await.map(drop)
+    }
+}
+
+fn opened(handle: HandleId, flags: FopenFlags) -> OpenResponse {
+    OpenResponse::new(FileHandle(handle.0), flags)
+}

@@ -1,0 +1,279 @@
+//! Makes, removes and renames names. The cluster decides each change, and the cache learns of removals and renames from the feed.
+
+use std::sync::Arc;
+
+use gossamer_client::Bytes;
+use gossamer_client::mount::{Edit, Entry, File, Metadata, Replace};
+use rustix::fs::{FileType, Mode};
+use rustix::io::{Errno, Result};
+
+use super::find::{Detail, Freshness};
+use super::{path, snapshots};
+use crate::Owner;
+use crate::content::attributes::Attributes;
+use crate::content::open::{HandleId, Purpose};
+use crate::node::{NodeId, Place, now};
+use crate::state::{FileSystem, State, Turn};
+
+/// New files of an exclusive mount that may wait for their commit.
+const MAX_DELAYED_FILES: usize = 512;
+
+/// A name in a folder.
+#[derive(Clone)]
+pub(crate) struct Name {
+    pub(crate) parent: NodeId,
+    pub(crate) part: String,
+}
+
+/// Something that is to be made.
+pub(crate) struct New {
+    pub(crate) kind: FileType,
+    pub(crate) permissions: u32,
+    pub(crate) owner: Owner,
+    /// The target of a symbolic link.
+    pub(crate) content: Bytes,
+}
+
+impl FileSystem {
+    pub(crate) async fn make(self: &Arc<Self>, name: Name, new: New) -> Result<Attributes> {
+        let file = self.store_new(name, new).await?;
+        let id = self.identify(file.entry()).await?;
+        let mut state = self.state();
+        state.enter(id, file.entry(), Place::Stored);
+        self.attributes(&mut state, id)
+    }
+
+    /// Makes a regular file, and opens it.
+    pub(crate) async fn create(
+        self: &Arc<Self>,
+        name: Name,
+        new: New,
+        purpose: Purpose,
+    ) -> Result<(Attributes, HandleId)> {
+        let id = if self.is_exclusive() {
+            self.create_delayed(&name, &new).await?
+        } else {
+            let file = self.store_new(name, new).await?;
+            let (id, mut state) = (NodeId::of(file.entry()), self.state());
+            state.enter(id, file.entry(), Place::Stored);
+            state.adopt(id, &file);
+            id
+        };
+        let mut state = self.state();
+        Ok((self.attributes(&mut state, id)?, state.add_handle(id, purpose)?))
+    }
+
+    async fn create_delayed(self: &Arc<Self>, name: &Name, new: &New) -> Result<NodeId> {
+        self.admit_name(name)?;
+        if self.state().delayed.len() >= MAX_DELAYED_FILES {
+            self.commit_delayed().await;
+        }
+        let _paths = self.paths.read().await;
+        let entry = Entry {
+            name: self.full(name, new.kind)?,
+            size: 0,
+            version: 0,
+            metadata: self.inherit(name, new)?,
+        };
+        let (id, mut state) = (NodeId::of(&entry), self.state());
+        state.enter(id, &entry, Place::Delayed);
+        state.edit(id, |_| ())?;
+        state.delayed.insert(id);
+        state.touch(name.parent);
+        Ok(id)
+    }
+
+    async fn store_new(self: &Arc<Self>, name: Name, new: New) -> Result<File> {
+        let evictions = self.admit_name(&name)?;
+        let mut edit = Edit { size: new.content.len() as u64, ..Edit::new(self.inherit(&name, &new)?) };
+        edit.ranges.extend((edit.size > 0).then_some((0, new.content)));
+        let storing = self.detach(async move |fs| {
+            let _paths = fs.paths.read().await;
+            let (full, edit) = (&fs.full(&name, new.kind)?, &edit);
+            let file = fs.send(evictions, |session| async move { session.create(full, edit).await }).await?;
+            let mut state = fs.state();
+            if let Some(at) = state.cache.add_written(file.clone().into()).filter(|_| new.kind.is_dir()) {
+                state.cache.add_listing(at, path::of(full), &[]);
+            }
+            state.touch(name.parent);
+            Ok(file)
+        });
+        storing.result().await
+    }
+
+    /// The metadata of something new. A folder with the set-group-ID bit passes on its group.
+    fn inherit(&self, name: &Name, new: &New) -> Result<Metadata> {
+        let parent = self.with_node(name.parent, |node| node.metadata())?;
+        let (mut mode, mut gid, time) =
+            (new.kind.as_raw_mode() | new.permissions, Some(new.owner.gid), now());
+        if parent.mode & Mode::SGID.bits() != 0 {
+            gid = parent.gid;
+            mode |= if new.kind.is_dir() { Mode::SGID.bits() } else { 0 };
+        }
+        Ok(Metadata {
+            inode: self.volume.new_inode(),
+            mode,
+            uid: Some(new.owner.uid),
+            gid,
+            modified: time,
+            changed: time,
+        })
+    }
+
+    pub(crate) async fn remove(self: &Arc<Self>, name: Name, kind: FileType) -> Result<()> {
+        let evictions = self.admit_name(&name)?;
+        self.settle().await?;
+        let removing = self.detach(async move |fs| {
+            let id = fs.node_at(&name)?;
+            let _turns = fs.turns([id, None]).await;
+            let kept = fs.keep_if_open(evictions, id).await?;
+            let _paths = fs.paths.read().await;
+            let full = &fs.full(&name, kind)?;
+            let removed = fs.send(evictions, |session| async move { session.remove(full).await }).await;
+            fs.displace(removed, id, kept)?;
+            fs.learn(&[name.parent]).await;
+            Ok(())
+        });
+        removing.result().await
+    }
+
+    pub(crate) async fn rename(self: &Arc<Self>, from: Name, to: Name, replace: Replace) -> Result<()> {
+        let evictions = self.admit_name(&from).and_then(|_| self.admit_name(&to))?;
+        self.settle().await?;
+        self.detach(async move |fs| fs.move_node(evictions, &from, &to, replace).await).result().await
+    }
+
+    async fn move_node(
+        self: &Arc<Self>,
+        evictions: u64,
+        from: &Name,
+        to: &Name,
+        replace: Replace,
+    ) -> Result<()> {
+        let (id, replaced) = (self.node_at(from)?.ok_or(Errno::STALE)?, self.node_at(to)?);
+        // A file must not replace another one before it has its content.
+        self.commit(id).await?;
+        let kind = self.with_node(id, |node| FileType::from_raw_mode(node.entry.metadata.mode))?;
+        let _turns = self.turns([Some(id), replaced]).await;
+        let kept = self.keep_if_open(evictions, replaced).await?;
+        let _paths = match kind {
+            FileType::Directory => (None, Some(self.paths.write().await)),
+            _ => (Some(self.paths.read().await), None),
+        };
+        let (old, new) = (&self.full(from, kind)?, &self.full(to, kind)?);
+        let renamed =
+            self.send(evictions, |session| async move { session.rename(old, new, replace).await }).await;
+        self.displace(renamed, replaced, kept)?;
+        self.state().rename(id, path::of(old), path::of(new));
+        self.learn(&[from.parent, to.parent]).await;
+        Ok(())
+    }
+
+    fn admit_name(&self, name: &Name) -> Result<u64> {
+        if snapshots::is_entrance(name.parent, &name.part) {
+            Err(Errno::ROFS)
+        } else {
+            self.state().admit(name.parent)
+        }
+    }
+
+    /// The name in the store.
+    fn full(&self, name: &Name, kind: FileType) -> Result<String> {
+        match self.child(name.parent, &name.part)? {
+            path if kind.is_dir() => Ok(path::folder(&path)),
+            path if path::is_top(&path) => Err(Errno::PERM),
+            path => Ok(path),
+        }
+    }
+
+    fn node_at(&self, name: &Name) -> Result<Option<NodeId>> {
+        let path = self.child(name.parent, &name.part)?;
+        Ok(self.state().by_path.get(&path).copied())
+    }
+
+    async fn turns(&self, ids: [Option<NodeId>; 2]) -> Vec<Turn> {
+        let (ids, mut turns) =
+            (ids.into_iter().flatten().collect::<std::collections::BTreeSet<_>>(), Vec::new());
+        for id in ids {
+            turns.extend(self.turn(id).await);
+        }
+        turns
+    }
+
+    /// Copies the record of an open file to an internal name, before it loses its own.
+    async fn keep_if_open(&self, evictions: u64, id: Option<NodeId>) -> Result<Option<File>> {
+        let Some(id) = id.filter(|id| self.with_node(*id, |node| node.handles > 0) == Ok(true)) else {
+            return Ok(None);
+        };
+        let kept = async {
+            let file = &self.refresh(id, Freshness::Current, Detail::File).await?.ok_or(Errno::STALE)?;
+            self.send(evictions, |session| async move { session.keep(file).await }).await
+        };
+        match kept.await {
+            // Another client was quicker, or removing is the way to get room.
+            Err(Errno::STALE | Errno::NOENT | Errno::NOSPC) => Ok(None),
+            kept => kept.map(Some),
+        }
+    }
+
+    /// Notes that a change has taken the name of a node, if it has succeeded.
+    fn displace(
+        self: &Arc<Self>,
+        changed: Result<u64>,
+        id: Option<NodeId>,
+        mut kept: Option<File>,
+    ) -> Result<()> {
+        let mut state = self.state();
+        if let Some(id) = id.filter(|_| changed.is_ok())
+            && let Ok(node) = state.node(id)
+        {
+            let needed = kept.take_if(|_| node.handles > 0);
+            node.place = if needed.is_some() { Place::Kept } else { Place::Removed };
+            match needed {
+                Some(file) => state.adopt(id, &file),
+                None if node.handles == 0 => drop(state.take_draft(id)),
+                None => {}
+            }
+            state.unname(id);
+            state.patched.remove(&id);
+            state.tidy(id);
+        }
+        if let Some(unused) = kept {
+            self.discard(unused);
+        }
+        changed.map(drop)
+    }
+
+    /// Removes an internal copy. If that fails, it goes with the session.
+    pub(crate) fn discard(self: &Arc<Self>, kept: File) {
+        self.detach(async move |fs| Ok(Box::pin(fs.session().await?.remove(&kept.entry().name)).await));
+    }
+
+    /// Brings a change of this mount into the cache.
+    async fn learn(&self, folders: &[NodeId]) {
+        let pulled = self.pull().await;
+        let mut state = self.state();
+        if pulled.is_err() {
+            state.cache.clear();
+        }
+        folders.iter().for_each(|id| state.touch(*id));
+    }
+}
+
+impl State {
+    fn touch(&mut self, folder: NodeId) {
+        if let Ok(node) = self.node(folder) {
+            node.touched = Some(now());
+        }
+    }
+
+    fn rename(&mut self, id: NodeId, from: &str, to: &str) {
+        let prefix = path::folder(from);
+        let below = self.by_path.range(prefix.clone()..);
+        let moved: Vec<_> = below
+            .map_while(|(path, id)| Some((*id, format!("{to}/{}", path.strip_prefix(&prefix)?))))
+            .collect();
+        self.name(id, to);
+        moved.iter().for_each(|(id, path)| self.name(*id, path));
+    }
+}

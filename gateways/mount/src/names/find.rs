@@ -1,0 +1,211 @@
+//! Finds what is at a path, and the newest version of a node. One round trip validates the whole cache.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use gossamer_client::mount::{File, MountError};
+use rustix::io::{Errno, Result};
+use tokio::time::Instant;
+
+use super::cache::Known;
+use super::path;
+use crate::content::attributes::Attributes;
+use crate::error::errno;
+use crate::node::{NodeId, Place};
+use crate::state::{FileSystem, State};
+
+/// How long the mount trusts its cache, and how long the kernel trusts the mount's answers.
+pub(crate) const CACHE_TIME: Duration = Duration::from_secs(1);
+/// Memory for names. While a listing is being read, they may take several times as much.
+const CACHE_BYTES: usize = 32 << 20;
+const LISTING_CACHE_BYTES: usize = 4 * CACHE_BYTES;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Freshness {
+    /// At most [`CACHE_TIME`] old.
+    Recent,
+    /// With everything that was acknowledged to any client.
+    Current,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Detail {
+    Entry,
+    /// With chunks and extended attributes.
+    File,
+}
+
+impl FileSystem {
+    /// Fetches the changes that the cache lacks.
+    pub(crate) async fn pull(&self) -> Result<()> {
+        let (since, asked) = (self.state().cache.cursor(), Instant::now());
+        let feed = Box::pin(self.volume.changes(since)).await.map_err(errno)?;
+        self.state().follow(feed, asked);
+        Ok(())
+    }
+
+    pub(crate) async fn validate(&self, freshness: Freshness) -> Result<()> {
+        if self.is_exclusive() {
+            self.session().await?.confirmed().await.map_err(errno)?;
+        }
+        let is_recent = self.state().validated.is_some_and(|at| at.elapsed() < CACHE_TIME);
+        if is_recent && (freshness == Freshness::Recent || self.is_exclusive()) {
+            Ok(())
+        } else {
+            self.pull().await
+        }
+    }
+
+    pub(super) async fn find(
+        &self,
+        path: &str,
+        freshness: Freshness,
+        detail: Detail,
+    ) -> Result<Option<Known>> {
+        let suffices =
+            |known: &Option<&Known>| detail == Detail::Entry || known.is_none_or(|it| it.file.is_some());
+        let cached = || self.state().cache.get(path).filter(suffices).map(|known| known.cloned());
+        if cached().is_some() {
+            self.validate(freshness).await?;
+            if let Some(known) = cached() {
+                return Ok(known);
+            }
+        }
+        let (since, asked) = (self.state().cache.cursor(), Instant::now());
+        let (file, feed) = Box::pin(self.volume.lookup(path, since)).await.map_err(errno)?;
+        let (mut state, at, known) = (self.state(), feed.cursor, file.map(Known::from));
+        state.follow(feed, asked);
+        if let Some(known) = &known {
+            state.cache.add(at, known.clone());
+        }
+        Ok(known)
+    }
+
+    /// Looks up a name for a thread. This always asks, because the kernel refuses `mkdir` and `O_EXCL` by the answer.
+    pub(crate) async fn lookup(&self, parent: NodeId, part: &str, thread: u32) -> Result<Attributes> {
+        if let Some(attributes) = Box::pin(self.lookup_past(parent, part)).await? {
+            return Ok(attributes);
+        }
+        loop {
+            // If the name is invalid, the attempt to create it says so.
+            let path = self
+                .child(parent, part)
+                .map_err(|errno| if errno == Errno::INVAL { Errno::NOENT } else { errno })?;
+            if let Some(attributes) = self.lookup_delayed(&path) {
+                return Ok(attributes);
+            }
+            let detail =
+                if self.state().reopening.contains_key(&thread) { Detail::File } else { Detail::Entry };
+            let found = self.find(&path, Freshness::Current, detail).await?;
+            self.refresh(parent, Freshness::Recent, Detail::Entry).await?;
+            if self.child(parent, part)? != path {
+                continue;
+            }
+            let Known { entry, file } = found.ok_or(Errno::NOENT)?;
+            let id = self.identify(&entry).await?;
+            self.refresh_if_open(id).await;
+            let mut state = self.state();
+            state.enter(id, &entry, Place::Stored);
+            if let Some(reopening) = state.reopening.get_mut(&thread) {
+                reopening.found = file.map(|file| (id, file));
+            }
+            return self.attributes(&mut state, id);
+        }
+    }
+
+    fn lookup_delayed(&self, path: &str) -> Option<Attributes> {
+        let mut state = self.state();
+        let id = *state.by_path.get(path).filter(|id| state.delayed.contains(id))?;
+        state.node(id).ok()?.lookups += 1;
+        self.attributes(&mut state, id).ok()
+    }
+
+    pub(super) fn child(&self, parent: NodeId, part: &str) -> Result<String> {
+        self.with_node(parent, |node| path::join(&node.path, part))?
+    }
+
+    /// Brings a node up to date. Returns its record if that was asked for, and it has one. ESTALE means that the node is gone.
+    pub(crate) async fn refresh(
+        &self,
+        id: NodeId,
+        freshness: Freshness,
+        detail: Detail,
+    ) -> Result<Option<File>> {
+        loop {
+            let (place, path, file) =
+                self.with_node(id, |node| (node.place.clone(), node.path.clone(), node.file.clone()))?;
+            let detail = if file.is_some() { Detail::File } else { detail };
+            match place {
+                Place::Stored if path::is_top(&path) => return self.validate(freshness).await.map(|()| None),
+                Place::Stored => {}
+                Place::Removed => return Err(Errno::STALE),
+                Place::Past(_, volume)
+                    if file.is_none() && detail == Detail::File && !path::is_top(&path) =>
+                {
+                    return match Box::pin(volume.lookup(&path, None)).await {
+                        Err(MountError::NotFound) => Err(Errno::STALE),
+                        found => Ok(found.map_err(errno)?.0),
+                    };
+                }
+                _ => return Ok(file),
+            }
+            let found = self.find(&path, freshness, detail).await?;
+            if let Some(known) = found.filter(|known| self.state().update(id, known)) {
+                return Ok(known.file);
+            }
+            if id == NodeId::ROOT {
+                return Ok(None);
+            }
+            // This mount may be renaming a folder above it.
+            drop(self.paths.read().await);
+            if self.with_node(id, |node| node.path == path && matches!(node.place, Place::Stored))? {
+                return Err(Errno::STALE);
+            }
+        }
+    }
+
+    pub(super) async fn refresh_if_open(&self, id: NodeId) {
+        if self.with_node(id, |node| node.file.is_some()) == Ok(true) {
+            // A file that is gone keeps its last version.
+            let _ = self.refresh(id, Freshness::Recent, Detail::File).await;
+        }
+    }
+
+    /// Brings all open files up to date, also in the kernel.
+    pub(crate) async fn catch_up(&self, freshness: Freshness) -> Result<()> {
+        let open: BTreeSet<NodeId> = self.state().handles.values().map(|handle| handle.node).collect();
+        if !open.is_empty() {
+            self.validate(freshness).await?;
+        }
+        for id in open {
+            // During a commit, a node takes no other version.
+            let _turn = if freshness == Freshness::Current { self.turn(id).await.ok() } else { None };
+            self.refresh_if_open(id).await;
+        }
+        self.pages.invalidate(|| std::mem::take(&mut self.state().outdated)).await;
+        Ok(())
+    }
+}
+
+impl State {
+    /// Takes what was found at the path of a node, and returns whether that is the node.
+    fn update(&mut self, id: NodeId, known: &Known) -> bool {
+        let Ok(node) = self.node(id) else { return false };
+        let is_same = node.is(&known.entry) || (id == NodeId::ROOT && known.entry.is_folder());
+        match &known.file {
+            _ if !is_same || !matches!(node.place, Place::Stored) => return false,
+            Some(file) if node.file.is_some() => self.adopt(id, file),
+            _ => node.note(&known.entry),
+        }
+        true
+    }
+
+    /// Bounds the memory for names.
+    pub(crate) fn trim(&mut self) {
+        self.reopening.retain(|_, reopening| reopening.is_recent());
+        let is_listing = self.listed.is_some_and(|at| at.elapsed() < CACHE_TIME);
+        if self.cache.bytes > if is_listing { LISTING_CACHE_BYTES } else { CACHE_BYTES } {
+            self.cache.clear();
+        }
+    }
+}

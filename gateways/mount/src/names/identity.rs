@@ -1,0 +1,150 @@
+//! Ties paths to nodes, while this mount and other clients rename and replace files.
+
+use std::collections::HashMap;
+
+use gossamer_client::mount::{Change, Entry, Feed, File};
+use rustix::io::Result;
+use tokio::time::Instant;
+
+use super::cache::index_of;
+use super::find::{Detail, Freshness};
+use super::path;
+use crate::node::{Node, NodeId, Place, now};
+use crate::state::{FileSystem, State};
+
+impl FileSystem {
+    /// The id for an entry that was just found.
+    pub(super) async fn identify(&self, entry: &Entry) -> Result<NodeId> {
+        if let Some(id) = self.state().node_of(entry) {
+            return Ok(id);
+        }
+        // Its inode may be known under another path. Either it was renamed, or the id is in use: the node of a renamed folder keeps
+        // one that is derived from its former name.
+        let id = NodeId::of(entry);
+        let is_taken = match self.with_node(id, |node| (node.place.clone(), node.path.clone())) {
+            Err(_) => false,
+            Ok((Place::Stored, former)) if former == path::of(&entry.name) => false,
+            Ok((Place::Stored, _)) if !entry.is_folder() => false,
+            Ok((Place::Stored, former)) => {
+                let there = self.find(&former, Freshness::Recent, Detail::Entry).await?;
+                let is_other = |node: &mut Node| {
+                    entry.version < node.entry.version || there.is_some_and(|known| node.is(&known.entry))
+                };
+                self.with_node(id, is_other) == Ok(true)
+            }
+            Ok(_) => true,
+        };
+        Ok(if is_taken { NodeId::derived((id, self.volume.new_inode())) } else { id })
+    }
+}
+
+impl State {
+    pub(super) fn node_of(&self, entry: &Entry) -> Option<NodeId> {
+        let id = *self.by_path.get(path::of(&entry.name))?;
+        self.nodes.get(&id)?.is(entry).then_some(id)
+    }
+
+    /// Counts that the kernel is told of a node.
+    pub(crate) fn enter(&mut self, id: NodeId, entry: &Entry, place: Place) {
+        let node = self.nodes.entry(id).or_insert_with(|| Box::new(Node::new(entry.clone(), place)));
+        node.lookups += 1;
+        node.note(entry);
+        let path = path::of(&entry.name);
+        if node.path != path {
+            node.moved = Some(Instant::now());
+        }
+        if matches!(node.place, Place::Stored | Place::Delayed)
+            && (node.path == path || entry.version >= node.entry.version)
+        {
+            self.name(id, path);
+        }
+    }
+
+    pub(crate) fn forget(&mut self, id: NodeId, lookups: u64) {
+        if let Ok(node) = self.node(id) {
+            node.lookups = node.lookups.saturating_sub(lookups);
+            self.tidy(id);
+        }
+    }
+
+    pub(super) fn name(&mut self, id: NodeId, path: &str) {
+        self.unname(id);
+        if let Ok(node) = self.node(id) {
+            path.clone_into(&mut node.path);
+            self.by_path.insert(path.to_owned(), id);
+        }
+    }
+
+    pub(crate) fn unname(&mut self, id: NodeId) {
+        if let Some(node) = self.nodes.get(&id).filter(|node| self.by_path.get(&node.path) == Some(&id)) {
+            self.by_path.remove(&node.path);
+        }
+    }
+
+    /// Makes a version the base of a node's reads and of its draft, unless it has a newer one.
+    pub(crate) fn adopt(&mut self, id: NodeId, file: &File) {
+        let Ok(node) = self.node(id) else { return };
+        if node.is_committing || file.entry().version < node.entry.version {
+            return;
+        }
+        node.file = None;
+        node.note(file.entry());
+        node.file = Some(file.clone());
+        let has_draft = node.draft.is_some();
+        if node.content.replace(file.blake3()) != Some(file.blake3()) {
+            self.outdate(id);
+        }
+        if has_draft {
+            let _ = self.edit(id, |draft| draft.content.rebase(file.entry().size));
+        }
+    }
+
+    /// Notes that the kernel's pages and size of a file may be wrong.
+    pub(crate) fn outdate(&mut self, id: NodeId) {
+        let Ok(node) = self.node(id) else { return };
+        node.has_old_pages = true;
+        if node.handles > 0 {
+            self.outdated.insert(id);
+        }
+    }
+
+    /// Takes in the changes that a request has brought, which was sent at `asked`.
+    pub(super) fn follow(&mut self, feed: Feed, asked: Instant) {
+        if self.cache.cursor().is_some_and(|cursor| cursor.epoch != feed.cursor.epoch) {
+            // A recovered cluster may have older versions than those that were seen.
+            self.nodes.values_mut().for_each(|node| node.entry.version = 0);
+        }
+        self.validated = self.validated.max(Some(asked));
+        let changes = self.cache.advance(feed);
+        let mut written = HashMap::new();
+        for change in &changes {
+            let name = match change {
+                Change::Written(entry) => {
+                    written.insert(entry.metadata.inode, entry);
+                    if let Some(node) = self.node_of(entry).and_then(|id| self.nodes.get_mut(&id)) {
+                        node.note(entry);
+                        continue;
+                    }
+                    &entry.name
+                }
+                Change::Removed { name, index } => {
+                    if let Some(&id) = self.by_path.get(name)
+                        && let Ok(node) = self.node(id)
+                        && let Some(to) =
+                            written.get(&node.entry.metadata.inode).filter(|to| to.version == *index)
+                    {
+                        node.moved = Some(Instant::now());
+                        node.note(to);
+                        self.name(id, &to.name);
+                    }
+                    name
+                }
+            };
+            let parent =
+                self.by_path.get(path::split(path::of(name)).0).and_then(|id| self.nodes.get_mut(id));
+            if let Some(parent) = parent.filter(|parent| parent.entry.version < index_of(change)) {
+                parent.touched = Some(now());
+            }
+        }
+    }
+}

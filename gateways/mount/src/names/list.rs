@@ -1,0 +1,128 @@
+//! Lists folders. An open folder keeps its listing until it is rewound, so positions stay valid while names come and go.
+
+use std::sync::Arc;
+
+use gossamer_client::mount::Entry;
+use rustix::io::{Errno, Result};
+use tokio::time::Instant;
+
+use super::find::{Detail, Freshness};
+use super::{path, snapshots};
+use crate::content::open::HandleId;
+use crate::error::errno;
+use crate::node::{NodeId, Place, plain_folder};
+use crate::state::FileSystem;
+
+/// Begins with `.` and `..`.
+pub(crate) type Listing = Arc<Vec<Child>>;
+
+#[derive(Clone)]
+pub(crate) struct Child {
+    pub(crate) part: String,
+    pub(crate) id: NodeId,
+    pub(crate) entry: Entry,
+    pub(crate) place: Place,
+}
+
+impl Child {
+    pub(super) fn new(id: NodeId, entry: Entry, place: Place) -> Child {
+        Child { part: path::split(path::of(&entry.name)).1.to_owned(), id, entry, place }
+    }
+
+    pub(crate) fn is_dot(&self) -> bool {
+        matches!(self.part.as_str(), "." | "..")
+    }
+}
+
+impl FileSystem {
+    pub(crate) async fn open_folder(&self, id: NodeId) -> Result<HandleId> {
+        self.refresh(id, Freshness::Current, Detail::Entry).await?;
+        Ok(self.state().next_handle())
+    }
+
+    pub(crate) async fn listing(
+        self: &Arc<Self>,
+        id: NodeId,
+        handle: HandleId,
+        position: u64,
+    ) -> Result<Listing> {
+        self.state().listed = Some(Instant::now());
+        let known = self.state().listings.get(&handle).cloned();
+        let freshness = match known {
+            Some(listing) if position > 0 => return Ok(listing),
+            Some(_) => Freshness::Current,
+            None => Freshness::Recent,
+        };
+        let (place, path) = self.with_node(id, |node| (node.place.clone(), node.path.clone()))?;
+        let mut children = match place {
+            Place::Stored => self.list(id, freshness).await?,
+            Place::Snapshots => self.list_snapshots().await?,
+            Place::Past(number, volume) => snapshots::list(number, &volume, &path).await?,
+            _ => return Err(Errno::NOENT),
+        };
+        children
+            .retain(|child| child.part.len() <= path::PART_BYTES && !snapshots::is_entrance(id, &child.part));
+        let mut state = self.state();
+        let parent = state.by_path.get(path::split(&path).0).copied().unwrap_or(NodeId::ROOT);
+        let dots =
+            [(".", id), ("..", parent)].map(|(part, id)| Child::new(id, plain_folder(part), Place::Stored));
+        children.splice(..0, dots);
+        let listing = Arc::new(children);
+        state.listings.insert(handle, listing.clone());
+        Ok(listing)
+    }
+
+    async fn list(self: &Arc<Self>, id: NodeId, freshness: Freshness) -> Result<Vec<Child>> {
+        self.commit_delayed().await;
+        let _paths = self.paths.read().await;
+        self.validate(freshness).await?;
+        let path = self.with_node(id, |node| node.path.clone())?;
+        let (cached, at) = {
+            let state = self.state();
+            (state.cache.list(&path), state.cache.cursor().ok_or(Errno::IO)?)
+        };
+        let entries = match cached {
+            Some(entries) => entries,
+            None => {
+                let entries = Box::pin(self.volume.list(&path::folder(&path))).await.map_err(errno)?;
+                self.state().cache.add_listing(at, &path, &entries);
+                entries
+            }
+        };
+        let state = self.state();
+        let id_of = |entry: &Entry| state.node_of(entry).unwrap_or_else(|| NodeId::of(entry));
+        Ok(entries.into_iter().map(|entry| Child::new(id_of(&entry), entry, Place::Stored)).collect())
+    }
+
+    /// The next names of a listing as they are now, each with the position after it. The kernel would otherwise cache files that were
+    /// removed since.
+    pub(crate) async fn present_children(
+        self: &Arc<Self>,
+        id: NodeId,
+        handle: HandleId,
+        position: u64,
+        most: usize,
+    ) -> Result<Vec<(u64, Child)>> {
+        let (listing, mut children) = (self.listing(id, handle, position).await?, Vec::new());
+        for (next, child) in (position + 1..).zip(listing.iter().skip(position as usize)) {
+            children.extend(self.revisit(id, child).await?.map(|child| (next, child)));
+            if children.len() >= most {
+                break;
+            }
+        }
+        Ok(children)
+    }
+
+    async fn revisit(&self, parent: NodeId, child: &Child) -> Result<Option<Child>> {
+        if child.is_dot() || !matches!(child.place, Place::Stored) {
+            return Ok(Some(child.clone()));
+        }
+        let paths = self.paths.read().await;
+        let found = self.find(&self.child(parent, &child.part)?, Freshness::Recent, Detail::Entry).await?;
+        drop(paths);
+        let Some(known) = found else { return Ok(None) };
+        let id = self.identify(&known.entry).await?;
+        self.refresh_if_open(id).await;
+        Ok(Some(Child::new(id, known.entry, Place::Stored)))
+    }
+}

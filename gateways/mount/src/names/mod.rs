@@ -1,0 +1,10 @@
+//! Names: [`find`] and [`list`] read them through the [`cache`], [`change`] makes, removes and renames them, and [`identity`] ties them to
+//! nodes. [`snapshots`] has those of the past.
+
+pub(crate) mod cache;
+pub(crate) mod change;
+pub(crate) mod find;
+mod identity;
+pub(crate) mod list;
+pub(crate) mod path;
+mod snapshots;

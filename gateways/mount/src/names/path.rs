@@ -1,0 +1,36 @@
+//! A path is a full name of the store without the slash of a folder, since a file system has only one thing under each name.
+
+use gossamer_proto::name::{self, NameError};
+use rustix::io::{Errno, Result};
+
+/// Longest part of a path that programs expect.
+pub(crate) const PART_BYTES: usize = 255;
+
+pub(crate) fn of(name: &str) -> &str {
+    name.strip_suffix('/').unwrap_or(name)
+}
+
+/// The name of the folder at a path.
+pub(crate) fn folder(path: &str) -> String {
+    if path.is_empty() { String::new() } else { format!("{path}/") }
+}
+
+/// The parent and the last part.
+pub(crate) fn split(path: &str) -> (&str, &str) {
+    path.rsplit_once('/').unwrap_or(("", path))
+}
+
+/// Whether this is a bucket or the folder of all buckets, which have no records.
+pub(crate) fn is_top(path: &str) -> bool {
+    !path.contains('/')
+}
+
+/// Fails if the store allows no such name.
+pub(crate) fn join(parent: &str, part: &str) -> Result<String> {
+    let path = folder(parent) + part;
+    match if parent.is_empty() { name::check_scope(&folder(part)) } else { name::check(&path) } {
+        Ok(()) if part.len() <= PART_BYTES => Ok(path),
+        Ok(()) | Err(NameError::TooLong(_)) => Err(Errno::NAMETOOLONG),
+        Err(_) => Err(Errno::INVAL),
+    }
+}

@@ -1,0 +1,75 @@
+//! `.snapshots` at the top of a mount, with one read-only folder for each snapshot. No listing shows it, so that `find` and backups stay in
+//! the present.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use gossamer_client::Modified;
+use gossamer_client::mount::{Entry, Volume};
+use rustix::io::{Errno, Result};
+
+use super::list::Child;
+use super::path;
+use crate::content::attributes::Attributes;
+use crate::error::errno;
+use crate::node::{NodeId, Place, plain_folder};
+use crate::state::FileSystem;
+
+const NAME: &str = ".snapshots";
+
+pub(super) fn is_entrance(parent: NodeId, part: &str) -> bool {
+    parent == NodeId::ROOT && part == NAME
+}
+
+impl FileSystem {
+    /// `None` if the name belongs to the present.
+    pub(super) async fn lookup_past(&self, parent: NodeId, part: &str) -> Result<Option<Attributes>> {
+        let child = match self.with_node(parent, |node| node.place.clone())? {
+            Place::Snapshots => self.list_snapshots().await?.into_iter().find(|child| child.part == part),
+            Place::Past(number, volume) => {
+                let (file, _) =
+                    Box::pin(volume.lookup(&self.child(parent, part)?, None)).await.map_err(errno)?;
+                file.map(|file| child(number, &volume, file.entry().clone()))
+            }
+            _ if is_entrance(parent, part) => {
+                Some(Child::new(NodeId::derived(NAME), plain_folder(NAME), Place::Snapshots))
+            }
+            _ => return Ok(None),
+        };
+        let (Child { id, entry, place, .. }, mut state) = (child.ok_or(Errno::NOENT)?, self.state());
+        state.enter(id, &entry, place);
+        self.attributes(&mut state, id).map(Some)
+    }
+
+    /// Each snapshot shows the mounted folder, or its own if that lies deeper.
+    pub(super) async fn list_snapshots(&self) -> Result<Vec<Child>> {
+        let all = Box::pin(self.volume.client().snapshots()).await.map_err(|error| errno(error.into()))?;
+        let (mounted, mut children) = (&self.config.folder, BTreeMap::new());
+        for snapshot in all.into_iter().filter(|snapshot| !snapshot.is_removed) {
+            let folder = mounted.max(&snapshot.folder);
+            let is_part = !snapshot.name.contains('/') && !matches!(snapshot.name.as_str(), "" | "." | "..");
+            if !is_part || !folder.starts_with(mounted.min(&snapshot.folder)) {
+                continue;
+            }
+            let mut entry = plain_folder(folder);
+            entry.metadata.modified = Modified::of_ms(snapshot.created_ms);
+            entry.metadata.changed = entry.metadata.modified;
+            if folder != mounted {
+                // The way to it passes none of the folders whose modes protect its files.
+                entry.metadata.mode &= !0o077;
+            }
+            let top = child(snapshot.number, &Arc::new(self.volume.at(&snapshot)), entry);
+            children.insert(snapshot.name.clone(), Child { part: snapshot.name, ..top });
+        }
+        Ok(children.into_values().collect())
+    }
+}
+
+pub(super) async fn list(number: u64, volume: &Arc<Volume>, path: &str) -> Result<Vec<Child>> {
+    let entries = Box::pin(volume.list(&path::folder(path))).await.map_err(errno)?;
+    Ok(entries.into_iter().map(|entry| child(number, volume, entry)).collect())
+}
+
+fn child(number: u64, volume: &Arc<Volume>, entry: Entry) -> Child {
+    Child::new(NodeId::derived((number, &entry.name)), entry, Place::Past(number, volume.clone()))
+}

@@ -1,0 +1,151 @@
+//! A file or folder that the kernel knows.
+
+use std::hash::{DefaultHasher, Hasher};
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use gossamer_client::mount::{Entry, File, Inode, Metadata, Volume};
+use gossamer_client::{Hash, Modified};
+use rustix::fs::FileType;
+use rustix::io::Errno;
+use tokio::sync::Mutex;
+use tokio::time::Instant;
+
+use crate::content::draft::Draft;
+use crate::names::path;
+
+/// The inode number that programs see. It is the stored one wherever that is unique.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct NodeId(pub(crate) u64);
+
+impl NodeId {
+    pub(crate) const ROOT: NodeId = NodeId(1);
+
+    pub(crate) fn of(entry: &Entry) -> NodeId {
+        NodeId(entry.metadata.inode.0)
+    }
+
+    /// An id that no stored inode has.
+    pub(crate) fn derived(from: impl std::hash::Hash) -> NodeId {
+        let mut hasher = DefaultHasher::new();
+        from.hash(&mut hasher);
+        NodeId(hasher.finish() | 1 << 63)
+    }
+}
+
+/// Where the record of a node is.
+#[derive(Clone)]
+pub(crate) enum Place {
+    /// Under its path, unless another client has changed that.
+    Stored,
+    /// Nowhere yet: an exclusive mount stores a new file together with its content.
+    Delayed,
+    /// Under an internal name, because it was removed while it was open.
+    Kept,
+    Removed,
+    /// Nowhere: this is `.snapshots`.
+    Snapshots,
+    /// In the snapshot with this number.
+    Past(u64, Arc<Volume>),
+}
+
+pub(crate) struct Node {
+    pub(crate) path: String,
+    pub(crate) place: Place,
+    /// The newest version that is known; that of `file`, if there is one.
+    pub(crate) entry: Entry,
+    /// What reads and the draft build on.
+    pub(crate) file: Option<File>,
+    pub(crate) draft: Option<Box<Draft>>,
+    pub(crate) turn: Arc<Mutex<()>>,
+    /// While this is set, a newer version may be the draft itself, and must not become its base.
+    pub(crate) is_committing: bool,
+    /// Batches of chunks that are on their way to the cluster.
+    pub(crate) staging: usize,
+    /// How often a draft was dropped, and the last reason.
+    pub(crate) losses: (u64, Errno),
+
+    pub(crate) lookups: u64,
+    pub(crate) handles: usize,
+    /// Handles for writing whose first `close` is still to come.
+    pub(crate) writers: usize,
+    /// The content that the kernel was last given.
+    pub(crate) content: Option<Hash>,
+    pub(crate) has_old_pages: bool,
+    /// When another client was seen to rename it.
+    pub(crate) moved: Option<Instant>,
+    /// When a name in this folder last came or went. That is not stored.
+    pub(crate) touched: Option<Modified>,
+}
+
+impl Node {
+    pub(crate) fn new(entry: Entry, place: Place) -> Node {
+        Node {
+            path: path::of(&entry.name).to_owned(),
+            place,
+            entry,
+            file: None,
+            draft: None,
+            turn: Arc::default(),
+            is_committing: false,
+            staging: 0,
+            losses: (0, Errno::IO),
+            lookups: 0,
+            handles: 0,
+            writers: 0,
+            content: None,
+            has_old_pages: false,
+            moved: None,
+            touched: None,
+        }
+    }
+
+    /// Whether an entry at its path is a version of this node. The inode of a folder may change when it gets a record, or is renamed.
+    pub(crate) fn is(&self, entry: &Entry) -> bool {
+        let may_differ = self.entry.version == 0 || path::of(&self.entry.name) != self.path;
+        self.entry.is_folder() == entry.is_folder()
+            && (self.entry.metadata.inode == entry.metadata.inode || (entry.is_folder() && may_differ))
+    }
+
+    /// Notes a version of a node that needs no content.
+    pub(crate) fn note(&mut self, entry: &Entry) {
+        if self.file.is_none() && entry.version > self.entry.version {
+            // A rename leaves the stored time as it is.
+            self.touched.take_if(|_| entry.name == self.entry.name);
+            self.entry = entry.clone();
+        }
+    }
+
+    pub(crate) fn size(&self) -> u64 {
+        self.draft.as_ref().map_or(self.entry.size, |draft| draft.content.size())
+    }
+
+    pub(crate) fn metadata(&self) -> Metadata {
+        let mut metadata = self.entry.metadata;
+        if let Some(touched) = self.touched {
+            (metadata.modified, metadata.changed) = (touched, touched.max(metadata.changed));
+        }
+        self.draft.as_ref().map_or(metadata, |draft| draft.metadata(metadata))
+    }
+}
+
+/// A folder without a record.
+pub(crate) fn plain_folder(name: &str) -> Entry {
+    let (mode, never) = (FileType::Directory.as_raw_mode() | 0o755, Modified::of_ms(0));
+    let inode = Inode(NodeId::derived(name).0 >> 1);
+    let metadata = Metadata { inode, mode, uid: None, gid: None, modified: never, changed: never };
+    Entry { name: format!("{}/", path::of(name)), size: 0, version: 0, metadata }
+}
+
+pub(crate) fn now() -> Modified {
+    time_of(SystemTime::now())
+}
+
+pub(crate) fn time_of(time: SystemTime) -> Modified {
+    const SECOND_NANOS: i128 = 1_000_000_000;
+    let nanos = match time.duration_since(SystemTime::UNIX_EPOCH) {
+        Ok(after) => after.as_nanos() as i128,
+        Err(before) => -(before.duration().as_nanos() as i128),
+    };
+    Modified { seconds: nanos.div_euclid(SECOND_NANOS) as i64, nanos: nanos.rem_euclid(SECOND_NANOS) as u32 }
+}

@@ -1,0 +1,137 @@
+//! Starts and stops a mount.
+
+use std::sync::Arc;
+
+use gossamer_client::mount::{Edit, Lease, MountError, Session, Volume};
+use gossamer_client::{Bytes, Client, Condition, Progress, PutOptions};
+use gossamer_proto::v1::Versioning;
+use tokio::task::JoinSet;
+
+use crate::kernel::Connection;
+use crate::locks::LEASE_POLL_INTERVAL;
+use crate::names::path;
+use crate::node::plain_folder;
+use crate::state::FileSystem;
+use crate::{Access, Config, Error, MountPoint, upkeep};
+
+/// A mounted folder.
+pub struct Mount {
+    fs: Arc<FileSystem>,
+    connection: Connection,
+    _upkeep: JoinSet<()>,
+}
+
+/// Why a mount cannot go on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    /// Somebody has unmounted it. [`Mount::stop`] stores the rest.
+    Unmounted,
+    /// An exclusive mount has lost its folder.
+    Evicted,
+}
+
+impl Mount {
+    /// Mounts a folder, and makes it if it is missing. An exclusive mount first waits until no other has it. The client should never give
+    /// up.
+    pub async fn start(
+        client: Client,
+        config: Config,
+        point: MountPoint,
+        progress: &dyn Progress,
+    ) -> Result<Mount, Error> {
+        let volume = config.open(&client).await?;
+        let at = point.path().display().to_string();
+        let mut session = match config.access {
+            Access::ReadOnly => None,
+            access => match volume.begin(&config.machine, &at).await {
+                Err(MountError::Denied(why)) if access == Access::Shared => {
+                    tracing::warn!("files can only be read: {why}");
+                    None
+                }
+                begun => Some(begun?),
+            },
+        };
+        let connected = async {
+            Box::pin(prepare_folder(&volume, &config, session.as_ref())).await?;
+            while let (Access::Exclusive, Some(waiting)) = (config.access, &session) {
+                match waiting.acquire(&Lease::Folder).await {
+                    Ok(()) => break,
+                    Err(MountError::Leased(by)) => progress.waiting(&by),
+                    Err(MountError::Unknown(_) | MountError::Unavailable(_)) => {}
+                    Err(MountError::Ended) => session = Some(volume.begin(&config.machine, &at).await?),
+                    Err(error) => return Err(error.into()),
+                }
+                tokio::time::sleep(2 * LEASE_POLL_INTERVAL).await;
+            }
+            let fs = Arc::new(FileSystem::new(config, at, volume, session.clone()));
+            let connection = Connection::open(&fs, point).await?;
+            Ok(Mount { _upkeep: upkeep::start(&fs), fs, connection })
+        };
+        let connected = Box::pin(connected).await;
+        if let (Err(_), Some(session)) = (&connected, session) {
+            // If this fails, the session expires.
+            let _ = session.end().await;
+        }
+        connected
+    }
+
+    /// Waits until the mount cannot go on.
+    pub async fn ended(&self) -> Ending {
+        let session = self.fs.state().session.clone().filter(|_| self.fs.is_exclusive());
+        let evicted = async {
+            session?.ended().await;
+            Some(Ending::Evicted)
+        };
+        tokio::select! {
+            Some(ending) = evicted => ending,
+            () = self.connection.closed() => Ending::Unmounted,
+        }
+    }
+
+    /// Unmounts, stores all that was written, and gives up the leases. Programs that still have files open get errors.
+    pub async fn stop(self) -> Result<(), Error> {
+        let Mount { fs, connection, _upkeep } = self;
+        let unmounted = connection.unmount().await;
+        fs.state().is_stopping = true;
+        let stored = fs.commit_all().await.and(fs.settle().await);
+        fs.merge_patches(std::time::Duration::ZERO).await;
+        drop(_upkeep);
+        let session = fs.state().session.take();
+        if let Some(session) = session
+            && let Err(error) = session.end().await
+        {
+            tracing::debug!(%error, "the mount session is left to expire");
+        }
+        stored.map_err(|errno| Error::NotStored(errno.into())).and(unmounted)
+    }
+
+    /// Leaves the mount point attached, so that nothing is written to the disk beneath it. The process should exit.
+    pub fn abandon(self) {
+        self.fs.state().is_stopping = true;
+    }
+}
+
+async fn prepare_folder(volume: &Volume, config: &Config, session: Option<&Session>) -> Result<(), Error> {
+    let Some((bucket, _)) = config.folder.split_once('/') else { return Ok(()) };
+    let (client, folder) = (volume.client(), &config.folder);
+    if session.is_some()
+        && client.bucket_history(bucket).await.is_ok_and(|it| it.history.versioning() == Versioning::Enabled)
+    {
+        tracing::warn!("{bucket}/ has S3 versioning, so it keeps a version for every fsync and close");
+    }
+    let session = match (volume.lookup(config.root(), None).await?.0, session) {
+        (Some(found), _) if found.entry().is_folder() => return Ok(()),
+        (None, Some(session)) => session,
+        _ => return Err(Error::NoFolder(folder.clone())),
+    };
+    tracing::warn!("{folder} does not exist yet, and starts empty");
+    // Another mount may be quicker. Any lasting obstacle is reported by the first write.
+    if path::is_top(config.root()) {
+        let _ = session.create(folder, &Edit::new(plain_folder(folder).metadata)).await;
+    } else {
+        // Unlike a mount's own changes, a put needs no parent.
+        let options = PutOptions { condition: Some(Condition::IfAbsent), ..PutOptions::default() };
+        let _ = client.put_bytes(folder, Bytes::new(), options).await;
+    }
+    Ok(())
+}

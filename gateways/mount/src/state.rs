@@ -1,0 +1,161 @@
+//! What all calls share.
+//!
+//! # Invariants
+//! - Locks are taken in this order: `leasing`, the turns of nodes by their ids, `paths`, `beginning`, `state`.
+//! - A node stays while the kernel knows it, or there is work to do for it.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use gossamer_client::Modified;
+use gossamer_client::mount::{Session, Space, Volume};
+use rustix::io::{Errno, Result};
+use tokio::sync::{self, Notify, OwnedMutexGuard, RwLock, Semaphore};
+use tokio::time::Instant;
+
+use crate::content::open::{Handle, HandleId, Reopening};
+use crate::content::read::MAX_PREFETCHES;
+use crate::kernel::pages::Pages;
+use crate::locks::{HeldLease, Table};
+use crate::names::cache::Cache;
+use crate::names::list::Listing;
+use crate::node::{Node, NodeId, Place, now, plain_folder};
+use crate::{Access, Config};
+
+pub(crate) struct FileSystem {
+    pub(crate) config: Config,
+    pub(crate) mount_point: String,
+    pub(crate) volume: Volume,
+    pub(crate) started: Modified,
+    pub(crate) pages: Pages,
+    /// Every change reads this. The rename of a folder writes it, so no change goes to a former path.
+    pub(crate) paths: RwLock<()>,
+    /// Held while a mount lease is acquired or released.
+    pub(crate) leasing: sync::Mutex<()>,
+    /// Held while a mount session is replaced.
+    pub(crate) beginning: sync::Mutex<()>,
+    pub(crate) prefetches: Arc<Semaphore>,
+    /// Signals that written data has left memory.
+    pub(crate) stored: Notify,
+    /// Signals that a file lock was released.
+    pub(crate) unlocked: Notify,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+pub(crate) struct State {
+    /// None if this mount may not write.
+    pub(crate) session: Option<Session>,
+    /// How often a session has ended while it had leases.
+    pub(crate) evictions: u64,
+    /// Open files whose locks were lost. Nothing is changed until they are closed.
+    pub(crate) fenced: BTreeSet<HandleId>,
+    pub(crate) is_stopping: bool,
+
+    pub(crate) cache: Cache,
+    /// When the newest request was sent whose changes the cache has.
+    pub(crate) validated: Option<Instant>,
+    pub(crate) space: Option<(Instant, Arc<Space>)>,
+    pub(crate) nodes: HashMap<NodeId, Box<Node>>,
+    pub(crate) by_path: BTreeMap<String, NodeId>,
+
+    pub(crate) last_handle: u64,
+    pub(crate) handles: HashMap<HandleId, Handle>,
+    pub(crate) listings: HashMap<HandleId, Listing>,
+    /// When a listing was last read.
+    pub(crate) listed: Option<Instant>,
+    /// By thread id.
+    pub(crate) reopening: HashMap<u32, Reopening>,
+    /// Open files of which the kernel may have old pages.
+    pub(crate) outdated: BTreeSet<NodeId>,
+
+    /// Nodes with a draft, and since when.
+    pub(crate) dirty: HashMap<NodeId, Instant>,
+    /// Memory of all drafts.
+    pub(crate) dirty_bytes: u64,
+    /// The nodes at [`Place::Delayed`].
+    pub(crate) delayed: BTreeSet<NodeId>,
+    /// A loss that no `close` could report.
+    pub(crate) unreported: Option<Errno>,
+    /// Files that this mount has patched, and when they were last used.
+    pub(crate) patched: HashMap<NodeId, Instant>,
+
+    pub(crate) locks: Table,
+    pub(crate) leases: HashMap<NodeId, HeldLease>,
+}
+
+/// The right to change one node.
+pub(crate) type Turn = OwnedMutexGuard<()>;
+
+impl FileSystem {
+    pub(crate) fn new(config: Config, mount_point: String, volume: Volume, session: Option<Session>) -> Self {
+        let mut state = State { session, ..State::default() };
+        state.enter(NodeId::ROOT, &plain_folder(&config.folder), Place::Stored);
+        FileSystem {
+            config,
+            mount_point,
+            volume,
+            started: now(),
+            pages: Pages::default(),
+            paths: RwLock::default(),
+            leasing: sync::Mutex::default(),
+            beginning: sync::Mutex::default(),
+            prefetches: Arc::new(Semaphore::new(MAX_PREFETCHES)),
+            stored: Notify::new(),
+            unlocked: Notify::new(),
+            state: Mutex::new(state),
+        }
+    }
+
+    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().expect("nothing panics while holding it")
+    }
+
+    pub(crate) fn is_exclusive(&self) -> bool {
+        self.config.access == Access::Exclusive
+    }
+
+    pub(crate) fn with_node<T>(&self, id: NodeId, look: impl FnOnce(&mut Node) -> T) -> Result<T> {
+        self.state().node(id).map(look)
+    }
+
+    pub(crate) async fn turn(&self, id: NodeId) -> Result<Turn> {
+        Ok(self.with_node(id, |node| node.turn.clone())?.lock_owned().await)
+    }
+
+    /// Starts work that goes on if its result is dropped.
+    pub(crate) fn detach<T, F>(self: &Arc<Self>, work: impl FnOnce(Arc<Self>) -> F) -> Detached<T>
+    where
+        T: Send + 'static,
+        F: Future<Output = Result<T>> + Send + 'static,
+    {
+        Detached(tokio::spawn(Box::pin(work(self.clone()))))
+    }
+}
+
+pub(crate) struct Detached<T>(tokio::task::JoinHandle<Result<T>>);
+
+impl<T> Detached<T> {
+    pub(crate) async fn result(self) -> Result<T> {
+        self.0.await.unwrap_or(Err(Errno::IO))
+    }
+}
+
+impl State {
+    pub(crate) fn node(&mut self, id: NodeId) -> Result<&mut Node> {
+        self.nodes.get_mut(&id).map(Box::as_mut).ok_or(Errno::STALE)
+    }
+
+    /// Frees what is no longer needed of a node.
+    pub(crate) fn tidy(&mut self, id: NodeId) {
+        let Some(node) = self.nodes.get_mut(&id) else { return };
+        if node.handles > 0 || node.draft.is_some() || self.patched.contains_key(&id) {
+            return;
+        }
+        node.file = None;
+        if node.lookups == 0 && id != NodeId::ROOT {
+            self.unname(id);
+            self.nodes.remove(&id);
+        }
+    }
+}

@@ -1,0 +1,35 @@
+//! Work that no call waits for. Each kind has a task of its own, so that a long one delays no other.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::task::JoinSet;
+
+use crate::names::find::Freshness;
+use crate::state::FileSystem;
+
+const INTERVAL: Duration = Duration::from_millis(500);
+/// Leaves ten seconds for the commit, of the thirty that are promised.
+const MAX_DRAFT_AGE: Duration = Duration::from_secs(20);
+/// How long a file has to be closed before its patches are merged.
+const MERGE_DELAY: Duration = Duration::from_secs(10);
+
+pub(crate) fn start(fs: &Arc<FileSystem>) -> JoinSet<()> {
+    let mut tasks = JoinSet::new();
+    tasks.spawn(repeat(fs.clone(), async |fs| {
+        // Calls report the errors.
+        let _ = fs.catch_up(Freshness::Recent).await;
+        fs.state().trim();
+    }));
+    tasks.spawn(repeat(fs.clone(), async |fs| fs.start_commits(MAX_DRAFT_AGE)));
+    tasks.spawn(repeat(fs.clone(), async |fs| fs.merge_patches(MERGE_DELAY).await));
+    tasks.spawn(repeat(fs.clone(), async |fs| fs.tend_leases().await));
+    tasks
+}
+
+async fn repeat<F: Future<Output = ()>>(fs: Arc<FileSystem>, work: impl Fn(Arc<FileSystem>) -> F) {
+    loop {
+        Box::pin(work(fs.clone())).await;
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
