@@ -143,7 +143,11 @@ fn prepare(disk: &World, path: &Path, old: Option<&DiskLabel>, new: &DiskLabel) 
         }
         _ => {}
     }
-    files.create_dir_durably(&extents_dir(path)).map_err(failed)?;
+    // One by one, because an earlier attempt may have created them without a sync.
+    [path, &dir, &extents_dir(path)]
+        .iter()
+        .try_for_each(|dir| files.create_dir_durably(dir))
+        .map_err(failed)?;
     let _lock = files.lock(&dir.join("lock")).map_err(failed)?;
     write_label(disk, path, new).map_err(failed)?;
     Ok(if has_chunks { Added::Adopted } else { Added::Empty })
