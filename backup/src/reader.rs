@@ -7,7 +7,6 @@ use bytes::Bytes;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::v1::FileRecord;
 use gossamer_storage::catalogue::backup::{Row, SavedRecord};
-use gossamer_storage::extents::Chunks;
 
 use crate::error::or_damage;
 use crate::format::pack::{PackId, Slot};
@@ -35,10 +34,10 @@ pub struct LostRecord {
 
 /// One copy of a chunk.
 #[derive(Clone, Copy)]
-struct Stored {
+pub(crate) struct Stored {
     /// Position in [`Reader::packs`].
-    pack: u32,
-    slot: Slot,
+    pub pack: u32,
+    pub slot: Slot,
 }
 
 /// The chunks of all packs of a target, in 44 bytes of memory each.
@@ -46,7 +45,7 @@ pub struct Reader {
     pub(crate) repository: Repository,
     pub(crate) packs: Vec<Pack>,
     /// Ordered by hash.
-    stored: Vec<Stored>,
+    pub(crate) stored: Vec<Stored>,
     damage: Mutex<BTreeSet<(PackId, Damage)>>,
 }
 
@@ -132,54 +131,6 @@ impl Reader {
         self.rows_of(&manifest.pages)
     }
 
-    /// Stores all chunks of a backup that `chunks` lacks. Returns the records that stay incomplete, the old ones first.
-    pub fn restore(&self, manifest: &Manifest, chunks: &Chunks) -> Result<Vec<LostRecord>, Error> {
-        let (mut is_wanted, mut lost) = (vec![false; self.stored.len()], BTreeSet::new());
-        for row in self.rows(manifest) {
-            let Some(saved) = SavedRecord::of(row?)? else { continue };
-            self.each_hash(&saved.record, |hash| match self.find(&hash) {
-                Some(at) => is_wanted[at] = true,
-                None => drop(lost.insert(hash)),
-            })?;
-        }
-        let mut wanted: Vec<_> = self
-            .stored
-            .iter()
-            .zip(is_wanted)
-            .filter_map(|(copy, is_wanted)| is_wanted.then_some(copy))
-            .collect();
-        wanted.sort_unstable_by_key(|copy| (copy.pack, copy.slot.offset));
-        let (meter, bytes) = (&self.repository.target.meter, |all: &[&Stored]| {
-            all.iter().map(|copy| u64::from(copy.slot.length)).sum()
-        });
-        meter.begin(bytes(&wanted));
-        let packs: Vec<_> = wanted.chunk_by(|one, next| one.pack == next.pack).collect();
-        let lacking = parallel::map(&packs, parallel::pack_threads(), |pack| {
-            let absent = chunks.pin(&pack.iter().map(|copy| copy.slot.hash).collect::<Vec<_>>())?;
-            let (mut whole, mut lost) = (Vec::new(), Vec::new());
-            for (chunk, hash) in self.chunks(&absent)?.into_iter().zip(absent) {
-                match chunk {
-                    Some(chunk) => whole.push((hash, chunk)),
-                    None => lost.push(hash),
-                }
-            }
-            chunks.put_fetched(&whole)?;
-            meter.advance(bytes(pack));
-            Ok(lost)
-        })?;
-        lost.extend(lacking.into_iter().flatten());
-        if lost.is_empty() {
-            return Ok(Vec::new());
-        }
-        if !self.repository.backups()?.contains(&manifest.id()) {
-            return Err(Error::Removed);
-        }
-        let records = self
-            .rows(manifest)
-            .filter_map(|row| row.and_then(|row| self.lost(row, |hash| lost.contains(&hash))).transpose());
-        Ok(records.collect::<Result<BTreeSet<_>, _>>()?.into_iter().collect())
-    }
-
     pub(crate) fn rows_of<'a>(&'a self, pages: &'a [Hash]) -> impl Iterator<Item = Result<Row, Error>> + 'a {
         fn spread<T>(all: Result<Vec<T>, Error>) -> Vec<Result<T, Error>> {
             all.map_or_else(|error| vec![Err(error)], |all| all.into_iter().map(Ok).collect())
@@ -223,12 +174,12 @@ impl Reader {
         self.damage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn each_hash(&self, record: &FileRecord, mut each: impl FnMut(Hash)) -> Result<(), Error> {
+    pub(crate) fn each_hash(&self, record: &FileRecord, mut each: impl FnMut(Hash)) -> Result<(), Error> {
         each_chunk(record, |list| Ok(self.chunks(&[list])?.pop().flatten()), |want| each(want.hash))
     }
 
     /// Returns the position of the first copy.
-    fn find(&self, hash: &Hash) -> Option<usize> {
+    pub(crate) fn find(&self, hash: &Hash) -> Option<usize> {
         let at = self.stored.partition_point(|copy| order(&copy.slot.hash) < order(hash));
         (self.stored.get(at)?.slot.hash == *hash).then_some(at)
     }

@@ -16,7 +16,7 @@ const NON_OWNER_BITS: u32 = 0o077;
 pub(crate) const STICKY_BIT: u32 = 0o1000;
 
 /// What `gossamer up`, `queue` and `node` create in their folders, and what a newly formatted disk contains.
-const OWN_NAMES: [&str; 36] = [
+const OWN_NAMES: [&str; 37] = [
     "access",
     "backup-jobs",
     "catalogue",
@@ -26,6 +26,7 @@ const OWN_NAMES: [&str; 36] = [
     "drip",
     "entering",
     "extents",
+    "filling",
     "format",
     "forgiven",
     "founder",

@@ -27,6 +27,11 @@ impl Repository {
         Repository { target, key }
     }
 
+    /// The key of the backups.
+    pub fn key(&self) -> &Key {
+        &self.key
+    }
+
     /// Returns all backups, the oldest first. Fails if this is no target, or the key is wrong.
     pub fn backups(&self) -> Result<Vec<BackupId>, Error> {
         let (owner, all) = (or_damage(self.owner())?, self.list_backups()?);

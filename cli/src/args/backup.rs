@@ -145,6 +145,9 @@ pub(crate) struct BackupRestore {
     /// A further disk for large files, as for `gossamer up`
     #[arg(long, value_name = "PATH")]
     pub(crate) disk: Vec<PathBuf>,
+    /// If no machine can hold everything: read large files only once `gossamer up` runs, and spread them as the setting `copies` says
+    #[arg(long)]
+    pub(crate) spread: bool,
     /// Disk space to leave free, as for `gossamer up`, MiB
     #[arg(long, value_name = "MIB", value_parser = number::mebibytes)]
     pub(crate) reserve: Option<u64>,

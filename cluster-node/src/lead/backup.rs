@@ -18,7 +18,9 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeBackup, term: u64) -> An
     let Some(change) = task.change.filter(|_| operation.is_some()) else {
         return definite(Code::Invalid, "a change needs an operation with a session of 16 bytes");
     };
-    if let Some(v1::backup_change::Kind::RestoredMs(_)) = change.kind {
+    if let Some(v1::backup_change::Kind::RestoredMs(_) | v1::backup_change::Kind::IsFilling(true)) =
+        change.kind
+    {
         return definite(Code::Invalid, "only a restore notes that it has happened");
     }
     if let Some(answer) = lacks(lead, level::BACKUPS, "a backup").await {

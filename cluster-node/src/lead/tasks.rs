@@ -57,6 +57,9 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
     {
         return refused;
     }
+    if let Some(refused) = crate::backup::refusal_while_filling(&lead.catalogue, &claim.task) {
+        return refused;
+    }
     mounts::make_way(lead, &claim.task, term).await;
     // Large futures are boxed. Otherwise the future of every small put would be as large as they are.
     match with_requester(lead, claim.by, claim.task.clone()) {

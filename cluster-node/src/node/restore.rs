@@ -90,17 +90,23 @@ impl Restoring {
         });
         let kind = Some(backup_change::Kind::RestoredMs(moment.unix_ms));
         let restored = Kind::Backup(v1::BackupChange { kind, ..Default::default() });
-        let now_ms = self.config.world.clock.unix_ms();
-        let batches =
-            [admit].into_iter().chain(drops).chain(catalogue.end_of_mounts()).chain([restored]).map(|kind| {
-                let commands = vec![v1::Command { operation: None, kind: Some(kind) }];
-                Payload::Batch(v1::Batch { commands, now_ms, agreed_ms: 0 })
-            });
+let batches = [admit].into_iter().chain(drops).chain(catalogue.end_of_mounts()).chain([restored]).map(|kind| self.batch(kind));
         let alone = v1::Membership { configs: vec![v1::Voters { ids: vec![node] }], nodes: vec![node] };
         for (index, payload) in (node..).zip(batches.chain([Payload::Membership(alone)])) {
             catalogue.apply(vec![Entry { at: self.position(index), payload }])?;
         }
         Ok(())
+    }
+
+    /// Makes the imported cluster refuse clients until its large chunks have been read. Blocks.
+    pub fn await_chunks(&self) -> Result<(), BackendError> {
+        let kind = Kind::Backup(v1::BackupChange {
+            kind: Some(backup_change::Kind::IsFilling(true)),
+            ..Default::default()
+        });
+        let catalogue = &self.storage.catalogue;
+        let at = self.position(catalogue.applied().at.unwrap_or_default().index + 1);
+        catalogue.apply(vec![Entry { at, payload: self.batch(kind) }]).map(drop)
     }
 
     /// The token that the imported catalogue expects.
@@ -130,6 +136,11 @@ impl Restoring {
             epoch: epoch::next(saved.epoch, config.world.random.number()),
         })?;
         Ok(folder.close()?)
+    }
+
+    fn batch(&self, kind: Kind) -> Payload {
+        let commands = vec![v1::Command { operation: None, kind: Some(kind) }];
+        Payload::Batch(v1::Batch { commands, now_ms: self.config.world.clock.unix_ms(), agreed_ms: 0 })
     }
 
     fn position(&self, index: u64) -> Position {

@@ -249,6 +249,9 @@ impl Server {
         if let Some(refusal) = rights::refusal(&self.catalogue, by, task) {
             return refusal;
         }
+        if let Some(refusal) = crate::backup::refusal_while_filling(&self.catalogue, task) {
+            return refusal;
+        }
         match task {
             task::Kind::Read(read) => self.read(by, read),
             task::Kind::ReadMany(many) => self.read_many(by, many, |read| self.read(by, read)),

@@ -11,6 +11,7 @@ use std::{fs, io};
 use futures_util::FutureExt;
 use futures_util::future::join_all;
 use gossamer_backup::format::Manifest;
+use gossamer_backup::target::Location;
 use gossamer_backup::{Damage, LostRecord, Reader, Repository};
 use gossamer_client::Silent;
 use gossamer_client::connect::{self, Wanted};
@@ -24,6 +25,7 @@ use gossamer_proto::{address, v1};
 use gossamer_world::World;
 use tokio::time::timeout;
 
+use super::fill::Filling;
 use crate::credentials::{self, FolderToken};
 use crate::{Error, Events, folders, owner_only};
 
@@ -45,6 +47,8 @@ pub struct Restore {
     pub reserve_bytes: Option<u64>,
     /// The backup.
     pub manifest: Manifest,
+    /// Its target, if the large chunks are to be read from there only when the cluster runs.
+    pub spread_from: Option<Location>,
 }
 
 /// What a complete restore has found wrong.
@@ -58,9 +62,16 @@ pub struct Restored {
 impl Restore {
     /// Restores all that is whole. After an error, another call resumes.
     pub async fn run(self, repository: Repository) -> Result<Restored, Error> {
-        let (Restore { dir, disks, queues, reserve_bytes, manifest }, world) = (self, World::real());
+        let (Restore { dir, disks, queues, reserve_bytes, manifest, spread_from }, world) =
+            (self, World::real());
         check_empty(&dir)?;
         folders::disks::unlisted(&dir, &disks)?;
+        let later = spread_from.map(|location| Filling {
+            location,
+            key: repository.key().clone(),
+            backup: manifest.id().to_string(),
+            after: String::new(),
+        });
         let name = manifest.token.name().to_owned();
         let refuse = |found: Option<String>| {
             found.map_or(Ok(()), |at| Err(Error::StillAnswers { name: name.clone(), at }))
@@ -93,9 +104,10 @@ impl Restore {
         let folder = Folder::open(&world, &dir)?;
         folders::disks::provide(&dir, manifest.token.cluster(), &disks)?;
         let restoring = Box::pin(Restoring::begin(config, folder, saved)).await.map_err(of_node)?;
-        let filling = world
-            .blocking
-            .run(move || fill(&restoring, &reader, &manifest).map(|restored| (restoring, restored)));
+        later.as_ref().map_or_else(|| Filling::remove(&dir), |later| later.write(&dir)).map_err(in_folder)?;
+        let filling = world.blocking.run(move || {
+            fill(&restoring, &reader, &manifest, later.as_ref()).map(|restored| (restoring, restored))
+        });
         let finishing = async {
             let (restoring, restored) = filling.await?;
             let token = restoring.token();
@@ -112,11 +124,25 @@ impl Restore {
     }
 }
 
-fn fill(restoring: &Restoring, reader: &Reader, manifest: &Manifest) -> Result<Restored, Error> {
-    let lost = reader.restore(manifest, restoring.chunks())?;
+fn fill(
+    restoring: &Restoring,
+    reader: &Reader,
+    manifest: &Manifest,
+    later: Option<&Filling>,
+) -> Result<Restored, Error> {
+    let (chunks, disks) = (restoring.chunks(), restoring.chunks().disk_mark());
+    let lost = if later.is_some() {
+        reader.restore_base(manifest, chunks)?
+    } else {
+        reader.restore(manifest, chunks)?
+    };
+    chunks.sync_since(disks).map_err(gossamer_backup::Error::from)?;
     // The old ones come first, so that dropping a current S3 version never uncovers a lost one.
     let drops = lost.iter().map(|record| v1::DropLost { name: record.name.clone(), version: record.version });
     restoring.import(reader.rows(manifest), drops)?;
+    if later.is_some() {
+        restoring.await_chunks().map_err(gossamer_backup::Error::from)?;
+    }
     Ok(Restored { lost, damage: reader.damage(manifest) })
 }
 

@@ -45,7 +45,7 @@ pub(crate) struct Runner {
 type Turn = std::sync::Arc<Semaphore>;
 
 /// Stops the threads of a run when nobody waits for it any more.
-struct CancelOnDrop(Meter);
+pub(super) struct CancelOnDrop(pub(super) Meter);
 
 impl Drop for CancelOnDrop {
     fn drop(&mut self) {
@@ -69,6 +69,7 @@ impl Runner {
     /// Keeps one task for each job of the cluster.
     async fn follow(&self, node: ServingNode, turns: &mut BTreeMap<String, Turn>) -> Option<()> {
         let (mut changes, mut tasks) = (node.catalogue.access_changes(), JoinSet::new());
+        tasks.spawn(self.clone().fill(node.clone()));
         let mut known: Vec<(BackupJob, AbortHandle)> = Vec::new();
         loop {
             if let Some(access) = node.catalogue.access() {

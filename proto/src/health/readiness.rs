@@ -28,6 +28,9 @@ impl From<Obstacle> for Concern {
 }
 
 pub(super) fn reads(description: &Description) -> Option<Obstacle> {
+    if let Some(restore) = restore(description, "no file can be read") {
+        return Some(restore);
+    }
     let cause = observed(&description.reads_failing, description)?;
     Some(Obstacle { about: About::Reads, what: "no file can be read", cause, advice: SEE_DOCTOR })
 }
@@ -38,11 +41,21 @@ pub(super) fn writes(description: &Description) -> Option<Obstacle> {
         Some(Obstacle { about, what, cause: observed(why, description)?, advice: SEE_DOCTOR })
     };
     let uploads = leader.alerts.iter().find(|alert| alert.problem && alert.about == About::Uploads.name());
-    disks(description, leader)
+    restore(description, NO_WRITES)
+        .or_else(|| disks(description, leader))
         .or_else(|| failing(About::Writes, NO_WRITES, &description.writes_failing))
         .or_else(|| data_port(description, leader))
         .or_else(|| too_few_holders(leader))
         .or_else(|| failing(About::Uploads, NO_UPLOADS, &uploads?.next))
+}
+
+fn restore(description: &Description, what: &'static str) -> Option<Obstacle> {
+    leader(description)?.backups.as_ref()?.is_filling.then(|| Obstacle {
+        about: About::Backup,
+        what,
+        cause: "the cluster is being restored".to_owned(),
+        advice: "start all its machines, and keep the backup connected to the first",
+    })
 }
 
 fn observed(why: &str, description: &Description) -> Option<String> {

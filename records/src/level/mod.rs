@@ -258,7 +258,7 @@ pub const LEVELS: &[Level] = &[
             ("AddSnapshot", &[1, 2, 3]),
             ("Amend", &[1, 2, 3, 4, 5, 6, 7]),
             ("Authority", &[1, 2, 3, 4]),
-            ("BackupChange", &[1, 2, 3, 4, 5, 6, 7, 8, 9]),
+            ("BackupChange", &[1, 2, 3, 4, 5, 6, 7, 8, 9, 70]),
             ("BackupPlan", &[1, 2]),
             ("BackupRun", &[1, 2, 3, 4, 5, 6, 7]),
             ("Batch", &[3]),

@@ -42,13 +42,14 @@ pub(super) async fn run(common: &Common, args: BackupRestore) -> Result<(), Fail
         disks,
         queues: common.queue.clone(),
         reserve_bytes,
+        spread_from: args.spread.then(|| opened.location.clone()),
         manifest: manifest.clone(),
     };
     let restored = opened.with_bar("restoring", Box::pin(restore.run(repository))).await.map_err(
         |error| match error {
             Error::Backup(gossamer_backup::Error::Chunks(error)) if error.is_lack_of_room() => {
                 let next =
-                    "make room and run this again to resume, or add a --disk, or use another --dir or a smaller --reserve";
+                    "make room and run this again to resume, or add a --disk or --spread, or use another --dir or a smaller --reserve";
                 Failure::new(
                     FAILED,
                     format!("the disk of {} is too full for the backup; {next}", dir.display()),
@@ -72,6 +73,11 @@ pub(super) async fn run(common: &Common, args: BackupRestore) -> Result<(), Fail
     show::unless_closed(if common.json { show::json(&outcome) } else { outcome.findings.print() })?;
     if !common.quiet {
         advise(&outcome);
+        if args.spread {
+            tell!(
+                "Large files are read once it runs, so keep the backup connected. Until then clients are refused: see `gossamer status`."
+            );
+        }
     }
     match restored.lost.len() as u64 {
         0 => Ok(()),

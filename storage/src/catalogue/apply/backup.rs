@@ -39,6 +39,7 @@ fn update(all: &mut v1::Backups, context: CommandContext, change: &v1::BackupCha
             return Err(Applied::Invalid);
         }
         (Kind::RestoredMs(unix_ms), _) => all.restored_ms = unix_ms,
+        (Kind::IsFilling(is_filling), _) => all.is_filling = is_filling,
         (Kind::Resume(_), _) => all.restored_ms = 0,
         (Kind::Add(plan), None) => {
             if all.job(&change.name).is_some() {
