@@ -11,6 +11,7 @@ use gossamer_proto::epoch::count;
 use gossamer_proto::known_voters::entry_order;
 use gossamer_proto::limits::{BEAT, LEADERLESS};
 use gossamer_proto::outage::{self, Outage, SilentVoter, is_heard};
+use gossamer_proto::placement::SHARDS;
 use gossamer_proto::v1::peer_client::PeerClient;
 use gossamer_proto::v1::work_client::WorkClient;
 use gossamer_proto::v1::{
@@ -51,6 +52,7 @@ pub struct Left {
     /// Why the cluster must not be recovered now, if so.
     pub refusal: Option<String>,
     cluster: Target,
+    lost_shards: usize,
 }
 
 /// A node that answers, and what it holds.
@@ -80,6 +82,11 @@ pub struct Lost {
 }
 
 impl Left {
+    /// How many of the 1,024 shards of large files are assigned to no node that answers. 0 if every node stores everything.
+    pub fn lost_shards(&self) -> usize {
+        self.lost_shards
+    }
+
     /// Whether a lost voter had a committed entry that the best remaining node lacks. If so, acknowledged changes are missing.
     pub fn lacks(&self) -> bool {
         let best = self.nodes.first().and_then(|node| node.committed).as_ref().map(entry_order);
@@ -168,7 +175,23 @@ impl Client {
             lost.map(|voter| Lost { node: voter.id, addr: voter.addr, confirmed: confirmed(voter.id) });
         let lost = lost.collect();
         let (nodes, unknown) = self.holdings(&description, &known, &cluster).await;
-        Ok(Left { nodes, lost, voters, refusal: refusal.or(unknown), cluster })
+        let (lost_shards, unknown) = match self.lost_shards(&cluster, &nodes).await {
+            Ok(shards) => (shards, unknown),
+            Err(failure) => (0, split_answers(vec![Err(failure)]).1),
+        };
+        Ok(Left { nodes, lost, voters, refusal: refusal.or(unknown), cluster, lost_shards })
+    }
+
+    /// Judges by the placement of the node that would go on.
+    async fn lost_shards(&self, cluster: &Target, nodes: &[Holding]) -> Result<usize, QueryFailure> {
+        let Some(Holding { node, addr, .. }) = nodes.first().cloned() else { return Ok(0) };
+        let answer = self.call_recover(cluster, node, &addr, RecoverRequest::default()).await;
+        let placement =
+            answer.map_err(|failure| QueryFailure { node, addr, failure })?.placement.unwrap_or_default();
+        if nodes.iter().all(|left| placement.is_arbiter(left.node)) {
+            return Ok(SHARDS);
+        }
+        Ok(placement.shards_without(|id| nodes.iter().any(|left| left.node == id)))
     }
 
     /// Returns the state of the cluster, once it is clear whether a leader has a majority. For a moment, queue servers still report a

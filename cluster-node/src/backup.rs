@@ -62,6 +62,7 @@ pub(crate) fn refusal_while_filling(catalogue: &Catalogue, task: &Kind) -> Optio
     match task {
         Kind::Join(_)
         | Kind::RemoveNode(_)
+        | Kind::DrainNode(_)
         | Kind::Configure(_)
         | Kind::ReadSettings(_)
         | Kind::Ping(_)

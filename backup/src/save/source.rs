@@ -16,10 +16,14 @@ const REPAIR_PATIENCE: Duration = Duration::from_secs(30);
 /// How often a missing chunk is looked for.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// Fetches a checked chunk from another node. Blocks.
+type Fetch = dyn Fn(Hash) -> Option<Bytes> + Send + Sync;
+
 /// Reads the rows and chunks of a node, for one run.
 pub struct Source {
     catalogue: Weak<Catalogue>,
     chunks: Weak<Chunks>,
+    others: Box<Fetch>,
     pub(crate) patience: Duration,
     /// The fewest missing chunks that the node has had while this run waited, and since when.
     fewest_missing: Mutex<Option<(u64, Instant)>>,
@@ -33,10 +37,16 @@ impl Source {
         Source {
             catalogue,
             chunks,
+            others: Box::new(|_| None),
             patience: REPAIR_PATIENCE,
             fewest_missing: Mutex::default(),
             lost: Mutex::default(),
         }
+    }
+
+    /// Lets `fetch` get the chunks that this node lacks. It has to check them.
+    pub fn with_others(self, fetch: impl Fn(Hash) -> Option<Bytes> + Send + Sync + 'static) -> Self {
+        Source { others: Box::new(fetch), ..self }
     }
 
     pub(super) fn catalogue(&self) -> Result<Arc<Catalogue>, Error> {
@@ -59,7 +69,7 @@ impl Source {
         loop {
             meter.check()?;
             let chunks = self.chunks.upgrade().ok_or(Error::Stopped)?;
-            match chunks.get_checked(&hash) {
+            match chunks.get_checked(&hash).map(|held| held.or_else(|| (self.others)(hash))) {
                 Ok(Some(chunk)) => {
                     if has_waited {
                         *fewest_missing() = None;
@@ -77,7 +87,7 @@ impl Source {
                 fewest.get_or_insert_with(|| (missing, Instant::now())).1.elapsed() >= self.patience;
             drop(fewest);
             // A chunk that no record names may still be in a hash list that waits to be expanded.
-            match chunks.is_missing(&hash)? {
+            match chunks.is_missing(&hash)? || chunks.is_elsewhere(&hash)? {
                 true if is_stuck => {
                     self.lost().insert(hash);
                     return Ok(None);

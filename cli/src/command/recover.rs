@@ -2,6 +2,7 @@
 
 use gossamer_client::recover::{Holding, Left, Lost};
 use gossamer_proto::machine_names::{MachineNameError, MachineNames};
+use gossamer_proto::placement::SHARDS;
 use gossamer_proto::token::Token;
 use gossamer_proto::v1::LogId;
 use serde::Serialize;
@@ -23,6 +24,8 @@ struct Report<'a> {
     lacks: bool,
     /// Chunks that the node lacks.
     missing_chunks: u64,
+    /// Shards of large files that are assigned to no machine that answers.
+    lost_shards: usize,
     /// Why the cluster must not be recovered.
     refusal: &'a Option<String>,
     left: Vec<Machine<'a>>,
@@ -126,9 +129,10 @@ fn describe_lost(lost: &Lost, names: &MachineNames) -> String {
 async fn confirm(left: &Left, names: &MachineNames) -> Result<(), Failure> {
     let lost: Vec<String> = left.lost.iter().map(|lost| describe_lost(lost, names)).collect();
     let meaning = format!(
-        "what only {} had is given up for ever, and {}",
+        "what only {} had is given up for ever, and {}{}",
         lost.join(", "),
-        left.nodes.first().map_or_else(String::new, |best| goes_on(best, names))
+        left.nodes.first().map_or_else(String::new, |best| goes_on(best, names)),
+        lost_content(left)
     );
     if !question::can_be_asked() {
         return Err(Failure::new(USAGE, format!("{meaning}. Nothing was done; --yes does it")));
@@ -153,6 +157,7 @@ fn tell(common: &Common, left: &Left, names: &MachineNames, recovered: bool) -> 
             node: best.map(|best| best.node),
             lacks: left.lacks(),
             missing_chunks: best.map_or(0, |best| best.missing_chunks),
+            lost_shards: left.lost_shards(),
             refusal: &left.refusal,
             left: there.collect(),
             lost: lost.collect(),
@@ -200,9 +205,20 @@ fn missing(left: &Left, best: &Holding) -> String {
         true => "later changes, which a lost machine had, are missing",
         false => "changes of the last seconds may be missing",
     };
-    match best.missing_chunks {
+    let missing = match best.missing_chunks {
         0 => changes.to_owned(),
         chunks => format!("{changes}, and {chunks} chunks of files unless another machine has them"),
+    };
+    missing + &lost_content(left)
+}
+
+/// The warning for a cluster in which not every machine stores everything.
+fn lost_content(left: &Left) -> String {
+    match left.lost_shards() {
+        0 => String::new(),
+        shards => format!(
+            "; most large files may be lost, because no machine that answers was to store {shards} of their {SHARDS} shards (`gossamer verify` will list them)"
+        ),
     }
 }
 

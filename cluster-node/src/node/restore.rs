@@ -90,7 +90,12 @@ impl Restoring {
         });
         let kind = Some(backup_change::Kind::RestoredMs(moment.unix_ms));
         let restored = Kind::Backup(v1::BackupChange { kind, ..Default::default() });
-let batches = [admit].into_iter().chain(drops).chain(catalogue.end_of_mounts()).chain([restored]).map(|kind| self.batch(kind));
+        let batches = [admit]
+            .into_iter()
+            .chain(drops)
+            .chain(catalogue.end_of_mounts())
+            .chain([restored])
+            .map(|kind| self.batch(kind));
         let alone = v1::Membership { configs: vec![v1::Voters { ids: vec![node] }], nodes: vec![node] };
         for (index, payload) in (node..).zip(batches.chain([Payload::Membership(alone)])) {
             catalogue.apply(vec![Entry { at: self.position(index), payload }])?;

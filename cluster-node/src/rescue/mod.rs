@@ -207,7 +207,18 @@ impl Rescue {
 
     /// Describes the disks and machines that were not given, and may have chunks that are missing.
     pub fn lacking(&self) -> Vec<String> {
-        self.disks.lacking.clone()
+        let given = self.folders.iter().filter_map(|folder| folder.member.as_ref());
+        let given: Vec<u64> = given.map(|member| member.node_id).collect();
+        let placement = self.names.state.catalogue.placement();
+        // Any of them may have a chunk that has not reached its assignees.
+        let others =
+            placement.nodes.iter().filter(|node| placement.is_selective() && !given.contains(&node.id));
+        self.disks
+            .lacking
+            .iter()
+            .cloned()
+            .chain(others.map(|node| format!("the machine of node {}", node.id)))
+            .collect()
     }
 
     /// Returns all stores of chunks, each with its path.

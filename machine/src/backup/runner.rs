@@ -6,14 +6,17 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
+use bytes::Bytes;
 use gossamer_backup::save::{Run, Saved, Source};
 use gossamer_backup::target::Target;
 use gossamer_backup::{Error, Meter, Repository};
 use gossamer_client::{Client, Kind as ErrorKind};
 use gossamer_cluster_node::backup::{Link, ServingNode};
 use gossamer_proto::credentials::Credentials;
+use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::RPC;
 use gossamer_proto::v1::{BackupJob, BackupProgress, BackupRun, backup_change::Kind};
 use gossamer_world::World;
@@ -42,7 +45,7 @@ pub(crate) struct Runner {
 }
 
 /// Its one permit belongs to the thread of the job's run.
-type Turn = std::sync::Arc<Semaphore>;
+type Turn = Arc<Semaphore>;
 
 /// Stops the threads of a run when nobody waits for it any more.
 pub(super) struct CancelOnDrop(pub(super) Meter);
@@ -152,7 +155,7 @@ impl Runner {
         };
         let meter = CancelOnDrop(Meter::limited(job.bytes_per_second));
         let repository = Repository::new(Target::open(&job.location, meter.0.clone()).await?, job.key);
-        let source = Source::new(&node.catalogue, &node.chunks);
+        let source = Source::new(&node.catalogue, &node.chunks).with_others(fetch_from_others(node));
         let mut thread = tokio::task::spawn_blocking(move || {
             let _turn = turn;
             run.save(&source, &repository)
@@ -205,5 +208,16 @@ impl Runner {
         let progress =
             BackupProgress { id: listed.id.clone(), is_running: running.is_some(), done_bytes, total_bytes };
         self.link.progress.send_modify(|all| drop(all.insert(listed.id.clone(), progress)));
+    }
+}
+
+/// Fetches chunks for the threads of a run, if the node is not meant to have all of them.
+fn fetch_from_others(node: &ServingNode) -> impl Fn(Hash) -> Option<Bytes> + use<> {
+    let (holders, runtime) = (Arc::downgrade(&node.holders), tokio::runtime::Handle::current());
+    move |hash| {
+        let (holders, (tell, told)) =
+            (holders.upgrade().filter(|holders| holders.are_spread())?, mpsc::sync_channel(1));
+        runtime.spawn(async move { drop(tell.send(holders.fetch(&[hash]).await)) });
+        told.recv().ok()?.pop().map(|(_, chunk)| chunk)
     }
 }

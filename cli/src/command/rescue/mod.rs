@@ -94,7 +94,7 @@ async fn write(
     let tally = copier.fetch(&origin, &[(pair, plan)], &mut failures).await?;
     if origin.missing.get() > 0 {
         for lacking in opened.lacking() {
-            tell!("gossamer: what is missing may be on {lacking}; add that as a FOLDER");
+            tell!("gossamer: what is missing may be on {lacking}; add its FOLDER");
         }
     }
     copier.end("rescued", &tally, Some(origin.missing.get()), &failures)

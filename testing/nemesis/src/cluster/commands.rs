@@ -53,6 +53,10 @@ impl Cluster {
                 [&["gossamer", "node", "--insecure"], &place[..]].concat()
             }
         };
+        let program = match self.plan.spread.arbiter && host == Host(self.plan.nodes) {
+            true => [&["env", "GOSSAMER_EXPERIMENTAL=1"], &program[..], &["--arbiter"]].concat(),
+            false => program,
+        };
         let common = ["--dir", &dir, "-v", "--reserve", &reserve];
         let disks = self.chunk_disks(host).iter().map(|disk| format!("--disk={}", disk.path().display()));
         let words = program.into_iter().chain(common).map(str::to_owned).chain(disks);

@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use gossamer_client::{Client, Config};
+use gossamer_proto::level;
 use gossamer_proto::limits::CLIENT_PATIENCE;
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
@@ -30,6 +31,8 @@ use crate::lab::{Host, HostRuntime, Lab, Process};
 
 /// Disk space that nodes here keep free, MiB: less than on a real machine, but enough to rebuild a catalogue.
 pub const RESERVE_MIB: u64 = 256;
+/// So short that the shards of silent nodes move within a run.
+const REBUILD_AFTER_MS: u64 = 3000;
 
 /// Which programs run on which machines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -46,6 +49,12 @@ pub struct Spread {
     /// Further disks in each machine, which fail, hang and are drained if there are at least two
     #[arg(long, default_value_t = 0)]
     pub chunk_disks: u8,
+    /// The setting `copies`; default: all
+    #[arg(long)]
+    pub copies: Option<u8>,
+    /// Make the last of the first nodes an arbiter
+    #[arg(long)]
+    pub arbiter: bool,
 }
 
 /// The cluster to create.
@@ -110,7 +119,23 @@ impl Cluster {
         cluster.first_nodes().into_iter().skip(first).try_for_each(|host| cluster.start_node(host))?;
         let watch = cluster.watch()?;
         watch.settled(cluster.plan.nodes.into(), WAIT_TIMEOUT)?;
+        if let Some(copies) = cluster.plan.spread.copies {
+            cluster.set_copies(copies)?;
+        }
         Ok(cluster)
+    }
+
+    fn set_copies(&self, copies: u8) -> anyhow::Result<()> {
+        self.watch()?.until("the level of placements", WAIT_TIMEOUT, |seen| {
+            (seen.report(seen.leader()?)?.level >= level::PLACEMENT).then_some(())
+        })?;
+        let runtime = HostRuntime::enter(&self.lab, self.clients())?;
+        let admin = self.connect(&runtime, 1, WAIT_TIMEOUT)?.remove(0);
+        let configure = async move {
+            admin.configure("rebuild-after", REBUILD_AFTER_MS).await?;
+            admin.configure("copies", copies.into()).await
+        };
+        runtime.run(configure).context("copies")
     }
 
     /// Lets the first machine found the cluster and print the token that the others need.

@@ -1,5 +1,7 @@
 //! Backups as docs/backup.md describes them, up to the loss of all machines.
 
+mod spread;
+
 use std::fs;
 
 use gossamer_testbed::install;

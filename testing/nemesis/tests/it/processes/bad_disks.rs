@@ -71,7 +71,8 @@ fn an_election_on_slow_disks() {
 /// Files are written without an error while a chunk disk of the leader fails, and while one hangs. The node keeps running.
 #[test]
 fn chunk_disks_fail_and_hang() {
-    let extras = Extras { disks: true, clocks: false, spread: Spread { chunk_disks: 2 } };
+    let extras =
+        Extras { disks: true, clocks: false, spread: Spread { chunk_disks: 2, ..Spread::default() } };
     let Some(scenario) = Scenario::start_with(Layout::Machines, 3, 0, Vec::new(), extras) else { return };
     let mut injector = Injector::new(&scenario, SmallRng::seed_from_u64(1)).unwrap();
     let watch = scenario.watch().unwrap();
