@@ -19,6 +19,7 @@ use crate::Blocking;
 use crate::files::{File, Files, Lock, Mode, Space};
 
 const TICK_INTERVAL: Duration = Duration::from_millis(100);
+const UNLOCK_PATIENCE: Duration = Duration::from_secs(1);
 /// Threads beyond this number end after their call.
 const MAX_IDLE_THREADS: usize = 16;
 
@@ -193,12 +194,9 @@ impl Lock for HeldLock {}
 
 impl Drop for HeldLock {
     fn drop(&mut self) {
-        let lock = self.lock.take();
-        if self.disk.detached().is_some() {
-            return self.disk.close(lock);
-        }
-        // This waits, so that the lock can be taken again at once.
-        let _ = self.disk.call(move || {
+        let (lock, Shared { files, blocking, .. }) = (self.lock.take(), &*self.disk.0);
+        // This waits a little even if the disk is detached, so that the lock can usually be taken again at once.
+        let _ = Detachable::new(files.clone(), *blocking, UNLOCK_PATIENCE).call(move || {
             drop(lock);
             Ok(())
         });

@@ -50,7 +50,7 @@ fn last_found_by(bug: KnownBug) -> u64 {
         KnownBug::LateResultAccepted => 4,
         KnownBug::LeadsWithoutDisk => 0,
         KnownBug::NewBeforeLevel => 1,
-        KnownBug::ConfirmedOnFailedDisk => 0,
+        KnownBug::ConfirmedOnFailedDisk => 21,
         KnownBug::WriteOfEndedSession | KnownBug::TwoLeaseOwners | KnownBug::CopyInheritsOwner => 2,
         KnownBug::PinKeepsPendingDrop => 0,
         KnownBug::ConfirmedBeforeApplied => 1,

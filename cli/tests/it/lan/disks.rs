@@ -41,7 +41,7 @@ fn is_empty(path: &str) -> bool {
     fs::read_dir(path).unwrap().next().is_none()
 }
 
-/// One machine holds more than any of its disks, and replaces one despite a power loss. Then its files are rescued, and restored.
+/// One machine holds more than any of its disks, and replaces one despite a power loss. Then its files are rescued, restored, and set aside.
 #[test]
 fn replace_rescue_and_restore() {
     let Some(lab) = Lab::start(1) else { return };
@@ -54,10 +54,10 @@ fn replace_rescue_and_restore() {
     disk(&lab, &["remove", "--lost", &a]).fails(2, "that disk works");
     disk(&lab, &["remove", &a]).fails(6, "have room for");
     disk(&lab, &["add", &c]).ok();
-    let list = || fs::read(format!("{data}/chunk-disks/list")).unwrap();
-    let before = list();
     lab.spawn("h1", "remove", &["gossamer", "disk", "remove", &a, "--dir", &data], &[]);
-    wait("the removal to begin", || (list() != before).then_some(()));
+    wait("the removal to begin", || {
+        (disk(&lab, &["list"]).ok().text().contains("leaving") || is_empty(&a)).then_some(())
+    });
     lab.power_cycle(&["h1"]);
     lab.up("h1", &[]);
     wait("the removal to end", || is_empty(&a).then_some(()));
@@ -87,9 +87,20 @@ fn replace_rescue_and_restore() {
     lab.run("h1", &[&restore[..], &["--disk", &d]].concat()).ok();
     lab.up("h1", &[]);
     check_all(&clients);
+
+    lab.end("h1");
+    fs::write(format!("{data}/diverged"), "for this test").unwrap();
+    lab.up("h1", &["--new"]);
+    wait("its files to be set aside", || lab.log("h1", "up").find("joins as a new node"));
+    assert!(is_empty(&format!("{a}/gossamer/extents")));
+    lab.run("h1", &["gossamer", "rescue", &format!("{data}/diverged-1"), &c]).fails(2, "is a chunk disk");
+    fs::remove_dir_all(&out).unwrap();
+    lab.run("h1", &["gossamer", "rescue", &format!("{data}/diverged-1"), &out]).ok();
+    assert_eq!(fs::read_dir(format!("{out}/big")).unwrap().count() as u64, FILES);
 }
 
 /// A machine starts without one of its disks. It votes, writes nothing there, is named everywhere, and fills another disk instead.
+/// Then it recovers the cluster alone.
 #[test]
 fn an_absent_disk() {
     let Some(lab) = Lab::start(3) else { return };
@@ -121,4 +132,9 @@ fn an_absent_disk() {
     disk(&lab, &["add", &c]).ok();
     clients.verify("h2", 3);
     assert!(is_empty(&b));
+
+    lab.power_cycle(&["h2", "h3"]);
+    wait("the majority to be missed", || (clients.run("h1", &["recover"]).code == 0).then_some(()));
+    clients.run("h1", &["recover", "--lost", "10.1.0.2,10.1.0.3", "--yes"]).ok();
+    check_all(&clients);
 }

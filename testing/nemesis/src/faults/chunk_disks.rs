@@ -6,14 +6,16 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use gossamer_history::progress;
 use gossamer_proto::disk::is_out;
+use gossamer_proto::v1::DiskUse;
 use rand::Rng;
+use tokio::time::Instant;
 
 use super::{Injector, Kind, Undo};
 use crate::disk::Access;
 use crate::lab::Host;
 
-/// A node has given up a disk within this time. It is more patient with one that has hung before.
-const NOTICE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The node has used a disk, or taken it back, within this time.
+const NOTICE_TIMEOUT: Duration = Duration::from_secs(90);
 
 impl Injector<'_> {
     pub(super) fn break_chunk_disk(&mut self, kind: Kind) -> anyhow::Result<Option<Undo>> {
@@ -34,13 +36,17 @@ impl Injector<'_> {
             Kind::HangChunkDisk => disk.hang(),
             _ => disk.fail(if self.random.random() { Access::Write } else { Access::Sync }, Path::new("/")),
         }
-        self.write_files().inspect_err(|_| disk.heal())?;
-        if kind != Kind::DrainChunkDisk {
-            let noticed = self.watch.until("a node without one of its disks", NOTICE_TIMEOUT, |seen| {
-                seen.report(host)?.chunk_disks.iter().any(is_out).then_some(())
-            });
-            disk.heal();
-            noticed?;
+        let noticed =
+            if kind == Kind::DrainChunkDisk { self.write_files() } else { self.write_until_out(host) };
+        disk.heal();
+        noticed?;
+        if kind == Kind::HangChunkDisk {
+            self.watch.until("the disk to be used again", NOTICE_TIMEOUT, |seen| {
+                (seen.report(host)?.chunk_disks[1..].iter().all(|disk| disk.state() == DiskUse::Working))
+                    .then_some(())
+            })?;
+            // Otherwise the node would wait twice as long for it the next time.
+            self.cluster.change_disk(host, &["remove", "--lost", "--yes"], disk)?;
         }
         ensure!(self.cluster.has_node(host), "the node of {host} has ended because of a chunk disk");
         self.down.insert(host);
@@ -50,6 +56,19 @@ impl Injector<'_> {
     pub(super) fn add_chunk_disk(&mut self, host: Host, number: usize) -> anyhow::Result<()> {
         self.down.remove(&host);
         self.cluster.change_disk(host, &["add"], &self.cluster.chunk_disks(host)[number])
+    }
+
+    /// Writes until the node has given up a disk. It may be filling another one at first.
+    fn write_until_out(&mut self, host: Host) -> anyhow::Result<()> {
+        let began = Instant::now();
+        loop {
+            self.write_files()?;
+            if self.watch.poll().report(host).is_some_and(|report| report.chunk_disks.iter().any(is_out)) {
+                return Ok(());
+            }
+            ensure!(began.elapsed() < NOTICE_TIMEOUT, "{host} has not given up its disk");
+            std::thread::sleep(Duration::from_millis(500));
+        }
     }
 
     /// Checks that small and large files can be written.

@@ -75,9 +75,9 @@ fn more_than_one_machine_holds() {
     ];
     lab.run("h1", &restore).ok();
     lab.up("h1", &[]);
-    wait("the first machine to be full", || {
-        clients.run("h1", &["status", "--json"]).output().find("waits for room")
-    });
+    for text in ["being restored", "waits for room"] {
+        wait(text, || clients.run("h1", &["status", "--json"]).output().find(text));
+    }
     for refused in [&["cat", "small/a"][..], &["verify", "--drop-lost", "--yes"]] {
         let ran = clients.run("h1", &[refused, &["--timeout", "2s"]].concat());
         assert!(ran.code != 0 && ran.stderr.contains("being restored"), "{}", ran.stderr);
