@@ -69,7 +69,7 @@ impl<'lab> Spread<'lab> {
         for number in first..first + count {
             content::write(&dir.join(number.to_string()), number as u64, FILE_MIB * MIB);
         }
-        self.sh("g put -r big big/").ok();
+        self.sh("cd big; g put -r . big/").ok();
     }
 
     /// Gets and compares all of them.

@@ -64,6 +64,8 @@ fn survive_everything() {
         ("keep", Some(259_200_000)),
         ("keep-rows", Some(10_000_000)),
         ("compliance-max", Some(315_576_000_000)),
+        ("copies", Some(0)),
+        ("rebuild-after", Some(3_600_000)),
         ("chunks", None),
         ("hook-targets", None),
         ("registry", None),

@@ -214,6 +214,32 @@ mod tests {
         assert_eq!(voters(&now), Some(vec![5]));
     }
 
+    /// One arbiter gets a vote, and only beside a majority that holds everything.
+    #[test]
+    fn arbiters() {
+        let mut now =
+            Situation { arbiters: [2, 3].into(), whole: [1, 4].into(), ..situation(&[1], &[2, 3, 4], 5) };
+        now.limit_arbiters();
+        let change = wanted(&now).unwrap();
+        assert_eq!(change.voters, [1, 2, 4]);
+        assert!(is_safe(&now, &change));
+        now.whole.remove(&1);
+        assert!(!is_safe(&now, &change));
+    }
+
+    /// Votes leave a zone that has most of them, and then stay.
+    #[test]
+    fn zones() {
+        let zones = BTreeMap::from(
+            [(1, "a"), (2, "a"), (3, "b"), (4, "b"), (5, "c")].map(|(id, zone)| (id, zone.to_owned())),
+        );
+        assert_eq!(
+            voters(&Situation { zones: zones.clone(), ..situation(&[1, 2, 3], &[4, 5], 3) }),
+            Some(vec![1, 3, 5])
+        );
+        assert_eq!(voters(&Situation { zones, ..situation(&[1, 3, 5], &[2, 4], 3) }), None);
+    }
+
     /// A removed voter is replaced, or leaves if the user agreed to fewer voters, so that their number stays odd. The
     /// leader leaves only when it is alone.
     #[test]

@@ -81,7 +81,9 @@ fn capacities_without(placement: &Placement) -> Vec<(u64, u64)> {
     let without = |at: usize| {
         (nodes[at].id, capacity_bytes(placement.copies, &[&nodes[..at], &nodes[at + 1..]].concat()))
     };
-    (0..nodes.len()).rev().take(LARGEST_NODES).map(without).collect()
+    let mut capacities: Vec<_> = (0..nodes.len()).rev().take(LARGEST_NODES).map(without).collect();
+    capacities.sort_unstable();
+    capacities
 }
 
 /// How many machines may be lost with their copies. An assignee that misses anything does not count.

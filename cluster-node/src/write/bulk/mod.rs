@@ -221,7 +221,7 @@ impl BulkSeal<'_> {
         let cause = |node: &u64| {
             let node_name = self.seal.context.config.spread.name_of(*node);
             match failures.get(node).filter(|failure| is_lack_of_room(failure)) {
-                Some(failure) => format!("{node_name} is full: {}", failure.message),
+                Some(failure) => format!("{node_name} is full ({})", failure.message),
                 None => format!("{node_name} does not confirm"),
             }
         };

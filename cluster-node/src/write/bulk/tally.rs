@@ -104,3 +104,49 @@ impl<'a> Tally<'a> {
         step
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use gossamer_proto::placement::SHARDS;
+    use gossamer_proto::v1::{Duty, PlacedNode, Placement};
+
+    use super::*;
+
+    #[test]
+    fn a_substitute_is_in_another_zone_and_the_arbiter_comes_last() {
+        let nodes = [
+            ("a", Duty::Data),
+            ("b", Duty::Data),
+            ("b", Duty::Data),
+            ("a", Duty::Data),
+            ("", Duty::Arbiter),
+            ("", Duty::Draining),
+        ];
+        let nodes = (0..).zip(nodes).map(|(id, (zone, duty))| PlacedNode {
+            id,
+            space_bytes: 1,
+            zone: zone.to_owned(),
+            duty: duty.into(),
+        });
+        let placement = Placement {
+            copies: 2,
+            nodes: nodes.collect(),
+            table: [0, 1].repeat(SHARDS),
+            ..Placement::default()
+        };
+        let (quorum, shard) = (Quorum::new(&placement, &[]), Shard::all().next().unwrap());
+        let mut tally =
+            Tally::new(&quorum, &[(shard, 1)].into(), |id| Fitness { is_for_data: id != 4, room_bytes: id });
+        for (doubtful, asked) in
+            [(vec![], vec![0, 1]), (vec![1], vec![2]), (vec![1, 2], vec![4]), (vec![1, 2, 4], vec![])]
+        {
+            let step = tally.next(&doubtful.into_iter().collect(), None);
+            assert_eq!((step.is_stuck, step.asks.into_keys().collect()), (asked.is_empty(), asked));
+        }
+        for node in [0, 0, 3, 5, 9, 1] {
+            assert!(!tally.is_complete(), "before node {node}");
+            tally.confirm(node, &[shard]);
+        }
+        assert!(tally.is_complete());
+    }
+}

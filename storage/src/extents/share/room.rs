@@ -7,7 +7,7 @@ use std::io;
 use std::time::Duration;
 
 use gossamer_records::hash::Hash;
-use gossamer_records::placement::for_uploads;
+use gossamer_records::placement::{Shards, for_uploads};
 use tokio::time::Instant;
 
 use super::Need;
@@ -36,7 +36,7 @@ pub struct BulkSpace {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BulkRefusal {
     /// They will fit after the next Collects.
-    #[error("its space is used up, but that of deleted files is being freed")]
+    #[error("space is being freed")]
     Freeing,
     /// They do not fit.
     #[error("it has room for only {0} bytes")]
@@ -103,7 +103,7 @@ impl Chunks {
             return Ok(missing);
         }
         let share = locked(&self.share);
-        if share.provision.is_arbiter && !share.node.is_some_and(|node| share.placement.is_arbiter(node)) {
+        if share.provision.is_arbiter && share.shards != Shards::NONE {
             // It is about to learn that it needs hardly any of them.
             return Ok(Vec::new());
         }

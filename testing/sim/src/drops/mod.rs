@@ -45,6 +45,13 @@ pub const SCHEDULES: [&str; 10] = [
     "arbiter:2 catch_up:0123 open confirm:01 commit vote:023",
 ];
 
+/// Random runs also have these, in which drops succeed: a substitute passes the chunk on, and a shard moves and comes back.
+const ORDINARY_SCHEDULES: [&str; 2] = [
+    "open confirm:23 commit catch_up:0123 receive:01 begin:23 answer:01 finish:23 free:23",
+    "open confirm:01 commit place:23 catch_up:0123 receive:23 begin:01 answer:23 finish:0 place:01 catch_up:023 receive:0 \
+     begin:23 catch_up:1 answer:01 finish:123",
+];
+
 /// Number of schedules in a random run.
 const JOINED_SCHEDULES: usize = 4;
 
@@ -75,6 +82,7 @@ fn draw(seed: u64) -> Vec<Step> {
     let (mut random, mut steps) = (SmallRng::seed_from_u64(seed), Vec::new());
     // The leader returns to `all` only after checks that are not made here.
     let [spread @ .., _] = SCHEDULES.map(parse);
+    let spread = [&spread[..], &ORDINARY_SCHEDULES.map(parse), &ORDINARY_SCHEDULES.map(parse)].concat();
     let any = spread.concat();
     let renumbered = |(action, machines): &Step, order: &[usize]| {
         (*action, machines.iter().map(|at| order[*at]).collect())

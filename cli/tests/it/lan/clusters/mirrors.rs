@@ -122,3 +122,21 @@ fn paused_without_changes() {
     world.run(0, &["key", "grant", "anna", "--own", "/"]).ok();
     wait_lasting("the mirror to go on", || shown(&world)["problem"].is_null().then_some(()));
 }
+
+/// The leader sends files of which it holds only some chunks.
+#[test]
+fn from_a_cluster_with_two_copies() {
+    let Some(lab) = Lab::start(7) else { return };
+    let world = World::start(&lab, "redis", &["alpha", "beta"], 3);
+    let alpha = &world.clusters[0];
+    let gossamer = ["env", "GOSSAMER_EXPERIMENTAL=1", "gossamer", "--token", &alpha.token];
+    lab.run(&world.client, &[&gossamer[..], &["config", "set", "copies", "2", "--yes"]].concat()).ok();
+    alpha.put(&world.client, "photos/film", 1, 20 * MIB);
+    wait("each node to lack some chunks", || {
+        let is_partial = |node: &&Value| node["lag"] == 0 && node["stored_bytes"].as_u64() < Some(20 << 20);
+        (alpha.nodes(&world.client).iter().filter(is_partial).count() == 3).then_some(())
+    });
+    world.run(0, &["mirror", "alpha:photos/", "beta:copy/", "--follow", "--yes"]).ok();
+    wait("the copy", || (world.run(1, &["stat", "copy/film"]).code == 0).then_some(()));
+    world.clusters[1].check(&world.client, "copy/film", 1, 20 * MIB);
+}
