@@ -178,7 +178,7 @@ impl Chunks {
         hash: &Hash,
     ) -> Result<(), BackendError> {
         let reference = rows::reference(hash, owner);
-        let unassigned = if self.is_assigned(hash) { None } else { txn.get(&reference)? };
+        let removed = if self.is_placed() { txn.get(&reference)? } else { None };
         txn.remove(reference.clone());
         // Checks newer references first. When a file is overwritten with the same content, or many names of one content are
         // removed, older references leave deleted rows behind, which a scan from the start would have to skip each time.
@@ -187,7 +187,7 @@ impl Chunks {
             newer => newer,
         };
         if let Some((_, other)) = other {
-            let may_be_bulk_now = unassigned.is_some_and(|removed| removed.is_empty()) && !other.is_empty();
+            let may_be_bulk_now = removed.is_some_and(|removed| removed.is_empty()) && !other.is_empty();
             return if may_be_bulk_now { self.reconcile(txn, hash) } else { Ok(()) };
         }
         if self.is_placed() {
@@ -200,7 +200,9 @@ impl Chunks {
                 locked(&self.unreferenced).release(number, rows::read_location(&location)?.span());
             }
             txn.set(tag, rows::number(number));
-        } else if let Some(length) = unassigned.and_then(|removed| rows::read_bulk_length(&removed)) {
+        } else if let Some(length) = removed.and_then(|removed| rows::read_bulk_length(&removed))
+            && !self.is_assigned(hash)
+        {
             locked(&self.unreferenced).release_elsewhere(length.into());
         }
         let missing = rows::of(b'M', hash);

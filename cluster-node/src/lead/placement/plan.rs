@@ -96,7 +96,7 @@ impl Table {
                 (
                     of_zones[self.zones[*node]] < SHARDS,
                     nodes[*node].space_bytes / (quota as u64 + 1),
-                    self.loads[*node],
+                    self.loads[*node] > quota,
                 )
             };
             let Some(best) =
