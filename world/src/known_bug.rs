@@ -28,7 +28,7 @@ pub enum KnownBug {
     WriteOfEndedSession,
     /// The leader takes a lease from a silent mount that still trusts it.
     TwoLeaseOwners,
-    /// A copy of a file shares the references of its source, so that the patches of one are taken for those of the other.
+    /// A copy of a file shares the references of its source, but is not counted. Deleting it frees the chunks of both.
     CopyInheritsOwner,
     /// A node drops a chunk on answers that are older than its own last confirmation of it.
     PinKeepsPendingDrop,
@@ -54,7 +54,7 @@ pub enum KnownBug {
 
 impl KnownBug {
     /// All known bugs.
-    pub const ALL: [KnownBug; 19] = [
+    pub const ALL: [KnownBug; 22] = [
         KnownBug::AcknowledgedBeforeSync,
         KnownBug::BarrierBeforeClaim,
         KnownBug::SealedUnderAnotherMembership,
@@ -63,6 +63,9 @@ impl KnownBug {
         KnownBug::LateResultAccepted,
         KnownBug::NewBeforeLevel,
         KnownBug::LeadsWithoutDisk,
+        KnownBug::WriteOfEndedSession,
+        KnownBug::TwoLeaseOwners,
+        KnownBug::CopyInheritsOwner,
         KnownBug::ConfirmedOnFailedDisk,
         KnownBug::PinKeepsPendingDrop,
         KnownBug::ConfirmedBeforeApplied,

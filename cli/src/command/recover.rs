@@ -129,7 +129,7 @@ fn describe_lost(lost: &Lost, names: &MachineNames) -> String {
 async fn confirm(left: &Left, names: &MachineNames) -> Result<(), Failure> {
     let lost: Vec<String> = left.lost.iter().map(|lost| describe_lost(lost, names)).collect();
     let meaning = format!(
-        "what only {} had is given up for ever, and {}{}",
+        "what only {} had is given up for ever, and {}{}. Mounts lose their locks, but can still write to lost machines that run",
         lost.join(", "),
         left.nodes.first().map_or_else(String::new, |best| goes_on(best, names)),
         lost_content(left)

@@ -22,4 +22,5 @@ mod topics;
 mod transcripts;
 mod trees;
 mod usage;
+mod volumes;
 mod watch;

@@ -20,6 +20,8 @@ const LEASE_INTERVAL: Duration = Duration::from_millis(500);
 const IDLE_INTERVAL: Duration = Duration::from_secs(20);
 /// Pause after a failed renewal of a session with leases.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// After this many refusals, the key has ended, and the session with it. Fewer may come from a machine that has yet to learn of the key.
+const MAX_REFUSALS: u32 = 30;
 
 /// What a mount knows of its session.
 #[derive(Clone, Copy)]
@@ -66,7 +68,7 @@ impl Renewal {
         let task = v1::Task { kind: Some(task::Kind::RenewMount(v1::RenewMount { session: id.0 })) }
             .encode_to_vec()
             .into();
-        let mut pause = IDLE_INTERVAL;
+        let (mut pause, mut refusals) = (IDLE_INTERVAL, 0);
         while !self.is_ended() {
             let _ = timeout(pause, self.due.notified()).await;
             let sent = client.0.operations.now();
@@ -76,6 +78,7 @@ impl Renewal {
             pause = if has_leases { RETRY_PAUSE } else { LEASE_INTERVAL };
             match answer.map(|answer| answer.kind) {
                 Ok(outcome::Kind::MountRenewed(v1::MountRenewed { wanted })) => {
+                    refusals = 0;
                     self.note(Standing::Confirmed(sent));
                     if !wanted.is_empty() || !self.wanted.borrow().is_empty() {
                         self.wanted.send_replace(
@@ -89,8 +92,12 @@ impl Renewal {
                         pause = if has_leases { LEASE_INTERVAL } else { IDLE_INTERVAL };
                     }
                 }
-                // The session has ended, or its key has.
-                Err(failure) if failure.code() == v1::Code::Refused => self.note(Standing::Ended),
+                Err(failure) if failure.code() == v1::Code::Refused => {
+                    refusals += 1;
+                    if failure.mount_refusal() == v1::MountRefusal::Ended || refusals == MAX_REFUSALS {
+                        self.note(Standing::Ended);
+                    }
+                }
                 _ => {}
             }
         }

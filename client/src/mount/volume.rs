@@ -169,16 +169,22 @@ impl Volume {
         Ok(entries.into_values().collect())
     }
 
-    /// Returns the room that a majority of the voters has.
+    /// Returns the room that a majority of the voters has, or with `copies N` that of the whole cluster.
     pub async fn space(&self) -> Result<Space, MountError> {
         let description =
             self.client.describe().await.map_err(|error| MountError::Unavailable(error.to_string()))?;
         let Some(best) = best_informed(&description) else { return Ok(Space::default()) };
-        let voters = description
-            .nodes
-            .iter()
-            .filter_map(|node| node.report.as_ref())
-            .filter(|it| best.voters.contains(&it.id));
+        if let Some(spread) = best.spread.as_ref().filter(|spread| spread.copies > 0) {
+            let (total_bytes, files) = (spread.capacity_bytes, best.files);
+            return Ok(Space {
+                total_bytes,
+                free_bytes: total_bytes.saturating_sub(spread.used_bytes),
+                files,
+            });
+        }
+        let voters = description.nodes.iter().filter_map(|node| node.report.as_ref()).filter(|it| {
+            best.voters.contains(&it.id) && !it.share.as_ref().is_some_and(|share| share.is_arbiter)
+        });
         let mut all: Vec<_> = voters
             .map(|it| (it.disk_free_bytes.saturating_sub(it.reserve_bytes), it.disk_total_bytes))
             .collect();

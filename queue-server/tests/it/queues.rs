@@ -345,3 +345,23 @@ fn cancelled() {
     let effects = scenario.queues.take_effects();
     assert!(matches!(effects[..], [Effect::Assign { .. }, Effect::Revoke { .. }]), "{effects:?}");
 }
+
+/// A full queue takes the renewal of a mount, and assigns it first.
+#[test]
+fn renewal_under_overload() {
+    use gossamer_proto::v1::{RenewMount, Task, task};
+    let mut scenario = Scenario::bounded(Bounds { items: 2, bytes: 1000 });
+    (0..2).for_each(|request| scenario.submit(request, Queue::Leader, &[]));
+    let task = prost::Message::encode_to_vec(&Task {
+        kind: Some(task::Kind::RenewMount(RenewMount { session: 7 })),
+    })
+    .into();
+    let renewal = Submission { task, ..scenario.submission(1, 2, Queue::Leader, &[]) };
+    scenario.queues.submit(CLIENT, renewal, scenario.now);
+    assert_eq!(scenario.answered(), []);
+    scenario.queues.connected(1, 1, scenario.now);
+    scenario.queues.offer_leading(1, 1, 1, scenario.now);
+    let (_, lease) = scenario.assigned()[0];
+    scenario.queues.done(1, lease, Bytes::new(), scenario.now);
+    assert_eq!(scenario.answered(), [(2, None)]);
+}

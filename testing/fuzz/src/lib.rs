@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - [`datagram`], [`proof`], [`token`], [`ticket`]: admission; [`message`], [`request`], [`frames`], [`question`]: data on the wire
-//! - [`address`]: network addresses; [`name`]: names of files; [`apply`]: committed commands
+//! - [`address`]: network addresses; [`name`]: names of files; [`apply`]: committed commands; [`patch`]: small changes of files
 //! - [`record`]: what other clusters publish about themselves; [`drip`]: calls to a member of a registry without a server
 //! - [`log`], [`snapshot`], [`extent`], [`runs`]: what a disk returns; [`disk`]: a disk in memory, which the input damages
 //! - [`mqtt`]: packets of MQTT clients; [`journal`], [`saved`]: what their broker has saved
@@ -48,6 +48,7 @@ pub mod message;
 pub mod mqtt;
 pub mod name;
 pub mod neighbour;
+pub mod patch;
 pub mod policy;
 pub mod proof;
 pub mod question;
@@ -65,7 +66,7 @@ pub mod token;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 32] = [
+pub const TARGETS: [FuzzTarget; 33] = [
     ("address", address::run),
     ("apply", apply::run),
     ("backup", backup::run),
@@ -98,6 +99,7 @@ pub const TARGETS: [FuzzTarget; 32] = [
     ("ticket", ticket::run),
     ("time", time::run),
     ("token", token::run),
+    ("patch", patch::run),
 ];
 
 /// Runs a future to completion.

@@ -35,7 +35,7 @@ fn symptom(bug: KnownBug) -> &'static str {
         KnownBug::ConfirmedOnFailedDisk => "have its chunks on disk",
         KnownBug::WriteOfEndedSession => "whose session had ended",
         KnownBug::TwoLeaseOwners => "two mounts trust",
-        KnownBug::CopyInheritsOwner => "has lost a patch",
+        KnownBug::CopyInheritsOwner => "get mounted/app/log",
     }
 }
 
@@ -51,7 +51,8 @@ fn last_found_by(bug: KnownBug) -> u64 {
         KnownBug::LeadsWithoutDisk => 0,
         KnownBug::NewBeforeLevel => 1,
         KnownBug::ConfirmedOnFailedDisk => 21,
-        KnownBug::WriteOfEndedSession | KnownBug::TwoLeaseOwners | KnownBug::CopyInheritsOwner => 2,
+        KnownBug::WriteOfEndedSession | KnownBug::TwoLeaseOwners => 2,
+        KnownBug::CopyInheritsOwner => 10,
         KnownBug::PinKeepsPendingDrop => 0,
         KnownBug::ConfirmedBeforeApplied => 1,
         KnownBug::ConfirmedUnderAnotherPlacement => 2,

@@ -67,6 +67,8 @@ pub const REQUIRED_EVENTS: &[&str] = &[
     "copies counted after a commit",
     "copies counted after a drop",
     "upload resumed",
+    "write of an ended mount refused",
+    "appends of mounts compared",
     "entry checked on a majority of disks",
     "chunks checked on a majority of disks",
     "two leaders at once, of different terms",

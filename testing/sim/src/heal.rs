@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use crate::faults::lasting::LastingFault;
 use crate::faults::members::Removals;
 use crate::ledger::Ledger;
+use crate::mounts;
 use crate::setup::Setup;
 use crate::workload::{NAMES, Phase, RunState, perform};
 use crate::{snapshots, spread};
@@ -82,6 +83,7 @@ pub async fn judge(
     if description.nodes.iter().filter_map(|node| node.report.as_ref()).any(|report| report.bad_found > 0) {
         state.counter.happened("damage found by a node");
     }
+    mounts::check(&client, &state).await?;
     lasting.check(&client, &state.counter).await?;
     wait_until_equal(&client, setup.nodes + setup.spares, Instant::now() + RECOVERY_TIMEOUT).await?;
     snapshots::check(&client, ledger, &state).await?;

@@ -5,7 +5,7 @@
 //! - Along the log, the leaders that proposed entries are ordered by term, then by id.
 //! - A commit applies only under the membership that it was sealed under, and before a second Collect.
 //! - Node ids and storage ids correspond one to one, for good; the founder's storage id is in the log before any other node votes.
-//! - An operation is carried out once.
+//! - An operation is carried out once, and not after the end of its mount session.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -22,6 +22,7 @@ use gossamer_proto::v1::{self, command::Kind};
 use prost::Message;
 
 use crate::coverage::Counter;
+use crate::mounts::Sessions;
 use crate::snapshots::{Files, Model};
 use crate::spread::Copies;
 
@@ -52,6 +53,7 @@ struct LedgerState {
     views: BTreeMap<String, View>,
     model: Model,
     copies: Copies,
+    sessions: Sessions,
     violations: Vec<String>,
 }
 
@@ -81,6 +83,7 @@ impl Ledger {
             views: BTreeMap::new(),
             model: Model::default(),
             copies: Copies::default(),
+            sessions: Sessions::default(),
             violations: Vec::new(),
         })))
     }
@@ -283,6 +286,9 @@ impl LedgerState {
     }
 
     fn judge_command(&mut self, at: Position, command: &v1::Command, result: &Applied) {
+        if let Err(violation) = self.sessions.follow(at.index, command, result) {
+            self.note_violation(violation);
+        }
         let done_now = matches!(result, Applied::Written { version, .. } if *version == at.index);
         if let (Some(operation), Applied::Written { version, .. } | Applied::Removed { version }) =
             (&command.operation, result)

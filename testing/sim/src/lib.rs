@@ -6,7 +6,7 @@
 //! # Layout
 //! - [`run`]: one seed, from the founding to the verdict; [`setup`]: what the seed decides beforehand
 //! - [`world`]: the network, clock and randomness of a simulated machine; [`host`]: the services on such machines
-//! - [`workload`]: what clients do; [`faults`]: what breaks
+//! - [`workload`]: what clients do; [`mounts`]: clients with leases; [`faults`]: what breaks
 //! - [`ledger`], [`leases`], [`durable`]: what must hold at every step; [`coverage`]: which rare events happened
 //! - [`heal`]: what must hold once all faults are over; [`snapshots`]: what each snapshot must show then
 //! - the crate `history`: the answers that clients got, and whether that is linearizable
@@ -38,6 +38,7 @@ pub mod heal;
 pub mod host;
 pub mod leases;
 pub mod ledger;
+pub mod mounts;
 pub mod panics;
 pub mod run;
 pub mod setup;

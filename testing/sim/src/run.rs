@@ -25,6 +25,7 @@ use crate::faults::plan::{self, Plan};
 use crate::heal;
 use crate::host::Server;
 use crate::ledger::Ledger;
+use crate::mounts::{Cable, Mount};
 use crate::panics;
 use crate::setup::{CLIENT_HOSTS, CLIENTS, Setup};
 use crate::snapshots;
@@ -62,7 +63,7 @@ pub struct Outcome {
 pub fn seed(seed: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
     panics::watch();
     let mut random = SmallRng::seed_from_u64(seed);
-    let setup = Setup::draw(&mut random).with_placement(seed);
+    let setup = Setup::draw(&mut random).with_placement(seed).with_mounts_for(seed);
     let plan = plan::draw(&mut random, &setup);
     tracing::info!(seed, ?setup, "run");
     let mut sim = Builder::new()
@@ -129,8 +130,14 @@ fn clients(
         let (setup, state, removals) = (setup.clone(), state.clone(), removals.clone());
         let (lasting, ledger) = (lasting.clone(), ledger.clone());
         let administering = (at == 1 && setup.highest >= level::HISTORY).then(|| SmallRng::from_rng(random));
+        let mount =
+            setup.has_mounts.then(|| (Cable::plug(&host, random.random()), SmallRng::from_rng(random)));
         sim.client(host, async move {
             let mut work = tokio::task::JoinSet::new();
+            if let Some(((cable, world), random)) = mount {
+                let client = client(&world, &setup, at, setup.patience[at])?;
+                work.spawn_local(Mount { number: at, client, cable, state: state.clone(), random }.run());
+            }
             for (number, seed) in seeds {
                 let client = client(&world, &setup, number, setup.patience[number])?;
                 let random = SmallRng::seed_from_u64(seed);

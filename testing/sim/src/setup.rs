@@ -39,6 +39,8 @@ pub struct Setup {
     pub highest: u32,
     /// Whether [`Setup::OLDER_HOST`] begins with a program that knows only the first level. It is upgraded at its next start.
     pub older: bool,
+    /// Whether two mounts compete for a lease.
+    pub has_mounts: bool,
     /// Whether nodes keep their large chunks on further disks, if their programs can.
     pub chunk_disks: bool,
     /// Whether the cluster begins with `copies 2`. The number is the seed of its administrator.
@@ -76,6 +78,7 @@ impl Setup {
             collect_every: Duration::from_millis([400, 3000][random.random_range(0..2)]),
             highest: [level::FIRST, level::HIGHEST][copy.random_range(0..=1_u32) as usize],
             older: copy.random(),
+            has_mounts: false,
             chunk_disks: copy.random(),
             spread: None,
             arbiter: false,
@@ -116,6 +119,15 @@ impl Setup {
             .map(|digit| (digit % 3).to_string())
             .unwrap_or_default();
         Provision { is_arbiter: self.arbiter && host == Setup::ARBITER_HOST, zone, space_bytes: None }
+    }
+
+    /// Gives one seed in eight mounts, which need the highest level. Nothing is drawn for that, so the other seeds stay as they are.
+    pub fn with_mounts_for(self, seed: u64) -> Self {
+        if seed % 8 == 2 {
+            Setup { has_mounts: true, highest: level::HIGHEST, older: false, ..self }
+        } else {
+            self
+        }
     }
 
     /// Names of the queue servers' hosts.

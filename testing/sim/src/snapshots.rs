@@ -41,12 +41,17 @@ impl Model {
             match (&command.kind, result) {
                 (
                     Some(
-                        Kind::Put(v1::PutSmall { name, blake3, .. })
-                        | Kind::Commit(v1::Commit { name, blake3, .. }),
+                        Kind::Put(v1::PutSmall { name, blake3, revision, .. })
+                        | Kind::Commit(v1::Commit { name, blake3, revision, .. }),
                     ),
                     Applied::Written { version, .. },
                 ) if *version == index => {
+                    let patch = revision.as_ref().filter(|it| it.kind() == v1::RevisionKind::Patch);
+                    let blake3 = patch.map_or(blake3, |patch| &patch.blake3);
                     self.files.insert(name.clone(), (index, Bytes::copy_from_slice(blake3)));
+                }
+                (Some(Kind::CopyFile(copy)), Applied::Written { version, .. }) if *version == index => {
+                    self.files.insert(copy.to.clone(), (index, self.files[&copy.from].1.clone()));
                 }
                 (Some(Kind::Remove(remove)), Applied::Removed { version }) => {
                     self.files.retain(|name, (written, _)| (name, &*written) != (&remove.name, version));

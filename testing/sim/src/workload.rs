@@ -47,6 +47,8 @@ pub struct RunState {
     /// Whether clients may report a full disk: one is full, or was a moment ago.
     pub full: Cell<bool>,
     full_until: Cell<Duration>,
+    /// What the mounts know.
+    pub mounts: crate::mounts::Observed,
     /// Counts events for the coverage.
     pub counter: Counter,
     /// Answers that no fault explains, and all other violations.
@@ -71,6 +73,7 @@ impl RunState {
             full_until: Cell::new(Duration::ZERO),
             counter,
             violations: RefCell::default(),
+            mounts: Default::default(),
             moment: Cell::new(0),
             value: Cell::new(0),
         }

@@ -51,6 +51,9 @@ pub(super) fn add(
     if record.owner_version == 0 {
         return add_all(draft.chunks, &mut draft.txn, record);
     }
+    if old.is_none() && known_bug::is_back(KnownBug::CopyInheritsOwner) {
+        return Ok(());
+    }
     // A predecessor with another name has the same chunks as the record itself.
     let predecessor = old.filter(|old| file::owner(old) == file::owner(record)).unwrap_or(record);
     let mut sharers = shared::sharers(&draft.txn, predecessor)?;

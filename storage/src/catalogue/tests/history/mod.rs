@@ -1,7 +1,8 @@
-//! Undo, snapshots, S3 versions and object locks.
+//! Undo, snapshots, S3 versions and object locks, and what mounts add to them.
 
 mod locks;
 mod model;
+mod mounts;
 mod undo;
 
 use std::sync::Arc;

@@ -1,0 +1,243 @@
+//! Patches, shared references and leases.
+
+use bytes::Bytes;
+use gossamer_records::hash::Hash;
+use gossamer_records::name::internal;
+use gossamer_records::patch;
+use gossamer_records::v1::{MountRefusal, RevisionKind, mount_change::Kind as Mount};
+use prost::Message;
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+
+use super::*;
+use crate::kv::backend::BackendError;
+
+const SIZE: u64 = 2 << 20;
+
+impl Store {
+    /// Has the sessions 1 and 2 of `try/`, and takes commits.
+    fn mounted() -> Self {
+        let mut store = Store::new();
+        let entry = Entry { at: at(store.index() + 1), payload: Payload::Membership(Default::default()) };
+        store.log.push(entry.clone());
+        store.catalogue.apply(vec![entry]).unwrap();
+        for id in [1, 2] {
+            store.apply(MEMBER, begin(id));
+        }
+        store
+    }
+
+    fn send(&mut self, by: u64, session: u64, sequence: u64, kind: Kind) -> Applied {
+        let operation = Some(v1::Operation { by, mount: session, ..operation(2, sequence, self.index()) });
+        self.batch(vec![v1::Command { operation, kind: Some(kind) }]).remove(0)
+    }
+
+    fn record(&self, name: &str) -> v1::FileRecord {
+        self.catalogue.file(name).unwrap().unwrap_or_default()
+    }
+
+    /// A commit whose first chunk equals the patch with this `content`.
+    fn commit(&self, name: &str, kind: RevisionKind, content: u8) -> v1::Commit {
+        v1::Commit {
+            name: name.into(),
+            size: SIZE,
+            blake3: vec![0; 32].into(),
+            chunks: Hash::join(&[Hash::of(&patch_of(&[content])), Hash::of(b"end")]),
+            sealed_under: self.catalogue.applied().membership_at.map(Into::into),
+            revision: Some(Box::new(v1::Revision {
+                kind: kind.into(),
+                tree: vec![1; content.into()].into(),
+                ..Default::default()
+            })),
+            ..Default::default()
+        }
+    }
+
+    fn patch(&self, name: &str, data: &[u8]) -> Kind {
+        let condition =
+            Some(v1::Condition { kind: Some(v1::condition::Kind::IfVersion(self.record(name).version)) });
+        let revision = v1::Revision {
+            kind: RevisionKind::Patch.into(),
+            size: SIZE,
+            blake3: vec![0; 32].into(),
+            ..Default::default()
+        };
+        Kind::Put(v1::PutSmall { condition, revision: Some(Box::new(revision)), ..put(name, data) })
+    }
+
+    /// Checks that a node which installs these rows has the same references.
+    fn check_references(&self) {
+        let backend: Arc<dyn Backend> = Arc::new(Memory::default());
+        let rows = fake::rows(&self.backend, "a", "{").into_iter().map(Ok::<_, BackendError>);
+        fake::catalogue(&backend).0.replace(self.catalogue.applied(), self.catalogue.digest(), rows).unwrap();
+        assert_eq!(fake::rows(&backend, "R", "S"), fake::rows(&self.backend, "R", "S"));
+    }
+}
+
+fn patch_of(content: &[u8]) -> Bytes {
+    patch::encode([(&5, &Bytes::copy_from_slice(content))])
+}
+
+fn mount(kind: Mount) -> Kind {
+    Kind::Mount(v1::MountChange { kind: Some(kind) })
+}
+
+fn begin(id: u64) -> Kind {
+    mount(Mount::Begin(v1::MountSession { id, folder: "try/".into(), ..Default::default() }))
+}
+
+fn reason(applied: Applied) -> MountRefusal {
+    match applied {
+        Applied::MountRefused(refused) => refused.reason(),
+        other => panic!("{other:?}"),
+    }
+}
+
+/// Whatever retains and releases the records that share references, exactly the named chunks are referenced. So they are after a restore.
+#[test]
+fn references_are_exact() {
+    let mut shared = 0;
+    for seed in 0..12 {
+        let (mut store, mut random) = (Store::mounted(), SmallRng::seed_from_u64(seed));
+        for step in 0..200 {
+            let [name, other] =
+                [(); 2].map(|()| format!("try/{}/{}", random.random_range(0..2), random.random_range(0..2)));
+            let (content, record) = (random.random_range(0..4), store.record(&name));
+            let kind = match random.random_range(0..22) {
+                0..2 => Kind::Commit(store.commit(&name, RevisionKind::New, content)),
+                2 => Kind::Commit(store.commit(&name, RevisionKind::Merge, content)),
+                3 => store.patch(&name, &[]),
+                4..6 => Kind::CopyFile(v1::CopyFile {
+                    from: name,
+                    to: other,
+                    remove: random.random(),
+                    ..Default::default()
+                }),
+                6 => mount(Mount::MoveFolder(v1::MoveFolder {
+                    from: name[..6].into(),
+                    to: other[..6].into(),
+                    if_absent: false,
+                })),
+                7 => remove(&name),
+                8 => history(purge(&name)),
+                9 => history(snapshot(&format!("s{step}"), &name[..6])),
+                10 => history(Change::SetBucket(v1::SetBucket {
+                    keep_ms: Some(u64::from(content) * 2000),
+                    versioning: (seed % 3 == 0).then(|| random.random_range(1..3)),
+                    ..bucket()
+                })),
+                11 => history(Change::RemoveVersion(v1::RemoveVersion {
+                    name,
+                    version_id: record.version_id().into(),
+                    ..Default::default()
+                })),
+                _ => store.patch(&name, &patch_of(&[content])),
+            };
+            store.apply(MEMBER, kind);
+            store.now_ms += 200;
+            store.trim();
+            if step % 10 == 0 {
+                store.check_references();
+            }
+            if step == 150 {
+                shared += fake::rows(&store.backend, "gs", "gt").len();
+                let mut rows = Vec::new();
+                let saved = store
+                    .catalogue
+                    .export(|row| {
+                        rows.push(Ok::<_, BackendError>(row));
+                        Ok::<_, BackendError>(())
+                    })
+                    .unwrap();
+                let moment = v1::Moment { index: saved.at.index, unix_ms: store.now_ms, snapshot: 0 };
+                store.catalogue.import(moment, saved.at, rows.into_iter()).unwrap();
+            }
+        }
+    }
+    assert!(shared > 12, "{shared}");
+}
+
+/// A patch is a new S3 version without the old checksums. A change of mode or a merge is the same one, unless that is locked.
+#[test]
+fn s3_versions() {
+    let mut store = Store::mounted();
+    store.change(Change::SetBucket(v1::SetBucket {
+        versioning: Some(v1::Versioning::Enabled.into()),
+        locking: Some(Default::default()),
+        ..bucket()
+    }));
+    let object = |etag: &str, names: &[&str]| {
+        let headers =
+            names.iter().map(|name| v1::Property { name: (*name).into(), value: "x".into() }).collect();
+        Bytes::from(v1::Object { etag: etag.into(), headers, ..Default::default() }.encode_to_vec())
+    };
+    let given = object("e", &["content-type", "x-amz-checksum-crc32", "parts"]);
+    store.apply(
+        MEMBER,
+        Kind::Commit(v1::Commit { object: given, ..store.commit("try/a", RevisionKind::New, 1) }),
+    );
+    let stays = |store: &mut Store, kind: fn(&Store) -> Kind| {
+        let seen = |record: v1::FileRecord| (record.version_id(), record.modified_ms, record.object);
+        let before = seen(store.record("try/a"));
+        store.now_ms += 1000;
+        assert!(store.apply(MEMBER, kind(store)).has_changed_file());
+        before == seen(store.record("try/a"))
+    };
+    let patch = |store: &Store| store.patch("try/a", &patch_of(b"x"));
+    let merge = |store: &Store| Kind::Commit(store.commit("try/a", RevisionKind::Merge, 2));
+    assert!(stays(&mut store, |store| store.patch("try/a", &[])));
+    assert!(!stays(&mut store, patch) && stays(&mut store, merge) && !stays(&mut store, patch));
+    assert_eq!(store.record("try/a").object, object("", &["content-type"]));
+    store.change(Change::Amend(v1::Amend {
+        name: "try/a".into(),
+        change: Some(v1::amend::Change::LegalHold(true)),
+        ..Default::default()
+    }));
+    assert!(!stays(&mut store, merge));
+    assert_eq!(store.versions(HistorySelection::S3Versions, None).len(), 4);
+    assert_eq!(store.apply(MEMBER, store.patch("try/a", b"no patch")), Applied::Invalid);
+}
+
+/// Operations that arrive late or twice neither free a lease nor undo a refusal.
+#[test]
+fn late_operations() {
+    let mut store = Store::mounted();
+    let lease = || v1::MountLease { name: "try/".into(), inode: 0 };
+    let write = || Kind::Put(put("try/a", b"a"));
+    assert_eq!(store.send(MEMBER, 1, 2, mount(Mount::Acquire(lease()))), Applied::Configured);
+    store.send(MEMBER, 1, 1, mount(Mount::Release(lease())));
+    assert_eq!(reason(store.send(MEMBER, 2, 3, mount(Mount::Acquire(lease())))), MountRefusal::Leased);
+    assert_eq!(reason(store.send(MEMBER, 0, 4, write())), MountRefusal::Leased);
+    let written = store.send(MEMBER, 1, 5, write());
+    store.apply(MEMBER, mount(Mount::End(1)));
+    assert_eq!(reason(store.send(MEMBER, 0, 4, write())), MountRefusal::Leased);
+    assert_eq!(store.send(MEMBER, 1, 5, write()), written);
+    assert_eq!(reason(store.send(MEMBER, 1, 6, write())), MountRefusal::Ended);
+}
+
+/// A key can neither use nor end the session of another. Its own ends with it, and leaves nothing.
+#[test]
+fn sessions_belong_to_keys() {
+    let mut store = Store::mounted();
+    let (reader, key) =
+        (store.add_key("reader", "try/", Rights::READ), store.add_key("app", "try/", Rights::WRITE));
+    let before = fake::rows(&store.backend, "gl", "h");
+    assert_eq!(
+        [store.apply(reader, begin(3)), store.apply(key, mount(Mount::End(1)))],
+        [Applied::Denied, Applied::Denied]
+    );
+    assert_eq!(reason(store.send(key, 1, 1, Kind::Put(put("try/a", b"a")))), MountRefusal::Ended);
+    store.apply(key, begin(3));
+    let temporary = internal::temporary("try/a", 3, 0);
+    assert!(store.send(key, 3, 2, Kind::Put(put(&temporary, b"a"))).has_changed_file());
+    assert_eq!(store.apply(MEMBER, remove(&temporary)), Applied::Invalid);
+    assert_eq!(
+        store.send(key, 3, 3, mount(Mount::Acquire(v1::MountLease { name: "try/a".into(), inode: 2 }))),
+        Applied::Configured
+    );
+    store.apply(MEMBER, Kind::EndKey(v1::EndKey { name: "app".into(), number: 0 }));
+    assert_eq!(
+        (fake::rows(&store.backend, "gl", "h"), fake::rows(&store.backend, "R", "S")),
+        (before, Vec::new())
+    );
+}
