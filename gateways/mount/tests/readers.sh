@@ -25,7 +25,7 @@ s3() {
 version() { g stat "$1" --json | jq .version; }
 
 check_readers() {
-    restart_machines --s3 --plain
+    restart_machines --s3 --plain --drip-listen 0.0.0.0:4072
     g key add app --id app --read try/ --write try/ >secret
     head -c $((9 * 2 ** 20 - 100)) /dev/urandom >expected
     install -m 640 -o daemon expected a/f
@@ -59,9 +59,10 @@ check_readers() {
     echo 'a secret that clusters share' >registry.key
     for cluster in far g; do
         $cluster config set registry-key registry.key
-        $cluster config set registry "drip://$(address h6):4072"
+        $cluster config set registry "drip://$(address h1),$(address h6)"
     done
-    await g mirror try/ far:try/ --follow
+    await g ls far:
+    g mirror try/ far:try/ --follow
     for name in f link; do await far stat try/$name &>/dev/null; done
     mkdir m
     equal "$(far mount try/ m -- sh -c 'cmp expected m/link && stat -c %a:%U m/f')" 640:daemon
