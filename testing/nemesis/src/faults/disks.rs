@@ -63,7 +63,10 @@ impl Injector<'_> {
                     // The limit is lowered on each pass, because the node may have freed space meanwhile.
                     capacity = capacity.min(disk.used() + (RESERVE_MIB << 20));
                     disk.set_capacity(capacity);
-                    seen.report(host).filter(|report| report.disk_free_bytes <= RESERVE_MIB << 20).map(drop)
+                    let report = seen.report(host)?;
+                    let free =
+                        report.chunk_disks.first().map_or(report.disk_free_bytes, |folder| folder.free_bytes);
+                    (free <= RESERVE_MIB << 20).then_some(())
                 })?;
                 self.down.insert(host);
                 Ok(Some(Undo::HealDisk(host)))
