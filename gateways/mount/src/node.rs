@@ -51,6 +51,8 @@ pub(crate) enum Place {
 
 pub(crate) struct Node {
     pub(crate) path: String,
+    /// The newest version at which it is known to have had this path.
+    pub(crate) named: u64,
     pub(crate) place: Place,
     /// The newest version that is known; that of `file`, if there is one.
     pub(crate) entry: Entry,
@@ -82,6 +84,7 @@ impl Node {
     pub(crate) fn new(entry: Entry, place: Place) -> Node {
         Node {
             path: path::of(&entry.name).to_owned(),
+            named: 0,
             place,
             entry,
             file: None,

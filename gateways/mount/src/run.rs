@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use gossamer_client::mount::{Edit, Lease, MountError, Session, Volume};
-use gossamer_client::{Bytes, Client, Condition, Progress, PutOptions};
+use gossamer_client::{Client, Condition, Progress, PutOptions};
 use gossamer_proto::v1::Versioning;
 use tokio::task::JoinSet;
 
@@ -124,14 +124,19 @@ async fn prepare_folder(volume: &Volume, config: &Config, session: Option<&Sessi
         (None, Some(session)) => session,
         _ => return Err(Error::NoFolder(folder.clone())),
     };
-    tracing::warn!("{folder} does not exist yet, and starts empty");
-    // Another mount may be quicker. Any lasting obstacle is reported by the first write.
-    if path::is_top(config.root()) {
-        let _ = session.create(folder, &Edit::new(plain_folder(folder).metadata)).await;
+    let made = if path::is_top(config.root()) {
+        session.create(folder, &Edit::new(plain_folder(folder).metadata)).await.map(drop)
     } else {
         // Unlike a mount's own changes, a put needs no parent.
         let options = PutOptions { condition: Some(Condition::IfAbsent), ..PutOptions::default() };
-        let _ = client.put_bytes(folder, Bytes::new(), options).await;
+        client.put_folder(folder, options).await.map(drop).map_err(MountError::from)
+    };
+    match made {
+        // A key that may not make the folder itself still makes it with its first file.
+        Ok(()) | Err(MountError::Denied(_)) => tracing::warn!("{folder} did not exist, and starts empty"),
+        // Another mount was quicker.
+        Err(MountError::Exists | MountError::Conflict | MountError::Leased(_)) => {}
+        Err(error) => return Err(error.into()),
     }
     Ok(())
 }

@@ -28,8 +28,8 @@ pub(crate) struct FileSystem {
     pub(crate) volume: Volume,
     pub(crate) started: Modified,
     pub(crate) pages: Pages,
-    /// Every change reads this. The rename of a folder writes it, so no change goes to a former path.
-    pub(crate) paths: RwLock<()>,
+    /// All that uses a path reads this, and never twice. The rename of a folder writes it.
+    pub(crate) paths: Arc<RwLock<()>>,
     /// Held while a mount lease is acquired or released.
     pub(crate) leasing: sync::Mutex<()>,
     /// Held while a mount session is replaced.
@@ -84,6 +84,9 @@ pub(crate) struct State {
     pub(crate) leases: HashMap<NodeId, HeldLease>,
 }
 
+/// While this is held, this mount renames no folder.
+pub(crate) type StablePaths<'a> = sync::RwLockReadGuard<'a, ()>;
+
 /// The right to change one node.
 pub(crate) type Turn = OwnedMutexGuard<()>;
 
@@ -97,7 +100,7 @@ impl FileSystem {
             volume,
             started: now(),
             pages: Pages::default(),
-            paths: RwLock::default(),
+            paths: Arc::default(),
             leasing: sync::Mutex::default(),
             beginning: sync::Mutex::default(),
             prefetches: Arc::new(Semaphore::new(MAX_PREFETCHES)),

@@ -47,8 +47,14 @@ pub(crate) struct XattrUpdate {
 }
 
 impl FileSystem {
-    pub(crate) fn attributes(&self, state: &mut State, id: NodeId) -> Result<Attributes> {
-        state.node(id).map(|node| self.describe(id, node))
+    pub(crate) fn attributes(&self, state: &State, id: NodeId) -> Result<Attributes> {
+        let node = state.nodes.get(&id).ok_or(Errno::STALE)?;
+        let mut attributes = self.describe(id, node);
+        if matches!(node.place, Place::Stored) && node.entry.is_folder() {
+            // 1 tells programs that the subfolders were not counted.
+            attributes.links = state.cache.subfolders(&node.path).map_or(1, |count| count + 2);
+        }
+        Ok(attributes)
     }
 
     pub(crate) fn describe(&self, id: NodeId, node: &Node) -> Attributes {
@@ -58,14 +64,13 @@ impl FileSystem {
         }
         let owner =
             Owner { uid: uid.unwrap_or(self.config.owner.uid), gid: gid.unwrap_or(self.config.owner.gid) };
-        // For a folder, 1 tells programs that subfolders are not counted.
         let links = u32::from(!matches!(node.place, Place::Kept | Place::Removed));
         Attributes { id, size: node.size(), mode, links, owner, modified, changed }
     }
 
     pub(crate) async fn stat(&self, id: NodeId) -> Result<Attributes> {
         let refreshed = self.refresh(id, Freshness::Recent, Detail::Entry).await;
-        let attributes = self.attributes(&mut self.state(), id)?;
+        let attributes = self.attributes(&self.state(), id)?;
         match refreshed {
             Err(Errno::STALE) => Ok(Attributes { links: 0, ..attributes }),
             refreshed => refreshed.map(|_| attributes),
@@ -104,7 +109,7 @@ impl FileSystem {
             if !can_wait {
                 fs.commit_in(&turn, id).await?;
             }
-            fs.attributes(&mut fs.state(), id)
+            fs.attributes(&fs.state(), id)
         });
         updating.result().await
     }

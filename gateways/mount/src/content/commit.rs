@@ -182,7 +182,7 @@ impl State {
         (node.entry, node.touched) = (file.entry().clone(), None);
         (node.content, node.file) = (Some(file.blake3()), Some(file.clone()));
         if matches!(node.place, Place::Stored | Place::Delayed) {
-            node.place = Place::Stored;
+            (node.place, node.named) = (Place::Stored, node.named.max(node.entry.version));
             match file.is_patched() {
                 true => self.patched.insert(id, Instant::now()),
                 false => self.patched.remove(&id),

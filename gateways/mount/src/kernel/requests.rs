@@ -326,14 +326,14 @@ impl AsyncFilesystem for Requests {
         mut list: DirEntPlusListBuilder,
     ) -> Result<DirEntPlusList> {
         let most = list.remaining_capacity() / LISTED_BYTES;
-        let children =
+        let (children, _paths) =
             self.wait(cx, self.0.present_children(NodeId(ino.0), HandleId(fh.0), offset, most)).await?;
         let mut state = self.0.state();
         for (next, child) in children {
             let counts = !child.is_dot();
             let attributes = if counts {
                 state.enter(child.id, &child.entry, child.place);
-                self.0.attributes(&mut state, child.id).map_err(errno)?
+                self.0.attributes(&state, child.id).map_err(errno)?
             } else {
                 self.0.describe(child.id, &Node::new(child.entry, child.place))
             };

@@ -7,7 +7,7 @@
 //! # What it does not guarantee
 //! - To know a name. If a change leaves open whether a folder exists, that is forgotten.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use gossamer_client::mount::{CHUNK_BYTES, Change, Cursor, Entry, Feed, File};
 
@@ -15,6 +15,8 @@ use super::path;
 
 /// Changes that are kept for late answers.
 const RECENT_CHANGES: usize = 4096;
+/// With more doubtful names, a folder is listed anew.
+const MAX_DOUBTFUL_NAMES: usize = 64;
 /// Estimates of memory: for an entry, for a record, and for the hashes of a chunk.
 const ENTRY_BYTES: usize = 300;
 const RECORD_BYTES: usize = 1000;
@@ -52,7 +54,10 @@ impl From<Entry> for Known {
 #[derive(Default)]
 struct Folder {
     children: BTreeMap<String, Known>,
-    is_complete: bool,
+    subfolders: u32,
+    /// Whether it has no names but its children and the doubtful ones.
+    is_listed: bool,
+    doubtful: BTreeSet<String>,
 }
 
 #[derive(Default)]
@@ -85,12 +90,19 @@ impl Cache {
         let (parent, part) = path::split(path);
         let folder = self.folders.get(parent)?;
         let known = folder.children.get(part);
-        (known.is_some() || folder.is_complete).then_some(known)
+        (known.is_some() || folder.would_know(part)).then_some(known)
     }
 
     pub(crate) fn list(&self, path: &str) -> Option<Vec<Entry>> {
-        let folder = self.folders.get(path).filter(|folder| folder.is_complete)?;
-        Some(folder.children.values().map(|known| known.entry.clone()).collect())
+        Some(self.complete(path)?.children.values().map(|known| known.entry.clone()).collect())
+    }
+
+    pub(crate) fn subfolders(&self, path: &str) -> Option<u32> {
+        Some(self.complete(path)?.subfolders)
+    }
+
+    fn complete(&self, path: &str) -> Option<&Folder> {
+        self.folders.get(path).filter(|folder| folder.is_listed && folder.doubtful.is_empty())
     }
 
     /// Applies the changes that are new, and returns them.
@@ -132,11 +144,22 @@ impl Cache {
         self.add_late(at, |cache| cache.insert(known));
     }
 
+    pub(crate) fn add_absence(&mut self, at: Cursor, path: &str) {
+        let (parent, part) = path::split(path);
+        self.add_late(at, |cache| {
+            if let Some(folder) = cache.folders.get_mut(parent) {
+                folder.doubtful.remove(part);
+            }
+        });
+    }
+
     pub(crate) fn add_listing(&mut self, at: Cursor, path: &str, entries: &[Entry]) {
         // The feed says nothing of empty buckets.
         if !path.is_empty() {
             self.add_late(at, |cache| {
-                cache.folders.entry(path.to_owned()).or_default().is_complete = true;
+                cache.bytes += ENTRY_BYTES;
+                let folder = cache.folders.entry(path.to_owned()).or_default();
+                (folder.is_listed, folder.doubtful) = (true, BTreeSet::new());
                 entries.iter().for_each(|entry| cache.insert(entry.clone().into()));
             });
         }
@@ -174,6 +197,8 @@ impl Cache {
             Some(old) if rank(old) > rank(&known) => {}
             old => {
                 self.bytes += known.bytes().saturating_sub(old.map_or(0, Known::bytes));
+                folder.subfolders += u32::from(old.is_none() && known.entry.is_folder());
+                folder.doubtful.remove(part);
                 folder.children.insert(part.to_owned(), known);
             }
         }
@@ -184,7 +209,7 @@ impl Cache {
         let (mut above, part) = path::split(path::of(name));
         match (change, self.folders.get_mut(above)) {
             (Change::Written(entry), Some(folder))
-                if folder.is_complete || folder.children.contains_key(part) =>
+                if folder.would_know(part) || folder.children.contains_key(part) =>
             {
                 self.insert(entry.clone().into());
             }
@@ -215,9 +240,17 @@ impl Cache {
 }
 
 impl Folder {
+    /// Whether this name would be among the children if it existed.
+    fn would_know(&self, part: &str) -> bool {
+        self.is_listed && !self.doubtful.contains(part)
+    }
+
     fn forget(&mut self, part: &str) {
-        self.children.remove(part);
-        self.is_complete = false;
+        self.subfolders -= u32::from(self.children.remove(part).is_some_and(|old| old.entry.is_folder()));
+        self.is_listed &= self.doubtful.len() < MAX_DOUBTFUL_NAMES;
+        if self.is_listed {
+            self.doubtful.insert(part.to_owned());
+        }
     }
 }
 
@@ -272,6 +305,8 @@ mod tests {
                     );
                 } else if let Some(entry) = find(seen, path) {
                     cache.add(at(asked), entry.into());
+                } else {
+                    cache.add_absence(at(asked), path);
                 }
                 if random.random() {
                     cache.advance(Feed {
@@ -284,6 +319,9 @@ mod tests {
                             find(&states[index], path),
                             "seed {seed}, {index}"
                         );
+                        let folders =
+                            cache.list(path).map(|all| all.iter().filter(|it| it.is_folder()).count() as u32);
+                        assert_eq!(cache.subfolders(path), folders);
                         hits += 1;
                     }
                 }

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use gossamer_client::Bytes;
-use gossamer_client::mount::{Edit, Entry, File, Metadata, Replace};
+use gossamer_client::mount::{Cursor, Edit, Entry, File, Metadata, Replace};
 use rustix::fs::{FileType, Mode};
 use rustix::io::{Errno, Result};
+use tokio::sync::OwnedRwLockReadGuard;
 
 use super::find::{Detail, Freshness};
 use super::{path, snapshots};
@@ -36,11 +37,11 @@ pub(crate) struct New {
 
 impl FileSystem {
     pub(crate) async fn make(self: &Arc<Self>, name: Name, new: New) -> Result<Attributes> {
-        let file = self.store_new(name, new).await?;
+        let (file, _paths) = self.store_new(name, new).await?;
         let id = self.identify(file.entry()).await?;
         let mut state = self.state();
         state.enter(id, file.entry(), Place::Stored);
-        self.attributes(&mut state, id)
+        self.attributes(&state, id)
     }
 
     /// Makes a regular file, and opens it.
@@ -53,14 +54,14 @@ impl FileSystem {
         let id = if self.is_exclusive() {
             self.create_delayed(&name, &new).await?
         } else {
-            let file = self.store_new(name, new).await?;
+            let (file, _paths) = self.store_new(name, new).await?;
             let (id, mut state) = (NodeId::of(file.entry()), self.state());
             state.enter(id, file.entry(), Place::Stored);
             state.adopt(id, &file);
             id
         };
         let mut state = self.state();
-        Ok((self.attributes(&mut state, id)?, state.add_handle(id, purpose)?))
+        Ok((self.attributes(&state, id)?, state.add_handle(id, purpose)?))
     }
 
     async fn create_delayed(self: &Arc<Self>, name: &Name, new: &New) -> Result<NodeId> {
@@ -83,12 +84,13 @@ impl FileSystem {
         Ok(id)
     }
 
-    async fn store_new(self: &Arc<Self>, name: Name, new: New) -> Result<File> {
+    /// The guard keeps its path valid until it has a node.
+    async fn store_new(self: &Arc<Self>, name: Name, new: New) -> Result<(File, OwnedRwLockReadGuard<()>)> {
         let evictions = self.admit_name(&name)?;
         let mut edit = Edit { size: new.content.len() as u64, ..Edit::new(self.inherit(&name, &new)?) };
         edit.ranges.extend((edit.size > 0).then_some((0, new.content)));
         let storing = self.detach(async move |fs| {
-            let _paths = fs.paths.read().await;
+            let paths = fs.paths.clone().read_owned().await;
             let (full, edit) = (&fs.full(&name, new.kind)?, &edit);
             let file = fs.send(evictions, |session| async move { session.create(full, edit).await }).await?;
             let mut state = fs.state();
@@ -96,7 +98,7 @@ impl FileSystem {
                 state.cache.add_listing(at, path::of(full), &[]);
             }
             state.touch(name.parent);
-            Ok(file)
+            Ok((file, paths))
         });
         storing.result().await
     }
@@ -124,14 +126,14 @@ impl FileSystem {
         let evictions = self.admit_name(&name)?;
         self.settle().await?;
         let removing = self.detach(async move |fs| {
-            let id = fs.node_at(&name)?;
+            let id = fs.node_at(&name).await?;
             let _turns = fs.turns([id, None]).await;
             let kept = fs.keep_if_open(evictions, id).await?;
             let _paths = fs.paths.read().await;
             let full = &fs.full(&name, kind)?;
             let removed = fs.send(evictions, |session| async move { session.remove(full).await }).await;
             fs.displace(removed, id, kept)?;
-            fs.learn(&[name.parent]).await;
+            fs.learn(full, &[name.parent]).await;
             Ok(())
         });
         removing.result().await
@@ -150,7 +152,7 @@ impl FileSystem {
         to: &Name,
         replace: Replace,
     ) -> Result<()> {
-        let (id, replaced) = (self.node_at(from)?.ok_or(Errno::STALE)?, self.node_at(to)?);
+        let (id, replaced) = (self.node_at(from).await?.ok_or(Errno::STALE)?, self.node_at(to).await?);
         // A file must not replace another one before it has its content.
         self.commit(id).await?;
         let kind = self.with_node(id, |node| FileType::from_raw_mode(node.entry.metadata.mode))?;
@@ -164,8 +166,14 @@ impl FileSystem {
         let renamed =
             self.send(evictions, |session| async move { session.rename(old, new, replace).await }).await;
         self.displace(renamed, replaced, kept)?;
-        self.state().rename(id, path::of(old), path::of(new));
-        self.learn(&[from.parent, to.parent]).await;
+        let (version, cursor) = (renamed?, self.state().cache.cursor());
+        if let Some(now) = cursor.filter(|_| kind.is_dir()) {
+            // The target was empty before the move, and the feed has all that came into it.
+            self.state().cache.add_listing(Cursor { index: version - 1, ..now }, path::of(new), &[]);
+        }
+        // The cache has to know the new path before a node has it.
+        self.learn(old, &[from.parent, to.parent]).await;
+        self.state().rename(id, path::of(old), path::of(new), version);
         Ok(())
     }
 
@@ -186,7 +194,8 @@ impl FileSystem {
         }
     }
 
-    fn node_at(&self, name: &Name) -> Result<Option<NodeId>> {
+    async fn node_at(&self, name: &Name) -> Result<Option<NodeId>> {
+        let _paths = self.paths.read().await;
         let path = self.child(name.parent, &name.part)?;
         Ok(self.state().by_path.get(&path).copied())
     }
@@ -249,9 +258,9 @@ impl FileSystem {
         self.detach(async move |fs| Ok(Box::pin(fs.session().await?.remove(&kept.entry().name)).await));
     }
 
-    /// Brings a change of this mount into the cache.
-    async fn learn(&self, folders: &[NodeId]) {
-        let pulled = self.pull().await;
+    /// Brings a change of this mount into the cache. The feed alone would not say that a folder is gone.
+    async fn learn(&self, gone: &str, folders: &[NodeId]) {
+        let pulled = self.ask(path::of(gone)).await;
         let mut state = self.state();
         if pulled.is_err() {
             state.cache.clear();
@@ -267,13 +276,17 @@ impl State {
         }
     }
 
-    fn rename(&mut self, id: NodeId, from: &str, to: &str) {
+    fn rename(&mut self, id: NodeId, from: &str, to: &str, version: u64) {
         let prefix = path::folder(from);
         let below = self.by_path.range(prefix.clone()..);
         let moved: Vec<_> = below
             .map_while(|(path, id)| Some((*id, format!("{to}/{}", path.strip_prefix(&prefix)?))))
             .collect();
-        self.name(id, to);
-        moved.iter().for_each(|(id, path)| self.name(*id, path));
+        self.name(id, to, version);
+        if let Some(node) = self.nodes.get_mut(&id).filter(|node| node.path == to) {
+            // The kernel knows of this rename.
+            node.moved = None;
+        }
+        moved.iter().for_each(|(id, path)| self.name(*id, path, version));
     }
 }

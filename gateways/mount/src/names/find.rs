@@ -12,7 +12,7 @@ use super::path;
 use crate::content::attributes::Attributes;
 use crate::error::errno;
 use crate::node::{NodeId, Place};
-use crate::state::{FileSystem, State};
+use crate::state::{FileSystem, StablePaths, State};
 
 /// How long the mount trusts its cache, and how long the kernel trusts the mount's answers.
 pub(crate) const CACHE_TIME: Duration = Duration::from_secs(1);
@@ -71,12 +71,18 @@ impl FileSystem {
                 return Ok(known);
             }
         }
+        self.ask(path).await
+    }
+
+    /// Asks the cluster for a path, and for the changes that the cache lacks.
+    pub(super) async fn ask(&self, path: &str) -> Result<Option<Known>> {
         let (since, asked) = (self.state().cache.cursor(), Instant::now());
         let (file, feed) = Box::pin(self.volume.lookup(path, since)).await.map_err(errno)?;
         let (mut state, at, known) = (self.state(), feed.cursor, file.map(Known::from));
         state.follow(feed, asked);
-        if let Some(known) = &known {
-            state.cache.add(at, known.clone());
+        match &known {
+            Some(known) => state.cache.add(at, known.clone()),
+            None => state.cache.add_absence(at, path),
         }
         Ok(known)
     }
@@ -86,38 +92,34 @@ impl FileSystem {
         if let Some(attributes) = Box::pin(self.lookup_past(parent, part)).await? {
             return Ok(attributes);
         }
-        loop {
-            // If the name is invalid, the attempt to create it says so.
-            let path = self
-                .child(parent, part)
-                .map_err(|errno| if errno == Errno::INVAL { Errno::NOENT } else { errno })?;
-            if let Some(attributes) = self.lookup_delayed(&path) {
-                return Ok(attributes);
-            }
-            let detail =
-                if self.state().reopening.contains_key(&thread) { Detail::File } else { Detail::Entry };
-            let found = self.find(&path, Freshness::Current, detail).await?;
-            self.refresh(parent, Freshness::Recent, Detail::Entry).await?;
-            if self.child(parent, part)? != path {
-                continue;
-            }
-            let Known { entry, file } = found.ok_or(Errno::NOENT)?;
-            let id = self.identify(&entry).await?;
-            self.refresh_if_open(id).await;
-            let mut state = self.state();
-            state.enter(id, &entry, Place::Stored);
-            if let Some(reopening) = state.reopening.get_mut(&thread) {
-                reopening.found = file.map(|file| (id, file));
-            }
-            return self.attributes(&mut state, id);
+        let paths = self.paths.read().await;
+        // If the name is invalid, the attempt to create it says so.
+        let path = self
+            .child(parent, part)
+            .map_err(|errno| if errno == Errno::INVAL { Errno::NOENT } else { errno })?;
+        if let Some(attributes) = self.lookup_delayed(&path) {
+            return Ok(attributes);
         }
+        let detail = if self.state().reopening.contains_key(&thread) { Detail::File } else { Detail::Entry };
+        let found = self.find(&path, Freshness::Current, detail).await?;
+        self.refresh_in(&paths, parent, Freshness::Recent, Detail::Entry).await?;
+
+        let Known { entry, file } = found.ok_or(Errno::NOENT)?;
+        let id = self.identify(&entry).await?;
+        self.refresh_if_open(&paths, id).await;
+        let mut state = self.state();
+        state.enter(id, &entry, Place::Stored);
+        if let Some(reopening) = state.reopening.get_mut(&thread) {
+            reopening.found = file.map(|file| (id, file));
+        }
+        self.attributes(&state, id)
     }
 
     fn lookup_delayed(&self, path: &str) -> Option<Attributes> {
         let mut state = self.state();
         let id = *state.by_path.get(path).filter(|id| state.delayed.contains(id))?;
         state.node(id).ok()?.lookups += 1;
-        self.attributes(&mut state, id).ok()
+        self.attributes(&state, id).ok()
     }
 
     pub(super) fn child(&self, parent: NodeId, part: &str) -> Result<String> {
@@ -127,6 +129,16 @@ impl FileSystem {
     /// Brings a node up to date. Returns its record if that was asked for, and it has one. ESTALE means that the node is gone.
     pub(crate) async fn refresh(
         &self,
+        id: NodeId,
+        freshness: Freshness,
+        detail: Detail,
+    ) -> Result<Option<File>> {
+        self.refresh_in(&self.paths.read().await, id, freshness, detail).await
+    }
+
+    async fn refresh_in(
+        &self,
+        _: &StablePaths<'_>,
         id: NodeId,
         freshness: Freshness,
         detail: Detail,
@@ -156,18 +168,17 @@ impl FileSystem {
             if id == NodeId::ROOT {
                 return Ok(None);
             }
-            // This mount may be renaming a folder above it.
-            drop(self.paths.read().await);
+            // The same answer may have said that it was renamed.
             if self.with_node(id, |node| node.path == path && matches!(node.place, Place::Stored))? {
                 return Err(Errno::STALE);
             }
         }
     }
 
-    pub(super) async fn refresh_if_open(&self, id: NodeId) {
+    pub(super) async fn refresh_if_open(&self, paths: &StablePaths<'_>, id: NodeId) {
         if self.with_node(id, |node| node.file.is_some()) == Ok(true) {
             // A file that is gone keeps its last version.
-            let _ = self.refresh(id, Freshness::Recent, Detail::File).await;
+            let _ = self.refresh_in(paths, id, Freshness::Recent, Detail::File).await;
         }
     }
 
@@ -180,7 +191,7 @@ impl FileSystem {
         for id in open {
             // During a commit, a node takes no other version.
             let _turn = if freshness == Freshness::Current { self.turn(id).await.ok() } else { None };
-            self.refresh_if_open(id).await;
+            self.refresh_if_open(&self.paths.read().await, id).await;
         }
         self.pages.invalidate(|| std::mem::take(&mut self.state().outdated)).await;
         Ok(())

@@ -53,10 +53,12 @@ impl State {
         if node.path != path {
             node.moved = Some(Instant::now());
         }
-        if matches!(node.place, Place::Stored | Place::Delayed)
-            && (node.path == path || entry.version >= node.entry.version)
-        {
-            self.name(id, path);
+        match node.place {
+            Place::Stored => self.name(id, path, entry.version),
+            Place::Delayed => {
+                self.by_path.insert(path.to_owned(), id);
+            }
+            _ => {}
         }
     }
 
@@ -67,10 +69,21 @@ impl State {
         }
     }
 
-    pub(super) fn name(&mut self, id: NodeId, path: &str) {
+    /// Notes the path that a node had at a version. A late answer neither takes a file back to a former path, nor takes the path from the
+    /// file that has replaced it.
+    pub(super) fn name(&mut self, id: NodeId, path: &str, version: u64) {
+        let is_file = self.nodes.get(&id).is_some_and(|node| !node.entry.is_folder());
+        let is_newer = |node: &Node| is_file && !node.entry.is_folder() && node.named > version;
+        if self.nodes.get(&id).is_some_and(|node| is_newer(node)) {
+            return;
+        }
+        let other =
+            self.by_path.get(path).filter(|other| **other != id).and_then(|other| self.nodes.get(other));
+        let is_replaced = other.is_some_and(|other| is_newer(other) || matches!(other.place, Place::Delayed));
         self.unname(id);
-        if let Ok(node) = self.node(id) {
-            path.clone_into(&mut node.path);
+        let Ok(node) = self.node(id) else { return };
+        (node.path, node.named) = (path.to_owned(), version);
+        if !is_replaced {
             self.by_path.insert(path.to_owned(), id);
         }
     }
@@ -112,7 +125,7 @@ impl State {
     pub(super) fn follow(&mut self, feed: Feed, asked: Instant) {
         if self.cache.cursor().is_some_and(|cursor| cursor.epoch != feed.cursor.epoch) {
             // A recovered cluster may have older versions than those that were seen.
-            self.nodes.values_mut().for_each(|node| node.entry.version = 0);
+            self.nodes.values_mut().for_each(|node| (node.entry.version, node.named) = (0, 0));
         }
         self.validated = self.validated.max(Some(asked));
         let changes = self.cache.advance(feed);
@@ -135,7 +148,7 @@ impl State {
                     {
                         node.moved = Some(Instant::now());
                         node.note(to);
-                        self.name(id, &to.name);
+                        self.name(id, &to.name, *index);
                     }
                     name
                 }

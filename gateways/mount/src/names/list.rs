@@ -11,7 +11,7 @@ use super::{path, snapshots};
 use crate::content::open::HandleId;
 use crate::error::errno;
 use crate::node::{NodeId, Place, plain_folder};
-use crate::state::FileSystem;
+use crate::state::{FileSystem, StablePaths};
 
 /// Begins with `.` and `..`.
 pub(crate) type Listing = Arc<Vec<Child>>;
@@ -102,27 +102,26 @@ impl FileSystem {
         handle: HandleId,
         position: u64,
         most: usize,
-    ) -> Result<Vec<(u64, Child)>> {
+    ) -> Result<(Vec<(u64, Child)>, StablePaths<'_>)> {
         let (listing, mut children) = (self.listing(id, handle, position).await?, Vec::new());
+        let paths = self.paths.read().await;
         for (next, child) in (position + 1..).zip(listing.iter().skip(position as usize)) {
-            children.extend(self.revisit(id, child).await?.map(|child| (next, child)));
+            children.extend(self.revisit(&paths, id, child).await?.map(|child| (next, child)));
             if children.len() >= most {
                 break;
             }
         }
-        Ok(children)
+        Ok((children, paths))
     }
 
-    async fn revisit(&self, parent: NodeId, child: &Child) -> Result<Option<Child>> {
+    async fn revisit(&self, paths: &StablePaths<'_>, parent: NodeId, child: &Child) -> Result<Option<Child>> {
         if child.is_dot() || !matches!(child.place, Place::Stored) {
             return Ok(Some(child.clone()));
         }
-        let paths = self.paths.read().await;
         let found = self.find(&self.child(parent, &child.part)?, Freshness::Recent, Detail::Entry).await?;
-        drop(paths);
         let Some(known) = found else { return Ok(None) };
         let id = self.identify(&known.entry).await?;
-        self.refresh_if_open(id).await;
+        self.refresh_if_open(paths, id).await;
         Ok(Some(Child::new(id, known.entry, Place::Stored)))
     }
 }

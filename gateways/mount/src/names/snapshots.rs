@@ -38,7 +38,7 @@ impl FileSystem {
         };
         let (Child { id, entry, place, .. }, mut state) = (child.ok_or(Errno::NOENT)?, self.state());
         state.enter(id, &entry, place);
-        self.attributes(&mut state, id).map(Some)
+        self.attributes(&state, id).map(Some)
     }
 
     /// Each snapshot shows the mounted folder, or its own if that lies deeper.

@@ -115,6 +115,8 @@ def refusals() -> None:
     gossamer("mount", "--read-only", "try/missing/", "c", code=3)
     gossamer("mount", "/", "c", "--", "sh", "-ec", "mkdir c/bucket; mv c/try/moved c/bucket; ls c | grep bucket; exit 9", code=9)
     assert gossamer("cat", "bucket/moved") == b"Changed"
+    gossamer("mount", "try/made/here", "c", "--", "true")
+    assert os.listdir(A / "made") == ["here"]
     helper = ["mount.gossamer", "try/", "c", "-o", "_netdev,token-file=reader"]
     subprocess.run(helper, executable=shutil.which("gossamer"), capture_output=True, check=True)
     assert Path("c/first").read_text() == "second"

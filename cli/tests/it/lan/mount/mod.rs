@@ -28,3 +28,9 @@ fn files() {
 fn fencing() {
     run("fencing.py");
 }
+
+/// Random calls have the same results as on the local disk.
+#[test]
+fn like_a_disk() {
+    run("like_a_disk.py");
+}
