@@ -281,7 +281,7 @@ pub(crate) enum Command {
         kept as NAME.~before.\n\
         Interrupted? Run the same command again to resume.")]
     Rescue(Rescue),
-    /// Back up the whole cluster to a folder or an S3 store, and restore it
+    /// Back up the cluster to a folder or an S3 store, and restore it
     #[command(
         subcommand,
         after_help = "Examples:\n  gossamer backup add usb /mnt/usb --every 6h > usb.key\n  gossamer backup run usb\n  \

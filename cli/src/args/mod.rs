@@ -14,6 +14,7 @@ mod import;
 pub(crate) mod minio;
 mod mount;
 pub(crate) mod number;
+mod overview;
 mod people;
 pub(crate) mod secret;
 mod servers;
@@ -71,8 +72,8 @@ pub(crate) struct Arguments {
 impl Arguments {
     /// Parses the arguments of this process. Fails if they are invalid, or ask for help.
     pub(crate) fn typed() -> Result<Self, clap::Error> {
-        let matches =
-            Arguments::command().try_get_matches_from(minio::without_repeated_name(secret::arguments()))?;
+        let matches = overview::grouped(Arguments::command())
+            .try_get_matches_from(minio::without_repeated_name(secret::arguments()))?;
         let mut typed =
             Arguments::from_arg_matches(&matches).map_err(|error| error.format(&mut Arguments::command()))?;
         let common = &mut typed.common;

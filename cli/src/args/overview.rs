@@ -1,0 +1,54 @@
+//! `gossamer --help`, which groups the commands by task. clap has only one heading for all of them.
+
+use clap::Command;
+
+/// Each heading with its commands.
+const TASKS: [(&str, &str); 9] = [
+    ("Get started", "up demo dev login logout connect"),
+    ("Work with files", "put get sync cat ls du find stat cp mv rm mount mounts share"),
+    ("Get files back", "undo snapshot backup bucket purge recover rescue"),
+    ("Give access", "key invite link session token trust audit"),
+    ("Follow changes and messages", "watch hook mirror sub pub chat relay"),
+    ("Check the cluster", "status doctor verify nodes tree clusters ping discover bench"),
+    ("Change the cluster", "config disk node queue drip"),
+    ("Replace MinIO", "server import"),
+    ("Set up the shell", "completions man"),
+];
+
+/// Replaces the list of commands in the help of the program.
+pub(super) fn grouped(program: Command) -> Command {
+    let (header, literal) = (program.get_styles().get_header(), program.get_styles().get_literal());
+    let width = program.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or_default();
+    let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
+    for (task, names) in TASKS {
+        template += &format!("\n{header}{task}:{header:#}\n");
+        for command in names.split(' ').filter_map(|name| program.find_subcommand(name)) {
+            let (name, about) = (command.get_name(), command.get_about().unwrap_or_default());
+            template += &format!("  {literal}{name:width$}{literal:#}  {about}\n");
+        }
+    }
+    template += &format!("\n{header}Options:{header:#}\n{{options}}{{after-help}}");
+    program.help_template(template)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+
+    use super::*;
+    use crate::args::Arguments;
+
+    #[test]
+    fn each_command_is_listed_once() {
+        let mut program = grouped(Arguments::command());
+        for line in program.render_help().to_string().lines() {
+            assert!(line.chars().count() <= crate::show::width::COLUMNS, "{line}");
+        }
+        let shown = program.get_subcommands().filter(|command| !command.is_hide_set());
+        let mut commands: Vec<_> = shown.map(Command::get_name).collect();
+        let mut listed: Vec<_> = TASKS.iter().flat_map(|(_, names)| names.split(' ')).collect();
+        commands.sort_unstable();
+        listed.sort_unstable();
+        assert_eq!(listed, commands);
+    }
+}
