@@ -1,11 +1,13 @@
 //! Finds records whose content is lost. Only they may be dropped whatever retains or locks them.
 //!
 //! # Invariants
-//! - A chunk is lost only if every member has just said that it lacks it. A silent member may have the last copy.
+//! - A chunk is lost only if every member has just said that it lacks it. A silent member may have the last copy, and so may a listed
+//!   chunk disk that is not in use.
 
 use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
+use gossamer_proto::disk::is_out;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::level;
 use gossamer_proto::limits::{HAVE_HASHES, RPC};
@@ -27,6 +29,11 @@ pub(super) enum NotLost {
         "node {0} does not answer, and may have what the others lack; start it or, if it is gone for ever, `gossamer node remove {0}`"
     )]
     Silent(u64),
+    #[error(
+        "a disk of node {0} is not in use, and may have what is missing; see `gossamer disk list` there, and bring it back or, if it is \
+         gone for ever, `gossamer disk remove --lost`"
+    )]
+    DiskOut(u64),
     #[error("this version is not lost")]
     Held,
     #[error(transparent)]
@@ -40,7 +47,7 @@ pub(super) enum NotLost {
 impl From<NotLost> for Answer {
     fn from(error: NotLost) -> Answer {
         match error {
-            NotLost::Silent(_) | NotLost::Held => definite(Code::Refused, error),
+            NotLost::Silent(_) | NotLost::DiskOut(_) | NotLost::Held => definite(Code::Refused, error),
             NotLost::Barrier(_) | NotLost::Catalogue(_) | NotLost::Chunks(_) => unavailable(error),
         }
     }
@@ -111,5 +118,19 @@ async fn lacking_everywhere(lead: &Lead, lacking: &[Hash]) -> Result<BTreeSet<Ha
         }
         lost.append(&mut nowhere);
     }
+    if !lost.is_empty() {
+        check_disks(&lead.report.borrow())?;
+        let asked = others.iter().map(|node| lead.peers.report(*node, v1::StateRequest::default()));
+        let reports = join_all(asked).await;
+        for (node, report) in others.iter().zip(reports) {
+            check_disks(&report.ok_or(NotLost::Silent(*node))?)?;
+        }
+    }
     Ok(lost)
+}
+
+/// Fails if a node has a chunk disk whose content it does not know at present.
+fn check_disks(report: &v1::NodeReport) -> Result<(), NotLost> {
+    let is_unknown = |disk: &v1::DiskReport| is_out(disk) || disk.state() == v1::DiskUse::Opening;
+    if report.chunk_disks.iter().any(is_unknown) { Err(NotLost::DiskOut(report.id)) } else { Ok(()) }
 }
