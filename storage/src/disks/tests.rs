@@ -1,7 +1,7 @@
 //! A machine whose disks are in memory, and fail independently.
 
 use gossamer_records::hash::Hash;
-use gossamer_records::v1::DiskUse;
+use gossamer_records::v1::{DiskUse, Retained, Usage};
 use gossamer_world::Blocking;
 use gossamer_world::memory::Memory;
 use rand::rngs::SmallRng;
@@ -131,8 +131,11 @@ fn a_disk_is_absent() {
     memory.wipe();
     assert_eq!(states(&disks, &chunks), [DiskUse::Working, DiskUse::Absent]);
     assert!(matches!(machine.add(1, b"ours"), Err(DiskError::Absent(_))));
+    let retained = Retained { undo: Some(Usage { records: 1, bytes: 500 }), ..Retained::default() };
+    assert_eq!(chunks.releasable_at_most(&retained), 0, "undo waits for the disk");
     memory.set_back(&copy);
     assert_eq!((states(&disks, &chunks)[1], readable(&chunks, &hashes)), (DiskUse::Working, 8));
+    assert_eq!(chunks.releasable_at_most(&retained), 500);
 
     let copy = memory.durable_copy();
     memory.wipe();

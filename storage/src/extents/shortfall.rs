@@ -2,7 +2,8 @@
 //!
 //! # Invariants
 //! - Space that is already on its way back counts as free, so its delay costs no history.
-//! - A write is refused for good only if a recent measurement, or the sizes of all old records, show that undo cannot make room for it.
+//! - Undo does not give way while a chunk disk is out, because that disk's room may return.
+//! - Otherwise a write is refused for good only if a recent measurement, or the sizes of all old records, show that undo cannot make room.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -40,6 +41,7 @@ pub(super) struct UndoAccount {
     judged: [Shortfall; 2],
     /// The counters as of the last judgement.
     judged_with: v1::Retained,
+    unused_disks: usize,
 }
 
 #[derive(Clone, Copy)]
@@ -82,7 +84,13 @@ impl Chunks {
     /// Returns the bytes that undo could free when that was last measured. Does not block.
     pub fn releasable_bytes(&self) -> u64 {
         let most = upper_bound(&self.retained());
-        locked(&self.undo).measured.map_or(0, |measured| measured.bytes.min(most))
+        let undo = locked(&self.undo);
+        undo.measured.filter(|_| undo.unused_disks == 0).map_or(0, |measured| measured.bytes.min(most))
+    }
+
+    /// Notes how many listed chunk disks are out, or not open yet.
+    pub(crate) fn note_unused_disks(&self, count: usize) {
+        locked(&self.undo).unused_disks = count;
     }
 
     /// Returns the bytes of all chunks that have lost their last reference since the start. Does not block.
@@ -96,8 +104,12 @@ impl Chunks {
     }
 
     /// Returns the most that undo may be able to free.
-    pub(super) fn releasable_at_most(&self, retained: &v1::Retained) -> u64 {
-        locked(&self.undo).recently_measured(retained).unwrap_or_else(|| upper_bound(retained))
+    pub(crate) fn releasable_at_most(&self, retained: &v1::Retained) -> u64 {
+        let undo = locked(&self.undo);
+        if undo.unused_disks > 0 {
+            return 0;
+        }
+        undo.recently_measured(retained).unwrap_or_else(|| upper_bound(retained))
     }
 
     /// Notes that a write of this size was told to wait for undo.
